@@ -89,6 +89,45 @@ std::string MemoryText(const MemoryShares& memory) {
   return text + "\n";
 }
 
+// These lines follow the measures that they add to:
+//   lacks-census=<partition>,...  heavy-slots=<partition>:<slot>:<bytes>,...
+// Each partition with heavy slots has a line of its own.
+std::string CensusText(const NodeMeasures& node) {
+  std::string text;
+  std::string lacking;
+  for (const PartitionMeasure& each : node.partitions) {
+    const std::string id = std::to_string(each.partition);
+    if (each.lacks_census) lacking += id + ",";
+    if (each.heavy.empty()) continue;
+    text += "heavy-slots=";
+    for (const HeavySlot& heavy : each.heavy)
+      text += id + ":" + std::to_string(heavy.slot) + ":" + std::to_string(heavy.bytes) + ",";
+    text += '\n';
+  }
+  return lacking.empty() ? text : text + "lacks-census=" + lacking + "\n";
+}
+
+void DecodeCensusLine(std::string_view key, std::string_view value, NodeMeasures& node) {
+  const auto find = [&node](uint64_t id) {
+    const auto found = std::ranges::find(node.partitions, id, &PartitionMeasure::partition);
+    return found == node.partitions.end() ? nullptr : &*found;
+  };
+  if (key == "lacks-census") {
+    ForEachRow<1>(value, [&](const auto& row) {
+      if (PartitionMeasure* measure = find(row[0])) measure->lacks_census = true;
+    });
+  }
+  if (key == "heavy-slots") {
+    ForEachRow<3>(value, [&](const auto& row) {
+      PartitionMeasure* measure = find(row[0]);
+      if (measure != nullptr && row[1] < discovery::kSlots &&
+          measure->heavy.size() < kHeavySlotsMax)
+        measure->heavy.push_back(
+            {static_cast<uint16_t>(row[1]), std::min(row[2], kReplicaBytesMax)});
+    });
+  }
+}
+
 // A partition's state is 0 while slots move, 1 when it is idle, and 2 when it is also vacant.
 std::string SlotsText(const Announcement& announcement) {
   std::string text;
@@ -101,7 +140,7 @@ std::string SlotsText(const Announcement& announcement) {
               std::to_string(state) + ":" + std::to_string(each.bytes) + ":" +
               std::to_string(each.load) + ",";
     }
-    text += '\n';
+    text += '\n' + CensusText(node);
   }
   if (!announcement.moved.empty()) {
     text += "moved=";
@@ -127,6 +166,7 @@ void DecodeSlotsLine(std::string_view key, std::string_view value, Announcement&
                                  std::min(row[4], kReplicaBytesMax)});
     });
   }
+  DecodeCensusLine(key, value, node);
   if (key == "moved") {
     ForEachPart(value, ',', [&](std::string_view part) {
       const auto epoch = base::ParseNumber<discovery::SlotEpoch>(part);

@@ -186,6 +186,7 @@ void Cluster::PublishTopology() {
   }
   topology->partitions = leaders_.partitions();
   topology->map = slots_.map();
+  topology->wants_census = formed() && WantsCensus(*registry());
   topology->control = leaders_.control();
   // Hide a suspected leader, so that commands wait until it returns or another is elected.
   const auto hide_suspected = [&](PartitionPlacement& group) {

@@ -1,12 +1,21 @@
 // What a node reports about its partitions, so that the controller can split, merge and place them.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
 #include "discovery/partition_map.h"
 
 namespace server {
+
+// A slot with a large part of its partition's bytes, because of a hash tag or a large value.
+struct HeavySlot {
+  uint16_t slot = 0;
+  uint64_t bytes = 0;
+  bool operator==(const HeavySlot&) const = default;
+};
+inline constexpr size_t kHeavySlotsMax = 32;  // Of one partition.
 
 // A leader's report.
 struct PartitionMeasure {
@@ -15,7 +24,9 @@ struct PartitionMeasure {
   bool idle = false;               // SlotKeeper::idle
   bool vacant = false;             // SlotKeeper::vacant
   uint64_t bytes = 0;
-  uint64_t load = 0;  // Keys read or changed per second.
+  uint64_t load = 0;          // Keys read or changed per second.
+  bool lacks_census = false;  // `heavy` is not known yet. Version 0.2.0 reports neither.
+  std::vector<HeavySlot> heavy = {};
   bool operator==(const PartitionMeasure&) const = default;
 };
 

@@ -88,41 +88,80 @@ SlotGoal GoalOf(const Registry& registry, const ControlFacts& facts) {
   return goal;
 }
 
+// Estimates the bytes in some slots of a partition. All but the heavy slots count as equal.
+class SlotBytes {
+ public:
+  SlotBytes(const Round& round, uint32_t id) {
+    const auto found = round.facts().measures.find(id);
+    if (found != round.facts().measures.end()) measure_ = found->second;
+    measure_.lacks_census = measure_.lacks_census && WantsCensus(round.next());
+    uint64_t light = measure_.bytes;
+    for (const HeavySlot& heavy : measure_.heavy) light -= std::min(light, heavy.bytes);
+    usual_ = light / round.next().map.SlotsOf(id).size() + 1;
+  }
+
+  bool is_known() const { return !measure_.lacks_census; }
+  uint64_t usual() const { return usual_; }
+
+  uint64_t Of(const discovery::SlotSet& slots) const {
+    if (!is_known()) return measure_.bytes;  // One slot may have them all.
+    uint64_t bytes = usual_ * slots.size();
+    for (const HeavySlot& heavy : measure_.heavy)
+      bytes += slots.Contains(heavy.slot) ? heavy.bytes : 0;
+    return bytes;
+  }
+
+  discovery::SlotSet HeavierThan(uint64_t bytes) const {
+    discovery::SlotSet slots;
+    for (const HeavySlot& heavy : measure_.heavy) {
+      if (heavy.bytes + usual_ > bytes) slots = slots.With({heavy.slot, heavy.slot});
+    }
+    return slots;
+  }
+
+ private:
+  PartitionMeasure measure_;
+  uint64_t usual_ = 0;
+};
+
 // Shares the free memory of the nodes among moves. The target's nodes need it in full, because the
 // source deletes its keys only afterwards.
 class RoomLedger {
  public:
   explicit RoomLedger(const Round& round) : round_(round) {
     for (const discovery::SlotMove& move : round.next().map.moves())
-      Charge(move.to, BytesPerSlot(move.from) * move.slots.size());
+      Charge(move.to, SlotBytes(round, move.from).Of(move.slots));
   }
 
-  uint32_t Reserve(uint32_t from, uint32_t to, uint32_t slots) {
+  // A slot that does not fit stays, and others move in its place.
+  discovery::SlotSet Reserve(const discovery::SlotMove& offered, uint32_t count) {
     // Each move walks the whole source, so many small ones would cost too much.
     constexpr uint32_t kPiecesMax = 64;
-    const uint64_t slot_bytes = BytesPerSlot(from);
-    uint64_t fitting = slots;
-    for (const raft::NodeId node : round_.next().NodesOf(to)) {
-      fitting = std::min(fitting, RoomOf(node) / slot_bytes);
-      if (fitting > slots / kPiecesMax) continue;
-      refusal_ = "node " + round_.next().Find(node)->name + " has no room for slots of " +
-                 PartitionName(from);
-      return 0;
+    const Registry& next = round_.next();
+    const raft::NodeId fullest = std::ranges::min(
+        next.NodesOf(offered.to), {}, [this](raft::NodeId node) { return RoomOf(node); });
+    const uint64_t room = RoomOf(fullest);
+    const SlotBytes bytes(round_, offered.from);
+    if (!bytes.is_known() && bytes.Of(offered.slots) > room) return {};
+    const discovery::SlotSet movable = offered.slots.Without(bytes.HeavierThan(room));
+    const uint64_t fitting = std::min<uint64_t>(count, room / bytes.usual());
+    if (movable.empty() || fitting <= count / kPiecesMax) {
+      refusal_ = "node " + next.Find(fullest)->name + " has no room for slots " +
+                 (movable.empty() ? offered.slots.ToString() + " of " : "of ") +
+                 PartitionName(offered.from);
+      return {};
     }
-    const uint64_t pieces = (slots + fitting - 1) / fitting;
-    const uint64_t piece = (slots + pieces - 1) / pieces;
-    Charge(to, piece * slot_bytes);
-    return static_cast<uint32_t>(piece);
+    const uint64_t pieces = (count + fitting - 1) / fitting;
+    auto piece = static_cast<uint32_t>((count + pieces - 1) / pieces);
+    const auto pick = [&] { return PickSlots(movable, next.map.SlotsOf(offered.to), piece); };
+    while (bytes.Of(pick()) > room) piece -= piece / 8 + 1;  // Any one of them fits.
+    Charge(offered.to, bytes.Of(pick()));
+    return pick();
   }
 
   const std::string& refusal() const { return refusal_; }
 
  private:
-  uint64_t BytesPerSlot(uint32_t id) const {
-    const auto found = round_.facts().measures.find(id);
-    const uint64_t bytes = found == round_.facts().measures.end() ? 0 : found->second.bytes;
-    return bytes / round_.next().map.SlotsOf(id).size() + 1;
-  }
   // Half of the room is left to the clients.
   uint64_t RoomOf(raft::NodeId node) {
     const NodeFacts* facts = round_.FactsOf(*round_.next().Find(node));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/cluster/control_ring.h"
+#include "server/cluster/slot_planner.h"
 
 namespace server {
 namespace {
@@ -84,6 +85,13 @@ std::optional<Sizes> SizesAtRest(const Registry& registry, const ControlFacts& f
 uint32_t WantedPartitions(const Registry& registry) {
   const uint32_t wanted = registry.sizing.partitions;
   return wanted != 0 ? wanted : static_cast<uint32_t>(registry.placements.size());
+}
+
+bool WantsCensus(const Registry& registry) {
+  if (registry.sizing.partitions == 0) return false;
+  const SlotGoal goal{.partitions = registry.sizing.partitions,
+                      .isolated = registry.sizing.isolated};
+  return !registry.map.moves().empty() || CountMisfits(registry.map, goal) != 0;
 }
 
 std::optional<std::string> WhyNotResize(const Registry& registry, const ControlFacts& facts,

@@ -14,6 +14,9 @@ inline constexpr uint32_t kReplicationFactorMax = 9;
 
 uint32_t WantedPartitions(const Registry& registry);
 
+// Whether slots are to move, so that the leaders should report their heavy slots.
+bool WantsCensus(const Registry& registry);
+
 // Returns the reason why the request cannot be granted now, or nullopt if it can.
 std::optional<std::string> WhyNotResize(const Registry& registry, const ControlFacts& facts,
                                         const ResizeRequest& request);

@@ -14,26 +14,6 @@ bool Touches(const SlotSet& slots, int slot) {
          slots.Contains(static_cast<uint16_t>(slot));
 }
 
-// Picks `count` slots so that few ranges result: first those next to the receiver's, then the
-// shortest ranges.
-SlotSet PickSlots(const SlotSet& offered, const SlotSet& receiver, uint32_t count) {
-  std::vector<SlotSet::Range> ranges = offered.ranges();
-  std::ranges::stable_sort(ranges, {}, [&](const SlotSet::Range& range) {
-    const bool adjoins = Touches(receiver, range.first - 1) || Touches(receiver, range.last + 1);
-    return std::pair(!adjoins, range.size());
-  });
-  SlotSet picked;
-  for (const SlotSet::Range& range : ranges) {
-    const uint32_t taken = std::min(count, range.size());
-    if (taken == 0) break;
-    count -= taken;
-    const auto first = static_cast<uint16_t>(
-        Touches(receiver, range.first - 1) ? range.first : range.last + 1U - taken);
-    picked = picked.With({first, static_cast<uint16_t>(first + taken - 1)});
-  }
-  return picked;
-}
-
 // The partitions as they will be once the planned moves are complete.
 class SlotLayout {
  public:
@@ -62,8 +42,13 @@ class SlotLayout {
       has_gap = has_gap || (part.busy && part.slots.empty());
     }
     for (const discovery::SlotMove& move : special_) {
+      // Any half of the slots will do for halving.
+      const Part& giver = parts_[move.from];
+      const bool halves =
+          giver.role == Role::kSkewed && move.slots.Without(goal_.isolated) == move.slots;
       if (planned_.size() < moves_max)
-        TryMove(move.from, move.to, move.slots, move.slots.size(), limits);
+        TryMove(move.from, move.to, halves ? giver.slots.Without(giver.kept) : move.slots,
+                move.slots.size(), limits);
     }
     while (planned_.size() < moves_max && EvenOut(limits)) {
     }
@@ -213,10 +198,9 @@ class SlotLayout {
   bool TryMove(uint32_t from, uint32_t to, const SlotSet& offered, uint32_t count,
                const SlotLimits& limits) {
     if (parts_[from].busy || parts_[to].busy) return false;
-    count = limits.reserve(from, to, count);
-    if (count == 0) return false;
-    planned_.push_back(
-        {.from = from, .to = to, .slots = PickSlots(offered, parts_[to].slots, count)});
+    SlotSet slots = limits.reserve({.from = from, .to = to, .slots = offered}, count);
+    if (slots.empty()) return false;
+    planned_.push_back({.from = from, .to = to, .slots = std::move(slots)});
     parts_[from].kept = parts_[from].kept.Without(planned_.back().slots);
     Apply(planned_.back());
     return true;
@@ -233,6 +217,24 @@ class SlotLayout {
 };
 
 }  // namespace
+
+SlotSet PickSlots(const SlotSet& offered, const SlotSet& receiver, uint32_t count) {
+  std::vector<SlotSet::Range> ranges = offered.ranges();
+  std::ranges::stable_sort(ranges, {}, [&](const SlotSet::Range& range) {
+    const bool adjoins = Touches(receiver, range.first - 1) || Touches(receiver, range.last + 1);
+    return std::pair(!adjoins, range.size());
+  });
+  SlotSet picked;
+  for (const SlotSet::Range& range : ranges) {
+    const uint32_t taken = std::min(count, range.size());
+    if (taken == 0) break;
+    count -= taken;
+    const auto first = static_cast<uint16_t>(
+        Touches(receiver, range.first - 1) ? range.first : range.last + 1U - taken);
+    picked = picked.With({first, static_cast<uint16_t>(first + taken - 1)});
+  }
+  return picked;
+}
 
 std::vector<discovery::SlotMove> PlanSlotMoves(const discovery::PartitionMap& map,
                                                const SlotGoal& goal, const SlotLimits& limits) {

@@ -21,10 +21,14 @@ struct SlotGoal {
 struct SlotLimits {
   size_t moves_max = 0;  // Including those that the map lists.
   std::function<bool(uint32_t partition)> is_ready;
-  // Returns how many of `slots` can move now. The planner plans a move of that many, unless it is
-  // 0.
-  std::function<uint32_t(uint32_t from, uint32_t to, uint32_t slots)> reserve;
+  // Returns up to `count` of the offered slots that can move now. The planner plans their move.
+  std::function<discovery::SlotSet(const discovery::SlotMove& offered, uint32_t count)> reserve;
 };
+
+// Picks `count` slots so that few ranges result: first those next to the receiver's, then the
+// shortest ranges. A lower count picks a subset.
+discovery::SlotSet PickSlots(const discovery::SlotSet& offered, const discovery::SlotSet& receiver,
+                             uint32_t count);
 
 // Returns further moves, without epochs. No two of them share a partition.
 std::vector<discovery::SlotMove> PlanSlotMoves(const discovery::PartitionMap& map,

@@ -24,6 +24,7 @@ void PartitionMeter::Measure() {
                                     .bytes = host->keyspace().memory_bytes(),
                                     .load = LoadOf(*host)});
   }
+  census_.Complete(measured_.partitions);
   if (measured_ == reported_) return;
   reported_ = measured_;
   node_.OnMeasured(loop_.index(), reported_);

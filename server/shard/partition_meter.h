@@ -8,13 +8,14 @@
 #include "server/host/host_table.h"
 #include "server/shard/node_events.h"
 #include "server/shard/shard_loop.h"
+#include "server/shard/slot_census.h"
 
 namespace server {
 
 class PartitionMeter {
  public:
   PartitionMeter(ShardLoop& loop, HostTable& hosts, ReplicaEvents& node)
-      : loop_(loop), hosts_(hosts), node_(node) {}
+      : loop_(loop), hosts_(hosts), node_(node), census_(loop, hosts) {}
 
   // Reports what has changed. Call it just before ShardHealth::PublishStats, which resets the
   // counts.
@@ -34,6 +35,7 @@ class PartitionMeter {
   ShardLoop& loop_;
   HostTable& hosts_;
   ReplicaEvents& node_;
+  SlotCensus census_;
   std::map<uint32_t, Traffic> traffic_;  // By partition.
   NodeMeasures reported_;
   NodeMeasures measured_;  // A member, so that an idle shard does not allocate.

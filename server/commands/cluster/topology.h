@@ -71,6 +71,7 @@ struct Topology {
   discovery::PartitionMap map;  // It has one group for each of `partitions`.
   PartitionPlacement control;   // The control group's.
   std::string cluster_id;
+  bool wants_census = false;  // Slots are to move; see SlotCensus.
 
   const ClusterNode* Find(raft::NodeId id) const {
     for (const ClusterNode& node : nodes) {

@@ -18,7 +18,10 @@ struct PlannerRun {
 PlannerRun Reach(discovery::PartitionMap& map, const SlotGoal& goal, uint64_t seed = 1) {
   const SlotLimits limits{.moves_max = 3,
                           .is_ready = [](uint32_t) { return true; },
-                          .reserve = [](uint32_t, uint32_t, uint32_t slots) { return slots; }};
+                          .reserve =
+                              [&map](const discovery::SlotMove& offered, uint32_t count) {
+                                return PickSlots(offered.slots, map.SlotsOf(offered.to), count);
+                              }};
   while (map.groups() < goal.partitions) map.AddGroup();
   PlannerRun run;
   while (true) {

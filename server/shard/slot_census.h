@@ -1,0 +1,51 @@
+// Finds the heavy slots of the partitions that a shard leads, so that the controller plans no move
+// for which a node lacks the memory. Counting bytes by slot would slow every write, so the census
+// walks the keys instead: in slices, and only while slots are to move and some node has a budget.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "server/cluster/measures.h"
+#include "server/host/host_table.h"
+#include "server/host/key_walk.h"
+#include "server/io/timer.h"
+#include "server/shard/shard_loop.h"
+
+namespace server {
+
+class SlotCensus {
+ public:
+  SlotCensus(ShardLoop& loop, HostTable& hosts)
+      : loop_(loop), hosts_(hosts), pace_(loop.events(), [this] { Advance(); }) {}
+
+  // Adds what it knows to the measures, and starts to find out the rest.
+  void Complete(std::vector<PartitionMeasure>& measures);
+
+ private:
+  struct Result {
+    discovery::SlotSet slots;  // Those that the partition had when the walk began.
+    uint64_t repeat_ms = 0;    // When the next walk is due.
+    std::vector<HeavySlot> heavy = {};
+  };
+  struct Walk {
+    uint32_t partition;
+    discovery::SlotSet slots;
+    uint64_t began_ms;
+    KeyWalk keys;
+    std::vector<uint64_t> bytes;  // By slot.
+  };
+
+  void Advance();
+
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  std::map<uint32_t, Result> results_;  // By partition.
+  std::vector<uint32_t> due_;           // The partitions to walk, the most urgent last.
+  std::optional<Walk> walk_;
+  Timer pace_;
+};
+
+}  // namespace server
