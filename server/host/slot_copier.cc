@@ -14,9 +14,14 @@ void SlotCopier::OnChange(int database, const storage::HashedKey& key) {
   broken_ = broken_ || changed_.size() > options_.changed_keys_max;
   if (broken_ || !slots_.ContainsKey(key.key)) return;
   Key changed(key.key, database);
-  if (followed_.contains(changed)) return;
-  StopFollowing(key.key);  // MOVE changes the name in two databases.
-  if (walk_.HasPassed(database, key)) changed_.insert(std::move(changed));
+  if (!followed_.contains(changed)) {
+    if (walk_.HasPassed(database, key)) changed_.insert(std::move(changed));
+    return;
+  }
+  const Request* running = partition_.execution().running();
+  const Command* row = running != nullptr ? running->command : nullptr;
+  if (row == nullptr || !HasOneKey(*row) || row->Has(kNamesDatabase))
+    changed_jointly_.emplace(key.key);
 }
 
 void SlotCopier::StopFollowing(std::string_view name) {
@@ -32,6 +37,7 @@ void SlotCopier::OnSealed(std::string_view payload) {
   for (int database = 0; reader.Next(database, effect);) {
     if (database != kMarkerDatabase) OnEffect(database, effect.args, reader.now_ms());
   }
+  changed_jointly_.clear();
 }
 
 void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms) {
@@ -41,9 +47,15 @@ void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect
   if (row->Has(kInternal)) StopFollowing(effect[1]);
   std::vector<std::string_view> keys;
   (void)ForEachKey(*row, effect, [&keys](std::string_view key) { keys.push_back(key); });
-  // The target counts an effect as a change of one key in one database.
-  if (keys.size() != 1 || row->Has(kNamesDatabase) || effect_bytes_ > options_.effect_bytes_max) {
+  if (row->verb() == Verb::kListMove && effect[1] == effect[2]) keys.resize(1);  // A rotation.
+  if (effect_bytes_ > options_.effect_bytes_max) {
     for (const std::string_view key : keys) StopFollowing(key);
+  } else if (keys.size() != 1 || row->Has(kNamesDatabase)) {
+    // The target counts an effect as a change of one key in one database, so it cannot apply this
+    // one. The keys that the effect has only read need no new copy.
+    for (const std::string_view key : keys) {
+      if (changed_jointly_.contains(key)) StopFollowing(key);
+    }
   } else if (followed_.contains(Key(keys[0], database))) {
     Add({.kind = KeyChange::Kind::kEffect,
          .database = database,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -63,6 +64,8 @@ class SlotCopier final : private ChangeListener {
   std::set<int> databases_;  // Those of the keys that were copied.
   std::set<Key> changed_;
   std::set<Key> followed_;  // Their effects are passed on.
+  // Followed keys that a command with several keys or databases has changed in the open entry.
+  std::set<std::string, std::less<>> changed_jointly_;
   std::deque<KeyChange> ready_;
   size_t ready_bytes_ = 0;
   size_t effect_bytes_ = 0;  // A part of those.

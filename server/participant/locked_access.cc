@@ -176,6 +176,7 @@ Request RequestFor(const LockHolder& holder, const StoredCommand& command,
   request.command = command.row();
   request.args = args;
   request.database = command.database;
+  request.is_decided = true;
   request.caller = holder.caller;
   request.caller.any_slot = true;
   return request;

@@ -20,6 +20,17 @@ constexpr Command kGrowingWrite = {"set", -3, kWrite | kGrows, {}, nullptr, null
 
 StepReply AbortedStep() { return {.status = StepReply::Status::kAborted}; }
 
+// Work is refused before the decision or never, because the other partitions run their shares.
+bool CannotHold(const Eviction& eviction, const Work& work) {
+  const auto is_too_large = [&eviction](const StoredCommand& command) {
+    size_t bytes = 0;
+    for (const std::string& arg : command.args) bytes += LoggedBytes(arg);
+    return eviction.CannotHold(bytes) && command.row()->Has(kGrows);
+  };
+  return std::ranges::any_of(work.commands, is_too_large) ||
+         std::ranges::any_of(work.effects, is_too_large);
+}
+
 }  // namespace
 
 Gate Participant::Run(StepRequest request, const PartitionCall& call, std::string& out) {
@@ -131,6 +142,10 @@ StepReply Participant::Read(const StepRequest& request, Gate& gate) {
 StepReply Participant::Prepare(StepRequest request) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
+  if (!holder->decider && CannotHold(partition_.eviction(), request.work)) {
+    locks_.Release(request.id);
+    return {.status = StepReply::Status::kFailed, .error = std::string(kOutOfMemoryError)};
+  }
   holder->decider = request.decider;
   holder->decider_epoch = request.decider_epoch;
   holder->due_ms = partition_.state().slow_ms() + holder->lease_ms;
@@ -159,6 +174,8 @@ StepReply Participant::LockAndPrepare(StepRequest request, const PartitionCall& 
 StepReply Participant::Commit(const StepRequest& request) {
   const LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return RepeatOutcome(request.id);
+  if (CannotHold(partition_.eviction(), request.work))
+    return {.status = Resolve(request.id).status, .error = std::string(kOutOfMemoryError)};
   StepReply reply = RunAndRelease(*holder, request.work);
   KeepOutcome(request.id, request.prepared, reply);
   return reply;

@@ -35,7 +35,9 @@ class Eviction {
   void set_budget(uint64_t bytes) { budget_ = bytes; }
   // True if storing that much would evict every key, and then the value itself.
   bool CannotHold(size_t bytes) const {
-    return budget_ != 0 && bytes > budget_ &&
+    // Under a limit of a few bytes, an admitted transaction still runs as in Redis.
+    constexpr size_t kRefusedBytesMin = 1 << 20;
+    return bytes >= kRefusedBytesMin && budget_ != 0 && bytes > budget_ &&
            policy_.order != storage::EvictionPolicy::Order::kNone;
   }
 

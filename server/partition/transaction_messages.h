@@ -271,6 +271,7 @@ struct StepReply {
 
   Status status = Status::kOk;
   // With kFailed, the error's text. After kLock, why the partition refuses to grow, if it does.
+  // After an aborted kCommit, why another attempt would fail too, if it would.
   std::string error = {};
   uint64_t ticket = 0;
   uint16_t event_classes = 0;             // The KeyEvent classes that have subscribers.

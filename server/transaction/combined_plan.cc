@@ -229,7 +229,10 @@ void CombinedPlan::EndUnexecuted(CommandRun& run, const Outcome& error) const {
   // Unless a partition is down, another client's commands may be the cause.
   if (runs_.size() > 1 && error.status != Outcome::Status::kNoLeader)
     return run.EndRound(CommandRun::Way::kAlone);
-  replies_too_large_ ? run.Narrow(run.round_units() / 2) : run.FailWhere(is_affected, error);
+  // A refusal may be meant for one command only, which halving finds.
+  const bool narrows = replies_too_large_ || (error.status == Outcome::Status::kRefused &&
+                                              !failed_partitions_.empty() && run.round_units() > 1);
+  narrows ? run.Narrow(run.round_units() / 2) : run.FailWhere(is_affected, error);
   run.EndRound(run.way());
 }
 

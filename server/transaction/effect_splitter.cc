@@ -6,16 +6,13 @@
 
 #include "server/call/key_positions.h"
 #include "server/commands/keys/dump.h"
+#include "server/partition/split_move.h"
 #include "server/transaction/rewrites.h"
 #include "storage/keyspace/access_clock.h"
 #include "storage/keyspace/note.h"
 
 namespace server {
 namespace {
-
-bool IsMove(const Command& row) {
-  return row.verb() == Verb::kListMove || row.verb() == Verb::kSetMove;
-}
 
 // Returns the item's LFU counter, unless a new key would get the same.
 std::optional<uint32_t> FrequencyToKeep(const storage::AccessClock* clock,
@@ -31,7 +28,8 @@ std::optional<uint32_t> FrequencyToKeep(const storage::AccessClock* clock,
 void EffectSplitter::Add(std::vector<StoredCommand> effects, const std::set<KeyName>& changed,
                          std::string_view reply) {
   const bool can_split = std::ranges::all_of(effects, [this](const StoredCommand& effect) {
-    return PartitionOf(effect) || IsMove(*effect.row()) || (effect.row()->flags & kAllKeys) != 0;
+    return PartitionOf(effect) || MovesElement(*effect.row()) ||
+           (effect.row()->flags & kAllKeys) != 0;
   });
   if (!can_split) {
     for (const KeyName& name : changed) AddValue(name);
@@ -41,7 +39,7 @@ void EffectSplitter::Add(std::vector<StoredCommand> effects, const std::set<KeyN
   for (StoredCommand& effect : effects) {
     if (const std::optional<uint32_t> only = PartitionOf(effect)) {
       AddTo(*only, std::move(effect));
-    } else if (IsMove(*effect.row())) {
+    } else if (MovesElement(*effect.row())) {
       AddMove(effect, reply);
     } else {
       for (uint32_t partition = 0; partition < env_.map.partitions(); ++partition)
@@ -82,15 +80,9 @@ std::optional<uint32_t> EffectSplitter::PartitionOf(const StoredCommand& effect)
 }
 
 void EffectSplitter::AddMove(const StoredCommand& effect, std::string_view reply) {
-  using Words = std::vector<std::string_view>;
-  const std::vector<std::string>& args = effect.args;
-  if (effect.row()->verb() == Verb::kSetMove) {
-    Log(effect.database, Words{"srem", args[1], args[3]});
-    return Log(effect.database, Words{"sadd", args[2], args[3]});
-  }
-  const auto [pop, push] = ListMoveCommandsOf(args);
-  Log(effect.database, Words{pop, args[1]});
-  Log(effect.database, Words{push, args[2], FirstBulkOf(reply)});
+  const Command& row = *effect.row();
+  const std::string_view element = row.verb() == Verb::kListMove ? FirstBulkOf(reply) : "";
+  for (const auto& part : SplitMove(row, effect.views(), element)) Log(effect.database, part);
 }
 
 void EffectSplitter::AddValue(const KeyName& name) {
@@ -117,7 +109,11 @@ void EffectSplitter::AddValue(const KeyName& name) {
     const std::string payload = commands::PayloadOf(*item);
     const std::string_view args[] = {"restore", key, deadline, payload, "replace", "absttl"};
     Call restore(args, nowhere, environment, context);
+    const std::string note = item->has_note() ? item->note().Pack() : "";
     commands::Restore(restore);
+    // It has replaced the workspace's item, and a payload has no note.
+    if (!note.empty())
+      call.db().Annotate(call.Find(key), call.Hash(key), storage::Note::Unpack(note));
   } else {
     (void)commands::LogAsRestore(call, key, *item);
   }

@@ -6,6 +6,7 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/commands/streams/stream_readers.h"
+#include "server/partition/split_move.h"
 
 namespace server {
 namespace {
@@ -243,9 +244,8 @@ std::string_view FirstBulkOf(std::string_view reply) {
 }
 
 std::pair<std::string, std::string> ListMoveCommandsOf(std::span<const std::string> args) {
-  if (args.size() < 5) return {"rpop", "lpush"};
-  return {base::EqualsIgnoreCase(args[3], "left") ? "lpop" : "rpop",
-          base::EqualsIgnoreCase(args[4], "left") ? "lpush" : "rpush"};
+  const std::vector<std::string_view> views(args.begin(), args.end());
+  return {MovesFromFront(views) ? "lpop" : "rpop", MovesToFront(views) ? "lpush" : "rpush"};
 }
 
 }  // namespace server

@@ -235,8 +235,10 @@ void SpanningTransaction::OnPrepared(Replies replies) {
 
 void SpanningTransaction::OnDecided(Replies replies) {
   const Status status = replies.at(*decider_).status;
-  if (status == Status::kAborted && !MayBeForgotten(commit_sent_, context_.env.time))
-    return Retry();
+  if (status == Status::kAborted && !MayBeForgotten(commit_sent_, context_.env.time)) {
+    const std::string& refusal = replies.at(*decider_).error;
+    return refusal.empty() ? Retry() : Fail(Refusal(refusal), {&*decider_, 1});
+  }
   if (status != Status::kOk) {  // The participants ask the deciding partition themselves.
     ++context_.counts.uncertain;
     return Answer(Outcome::Of(Outcome::Status::kUnknown));

@@ -49,7 +49,7 @@ class SplitPlan final : public Plan {
     }
   }
 
-  // An MSET that was split is well-formed, and cannot fail.
+  // An MSET that was split is well-formed, and participants refuse work only before the decision.
   bool needs_replies() const override {
     return call_.transaction || !call_.steps[0].command->Has(kBlindWrite) || work_.size() == 1;
   }

@@ -58,6 +58,11 @@ class Partitions(Spanning):
         self.assertEqual(self.third.call("EVAL", script, 2, B, C), [0, 1])
         self.assertEqual(self.client.call("GET", C), b"1")
 
+    def test_tags_follow_a_hash_with_expiring_fields(self) -> None:
+        pipeline(self.client, f"HSET {A} f 1 g 2", f"HEXPIRE {A} 9000 FIELDS 1 f", f"CACHE.TAG {A} t")
+        self.client.call("RENAME", A, B)
+        self.assertEqual(pipeline(self.client, "CACHE.INVALIDATE t", "DBSIZE"), [1, 0])
+
     def test_notes_of_large_values_and_leases_work_in_a_workspace(self) -> None:
         large = "v" * 9000
         move = f"RENAME {B} {C}", f"RENAME {C} {B}"

@@ -87,6 +87,30 @@ TEST_CASE("slot copier: the target ends with the source's keys, whatever is writ
   CHECK(effects > 0);
 }
 
+TEST_CASE("slot copier: a large value is not copied again for a moved element or a read") {
+  HostFixture source;
+  source.Lead();
+  const std::string large(100, 'x');
+  source.Submit({"rpush", "{a}list", large, "1", "2", "3"});
+  source.Submit({"sadd", "{a}set", large, "1"});
+  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(), {.large_bytes = 50});
+  copier.Next(/*walks=*/true);
+  for (const Words& command :
+       {Words{"lmove", "{a}list", "{a}active", "right", "left"},
+        Words{"rpoplpush", "{a}active", "{a}list"}, Words{"rpoplpush", "{a}list", "{a}list"},
+        Words{"smove", "{a}set", "{a}other", "1"}, Words{"sunionstore", "{a}union", "{a}set"}}) {
+    CAPTURE(Joined(command));
+    source.Submit(command);
+    source.Acknowledge();
+    const std::vector<KeyChange> changes = copier.Next(/*walks=*/true);
+    CHECK_FALSE(changes.empty());
+    for (const KeyChange& change : changes) {
+      if (change.key == "{a}list" || change.key == "{a}set")
+        CHECK(change.kind == KeyChange::Kind::kEffect);
+    }
+  }
+}
+
 TEST_CASE("slot copier: only a flush of copied keys or a swap breaks the sequence") {
   HostFixture source;
   source.Lead();
