@@ -132,6 +132,7 @@ enum class Verb : uint8_t {
 
   kLeaseKey,  // Waits for any change of its key. It may create the key, but only hidden.
   kHideKey,   // An effect, which a Redis replica gets as DEL.
+  kNoteKey,   // An effect, of which a replica gets the tags; see tags_message.h.
 
   kQuery,      // It works after its handler has returned, so it is timed until its reply.
   kQueryStep,  // An internal read that lets other commands go first; see StepQueue.

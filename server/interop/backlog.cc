@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/interop/encode_command.h"
+#include "server/interop/tags_message.h"
 #include "server/partition/batch.h"
 #include "server/partition/receipts.h"
 
@@ -43,12 +44,18 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
 
   BatchReader reader(*entry.payload);
   resp::Parser::Command effect;
+  std::string message;
   for (int database = 0; reader.Next(database, effect);) {
     if (database == kMarkerDatabase || IsReceipt(effect.args)) continue;
     const Command* row = FindCommand(effect.args[0]);
     const Flags flags = row != nullptr ? row->flags : 0;
     if (row != nullptr && row->verb() == Verb::kHideKey) {
       effect.args = {"DEL", effect.args[1]};
+    } else if (row != nullptr && row->verb() == Verb::kNoteKey) {
+      const auto note = storage::Note::Decode(effect.args[2]);
+      if (!note || note->tags.empty()) continue;
+      message = TagsMessage(effect.args[1], note->tags);
+      effect.args = {"PING", message};
     } else if ((flags & kOwnEffect) != 0) {
       continue;
     }

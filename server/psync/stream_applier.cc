@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/call/ticks.h"
+#include "server/interop/tags_message.h"
 #include "server/logging/logging.h"
 #include "server/psync/definition_edits.h"
 
@@ -94,6 +95,10 @@ void StreamApplier::ChangeLibraries() {
 // Returns an error text, or an empty string.
 std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partition) {
   const Command& command = *step.command;
+  if (command.verb() == Verb::kPing) {
+    const std::vector<std::string_view> tagging = CommandOfTagsMessage(step.args.back());
+    if (!tagging.empty()) return Run({CommandOf(tagging), tagging, {}, step.database}, partition);
+  }
   loop_.stats().commands.Add();
   if (loop_.state().monitored())
     services_.clients.ShowToMonitors(command, step.args, step.database, "master");

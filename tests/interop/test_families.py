@@ -41,6 +41,19 @@ class Families(FileCase):
         self.wait_same(master, replica)
         self.assertEqual(master.synchronisations()[0], 1)
 
+    def test_a_replica_gets_tags_by_stream_and_redis_ignores_them(self) -> None:
+        master = self.loomcache()
+        replica, redis = self.loomcache(replicaof(master)), self.redis(replicaof(master))
+        for each in replica, redis:
+            self.wait_info(each, master_link_status="up")
+        master.run("CACHE.SET a v TAGS 1 t", "SADD b x", "CACHE.TAG b t", "RENAME b c",
+                   "XADD s 5 f v", "CACHE.TAG s t",
+                   "CACHE.SET d v TAGS 1 t", "CACHE.SET d v TAGS 1 other", "SET last 1")
+        for each in replica, redis:
+            self.eventually(lambda: each.call("DBSIZE"), 5)
+        self.assertEqual(replica.run("REPLICAOF NO ONE", "CACHE.INVALIDATE t", "EXISTS d last")[1:], [3, 2])
+        self.assertNotIn("CRITICAL", redis.log())
+
     def test_a_redis_without_the_modules_keeps_the_other_writes_of_a_transaction(self) -> None:
         master = self.loomcache()
         replica = self.redis(replicaof(master))

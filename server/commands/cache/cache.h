@@ -37,7 +37,7 @@ inline constexpr Command kCacheCommands[] = {
     {"cache.invalidate", -2, kCacheWrite | kAllKeys | kNoMulti | kNoScript, {}, nullptr,
      CacheInvalidate, "generic", "", "Deletes the keys of a tag, or marks them stale"},
 
-    {"cache.note", 3, kCacheEffect, {1, 1, 1}, ApplyNote, nullptr,
+    {"cache.note", 3, kCacheEffect | Verb::kNoteKey, {1, 1, 1}, ApplyNote, nullptr,
      "generic", "", "Internal: replaces a key's note"},
     {"cache.hide", 3, kCacheEffect | Verb::kHideKey, {1, 1, 1}, ApplyHide, nullptr,
      "generic", "", "Internal: keeps only a key's lease or stale value"},

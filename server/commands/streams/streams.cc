@@ -15,6 +15,7 @@
 #include "server/commands/streams/stream_messages.h"
 #include "server/commands/streams/stream_options.h"
 #include "server/commands/streams/stream_replies.h"
+#include "storage/keyspace/note.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {
@@ -305,7 +306,11 @@ void XSetId(Call& call) {
   if (added) stream.set_entries_added(static_cast<uint64_t>(*added));
   if (max_deleted != storage::kStreamIdMin) stream.set_max_deleted_id(max_deleted);
   call.reply.Ok();
-  if (portable || !LogAsRestore(call, key.key, *found.item)) call.LogAsIs();
+  if (portable || !LogAsRestore(call, key.key, *found.item)) {
+    call.LogAsIs();
+  } else if (found.item->has_note()) {  // RESTORE drops the tags.
+    call.LogEffect({"cache.note", key.key, found.item->note().Encode()});
+  }
   call.Notify(KeyEvent::kStream, "xsetid", key.key);
 }
 
