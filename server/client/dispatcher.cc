@@ -311,8 +311,7 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
   if ((command.flags & kAllKeys) != 0 && state_.partitions() > 1 &&
       !MaySpan(state_, ScopeOf(state_, session_)))
     return "ERR A transaction runs in one partition, and this command needs all of them";
-  // A queued command takes memory, whatever it does later.
-  if (context_.hosts.OutOfMemory()) return kOutOfMemoryError;
+  if (command.Has(kGrows) && context_.hosts.OutOfMemory()) return kOutOfMemoryError;
   const size_t queued_bytes = session_.multi.queued_bytes;
   const size_t total_bytes = queued_bytes + QueuedBytes(args);
   // EXEC may copy the queue, for example to forward it.

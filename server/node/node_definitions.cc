@@ -6,6 +6,7 @@
 
 #include "raft/frame.h"
 #include "server/commands/functions.h"
+#include "server/commands/setting_definitions.h"
 #include "server/config/growth_mode.h"
 #include "server/host/host_table.h"
 #include "server/logging/logging.h"
@@ -42,6 +43,10 @@ void NodeDefinitions::Start() {
   definitions_ = std::make_unique<Definitions>(std::move(events), ReadCopy());
   if (settings_.cluster_enabled) {
     shared_settings_.Start(*definitions_->all());
+    definitions_->Listen(std::string(commands::kSettingDefinitions) + "maxmemory",
+                         [this](const DefinitionsPtr& all) {
+                           shards_.shared().memory_board.OnSharedSettings(all->revision);
+                         });
     definitions_->Listen(
         "", [this](const DefinitionsPtr& all) { shared_settings_.OnDefinitions(all); });
   }

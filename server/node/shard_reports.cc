@@ -21,7 +21,8 @@ void PeerReports::OnAnnouncement(const std::shared_ptr<const Announcement>& anno
     membership_.OnAnnouncement(*announcement, from);
     const std::optional<raft::NodeId> node = NodeIdOf(announcement->node);
     if (node && home.state().topology->Find(*node) != nullptr)
-      shards_.shared().memory_board.SetPeer(*node, {announcement, &announcement->memory});
+      shards_.shared().memory_board.SetPeer(*node, {announcement, &announcement->memory},
+                                            announcement->definitions);
   });
 }
 

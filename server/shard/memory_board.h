@@ -27,21 +27,35 @@ class MemoryBoard {
     return all;
   }
 
-  void SetPeer(raft::NodeId node, std::shared_ptr<const MemoryShares> shares) {
+  // `definitions` is the revision that the peer had applied when it announced its shares.
+  void SetPeer(raft::NodeId node, std::shared_ptr<const MemoryShares> shares,
+               uint64_t definitions) {
     const std::lock_guard lock(mutex_);
-    peers_[node] = std::move(shares);
+    peers_[node] = {std::move(shares), definitions};
   }
-  // Null if the node has not announced itself.
+  // Call it before this node applies shared memory settings from that revision of the definitions.
+  void OnSharedSettings(uint64_t definitions) {
+    const std::lock_guard lock(mutex_);
+    definitions_min_ = definitions;
+  }
+  // Null if the node has not announced itself under the present shared settings.
   std::shared_ptr<const MemoryShares> Peer(raft::NodeId node) const {
     const std::lock_guard lock(mutex_);
     const auto found = peers_.find(node);
-    return found == peers_.end() ? nullptr : found->second;
+    if (found == peers_.end() || found->second.definitions < definitions_min_) return nullptr;
+    return found->second.shares;
   }
 
  private:
+  struct Announced {
+    std::shared_ptr<const MemoryShares> shares;
+    uint64_t definitions = 0;
+  };
+
   mutable std::mutex mutex_;
   std::map<uint32_t, std::vector<ReplicaMemory>> shards_;
-  std::map<raft::NodeId, std::shared_ptr<const MemoryShares>> peers_;
+  std::map<raft::NodeId, Announced> peers_;
+  uint64_t definitions_min_ = 0;
 };
 
 }  // namespace server

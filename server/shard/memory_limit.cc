@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "server/cluster/memory_level.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 
@@ -52,6 +53,8 @@ void MemoryLimit::Share() {
     if (HasSlots(*host)) host->partition().eviction().set_budget(budget);
   }
   if (state.clustered()) Report();
+  // Without a limit this shard has reported no sizes, so the others have planned without them.
+  if (UsesPlan() && !was_limited) WakeOtherShards();
   if (UsesPlan()) return Plan(nullptr);
   tight_ = false;
   for (const auto& host : hosts_.all()) {
@@ -73,11 +76,22 @@ uint64_t MemoryLimit::FixedLimitOf(const PartitionHost& host) const {
   const uint64_t budget = DataBudget(loop_.group(), loop_.settings());
   uint64_t least = budget == 0 ? UINT64_MAX : budget;
   if (!state.clustered() || !host.partition().started()) return least;
+  const Topology& topology = *state.topology;
+  const bool peers_are_current = topology.PeersAreCurrent();
+  // The levels in the topology lag behind a change of maxmemory.
+  const auto level_of = [&](const ClusterNode& node) -> uint64_t {
+    if (!peers_are_current) return node.memory_level;
+    const auto peer = loop_.shared().memory_board.Peer(node.id);
+    const uint64_t announced = peer ? peer->budget : 0;
+    const uint64_t its = node.id == topology.self ? budget : announced;
+    return its == 0 ? 0 : RoundedMemoryLevel(its, node.memory_level);
+  };
   const raft::Configuration& members = host.core().configuration();
   for (const auto* ids : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId id : *ids) {
-      const ClusterNode* node = state.topology->Find(NodeOf(id));
-      if (node != nullptr && node->memory_level != 0) least = std::min(least, node->memory_level);
+      const ClusterNode* node = topology.Find(NodeOf(id));
+      const uint64_t level = node != nullptr ? level_of(*node) : 0;
+      if (level != 0) least = std::min(least, level);
     }
   }
   return least;
@@ -148,8 +162,31 @@ void MemoryLimit::Plan(const PartitionHost* asker) {
   const std::vector<PartitionPlan> plans = PlanMemory(nodes, loop_.state().partition_map.groups());
   tight_ = std::ranges::any_of(
       plans, [](const PartitionPlan& plan) { return plan.room < 16 * plan.reserve; });
+  uint64_t least_budget = UINT64_MAX;
+  for (const MemoryShares* node : nodes) {
+    if (node->budget != 0) least_budget = std::min(least_budget, node->budget);
+  }
+  PaceCuts(plans, least_budget);
   for (const auto& host : hosts_.all()) {
     if (host->id() < plans.size()) Apply(plans[host->id()], *host, host.get() == asker);
+  }
+}
+
+// After a budget has dropped, all leaders evict at once, and each learns late what the others have
+// freed. It would free that too. So each makes half of its cut, and then waits for their reports.
+void MemoryLimit::PaceCuts(const std::vector<PartitionPlan>& plans, uint64_t least_budget) {
+  constexpr uint64_t kStepMs = 150;
+  const uint64_t now_ms = loop_.monotonic_ms();
+  const bool has_dropped = least_budget < std::exchange(least_budget_, least_budget) / 32 * 31;
+  if (!has_dropped && (step_ends_ms_ == 0 || now_ms < step_ends_ms_)) return;
+  const bool paces = has_dropped || std::ranges::any_of(plans, [](const PartitionPlan& plan) {
+                       return plan.room < 0;
+                     });
+  step_ends_ms_ = paces ? now_ms + kStepMs : 0;
+  for (const auto& host : hosts_.all()) {
+    if (host->id() >= plans.size()) continue;
+    const uint64_t bytes = host->keyspace().memory_bytes();
+    AccountOf(*host).bytes_min = paces ? bytes - std::min(bytes, plans[host->id()].cut / 2) : 0;
   }
 }
 
@@ -172,8 +209,9 @@ void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has
   } else if (!IsFarOver(partition, before, plan) || std::exchange(account.overdrawn, true)) {
     limit = std::min(before, bytes);
   }
+  const uint64_t cut = std::min(plan.cut, bytes - std::min(bytes, account.bytes_min));
   partition.eviction().SetAllowance(
-      {.bytes_max = limit, .cut = plan.cut, .others_make_room = plan.restores_reserve});
+      {.bytes_max = limit, .cut = cut, .others_make_room = plan.restores_reserve});
 }
 
 // Lets a partition grow at the cost of colder ones, as fast as its clients write.
@@ -193,7 +231,10 @@ void MemoryLimit::OnLimitReached(PartitionHost& host) {
   if (!tight_) return;
   Evict(kEvictionPerCommandNs);
   // Other threads plan in every tick. They are woken only if that has not been enough.
-  if (AccountOf(host).plan.room > AccountOf(host).plan.reserve * 3 / 4) return;
+  if (AccountOf(host).plan.room <= AccountOf(host).plan.reserve * 3 / 4) WakeOtherShards();
+}
+
+void MemoryLimit::WakeOtherShards() {
   for (const auto& shard : loop_.group()) {
     if (shard->index() == loop_.index() || shard->maintenance().memory().woken_.exchange(true))
       continue;

@@ -33,6 +33,7 @@ class MemoryLimit {
     ReplicaMemory surveyed;
     uint64_t surveyed_ms = 0;
     PartitionPlan plan;
+    uint64_t bytes_min = 0;  // Cuts stop at this size; see PaceCuts.
     bool overdrawn = false;  // It has stored a large value since its nodes last had room.
   };
 
@@ -43,6 +44,8 @@ class MemoryLimit {
   void Report();
   // `asker` is the partition that has reached its limit, if any.
   void Plan(const PartitionHost* asker);
+  void PaceCuts(const std::vector<PartitionPlan>& plans, uint64_t least_budget);
+  void WakeOtherShards();
   void Apply(const PartitionPlan& plan, PartitionHost& host, bool has_asked);
   void OnLimitReached(PartitionHost& host);
   void Evict(uint64_t duration_ns);
@@ -54,7 +57,9 @@ class MemoryLimit {
   bool tight_ = false;  // The last plan left little room.
   uint64_t shared_ms_ = 0;
   uint64_t reported_bytes_ = 0;
-  uint64_t changed_ms_ = 0;  // When reported_bytes_ last changed.
+  uint64_t changed_ms_ = 0;             // When reported_bytes_ last changed.
+  uint64_t least_budget_ = UINT64_MAX;  // Among the nodes of the last plan.
+  uint64_t step_ends_ms_ = 0;           // 0 unless cuts are paced.
   MemoryShares own_;
   std::atomic<bool> woken_ = false;  // Another shard has posted a call of Share.
   std::vector<Account> accounts_;    // By partition.

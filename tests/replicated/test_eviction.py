@@ -4,7 +4,7 @@ import sys
 import unittest
 from collections.abc import Sequence
 
-from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, replicated, resp, server
+from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, pipeline, replicated, resp, server
 from loomtools import forwarding
 from released import RELEASED, only_with_0_1_0
 
@@ -88,6 +88,46 @@ class Eviction(ThreeNodes):
             return False
         server.wait_until(is_full, WAIT_SECONDS, "writes are refused")
         self.assertLess(max(map(data_bytes, self.fleet.servers)), 1.01 * LIMIT)
+
+    def test_a_value_that_can_never_fit_fails_its_whole_transaction(self) -> None:
+        client = self.start_cache("allkeys-lru", 16)
+        huge = b"x" * (LIMIT + MB)
+        client.call("MSET", "a", "old", "b", "old", "c", "old")
+        for command in (("MSET", "a", "new", "b", huge), ("MSET", "a", huge, "b", huge, "c", "new"),
+                        ("EVAL", "redis.call('set', 'a', 'new') redis.call('set', 'b', ARGV[1])", 2, "a", "b", huge)):
+            self.refused("^OOM", client, *command)
+            self.assertEqual(client.call("MGET", "a", "b", "c"), [b"old"] * 3)
+
+    def test_a_new_limit_acts_before_its_reply_and_lets_transactions_delete(self) -> None:
+        for partitions in 1, 16:
+            client = self.start_cache("noeviction", partitions)
+            keys = names("key", 100)
+            for _ in range(5):
+                self.assertEqual(each(client, "SET", keys, VALUE), ["OK"] * len(keys))
+                client.call("CONFIG", "SET", "maxmemory", 1)
+                self.refused("^OOM", client, "SET", keys[0], VALUE)
+                self.assertEqual(pipeline(client, "MULTI", "DEL key:1", "UNLINK key:2", "EXEC")[-1], [1, 1])
+                client.call("BLPOP", "absent", 0.3)  # The nodes announce their limits meanwhile.
+                client.call("CONFIG", "SET", "maxmemory", 0)
+
+    def test_a_lower_limit_evicts_little_more_than_it_must(self) -> None:
+        client = self.start_cache("allkeys-lru", 16)
+        for _ in range(3):
+            client.call("CONFIG", "SET", "maxmemory", 0)
+            each(client, "SET", names("key", 7000), VALUE)
+            client.call("CONFIG", "SET", "maxmemory", LIMIT)
+            self.wait_within_limit()
+            client.call("BLPOP", "absent", 0.5)
+            self.assertGreater(min(map(data_bytes, self.fleet.servers)), 0.8 * LIMIT)
+
+    def test_a_split_leaves_a_hash_tag_that_does_not_fit_twice(self) -> None:
+        client = self.start_cache("allkeys-lru", 2)
+        keys = names("{queue}", 2400)
+        each(client, "SET", keys, VALUE)
+        client.call("CLUSTER", "PARTITIONS", 6)
+        self.eventually(lambda: {b"partitions:6", b"slot_moves:0"} <=
+                        set(client.call("CLUSTER", "REBALANCE", "STATUS").split()), True)
+        self.assertEqual(client.call("DBSIZE"), len(keys))
 
     def test_followers_know_which_keys_were_read(self) -> None:
         self.start_cache("allkeys-lhd", 1)
