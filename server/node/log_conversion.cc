@@ -93,7 +93,11 @@ storage::Status ConvertLog(const Settings& settings, raft::NodeId self, storage:
   options.initial.voters = {self};  // In a cluster, a lost replica's configuration is never used.
   for (const auto& [partition, recovered] : log.TakeRecovered()) {
     if (partition == kControlGroup && settings.cluster_enabled) continue;
-    if (recovered.corrupt || recovered.last.index == 0) continue;
+    if (recovered.corrupt) continue;
+    if (recovered.last.index == 0) {  // Even an empty log records the checkpoint that it follows.
+      log.Reset(partition, {}, raft::HardState());
+      continue;
+    }
     logging::Info("partition {} moves its log into a checkpoint (appendonly no)", partition);
     options.partition.id = partition;
     options.partition.hash_seed = RandomBits();

@@ -1,5 +1,6 @@
 #include "server/psync/rdb_worker.h"
 
+#include <algorithm>
 #include <string_view>
 
 #include "server/interop/defining_commands.h"
@@ -17,7 +18,9 @@ Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::s
   };
 }
 
-// The marker's text during a cache's first start on a store's data, and afterwards.
+// This file says that a cache runs on a store's checkpoints, and whether it has loaded them yet.
+// Version 0.2.0 removes it as a temporary file, so a return to that version finds the data.
+constexpr const char* kStoreMarker = "/unfinished-rdb-store";
 constexpr const char* kStoreToLoad = "store, to load";
 constexpr const char* kStoreLoaded = "store, loaded";
 
@@ -25,10 +28,20 @@ bool IsVolatileCache(const Settings& settings) {
   return settings.profile == Profile::kCache && !settings.appendonly && settings.save.empty();
 }
 
-// 0.1.0 would drop the control group's checkpoint if it found a single server's marker. A cluster
-// node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
-std::string DisposableMarker(const Settings& settings, const std::string& directory) {
-  return directory + (settings.cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
+// A start that fails while it loads must not make the next one drop the store's data.
+void MarkOnceLoaded(Shard& home, const std::string& marker) {
+  home.loop().After(1, [&home, marker] {
+    const Topology& topology = *home.state().topology;
+    const bool is_led =
+        !topology.cluster_enabled ||
+        std::ranges::any_of(topology.partitions, [](const PartitionPlacement& each) {
+          return each.leader != raft::kNobody;
+        });
+    if (home.state().loading() || !is_led) return MarkOnceLoaded(home, marker);
+    if (storage::ReadSmallFile(marker) != kStoreToLoad) return;  // A save has removed it.
+    if (const storage::Status status = storage::WriteSmallFile(marker, kStoreLoaded); !status)
+      logging::Error("{}", status.error().what);
+  });
 }
 
 }  // namespace
@@ -43,28 +56,28 @@ RdbWorker::RdbWorker(Shard& home, storage::CheckpointStore& store, std::string d
 
 bool RdbWorker::RemoveLeftovers() {
   const auto disk = storage::MakePosixDisk();
+  const std::string store_marker = directory_ + kStoreMarker;
+  const std::string mark =
+      IsVolatileCache(loop_.settings()) ? storage::ReadSmallFile(store_marker) : "";
   for (const std::string& name : disk->List(directory_).value_or(std::vector<std::string>())) {
     const std::string path = directory_ + "/" + name;
-    if (name.starts_with(kTemporaryPrefix) && path != disposable_marker()) (void)disk->Remove(path);
+    const bool is_needed = path == disposable_marker() || (path == store_marker && !mark.empty());
+    if (name.starts_with(kTemporaryPrefix) && !is_needed) (void)disk->Remove(path);
   }
   std::vector<storage::PartitionId> partitions = store_.Partitions();
   // A cluster's control group has a log that depends on its checkpoint.
   if (loop_.settings().cluster_enabled) std::erase(partitions, kControlGroup);
   storage::Status status;
-  const std::string mark = storage::ReadSmallFile(disposable_marker());
-  if (!mark.empty() && !IsVolatileCache(loop_.settings())) {
-    saved_ = true;
-    status = disk->Remove(disposable_marker());
-  } else if (mark == kStoreToLoad) {
+  if (mark == kStoreToLoad) {
     logging::Warn(
         "this store is now a cache: its next start as a cache will drop the data on disk");
     disposable_ = true;
-    status = storage::WriteSmallFile(disposable_marker(), kStoreLoaded);
-  } else if (disk->Open(disposable_marker())) {
+    MarkOnceLoaded(home_, store_marker);
+  } else if (mark == kStoreLoaded || disk->Open(disposable_marker())) {
     for (const storage::PartitionId partition : partitions) {
       if (status) status = store_.DropPartition(partition);
     }
-    if (status) status = disk->Remove(disposable_marker());
+    if (status) status = disk->Remove(mark == kStoreLoaded ? store_marker : disposable_marker());
   } else {
     saved_ = !partitions.empty();
   }
@@ -82,19 +95,24 @@ void RdbWorker::MarkDisposable() {
 
 storage::Status RdbWorker::MarkLeftByStore(const Settings& settings, const std::string& directory) {
   if (!IsVolatileCache(settings)) return {};
-  return storage::WriteSmallFile(DisposableMarker(settings, directory), kStoreToLoad);
+  return storage::WriteSmallFile(directory + kStoreMarker, kStoreToLoad);
 }
 
+// 0.1.0 would drop the control group's checkpoint if it found a single server's marker. A cluster
+// node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
 std::string RdbWorker::disposable_marker() const {
-  return DisposableMarker(loop_.settings(), directory_);
+  return directory_ +
+         (loop_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
 }
 
 void RdbWorker::Save(const Maintenance::OnCheckpointed& done) {
   if (disposable_) {
-    const storage::Status removed = storage::MakePosixDisk()->Remove(disposable_marker());
-    if (!removed && removed.error().code != storage::Code::kNotFound)
-      return loop_.Defer(
-          [done, removed] { done({.failed = removed.error().what, .aborted = ""}); });
+    for (const std::string& marker : {disposable_marker(), directory_ + kStoreMarker}) {
+      const storage::Status removed = storage::MakePosixDisk()->Remove(marker);
+      if (!removed && removed.error().code != storage::Code::kNotFound)
+        return loop_.Defer(
+            [done, removed] { done({.failed = removed.error().what, .aborted = ""}); });
+    }
     disposable_ = false;
   }
   saved_ = true;

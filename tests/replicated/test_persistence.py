@@ -12,6 +12,7 @@ from typing import Any
 
 from fixture import main, server
 from loomtools import growing, resp
+from released import RELEASED
 
 STORE = ()
 UNSYNCED = ("--appendfsync", "no")
@@ -90,6 +91,22 @@ class Changes(Nodes):
             self.nodes.servers[0].kill()
             self.restart(*mode)
             self.assertEqual([self.call("EXISTS", "deleted"), self.call("FCALL", "f", 0)], [0, 42])
+
+    def test_a_saved_store_starts_again_after_a_time_as_a_cache(self) -> None:
+        self.restart()
+        self.check_and_write()
+        self.call("SAVE")
+        for mode, is_empty in ((CACHE, False), (CACHE, True), (STORE, True), (STORE, False)):
+            self.restart(*mode)
+            self.check_and_write(is_empty)
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_a_store_of_the_last_release_finds_its_data_after_a_start_as_a_cache(self) -> None:
+        for mode, program in ((STORE, RELEASED), (CACHE, sys.argv[1]), (STORE, RELEASED)):
+            self.nodes.stop()
+            self.nodes.make(0, *mode, program=program).start()
+            self.check_and_write()
+            self.writes = 1
 
     def test_three_nodes_become_a_cache_at_once(self) -> None:
         for mode in (STORE, CACHE):
