@@ -31,7 +31,7 @@ std::set<std::string> AdmittingHashes(const acl::Users& users, const DefinitionS
                                       const std::string& requirepass) {
   std::set<std::string> hashes = SharedPasswords(definitions);
   if (!requirepass.empty()) hashes.insert(acl::Sha256(requirepass));
-  const bool needs_others = hashes.empty() && !users.default_user()->enabled();
+  const bool needs_others = hashes.empty() && !MayChangeUsers(*users.default_user());
   for (const auto& [name, user] : users.all()) {
     if (name == acl::kDefaultUser ? user->enabled() : needs_others && MayChangeUsers(*user))
       hashes.insert(user->passwords().begin(), user->passwords().end());

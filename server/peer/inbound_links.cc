@@ -151,7 +151,7 @@ bool InboundLink::OnHeartbeats(const Frame& frame, bool are_replies) {
 bool InboundLink::OnAnnouncement(std::string_view text) {
   if (identified() && text == announcement_text_) return ReportAnnouncement();
   std::optional<Announcement> decoded = DecodeAnnouncement(text);
-  if (!decoded) return false;
+  if (!decoded || (identified() && decoded->node != announcement_->node)) return false;
   node_ = *NodeIdOf(decoded->node);
   announcement_ = std::make_shared<const Announcement>(std::move(*decoded));
   announcement_text_ = text;

@@ -1,7 +1,6 @@
 """Only nodes that know a cluster's password or key get links to it."""
 
 import hashlib
-import os
 import pathlib
 import re
 import socket
@@ -12,10 +11,10 @@ from typing import Any
 
 from fixture import main, server
 from loomtools import growing, resp
+from released import RELEASED
 
 PASSWORD = "secret"
 LOCKED = ("--requirepass", PASSWORD)
-RELEASED = os.environ.get("RELEASED_SERVER", "")
 WAIT_SECONDS = 120
 KIND_OFFSET, CHALLENGE, PROOF, REFUSAL = 13, 32, 33, 34  # See raft/frame.h and server/cluster/peer_frame.h.
 
@@ -102,6 +101,23 @@ class PeerAccess(unittest.TestCase):
         self.seeded(1)
         self.assert_refused()
         self.seeded(2, *LOCKED)
+        self.settle()
+
+    def test_an_administrators_password_counts_if_the_default_user_is_restricted(self) -> None:
+        users = "--user default on nopass -@all +ping --user admin on >secret ~* +@all".split()
+        for number in range(2):
+            self.seeded(number, *users)
+        self.wait_protected()
+        self.assert_refused()
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_a_node_without_a_majority_can_admit_an_old_node(self) -> None:
+        first, _ = [self.seeded(number, *LOCKED) for number in range(2)]
+        self.settle()
+        self.wait_protected()
+        self.seeded(1, *LOCKED, program=RELEASED)
+        wait_for_log(first, "cluster-require-proof no")
+        call(first, "CONFIG", "SETLOCAL", "cluster-require-proof", "no")
         self.settle()
 
     def test_the_key_stays_on_the_members(self) -> None:
