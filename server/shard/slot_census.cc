@@ -59,7 +59,7 @@ void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
 void SlotCensus::Advance() {
   constexpr size_t kSliceKeys = 1024;
   constexpr uint64_t kPauseMsMin = 2000;
-  constexpr uint64_t kPausePerWalk = 30;
+  constexpr uint64_t kPausePerWalk = 30;  // For the whole shard.
   const uint64_t now_ms = loop_.monotonic_ms();
   if (!walk_) {
     if (due_.empty()) return pace_.Stop();
@@ -75,7 +75,8 @@ void SlotCensus::Advance() {
   if (!walk_->keys.done()) return;
   results_[walk_->partition] = {
       .slots = std::move(walk_->slots),
-      .repeat_ms = now_ms + kPauseMsMin + kPausePerWalk * (now_ms - walk_->began_ms),
+      .repeat_ms =
+          now_ms + kPauseMsMin + kPausePerWalk * results_.size() * (now_ms - walk_->began_ms),
       .heavy = HeaviestSlots(walk_->bytes, host->keyspace().memory_bytes())};
   walk_.reset();
 }
