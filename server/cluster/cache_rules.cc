@@ -143,7 +143,7 @@ class CacheRestarts {
     if (home == raft::kNobody || !fresh) return;
     Restart(partition, *fresh, "without its keys on ");
     placement.recreated = *fresh;
-    record().losses[partition].emptied = NextRevision(round_);
+    record().losses[partition].tolerated = NextRevision(round_);
     CancelMoveFrom(partition);
   }
 

@@ -67,7 +67,9 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
 
   HealingPolicy policy{.rebuilds = settings_.heal_after != 0,
                        .with_misses = WantsFeature() && AllWantMisses(*registry_, nodes_),
-                       .maintenance = wall_ms_ < registry_->healing.maintenance.until_ms};
+                       .maintenance = wall_ms_ < registry_->healing.maintenance.until_ms,
+                       .may_lose_keys = settings_.profile == Profile::kCache,
+                       .may_lose_writes = !settings_.appendonly};
   for (const auto& [node, until_ms] : restarting_until_ms_) policy.restarting.insert(node);
   nodes_.SetHealing(std::move(report), std::move(policy));
   if (surveys) UpdateStatus();

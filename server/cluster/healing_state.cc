@@ -59,7 +59,7 @@ bool HealingRecord::Overrules(raft::NodeId node, uint32_t partition, raft::Term 
 //   heal-leases=<since>,<known>,<floor>,<restart count>
 //   heal-fenced=<node>,<revision>                                     one a node
 //   heal-restart=<partition>,<revision>,<term>,<heir>,<discarded>...  one a partition
-//   heal-loss=<partition>,<recovered>,<emptied>                       one a partition
+//   heal-loss=<partition>,<recovered>,<emptied>,<tolerated>           one a partition
 std::string Encode(const HealingRecord& record) {
   std::string text = MaintenanceLine(record.maintenance);
   const NumberList leases = {record.leases_since, record.leases_known ? 1U : 0U, record.lease_floor,
@@ -72,7 +72,7 @@ std::string Encode(const HealingRecord& record) {
     text += NumberLine("heal-restart", numbers);
   }
   for (const auto& [partition, loss] : record.losses)
-    text += NumberLine("heal-loss", {partition, loss.recovered, loss.emptied});
+    text += NumberLine("heal-loss", {partition, loss.recovered, loss.emptied, loss.tolerated});
   return text;
 }
 
@@ -92,8 +92,8 @@ bool ReadLine(std::string_view key, std::string_view value, HealingRecord& recor
     if (all.size() != 2) return false;
     record.fenced[all[0]] = all[1];
   } else if (key == "heal-loss") {
-    if (all.size() != 3 || all[0] >= kControlGroup) return false;
-    record.losses[static_cast<uint32_t>(all[0])] = {all[1], all[2]};
+    if (all.size() != 4 || all[0] >= kControlGroup) return false;
+    record.losses[static_cast<uint32_t>(all[0])] = {all[1], all[2], all[3]};
   } else if (key == "heal-restart") {
     if (all.size() < 4 || all[0] >= kControlGroup || all[2] > kRestartTermMax) return false;
     record.restarts[static_cast<uint32_t>(all[0])] = {

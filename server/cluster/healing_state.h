@@ -37,12 +37,13 @@ struct GroupRestart {
 struct DataLoss {
   uint64_t recovered = 0;  // From a replica that may lack writes.
   uint64_t emptied = 0;
+  uint64_t tolerated = 0;  // Either kind, under settings that allowed for it.
   bool operator==(const DataLoss&) const = default;
 };
 
 struct HealingRecord {
   MaintenanceWindow maintenance = {};
-  // By partition. No decision depends on it, so it does no harm that 0.2.0 drops it in an edit.
+  // By partition. Version 0.2.0 drops it in an edit, so no decision may depend on it.
   std::map<uint32_t, DataLoss> losses = {};
   // The rest needs Feature::kHealing.
   uint64_t leases_since = 0;  // From this revision on, a node serves only with a lease. 0: never.
@@ -81,6 +82,8 @@ struct HealingPolicy {
   bool rebuilds = false;     // heal-after
   bool with_misses = false;  // heal-with-misses
   bool maintenance = false;
+  bool may_lose_keys = false;              // It is a cache.
+  bool may_lose_writes = false;            // It keeps no log.
   std::set<raft::NodeId> restarting = {};  // These will probably return soon with their data.
   bool operator==(const HealingPolicy&) const = default;
 };

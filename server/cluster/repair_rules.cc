@@ -34,6 +34,14 @@ void Repair(Round& round) {
   }
 }
 
+void RecordLoss(Round& round, uint32_t id, bool is_empty) {
+  const HealingPolicy& policy = round.facts().healing;
+  const bool is_tolerated = policy.may_lose_keys || (policy.may_lose_writes && !is_empty);
+  DataLoss& loss = round.next().healing.losses[id];
+  uint64_t& revision = is_tolerated ? loss.tolerated : is_empty ? loss.emptied : loss.recovered;
+  revision = round.registry().revision + 1;
+}
+
 // After a majority of replicas is lost, data may be missing. The most complete replica restarts
 // the group as its only member. The others then join as for any under-replicated partition, and
 // only then discard their data. If all disks are gone, the group restarts empty.
@@ -49,10 +57,7 @@ void RecoverFromQuorumLoss(Round& round, uint32_t id) {
     if (replica != *fresh) round.Change(id, replica, raft::kNobody);
   }
   placement.recreated = *fresh;
-  if (id != kControlGroup) {
-    DataLoss& loss = round.next().healing.losses[id];
-    (source->last.index == 0 ? loss.emptied : loss.recovered) = round.registry().revision + 1;
-  }
+  if (id != kControlGroup) RecordLoss(round, id, /*is_empty=*/source->last.index == 0);
   round.Log((id == kControlGroup ? "the control group" : "partition " + std::to_string(id)) +
             " lost a majority of its replicas: it goes on from " +
             std::to_string(source->last.term) + "/" + std::to_string(source->last.index) + " on " +

@@ -76,17 +76,15 @@ std::optional<Value> Recorded(const NodeDefinitions& definitions, std::string_vi
   return overview::Unpack<Value>(definition->bytes);
 }
 
-void AddLosses(const Registry& registry, uint64_t acknowledged, const Settings& settings,
-               overview::ClusterFacts& facts) {
-  const bool may_be_emptied = settings.profile == Profile::kCache || settings.heal_with_misses;
-  const bool may_lose_writes = may_be_emptied || !settings.appendonly;
-  overview::Losses& losses = facts.losses;
+void AddLosses(const Registry& registry, uint64_t acknowledged, overview::ClusterFacts& facts) {
   for (const auto& [partition, loss] : registry.healing.losses) {
-    facts.newest_loss = std::max({facts.newest_loss, loss.emptied, loss.recovered});
+    facts.newest_loss = std::max({facts.newest_loss, loss.emptied, loss.recovered, loss.tolerated});
     if (loss.emptied > acknowledged) {
-      (may_be_emptied ? losses.tolerated : losses.emptied).push_back(partition);
+      facts.losses.emptied.push_back(partition);
     } else if (loss.recovered > acknowledged) {
-      (may_lose_writes ? losses.tolerated : losses.recovered).push_back(partition);
+      facts.losses.recovered.push_back(partition);
+    } else if (loss.tolerated > acknowledged) {
+      facts.losses.tolerated.push_back(partition);
     }
   }
 }
@@ -253,7 +251,7 @@ overview::ClusterFacts NodeOverview::RegistryFacts() const {
   if (registry == nullptr) return facts;
   const auto acknowledged =
       Recorded<uint64_t>(node_.definitions, overview::kAcknowledgedDefinition);
-  AddLosses(*registry, acknowledged.value_or(0), node_.shards[0].settings(), facts);
+  AddLosses(*registry, acknowledged.value_or(0), facts);
   facts.peers_unprotected = node_.membership.access().IsUnprotected();
   facts.replication_factor = registry->replication_factor;
   facts.partitions_auto = registry->sizing.automatic;

@@ -37,7 +37,8 @@ ShardTasks TasksOf(Shard& shard) {
     // A leader executes an entry before its commit, and a follower afterwards.
     const raft::Index finished = std::min(report.commit, report.executed);
     if (report.voter && report.has_leader && finished < std::max(report.last, report.known_commit))
-      found.tasks.push_back({PendingTask::kReplication, report.id, finished});
+      found.tasks.push_back(
+          {PendingTask::kReplication, report.id, finished + host.loader().loaded_keys()});
     if (host.checkpoints().running()) {
       const uint64_t progress =
           shard.stats().checkpoints.total() + host.checkpoints().progress().keys;
