@@ -169,7 +169,7 @@ class Chart(unittest.TestCase):
         things = upgraded_from(5)
         for replicas in (4, 3, 3):
             things = upgraded_from(replicas, things + claims("old"))
-        with self.assertRaisesRegex(helm.Refused, r"check &&\s+kubectl .* pvc data-loomcache-3 data-loomcache-4\n"):
+        with self.assertRaisesRegex(helm.Refused, r"status.*&&\s+kubectl .* pvc data-loomcache-3 data-loomcache-4\n"):
             helm.template({"replicas": 6}, things + claims("old"))
         helm.template({"replicas": 6}, things + claims("new"))
 

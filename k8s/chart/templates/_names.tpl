@@ -75,11 +75,12 @@ back an old list, which is harmless: a new claim of the same name has another UI
 
 {{/*
 The command that deletes the claims of `pods`. Helm also prints it after --no-hooks and --dry-run, and keeps it in old
-notes. So the command itself asks whether the pods are gone, and whether the cluster misses a member.
+notes. So the command itself asks whether the pods are gone, and whether every member answers. `check` would also
+fail for a cluster that is full or has two nodes, and so keep it from growing.
 */}}
 {{- define "loomcache.deleteClaims" -}}
 {{- $kubectl := printf "kubectl --namespace %s" .root.Release.Namespace -}}
 {{ $kubectl }} wait --for=delete --timeout=2m{{ range .pods }} pod/{{ . }}{{ end }} &&
-  {{ $kubectl }} exec {{ include "loomcache.name" .root }}-0 -- loomcache-admin check &&
+  {{ $kubectl }} exec {{ include "loomcache.name" .root }}-0 -- loomcache-admin status --json | grep '"has-majority":1' | grep -qv '"reported":0' &&
   {{ $kubectl }} delete pvc{{ range .pods }} data-{{ . }}{{ end }}
 {{- end -}}

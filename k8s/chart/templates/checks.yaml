@@ -70,8 +70,8 @@ the only copy of some keys, as after a rollback, and its pod is welcome back.
 {{- end -}}
 {{- if $pods -}}
   {{- fail (print "an earlier upgrade has removed " (join ", " $pods) ", and a removed node cannot return with its claim. "
-      "This command deletes the claims, if the cluster is well without them:"
+      "This command deletes the claims, unless the cluster misses a member:"
       (include "loomcache.deleteClaims" (dict "root" $ "pods" $pods) | nindent 2)
-      "\nIf the check says that these pods are down, keep their claims, and undo that upgrade with helm rollback.") -}}
+      "\nIf it deletes nothing, run loomcache-admin status in pod 0. If these pods are down, keep their claims, and undo that upgrade with helm rollback.") -}}
 {{- end -}}
 {{- end -}}

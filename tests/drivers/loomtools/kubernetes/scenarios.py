@@ -87,6 +87,9 @@ def advice(site: Site) -> None:
     with site.step("delete the claims as advised, and grow to 3", 3):
         site.shell(deletion_in(site.upgrade("replicas=3", succeeds=False)))
         site.upgrade("replicas=3")
+    with site.step("shrink to 2, which is a warning, and grow again", 3, Allow.RECONNECTS):
+        site.shell(deletion_in(site.upgrade("replicas=2")))
+        site.upgrade("replicas=3")
     with site.step("install again with too few pods, and undo that", 3, Allow.ERRORS):
         site.helm("uninstall")
         site.await_pods(0)

@@ -130,11 +130,17 @@ class Site:
         return (found["status"].get("observedGeneration") == found["metadata"]["generation"] and
                 all(found["status"].get(key) == count for key in ("replicas", "updatedReplicas", "availableReplicas")))
 
-    def settle(self, count: int) -> None:
+    def _is_well_but_for_losses(self) -> bool:
+        self.admin("acknowledge", None)
+        return self.admin("check", None).startswith("OK")
+
+    def settle(self, count: int, may_have_lost: bool = False) -> None:
         """Waits until so many pods are ready and are the only members, no data moves, and all is well."""
         await_that(lambda: self._is_rolled_out(count), f"{count} pods are up to date and ready")
         if count > 1:
             self.admin(f"wait --nodes {count} {WAIT}")
+        if may_have_lost:
+            await_that(self._is_well_but_for_losses, "all is well once the losses are acknowledged")
         members = len(json.loads(self.admin(f"check --json {WAIT}").splitlines()[-1])["nodes"])
         assert members == count, f"{count} pods have a cluster of {members} nodes"
         service = self.service()
@@ -154,7 +160,7 @@ class Site:
         with self.ledger.writing(self.service()) as tally:
             yield
             if pods:
-                self.settle(pods)
+                self.settle(pods, Allow.MISSES in allow)
         total, lost = len(self.ledger.keys), self.ledger.take_lost(self.service())
         unexpected = set(tally.errors) - ({CLOSED} if Allow.RECONNECTS in allow else set())
         failed = (lost and Allow.MISSES not in allow) or (unexpected and Allow.ERRORS not in allow)
