@@ -52,22 +52,27 @@ class Nodes(unittest.TestCase):
         for number in range(count):
             self.nodes.make(number, *arguments).start()
 
+    def check(self) -> None:
+        for key in KEYS:
+            self.assertEqual(sorted(map(int, self.call("SMEMBERS", key))), list(range(self.writes)))
+
     def check_and_write(self, is_empty: bool = False) -> None:
         """Checks that exactly the writes since the last empty start are there, and adds one."""
         if is_empty:
             self.writes = 0
+        self.check()
         for key in KEYS:
-            self.assertEqual(sorted(map(int, self.call("SMEMBERS", key))), list(range(self.writes)))
             self.call("SADD", key, self.writes)
         self.writes += 1
 
 
 class Changes(Nodes):
     def check_one_node(self, *kind: str) -> None:
-        for mode in (STORE, SAVING, STORE, LOGGED_CACHE, CACHE):
+        for mode in (STORE, SAVING, STORE, LOGGED_CACHE):
             self.restart(*kind, *mode)
             self.check_and_write()
-        self.writes -= 1  # Going back finds the data as the store left it.
+        self.restart(*kind, *CACHE)
+        self.check()  # A write could reach the checkpoint with which a cluster recovers, or miss it.
         for mode in (STORE, CACHE):
             self.restart(*kind, *mode)
             self.check_and_write()
