@@ -120,6 +120,7 @@ void Snapshots::SendTo(raft::NodeId follower) {
 }
 
 void Snapshots::OnSent(raft::NodeId follower, bool ok) {
+  ticket_.Return();
   delivered_to_ = ok ? follower : raft::kNobody;
   delivered_ms_ = state_.monotonic_ms();
   if (const auto& error = sender_->read_error()) {
