@@ -144,7 +144,8 @@ std::vector<std::pair<raft::FrameHeader, std::string_view>> FramesOf(std::string
   base::Reader in(input);
   while (in.rest() > 3) {
     const auto kind = in.Take<uint8_t>();
-    const size_t length = std::min<size_t>(in.Take<uint16_t>(), in.rest());
+    const size_t wanted = in.Take<uint16_t>();
+    const size_t length = std::min(wanted, in.rest());
     frames.push_back({{.kind = kind, .partition = 1, .incarnation = 2}, in.TakeBytes(length)});
   }
   return frames;
