@@ -100,6 +100,6 @@ TEST_CASE("acl: in a cluster every node has the same users, before it lets clien
   CHECK(Client(cluster.node(2).port()).Call({"GET", "a"}) == "-NOAUTH Authentication required.");
   CHECK(WaitFor([&] { return LetsIn(cluster.node(2).port(), "alice", "pw"); }));
 
-  const size_t added = cluster.Add();
+  const size_t added = cluster.Add({"--requirepass", "pw"});  // It must prove a password.
   CHECK(WaitFor([&] { return LetsIn(cluster.node(added).port(), "alice", "pw"); }));
 }

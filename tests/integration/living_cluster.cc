@@ -95,7 +95,8 @@ void LivingCluster::Make(Node& node) {
       .port = node.port, .directory = node.folder->path(), .arguments = std::move(arguments)});
 }
 
-size_t LivingCluster::Add() {
+size_t LivingCluster::Add(const std::vector<std::string>& arguments) {
+  options_.arguments.insert(options_.arguments.end(), arguments.begin(), arguments.end());
   Node& node = nodes_.emplace_back();
   node.port = NewPort();
   node.folder = std::make_unique<TemporaryFolder>();

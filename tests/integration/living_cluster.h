@@ -27,7 +27,7 @@ class LivingCluster {
   LivingCluster& operator=(const LivingCluster&) = delete;
 
   // Nodes are numbered from 0; Add starts one more, and returns its number.
-  size_t Add();
+  size_t Add(const std::vector<std::string>& arguments = {});  // Later nodes get them too.
   size_t size() const { return nodes_.size(); }
   ServerProcess& node(size_t i) { return *nodes_[i].process; }
   const std::string& folder(size_t i) const { return nodes_[i].folder->path(); }
