@@ -13,3 +13,10 @@ endfunction()
 loom_schedule(PROCESSORS 3 simulation healing "[a-z]+.crash" "integration.(random_clients|memory|process_memory)"
               replicated.busy)
 loom_schedule(RUN_SERIAL ON nightly)
+
+# These take long, so they start first.
+loom_schedule(COST 100 simulation.fresh_seeds overview.servers upgrade.released_check libraries healing)
+
+# Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.
+loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb admin backup console differential interop overview replicated
+              "integration.(acl|cluster|forward|handover|helpers|http|scripts|sessions|standalone|verify|without_log)")

@@ -15,7 +15,7 @@ import sys
 import time
 
 STATE = os.environ["LOOM_FAKE_CLUSTER"]
-BUS_OFFSET = 500
+BUS_OFFSET = 10000  # As free_ports reserves it.
 PATIENCE_SECONDS = 120
 # Runs a server and stays, to tell how it ended.
 KEEPER = '"$@" & echo $! >pid.new; mv pid.new pid; wait $!; echo $? >exit.new; mv exit.new exit'

@@ -4,7 +4,6 @@ import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -13,6 +12,7 @@ import time
 import image
 
 sys.path.insert(0, os.path.join(image.ROOT, "tests", "drivers"))
+from loomtools.ports import free_ports  # noqa: E402
 from loomtools.resp import Connection, ReplyError  # noqa: E402
 
 KUBECTL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fake_kubectl.py")
@@ -21,25 +21,13 @@ KEYS = 200
 PATIENCE_SECONDS = 60
 
 
-def free_range(count):
-    """The first of so many ports and of as many 500 above, which are free at this moment."""
-    for first in range(24200, 24480, count):
-        try:
-            for port in [*range(first, first + count), *range(first + 500, first + 500 + count)]:
-                socket.create_server(("127.0.0.1", port)).close()
-            return first
-        except OSError:
-            continue
-    raise AssertionError("no free ports")
-
-
 class Pods:
     """Pods by their numbers. `close` kills what is left of them."""
 
     def __init__(self, binary, admin=None):
         self.folder = tempfile.TemporaryDirectory(prefix="loomcache-k8s-")
         self.state = self.folder.name
-        self.port = free_range(5)
+        self.port = free_ports(5)
         programs = os.path.join(self.state, "bin")
         os.mkdir(programs)
         os.symlink(KUBECTL, os.path.join(programs, "kubectl"))
