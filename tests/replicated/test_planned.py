@@ -6,7 +6,6 @@ With --full, 100,000 jobs pass through 30 restarts.
 import concurrent.futures
 import contextlib
 import itertools
-import os
 import select
 import socket
 import sys
@@ -20,10 +19,10 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
 from fixture import ELECTING, WAIT_SECONDS, ThreeNodes, main, pipeline, resp, server
-from loomtools import forwarding, ports
+from loomtools import forwarding, own_network, ports
+from released import RELEASED
 
 FULL = "--full" in sys.argv
-RELEASED = os.environ.get("RELEASED_SERVER", "")
 KEYS = [forwarding.key_in(partition) for partition in range(forwarding.PARTITIONS)]
 POP = "return redis.call('rpop', KEYS[1])"
 
@@ -244,6 +243,7 @@ class Planned(ThreeNodes):
 
 
 if __name__ == "__main__":
+    own_network.enter()  # It runs this program again, which must still see --full.
     if FULL:
         sys.argv.remove("--full")
     main()
