@@ -311,7 +311,8 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
   if ((command.flags & kAllKeys) != 0 && state_.partitions() > 1 &&
       !MaySpan(state_, ScopeOf(state_, session_)))
     return "ERR A transaction runs in one partition, and this command needs all of them";
-  if (command.Has(kGrows) && context_.hosts.OutOfMemory()) return kOutOfMemoryError;
+  const bool may_grow = command.Has(kGrows) || (IsScript(command) && command.Has(kMayWrite));
+  if (may_grow && context_.hosts.OutOfMemory()) return kOutOfMemoryError;
   const size_t queued_bytes = session_.multi.queued_bytes;
   const size_t total_bytes = queued_bytes + QueuedBytes(args);
   // EXEC may copy the queue, for example to forward it.

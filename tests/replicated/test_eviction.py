@@ -107,6 +107,9 @@ class Eviction(ThreeNodes):
                 client.call("CONFIG", "SET", "maxmemory", 1)
                 self.refused("^OOM", client, "SET", keys[0], VALUE)
                 self.assertEqual(pipeline(client, "MULTI", "DEL key:1", "UNLINK key:2", "EXEC")[-1], [1, 1])
+                client.call("MULTI")
+                self.refused("^OOM", client, "EVAL", "return redis.call('set', KEYS[1], 1)", 1, keys[0])
+                self.refused("^EXECABORT", client, "EXEC")
                 client.call("BLPOP", "absent", 0.3)  # The nodes announce their limits meanwhile.
                 client.call("CONFIG", "SET", "maxmemory", 0)
 
