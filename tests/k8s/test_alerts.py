@@ -54,6 +54,8 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("CheckpointFailing", {"loomcache_checkpoints_failing": "1x60"}),
     ("DataLost", {"loomcache_partitions_lost": "0x50 3x10"}),
     ("WorkStuck", {'loomcache_task_idle_seconds{task="rebalancing"}': "0+60x60"}),
+    ("", {'loomcache_task_idle_seconds{task="rebalancing",pod="bystander"}': "0+60x60"}),
+    ("WorkStuck", {'loomcache_task_idle_seconds{task="checkpoint"}': "0+60x60"}),
     ("NodeMissing", {"loomcache_cluster_nodes_connected": "2x60"}),
     ("", {"loomcache_partitions_at_risk": "16x60"}),
     ("", {"loomcache_partitions_under_replicated": "1x60", "loomcache_partitions_at_risk": "1x60",

@@ -22,7 +22,7 @@ spec:
 {{- $groups := (.Files.Get "files/alerts.yaml" | fromYaml).groups }}
 {{- /* The rules are limited to this release, so that two releases do not alert twice. */}}
 {{- range (first $groups).rules }}
-  {{- $expr := regexReplaceAll "loomcache_[a-z_]+" .expr (printf "${0}%s" $ours) }}
+  {{- $expr := regexReplaceAll "loomcache_[a-z_]+" .expr (printf "${0}%s" $ours) | replace "}{" "," }}
   {{- $expr = regexReplaceAll "\\{(\\w+=~\"[a-z-]*)\\.\\*loomcache" $expr (printf "{%s,${1}%s" $namespace $name) }}
   {{- $_ := set . "expr" (replace "26 * 3600" (printf "%d * 3600" $hours) $expr) }}
 {{- end }}

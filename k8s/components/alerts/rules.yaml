@@ -122,15 +122,16 @@ spec:
             summary: A replica does not catch up.
             description: Check the disk, CPU limit and network of this node, or reduce the write rate.
         - alert: LoomCacheWorkStuck
-          expr: loomcache_task_idle_seconds > 600
+          expr: >-
+            loomcache_task_idle_seconds{task!="rebalancing"} > 600
+            or min by (namespace, job, task) (loomcache_task_idle_seconds{task="rebalancing"}) > 600
           for: 5m
           labels:
             severity: warning
           annotations:
-            summary: Replication, a checkpoint, an election or rebalancing has not advanced on a node for 15 minutes.
+            summary: Replication, a checkpoint, an election or rebalancing has not advanced for 15 minutes.
             description: >-
-              Run loomcache-admin check, which names the remedy. If it reports only rebalancing, this node waits for
-              a slow move between other nodes.
+              Run loomcache-admin check, which names the remedy.
         - alert: LoomCacheFrequentElections
           expr: max without (partition) (changes(loomcache_raft_term[10m])) > 5
           for: 15m
