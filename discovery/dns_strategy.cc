@@ -159,4 +159,15 @@ std::optional<Notice> DnsStrategy::TakeNotice() {
   return first;
 }
 
+bool ListsOnlyOtherPods(const std::vector<Endpoint>& endpoints, std::string_view hostname) {
+  const size_t dot = hostname.find('.');
+  if (dot == std::string_view::npos) return false;
+  bool lists_others = false;
+  for (const Endpoint& endpoint : endpoints) {
+    if (endpoint.host.starts_with(hostname)) return false;
+    lists_others = lists_others || endpoint.host.find(hostname.substr(dot)) != std::string::npos;
+  }
+  return lists_others;
+}
+
 }  // namespace discovery

@@ -11,6 +11,7 @@
 #include <optional>
 #include <random>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/lifetime.h"
@@ -85,5 +86,9 @@ class DnsStrategy final : public Strategy {
   std::vector<Notice> notices_;
   base::Lifetime lifetime_;
 };
+
+// Whether DNS lists other pods of the service of `hostname`, but not that pod. The endpoints may be
+// qualified further than `hostname` is.
+bool ListsOnlyOtherPods(const std::vector<Endpoint>& endpoints, std::string_view hostname);
 
 }  // namespace discovery

@@ -154,8 +154,8 @@ void Membership::Tick(uint64_t now_ms) {
   access_.Tick(registry());
   addresses_.Tick(now_ms, cluster_->registry());
   const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable());
-  // Clients are sent to leaders, so a node must not be given a leadership before it lets them in.
-  const bool serves = formed() && definitions_.known() && listening_;
+  // Clients are sent to leaders, so a node must not be given a leadership before they reach it.
+  const bool serves = formed() && definitions_.known() && listening_ && !addresses_.AwaitsOwnName();
   cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));
   liveness_.Tick(now_ms);
   cluster_->Tick(now_ms, shards_[0].state().time.wall_ms);

@@ -14,6 +14,7 @@ namespace server {
 namespace {
 
 constexpr uint64_t kForgetAddressMs = 300'000;
+constexpr uint64_t kAwaitOwnNameMs = 35'000;  // CoreDNS keeps answers for 30 s.
 
 }  // namespace
 
@@ -45,7 +46,8 @@ bool PeerAddresses::Start(raft::NodeId self) {
 
 void PeerAddresses::Tick(uint64_t now_ms, const std::optional<Registry>& registry) {
   now_ms_ = now_ms;
-  Discover(/*hurry=*/!registry);
+  if (started_ms_ == 0) started_ms_ = now_ms;
+  Discover(/*hurry=*/!registry || AwaitsOwnName());
   const size_t expired = std::erase_if(heard_, [this](const auto& entry) {
     if (now_ms_ - entry.second.at_ms < kForgetAddressMs) return false;
     Publish(entry.first, std::nullopt);
@@ -86,6 +88,11 @@ void PeerAddresses::AddSelf(const std::string& host) {
 
 bool PeerAddresses::AllTried() const {
   return discovery_->has_answer() && shards_[0].peers().all_tried();
+}
+
+bool PeerAddresses::AwaitsOwnName() const {
+  return settings_.discovery == DiscoveryKind::kDns && now_ms_ - started_ms_ < kAwaitOwnNameMs &&
+         discovery::ListsOnlyOtherPods(endpoints_, settings_.cluster_announce_hostname);
 }
 
 void PeerAddresses::OnAnnouncement(const Announcement& announcement, const std::string& from) {

@@ -39,6 +39,8 @@ class PeerAddresses {
   // Whether every discovered endpoint has been dialled. Only then can a node with an empty disk
   // conclude that no cluster exists.
   bool AllTried() const;
+  // Whether this node has just started, and clients probably cannot resolve its name yet.
+  bool AwaitsOwnName() const;
 
  private:
   struct Heard {
@@ -58,6 +60,7 @@ class PeerAddresses {
   std::vector<discovery::Endpoint> endpoints_;  // Discovery's, as last published.
   std::vector<discovery::Endpoint> added_;
   std::map<raft::NodeId, Heard> heard_;
+  uint64_t started_ms_ = 0;
   uint64_t now_ms_ = 0;
 };
 

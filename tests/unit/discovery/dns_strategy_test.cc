@@ -73,6 +73,15 @@ struct Fixture {
 
 }  // namespace
 
+TEST_CASE("dns: a pod misses its name only among names of its own service") {
+  const Endpoint other{"cache-10.pods.shop.svc.cluster.local.", 1};
+  const Endpoint own{"cache-1.pods.shop.svc.cluster.local.", 1};
+  CHECK(ListsOnlyOtherPods({other}, "cache-1.pods.shop.svc"));
+  CHECK_FALSE(ListsOnlyOtherPods({other, own}, "cache-1.pods.shop.svc"));
+  CHECK_FALSE(ListsOnlyOtherPods({other}, "cache-1.example.org"));
+  CHECK_FALSE(ListsOnlyOtherPods({other}, ""));
+}
+
 TEST_CASE_FIXTURE(Fixture, "dns: SRV records of the bus port are whom to dial") {
   resolver.srv = Found({{"c-0.cache", 17001}, {"c-1.cache", 17002}, {"", 1}, {"nowhere", 0}});
   CHECK_FALSE(strategy.has_answer());
