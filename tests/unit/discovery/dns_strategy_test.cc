@@ -74,6 +74,7 @@ struct Fixture {
 }  // namespace
 
 TEST_CASE("dns: a pod misses its name only among names of its own service") {
+  using discovery::ListsOnlyOtherPods;
   const Endpoint other{"cache-10.pods.shop.svc.cluster.local.", 1};
   const Endpoint own{"cache-1.pods.shop.svc.cluster.local.", 1};
   CHECK(ListsOnlyOtherPods({other}, "cache-1.pods.shop.svc"));
