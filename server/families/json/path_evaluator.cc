@@ -190,12 +190,12 @@ class Evaluator {
     const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
     const bool widens = alphabet_ == Alphabet::kUnicode && !std::ranges::all_of(text, is_ascii);
     return re2::RE2::PartialMatch({text.data(), text.size()},
-                                  widens ? Widened(*pattern) : *pattern);
+                                  widens ? *Widened(pattern) : *pattern);
   }
 
   // A pattern that is too large for Unicode exhausts the budget, so it gives no wrong answer.
-  const re2::RE2& Widened(const re2::RE2& pattern) {
-    const std::string& source = pattern.pattern();
+  const re2::RE2* Widened(const re2::RE2* pattern) {
+    const std::string& source = pattern->pattern();
     budget_.Spend(source.size() / kBytesPerStep);
     if (wide_patterns_.size() > kMaxWidePatterns) wide_patterns_.clear();
     const auto [entry, is_new] = wide_patterns_.try_emplace(source);
@@ -207,7 +207,7 @@ class Evaluator {
         budget_.Spend(wide != nullptr ? 8 * SizeOf(*wide) : Budget::kUnlimited);
       }
     }
-    return wide != nullptr ? *wide : pattern;
+    return wide != nullptr ? wide.get() : pattern;
   }
 
   // At worst it is the size of the program. A Unicode class has over a thousand instructions, but
