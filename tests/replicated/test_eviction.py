@@ -107,11 +107,17 @@ class Eviction(ThreeNodes):
                 client.call("CONFIG", "SET", "maxmemory", 1)
                 self.refused("^OOM", client, "SET", keys[0], VALUE)
                 self.assertEqual(pipeline(client, "MULTI", "DEL key:1", "UNLINK key:2", "EXEC")[-1], [1, 1])
-                client.call("MULTI")
-                self.refused("^OOM", client, "EVAL", "return redis.call('set', KEYS[1], 1)", 1, keys[0])
-                self.refused("^EXECABORT", client, "EXEC")
                 client.call("BLPOP", "absent", 0.3)  # The nodes announce their limits meanwhile.
                 client.call("CONFIG", "SET", "maxmemory", 0)
+
+    def test_a_full_leader_queues_no_script_that_may_write(self) -> None:
+        self.start_cache("noeviction", 1)
+        client = self.connect(self.fleet.master())
+        pipeline(client, "SET key 1", "CONFIG SET maxmemory 1")
+        self.refused("^OOM", client, "SET", "key", 2)
+        client.call("MULTI")
+        self.refused("^OOM", client, "EVAL", "return redis.call('set', KEYS[1], 2)", 1, "key")
+        self.refused("^EXECABORT", client, "EXEC")
 
     def test_a_lower_limit_evicts_little_more_than_it_must(self) -> None:
         client = self.start_cache("allkeys-lru", 16)
