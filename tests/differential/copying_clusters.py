@@ -109,6 +109,19 @@ class FromLoomCache(Copying):
         self.assert_same(old, new)
         self.assert_same_extras(old, new)
 
+    def test_keys_keep_their_tags(self) -> None:
+        old, new, scanned, redis = self.loomcache(), self.loomcache(), self.loomcache(), self.redis()
+        run(old, "SET before 1", "CACHE.TAG before t", "SET overwritten 1", "CACHE.TAG overwritten t")
+        to_new, to_redis = self.follow(old, new), self.follow(old, redis)
+        run(old, "SET overwritten 2", "MULTI", "INCR after", "CACHE.TAG after t u", "EXEC")
+        to_new.finish()
+        self.assertIn("without their tags", to_redis.finish())
+        self.assert_same(old, redis)
+        self.copy(old, scanned, "--scan").ends()
+        for node in new, scanned:
+            self.assertEqual(run(node, "CACHE.TAGS before", "CACHE.TAGS overwritten", "CACHE.TAGS after"),
+                             [[b"t"], [], [b"t", b"u"]])
+
     def test_a_cluster_whose_leaders_change(self) -> None:
         old, new = self.loomcache_cluster(FORWARDING), self.redis()
         run(old[0], *COUNTERS)

@@ -27,7 +27,6 @@ int Applier::Load(const ScratchFile& snapshot, const std::string& name) {
     const uint64_t percent = 100 * static_cast<uint64_t>(batch.back().offset) / snapshot.size();
     std::erase_if(
         batch, [&](const Command& command) { return !slots_.ContainsKey(command.keys[0].name); });
-    for (Command& command : batch) command.tags.clear();  // The stream would not keep them current.
     Replace(batch);
     report_.Progress(std::to_string(percent) + " % of " + name);
   });
@@ -100,6 +99,7 @@ bool Applier::Admits(const Command& command, bool is_lagging) {
     if (!source_.is_loomcache()) report_.Stop(diverged_ + kBeginAnew);
     return false;
   }
+  if (command.Is({"cache.tag"}) && !keyspace_.TakesTags(command.keys[0])) return false;
   if (!repairs_.Admits(command)) return false;
   // Redis 6 sends times to live, which the lag would prolong.
   if ((command.was_relative && is_lagging) || HasAny(report_.failed, command.keys) ||

@@ -10,6 +10,7 @@
 #include "server/call/command.h"
 #include "server/call/command_names.h"
 #include "server/call/key_positions.h"
+#include "server/interop/tags_message.h"
 #include "tools/copier/report.h"
 
 namespace copier {
@@ -220,6 +221,10 @@ bool CommandStream::Take(Words words, int64_t start, int64_t end, int64_t now_ms
                          std::vector<Command>& out) {
   parsed_ = start;
   words[0] = base::ToLower(words[0]);
+  if (words[0] == "ping") {
+    const std::vector<std::string_view> tagging = server::CommandOfTagsMessage(words.back());
+    if (!tagging.empty()) words = Words(tagging.begin(), tagging.end());
+  }
   if (words[0] == "select") {
     const std::optional<int> database = CountAt(words, 1);
     if (!database) return false;

@@ -18,7 +18,7 @@ std::vector<Reply> Keyspace::Write(std::span<const Command> commands) {
   if (report_.stopped()) return {};
   Result<std::vector<Reply>> replies = target_.Apply(commands);
   if (!report_.Check(replies)) return {};
-  if (takes_tags_) Tag(commands, *replies);
+  Tag(commands, *replies);
   return std::move(*replies);
 }
 
@@ -41,7 +41,7 @@ void Keyspace::Tag(std::span<const Command> commands, std::span<Reply> replies) 
   std::vector<size_t> indexes;
   for (size_t index = 0; index < commands.size(); ++index) {
     const Command& command = commands[index];
-    if (command.tags.empty() || replies[index].is_error()) continue;
+    if (command.tags.empty() || replies[index].is_error() || !TakesTags(command.keys[0])) continue;
     taggings.push_back({command.database, OnKey(command.keys[0], "cache.tag", command.tags).words});
     indexes.push_back(index);
   }
@@ -49,13 +49,21 @@ void Keyspace::Tag(std::span<const Command> commands, std::span<Reply> replies) 
   if (!report_.Check(results)) return;
   for (size_t at = 0; at < indexes.size(); ++at) {
     const Reply& result = (*results)[at];
-    if (!result.is_error()) continue;
-    if (!result.text.starts_with("ERR unknown command")) {
+    if (result.is_error())
       replies[indexes[at]] = ErrorReply("its tags are refused: " + result.text);
-    } else if (std::exchange(takes_tags_, false)) {
-      Warn("the new server lacks CACHE.TAG, so the keys are copied without their tags");
-    }
   }
+}
+
+bool Keyspace::TakesTags(const Key& key) {
+  if (takes_tags_) return *takes_tags_;
+  if (report_.stopped()) return false;
+  const std::vector<KeyCommand> question = {{key.database, OnKey(key, "cache.tags").words}};
+  const Result<std::vector<Reply>> answers = target_.Run(question);
+  if (!report_.Check(answers)) return false;
+  takes_tags_ = !answers->front().text.starts_with("ERR unknown command");
+  if (!*takes_tags_)
+    Warn("the new server lacks CACHE.TAG, so the keys are copied without their tags");
+  return *takes_tags_;
 }
 
 std::vector<Reply> Keyspace::Require(const std::vector<KeyCommand>& commands) {

@@ -35,6 +35,8 @@ class Keyspace {
   void Scan(int database,
             base::FunctionRef<void(const Words& names)> visit);  // At least once each.
   void InstallLibraries(const server::LibraryCodes& wanted);
+  // The first call asks the server for the tags of `key`, and warns if it knows no tags.
+  bool TakesTags(const Key& key);
 
   Target& target() { return target_; }
 
@@ -47,7 +49,7 @@ class Keyspace {
   Report& report_;
   const bool is_shared_;
   ScratchTable claimed_;
-  bool takes_tags_ = true;
+  std::optional<bool> takes_tags_;
   server::LibraryCodes installed_;
 };
 

@@ -44,6 +44,7 @@ Result<Source> Source::Open(const client::Url& url) {
   const Result<Info> info = source.AskInfo(url.address, "default");
   if (!info) return tl::unexpected(info.error());
   source.is_loomcache_ = info->contains("loomcache_version");
+  source.has_tags_ = source.is_loomcache_ && !Field(*info, "loomcache_version").starts_with("0.1.");
   source.is_one_redis_ = source.is_loomcache_ && AskSetting(source.connections_.at(url.address),
                                                             "cluster-standalone") == "yes";
   source.is_cluster_ = Field(*info, "cluster_enabled") == "1";
@@ -261,8 +262,9 @@ Result<Values> Source::ReadValues(const Address& master, std::span<const Key> ke
   const auto ask_outside = [&] { return is_loomcache_ ? AskInfo(master, "replication") : Info(); };
   const Result<Info> earlier = ask_outside();
   if (!earlier) return tl::unexpected(earlier.error());
-  Result<std::vector<Reply>> answers =
-      AskEach(master, keys, {Words{"dump"}, Words{has_pexpiretime_ ? "pexpiretime" : "pttl"}});
+  std::vector<Words> questions = {Words{"dump"}, Words{has_pexpiretime_ ? "pexpiretime" : "pttl"}};
+  if (has_tags_) questions.push_back({"cache.tags"});
+  Result<std::vector<Reply>> answers = AskEach(master, keys, questions);
   if (!answers) return tl::unexpected(answers.error());
   const Result<Info> later = ask_outside();
   if (!later) return tl::unexpected(later.error());
@@ -271,16 +273,19 @@ Result<Values> Source::ReadValues(const Address& master, std::span<const Key> ke
       .after = PositionIn(is_loomcache_ ? *later : client::ParseInfo(answers->back().text))};
   const int64_t base_ms = has_pexpiretime_ ? 0 : UnixMs();
   for (size_t at = 0; at < keys.size(); ++at) {
-    Reply& payload = (*answers)[2 * at + 1];
-    const Reply& expiry = (*answers)[2 * at + 2];
-    if (payload.is_error() || expiry.is_error()) {
-      values.errors[keys[at]] = payload.is_error() ? payload.text : expiry.text;
+    const auto own = std::span(*answers).subspan(1 + at * questions.size(), questions.size());
+    Reply& payload = own[0];
+    const Reply& expiry = own[1];
+    if (const auto error = std::ranges::find_if(own, &Reply::is_error); error != own.end()) {
+      values.errors[keys[at]] = error->text;
     } else if (payload.is_null() || expiry.integer == -2) {
       values.commands.push_back(OnKey(keys[at], "del"));
     } else {
       const int64_t deadline_ms =
           expiry.integer == -1 ? 0 : std::min(expiry.integer, INT64_MAX - base_ms) + base_ms;
       values.commands.push_back(Restore(keys[at], std::move(payload.text), deadline_ms));
+      if (!has_tags_) continue;
+      for (const Reply& tag : own[2].elements) values.commands.back().tags.push_back(tag.text);
     }
   }
   return values;

@@ -72,6 +72,7 @@ class Source {
   bool is_one_redis_ = false;
   bool is_cluster_ = false;
   bool has_pexpiretime_ = false;
+  bool has_tags_ = false;
   bool needs_master_ = false;
   std::string replication_id_;
   std::vector<Address> known_;
