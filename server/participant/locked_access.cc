@@ -1,6 +1,7 @@
 #include "server/participant/locked_access.h"
 
 #include <algorithm>
+#include <cassert>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -240,6 +241,8 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
   return reply;
 }
 
+// Admission has left room for a whole transaction in the entry, and Participant has checked the
+// memory limit before the decision. So no command is refused for its size.
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
   CommandServices& services = partition.services();
   std::vector<std::string> replies;
@@ -257,6 +260,9 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       resp::Writer writer(reply, work.resp_version);
       const uint64_t began = ReadTicks();
       partition.Execute(request, writer);
+      // The client of such an MSET may have been told OK already.
+      assert(work.commands.size() > 1 || !request.command->Has(kBlindWrite) ||
+             args.size() % 2 == 0 || reply == commands::OkReply());
       services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);
       const size_t total = reply_bytes + reply.size();
       if (PassesMemoryStep(reply_bytes, total) && !services.HasMemory(kBufferCopies * total))
