@@ -32,6 +32,7 @@ namespace server {
 struct IndexingMark {
   uint64_t filled_ms = 0;  // When the replica was last seen loading, or copying its leader's keys.
   bool pending = false;    // It has yet to index those keys.
+  uint64_t progress = 0;   // See Upkeep::progress.
 };
 
 class PartitionHost final : private PartitionOwner {

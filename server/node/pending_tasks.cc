@@ -44,6 +44,8 @@ ShardTasks TasksOf(Shard& shard) {
           shard.stats().checkpoints.total() + host.checkpoints().progress().keys;
       found.tasks.push_back({PendingTask::kCheckpoint, report.id, progress});
     }
+    if (host.indexing.progress != 0)
+      found.tasks.push_back({PendingTask::kIndexing, report.id, host.indexing.progress});
   }
   return found;
 }

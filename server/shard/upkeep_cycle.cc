@@ -52,11 +52,13 @@ void UpkeepCycle::RunSlice() {
 
 bool UpkeepCycle::Work(PartitionHost& host, const DefinitionSet& definitions) {
   if (IsBeingFilled(host)) host.indexing.filled_ms = loop_.monotonic_ms();
+  host.indexing.progress = 0;
   if (!HasSlots(host) || !host.partition().started()) return false;
   const Upkeep upkeep{.services = *services_,
                       .partition = host.partition(),
                       .definitions = definitions,
-                      .may_grow = loop_.shared().memory.pressure < MemoryPressure::kCritical};
+                      .may_grow = loop_.shared().memory.pressure < MemoryPressure::kCritical,
+                      .progress = host.indexing.progress};
   bool has_more = false;
   for (const Family* family : AllFamilies()) {
     if (family->upkeep != nullptr && family->upkeep(upkeep)) has_more = true;

@@ -179,6 +179,19 @@ class Servers(unittest.TestCase):
         node.call("CONFIG", "SET", "maxmemory", "4mb")
         until(lambda: "memory-exceeded" in codes(node), "the finding")
 
+    def test_an_index_that_has_no_memory_to_grow_is_a_finding(self) -> None:
+        [node] = self.start(1, "--appendonly", "no", "--save", "")
+        client = self.enterContext(resp.Connection(node.port, timeout=WAIT_SECONDS))
+        for number in range(600):
+            client.call("HSET", number, "text", "word", "padding", "x" * 100_000)
+        client.call("FT.CREATE", "built", "SCHEMA", "text", "TEXT")
+        client.call("CONFIG", "SET", "maxmemory-process", "48mb")
+        until(lambda: "memory-exceeded" in codes(node), "the lack of memory")
+        client.call("FT.CREATE", "paused", "SCHEMA", "text", "TEXT")
+        until(lambda: "indexing-stuck" in codes(node), "the finding")
+        client.call("CONFIG", "SET", "maxmemory-process", 0)
+        until(lambda: "indexing-stuck" not in codes(node), "the end of the build")
+
     def check_whole_cluster(self, view: str) -> list[server.Server]:
         first, second, third = nodes = self.start(3, "--cluster-view", view)
         # The first replica is the preferred leader. One Redis leaves partition 0 where it is.

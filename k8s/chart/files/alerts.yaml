@@ -108,7 +108,7 @@ groups:
     labels:
       severity: warning
     annotations:
-      summary: Replication, a checkpoint, an election or rebalancing has not advanced for 15 minutes.
+      summary: Replication, a checkpoint, indexing, an election or rebalancing has not advanced for 15 minutes.
       description: Run loomcache-admin check, which names the remedy.
   - alert: LoomCacheFrequentElections
     expr: max without (partition) (changes(loomcache_raft_term[10m])) > 5

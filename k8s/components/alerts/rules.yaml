@@ -129,7 +129,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: Replication, a checkpoint, an election or rebalancing has not advanced for 15 minutes.
+            summary: Replication, a checkpoint, indexing, an election or rebalancing has not advanced for 15 minutes.
             description: >-
               Run loomcache-admin check, which names the remedy.
         - alert: LoomCacheFrequentElections

@@ -2,6 +2,8 @@
 // tick, and then in short slices between commands for as long as work is left.
 #pragma once
 
+#include <cstdint>
+
 #include "server/commands/api/services.h"
 
 namespace server {
@@ -11,6 +13,8 @@ struct Upkeep {
   Partition& partition;
   const DefinitionSet& definitions;
   bool may_grow;  // False: the process is short of memory.
+  // Unfinished work adds a number here that is not 0, and that changes when the work advances.
+  uint64_t& progress;
 };
 
 }  // namespace server

@@ -27,7 +27,7 @@ struct ReplicaFacts {
 
 // Work that a node has yet to finish. See ProgressWatch.
 struct PendingTask {
-  enum Kind : uint64_t { kReplication, kCheckpoint, kControlElection, kRebalancing };
+  enum Kind : uint64_t { kReplication, kCheckpoint, kControlElection, kRebalancing, kIndexing };
 
   uint64_t kind = kReplication;
   uint64_t partition = 0;
@@ -38,7 +38,7 @@ struct PendingTask {
 };
 
 inline constexpr std::string_view kTaskWords[] = {"replication", "checkpoint", "control-election",
-                                                  "rebalancing"};
+                                                  "rebalancing", "indexing"};
 
 // A node's report on itself. A limit, port or time of 0 means that there is none.
 struct NodeFacts {

@@ -83,6 +83,9 @@ constexpr NodeRule kNodeRules[] = {
     {"checkpoint-stuck", Severity::kWarning, IsStuckIn<PendingTask::kCheckpoint>,
      "A checkpoint on % has not advanced for over 30 seconds.", "",
      "Check the disk of %, and move its leaders away with loomcache-admin failover %."},
+    {"indexing-stuck", Severity::kWarning, IsStuckIn<PendingTask::kIndexing>,
+     "The build of a search index on % has not advanced for over 30 seconds.", "",
+     "A build pauses while memory is short, so raise maxmemory-process on %, or drop the index."},
     {"control-stuck", Severity::kWarning, IsStuckIn<PendingTask::kControlElection>,
      "The control group, which heals the cluster, has had no leader for over 30 seconds according "
      "to %.",

@@ -36,7 +36,8 @@ class LiveIndex {
     return is_built() && order_.empty() && !table_->NextExpired(now_ms);
   }
   size_t backlog() const { return order_.size(); }  // Changed keys.
-  size_t CountUnscanned() const;                    // An estimate, and 0 only if it is built.
+  size_t scanned() const { return scanned_; }
+  size_t CountUnscanned() const;  // An estimate, and 0 only if it is built.
   size_t memory_bytes() const { return table_->memory_bytes() + backlog_bytes_; }
 
   const IndexDefinition& definition() const { return definition_; }

@@ -47,7 +47,10 @@ bool KeepUp(const Upkeep& upkeep) {
   ReplicaIndexes* indexes =
       ReplicaIndexes::Follow(upkeep.partition.keyspace(), upkeep.definitions, now_ms);
   if (indexes == nullptr) return false;
-  for (const auto& index : indexes->all()) WatchIdleTime(upkeep, *index, now_ms);
+  for (const auto& index : indexes->all()) {
+    WatchIdleTime(upkeep, *index, now_ms);
+    if (!index->is_built()) upkeep.progress += 1 + index->scanned();
+  }
   return indexes->Advance(now_ms, kUpkeepWork, upkeep.may_grow);
 }
 

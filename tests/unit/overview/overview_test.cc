@@ -167,6 +167,7 @@ TEST_CASE("overview: a report that is cut is refused, unless it ends where one o
 TEST_CASE("overview: a task is stuck after 30 seconds without progress, and until it advances") {
   for (const auto& [kind, code] : {std::pair(PendingTask::kReplication, "replication-stuck"),
                                    std::pair(PendingTask::kCheckpoint, "checkpoint-stuck"),
+                                   std::pair(PendingTask::kIndexing, "indexing-stuck"),
                                    std::pair(PendingTask::kControlElection, "control-stuck")}) {
     Trio trio;
     ProgressWatch watch;
