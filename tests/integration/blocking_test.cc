@@ -58,7 +58,10 @@ TEST_CASE("blocking: an element is not given to a client that has left") {
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
   REQUIRE(server.WaitReady());
   Client client(server.port());
-  { const Waiter gone(server.port(), "BLPOP list 0"); }
+  {
+    const Waiter gone(server.port(), "BLPOP list 0");
+    REQUIRE(Waiting(client, 1));
+  }
   REQUIRE(Waiting(client, 0));
   CHECK(client.Call({"RPUSH", "list", "a"}) == "1");
   CHECK(client.Call({"LLEN", "list"}) == "1");
@@ -80,8 +83,7 @@ TEST_CASE("blocking: CLIENT UNBLOCK ends it, as if time had run out or with an e
   Client client(server.port());
   for (const bool with_error : {false, true}) {
     Waiter waiter(server.port(), "CLIENT ID\r\nBLPOP list 0");
-    const std::string id_line =
-        waiter.raw.Read(4);  // ":12\r" or the start of a longer id; the rest is read later.
+    const std::string id_line = waiter.raw.ReadReply();
     REQUIRE(Waiting(client, 1));
     const std::string id = id_line.substr(1, id_line.find('\r') - 1);
     std::vector<std::string> unblock = {"CLIENT", "UNBLOCK", id};
@@ -89,9 +91,7 @@ TEST_CASE("blocking: CLIENT UNBLOCK ends it, as if time had run out or with an e
     CHECK(client.Call(unblock) == "1");
     const std::string expected =
         with_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n" : "*-1\r\n";
-    std::string got = waiter.raw.Read(expected.size());
-    if (got.size() > expected.size() || got.front() == '\n') got.erase(0, 1);
-    CHECK(expected.starts_with(got));
+    CHECK(waiter.Take(expected) == expected);
     CHECK(client.Call({"CLIENT", "UNBLOCK", id}) == "0");
   }
 }

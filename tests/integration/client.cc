@@ -127,6 +127,23 @@ std::string RawClient::Read(size_t bytes, milliseconds limit) {
   return text;
 }
 
+std::string RawClient::ReadUntil(std::string_view end) {
+  std::string text;
+  while (!text.ends_with(end)) {
+    const std::string byte = Read(1);
+    if (byte.empty()) break;
+    text += byte;
+  }
+  return text;
+}
+
+std::string RawClient::ReadReply() {
+  std::string reply = ReadUntil("\r\n");
+  if (reply.starts_with('$') && !reply.starts_with("$-"))
+    reply += Read(std::stoul(reply.substr(1)) + 2);
+  return reply;
+}
+
 std::string RawClient::ReadToEnd(milliseconds limit) { return Read(SIZE_MAX, limit); }
 
 void RawClient::FinishSending() { shutdown(socket_, SHUT_WR); }

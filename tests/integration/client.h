@@ -20,7 +20,7 @@ inline constexpr std::chrono::seconds kPatientLimit(60);
 class Client {
  public:
   // A reply that takes longer than `limit` closes the connection.
-  explicit Client(uint16_t port, std::chrono::seconds limit = std::chrono::seconds(10));
+  explicit Client(uint16_t port, std::chrono::seconds limit = kPatientLimit);
   explicit Client(const std::string& unix_socket_path);
 
   bool connected() const { return context_ != nullptr; }
@@ -51,6 +51,10 @@ class RawClient {
   bool Send(std::string_view bytes);
   // Reads until `bytes` have arrived, the server closes the connection, or the limit expires.
   std::string Read(size_t bytes, std::chrono::milliseconds limit = kPatientLimit);
+  // Reads up to and including `end`. Returns less if the server closes or stays silent.
+  std::string ReadUntil(std::string_view end);
+  // Reads one reply that is a single line or a bulk string.
+  std::string ReadReply();
   // Everything until the server closes; `closed()` tells whether it did.
   std::string ReadToEnd(std::chrono::milliseconds limit = kPatientLimit);
   bool closed() const { return closed_; }

@@ -38,9 +38,8 @@ std::string WriteUntilRefused(Client& client, int& acknowledged) {
 }
 
 void CheckAll(Client& client, int acknowledged) {
-  for (int i = 0; i < acknowledged; ++i) {
-    REQUIRE(client.Call({"GET", "key" + std::to_string(i)}) == Value(i));
-  }
+  for (int i = 0; i < acknowledged; ++i) client.Append({"GET", "key" + std::to_string(i)});
+  for (int i = 0; i < acknowledged; ++i) REQUIRE(client.Receive() == Value(i));
 }
 
 ServerProcess::Options OptionsFor(const TinyDisk& disk) {
@@ -90,7 +89,7 @@ TEST_CASE("btrfs: a full disk refuses writes instead of keeping clients waiting"
   std::filesystem::create_directory(disk.data());
   ServerProcess server(OptionsFor(disk));
   REQUIRE(server.WaitReady());
-  Client client(server.port());
+  Client client(server.port(), /*limit=*/std::chrono::seconds(10));
   int acknowledged = 0;
   REQUIRE(client.Call({"SET", "key0", Value(0)}) == "OK");
   disk.Fill();
@@ -113,7 +112,7 @@ TEST_CASE("disk: what was admitted before a full one was noticed is answered wit
   std::filesystem::create_directory(disk.data());
   ServerProcess server(OptionsFor(disk));
   REQUIRE(server.WaitReady());
-  Client client(server.port());
+  Client client(server.port(), /*limit=*/std::chrono::seconds(10));
   REQUIRE(client.Call({"SET", "before", "full"}) == "OK");
   disk.Fill();
   constexpr int kWrites = 4000;  // 16 MB

@@ -28,6 +28,11 @@ void Expect(RawClient& client, const std::string& line, const std::string& expec
   CHECK(client.Read(expected.size()) == expected);
 }
 
+void UseResp3(RawClient& client) {
+  Expect(client, "HELLO 3\r\nPING", "%7\r\n");
+  client.ReadUntil("+PONG\r\n");
+}
+
 }  // namespace
 
 TEST_CASE("listening: messages reach channels and patterns on all threads, and are counted") {
@@ -57,8 +62,7 @@ TEST_CASE("listening: in a transaction a message leaves in its turn") {
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoListeners});
   REQUIRE(server.WaitReady());
   RawClient listener(server.port());
-  Expect(listener, "HELLO 3", "%7\r\n");
-  listener.Read(10'000, std::chrono::milliseconds(100));
+  UseResp3(listener);
   Expect(listener, "SUBSCRIBE news", ">3\r\n" + Bulk("subscribe") + Bulk("news") + ":1\r\n");
   Client writer(server.port());
   CHECK(writer.Call({"MULTI"}) == "OK");
@@ -74,8 +78,7 @@ TEST_CASE("listening: copies that a client keeps are called out of date, once") 
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoListeners});
   REQUIRE(server.WaitReady());
   RawClient reader(server.port());
-  Expect(reader, "HELLO 3", "%7\r\n");
-  reader.Read(10'000, std::chrono::milliseconds(100));
+  UseResp3(reader);
   Expect(reader, "CLIENT TRACKING ON", "+OK\r\n");
   Expect(reader, "GET key", "_\r\n");
   Client writer(server.port());
@@ -95,8 +98,7 @@ TEST_CASE("listening: whoever keeps copies of more keys than are remembered is t
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = arguments});
   REQUIRE(server.WaitReady());
   RawClient reader(server.port());
-  Expect(reader, "HELLO 3", "%7\r\n");
-  reader.Read(10'000, std::chrono::milliseconds(100));
+  UseResp3(reader);
   Expect(reader, "CLIENT TRACKING ON", "+OK\r\n");
   Expect(reader, "MGET a b", "*2\r\n_\r\n_\r\n");
   const std::string forgotten = ">2\r\n" + Bulk("invalidate") + "*1\r\n" + Bulk("?");

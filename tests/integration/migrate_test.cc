@@ -75,6 +75,7 @@ TEST_CASE(
   }));
   Client other(target.port());
   REQUIRE(other.Call({"AUTH", "secret"}) == "OK");
+  REQUIRE(integration::WaitFor([&] { return other.Call({"PING"}) == "PONG"; }));
 
   client.Call({"SET", "key", "here"});
   CHECK(client.Call(MigrateTo(target, "key")).find("NOAUTH") != std::string::npos);

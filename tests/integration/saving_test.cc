@@ -145,7 +145,8 @@ TEST_CASE("saving: changes of one key bring about a save point") {
   REQUIRE(server.WaitReady());
   {
     Client client(server.port());
-    for (int i = 1; i <= 200; ++i) REQUIRE(client.Call({"INCR", "counter"}) == std::to_string(i));
+    // Any further change could come after the checkpoint, and would not cause another.
+    for (int i = 1; i <= 100; ++i) REQUIRE(client.Call({"INCR", "counter"}) == std::to_string(i));
     REQUIRE(
         WaitFor([&] { return PersistenceField(client, "rdb_changes_since_last_save") == "0"; }));
     REQUIRE(WaitFor([&] { return PersistenceField(client, "rdb_bgsave_in_progress") == "0"; }));
@@ -153,5 +154,5 @@ TEST_CASE("saving: changes of one key bring about a save point") {
   server.Kill();
   server.Start();
   REQUIRE(server.WaitReady());
-  CHECK(Client(server.port()).Call({"GET", "counter"}) == "200");
+  CHECK(Client(server.port()).Call({"GET", "counter"}) == "100");
 }

@@ -19,11 +19,11 @@ namespace integration {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-bool WaitFor(const std::function<bool()>& condition, milliseconds limit) {
+bool WaitFor(const std::function<bool()>& condition, milliseconds limit, milliseconds pause) {
   const auto deadline = steady_clock::now() + limit;
   while (!condition()) {
     if (steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(milliseconds(10));
+    std::this_thread::sleep_for(pause);
   }
   return true;
 }

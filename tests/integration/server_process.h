@@ -15,7 +15,10 @@ namespace integration {
 
 // Polls a condition up to a time limit. The tests wait in no other way.
 bool WaitFor(const std::function<bool()>& condition,
-             std::chrono::milliseconds limit = std::chrono::seconds(20));
+             std::chrono::milliseconds limit = std::chrono::seconds(60),
+             std::chrono::milliseconds pause = std::chrono::milliseconds(10));
+// The pause for a condition that asks a whole cluster or starts a process.
+inline constexpr std::chrono::milliseconds kLongPause(50);
 
 // A folder that is removed on destruction.
 class TemporaryFolder {

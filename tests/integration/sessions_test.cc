@@ -218,7 +218,7 @@ TEST_CASE("sessions: timeout closes idle clients, but none that waits or listens
   CHECK(idle.closed());
   CHECK(single.Call({"PUBLISH", "channel", "message"}) == "1");
   CHECK(single.Call({"RPUSH", "list", "value"}) == "1");
-  CHECK(blocked.Read(28) == "*2\r\n$4\r\nlist\r\n$5\r\nvalue\r\n");
+  CHECK(blocked.ReadUntil("value\r\n") == "*2\r\n$4\r\nlist\r\n$5\r\nvalue\r\n");
 }
 
 TEST_CASE("sessions: a node ends in order while some of its clients are idle and some are busy") {

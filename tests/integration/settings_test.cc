@@ -315,7 +315,7 @@ TEST_CASE("settings: maxmemory-clients ends the largest client, unless it must s
   RawClient kept(server.port());
   const std::string unfinished = "*2\r\n$4\r\nECHO\r\n$9000000\r\n";
   CHECK(kept.Send("CLIENT NO-EVICT ON\r\n" + unfinished + std::string(5 << 20, 'x')));
-  CHECK(large.Send(unfinished + std::string(4 << 20, 'x')));
+  large.Send(unfinished + std::string(4 << 20, 'x'));  // It may be evicted before the last byte.
   large.ReadToEnd();
   CHECK(large.closed());
   CHECK(InfoField(client, "evicted_clients") == "1");

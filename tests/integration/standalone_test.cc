@@ -5,6 +5,7 @@
 #include <csignal>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -29,6 +30,15 @@ std::vector<std::string> With(std::vector<std::string> base, const std::vector<s
   return base;
 }
 
+// Sets `key` with a short TTL, and repeats that with a longer one until `in_time` returns true.
+bool SetBriefly(Client& client, const std::string& key, const std::function<bool()>& in_time) {
+  for (int ttl_ms = 100; ttl_ms < 30'000; ttl_ms *= 2) {
+    REQUIRE(client.Call({"SET", key, "v", "PX", std::to_string(ttl_ms)}) == "OK");
+    if (in_time()) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 TEST_CASE("standalone: what was acknowledged is there after kill -9") {
@@ -39,8 +49,9 @@ TEST_CASE("standalone: what was acknowledged is there after kill -9") {
     Client client(server.port());
     for (int i = 0; i < 500; ++i) {
       const std::string n = std::to_string(i);
-      REQUIRE(client.Call({"SET", "key" + n, "value" + n}) == "OK");
+      client.Append({"SET", "key" + n, "value" + n});
     }
+    for (int i = 0; i < 500; ++i) REQUIRE(client.Receive() == "OK");
     CHECK(client.Call({"RPUSH", "list", "a", "b", "c"}) == "3");
     CHECK(client.Call({"SADD", "set", "m"}) == "1");
     CHECK(client.Call({"HSET", "hash", "f", "v"}) == "1");
@@ -178,8 +189,10 @@ TEST_CASE("standalone: MULTI is atomic, WATCH sees other clients, errors abort")
   CHECK(client.Call({"GET", "n"}) == "2");
 
   // A watched key that has expired has changed, even if the transaction touches no key.
-  CHECK(client.Call({"SET", "brief", "v", "PX", "10"}) == "OK");
-  CHECK(client.Call({"WATCH", "brief"}) == "OK");
+  REQUIRE(SetBriefly(client, "brief", [&] {
+    return client.Call({"UNWATCH"}) == "OK" && client.Call({"WATCH", "brief"}) == "OK" &&
+           client.Call({"EXISTS", "brief"}) == "1";
+  }));
   CHECK(WaitFor([&] { return other.Call({"EXISTS", "brief"}) == "0"; }));
   CHECK(client.Call({"MULTI"}) == "OK");
   CHECK(client.Call({"PING"}) == "QUEUED");
@@ -251,9 +264,13 @@ TEST_CASE("standalone: keys expire, by reading and by themselves") {
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kInMemory});
   REQUIRE(server.WaitReady());
   Client client(server.port());
-  CHECK(client.Call({"SET", "k", "v", "PX", "100"}) == "OK");
-  CHECK(client.Call({"GET", "k"}) == "v");
-  CHECK(WaitFor([&] { return client.Call({"GET", "k"}) == "(nil)"; }, std::chrono::seconds(2)));
+  REQUIRE(SetBriefly(client, "k", [&] { return client.Call({"GET", "k"}) == "v"; }));
+  const std::chrono::milliseconds left(std::stoll(client.Call({"PTTL", "k"})));
+  CHECK(WaitFor(
+      [&] {
+        return client.Call({"GET", "k"}) == "(nil)";
+      },
+      left + std::chrono::seconds(2)));
   CHECK(client.Call({"TTL", "k"}) == "-2");
 
   for (int i = 0; i < 100; ++i) {
@@ -404,8 +421,7 @@ TEST_CASE("standalone: RESP3 has its own nil, maps and doubles, and HELLO 2 goes
   CHECK(client.Read(1) == "%");
   // The length of HELLO's reply depends on the version, so read up to a marker.
   REQUIRE(client.Send("ECHO end\r\n"));
-  std::string hello;
-  REQUIRE(WaitFor([&] { return (hello += client.Read(1)).ends_with("$3\r\nend\r\n"); }));
+  const std::string hello = client.ReadUntil("$3\r\nend\r\n");
   CHECK(hello.find("$5\r\nproto\r\n:3\r\n") != std::string::npos);
 
   REQUIRE(client.Send("GET none\r\nHSET h f v\r\nHGETALL h\r\nZADD z 1.5 m\r\nZSCORE z m\r\n"));
@@ -415,9 +431,8 @@ TEST_CASE("standalone: RESP3 has its own nil, maps and doubles, and HELLO 2 goes
   REQUIRE(client.Send("HELLO 2\r\n"));
   CHECK(client.Read(1) == "*");
   REQUIRE(client.Send("HELLO 4\r\n"));
-  REQUIRE(WaitFor([&] {
-    return (hello += client.Read(1)).ends_with("-NOPROTO unsupported protocol version\r\n");
-  }));
+  const std::string refusal = "-NOPROTO unsupported protocol version\r\n";
+  CHECK(client.ReadUntil(refusal).ends_with(refusal));
 }
 
 TEST_CASE("standalone: a password is asked for before anything else") {
@@ -430,6 +445,7 @@ TEST_CASE("standalone: a password is asked for before anything else") {
   CHECK(client.Call({"GET", "k"}) == "-NOAUTH Authentication required.");
   CHECK(client.Call({"AUTH", "wrong"}).starts_with("-WRONGPASS"));
   CHECK(client.Call({"AUTH", "secret"}) == "OK");
+  REQUIRE(WaitFor([&] { return client.Call({"PING"}) == "PONG"; }));
   CHECK(client.Call({"SET", "k", "v"}) == "OK");
 }
 
