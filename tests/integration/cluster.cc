@@ -69,22 +69,18 @@ std::string Cluster::LogOf(uint16_t port) const {
   return text.str();
 }
 
-bool Cluster::IsOk(uint16_t port) const {
-  return Client(port).Call({"CLUSTER", "INFO"}).find("cluster_state:ok") != std::string::npos;
-}
-
 // cluster_state is already "ok" when the first partition has a leader.
 bool Cluster::WaitOk() const {
   return WaitFor(
       [this] {
         for (const uint16_t port : ports()) {
-          if (!IsOk(port)) return false;
           const std::string info = Client(port).Call({"CLUSTER", "INFO"});
+          if (info.find("cluster_state:ok") == std::string::npos) return false;
           if (info.find("cluster_slots_ok:16384") == std::string::npos) return false;
         }
         return true;
       },
-      std::chrono::seconds(60));
+      kPatientLimit, kLongPause);
 }
 
 std::vector<SlotRange> Cluster::Slots(uint16_t port) {
@@ -107,21 +103,34 @@ std::vector<SlotRange> Cluster::Slots(uint16_t port) {
   return ranges;
 }
 
-uint16_t Cluster::LeaderOf(uint16_t slot, uint16_t ask) {
-  for (const SlotRange& range : Slots(ask)) {
+uint16_t Cluster::LeaderOf(uint16_t slot, uint16_t ask) { return LeaderIn(Slots(ask), slot); }
+
+uint16_t Cluster::LeaderIn(const std::vector<SlotRange>& ranges, uint16_t slot) {
+  for (const SlotRange& range : ranges) {
     if (slot >= range.first && slot <= range.last) return range.ports.front();
   }
   return 0;
 }
 
 std::string Cluster::Call(const std::vector<std::string>& command) {
+  return ClusterClient(ports()).Call(command);
+}
+
+std::string ClusterClient::CallAt(uint16_t port, const std::vector<std::string>& command) {
+  Client& client = clients_.try_emplace(port, port).first->second;
+  std::string reply = client.Call(command);
+  if (!client.connected()) clients_.erase(port);
+  return reply;
+}
+
+std::string ClusterClient::Call(const std::vector<std::string>& command) {
   std::string reply;
   WaitFor([&] {
-    for (const uint16_t port : ports()) {
-      reply = Client(port).Call(command);
+    for (const uint16_t port : ports_) {
+      reply = CallAt(port, command);
       if (reply.starts_with("-MOVED ")) {
         const size_t colon = reply.rfind(':');
-        reply = Client(static_cast<uint16_t>(std::stoi(reply.substr(colon + 1)))).Call(command);
+        reply = CallAt(static_cast<uint16_t>(std::stoi(reply.substr(colon + 1))), command);
       }
       const bool refused = reply == "(closed)" || reply.starts_with("-MOVED") ||
                            reply.starts_with("-CLUSTERDOWN") || reply.starts_with("-TRYAGAIN") ||

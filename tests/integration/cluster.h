@@ -1,10 +1,13 @@
 // A local cluster of three nodes with static seeds.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "tests/integration/client.h"
 #include "tests/integration/server_process.h"
 
 namespace integration {
@@ -13,6 +16,21 @@ struct SlotRange {
   int64_t first = 0;
   int64_t last = 0;
   std::vector<uint16_t> ports;  // The leader first.
+};
+
+// Follows MOVED and retries, like a cluster client. It keeps its connections.
+class ClusterClient {
+ public:
+  explicit ClusterClient(std::vector<uint16_t> ports) : ports_(std::move(ports)) {}
+
+  // The command must be safe to repeat.
+  std::string Call(const std::vector<std::string>& command);
+
+ private:
+  std::string CallAt(uint16_t port, const std::vector<std::string>& command);
+
+  const std::vector<uint16_t> ports_;
+  std::map<uint16_t, Client> clients_;
 };
 
 class Cluster {
@@ -33,11 +51,11 @@ class Cluster {
   std::vector<uint16_t> ports() const;
   static uint16_t HttpPortOf(uint16_t port) { return static_cast<uint16_t>(port + kNodes); }
 
-  bool IsOk(uint16_t port) const;
   bool WaitOk() const;
 
   static std::vector<SlotRange> Slots(uint16_t port);
   static uint16_t LeaderOf(uint16_t slot, uint16_t ask);
+  static uint16_t LeaderIn(const std::vector<SlotRange>& ranges, uint16_t slot);
 
   // Follows MOVED and retries, like a cluster client. The command must be safe to repeat.
   std::string Call(const std::vector<std::string>& command);

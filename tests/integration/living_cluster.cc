@@ -17,6 +17,7 @@ namespace {
 constexpr uint16_t kFounders = 3;
 constexpr uint16_t kPorts = 10;  // A node may use several over time.
 constexpr int kPartitions = 6;
+constexpr std::chrono::milliseconds kWritePause(10);
 
 // Empty if there is no such line.
 std::string FieldOf(const std::string& text, const std::string& name) {
@@ -26,28 +27,7 @@ std::string FieldOf(const std::string& text, const std::string& name) {
   return text.substr(begin, text.find_first_of("\r\n", begin) - begin);
 }
 
-bool IsRefused(const std::string& reply) {
-  return reply == "(closed)" || reply.starts_with("-MOVED") || reply.starts_with("-CLUSTERDOWN") ||
-         reply.starts_with("-TRYAGAIN") || reply.starts_with("-LOADING") ||
-         reply.starts_with("-UNCERTAIN");
-}
-
-// Follows MOVED.
-std::string CallAny(const std::vector<uint16_t>& ports, const std::vector<std::string>& command) {
-  std::string reply;
-  WaitFor([&] {
-    for (const uint16_t port : ports) {
-      reply = Client(port).Call(command);
-      if (reply.starts_with("-MOVED ")) {
-        const size_t colon = reply.rfind(':');
-        reply = Client(static_cast<uint16_t>(std::stoi(reply.substr(colon + 1)))).Call(command);
-      }
-      if (!IsRefused(reply)) return true;
-    }
-    return false;
-  });
-  return reply;
-}
+std::string WrittenKey(size_t key) { return "key" + std::to_string(key); }
 
 }  // namespace
 
@@ -155,7 +135,7 @@ bool LivingCluster::WaitWhole(int64_t revision_min) const {
         }
         return revision > 0;
       },
-      std::chrono::seconds(60));
+      kPatientLimit, kLongPause);
 }
 
 size_t LivingCluster::ReplicasOn(size_t i, size_t asked) const {
@@ -183,7 +163,7 @@ std::vector<uint16_t> LivingCluster::ports() const {
 }
 
 std::string LivingCluster::Call(const std::vector<std::string>& command) const {
-  return CallAny(ports(), command);
+  return ClusterClient(ports()).Call(command);
 }
 
 Writer::Writer(const LivingCluster& cluster)
@@ -200,21 +180,38 @@ void Writer::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
+bool Writer::WaitForWrites(uint64_t more) {
+  awaited_ = acknowledged_ + more;
+  return WaitFor([this] { return acknowledged_ >= awaited_; });
+}
+
 void Writer::Write() {
+  ClusterClient client(ports_);
   for (uint64_t value = 1; !stopping_; ++value) {
+    if (acknowledged_ >= awaited_) std::this_thread::sleep_for(kWritePause);
     const size_t key = value % kKeys;
     last_sent_[key] = value;
-    if (CallAny(ports_, {"SET", "key" + std::to_string(key), std::to_string(value)}) != "OK")
-      continue;
+    if (client.Call({"SET", WrittenKey(key), std::to_string(value)}) != "OK") continue;
     last_acknowledged_[key] = value;
     ++acknowledged_;
   }
 }
 
+bool Writer::HasReached(uint16_t port) const {
+  Client client(port);
+  if (client.Call({"READONLY"}) != "OK") return false;
+  for (size_t key = 0; key < kKeys; ++key) client.Append({"GET", WrittenKey(key)});
+  for (const uint64_t value : last_acknowledged_) {
+    if (std::strtoull(client.Receive().c_str(), nullptr, 10) < value) return false;
+  }
+  return true;
+}
+
 size_t Writer::Missing() const {
+  ClusterClient client(cluster_.ports());
   size_t missing = 0;
   for (size_t key = 0; key < kKeys; ++key) {
-    const std::string reply = cluster_.Call({"GET", "key" + std::to_string(key)});
+    const std::string reply = client.Call({"GET", WrittenKey(key)});
     const uint64_t value = reply == "(nil)" ? 0 : std::strtoull(reply.c_str(), nullptr, 10);
     if (value < last_acknowledged_[key] || value > last_sent_[key]) ++missing;
   }

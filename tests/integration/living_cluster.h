@@ -79,10 +79,14 @@ class Writer {
  public:
   explicit Writer(const LivingCluster& cluster);
   ~Writer();
+  // Waits for `more` acknowledged writes. The writer makes no pauses meanwhile.
+  bool WaitForWrites(uint64_t more);
   void Stop();
   uint64_t acknowledged() const { return acknowledged_.load(); }
   // Keys whose value is older than what was acknowledged, or was never sent. After Stop.
   size_t Missing() const;
+  // Whether the replicas on one node have applied all acknowledged writes. After Stop.
+  bool HasReached(uint16_t port) const;
 
  private:
   static constexpr size_t kKeys = 400;
@@ -92,6 +96,7 @@ class Writer {
   const std::vector<uint16_t> ports_;  // A copy, because the cluster's ports may change.
   std::atomic<bool> stopping_ = false;
   std::atomic<uint64_t> acknowledged_ = 0;
+  std::atomic<uint64_t> awaited_ = 0;
   std::vector<uint64_t> last_acknowledged_;
   std::vector<uint64_t> last_sent_;
   std::thread thread_;

@@ -19,12 +19,6 @@ using integration::Writer;
 
 namespace {
 
-// Waits for a number of writes, so that the test does not depend on the machine's speed.
-void WaitForWrites(const Writer& writer, uint64_t more) {
-  const uint64_t wanted = writer.acknowledged() + more;
-  REQUIRE(WaitFor([&] { return writer.acknowledged() >= wanted; }, std::chrono::seconds(60)));
-}
-
 void CheckNothingMissing(Writer& writer) {
   writer.Stop();
   CHECK(writer.acknowledged() > 0);
@@ -74,7 +68,7 @@ TEST_CASE("repair: a node with an empty disk gets its replicas back while client
   SUBCASE("two threads, so two logs") { options.arguments = {"--threads", "2"}; }
   LivingCluster cluster(options);
   Writer writer(cluster);
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   const std::string before = cluster.NameOf(2);
   const int64_t revision = cluster.Info(0, "cluster_registry_revision");
 
@@ -84,7 +78,7 @@ TEST_CASE("repair: a node with an empty disk gets its replicas back while client
   REQUIRE(cluster.WaitWhole(revision + 1));
   CHECK(cluster.NameOf(2) != before);
   CHECK(cluster.Info(0, "cluster_known_nodes") == 3);
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   CheckServesWithout(cluster, writer, 0);
 }
 
@@ -94,6 +88,11 @@ TEST_CASE("repair: a flipped bit in a closed segment gives up what it hit, and t
   for (int i = 0; i < 60; ++i) {
     const std::string key = "large" + std::to_string(i);
     REQUIRE(cluster.Call({"SET", key, std::string(100'000, 'x')}) == "OK");
+  }
+  Client follower(cluster.node(2).port());
+  REQUIRE(follower.Call({"READONLY"}) == "OK");
+  for (int i = 0; i < 60; ++i) {
+    REQUIRE(WaitFor([&] { return follower.Call({"EXISTS", "large" + std::to_string(i)}) == "1"; }));
   }
   const int64_t revision = cluster.Info(0, "cluster_registry_revision");
   cluster.node(2).Kill();
@@ -112,7 +111,7 @@ TEST_CASE("repair: a flipped bit in a closed segment gives up what it hit, and t
 TEST_CASE("repair: a checkpoint store that cannot be opened is put aside") {
   LivingCluster cluster;
   Writer writer(cluster);
-  WaitForWrites(writer, 500);
+  REQUIRE(writer.WaitForWrites(500));
   REQUIRE(Client(cluster.node(2).port()).Call({"SAVE"}) == "OK");
   cluster.node(2).Kill();
   std::ofstream(cluster.folder(2) + "/checkpoints/CURRENT") << "nothing of the kind\n";
@@ -128,10 +127,11 @@ TEST_CASE("repair: a sync that fails gives up the replicas of its log, and the p
   SUBCASE("of one log of two") { options.arguments = {"--threads", "2"}; }
   LivingCluster cluster(options);
   Writer writer(cluster);
-  WaitForWrites(writer, 100);
+  REQUIRE(writer.WaitForWrites(100));
   const int64_t revision = cluster.Info(0, "cluster_registry_revision");
   cluster.node(2).Kill();
   cluster.StartWithFailpoints(2, "wal.before_sync=fail@200");
+  REQUIRE(writer.WaitForWrites(200));
   REQUIRE(cluster.WaitWhole(revision + 1));
   CHECK(cluster.node(2).IsRunning());
   CHECK(cluster.LogOf(2).find("begins anew") != std::string::npos);
@@ -141,7 +141,7 @@ TEST_CASE("repair: a sync that fails gives up the replicas of its log, and the p
 TEST_CASE("repair: after a power loss with everysec a node comes back as another replica") {
   LivingCluster cluster({.arguments = {"--appendfsync", "everysec"}});
   Writer writer(cluster);
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   const int64_t revision = cluster.Info(0, "cluster_registry_revision");
   const std::string before = cluster.NameOf(2);
   LosePower(cluster, 2);
@@ -155,24 +155,26 @@ TEST_CASE("repair: after a power loss with everysec a node comes back as another
 TEST_CASE("repair: after a power loss of two nodes with everysec the partitions go on") {
   LivingCluster cluster({.arguments = {"--appendfsync", "everysec"}});
   Writer writer(cluster);
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   const int64_t revision = cluster.Info(0, "cluster_registry_revision");
   for (const size_t i : {1, 2}) LosePower(cluster, i);
   for (const size_t i : {1, 2}) cluster.node(i).Start();
   REQUIRE(cluster.WaitWhole(revision + 1));
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   CheckNothingMissing(writer);  // Everything was written, though perhaps not synced.
 }
 
 TEST_CASE("repair: without an append-only file what one of three nodes has in memory is kept") {
   LivingCluster cluster({.arguments = {"--appendonly", "no"}});
   Writer writer(cluster);
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   writer.Stop();
   for (const uint16_t port : cluster.ports()) {
     Client client(port);
-    REQUIRE(client.Call({"WAIT", "2", "10000"}) == "2");  // So the third node has all as well.
+    REQUIRE(client.Call({"WAIT", "2", "10000"}) == "2");
   }
+  // WAIT covers only the writes of its own connection.
+  REQUIRE(WaitFor([&] { return writer.HasReached(cluster.node(0).port()); }));
   const int64_t revision = cluster.Info(0, "cluster_registry_revision");
   for (const size_t i : {1, 2}) cluster.node(i).Kill();
   for (const size_t i : {1, 2}) cluster.node(i).Start();
@@ -183,7 +185,7 @@ TEST_CASE("repair: without an append-only file what one of three nodes has in me
 TEST_CASE("repair: without an append-only file a node comes back empty and catches up") {
   LivingCluster cluster({.arguments = {"--appendonly", "no"}});
   Writer writer(cluster);
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   const int64_t revision = cluster.Info(0, "cluster_registry_revision");
   SUBCASE("killed") { cluster.node(2).Kill(); }
   SUBCASE("shut down in order") { CHECK(cluster.node(2).Terminate()); }
@@ -195,19 +197,25 @@ TEST_CASE("repair: without an append-only file a node comes back empty and catch
 TEST_CASE("repair: when two of three nodes return with empty disks, the third restores all") {
   LivingCluster cluster({.arguments = {"--appendonly", "no", "--save", ""}});
   Writer writer(cluster);
-  WaitForWrites(writer, 200);
+  REQUIRE(writer.WaitForWrites(200));
   writer.Stop();
   REQUIRE(cluster.Call({"ACL", "SETUSER", "shop", "on", ">secret"}) == "OK");
   for (const uint16_t port : cluster.ports()) {
     REQUIRE(Client(port).Call({"WAIT", "2", "10000"}) == "2");
   }
+  REQUIRE(WaitFor([&] { return writer.HasReached(cluster.node(0).port()); }));
+  REQUIRE(WaitFor([&] {
+    return Client(cluster.node(0).port()).Call({"AUTH", "shop", "secret"}) == "OK";
+  }));
   for (const size_t i : {1, 2}) cluster.node(i).Kill();
   for (const size_t i : {1, 2}) cluster.EmptyDisk(i);
   for (const size_t i : {1, 2}) cluster.node(i).Start();
   REQUIRE(WaitFor([&] { return cluster.ReplicasOn(1, 0) + cluster.ReplicasOn(2, 0) == 12; },
-                  std::chrono::seconds(120)));
+                  std::chrono::seconds(120), integration::kLongPause));
   REQUIRE(cluster.WaitWhole(2));
-  CHECK(Client(cluster.node(1).port()).Call({"AUTH", "shop", "secret"}) == "OK");
+  CHECK(WaitFor([&] {
+    return Client(cluster.node(1).port()).Call({"AUTH", "shop", "secret"}) == "OK";
+  }));
   CHECK(cluster.Call({"ACL", "DELUSER", "shop"}) == "1");
   CHECK(writer.Missing() == 0);
 }
@@ -239,7 +247,7 @@ TEST_CASE("repair: an operator continues without a majority, which does no harm 
         reply = call(0, {"CLUSTER", "FORGET", one, two, "FORCE"});
         return reply.find("has not been out of reach") == std::string::npos;
       },
-      std::chrono::seconds(60)));
+      std::chrono::seconds(60), integration::kLongPause));
   CHECK(reply.starts_with("OK 6 of 6 partitions (0 1 2 3 4 5) may lose their latest writes; "));
   REQUIRE(cluster.WaitWhole(2));
   CHECK(cluster.Call({"SET", "key", "new"}) == "OK");
