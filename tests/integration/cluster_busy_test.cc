@@ -28,13 +28,14 @@ uint64_t MsSince(Clock::time_point begin) {
 }
 
 // Adds the members `prefix`0, `prefix`1 ..., a few thousand per command.
-void FillSet(Client& client, const std::string& key, const std::string& prefix, int count) {
+void FillSet(Cluster& cluster, const std::string& key, const std::string& prefix, int count) {
   constexpr int kEach = 5000;
   for (int i = 0; i < count; i += kEach) {
     std::vector<std::string> command = {"SADD", key};
     for (int j = i; j < i + kEach; ++j) command.push_back(prefix + std::to_string(j));
-    REQUIRE(client.Call(command) == std::to_string(kEach));
+    REQUIRE_FALSE(cluster.Call(command).starts_with('-'));
   }
+  REQUIRE(cluster.Call({"SCARD", key}) == std::to_string(count));
 }
 
 // Returns one node's view of the leaders: the name, epoch and slots of each line of CLUSTER NODES.
@@ -55,15 +56,21 @@ std::vector<std::string> Leaders(uint16_t ask) {
 }
 
 // Like Leaders, but first waits until leaderships have stopped moving to their preferred nodes.
-std::vector<std::string> SettledLeaders(uint16_t ask) {
-  std::vector<std::string> leaders = Leaders(ask);
-  for (Clock::time_point since = Clock::now(); MsSince(since) < 3000;) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(100));
-    std::vector<std::string> now = Leaders(ask);
-    if (now == leaders) continue;
-    leaders = std::move(now);
-    since = Clock::now();
-  }
+// A node that is unfit to lead would get its leaderships back later.
+std::vector<std::string> SettledLeaders(const Cluster& cluster) {
+  std::vector<std::string> leaders;
+  Clock::time_point since = Clock::now();
+  const auto has_settled = [&] {
+    for (const uint16_t port : cluster.ports()) {
+      const std::string info = Client(port).Call({"CLUSTER", "INFO"});
+      std::vector<std::string> now = Leaders(port);
+      if (now == leaders && info.find("cluster_node_unfit:no") != std::string::npos) continue;
+      leaders = std::move(now);
+      since = Clock::now();
+    }
+    return MsSince(since) >= 3000;
+  };
+  REQUIRE(WaitFor(has_settled, std::chrono::seconds(120), std::chrono::milliseconds(200)));
   return leaders;
 }
 
@@ -75,13 +82,12 @@ TEST_CASE("cluster: a leader at one long command keeps its leadership, and so do
   Cluster cluster({"--threads", "1"});
   REQUIRE(cluster.WaitOk());
   REQUIRE(cluster.Call({"SET", "{t}x", "before"}) == "OK");
-  SettledLeaders(cluster.ports()[0]);
+  constexpr int kMembers = 600'000;
+  FillSet(cluster, "{t}a", "a", kMembers);
+  FillSet(cluster, "{t}b", "b", kMembers);
+  const std::vector<std::string> before = SettledLeaders(cluster);
   const uint16_t leader = Cluster::LeaderOf(SlotOf("t"), cluster.ports()[0]);
   Client client(leader, /*limit=*/std::chrono::seconds(120));
-  constexpr int kMembers = 600'000;
-  FillSet(client, "{t}a", "a", kMembers);
-  FillSet(client, "{t}b", "b", kMembers);
-  const std::vector<std::string> before = SettledLeaders(leader);
 
   const auto begin = Clock::now();
   REQUIRE(client.Call({"SUNIONSTORE", "{t}u", "{t}a", "{t}b"}) == std::to_string(2 * kMembers));
@@ -107,7 +113,7 @@ TEST_CASE(
   REQUIRE(cluster.WaitOk());
   const uint16_t stuck = Cluster::LeaderOf(SlotOf("x"), cluster.ports()[0]);
   REQUIRE(cluster.Call({"SET", "x", "0"}) == "OK");
-  std::thread sleeper([stuck] { Client(stuck).Call({"DEBUG", "SLEEP", "4"}); });
+  std::thread sleeper([stuck] { Client(stuck).Call({"DEBUG", "SLEEP", "6"}); });
   // Meanwhile the other nodes elect a new leader and keep serving.
   const auto begin = Clock::now();
   uint16_t other = 0;
@@ -119,7 +125,7 @@ TEST_CASE(
         return other != 0;
       },
       std::chrono::seconds(10)));
-  CHECK(MsSince(begin) < 3500);  // It still sleeps.
+  CHECK(MsSince(begin) < 5500);  // It still sleeps.
   sleeper.join();
   REQUIRE(cluster.WaitOk());
   CHECK(cluster.Call({"GET", "x"}) == "1");

@@ -14,6 +14,7 @@
 
 #include "discovery/slots.h"
 #include "tests/integration/client.h"
+#include "tests/integration/paused_leader.h"
 #include "tests/integration/ports.h"
 #include "tests/integration/server_process.h"
 
@@ -21,9 +22,9 @@ using discovery::SlotOf;
 using integration::Client;
 using integration::Cluster;
 using integration::FreePorts;
-using integration::RawClient;
 using integration::ServerProcess;
 using integration::SlotRange;
+using integration::Steady;
 using integration::TemporaryFolder;
 using integration::WaitFor;
 
@@ -39,114 +40,135 @@ bool AllKnowThatAllLead(const Cluster& cluster) {
   return true;
 }
 
+// CLUSTER SLOTS covers every slot once, names three nodes, and all nodes agree.
+void CheckSlotMap(Cluster& cluster) {
+  for (const uint16_t port : cluster.ports()) {
+    CAPTURE(port);
+    int64_t next = 0;
+    size_t with_leaders_alone = 0;  // The single-slot entries that introduce a node as a leader.
+    for (const SlotRange& range : Cluster::Slots(port)) {
+      CHECK(range.first == next);
+      next = range.last + 1;
+      CHECK(range.ports.size() == Cluster::kNodes);
+      const size_t nodes = std::set(range.ports.begin(), range.ports.end()).size();
+      CHECK(nodes == (range.first == range.last ? 1 : Cluster::kNodes));
+      with_leaders_alone += nodes == 1 ? 1 : 0;
+    }
+    CHECK(next == discovery::kSlots);
+    CHECK(with_leaders_alone < Cluster::kNodes);
+  }
+}
+
+// A key is served by its leader only, and MOVED names it.
+void CheckRedirection(Cluster& cluster) {
+  const uint16_t slot = SlotOf("some-key");
+  const uint16_t leader = Cluster::LeaderOf(slot, cluster.ports()[0]);
+  REQUIRE(leader != 0);
+  CHECK(Client(leader).Call({"SET", "some-key", "v"}) == "OK");
+  for (const uint16_t port : cluster.ports()) {
+    const std::string expected =
+        port == leader ? "v"
+                       : "-MOVED " + std::to_string(slot) + " 127.0.0.1:" + std::to_string(leader);
+    CHECK(Client(port).Call({"GET", "some-key"}) == expected);
+  }
+}
+
+// A follower answers READONLY clients.
+void CheckFollowerReads(Cluster& cluster) {
+  CHECK(cluster.Call({"SET", "read-key", "v"}) == "OK");
+  const uint16_t leader = Cluster::LeaderOf(SlotOf("read-key"), cluster.ports()[0]);
+  for (const uint16_t port : cluster.ports()) {
+    if (port == leader) continue;
+    Client client(port);
+    CHECK(client.Call({"READONLY"}) == "OK");
+    CHECK(WaitFor([&] { return client.Call({"GET", "read-key"}) == "v"; }));
+    CHECK(client.Call({"SET", "read-key", "w"}).starts_with("-MOVED "));
+  }
+}
+
+// Keys of different slots in one command are refused, of one tag are not.
+void CheckCrossSlot(Cluster& cluster) {
+  Client client(cluster.ports()[0]);
+  CHECK(client.Call({"MSET", "a", "1", "b", "2"}) ==
+        "-CROSSSLOT Keys in request don't hash to the same slot");
+  CHECK(cluster.Call({"MSET", "{t}a", "1", "{t}b", "2"}) == "OK");
+  CHECK(cluster.Call({"MGET", "{t}a", "{t}b"}) == "[1, 2]");
+}
+
+// A script that names no keys runs on any node, in the slot of the first that it uses.
+void CheckScriptsWithoutKeys(Cluster& cluster) {
+  const uint16_t port = cluster.ports()[1];
+  Client client(port);
+  CHECK(client.Call({"EVAL", "return 1", "0"}) == "1");
+  const std::string set = "return redis.call('set', ARGV[1], 'v')";
+  std::string own;
+  for (int i = 0; i < 50; ++i) {
+    const std::string key = "key" + std::to_string(i);
+    CAPTURE(key);
+    const bool leads = Cluster::LeaderOf(SlotOf(key), port) == port;
+    const std::string reply = client.Call({"EVAL", set, "0", key});
+    if (leads) own = key;
+    CHECK((leads ? reply == "OK" : reply.find("non local key") != std::string::npos));
+    CHECK(cluster.Call({"GET", key}) == (leads ? "v" : "(nil)"));
+  }
+  CHECK(
+      client
+          .Call({"EVAL", "redis.call('set', ARGV[1], 'w') return redis.call('get', 'x')", "0", own})
+          .starts_with("-"));
+  CHECK(client.Call({"GET", own}) == "w");
+  CHECK(client.Call({"MULTI"}) == "OK");
+  CHECK(client.Call({"EVAL", "return 1", "0"}) == "QUEUED");
+  CHECK(client.Call({"SET", own, "x"}) == "QUEUED");
+  CHECK(client.Call({"EVAL", "return redis.call('get', ARGV[1])", "0", own}) == "QUEUED");
+  CHECK(client.Call({"EXEC"}) == "[1, OK, x]");
+}
+
+// A key has the same slot in every database, and SWAPDB reaches all partitions.
+void CheckDatabases(Cluster& cluster) {
+  for (const char* key : {"a", "b", "c", "d"}) {
+    CHECK(cluster.Call({"SET", key, "1"}) == "OK");
+    CHECK(cluster.Call({"MOVE", key, "1"}) == "1");
+    CHECK(cluster.Call({"EXISTS", key}) == "0");
+  }
+  Client client(cluster.ports()[0]);
+  CHECK(client.Call({"SELECT", "1"}) == "OK");
+  CHECK(client.Call({"SWAPDB", "0", "1"}) == "OK");
+  for (const char* key : {"a", "b", "c", "d"}) CHECK(cluster.Call({"GET", key}) == "1");
+}
+
+// Node ids have 40 hex digits and CLUSTER NODES marks the one asked.
+void CheckNodeIds(Cluster& cluster) {
+  for (const uint16_t port : cluster.ports()) {
+    Client client(port);
+    const std::string id = client.Call({"CLUSTER", "MYID"});
+    CHECK(id.size() == 40);
+    CHECK(id.find_first_not_of("0123456789abcdef") == std::string::npos);
+    const std::string nodes = client.Call({"CLUSTER", "NODES"});
+    CHECK(nodes.find(id + " 127.0.0.1:" + std::to_string(port) + "@") != std::string::npos);
+    CHECK(nodes.find("myself,master") != std::string::npos);
+  }
+}
+
+void CheckPauseOf(Cluster& cluster, uint16_t leader) {
+  ServerProcess& node = cluster.node(leader);
+  integration::CheckNoStaleReads(
+      cluster, leader, [&] { node.Signal(SIGSTOP); }, [&] { node.Signal(SIGCONT); });
+}
+
 }  // namespace
 
 TEST_CASE("cluster: three nodes share the slots, send clients to the leader, and name each other") {
-  Cluster cluster;
+  Cluster cluster(Steady({}));
   REQUIRE(cluster.WaitOk());
   REQUIRE(WaitFor([&] { return AllKnowThatAllLead(cluster); }));
 
-  SUBCASE("CLUSTER SLOTS covers every slot once, names three nodes, and all nodes agree") {
-    for (const uint16_t port : cluster.ports()) {
-      CAPTURE(port);
-      int64_t next = 0;
-      size_t with_leaders_alone = 0;  // The single-slot entries that introduce a node as a leader.
-      for (const SlotRange& range : Cluster::Slots(port)) {
-        CHECK(range.first == next);
-        next = range.last + 1;
-        CHECK(range.ports.size() == Cluster::kNodes);
-        const size_t nodes = std::set(range.ports.begin(), range.ports.end()).size();
-        CHECK(nodes == (range.first == range.last ? 1 : Cluster::kNodes));
-        with_leaders_alone += nodes == 1 ? 1 : 0;
-      }
-      CHECK(next == discovery::kSlots);
-      CHECK(with_leaders_alone < Cluster::kNodes);
-    }
-  }
-
-  SUBCASE("a key is served by its leader only, and MOVED names it") {
-    const uint16_t slot = SlotOf("some-key");
-    const uint16_t leader = Cluster::LeaderOf(slot, cluster.ports()[0]);
-    REQUIRE(leader != 0);
-    CHECK(Client(leader).Call({"SET", "some-key", "v"}) == "OK");
-    for (const uint16_t port : cluster.ports()) {
-      const std::string expected = port == leader ? "v"
-                                                  : "-MOVED " + std::to_string(slot) +
-                                                        " 127.0.0.1:" + std::to_string(leader);
-      CHECK(Client(port).Call({"GET", "some-key"}) == expected);
-    }
-  }
-
-  SUBCASE("a follower answers READONLY clients") {
-    CHECK(cluster.Call({"SET", "some-key", "v"}) == "OK");
-    const uint16_t leader = Cluster::LeaderOf(SlotOf("some-key"), cluster.ports()[0]);
-    for (const uint16_t port : cluster.ports()) {
-      if (port == leader) continue;
-      Client client(port);
-      CHECK(client.Call({"READONLY"}) == "OK");
-      CHECK(WaitFor([&] { return client.Call({"GET", "some-key"}) == "v"; }));
-      CHECK(client.Call({"SET", "some-key", "w"}).starts_with("-MOVED "));
-    }
-  }
-
-  SUBCASE("keys of different slots in one command are refused, of one tag are not") {
-    Client client(cluster.ports()[0]);
-    CHECK(client.Call({"MSET", "a", "1", "b", "2"}) ==
-          "-CROSSSLOT Keys in request don't hash to the same slot");
-    CHECK(cluster.Call({"MSET", "{t}a", "1", "{t}b", "2"}) == "OK");
-    CHECK(cluster.Call({"MGET", "{t}a", "{t}b"}) == "[1, 2]");
-  }
-
-  SUBCASE("a script that names no keys runs on any node, in the slot of the first that it uses") {
-    const uint16_t port = cluster.ports()[1];
-    Client client(port);
-    CHECK(client.Call({"EVAL", "return 1", "0"}) == "1");
-    const std::string set = "return redis.call('set', ARGV[1], 'v')";
-    std::string own;
-    for (int i = 0; i < 50; ++i) {
-      const std::string key = "key" + std::to_string(i);
-      CAPTURE(key);
-      const bool leads = Cluster::LeaderOf(SlotOf(key), port) == port;
-      const std::string reply = client.Call({"EVAL", set, "0", key});
-      if (leads) own = key;
-      CHECK((leads ? reply == "OK" : reply.find("non local key") != std::string::npos));
-      CHECK(cluster.Call({"GET", key}) == (leads ? "v" : "(nil)"));
-    }
-    CHECK(client
-              .Call({"EVAL", "redis.call('set', ARGV[1], 'w') return redis.call('get', 'x')", "0",
-                     own})
-              .starts_with("-"));
-    CHECK(client.Call({"GET", own}) == "w");
-    CHECK(client.Call({"MULTI"}) == "OK");
-    CHECK(client.Call({"EVAL", "return 1", "0"}) == "QUEUED");
-    CHECK(client.Call({"SET", own, "x"}) == "QUEUED");
-    CHECK(client.Call({"EVAL", "return redis.call('get', ARGV[1])", "0", own}) == "QUEUED");
-    CHECK(client.Call({"EXEC"}) == "[1, OK, x]");
-  }
-
-  SUBCASE("a key has the same slot in every database, and SWAPDB reaches all partitions") {
-    for (const char* key : {"a", "b", "c", "d"}) {
-      CHECK(cluster.Call({"SET", key, "1"}) == "OK");
-      CHECK(cluster.Call({"MOVE", key, "1"}) == "1");
-      CHECK(cluster.Call({"EXISTS", key}) == "0");
-    }
-    Client client(cluster.ports()[0]);
-    CHECK(client.Call({"SELECT", "1"}) == "OK");
-    CHECK(client.Call({"SWAPDB", "0", "1"}) == "OK");
-    for (const char* key : {"a", "b", "c", "d"}) CHECK(cluster.Call({"GET", key}) == "1");
-  }
-
-  SUBCASE("node ids have 40 hex digits and CLUSTER NODES marks the one asked") {
-    for (const uint16_t port : cluster.ports()) {
-      Client client(port);
-      const std::string id = client.Call({"CLUSTER", "MYID"});
-      CHECK(id.size() == 40);
-      CHECK(id.find_first_not_of("0123456789abcdef") == std::string::npos);
-      const std::string nodes = client.Call({"CLUSTER", "NODES"});
-      CHECK(nodes.find(id + " 127.0.0.1:" + std::to_string(port) + "@") != std::string::npos);
-      CHECK(nodes.find("myself,master") != std::string::npos);
-    }
-  }
+  CheckSlotMap(cluster);
+  CheckRedirection(cluster);
+  CheckFollowerReads(cluster);
+  CheckCrossSlot(cluster);
+  CheckScriptsWithoutKeys(cluster);
+  CheckDatabases(cluster);
+  CheckNodeIds(cluster);
 }
 
 TEST_CASE("cluster: after kill -9 of a leader writes go on, and the node comes back") {
@@ -174,64 +196,14 @@ TEST_CASE("cluster: after kill -9 of a leader writes go on, and the node comes b
 TEST_CASE("cluster: a leader that was paused gives no stale answer when it goes on") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());
-  REQUIRE(cluster.Call({"SET", "key", "old"}) == "OK");
-  const uint16_t leader = Cluster::LeaderOf(SlotOf("key"), cluster.ports()[0]);
-  REQUIRE(leader != 0);
-  RawClient patient(leader);
-  REQUIRE(patient.Send("PING\r\n"));
-  REQUIRE(patient.Read(7) == "+PONG\r\n");
-
-  cluster.node(leader).Signal(SIGSTOP);
-  REQUIRE(patient.Send("GET key\r\n"));
-  const bool written = WaitFor([&] {
-    for (const uint16_t port : cluster.ports()) {
-      if (port != leader && Client(port).Call({"SET", "key", "new"}) == "OK") return true;
-    }
-    return false;
-  });
-  cluster.node(leader).Signal(SIGCONT);
-  REQUIRE(written);
-
-  const std::string answer = patient.Read(1);
-  CAPTURE(answer);
-  CHECK(patient.Read(64, std::chrono::seconds(3)).find("old") == std::string::npos);
-  REQUIRE(cluster.WaitOk());
-  CHECK(cluster.Call({"GET", "key"}) == "new");
+  CheckPauseOf(cluster, cluster.ports()[0]);
 }
 
 TEST_CASE("cluster: nor does one whose election timeout is longer than the others'") {
   Cluster cluster({}, {"--election-timeout-ms", "20000"});
   REQUIRE(cluster.WaitOk());
   const uint16_t leader = cluster.ports()[0];
-  std::vector<std::string> keys;
-  std::vector<std::unique_ptr<RawClient>> patient;
-  for (int i = 0; keys.size() < 10; ++i) {
-    const std::string key = "key" + std::to_string(i);
-    if (Cluster::LeaderOf(SlotOf(key), leader) != leader) continue;
-    REQUIRE(cluster.Call({"SET", key, "old"}) == "OK");
-    keys.push_back(key);
-    patient.push_back(std::make_unique<RawClient>(leader));
-    REQUIRE(patient.back()->Send("GET " + key + "\r\n"));
-    REQUIRE(patient.back()->Read(9) == "$3\r\nold\r\n");
-  }
-
-  cluster.node(leader).Signal(SIGSTOP);
-  for (size_t i = 0; i < keys.size(); ++i) REQUIRE(patient[i]->Send("GET " + keys[i] + "\r\n"));
-  size_t written = 0;
-  for (const std::string& key : keys) {
-    written += WaitFor([&] {
-      for (const uint16_t port : cluster.ports()) {
-        if (port != leader && Client(port).Call({"SET", key, "new"}) == "OK") return true;
-      }
-      return false;
-    });
-  }
-  cluster.node(leader).Signal(SIGCONT);
-  REQUIRE(written == keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) {
-    CAPTURE(keys[i]);
-    CHECK(patient[i]->Read(64, std::chrono::seconds(1)).find("old") == std::string::npos);
-  }
+  CheckPauseOf(cluster, leader);
   CHECK(cluster.LogOf(leader).find("has election-timeout-ms 500, this node 20000") !=
         std::string::npos);
   CHECK(cluster.LogOf(cluster.ports()[1]).find("has election-timeout-ms 20000, this node 500") !=
@@ -255,7 +227,16 @@ TEST_CASE("cluster: what voters promised holds over a restart that lowers the el
   CHECK(WaitFor(is_served));
   CHECK((std::chrono::steady_clock::now() >= earliest));
   cluster.RestartAll({});
-  CHECK(WaitFor(is_served, std::chrono::seconds(4)));
+  CHECK(WaitFor(is_served));
+  // The majority that had voted does not wait again. The third node may have been killed too early.
+  int waited_once = 0;
+  for (const uint16_t port : cluster.ports()) {
+    REQUIRE(cluster.node(port).WaitReady());
+    const std::string log = cluster.LogOf(port);
+    const std::string waits = "no replica here votes";
+    if (log.find(waits) != std::string::npos && log.find(waits) == log.rfind(waits)) ++waited_once;
+  }
+  CHECK(waited_once >= 2);
 }
 
 TEST_CASE("cluster: without a log a restart warns once that nothing was kept") {
