@@ -104,7 +104,7 @@ TEST_CASE("scripts: what changes functions may be sent to every node of a cluste
 }
 
 TEST_CASE("acl: what changes a user may be sent to every node of a cluster") {
-  LivingCluster cluster;
+  LivingCluster cluster({.arguments = Steady({})});
   std::vector<Client> clients;
   for (size_t node = 0; node < 3; ++node)
     clients.emplace_back(cluster.node(node).port(), kPatientLimit);

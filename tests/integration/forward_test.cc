@@ -1,6 +1,7 @@
 // cluster-forward: any client works through any node.
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <set>
@@ -13,6 +14,7 @@
 
 using integration::Client;
 using integration::LivingCluster;
+using integration::Steady;
 using integration::WaitFor;
 
 namespace {
@@ -27,7 +29,7 @@ std::string SpreadKey(int i) { return "watched-" + std::to_string(i * 101); }
 }  // namespace
 
 TEST_CASE("forward: a client that knows nothing of clusters works through one node") {
-  LivingCluster cluster({.arguments = {"--cluster-forward", "yes", "--threads", "2"}});
+  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
   Client client(cluster.node(1).port());
   for (int i = 0; i < kKeys; ++i) {
     REQUIRE(client.Call({"SET", KeyOf(i), std::to_string(i)}) == "OK");
@@ -97,7 +99,7 @@ TEST_CASE("forward: a client that knows nothing of clusters works through one no
 }
 
 TEST_CASE("forward: WATCH works wherever the key is led, and when its leader changes") {
-  LivingCluster cluster({.arguments = {"--cluster-forward", "yes", "--threads", "2"}});
+  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
   Client other(cluster.node(2).port());
   const auto run = [](Client& client, const std::string& key) {
     CHECK(client.Call({"MULTI"}) == "OK");
@@ -194,13 +196,15 @@ TEST_CASE("forward: leaders come and go, and nobody is sent away or told a wrong
   CHECK(unknown == 0);
   cluster.node(1).Start();
   REQUIRE(cluster.WaitWhole(1));
+  std::atomic<bool> killed = false;
   std::thread killer([&] {
     std::this_thread::sleep_for(std::chrono::milliseconds(50));
     cluster.node(2).Kill();
+    killed = true;
   });
-  count(2000);
+  while (!killed) count(32);
   killer.join();
-  count(64);
+  count(256);
   uint64_t sum = 0;
   for (int i = 0; i < 32; ++i) sum += std::stoull(client.Call({"GET", KeyOf(i)}));
   CHECK(sum >= counted);
@@ -208,7 +212,7 @@ TEST_CASE("forward: leaders come and go, and nobody is sent away or told a wrong
 }
 
 TEST_CASE("forward: a command that waits for a key elsewhere ends when its client leaves") {
-  LivingCluster cluster({.arguments = {"--cluster-forward", "yes"}});
+  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes"})});
   Client client(cluster.node(0).port());
   for (int i = 0; i < 8; ++i) {  // Some of these are led by other nodes than the one that is asked.
     const std::string key = SpreadKey(i);

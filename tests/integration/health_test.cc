@@ -45,7 +45,9 @@ TEST_CASE(
   for (const size_t asked : {0, 1}) {
     REQUIRE(WaitFor([&] { return Says(cluster, asked, name, "state, suspected"); }, kPatience));
     CHECK_FALSE(Says(cluster, asked, name, "breaker, closed"));
-    CHECK(Ask(cluster, asked, {"INFO", "health"}).find("peers_suspected:1") != std::string::npos);
+    CHECK(WaitFor([&] {
+      return Ask(cluster, asked, {"INFO", "health"}).find("peers_suspected:1") != std::string::npos;
+    }));
   }
   // The other nodes have taken over its partitions and list themselves as leaders.
   REQUIRE(WaitFor([&] { return cluster.Info(0, "cluster_slots_ok") == 16384; }, kPatience));

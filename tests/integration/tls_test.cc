@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <csignal>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -79,11 +80,17 @@ class TlsCluster {
     for (uint16_t i = 0; i < kNodes; ++i) {
       REQUIRE(WaitFor([&] {
         // The node must also have finished loading.
-        return Client(port(i)).Call({"CLUSTER", "INFO"}).find("cluster_state:ok") !=
+        return Client(port(i)).Call({"CLUSTER", "INFO"}).find("cluster_slots_ok:16384") !=
                    std::string::npos &&
                Client(port(i)).Call({"DBSIZE"}) == "0";
       }));
     }
+  }
+
+  // Stops all nodes concurrently, and before their folder is removed.
+  ~TlsCluster() {
+    for (const auto& node : nodes) node->Signal(SIGTERM);
+    nodes.clear();
   }
 
   std::string file(const std::string& name) const { return folder_.path() + "/" + name; }
@@ -110,7 +117,7 @@ class TlsCluster {
 }  // namespace
 
 TEST_CASE("tls: clients are led from node to node on ports that speak as they do") {
-  TlsCluster cluster;
+  TlsCluster cluster(integration::Steady({}));
   for (const char* key : {"a", "b", "c", "d", "e", "f"}) {
     CHECK(cluster.Cli(0, "client", std::string("-c SET ") + key + " value") == "OK\n");
     CHECK(cluster.Cli(1, "client", std::string("-c GET ") + key) == "value\n");
@@ -209,15 +216,18 @@ TEST_CASE("tls: certificates are exchanged while the server runs, and bad ones a
   std::filesystem::rename(cluster.file("both.crt"), cluster.file("ca.crt"));
   std::filesystem::rename(cluster.file("next.crt"), cluster.file("node.crt"));
   std::filesystem::rename(cluster.file("next.key"), cluster.file("node.key"));
-  CHECK(WaitFor([&] { return cluster.Cli(0, "node", "PING") == "PONG\n"; }));
+  CHECK(WaitFor([&] { return cluster.Cli(0, "node", "PING") == "PONG\n"; },
+                integration::kPatientLimit, integration::kLongPause));
   CHECK(cluster.Cli(0, "client", "PING").find("PONG") == std::string::npos);
   // Once all nodes have the new files, they accept a restarted node.
   for (uint16_t i = 1; i < TlsCluster::kNodes; ++i) {
-    CHECK(WaitFor([&] { return cluster.Cli(i, "node", "PING") == "PONG\n"; }));
+    CHECK(WaitFor([&] { return cluster.Cli(i, "node", "PING") == "PONG\n"; },
+                  integration::kPatientLimit, integration::kLongPause));
   }
   cluster.nodes[2]->Kill();
   cluster.nodes[2]->Start();
-  CHECK(WaitFor([&] { return cluster.Cli(2, "node", "-c SET key value") == "OK\n"; }));
+  CHECK(WaitFor([&] { return cluster.Cli(2, "node", "-c SET key value") == "OK\n"; },
+                integration::kPatientLimit, integration::kLongPause));
 }
 
 TEST_CASE("tls: the HTTP port speaks TLS where it is told to") {

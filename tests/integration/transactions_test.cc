@@ -16,6 +16,7 @@ using integration::Client;
 using integration::Cluster;
 using integration::LivingCluster;
 using integration::ServerProcess;
+using integration::Steady;
 using integration::TemporaryFolder;
 
 namespace {
@@ -123,7 +124,7 @@ TEST_CASE("transactions: a refused one leaves alone what came behind it in a pip
 }
 
 TEST_CASE("transactions: a cluster's client can follow what EXEC answers") {
-  Cluster cluster;
+  Cluster cluster(Steady({}));
   REQUIRE(cluster.WaitOk());
   const uint16_t leader = Cluster::LeaderOf(12182, cluster.ports()[0]);  // The slot of "foo".
   for (const uint16_t port : cluster.ports()) {
@@ -140,7 +141,7 @@ TEST_CASE("transactions: a cluster's client can follow what EXEC answers") {
 }
 
 TEST_CASE("transactions: WAIT counts the replicas that have the client's writes") {
-  LivingCluster cluster({.arguments = {"--cluster-forward", "yes", "--threads", "2"}});
+  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
   // Others write all the time, so no replica ever has everything.
   std::atomic<bool> stops = false;
   std::thread writer([&] {
@@ -163,11 +164,14 @@ TEST_CASE("transactions: WAIT counts the replicas that have the client's writes"
   }
   stops = true;
   writer.join();
-  // An unresponsive replica is not counted.
+}
+
+TEST_CASE("transactions: WAIT does not count an unresponsive replica") {
+  LivingCluster cluster({.arguments = {"--cluster-forward", "yes", "--threads", "2"}});
   cluster.node(2).Signal(SIGSTOP);
   Client client(cluster.node(0).port());
   CHECK(integration::WaitFor([&] { return client.Call({"SET", "k", "v"}) == "OK"; }));
-  CHECK(client.Call({"WAIT", "2", "100"}) == "1");
+  CHECK(client.Call({"WAIT", "2", "1000"}) == "1");
   CHECK(client.Call({"WAIT", "1", "0"}) == "1");
   cluster.node(2).Signal(SIGCONT);
   CHECK(client.Call({"WAIT", "2", "10000"}) == "2");

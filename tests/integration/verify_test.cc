@@ -2,19 +2,23 @@
 #include <doctest/doctest.h>
 
 #include <atomic>
+#include <csignal>
 #include <cstdlib>
 #include <memory>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "discovery/slots.h"
 #include "tests/integration/client.h"
+#include "tests/integration/cluster.h"
 #include "tests/integration/ports.h"
 #include "tests/integration/server_process.h"
 
 using integration::Client;
 using integration::FreePorts;
 using integration::ServerProcess;
+using integration::Steady;
 using integration::TemporaryFolder;
 using integration::WaitFor;
 
@@ -44,11 +48,35 @@ class Cluster {
       nodes_.push_back(std::make_unique<ServerProcess>(std::move(options)));
       ::unsetenv("LOOMCACHE_FAILPOINTS");
     }
-    REQUIRE(WaitFor([this] { return Sum("CLUSTER INFO", "cluster_state:ok") == kNodes; },
+    REQUIRE(WaitFor([this] { return Sum("CLUSTER INFO", "cluster_slots_ok:16384") == kNodes; },
                     std::chrono::seconds(60)));
   }
 
+  // Stops all nodes concurrently, so that none waits for a majority.
+  ~Cluster() {
+    for (const auto& node : nodes_) node->Signal(SIGTERM);
+  }
+
   uint16_t port(uint16_t i) const { return static_cast<uint16_t>(base_port_ + i); }
+
+  // Sets `count` keys, with one pipeline to each leader.
+  void Fill(int count) const {
+    const auto ranges = integration::Cluster::Slots(port(0));
+    int written = 0;
+    for (uint16_t node = 0; node < kNodes; ++node) {
+      Client client(port(node));
+      int sent = 0;
+      for (int i = 0; i < count; ++i) {
+        const std::string key = "key" + std::to_string(i);
+        if (integration::Cluster::LeaderIn(ranges, discovery::SlotOf(key)) != port(node)) continue;
+        client.Append({"SET", key, "v"});
+        ++sent;
+      }
+      for (int i = 0; i < sent; ++i) REQUIRE(client.Receive() == "OK");
+      written += sent;
+    }
+    REQUIRE(written == count);
+  }
 
   // Follows MOVED.
   std::string Call(const std::vector<std::string>& command) const {
@@ -109,10 +137,8 @@ size_t Count(const std::string& text, const std::string& wanted) {
 }
 
 TEST_CASE("verify: all replicas are equal while writes go on") {
-  Cluster cluster;
-  for (int i = 0; i < 2000; ++i) {
-    REQUIRE(cluster.Call({"SET", "key" + std::to_string(i), "v"}) == "OK");
-  }
+  Cluster cluster(0, Steady({"--verify-interval", "0"}));
+  cluster.Fill(2000);
   std::atomic<bool> ends = false;
   std::atomic<int> written = 0;
   std::thread writer([&] {
@@ -145,8 +171,8 @@ TEST_CASE("verify: all replicas are equal while writes go on") {
 }
 
 TEST_CASE("verify: one lost effect on one follower is found, and the node named") {
-  Cluster cluster(2,
-                  {"--verify-interval", "0"});  // Else the first pass of a node may be under way.
+  // With an interval, the first pass of a node may be under way.
+  Cluster cluster(2, Steady({"--verify-interval", "0"}));
   const std::string damaged = cluster.Name(1);
   // Each key is written once, so no later write repairs the skipped 20th effect.
   for (int i = 0; i < 300; ++i) {
