@@ -356,7 +356,7 @@ class ChangingFixture : public ResolverFixture {
  public:
   ChangingFixture() {
     close(mkstemp(file_.data()));
-    Make({.system_file = file_, .total_timeout_ms = 300});
+    Make({.system_file = file_, .timeout_ms = 60'000, .total_timeout_ms = 1600});
     for (const auto& each : servers_) {
       each->silent = true;
       each->a["cache.test"] = {"10.0.0.1"};
@@ -388,7 +388,7 @@ TEST_CASE_FIXTURE(ChangingFixture,
   // The file is checked when a caller times out. The other question is younger.
   std::vector<std::string> told;
   resolver_->AskAddresses("c-0.test", [&](const AddressAnswer&) { told.emplace_back("late"); });
-  Pass(150);
+  Pass(800);
   resolver_->AskSrv("cache.test", [&](const SrvAnswer& srv) {
     told.push_back(srv.why);
     for (const auto& each : servers_) each->silent = false;
