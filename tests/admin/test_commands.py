@@ -76,7 +76,7 @@ class AdminCase(unittest.TestCase):
         return json.loads(self.admin("status", "--json"))
 
     def eventually(self, holds: Callable[[], bool]) -> None:
-        server.wait_until(holds, WAIT_SECONDS, "the status changes")
+        server.wait_until(holds, WAIT_SECONDS, "the status changes", pause_max=0.5)
 
 
 class CommandLine(AdminCase):

@@ -5,7 +5,6 @@ import shutil
 import signal
 import sys
 import tempfile
-import time
 import unittest
 import urllib.request
 from collections.abc import Callable
@@ -53,11 +52,7 @@ def row(asked: server.Server, node: server.Server) -> dict[str, Any]:
 
 
 def until(condition: Callable[[], bool], what: str) -> None:
-    def paced() -> bool:
-        time.sleep(0.1)
-        return condition()
-
-    server.wait_until(paced, WAIT_SECONDS, what)
+    server.wait_until(condition, WAIT_SECONDS, what, pause_max=0.5)
 
 
 class Servers(unittest.TestCase):

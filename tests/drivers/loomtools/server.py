@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from . import process as processes
 from . import resp
@@ -16,17 +16,22 @@ from .ports import free_ports
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
+POLL_SECONDS = 0.02
 
 
-def wait_until(condition, seconds, what):
-    """Polls `condition` until it is true; a failure names what was waited for."""
-    deadline = time.monotonic() + seconds
+def wait_until(condition: Callable[..., object], seconds: float, what: str, pause_max: float = 0.1) -> None:
+    """Polls `condition` until it is true; a failure names what was waited for.
+
+    The pause between polls grows from POLL_SECONDS to `pause_max`, so that a long wait takes little processor time.
+    """
+    began = time.monotonic()
     while True:
         if condition():
             return
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - began
+        if waited > seconds:
             raise TimeoutError(f"not within {seconds} s: {what}")
-        time.sleep(0.02)
+        time.sleep(min(max(POLL_SECONDS, waited / 5), pause_max))
 
 
 class Server:

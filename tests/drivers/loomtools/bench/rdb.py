@@ -101,7 +101,7 @@ class SourceFile:
             return node.answers("EXISTS", "feed:0") is not None
         began = time.monotonic()
         node.start()
-        server.wait_until(can_read, LIMIT_SECONDS, "the file is loaded")
+        server.wait_until(can_read, LIMIT_SECONDS, "the file is loaded", server.POLL_SECONDS)
         seconds = time.monotonic() - began
         assert node.call("DBSIZE") == self.keys, f"{node.name} has not loaded every key"
         return seconds
@@ -131,7 +131,7 @@ def _bgsave(node: server.Server) -> float:
     node.call("BGSAVE")
     with resp.Connection(node.port) as client:
         server.wait_until(lambda: b"rdb_bgsave_in_progress:0" in client.call("INFO", "persistence"),
-                          LIMIT_SECONDS, "BGSAVE ends")
+                          LIMIT_SECONDS, "BGSAVE ends", server.POLL_SECONDS)
     assert resp.info(node.port)["rdb_last_bgsave_status"] == "ok", f"BGSAVE of {node.name} failed"
     return time.monotonic() - began
 

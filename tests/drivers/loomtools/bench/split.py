@@ -87,7 +87,7 @@ def _change(fleet: server.Fleet, partitions: int) -> None:
     for node in fleet.servers:
         with resp.Connection(node.port) as client:
             server.wait_until(lambda: wanted <= set(client.call("CLUSTER", "INFO").decode().split()),
-                              LIMIT_SECONDS, f"{node.name} has {partitions} partitions")
+                              LIMIT_SECONDS, f"{node.name} has {partitions} partitions", server.POLL_SECONDS)
 
 
 def _under_load(fleet: server.Fleet, probes: list[measure.Options], run: Callable[[], None]) -> dict[str, Figure]:
