@@ -42,6 +42,7 @@ class Indexes(fixture.Backups):
 
     def test_they_go_into_a_cluster_and_back(self) -> None:
         nodes = self.enterContext(fixture.running(3, "--partitions", "4", *fixture.ELECTING)).servers
+        fixture.forwarding.wait_balanced([node.port for node in nodes])
         self.assertEqual(self.succeeds(nodes[0], "restore", self.file, "--check")["indexes"], 2)
         for _ in range(2):
             self.assertEqual(self.succeeds(nodes[0], "restore", self.file)["indexes"], 2)

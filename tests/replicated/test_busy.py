@@ -142,6 +142,7 @@ class Partitions(BusyNodes):
         cls.fleet = cls.enterClassContext(forwarding.Cluster(sys.argv[1], ["--threads", "2"]))
 
     def setUp(self) -> None:
+        forwarding.wait_balanced([node.port for node in self.fleet.servers])  # A handover would count as an election.
         self.leader = self.fleet.leader_of(self.key)
 
     def test_slow_library_calls(self) -> None:

@@ -46,6 +46,21 @@ def leader_of(fleet: server.Fleet, key: str) -> server.Server:
                               if first <= slot_of(key) <= last))
 
 
+def _field(reply: list[Any], name: bytes) -> Any:
+    return dict(zip(reply[::2], reply[1::2])).get(name)
+
+
+def _has_preferred_leaders(port: int) -> bool:
+    """Whether the balancer has nothing to return to a first replica. Shares can be even before its last transfer."""
+    try:
+        status = resp.call_once(port, "OVERVIEW", "STATUS")
+    except resp.ReplyError as error:
+        return "unknown command" in str(error)  # Release 0.1.0 cannot tell.
+    first = 1 if _field(_field(status, b"cluster"), b"view") == b"one-redis" else 0
+    return all(_field(each, b"leader") == _field(_field(each, b"replicas")[0], b"node")
+               for each in _field(status, b"partitions")[first:] if _field(each, b"slots"))
+
+
 def wait_balanced(ports: Sequence[int], master_stays: bool = False) -> None:
     """Waits until all nodes name the same leaders, and each leads its share. No leadership moves after that.
 
@@ -61,7 +76,7 @@ def wait_balanced(ports: Sequence[int], master_stays: bool = False) -> None:
             led[views[0][0][2]] -= share
             led[min(led, key=led.__getitem__)] += share
         return (all(view == views[0] for view in views) and led.total() == SLOTS
-                and max(led.values()) - min(led.values()) <= share)
+                and max(led.values()) - min(led.values()) <= share and all(map(_has_preferred_leaders, ports)))
     server.wait_until(is_balanced, 120, "each node leads its share of the partitions")
 
 
