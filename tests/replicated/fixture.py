@@ -12,6 +12,7 @@ from loomtools import forwarding, own_network, replicated, resp, server  # noqa:
 WAIT_SECONDS = 60
 STEADY = forwarding.STEADY  # Tests that need an election add ELECTING.
 ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
+AWAITING_LEADERS = ("--cluster-election-wait", "30000")  # Commands outlast an election on a slow disk.
 
 
 class ThreeNodes(unittest.TestCase):

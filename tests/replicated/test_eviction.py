@@ -158,7 +158,7 @@ class Eviction(ThreeNodes):
 
     @unittest.skipUnless(RELEASED, "RELEASED_SERVER is not set")
     def test_nodes_of_the_last_release_stay_within_their_limit(self) -> None:
-        settings = [*forwarding.FOR_TESTS, *CACHE, "--maxmemory-policy", "allkeys-lru"]
+        settings = [*forwarding.FOR_TESTS, *STEADY, *ELECTING, *CACHE, "--maxmemory-policy", "allkeys-lru"]
         self.fleet = self.enterContext(forwarding.Cluster(RELEASED, settings))
         each(self.connect(self.upgrade_first()), "SET", names("key", 8000), VALUE)
         self.wait_within_limit()

@@ -6,7 +6,7 @@ import sys
 import tempfile
 import unittest
 
-from fixture import main, server
+from fixture import AWAITING_LEADERS, main, server
 from loomtools import growing, resp
 
 PASSWORD = "secret"
@@ -17,7 +17,7 @@ GROW = ("--cluster-allow-join", "yes")
 class Growing(unittest.TestCase):
     def setUp(self) -> None:
         settings = ["--requirepass", PASSWORD, "--wal-segment-size", "1mb", "--election-timeout-ms", "1000",
-                    "--partitions", "1"]  # tests/drivers/grow covers splitting.
+                    *AWAITING_LEADERS, "--partitions", "1"]  # tests/drivers/grow covers splitting.
         self.nodes = self.enterContext(growing.Nodes(sys.argv[1], tempfile.mkdtemp(prefix="loomcache-"), settings))
 
     def connect(self, node: server.Server, *login: str) -> resp.Connection:

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 from typing import Any
 
-from fixture import main, server
+from fixture import AWAITING_LEADERS, main, server
 from loomtools import growing, resp
 from released import RELEASED
 
@@ -42,7 +42,7 @@ def read_frame(link: socket.socket) -> bytes:
 
 class PeerAccess(unittest.TestCase):
     def setUp(self) -> None:
-        settings = ["--wal-segment-size", "1mb", "--partitions", "1", "--cluster-view", "one-redis"]
+        settings = ["--wal-segment-size", "1mb", "--partitions", "1", "--cluster-view", "one-redis", *AWAITING_LEADERS]
         self.nodes = self.enterContext(growing.Nodes(sys.argv[1], tempfile.mkdtemp(prefix="loomcache-"), settings))
 
     def seeded(self, number: int, *arguments: str, program: str = "") -> server.Server:

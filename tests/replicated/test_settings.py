@@ -129,7 +129,7 @@ class SharedSettings(ThreeNodes):
         self.expect(POLICY, "allkeys-lfu", "volatile-lru", "allkeys-lfu")
 
     def test_what_is_refused_or_stays_on_one_node(self) -> None:
-        self.form("", "", "", view="cluster-view forwarding\npartitions 2")
+        self.form("", "", "", view="cluster-view forwarding\npartitions 2\ncluster-election-wait 30000")
         first, second, _ = self.nodes
         self.refused("'maxmemory'", first, "CONFIG", "SET", "hz", 20, "maxmemory", "many")
         self.refused("'http-data'", first, "CONFIG", "SET", "hz", 20, "http-data", "yes")

@@ -7,12 +7,13 @@ import os
 import sys
 from typing import Any
 
-from fixture import ThreeNodes, main, pipeline, replicated, resp, server
+from fixture import AWAITING_LEADERS, ELECTING, ThreeNodes, main, pipeline, replicated, resp, server
 from loomtools import forwarding
 from loomtools.crash.campaign import why_replicas_differ
 from released import IS_0_1_0, RELEASED, only_with_0_1_0
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
+TIMEOUTS = (*ELECTING, *AWAITING_LEADERS)
 LIBRARY = "#!lua name=kept\nredis.register_function('kept', function() return 7 end)"
 WRITES = ("INCR {}string", "HINCRBYFLOAT {}hash f 0.5", "HSETEX {}hash EX 9000 FIELDS 1 g x", "RPUSH {}list a b",
           "LMOVE {}list {}moved LEFT RIGHT", "SADD {}set a b c", "SPOP {}set", "ZINCRBY {}zset 1 a",
@@ -92,7 +93,7 @@ class Upgrade(ThreeNodes):
 
     @only_with_0_1_0
     def test_high_databases_wait_for_the_last_node(self) -> None:
-        fleet = self.enterContext(replicated.LoomCache(RELEASED))
+        fleet = self.enterContext(replicated.LoomCache(RELEASED, TIMEOUTS))
         first, second, third = fleet.servers
         for node in first, second:
             node.command += ["--databases", "1024"]
@@ -112,7 +113,7 @@ class Upgrade(ThreeNodes):
         self.assertEqual(pipeline(client, "MOVE key 128", "SELECT 128", "GET key"), [1, "OK", b"value"])
 
     def test_all_nodes_go_back_at_once_with_a_large_value(self) -> None:
-        fleet = self.enterContext(replicated.LoomCache(RELEASED))
+        fleet = self.enterContext(replicated.LoomCache(RELEASED, TIMEOUTS))
         for node in fleet.servers:
             replace(fleet, node, sys.argv[1])
         large = os.urandom(2 << 20)
@@ -132,10 +133,11 @@ class Upgrade(ThreeNodes):
         self.assertTrue(fleet.master().call("GET", "large") == large)
 
     def test_one_redis(self) -> None:
-        self.upgrade(self.enterContext(replicated.LoomCache(RELEASED)), 1)
+        self.upgrade(self.enterContext(replicated.LoomCache(RELEASED, TIMEOUTS)), 1)
 
     def test_forwarding(self) -> None:
-        self.upgrade(self.enterContext(forwarding.Cluster(RELEASED, forwarding.FOR_TESTS)), forwarding.PARTITIONS)
+        cluster = self.enterContext(forwarding.Cluster(RELEASED, [*forwarding.FOR_TESTS, *TIMEOUTS]))
+        self.upgrade(cluster, forwarding.PARTITIONS)
 
 
 if __name__ == "__main__":

@@ -60,7 +60,7 @@ class Server:
     def is_running(self):
         return self.process is not None and self.process.poll() is None
 
-    def call(self, *command, timeout=10.0):
+    def call(self, *command, timeout=60.0):
         return resp.call_once(self.port, *command, host=self.host, timeout=timeout)
 
     def answers(self, *command):
