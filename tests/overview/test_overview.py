@@ -161,7 +161,8 @@ class Servers(unittest.TestCase):
 
     def test_a_move_that_does_not_advance_is_a_finding(self) -> None:
         first, *_ = nodes = self.start(3, "--cluster-view", "one-redis", "--rebalance-bandwidth", "1")
-        until(lambda: all(first.answers("SET", i, "x" * 50_000) for i in range(400)), "the writes")
+        for key in range(400):
+            until(lambda: first.answers("SET", key, "x" * 50_000) == "OK", "a write")
         until(lambda: first.answers("CLUSTER", "PARTITIONS", 8) is not None, "the request")
         until(lambda: all("rebalancing-stuck" in codes(node) for node in nodes), "the finding")
         for node in nodes:
@@ -200,9 +201,11 @@ class Servers(unittest.TestCase):
         client.call("CLIENT", "SETNAME", "far")
         client.call("ECHO", "slow")
         name = row(first, third)["name"]
-        self.assertIn((name, "far"), [(each["node"], each["name"]) for each in overview(first, "CLIENTS")["clients"]])
-        self.assertIn((name, ["ECHO", "slow"]),
-                      [(each["node"], each["args"]) for each in overview(first, "SLOWLOG")["entries"]])
+        # A reply leaves out a node that answers late.
+        until(lambda: any((each["node"], each["name"]) == (name, "far")
+                          for each in overview(first, "CLIENTS")["clients"]), "the other node's client")
+        until(lambda: any((each["node"], each["args"]) == (name, ["ECHO", "slow"])
+                          for each in overview(first, "SLOWLOG")["entries"]), "the other node's slow command")
         second.call("OVERVIEW", "BACKEDUP", 7, timeout=WAIT_SECONDS)
         until(lambda: overview(third, "STATUS")["cluster"]["last-backup"] is not None, "the backup")
         return nodes
@@ -230,7 +233,7 @@ class Servers(unittest.TestCase):
         finally:
             third.kill()
         until(lambda: row(first, third)["health"] == "down", "the dead node")
-        self.assertEqual(overview(first, "HISTORY")["missing-nodes"], [row(first, third)["name"]])
+        until(lambda: overview(first, "HISTORY")["missing-nodes"] == [row(first, third)["name"]], "the missing node")
         until(lambda: "node-down" in events(first), "the event")
         second.kill()
         until(lambda: codes(first)[0] == "no-majority", "the lost majority")

@@ -37,6 +37,15 @@ class ThreeNodes(unittest.TestCase):
         except TimeoutError:
             self.assertEqual(read(), expected)
 
+    def save(self, node: server.Server) -> None:
+        """Repeats SAVE, which a follower refuses while it receives a snapshot."""
+        client = self.connect(node)
+
+        def reply() -> Any:
+            client.send("SAVE")
+            return client.read_or_error()
+        self.eventually(reply, "OK")
+
     def wait_blocked(self, count: int) -> None:
         self.eventually(lambda: sum(int(info(node)["blocked_clients"]) for node in self.fleet.servers), count)
 

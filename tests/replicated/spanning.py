@@ -22,6 +22,7 @@ class Spanning(ThreeNodes):
 
     def setUp(self) -> None:
         forwarding.wait_balanced(self.cluster.ports)  # A node that an earlier test has slowed may have handed over.
+        self.wait_blocked(0)  # The nodes may not have noticed yet that an earlier test's clients have left.
         self.clients = [self.connect(node) for node in self.cluster.servers]
         self.client, self.second, self.third = self.clients
         self.client.call("FLUSHALL")

@@ -106,6 +106,7 @@ class Failover(ThreeNodes):
         self.start()
         self.connect(self.follower).send("BLPOP", "queue", 0)
         self.wait_blocked(1)
+        self.eventually(lambda: info(self.leader)["total_blocking_keys"], "1")
         self.follower.kill()
         self.eventually(lambda: info(self.leader)["total_blocking_keys"], "0")
         self.assertEqual(pipeline(self.connect(self.other), "RPUSH queue job", "LLEN queue"), [1, 1])

@@ -84,7 +84,7 @@ class Failures(ThreeNodes):
         self.leader.call("BF.RESERVE", "large", 0.001, 2_000_000)
         families.play(self.follower.port, range(3))
         for node in self.fleet.servers:
-            node.call("SAVE")
+            self.save(node)
         self.leader.call("BF.ADD", "large", "x")
         families.play(self.follower.port, range(3, 6))
         before = self.digests(self.leader)

@@ -100,7 +100,7 @@ class Growing(unittest.TestCase):
         self.nodes.wait_at_rest(password=PASSWORD)
         self.assertEqual(self.connect(first).call("GET", "key"), b"1")
         self.assert_refused(self.nodes.joiner(3), "set cluster-allow-join yes")
-        self.assertIn("may not join", first.tail())
+        server.wait_until(lambda: "may not join" in first.tail(), 120, "the refusal is logged")
 
     def test_a_node_that_cannot_join_says_why(self) -> None:
         first = self.nodes.make(0).start()

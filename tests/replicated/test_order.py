@@ -197,11 +197,7 @@ class Order(Spanning):
         self.check_versions_across_partitions(self.client, by_mget)
 
     def test_blocked_clients_are_served_between_the_commands_of_a_pipeline(self) -> None:
-        workers = []
-        for count, node in enumerate(self.cluster.servers, 1):
-            workers.append(self.connect(node))
-            workers[-1].send("BRPOP", A, 0)
-            self.wait_blocked(count)
+        workers = [self.block(node, "BRPOP", A, 0) for node in self.cluster.servers]
         pipeline(self.client, *(command for job in range(3)
                                 for command in (f"LPUSH {A} {job}", f"SET {B} {job}", f"DEL {A}")))
         self.assertEqual([worker.read()[1] for worker in workers], [b"0", b"1", b"2"])

@@ -226,7 +226,7 @@ class Planned(ThreeNodes):
         first.call("EVAL", "local words = {} for i = 1, 200 do words[i] = 'w' .. i end "
                    "for i = 1, ARGV[1] do redis.call('hset', KEYS[1] .. i, 't', table.concat(words, ' ')) end",
                    1, f"{{{key}}}", 1000)
-        self.eventually(lambda: second.answers("SAVE"), "OK")  # It may still be receiving a snapshot.
+        self.save(second)
         second.stop()
         indexes = [f"index{number}" for number in range(10)]
         for index in indexes:

@@ -120,7 +120,7 @@ class Upgrade(ThreeNodes):
         fleet.master().call("SET", "large", large)
         self.eventually(lambda: fleet.master().answers("WAIT", 2, 100), 2)
         for node in fleet.servers:
-            node.call("SAVE")
+            self.save(node)
         for node in fleet.servers:
             node.stop()
             node.command[0] = RELEASED
