@@ -30,10 +30,14 @@ def watchers(node: Server) -> int:
     return int(node.call("PUBSUB", "NUMSUB", "__sentinel__:hello")[1])
 
 
+def priorities(sentinel: Server) -> set[int]:
+    return {int(each[each.index(b"slave-priority") + 1]) for each in sentinel.call("SENTINEL", "REPLICAS", "mymaster")}
+
+
 class UnderSentinel(Copying):
     def watched_redis(self, sentinels: int) -> None:
         self.old, self.new = self.redis("--repl-ping-replica-period 999"), self.loomcache()
-        self.spare = self.redis(f"--replicaof 127.0.0.1 {self.old.port} --replica-priority 50")
+        self.spare = self.redis(f"--replicaof 127.0.0.1 {self.old.port}")
         fill(self.old)
         self.sentinels = [self.sentinel() for _ in range(sentinels)]
         wait(lambda: watchers(self.spare) == sentinels and info(self.spare)["master_link_status"] == "up", "a replica")
@@ -44,7 +48,9 @@ class UnderSentinel(Copying):
         sentinel = Server("sentinel", PEERS[0], free_ports(1), str(settings.parent), ["--sentinel"])
         sentinel.command.insert(1, str(settings))
         self.addCleanup(sentinel.start().kill)
-        run(sentinel.wait_ready(), "SENTINEL DEBUG info-period 100 ping-period 100 publish-period 100",
+        # Keep ping-period. A candidate's INFO must be newer than five such periods, but a replica without a master is
+        # asked only once a second. Without tilt-trigger, a stall of two seconds would suspend all failovers.
+        run(sentinel.wait_ready(), "SENTINEL DEBUG info-period 100 publish-period 100 tilt-trigger 600000",
             f"SENTINEL MONITOR mymaster 127.0.0.1 {self.old.port} 1")
         return sentinel
 
@@ -93,7 +99,10 @@ class UnderSentinel(Copying):
         self.watched_redis(sentinels=1)
         steps = [line for line in commands_in(section("moving-from-redis.md", "Switch without downtime"))
                  if REMOVE not in line]
+        # Sentinel would otherwise promote the new server if the other replica stalls during the selection.
+        self.new.call("CONFIG", "SET", "replica-priority", 0)
         self.type(steps[0], self.old, self.new)
+        wait(lambda: 0 in priorities(self.sentinels[0]), "Sentinel knows the priority")
         wait(lambda: "Sentinel watches this server" in log_of(self.new), "the first warning")
         for line in steps[1:3]:
             self.type(line, self.old, self.new)
