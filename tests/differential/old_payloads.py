@@ -1,5 +1,6 @@
 """Payloads in every encoding that Redis has ever written. payloads.py covers the current encodings."""
 
+import functools
 import struct
 
 from calls import Step
@@ -10,15 +11,21 @@ POLYNOMIAL = 0x95AC9329AC4BC9B5
 NEWEST = 10  # The version of Redis 7.0.
 
 
-def crc64(data):
-    crc = 0
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (POLYNOMIAL if crc & 1 else 0)
+@functools.cache
+def crc_of_byte(crc: int) -> int:
+    for _ in range(8):
+        crc = crc >> 1 ^ (POLYNOMIAL if crc & 1 else 0)
     return crc
 
 
+def crc64(data):
+    crc = 0
+    for byte in data:
+        crc = crc >> 8 ^ crc_of_byte(crc & 0xFF ^ byte)
+    return crc
+
+
+@functools.lru_cache
 def sealed(value, version=NEWEST):
     payload = value + struct.pack("<H", version)
     return payload + struct.pack("<Q", crc64(payload))

@@ -81,7 +81,7 @@ class Connection:
         while (at := data.find(ending, searched)) < 0:
             searched = max(0, len(data) - len(ending))
             try:
-                more = self.socket.recv(1 << 20)
+                more = self.socket.recv(1 << 16)  # malloc would map and unmap a much larger buffer for each call.
             except TimeoutError:
                 raise Lost("does not answer", data) from None
             except OSError as error:

@@ -18,7 +18,7 @@ KNOWN = {"apiVersion", "kind", "resources", "components", "configMapGenerator", 
          "images", "replicas", "patches", "configurations", "namePrefix", "labels"}
 
 
-class StrictLoader(yaml.SafeLoader):
+class StrictLoader(yaml.CSafeLoader):
     """Refuses a key that stands twice: YAML forbids it, PyYAML lets the last one win."""
 
 
