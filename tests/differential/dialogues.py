@@ -47,7 +47,7 @@ class Dialogue:
 
     def client(self, name: str) -> Connection:
         if name not in self.clients:
-            self.clients[name] = client = Connection(self.port, 3 if name.isupper() else 2, timeout=5)
+            self.clients[name] = client = Connection(self.port, 3 if name.isupper() else 2)
             self.ids[name] = int(client.ask("CLIENT", "ID")[1])
         return self.clients[name]
 

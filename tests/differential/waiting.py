@@ -112,13 +112,13 @@ class Waiting:
     @staticmethod
     def play(port, steps):
         """Returns each step's final reply. Each blocking call has its own connection."""
-        driver = Connection(port, timeout=3)
+        driver = Connection(port)
         said: list = [None] * len(steps)
         waiters = []
         try:
             for at, step in enumerate(steps):
                 if step.about:  # A blocking call, with its protocol version.
-                    waiter = Connection(port, step.about[0], timeout=3)
+                    waiter = Connection(port, step.about[0])
                     number = waiter.ask("CLIENT", "ID")[1].decode()
                     # The PONG shows that the server has also read the command after it.
                     waiter.send([["PING", "=before="], step.words])
