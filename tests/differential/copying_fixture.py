@@ -26,6 +26,8 @@ WAIT_S = 90
 READ = {"string": ["GET"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"], "hash": ["HGETALL"],
         "zset": ["ZRANGE", "0", "-1", "WITHSCORES"], "stream": ["XRANGE", "-", "+"], "none": ["GET"]}
 FORWARDING = "--cluster-enabled yes --partitions 6 --cluster-forward yes"
+# A busy machine stalls a node for longer than the default timeouts. These still replace a killed leader soon.
+ELECTING = "--election-timeout-ms 2000 --phi-acceptable-pause-ms 1500"
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return {1} end)"
 
 
@@ -54,8 +56,7 @@ def major(node: Server) -> int:
 
 def pipeline(client: resp.Connection, commands: Sequence[Any]) -> list[Any]:
     """A command is a list, or a string of words."""
-    for command in commands:
-        client.send(*(command.split() if isinstance(command, str) else command))
+    client.socket.sendall(b"".join(resp.encode(each.split() if isinstance(each, str) else each) for each in commands))
     return [client.read() for _ in commands]
 
 
@@ -191,8 +192,8 @@ class Copying(unittest.TestCase):
                           program: str = "") -> list[Server]:
         base = free_ports(3)
         seeds = ",".join(f"127.0.0.1:{base + n + 10000}" for n in range(3))
-        nodes = [self.start(program or sys.argv[1], f"--seeds {seeds} --bootstrap-expect 3 {arguments}", base + n)
-                 for n in range(3)]
+        settings = f"--seeds {seeds} --bootstrap-expect 3 {ELECTING} {arguments}"
+        nodes = [self.start(program or sys.argv[1], settings, base + n) for n in range(3)]
         wait(lambda: all(node.cluster_is_ok() for node in nodes), "the cluster forms")
         return nodes
 

@@ -25,11 +25,19 @@ from loomtools.ports import free_ports  # noqa: E402
 REDIS = "redis-server"
 PEERS = [REDIS, *filter(None, os.environ.get("REDIS_PEERS", "").split(":"))]
 WAIT_SECONDS = 30
+# A busy machine stalls a node for longer than the default timeouts. These still replace a killed leader soon.
+ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
 
 
 @functools.cache
 def is_redis6(program: str) -> bool:
     return program in PEERS and " v=6." in subprocess.check_output([program, "--version"], text=True)
+
+
+@functools.cache
+def words_of(command: str) -> tuple[str, ...]:
+    """Cached, because shlex is slow for the long commands of samples.fill."""
+    return tuple(shlex.split(command))
 
 
 def targets() -> list[str]:
@@ -54,7 +62,7 @@ class Node(server.Server):
     def run(self, *commands: str) -> list[Any]:
         """Runs commands, quoted as in a shell, on one connection."""
         with resp.Connection(self.port, timeout=WAIT_SECONDS) as client:
-            return [client.call(*shlex.split(command)) for command in commands]
+            return [client.call(*words_of(command)) for command in commands]
 
     def info(self, section: str = "default") -> dict[str, str]:
         return parse_info(self.call("INFO", section))

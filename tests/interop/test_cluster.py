@@ -5,7 +5,8 @@ import itertools
 import subprocess
 
 import samples
-from fixture import WAIT_SECONDS, Case, Node, main, replicaof, resp, server
+from fixture import ELECTING, WAIT_SECONDS, Case, Node, main, replicaof, resp, server
+from loomtools import forwarding
 
 KEYS = [b"counter%d" % n for n in range(100)]
 
@@ -45,7 +46,7 @@ class Cluster(Case):
         for node in nodes:
             if file:
                 (node.path / "dump.rdb").write_bytes(file)
-            node.command += ["--discovery", "static", "--seeds", seeds, "--bootstrap-expect", "3"]
+            node.command += ["--discovery", "static", "--seeds", seeds, "--bootstrap-expect", "3", *ELECTING]
             node.start()
         self.eventually(lambda: all(node.cluster_is_ok() for node in nodes))
         return nodes
@@ -73,6 +74,7 @@ class Cluster(Case):
         counting = Counting(nodes)
         with samples.repeating(counting.step):
             counting.wait_for_more()
+        forwarding.wait_balanced([node.port for node in nodes])
         nodes[0].run(samples.load_library("first"))
         server.Fleet(nodes, "").wait_settled()
         for node in nodes:
@@ -101,7 +103,9 @@ class Cluster(Case):
             counting.wait_for_more()
         self.wait_complete(counting, replicas[1:])
         with samples.repeating(counting.step):
-            server.Fleet([nodes[0].start().wait_ready(), *nodes[1:]], "").wait_settled()
+            nodes[0].start().wait_ready()
+            self.eventually(nodes[0].cluster_is_ok)
+            forwarding.wait_balanced([node.port for node in nodes])
             counting.wait_for_more()
         self.wait_complete(counting, replicas)
         nodes[1].run("FLUSHALL")

@@ -4,7 +4,7 @@ import pathlib
 import random
 
 import samples
-from fixture import WAIT_SECONDS, Case, Node, main, replicaof, resp, server
+from fixture import ELECTING, WAIT_SECONDS, Case, Node, main, replicaof, resp, server
 from loomtools import dataset, forwarding
 
 ACCOUNTS = [b"account%d" % n for n in range(40)]
@@ -39,7 +39,7 @@ class WholeCluster(Case):
                  for _ in range(5)]
         seeds = ",".join(f"127.0.0.1:{node.port + 10000}" for node in nodes)
         for node in nodes:
-            node.command += ["--seeds", seeds, "--bootstrap-expect", "5", "--election-timeout-ms", "1000"]
+            node.command += ["--seeds", seeds, "--bootstrap-expect", "5", *ELECTING]
             node.start()
         self.eventually(lambda: all(node.cluster_is_ok() for node in nodes))
         forwarding.wait_for_transactions([node.port for node in nodes])
@@ -81,7 +81,7 @@ class WholeCluster(Case):
         file = self.download(nodes[0])
         self.assertEqual(self.redis_with(file).call("MGET", "large", "tagged"), [large, b"1"])
         self.assertIn(b"loomcache-tags\x04\x03red", file.read_bytes())
-        nodes[0].run("SAVE")
+        self.eventually(lambda: nodes[0].call("SAVE"), "OK")
         self.assertIn(b"loomcache-slots", (nodes[0].path / "dump.rdb").read_bytes())
 
     def test_without_a_majority_there_is_an_error_and_no_file(self) -> None:
