@@ -166,6 +166,15 @@ def wait_connected(port, peers):
         time.sleep(0.05)
 
 
+def scrape_when_complete(port: int) -> str:
+    """A node is ready with a majority, so it may not have reached the third node yet."""
+    deadline = time.monotonic() + 30
+    while "\nloomcache_cluster_nodes_connected 3\n" not in (text := scrape(port)):
+        assert time.monotonic() < deadline, "not connected to all nodes"
+        time.sleep(0.05)
+    return text
+
+
 def check_cluster(binary, folder):
     """Each of three nodes reports both peers, and each group once. Its traffic counters survive a lost link."""
     nodes = [(free_ports(1), free_ports(1), free_ports(1)) for _ in range(3)]
@@ -181,7 +190,7 @@ def check_cluster(binary, folder):
             servers.append(subprocess.Popen([binary, *arguments], stdout=subprocess.DEVNULL))
         for _, _, http_port in nodes:
             wait_ready(http_port)
-        texts = [scrape(http_port) for _, _, http_port in nodes]
+        texts = [scrape_when_complete(http_port) for _, _, http_port in nodes]
         first = nodes[0][2]
         servers[2].kill()
         servers[2].wait()

@@ -105,6 +105,7 @@ class Pod:
         pod.start({**dockerfile.environment, **manifests.environment(f"loomcache-{number}", NAMESPACE)},
                   {"bind": address, "http-bind": address, "cluster-announce-ip": address,
                    "discovery-dns-servers": f"127.0.0.1:{dns.port}", "discovery-dns-domain": DOMAIN,
+                   "election-timeout-ms": 3000,  # A busy machine stalls a pod for longer than the default.
                    **certificates.settings(manifests)}, manifests)
         return pod
 
@@ -134,9 +135,8 @@ class Pod:
             self.directory.cleanup()
 
     def text(self):
-        self.log.flush()
-        self.log.seek(0)
-        return self.log.read()
+        """The server shares the file's offset, so a seek would make it overwrite its log."""
+        return os.pread(self.log.fileno(), os.fstat(self.log.fileno()).st_size, 0).decode(errors="replace")
 
     def request(self, method, path, body=None, headers=()):
         """The status and body of a request."""
