@@ -60,17 +60,20 @@ def install() -> None:
 
 
 class Libraries(unittest.TestCase):
+    programs: dict[str, subprocess.Popen] = {}  # The tests share them, because importing a library takes seconds.
+
     def setUp(self) -> None:
-        self.programs: dict[str, subprocess.Popen] = {}
         for name, command in PROGRAMS.items():
+            if name in self.programs:
+                continue
             with self.subTest(name):
                 if name == "redisvl" and not has_redisvl():
                     self.skipTest("micromamba is not installed")
                 if name != "redisvl" and not has_node_libraries():
                     self.skipTest("Node.js 20 with npm is not installed")
-                self.programs[name] = self.enterContext(
+                self.programs[name] = self.enterClassContext(
                     subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-                self.addCleanup(self.programs[name].kill)
+                self.addClassCleanup(self.programs[name].kill)
         if not self.programs:
             self.skipTest("no library is installed")
 

@@ -17,11 +17,18 @@ BUILD = Path(sys.argv.pop(1)).resolve()
 
 
 class Installed(unittest.TestCase):
+    prefix: Path
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.prefix = Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "a prefix")
+
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.prefix = self.folder / "a prefix"
         self.configuration = self.prefix / "etc/loomcache/loomcache.conf"
-        self.install()
+        if not self.prefix.exists():
+            self.install()
+        self.addCleanup(self.configuration.write_text, self.configuration.read_text())
 
     def install(self) -> None:
         self.call("cmake", "--install", BUILD, "--prefix", self.prefix)
