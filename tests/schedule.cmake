@@ -15,8 +15,10 @@ loom_schedule(PROCESSORS 3 simulation healing "[a-z]+.crash" "integration.(rando
 loom_schedule(RUN_SERIAL ON nightly)
 
 # These take long, so they start first.
-loom_schedule(COST 100 simulation.fresh_seeds overview.servers upgrade.released_check libraries healing)
+loom_schedule(COST 100 simulation.fresh_seeds overview.servers upgrade.released_check libraries healing
+              "integration.(cluster|repair|without_log|helpers)" "interop.(whole_)?cluster" k8s.scale console.browser)
 
 # Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.
 loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb admin backup console differential interop overview replicated
-              "integration.(acl|cluster|forward|handover|helpers|http|scripts|sessions|standalone|verify|without_log)")
+              "integration.(acl|cluster|forward|handover|helpers|http|scripts|sessions|standalone|verify|without_log)"
+              "integration.(health|membership|password|repair|service|tls|transactions)" upgrade.mixed)
