@@ -110,6 +110,10 @@ TEST_CASE("health: a node is drained under load, stays empty, and gets its share
 TEST_CASE("health: what would leave partitions without a majority is not drained") {
   LivingCluster cluster;
   cluster.node(2).Kill();
+  // The node would accept the request until it has noticed the death.
+  REQUIRE(WaitFor([&] {
+    return Ask(cluster, 0, {"CLUSTER", "NODES"}).find(" disconnected") != std::string::npos;
+  }));
   REQUIRE(WaitFor(
       [&] {
         return Ask(cluster, 0, {"CLUSTER", "DRAIN", cluster.NameOf(1)}) ==

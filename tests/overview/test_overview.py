@@ -212,6 +212,8 @@ class Servers(unittest.TestCase):
 
     def test_hand_over_in_the_view_as_one_redis(self) -> None:
         first, second, _ = self.check_whole_cluster("one-redis")
+        # Events are differences between states, and the state that has this event knows all leaders.
+        until(lambda: "backup" in events(first), "the event of the backup")
         node_id = row(first, second)["id"]
         self.refused("Unknown node", first.call, "CLUSTER", "HANDOVER", "nobody")
         self.refused("No such partition", first.call, "CLUSTER", "HANDOVER", node_id, "PARTITION", 6)
