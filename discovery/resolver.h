@@ -1,5 +1,5 @@
-// The interface for asynchronous DNS lookups. server/io/dns_resolver.h implements it, and tests use
-// a scripted one.
+// The interface for asynchronous DNS lookups. server/platform/io/dns_resolver.h implements it, and
+// tests use a scripted one.
 #pragma once
 
 #include <cstdint>

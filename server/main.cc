@@ -11,18 +11,18 @@
 #include <string>
 #include <vector>
 
-#include "server/config/config.h"
-#include "server/config/information.h"
-#include "server/io/process_memory.h"
-#include "server/io/process_signals.h"
-#include "server/io/service_manager.h"
-#include "server/logging/destinations.h"
-#include "server/logging/logging.h"
 #include "server/node/command_line.h"
 #include "server/node/growth.h"
 #include "server/node/live_config.h"
 #include "server/node/node.h"
 #include "server/node/start_check.h"
+#include "server/platform/config/config.h"
+#include "server/platform/config/information.h"
+#include "server/platform/io/process_memory.h"
+#include "server/platform/io/process_signals.h"
+#include "server/platform/io/service_manager.h"
+#include "server/platform/logging/destinations.h"
+#include "server/platform/logging/logging.h"
 #include "storage/disk/failpoint.h"
 
 namespace {

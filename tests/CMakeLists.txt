@@ -47,15 +47,15 @@ target_compile_definitions(
 loom_unit_test(config LINK loom_config)
 loom_unit_test(acl LINK loom_acl)
 loom_unit_test(sampling LINK loom_sampling)
-loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/partition.h
+loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/execution/partition.h
                LINK loom_simulated loom_host loom_forwarding)
 loom_unit_test(families LINK loom_host)
 foreach(program families_test partition_test)
   target_compile_definitions(${program} PRIVATE LOOM_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/families/samples")
 endforeach()
-loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_forwarding loom_interop)
+loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_forwarding loom_redis)
 loom_unit_test(cluster LINK loom_cluster)
-loom_unit_test(interop LINK loom_interop)
+loom_unit_test(interop LINK loom_redis)
 target_compile_definitions(interop_test PRIVATE LOOM_CORPUS="${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus")
 loom_unit_test(http LINK loom_http loom_discovery)
 loom_unit_test(io LINK loom_io loom_test_tls)

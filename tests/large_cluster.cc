@@ -12,7 +12,7 @@
 #include <set>
 #include <string>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "tests/scale/large_world.h"
 #include "tests/unit/cluster/world.h"
 

@@ -11,9 +11,9 @@
 #include <string>
 #include <string_view>
 
-#include "server/acl/denials.h"
-#include "server/acl/users.h"
 #include "server/call/command.h"
+#include "server/platform/acl/denials.h"
+#include "server/platform/acl/users.h"
 
 namespace server {
 

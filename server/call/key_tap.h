@@ -1,5 +1,5 @@
-// Shows a sample of one shard's commands and keys to server/sampling. The inline functions are all
-// that other commands and keys pay for it.
+// Shows a sample of one shard's commands and keys to server/observe/sampling. The inline functions
+// are all that other commands and keys pay for it.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "resp/reply_size.h"
-#include "server/sampling/key_sampler.h"
+#include "server/observe/sampling/key_sampler.h"
 
 namespace server {
 namespace {

@@ -11,7 +11,7 @@
 #include "server/client/routing.h"
 #include "server/client/shard_stats.h"
 #include "server/commands/observing/observations.h"
-#include "server/host/command_timer.h"
+#include "server/partition/host/command_timer.h"
 
 namespace server {
 

@@ -13,7 +13,7 @@
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
 #include "server/commands/scripts.h"
-#include "server/partition/refusals.h"
+#include "server/partition/execution/refusals.h"
 
 namespace server {
 namespace {

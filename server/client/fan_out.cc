@@ -5,15 +5,15 @@
 #include <optional>
 #include <random>
 
+#include "server/api/rerouting.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/call/ticks.h"
-#include "server/commands/api/rerouting.h"
 #include "server/commands/keys/scan_cursor.h"
-#include "server/partition/errors.h"
-#include "server/partition/partition_call.h"
-#include "server/transaction/key_split.h"
-#include "server/transaction/merge_replies.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/transaction/coordinator/key_split.h"
+#include "server/transaction/coordinator/merge_replies.h"
 
 namespace server {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/api/services.h"
-#include "server/partition/partition_call.h"
+#include "server/api/services.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 

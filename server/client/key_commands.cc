@@ -4,16 +4,16 @@
 #include <string>
 #include <vector>
 
+#include "server/api/rerouting.h"
 #include "server/call/key_positions.h"
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
 #include "server/client/transaction_plan.h"
-#include "server/commands/api/rerouting.h"
-#include "server/partition/command_batch.h"
-#include "server/partition/partition_call.h"
-#include "server/partition/refusals.h"
-#include "server/partition/savepoint.h"
-#include "server/transaction/key_split.h"
+#include "server/partition/execution/command_batch.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/refusals.h"
+#include "server/partition/execution/savepoint.h"
+#include "server/transaction/coordinator/key_split.h"
 
 namespace server {
 namespace {

@@ -10,7 +10,7 @@
 #include "server/client/prepared_command.h"
 #include "server/client/replies.h"
 #include "server/client/sequencer.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 

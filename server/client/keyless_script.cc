@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "server/commands/api/rerouting.h"
-#include "server/partition/partition_call.h"
+#include "server/api/rerouting.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "server/commands/api/services.h"
+#include "server/api/services.h"
 
 namespace server {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "server/partition/partition.h"
+#include "server/partition/execution/partition.h"
 
 namespace server {
 

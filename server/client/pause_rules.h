@@ -1,8 +1,8 @@
 // Decides which commands CLIENT PAUSE holds back.
 #pragma once
 
+#include "server/api/services.h"
 #include "server/client/routing.h"
-#include "server/commands/api/services.h"
 
 namespace server {
 

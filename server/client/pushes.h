@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/commands/session/session.h"
-#include "server/commands/session/subscribers.h"
+#include "server/api/session.h"
+#include "server/api/subscribers.h"
 
 namespace server {
 

@@ -6,8 +6,8 @@
 #include "server/call/replies.h"
 #include "server/client/flushed_definitions.h"
 #include "server/client/transaction_plan.h"
-#include "server/partition/errors.h"
-#include "server/transaction/command_run.h"
+#include "server/partition/execution/errors.h"
+#include "server/transaction/pipelines/command_run.h"
 
 namespace server {
 namespace {

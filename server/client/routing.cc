@@ -1,8 +1,8 @@
 #include "server/client/routing.h"
 
 #include "server/call/key_positions.h"
-#include "server/partition/errors.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 

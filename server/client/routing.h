@@ -6,11 +6,11 @@
 #include <span>
 #include <string_view>
 
-#include "server/commands/api/shard_state.h"
+#include "server/api/shard_state.h"
+#include "server/cluster/forwarding/forwarder.h"
 #include "server/commands/session/client_view.h"
-#include "server/forwarding/forwarder.h"
-#include "server/host/host_table.h"
-#include "server/partition/caller.h"
+#include "server/partition/execution/caller.h"
+#include "server/partition/host/host_table.h"
 
 namespace server {
 

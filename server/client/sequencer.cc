@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "resp/reply_size.h"
-#include "server/commands/api/rerouting.h"
-#include "server/partition/partition_call.h"
-#include "server/transaction/coordinator.h"
+#include "server/api/rerouting.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/transaction/coordinator/coordinator.h"
 
 namespace server {
 namespace {

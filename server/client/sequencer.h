@@ -13,7 +13,7 @@
 
 #include "server/client/client_writes.h"
 #include "server/client/replies.h"
-#include "server/transaction/command_run.h"
+#include "server/transaction/pipelines/command_run.h"
 
 namespace server {
 

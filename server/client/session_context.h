@@ -6,10 +6,10 @@
 #include <span>
 #include <string_view>
 
+#include "server/api/services.h"
 #include "server/client/command_stats.h"
 #include "server/client/output_queue.h"
-#include "server/commands/api/services.h"
-#include "server/host/host_table.h"
+#include "server/partition/host/host_table.h"
 
 namespace server {
 

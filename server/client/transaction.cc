@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "resp/reply_size.h"
+#include "server/api/rerouting.h"
 #include "server/call/access.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
-#include "server/commands/api/rerouting.h"
 #include "server/commands/session/session_transaction.h"
-#include "server/partition/partition_call.h"
-#include "server/transaction/command_list.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/transaction/pipelines/command_list.h"
 
 namespace server {
 namespace {

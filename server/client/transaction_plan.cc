@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/call/replies.h"
-#include "server/partition/errors.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 namespace {

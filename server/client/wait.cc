@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "server/call/replies.h"
-#include "server/partition/errors.h"
-#include "server/partition/partition_call.h"
-#include "server/partition/replica_count.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/replica_count.h"
 
 namespace server {
 namespace {

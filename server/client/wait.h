@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/client/client_writes.h"
-#include "server/commands/api/services.h"
 
 namespace server {
 

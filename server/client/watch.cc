@@ -7,10 +7,10 @@
 #include <string_view>
 #include <utility>
 
+#include "server/api/rerouting.h"
+#include "server/api/services.h"
 #include "server/client/routing.h"
-#include "server/commands/api/rerouting.h"
-#include "server/commands/api/services.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "server/client/session_status.h"
 #include "server/commands/session/session_call.h"
-#include "server/transaction/coordinator.h"
+#include "server/transaction/coordinator/coordinator.h"
 
 namespace server {
 

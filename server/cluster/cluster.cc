@@ -4,10 +4,10 @@
 #include <span>
 #include <utility>
 
-#include "server/cluster/absent_members.h"
-#include "server/cluster/memory_level.h"
-#include "server/cluster/sizing.h"
-#include "server/logging/logging.h"
+#include "server/cluster/healing/absent_members.h"
+#include "server/cluster/memory/memory_level.h"
+#include "server/cluster/placement/sizing.h"
+#include "server/platform/logging/logging.h"
 #include "storage/keyspace/database_numbers.h"
 
 namespace server {

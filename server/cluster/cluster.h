@@ -10,21 +10,21 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "server/cluster/announcer.h"
-#include "server/cluster/cluster_bootstrap.h"
 #include "server/cluster/cluster_events.h"
-#include "server/cluster/control_loop.h"
-#include "server/cluster/fact_collector.h"
-#include "server/cluster/healer.h"
-#include "server/cluster/leader_balancer.h"
-#include "server/cluster/leader_table.h"
-#include "server/cluster/node_table.h"
-#include "server/cluster/operator_requests.h"
-#include "server/cluster/outage_watch.h"
-#include "server/cluster/registry_sync.h"
-#include "server/cluster/resize_rules.h"
-#include "server/cluster/slot_state.h"
-#include "server/config/settings.h"
+#include "server/cluster/healing/healer.h"
+#include "server/cluster/leaders/leader_balancer.h"
+#include "server/cluster/leaders/leader_table.h"
+#include "server/cluster/leaders/outage_watch.h"
+#include "server/cluster/membership/announcer.h"
+#include "server/cluster/membership/cluster_bootstrap.h"
+#include "server/cluster/membership/node_table.h"
+#include "server/cluster/membership/operator_requests.h"
+#include "server/cluster/membership/registry_sync.h"
+#include "server/cluster/placement/control_loop.h"
+#include "server/cluster/placement/fact_collector.h"
+#include "server/cluster/placement/resize_rules.h"
+#include "server/cluster/placement/slot_state.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "server/cluster/announcement.h"
+#include "server/api/topology.h"
+#include "server/cluster/membership/announcement.h"
+#include "server/cluster/membership/registry.h"
 #include "server/cluster/peer_frame.h"
-#include "server/cluster/registry.h"
-#include "server/commands/cluster/topology.h"
 
 namespace server {
 

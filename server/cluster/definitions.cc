@@ -5,9 +5,9 @@
 #include <charconv>
 #include <utility>
 
+#include "server/api/definition_keys.h"
 #include "server/call/command.h"
-#include "server/commands/definition_keys.h"
-#include "server/partition/errors.h"
+#include "server/partition/execution/errors.h"
 
 namespace server {
 namespace {

@@ -37,8 +37,8 @@
 
 #include "base/lifetime.h"
 #include "raft/core/types.h"
-#include "server/commands/definition_set.h"
-#include "server/partition/partition_call.h"
+#include "server/api/definition_set.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 

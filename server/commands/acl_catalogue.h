@@ -1,7 +1,7 @@
 // Describes the command table to the ACL rules.
 #pragma once
 
-#include "server/acl/catalogue.h"
+#include "server/platform/acl/catalogue.h"
 
 namespace server {
 

@@ -4,13 +4,13 @@
 #include <string>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/family.h"
 #include "server/call/key_positions.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/services.h"
 #include "server/commands/docs/doc_replies.h"
-#include "server/config/glob.h"
+#include "server/platform/config/glob.h"
 
 namespace server::commands {
 namespace {

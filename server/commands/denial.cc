@@ -1,8 +1,8 @@
 #include "server/commands/denial.h"
 
+#include "server/api/node_apis.h"
+#include "server/api/services.h"
 #include "server/call/access.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/api/services.h"
 #include "server/commands/session/client_description.h"
 
 namespace server::commands {

@@ -4,8 +4,8 @@
 #include <span>
 #include <string_view>
 
-#include "server/acl/selector.h"
 #include "server/call/command.h"
+#include "server/platform/acl/selector.h"
 
 namespace server {
 struct Services;

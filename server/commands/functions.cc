@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/commands/scripts.h"
-#include "server/config/glob.h"
+#include "server/platform/config/glob.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/function_set.h"
 #include "server/scripting/long_scripts.h"

@@ -11,7 +11,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/cache/leases.h"
 #include "server/commands/cache/tags.h"
-#include "server/http/key_request.h"
+#include "server/http/protocol/key_request.h"
 
 namespace server::commands {
 namespace {

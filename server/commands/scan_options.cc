@@ -2,7 +2,7 @@
 
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/config/glob.h"
+#include "server/platform/config/glob.h"
 
 namespace server::commands {
 

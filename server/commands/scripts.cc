@@ -3,9 +3,9 @@
 #include <cassert>
 #include <string>
 
+#include "server/api/services.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/long_scripts.h"
 

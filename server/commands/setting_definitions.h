@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/definition_set.h"
-#include "server/config/setting_table.h"
+#include "server/api/definition_set.h"
+#include "server/platform/config/setting_table.h"
 
 namespace server::commands {
 

@@ -4,11 +4,11 @@
 #include <array>
 #include <cassert>
 
+#include "server/api/definition_keys.h"
 #include "server/call/command.h"
 #include "server/call/numbers.h"
 #include "server/commands/cache/cache.h"
 #include "server/commands/command_info.h"
-#include "server/commands/definition_keys.h"
 #include "server/commands/functions.h"
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/hashes/hashes.h"
@@ -29,14 +29,14 @@
 #include "server/commands/strings/hyperloglogs.h"
 #include "server/commands/strings/string_conditions.h"
 #include "server/commands/strings/strings.h"
-#include "server/families/bloom/family.h"
-#include "server/families/count_min/family.h"
-#include "server/families/cuckoo/family.h"
 #include "server/families/json/family.h"
 #include "server/families/search/family.h"
-#include "server/families/t_digest/family.h"
-#include "server/families/top_k/family.h"
-#include "server/families/vector_sets/family.h"
+#include "server/families/sketches/bloom/family.h"
+#include "server/families/sketches/count_min/family.h"
+#include "server/families/sketches/cuckoo/family.h"
+#include "server/families/sketches/t_digest/family.h"
+#include "server/families/sketches/top_k/family.h"
+#include "server/families/vectors/sets/family.h"
 #include "storage/types/family_value.h"
 
 namespace server {

@@ -4,7 +4,7 @@
 
 #include "resp/writer.h"
 #include "server/call/replies.h"
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -5,8 +5,8 @@
 #include <set>
 #include <string>
 
-#include "server/cluster/announcement.h"
-#include "server/commands/api/node_apis.h"
+#include "server/api/node_apis.h"
+#include "server/cluster/membership/announcement.h"
 #include "server/node/join_terms.h"
 #include "server/node/peer_addresses.h"
 #include "server/node/repeat_filter.h"

@@ -5,13 +5,13 @@
 #include <optional>
 #include <utility>
 
-#include "server/cluster/controller.h"
-#include "server/config/growth_mode.h"
-#include "server/io/system_random.h"
-#include "server/logging/logging.h"
+#include "server/cluster/placement/controller.h"
 #include "server/node/instance_directory.h"
 #include "server/node/join_request.h"
 #include "server/node/private_files.h"
+#include "server/platform/config/growth_mode.h"
+#include "server/platform/io/system_random.h"
+#include "server/platform/logging/logging.h"
 #include "storage/disk/small_file.h"
 
 namespace server {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "server/cluster/cluster_events.h"
-#include "server/config/settings.h"
+#include "server/platform/config/settings.h"
 #include "server/shard/shard_group.h"
 
 namespace server {

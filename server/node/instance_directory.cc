@@ -9,7 +9,7 @@
 #include <string_view>
 #include <system_error>
 
-#include "server/config/growth_mode.h"
+#include "server/platform/config/growth_mode.h"
 
 namespace server {
 namespace {

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "server/config/settings.h"
+#include "server/platform/config/settings.h"
 #include "storage/disk/file.h"
 
 namespace server {

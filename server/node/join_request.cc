@@ -10,13 +10,13 @@
 #include "base/parse_number.h"
 #include "discovery/static_seeds.h"
 #include "resp/writer.h"
-#include "server/io/dialler.h"
-#include "server/io/dns_resolver.h"
-#include "server/io/socket.h"
-#include "server/io/timer.h"
-#include "server/io/tls_context.h"
-#include "server/logging/logging.h"
 #include "server/node/start_check.h"
+#include "server/platform/io/dialler.h"
+#include "server/platform/io/dns_resolver.h"
+#include "server/platform/io/socket.h"
+#include "server/platform/io/timer.h"
+#include "server/platform/io/tls_context.h"
+#include "server/platform/logging/logging.h"
 
 namespace server {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <tl/expected.hpp>
 
-#include "server/config/settings.h"
 #include "server/node/join_terms.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 

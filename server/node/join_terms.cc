@@ -4,8 +4,8 @@
 
 #include "base/parse_number.h"
 #include "discovery/static_seeds.h"
-#include "server/cluster/registry.h"
-#include "server/cluster/text_lines.h"
+#include "server/cluster/membership/registry.h"
+#include "server/cluster/membership/text_lines.h"
 
 namespace server {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "discovery/endpoint.h"
-#include "server/config/setting_table.h"
+#include "server/platform/config/setting_table.h"
 
 namespace server {
 

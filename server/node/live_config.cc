@@ -11,12 +11,12 @@
 
 #include "base/ascii.h"
 #include "resp/writer.h"
-#include "server/admin/http_server.h"
 #include "server/call/replies.h"
-#include "server/io/spare_memory.h"
-#include "server/io/tls_context.h"
-#include "server/logging/logging.h"
+#include "server/http/server/http_server.h"
 #include "server/node/start_check.h"
+#include "server/platform/io/spare_memory.h"
+#include "server/platform/io/tls_context.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "server/config/config.h"
-#include "server/io/process_scheduling.h"
 #include "server/node/node_storage.h"
 #include "server/node/node_users.h"
+#include "server/platform/config/config.h"
+#include "server/platform/io/process_scheduling.h"
 #include "server/shard/shard_group.h"
 
 namespace server {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "server/cluster/registry.h"
-#include "server/host/partition_host.h"
-#include "server/io/system_random.h"
-#include "server/logging/logging.h"
+#include "server/cluster/membership/registry.h"
+#include "server/partition/host/partition_host.h"
+#include "server/platform/io/system_random.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/partition_settings.h"
 
 namespace server {

@@ -1,7 +1,7 @@
 // Moves the entries of a log into checkpoints, for the first start with `appendonly no`.
 #pragma once
 
-#include "server/config/settings.h"
+#include "server/platform/config/settings.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/disk/file.h"
 #include "storage/wal/shared_log.h"

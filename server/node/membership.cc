@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "server/call/replies.h"
-#include "server/cluster/control_access.h"
-#include "server/cluster/control_ring.h"
-#include "server/config/growth_mode.h"
-#include "server/host/host_table.h"
-#include "server/logging/logging.h"
+#include "server/cluster/membership/control_access.h"
+#include "server/cluster/placement/control_ring.h"
 #include "server/node/healing_events.h"
+#include "server/partition/host/host_table.h"
+#include "server/platform/config/growth_mode.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/leadership.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "server/cluster/cluster.h"
-#include "server/cluster/fitness.h"
-#include "server/http/readiness.h"
+#include "server/cluster/leaders/fitness.h"
+#include "server/http/protocol/readiness.h"
 #include "server/node/admissions.h"
 #include "server/node/growth.h"
 #include "server/node/node_definitions.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"
 
 namespace server {

@@ -4,8 +4,8 @@
 
 #include <cstdint>
 
-#include "server/io/process_memory.h"
 #include "server/node/live_config.h"
+#include "server/platform/io/process_memory.h"
 #include "server/shard/defrag_schedule.h"
 
 namespace server {

@@ -4,12 +4,12 @@
 #include <functional>
 #include <utility>
 
-#include "server/admin/http_server.h"
-#include "server/io/process_signals.h"
-#include "server/io/service_manager.h"
-#include "server/io/signal_watch.h"
-#include "server/io/system_random.h"
-#include "server/logging/logging.h"
+#include "server/http/server/http_server.h"
+#include "server/platform/io/process_signals.h"
+#include "server/platform/io/service_manager.h"
+#include "server/platform/io/signal_watch.h"
+#include "server/platform/io/system_random.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "server/cluster/definitions.h"
-#include "server/cluster/registry.h"
+#include "server/cluster/membership/registry.h"
 #include "server/node/node_storage.h"
 #include "server/node/node_users.h"
 #include "server/node/shared_settings.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "server/commands/overview/packing.h"
-#include "server/config/version.h"
-#include "server/io/process_memory.h"
+#include "server/platform/config/version.h"
+#include "server/platform/io/process_memory.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/leadership.h"
 #include "server/shard/shard.h"

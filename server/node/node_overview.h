@@ -8,12 +8,12 @@
 #include <optional>
 #include <string>
 
-#include "server/admin/probes.h"
-#include "server/admin/stats_sampler.h"
 #include "server/commands/overview/overview_api.h"
 #include "server/commands/overview/timeline.h"
 #include "server/node/pending_tasks.h"
 #include "server/node/rebalancing.h"
+#include "server/observe/info/probes.h"
+#include "server/observe/info/stats_sampler.h"
 
 namespace server {
 

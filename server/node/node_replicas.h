@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "server/cluster/replica_keeper.h"
-#include "server/host/partition_host.h"
+#include "server/cluster/placement/replica_keeper.h"
 #include "server/node/node_storage.h"
+#include "server/partition/host/partition_host.h"
 
 namespace server {
 

@@ -6,15 +6,15 @@
 #include <set>
 #include <utility>
 
-#include "server/cluster/lost_replicas.h"
-#include "server/cluster/registry.h"
-#include "server/config/growth_mode.h"
-#include "server/logging/logging.h"
+#include "server/cluster/healing/lost_replicas.h"
+#include "server/cluster/membership/registry.h"
 #include "server/node/instance_directory.h"
 #include "server/node/log_conversion.h"
 #include "server/node/start_check.h"
-#include "server/psync/rdb_worker.h"
+#include "server/platform/config/growth_mode.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
+#include "server/transfer/backup/rdb_worker.h"
 #include "storage/checkpoint/unwritable_store.h"
 #include "storage/disk/small_file.h"
 #include "storage/disk/volatile_disk.h"

@@ -8,12 +8,12 @@
 #include <cstdio>
 #include <cstring>
 
-#include "server/acl/sha256.h"
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
-#include "server/config/text_file.h"
-#include "server/logging/logging.h"
 #include "server/node/shared_passwords.h"
+#include "server/platform/acl/sha256.h"
+#include "server/platform/config/text_file.h"
+#include "server/platform/logging/logging.h"
 
 namespace server {
 namespace {

@@ -13,11 +13,11 @@
 #include <string_view>
 #include <vector>
 
-#include "server/acl/denials.h"
-#include "server/acl/users.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/definition_set.h"
-#include "server/config/settings.h"
+#include "server/api/definition_set.h"
+#include "server/api/node_apis.h"
+#include "server/platform/acl/denials.h"
+#include "server/platform/acl/users.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 

@@ -4,8 +4,8 @@
 #include <csignal>
 #include <memory>
 
-#include "server/io/service_manager.h"
-#include "server/logging/logging.h"
+#include "server/platform/io/service_manager.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/leadership.h"
 #include "server/shard/shard.h"
 

@@ -6,12 +6,12 @@
 #include <string_view>
 #include <utility>
 
-#include "server/acl/sha256.h"
 #include "server/call/access.h"
-#include "server/logging/logging.h"
+#include "server/cluster/peer/link_proof.h"
 #include "server/node/private_files.h"
 #include "server/node/shared_passwords.h"
-#include "server/peer/link_proof.h"
+#include "server/platform/acl/sha256.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

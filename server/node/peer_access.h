@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
+#include "server/cluster/peer/local_identity.h"
 #include "server/node/join_terms.h"
 #include "server/node/node_definitions.h"
 #include "server/node/repeat_filter.h"
-#include "server/peer/local_identity.h"
 #include "server/shard/shard_group.h"
 
 namespace server {

@@ -6,8 +6,8 @@
 #include "discovery/dns_strategy.h"
 #include "discovery/pod_name.h"
 #include "discovery/static_seeds.h"
-#include "server/io/system_random.h"
-#include "server/logging/logging.h"
+#include "server/platform/io/system_random.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

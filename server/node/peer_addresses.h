@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "discovery/strategy.h"
-#include "server/cluster/announcement.h"
-#include "server/cluster/registry.h"
+#include "server/cluster/membership/announcement.h"
+#include "server/cluster/membership/registry.h"
 #include "server/shard/shard_group.h"
 
 namespace server {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/cluster/peer_watch.h"
+#include "server/cluster/membership/peer_watch.h"
 #include "server/shard/shard_group.h"
 
 namespace server {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/random.h"
-#include "server/admin/probes.h"
+#include "server/observe/info/probes.h"
 #include "server/shard/shard.h"
 
 namespace server {

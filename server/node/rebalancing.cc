@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/cluster/sizing.h"
+#include "server/cluster/placement/sizing.h"
 
 namespace server {
 namespace {

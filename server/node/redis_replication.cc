@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "server/call/replies.h"
-#include "server/logging/logging.h"
-#include "server/partition/errors.h"
+#include "server/partition/execution/errors.h"
+#include "server/platform/logging/logging.h"
 
 namespace server {
 

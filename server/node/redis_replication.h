@@ -8,8 +8,8 @@
 #include <string>
 
 #include "server/node/live_config.h"
-#include "server/psync/master_link.h"
-#include "server/psync/sync_server.h"
+#include "server/transfer/psync/master_link.h"
+#include "server/transfer/psync/sync_server.h"
 
 namespace server {
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "storage/disk/small_file.h"
 
 namespace server {

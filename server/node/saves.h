@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "server/admin/node_status.h"
-#include "server/config/settings.h"
-#include "server/interop/rdb_export.h"
-#include "server/psync/checkpoint_set.h"
+#include "server/observe/info/node_status.h"
+#include "server/platform/config/settings.h"
+#include "server/transfer/backup/checkpoint_set.h"
+#include "server/transfer/redis/rdb_export.h"
 #include "storage/disk/temporary_file.h"
 
 namespace server {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "discovery/static_seeds.h"
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
+#include "server/cluster/peer/peer_events.h"
 #include "server/node/membership.h"
 #include "server/node/repeat_filter.h"
-#include "server/peer/peer_events.h"
 #include "server/shard/node_events.h"
 
 namespace server {

@@ -4,11 +4,11 @@
 #include <utility>
 #include <variant>
 
-#include "server/admin/shard_info.h"
 #include "server/call/replies.h"
 #include "server/commands/scripts.h"
-#include "server/io/process_memory.h"
-#include "server/logging/logging.h"
+#include "server/observe/info/shard_info.h"
+#include "server/platform/io/process_memory.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/gather_reports.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"

@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
-#include "server/admin/info.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/api/services.h"
+#include "server/api/node_apis.h"
+#include "server/api/services.h"
 #include "server/node/live_config.h"
 #include "server/node/node_overview.h"
 #include "server/node/node_users.h"
 #include "server/node/rebalancing.h"
 #include "server/node/redis_replication.h"
+#include "server/observe/info/info.h"
 #include "server/shard/shard.h"
 #include "server/shard/shard_group.h"
 

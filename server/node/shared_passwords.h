@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/definition_set.h"
+#include "server/api/definition_set.h"
 
 namespace server {
 

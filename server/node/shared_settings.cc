@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "server/commands/setting_definitions.h"
-#include "server/logging/logging.h"
 #include "server/node/live_config.h"
+#include "server/platform/logging/logging.h"
 
 namespace server {
 namespace {

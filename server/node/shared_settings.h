@@ -9,9 +9,9 @@
 #include <string>
 #include <utility>
 
-#include "server/cluster/registry.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/definition_set.h"
+#include "server/api/definition_set.h"
+#include "server/api/node_apis.h"
+#include "server/cluster/membership/registry.h"
 
 namespace server {
 

@@ -6,10 +6,10 @@
 #include <cstring>
 #include <filesystem>
 
-#include "server/io/event_loop.h"
-#include "server/io/listener.h"
-#include "server/io/tls_context.h"
 #include "server/node/node_users.h"
+#include "server/platform/io/event_loop.h"
+#include "server/platform/io/listener.h"
+#include "server/platform/io/tls_context.h"
 
 namespace server {
 namespace {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "server/call/command_names.h"
-#include "server/config/settings.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 

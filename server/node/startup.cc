@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/io/service_manager.h"
+#include "server/platform/io/service_manager.h"
 
 namespace server {
 namespace {

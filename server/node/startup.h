@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "server/admin/probes.h"
-#include "server/config/settings.h"
+#include "server/observe/info/probes.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 

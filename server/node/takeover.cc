@@ -6,10 +6,10 @@
 #include <filesystem>
 #include <optional>
 
-#include "server/logging/logging.h"
 #include "server/node/instance_directory.h"
 #include "server/node/saves.h"
 #include "server/node/start_check.h"
+#include "server/platform/logging/logging.h"
 #include "storage/disk/small_file.h"
 
 namespace server {

@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
-#include "server/config/settings.h"
-#include "server/psync/data_loader.h"
+#include "server/platform/config/settings.h"
+#include "server/transfer/psync/data_loader.h"
 
 namespace server {
 

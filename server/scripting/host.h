@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "resp/writer.h"
-#include "server/acl/denials.h"
 #include "server/call/features.h"
+#include "server/platform/acl/denials.h"
 
 namespace server {
 struct Command;

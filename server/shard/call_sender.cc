@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "server/call/peer_commands.h"
-#include "server/forwarding/call_codec.h"
-#include "server/io/system_random.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/platform/io/system_random.h"
 
 namespace server {
 namespace {

@@ -8,9 +8,9 @@
 #include <optional>
 #include <string_view>
 
-#include "server/forwarding/forwarder.h"
-#include "server/host/host_table.h"
-#include "server/peer/peers.h"
+#include "server/cluster/forwarding/forwarder.h"
+#include "server/cluster/peer/peers.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/confirmations.h"
 #include "server/shard/sent_scripts.h"
 #include "server/shard/shard_loop.h"

@@ -7,9 +7,9 @@
 #include "base/little_endian.h"
 #include "server/client/pushes.h"
 #include "server/commands/roles/sentinel_events.h"
-#include "server/config/glob.h"
-#include "server/config/notify_events.h"
-#include "server/logging/logging.h"
+#include "server/platform/config/glob.h"
+#include "server/platform/config/notify_events.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/peer/peers.h"
+#include "server/cluster/peer/peers.h"
 #include "server/shard/clients.h"
 
 namespace server {

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "server/commands/roles/replica_set.h"
-#include "server/io/keep_alive.h"
-#include "server/logging/logging.h"
+#include "server/api/replica_set.h"
+#include "server/platform/io/keep_alive.h"
+#include "server/platform/logging/logging.h"
 
 namespace server {
 

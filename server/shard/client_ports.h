@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/io/listener.h"
+#include "server/platform/io/listener.h"
 #include "server/shard/clients.h"
 
 namespace server {

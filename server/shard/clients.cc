@@ -8,7 +8,7 @@
 #include "resp/split_args.h"
 #include "server/call/client_id.h"
 #include "server/commands/observing/secrets.h"
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/call/memory_steps.h"
-#include "server/io/spare_memory.h"
+#include "server/platform/io/spare_memory.h"
 #include "server/shard/connection.h"
 #include "server/shard/slot_table.h"
 

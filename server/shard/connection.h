@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "server/client/client_session.h"
-#include "server/io/socket.h"
-#include "server/io/socket_batch.h"
-#include "server/io/stream.h"
+#include "server/platform/io/socket.h"
+#include "server/platform/io/socket_batch.h"
+#include "server/platform/io/stream.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {

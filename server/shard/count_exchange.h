@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "server/client/remote_counts.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server {
 

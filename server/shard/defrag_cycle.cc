@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/io/process_memory.h"
+#include "server/platform/io/process_memory.h"
 
 namespace server {
 

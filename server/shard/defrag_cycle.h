@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/host/host_table.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/shard_loop.h"
 #include "storage/keyspace/defragmenter.h"
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "server/config/settings.h"
+#include "server/platform/config/settings.h"
 #include "server/shard/process_budget.h"
 
 namespace server {

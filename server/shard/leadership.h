@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-#include "server/commands/cluster/topology.h"
-#include "server/config/settings.h"
-#include "server/host/host_table.h"
+#include "server/api/topology.h"
+#include "server/partition/host/host_table.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/io/system_random.h"
-#include "server/logging/logging.h"
+#include "server/platform/io/system_random.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

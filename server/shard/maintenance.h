@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "server/host/host_table.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/access_hints.h"
 #include "server/shard/defrag_cycle.h"
 #include "server/shard/memory_limit.h"

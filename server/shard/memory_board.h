@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "raft/core/types.h"
-#include "server/cluster/memory_shares.h"
+#include "server/cluster/memory/memory_shares.h"
 
 namespace server {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/cluster/memory_level.h"
+#include "server/cluster/memory/memory_level.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 

@@ -1,16 +1,17 @@
 // Keeps a shard's partitions within the budgets of the nodes that hold them, and evicts what
 // commands have not evicted (docs/internals/memory.md).
 //
-// Several partitions share a budget by a plan (cluster/memory_plan.h). A single partition has a
-// fixed limit, and so has each partition while a peer runs 0.1.0 (cluster/memory_level.h).
+// Several partitions share a budget by a plan (cluster/memory/memory_plan.h). A single partition
+// has a fixed limit, and so has each partition while a peer runs 0.1.0
+// (cluster/memory/memory_level.h).
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <vector>
 
-#include "server/cluster/memory_plan.h"
-#include "server/host/host_table.h"
+#include "server/cluster/memory/memory_plan.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {

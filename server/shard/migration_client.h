@@ -8,11 +8,11 @@
 #include <string_view>
 
 #include "discovery/resolver.h"
-#include "server/commands/keys/foreign_call.h"
-#include "server/http/reply_reader.h"
-#include "server/io/dialler.h"
-#include "server/io/socket.h"
-#include "server/io/timer.h"
+#include "server/api/foreign_call.h"
+#include "server/http/protocol/reply_reader.h"
+#include "server/platform/io/dialler.h"
+#include "server/platform/io/socket.h"
+#include "server/platform/io/timer.h"
 
 namespace server {
 

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "server/cluster/measures.h"
-#include "server/cluster/memory_shares.h"
-#include "server/commands/api/services.h"
-#include "server/peer/peer_events.h"
-#include "server/replica/stranded.h"
+#include "server/api/services.h"
+#include "server/cluster/memory/memory_shares.h"
+#include "server/cluster/peer/peer_events.h"
+#include "server/cluster/placement/measures.h"
+#include "server/partition/replica/stranded.h"
 
 namespace server {
 

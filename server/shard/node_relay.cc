@@ -5,8 +5,8 @@
 #include "base/little_endian.h"
 #include "base/parse_number.h"
 #include "server/commands/session/client_view.h"
-#include "server/config/setting_table.h"
-#include "server/logging/logging.h"
+#include "server/platform/config/setting_table.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
 

@@ -1,11 +1,11 @@
-// Measures the partitions that a shard leads, for the controller (cluster/measures.h).
+// Measures the partitions that a shard leads, for the controller (cluster/placement/measures.h).
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <vector>
 
-#include "server/host/host_table.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/node_events.h"
 #include "server/shard/shard_loop.h"
 #include "server/shard/slot_census.h"

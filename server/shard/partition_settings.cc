@@ -4,8 +4,8 @@
 #include <cmath>
 
 #include "base/ascii.h"
-#include "server/commands/cluster/healing_status.h"
-#include "server/config/notify_events.h"
+#include "server/api/healing_status.h"
+#include "server/platform/config/notify_events.h"
 
 namespace server {
 namespace {

@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/commands/api/shard_state.h"
-#include "server/config/settings.h"
-#include "server/host/partition_host.h"
-#include "server/transaction/environment.h"
+#include "server/api/shard_state.h"
+#include "server/partition/host/partition_host.h"
+#include "server/platform/config/settings.h"
+#include "server/transaction/coordinator/environment.h"
 
 namespace server {
 

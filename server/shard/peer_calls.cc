@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "server/call/replies.h"
-#include "server/forwarding/call_codec.h"
-#include "server/partition/errors.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/partition/execution/errors.h"
 #include "server/scripting/library.h"
 
 namespace server {

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/forwarding/forwarder.h"
-#include "server/host/host_table.h"
-#include "server/peer/peers.h"
+#include "server/cluster/forwarding/forwarder.h"
+#include "server/cluster/peer/peers.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/count_exchange.h"
 #include "server/shard/shard_loop.h"
 #include "server/shard/tracking.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/peer/peer_events.h"
+#include "server/cluster/peer/peer_events.h"
 
 namespace server {
 

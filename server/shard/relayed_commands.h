@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/cluster/relay.h"
-#include "server/commands/api/services.h"
 
 namespace server {
 

@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "server/call/replies.h"
-#include "server/io/spare_memory.h"
-#include "server/logging/logging.h"
-#include "server/partition/refusals.h"
-#include "server/sampling/key_sampler.h"
+#include "server/observe/sampling/key_sampler.h"
+#include "server/partition/execution/refusals.h"
+#include "server/platform/io/spare_memory.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/shard.h"
 

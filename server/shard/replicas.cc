@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/leadership.h"
 #include "server/shard/partition_settings.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "server/host/host_table.h"
-#include "server/peer/peers.h"
+#include "server/cluster/peer/peers.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/shard_log.h"
 
 namespace server {

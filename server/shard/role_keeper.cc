@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/leadership.h"
 #include "server/shard/shard.h"
 

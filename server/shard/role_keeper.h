@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <mutex>
 
+#include "server/api/node_apis.h"
 #include "server/cluster/relay.h"
-#include "server/commands/api/node_apis.h"
 
 namespace server {
 

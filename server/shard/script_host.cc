@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 
 namespace server {
 namespace {

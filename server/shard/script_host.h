@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "server/client/script_session.h"
-#include "server/io/mailbox.h"
+#include "server/platform/io/mailbox.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/host.h"
 #include "server/shard/call_sender.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <unordered_set>
 
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 #include "server/scripting/library.h"
 
 namespace server {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "server/io/system_random.h"
-#include "server/peer/stand_in.h"
+#include "server/cluster/peer/stand_in.h"
+#include "server/platform/io/system_random.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/partition_settings.h"

@@ -24,7 +24,7 @@
 #include "server/shard/sync_requests.h"
 #include "server/shard/tick_schedule.h"
 #include "server/shard/tracking.h"
-#include "server/transaction/coordinator.h"
+#include "server/transaction/coordinator/coordinator.h"
 
 namespace server {
 

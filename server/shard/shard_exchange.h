@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/host/batch_runner.h"
+#include "server/partition/host/batch_runner.h"
 #include "server/shard/count_exchange.h"
 #include "server/shard/router.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/io/process_scheduling.h"
-#include "server/peer/stand_in.h"
+#include "server/cluster/peer/stand_in.h"
+#include "server/platform/io/process_scheduling.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
 

@@ -4,7 +4,7 @@
 #include <ctime>
 #include <utility>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "server/io/process_scheduling.h"
-#include "server/logging/logging.h"
+#include "server/platform/io/process_scheduling.h"
+#include "server/platform/logging/logging.h"
 #include "server/shard/partition_settings.h"
 
 namespace server {

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "server/commands/observing/histogram.h"
-#include "server/host/host_table.h"
-#include "server/replica/log_writer.h"
+#include "server/partition/host/host_table.h"
+#include "server/partition/replica/log_writer.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {

@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "server/io/clock.h"
-#include "server/io/dns_resolver.h"
-#include "server/io/mailbox.h"
-#include "server/io/timer.h"
-#include "server/io/tls_context.h"
-#include "server/io/worker.h"
-#include "server/replica/executor.h"
+#include "server/partition/replica/executor.h"
+#include "server/platform/io/clock.h"
+#include "server/platform/io/dns_resolver.h"
+#include "server/platform/io/mailbox.h"
+#include "server/platform/io/timer.h"
+#include "server/platform/io/tls_context.h"
+#include "server/platform/io/worker.h"
 #include "server/shard/shard_group.h"
 #include "server/shard/step_queue.h"
 #include "storage/keyspace/access_clock.h"

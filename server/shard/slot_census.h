@@ -8,10 +8,10 @@
 #include <optional>
 #include <vector>
 
-#include "server/cluster/measures.h"
-#include "server/host/host_table.h"
-#include "server/host/key_walk.h"
-#include "server/io/timer.h"
+#include "server/cluster/placement/measures.h"
+#include "server/partition/host/host_table.h"
+#include "server/partition/host/slot_moves/key_walk.h"
+#include "server/platform/io/timer.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {

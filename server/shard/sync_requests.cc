@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
-#include "server/io/system_random.h"
+#include "server/platform/io/system_random.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "server/cluster/forwarding/remote_trackers.h"
 #include "server/cluster/relay.h"
-#include "server/forwarding/remote_trackers.h"
-#include "server/io/system_random.h"
-#include "server/notification/tracked_keys.h"
+#include "server/partition/notification/tracked_keys.h"
+#include "server/platform/io/system_random.h"
 #include "server/shard/clients.h"
 
 namespace server {

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "server/api/upkeep.h"
 #include "server/call/family.h"
-#include "server/commands/api/upkeep.h"
 
 namespace server {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <cstddef>
 
-#include "server/commands/api/services.h"
-#include "server/host/host_table.h"
+#include "server/api/services.h"
+#include "server/partition/host/host_table.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {

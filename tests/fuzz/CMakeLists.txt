@@ -33,12 +33,12 @@ fuzz_library(values storage/keyspace/item.cc storage/keyspace/note.cc storage/ty
              tests/fuzz/no_families.cc)
 fuzz_library(rdb storage/rdb/*.cc)
 fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
-             storage/disk/failpoints_off.cc server/partition/batch.cc tests/simulation/simulated_disk*.cc)
+             storage/disk/failpoints_off.cc server/partition/execution/batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
-             discovery/partition_map.cc discovery/slot_set.cc server/cluster/registry_slots.cc
-             server/commands/cluster/topology.cc server/cluster/announcement.cc server/cluster/registry.cc
-             server/peer/heartbeat_rows.cc server/peer/send_queue.cc server/replica/snapshot_rows.cc
-             server/call/features.cc server/cluster/healing_state.cc)
+             discovery/partition_map.cc discovery/slot_set.cc server/cluster/membership/registry_slots.cc
+             server/api/topology.cc server/cluster/membership/announcement.cc server/cluster/membership/registry.cc
+             server/cluster/peer/heartbeat_rows.cc server/cluster/peer/send_queue.cc server/partition/replica/snapshot_rows.cc
+             server/call/features.cc server/cluster/healing/healing_state.cc)
 
 fuzz_target(resp_parser resp)
 fuzz_target(restore rdb values)
@@ -56,9 +56,11 @@ fuzz_library(harness tests/simulation/session/*.cc)
 target_compile_options(sessions PRIVATE -O0)
 target_compile_options(harness PRIVATE -O0 -fno-sanitize=fuzzer-no-link,undefined)
 set(plain_libraries)
-foreach(folder server/commands server/partition server/scripting server/call server/config server/acl
-               server/notification server/participant server/forwarding server/replica server/host
-               server/transaction server/sampling server/http storage raft resp discovery)
+foreach(folder server/api server/commands server/scripting server/call server/platform/config server/platform/acl
+               server/partition/execution server/partition/notification server/partition/replica server/partition/host
+               server/transaction/participant server/transaction/coordinator server/transaction/pipelines
+               server/transaction/workspace server/cluster/forwarding server/observe/sampling server/http/protocol
+               storage raft resp discovery)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${root} ${root}/${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/(session|rdb)/|/(unwritable_store|failpoints_on|checkpoint_store(_database|_writer)?|chunked_rows|sst_files).cc$")
   string(MAKE_C_IDENTIFIER plain_${folder} name)
@@ -68,11 +70,11 @@ foreach(folder server/commands server/partition server/scripting server/call ser
   list(APPEND plain_libraries ${name})
 endforeach()
 # Values may be of a family, and the families' list names all commands.
-fuzz_library(families server/families/*.cc server/families/*/*.cc)
+fuzz_library(families server/families/*.cc server/families/*/*.cc server/families/*/*/*.cc)
 target_compile_options(families PRIVATE -O0)
 target_link_libraries(families PRIVATE simdjson::simdjson PkgConfig::SERVER utf8proc stemmer)
 list(JOIN plain_libraries , plain_libraries)
-fuzz_library(interop server/interop/*.cc)
+fuzz_library(interop server/transfer/redis/*.cc)
 set(server "$<LINK_GROUP:RESCAN,harness,interop,families,sessions,rdb,${plain_libraries}>" http_parser)
 foreach(name client_session family_value json_path search_query rdb_file aof_file master_stream)
   fuzz_target(${name} ${server})

@@ -8,8 +8,8 @@
 
 #include "base/ascii.h"
 #include "resp/split_args.h"
-#include "server/interop/aof_manifest.h"
-#include "server/interop/aof_replay.h"
+#include "server/transfer/redis/aof_manifest.h"
+#include "server/transfer/redis/aof_replay.h"
 #include "tests/fuzz/require.h"
 #include "tests/unit/interop/memory_files.h"
 

@@ -1,7 +1,7 @@
 // Everything that a Redis master sends: replies, an RDB transfer and commands. The result must not
 // depend on how the bytes are split. The targets rdb_file and aof_file cover their contents.
-#include "server/interop/master_handshake.h"
-#include "server/interop/master_stream.h"
+#include "server/transfer/redis/master_handshake.h"
+#include "server/transfer/redis/master_stream.h"
 #include "tests/fuzz/require.h"
 
 namespace {

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/partition/batch.h"
+#include "server/partition/execution/batch.h"
 #include "storage/wal/shared_log.h"
 #include "storage/wal/shared_log_segment.h"
 #include "storage/wal/tail_mark.h"

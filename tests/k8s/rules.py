@@ -18,7 +18,7 @@ PREFIX = "LOOMCACHE_"
 
 def known_settings():
     """The names of the server's settings that take a value, from its own table."""
-    table = "".join(path.read_text() for path in Path(ROOT).glob("server/config/*_rows.cc"))
+    table = "".join(path.read_text() for path in Path(ROOT).glob("server/platform/config/*_rows.cc"))
     rows = re.findall(r'\{"([a-z0-9-]+)",\s*When::\w+,\s*"[^"]*",\s*(\w+)', table)
     return {name for name, kind in rows if kind != "RefusedKind"}
 

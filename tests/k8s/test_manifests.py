@@ -90,7 +90,7 @@ class Overlays(unittest.TestCase):
 
     def test_the_image_tag_is_the_version_of_the_server(self) -> None:
         tag = container(render.render(FOLDERS["ha"]))["image"].split(":")[1]
-        self.assertIn(f'kVersion = "{tag}"', Path(image.ROOT, "server/config/version.h").read_text())
+        self.assertIn(f'kVersion = "{tag}"', Path(image.ROOT, "server/platform/config/version.h").read_text())
         self.assertIn(f"\n## {tag}\n", Path(image.ROOT, "CHANGELOG.md").read_text())
 
     def test_every_component_and_example_is_checked(self) -> None:

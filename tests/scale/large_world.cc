@@ -11,7 +11,7 @@
 
 #include "base/random.h"
 #include "raft/frame.h"
-#include "server/peer/heartbeat_rows.h"
+#include "server/cluster/peer/heartbeat_rows.h"
 
 namespace scale {
 namespace {

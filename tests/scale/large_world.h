@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/cluster/cluster.h"
-#include "server/cluster/replica_keeper.h"
+#include "server/cluster/placement/replica_keeper.h"
 #include "tests/scale/model_groups.h"
 
 namespace scale {

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "server/cluster/registry.h"
+#include "server/cluster/membership/registry.h"
 
 namespace scale {
 

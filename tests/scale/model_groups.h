@@ -12,7 +12,7 @@
 #include <set>
 #include <vector>
 
-#include "server/replica/replica_id.h"
+#include "server/partition/replica/replica_id.h"
 
 namespace scale {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "server/host/partition_host.h"
+#include "server/partition/host/partition_host.h"
 #include "storage/wal/shared_log.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/queued_executor.h"

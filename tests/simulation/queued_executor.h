@@ -5,7 +5,7 @@
 #include <functional>
 #include <utility>
 
-#include "server/replica/executor.h"
+#include "server/partition/replica/executor.h"
 
 namespace sim {
 

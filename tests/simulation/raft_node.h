@@ -1,5 +1,5 @@
 // One simulated member: a real Replica on a simulated disk, with a state machine that remembers
-// what it ran at which index. A stand-in for server/partition.
+// what it ran at which index. A stand-in for server/partition/execution.
 #pragma once
 
 #include <functional>

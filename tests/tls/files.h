@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "server/config/settings.h"
-#include "server/io/tls_context.h"
+#include "server/platform/config/settings.h"
+#include "server/platform/io/tls_context.h"
 #include "tests/tls/certificates.h"
 
 namespace test_tls {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
-#include "server/interop/rdb_format.h"
+#include "server/transfer/redis/rdb_format.h"
 #include "storage/rdb/crc64.h"
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"

@@ -6,9 +6,9 @@
 #include <string_view>
 #include <utility>
 
-#include "server/acl/users.h"
 #include "server/commands/acl_catalogue.h"
-#include "server/config/config.h"
+#include "server/platform/acl/users.h"
+#include "server/platform/config/config.h"
 #include "server/scripting/functions.h"
 #include "tools/administration/frame/text.h"
 #include "tools/backup/key_transfer.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 
 namespace backup {
 namespace {

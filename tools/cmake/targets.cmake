@@ -27,6 +27,7 @@ endif()
 
 # loom_library(name ...) and loom_program(name ...) take:
 #   SOURCES pattern...  relative to the calling folder
+#   FOLDERS folder...   all sources in them and in their subfolders
 #   EXCLUDE regex       sources to leave out
 #   LINK library...
 #   PRECOMPILE header   a header that most sources include, relative to the repository
@@ -42,8 +43,15 @@ function(loom_program name)
 endfunction()
 
 function(loom_configure_target name)
-  cmake_parse_arguments(ARG "UNOPTIMISED" "EXCLUDE;PRECOMPILE" "SOURCES;LINK" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${ARG_SOURCES})
+  cmake_parse_arguments(ARG "UNOPTIMISED" "EXCLUDE;PRECOMPILE" "SOURCES;FOLDERS;LINK" ${ARGN})
+  set(sources "")
+  if(ARG_SOURCES)
+    file(GLOB sources CONFIGURE_DEPENDS ${ARG_SOURCES})
+  endif()
+  foreach(folder IN LISTS ARG_FOLDERS)
+    file(GLOB_RECURSE found CONFIGURE_DEPENDS ${folder}/*.cc)
+    list(APPEND sources ${found})
+  endforeach()
   if(ARG_EXCLUDE)
     list(FILTER sources EXCLUDE REGEX ${ARG_EXCLUDE})
   endif()
@@ -79,7 +87,7 @@ function(loom_share_headers)
 endfunction()
 
 # Most compile time goes into headers and their templates, so sources share translation units. A
-# release has one unit for each target and folder of server/. A debug build cuts these into batches,
+# release has one unit for each target. A debug build cuts these into batches,
 # which are quick to recompile after an edit.
 function(loom_group_sources target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
@@ -87,7 +95,7 @@ function(loom_group_sources target)
   set(index 0)
   foreach(source IN LISTS ARGN)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE path)
-    string(REGEX REPLACE "^(server/)?([a-z]+).*" "\\2" group ${path})
+    set(group all)
     if(CMAKE_BUILD_TYPE STREQUAL Debug AND path MATCHES "^(server|tests/unit)/families/([a-z]+)")
       set(group ${CMAKE_MATCH_2})
     elseif(CMAKE_BUILD_TYPE STREQUAL Debug)

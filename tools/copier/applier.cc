@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
-#include "server/interop/load_errors.h"
+#include "server/transfer/redis/load_errors.h"
 #include "tools/copier/payloads.h"
 #include "tools/copier/rdb_file.h"
 

@@ -10,7 +10,7 @@
 #include "server/call/command.h"
 #include "server/call/command_names.h"
 #include "server/call/key_positions.h"
-#include "server/interop/tags_message.h"
+#include "server/transfer/redis/tags_message.h"
 #include "tools/copier/report.h"
 
 namespace copier {

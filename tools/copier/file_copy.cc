@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "server/interop/aof_replay.h"
-#include "server/interop/load_errors.h"
-#include "server/interop/rdb_walker.h"
+#include "server/transfer/redis/aof_replay.h"
+#include "server/transfer/redis/load_errors.h"
+#include "server/transfer/redis/rdb_walker.h"
 #include "tools/copier/command_stream.h"
 #include "tools/copier/indexes.h"
 #include "tools/copier/postponed_expiry.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/interop/redis_files.h"
+#include "server/transfer/redis/redis_files.h"
 #include "tools/copier/keyspace.h"
 
 namespace copier {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/interop/defining_commands.h"
-#include "server/interop/load_errors.h"
+#include "server/transfer/redis/defining_commands.h"
+#include "server/transfer/redis/load_errors.h"
 
 namespace copier {
 namespace {

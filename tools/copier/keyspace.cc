@@ -4,7 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
-#include "server/interop/load_errors.h"
+#include "server/transfer/redis/load_errors.h"
 
 namespace copier {
 

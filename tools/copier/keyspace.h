@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "server/interop/library_codes.h"
+#include "server/transfer/redis/library_codes.h"
 #include "tools/copier/report.h"
 #include "tools/copier/scratch.h"
 #include "tools/copier/target.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/interop/load_errors.h"
+#include "server/transfer/redis/load_errors.h"
 #include "tools/copier/file_copy.h"
 #include "tools/copier/live_copy.h"
 #include "tools/copier/scan_copy.h"

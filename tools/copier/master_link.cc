@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/interop/master_handshake.h"
+#include "server/transfer/redis/master_handshake.h"
 #include "tools/copier/report.h"
 
 namespace copier {

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "server/interop/file_input.h"
-#include "server/interop/rdb_format.h"
-#include "server/interop/rdb_walker.h"
+#include "server/transfer/redis/file_input.h"
+#include "server/transfer/redis/rdb_format.h"
+#include "server/transfer/redis/rdb_walker.h"
 #include "storage/keyspace/note.h"
 #include "storage/rdb/crc64.h"
 #include "storage/rdb/encode.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/call/family.h"
-#include "server/interop/library_codes.h"
+#include "server/transfer/redis/library_codes.h"
 #include "storage/disk/file.h"
 #include "tools/copier/command.h"
 

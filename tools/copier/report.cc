@@ -7,7 +7,7 @@
 #include <csignal>
 #include <cstdio>
 
-#include "server/interop/load_errors.h"
+#include "server/transfer/redis/load_errors.h"
 
 namespace copier {
 namespace {

@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "server/config/information.h"
+#include "server/platform/config/information.h"
 
 namespace {
 

@@ -7,18 +7,18 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/rerouting.h"
+#include "server/api/services.h"
+#include "server/api/session.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
-#include "server/commands/api/rerouting.h"
-#include "server/commands/api/services.h"
 #include "server/commands/cache/cache.h"
 #include "server/commands/cache/sweep.h"
 #include "server/commands/cache/tags.h"
-#include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"
-#include "server/partition/field_codec.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server::commands {
 namespace {

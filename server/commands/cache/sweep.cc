@@ -4,13 +4,13 @@
 #include <optional>
 #include <vector>
 
-#include "server/acl/user.h"
 #include "server/call/errors.h"
 #include "server/call/notes.h"
 #include "server/call/peer_commands.h"
 #include "server/commands/cache/tags.h"
 #include "server/commands/http_keys.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/platform/acl/user.h"
 #include "storage/keyspace/note_index.h"
 
 namespace server::commands {

@@ -7,8 +7,8 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "discovery/slots.h"
+#include "server/api/services.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/docs/help.h"
 

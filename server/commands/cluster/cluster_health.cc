@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/api/services.h"
+#include "server/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 
 namespace server {

@@ -7,14 +7,14 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
+#include "server/api/rerouting.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/rerouting.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/own_call.h"
-#include "server/partition/batch.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/batch.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server::commands {
 namespace {

@@ -9,9 +9,9 @@
 
 #include "base/ascii.h"
 #include "discovery/slots.h"
+#include "server/api/rerouting.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/rerouting.h"
 #include "server/commands/cluster/cluster_commands.h"
 
 namespace server::commands {

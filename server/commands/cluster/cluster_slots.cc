@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/api/services.h"
+#include "server/api/services.h"
+#include "server/api/session.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_view.h"
-#include "server/commands/session/session.h"
 
 namespace server::commands {
 namespace {

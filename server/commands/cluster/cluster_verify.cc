@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
-#include "server/replica/replica_id.h"
+#include "server/partition/replica/replica_id.h"
 
 namespace server::commands {
 namespace {

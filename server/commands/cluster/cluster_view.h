@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/commands/cluster/topology.h"
+#include "server/api/topology.h"
 
 namespace server::commands {
 

@@ -4,8 +4,8 @@
 #include <span>
 #include <string_view>
 
-#include "server/commands/session/session.h"
-#include "server/partition/partition_call.h"
+#include "server/api/session.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server::commands {
 

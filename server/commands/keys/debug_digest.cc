@@ -9,12 +9,12 @@
 
 #include "base/little_endian.h"
 #include "discovery/partition_map.h"
+#include "server/api/rerouting.h"
 #include "server/call/call.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
 #include "server/call/sha1.h"
-#include "server/commands/api/rerouting.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"
 

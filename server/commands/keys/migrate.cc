@@ -12,14 +12,14 @@
 
 #include "discovery/partition_map.h"
 #include "discovery/slots.h"
+#include "server/api/rerouting.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/rerouting.h"
 #include "server/commands/keys/dump.h"
-#include "server/http/reply_reader.h"
-#include "server/partition/errors.h"
-#include "server/partition/partition_call.h"
+#include "server/http/protocol/reply_reader.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
 
 namespace server::commands {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/api/services.h"
-#include "server/sampling/key_report.h"
+#include "server/api/services.h"
+#include "server/observe/sampling/key_report.h"
 
 namespace server {
 

@@ -5,12 +5,12 @@
 #include <string>
 #include <utility>
 
+#include "server/api/memory_report.h"
+#include "server/api/services.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
-#include "server/commands/observing/memory_report.h"
 
 namespace server::commands {
 namespace {

@@ -4,7 +4,7 @@
 #include <cassert>
 
 #include "server/commands/observing/secrets.h"
-#include "server/config/settings.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 namespace {

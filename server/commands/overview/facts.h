@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "raft/core/types.h"
-#include "server/commands/cluster/healing_status.h"
+#include "server/api/healing_status.h"
 
 namespace server::overview {
 

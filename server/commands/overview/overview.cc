@@ -14,7 +14,7 @@
 #include "server/commands/overview/status_reply.h"
 #include "server/commands/overview/timeline.h"
 #include "server/commands/overview/wording.h"
-#include "server/config/setting_table.h"
+#include "server/platform/config/setting_table.h"
 
 namespace server {
 namespace overview {

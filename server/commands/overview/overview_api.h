@@ -1,5 +1,5 @@
 // The interface that the node implements for OVERVIEW and CLUSTER HANDOVER. It follows the rules of
-// server/commands/api/services.h.
+// server/api/services.h.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/api/services.h"
+#include "server/api/services.h"
 #include "server/commands/overview/facts.h"
 
 namespace server::overview {

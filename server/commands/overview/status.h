@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/cluster/topology.h"
+#include "server/api/topology.h"
 #include "server/commands/overview/facts.h"
 
 namespace server::overview {

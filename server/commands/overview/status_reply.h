@@ -3,7 +3,7 @@
 
 #include "resp/writer.h"
 #include "server/commands/overview/status.h"
-#include "server/config/settings.h"
+#include "server/platform/config/settings.h"
 
 namespace server::overview {
 

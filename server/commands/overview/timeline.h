@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/cluster/topology.h"
+#include "server/api/topology.h"
 #include "server/commands/overview/facts.h"
 
 namespace server::overview {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/commands/cluster/topology.h"
+#include "server/api/topology.h"
 
 namespace server::overview {
 

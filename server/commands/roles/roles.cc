@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "server/api/node_apis.h"
+#include "server/api/services.h"
 #include "server/call/replies.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/api/services.h"
 #include "server/commands/observing/info_selection.h"
 
 namespace server::commands {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/roles/replica_set.h"
+#include "server/api/replica_set.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/commands/roles/replica_set.h"
+#include "server/api/replica_set.h"
 
 namespace server {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "server/commands/session/session.h"
+#include "server/api/session.h"
 
 namespace server::commands {
 

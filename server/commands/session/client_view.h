@@ -1,8 +1,8 @@
 // What a client takes the server for, which follows from the port that it has connected to.
 #pragma once
 
-#include "server/commands/session/session.h"
-#include "server/config/settings.h"
+#include "server/api/session.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 

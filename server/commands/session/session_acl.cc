@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/node_apis.h"
+#include "server/api/services.h"
 #include "server/call/access.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/api/services.h"
 
 namespace server::commands {
 namespace {

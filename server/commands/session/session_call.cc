@@ -1,6 +1,6 @@
 #include "server/commands/session/session_call.h"
 
-#include "server/commands/api/services.h"
+#include "server/api/services.h"
 #include "server/commands/session/client_view.h"
 
 namespace server {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <string>
 
+#include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/commands/session/client_description.h"
 
 namespace server::commands {

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/services.h"
 #include "server/commands/session/client_description.h"
 
 namespace server::commands {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "server/commands/session/session.h"
+#include "server/api/session.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::commands {

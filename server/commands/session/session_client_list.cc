@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/commands/session/client_description.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_client_filter.h"

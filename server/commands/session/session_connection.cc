@@ -4,19 +4,19 @@
 #include <optional>
 #include <string>
 
-#include "server/acl/sha256.h"
+#include "server/api/node_apis.h"
+#include "server/api/services.h"
 #include "server/call/access.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/api/services.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/denial.h"
 #include "server/commands/modules.h"
 #include "server/commands/roles/roles.h"
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_pubsub.h"
+#include "server/platform/acl/sha256.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server::commands {

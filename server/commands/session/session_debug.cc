@@ -6,12 +6,12 @@
 #include <string>
 #include <thread>
 
+#include "server/api/services.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/commands/keys/debug_digest.h"
 #include "server/commands/session/session_server.h"
 #include "storage/keyspace/value_codec.h"

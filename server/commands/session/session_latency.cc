@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/commands/observing/latency_log.h"
 #include "server/commands/observing/observations.h"
 #include "server/commands/session/session_call.h"

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/call.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
-#include "server/partition/errors.h"
+#include "server/partition/execution/errors.h"
 
 namespace server::commands {
 namespace {

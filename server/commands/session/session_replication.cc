@@ -10,15 +10,15 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "server/api/services.h"
+#include "server/api/session.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/commands/api/services.h"
 #include "server/commands/roles/roles.h"
-#include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/session/session_server.h"
-#include "server/config/special_values.h"
-#include "server/partition/errors.h"
+#include "server/partition/execution/errors.h"
+#include "server/platform/config/special_values.h"
 
 namespace server::commands {
 namespace {

@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 #include "server/commands/modules.h"
 #include "server/commands/roles/roles.h"
 #include "server/commands/scripts.h"

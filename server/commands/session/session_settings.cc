@@ -8,10 +8,10 @@
 
 #include "base/ascii.h"
 #include "resp/writer.h"
+#include "server/api/node_apis.h"
+#include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/replies.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/api/services.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/setting_definitions.h"
 

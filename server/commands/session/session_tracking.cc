@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/services.h"
 #include "server/call/client_id.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 
 namespace server::commands {
 namespace {

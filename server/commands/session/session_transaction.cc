@@ -1,6 +1,6 @@
 #include "server/commands/session/session_transaction.h"
 
-#include "server/commands/session/session.h"
+#include "server/api/session.h"
 
 namespace server::commands {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "server/families/queries/limits.h"
+#include "server/families/search/queries/limits.h"
 
 namespace server::search {
 

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "server/commands/api/services.h"
+#include "server/api/services.h"
 #include "server/commands/session/session_call.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/field_codec.h"
 
 namespace server::search {
 

@@ -11,8 +11,8 @@
 #include <tuple>
 #include <vector>
 
-#include "server/commands/definition_set.h"
-#include "server/families/queries/schema.h"
+#include "server/api/definition_set.h"
+#include "server/families/search/queries/schema.h"
 
 namespace server {
 struct SessionCall;

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/commands/api/rerouting.h"
+#include "server/api/rerouting.h"
 #include "server/commands/session/session_call.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/field_codec.h"
 
 namespace server::search {
 namespace {

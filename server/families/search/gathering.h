@@ -9,7 +9,7 @@
 #include <string>
 
 #include "server/families/search/step.h"
-#include "server/partition/caller.h"
+#include "server/partition/execution/caller.h"
 
 namespace server {
 struct Services;

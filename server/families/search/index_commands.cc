@@ -3,15 +3,15 @@
 #include <set>
 #include <utility>
 
-#include "server/acl/user.h"
+#include "server/api/services.h"
 #include "server/call/errors.h"
-#include "server/commands/api/services.h"
 #include "server/commands/session/session_call.h"
-#include "server/families/queries/description.h"
 #include "server/families/search/family.h"
+#include "server/families/search/queries/description.h"
 #include "server/families/search/whole_index.h"
-#include "server/partition/errors.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/platform/acl/user.h"
 
 namespace server::search {
 namespace {

@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/families/indexes/key_table.h"
 #include "server/families/search/catalog.h"
+#include "server/families/search/indexes/key_table.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server::search {

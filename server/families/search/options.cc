@@ -6,7 +6,7 @@
 
 #include "base/ascii.h"
 #include "server/call/numbers.h"
-#include "server/families/queries/limits.h"
+#include "server/families/search/queries/limits.h"
 
 namespace server::search {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "server/families/aggregation/pipeline.h"
+#include "server/families/search/aggregation/pipeline.h"
 #include "server/families/search/gathering.h"
 
 namespace server::search {

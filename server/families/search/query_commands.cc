@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/random.h"
+#include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/ticks.h"
-#include "server/commands/api/services.h"
 #include "server/commands/session/session_call.h"
 #include "server/families/search/best_hits.h"
 #include "server/families/search/family.h"

@@ -4,12 +4,12 @@
 #include <cassert>
 #include <utility>
 
-#include "server/acl/user.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/families/search/family.h"
 #include "server/families/search/replica_indexes.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/platform/acl/user.h"
 
 namespace server::search {
 namespace {

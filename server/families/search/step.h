@@ -7,8 +7,8 @@
 #include <tuple>
 #include <vector>
 
-#include "server/families/indexes/key_table.h"
 #include "server/families/search/catalog.h"
+#include "server/families/search/indexes/key_table.h"
 
 namespace server::search {
 

@@ -1,5 +1,5 @@
 // The background work: it keeps a replica's indexes current, and drops idle TEMPORARY ones.
-#include "server/commands/api/upkeep.h"
+#include "server/api/upkeep.h"
 
 #include <utility>
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/api/services.h"
 #include "server/call/replies.h"
-#include "server/commands/api/services.h"
 
 namespace server::search {
 namespace {

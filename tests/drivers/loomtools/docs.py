@@ -30,12 +30,12 @@ class Manual:
     def __init__(self, root: Path) -> None:
         self.root = root.resolve()
         self.pages = [self.root / "README.md", *self.root.glob("CHANGELOG.md"), *sorted(self.root.glob("docs/**/*.md"))]
-        self.settings = set(re.findall(r'(?:\{|Other\()"([\w-]+)",', self._read("server/config/*.cc")))
+        self.settings = set(re.findall(r'(?:\{|Other\()"([\w-]+)",', self._read("server/platform/config/*.cc")))
         rows = re.findall(r'\.name = "([^"]+)"',
-                          self._read("server/commands/docs/*_docs.cc", "server/families/*/*.cc"))
+                          self._read("server/commands/docs/*_docs.cc", "server/families/**/*.cc"))
         self.commands = {name.upper().replace("|", " ") for name in rows}
         self.containers = {name.split()[0] for name in self.commands if " " in name}
-        metrics = self._read("server/admin/http_metrics*.cc", "server/admin/memory_use.cc")
+        metrics = self._read("server/observe/metrics/http_metrics*.cc", "server/observe/info/memory_use.cc")
         self.metrics = set(re.findall(r'"([a-z_]+)"', metrics))
         # Adjacent string literals are joined, as the compiler does.
         self.product = re.sub(r'"\s+"', "", self._read("server/**/*", "storage/**/*", "raft/**/*", "discovery/*"))

@@ -14,7 +14,7 @@
 #include <random>
 #include <string>
 
-#include "server/logging/logging.h"
+#include "server/platform/logging/logging.h"
 #include "tests/drivers/simulator/options.h"
 #include "tests/drivers/simulator/report.h"
 #include "tests/simulation/cluster/sim_cluster.h"

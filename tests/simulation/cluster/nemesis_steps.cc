@@ -3,10 +3,10 @@
 
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
-#include "server/host/slot_messages.h"
-#include "server/partition/errors.h"
-#include "server/partition/field_codec.h"
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/host/slot_moves/slot_messages.h"
 #include "tests/simulation/cluster/nemesis.h"
 
 namespace sim {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "server/commands/cluster/resize_request.h"
+#include "server/api/resize_request.h"
 #include "tests/simulation/cluster/clients.h"
 
 namespace sim {

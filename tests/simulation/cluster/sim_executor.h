@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/replica/executor.h"
+#include "server/partition/replica/executor.h"
 #include "tests/simulation/cluster/event_queue.h"
 
 namespace sim {

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <string>
 
-#include "server/replica/replica_id.h"
+#include "server/partition/replica/replica_id.h"
 
 namespace sim {
 

@@ -1,7 +1,7 @@
 // The logs of a simulated node.
 #include <algorithm>
 
-#include "server/cluster/lost_replicas.h"
+#include "server/cluster/healing/lost_replicas.h"
 #include "tests/simulation/cluster/sim_node.h"
 
 namespace sim {

@@ -4,7 +4,7 @@
 #include <cassert>
 
 #include "base/little_endian.h"
-#include "server/cluster/control_access.h"
+#include "server/cluster/membership/control_access.h"
 #include "tests/simulation/cluster/sim_node.h"
 
 namespace sim {

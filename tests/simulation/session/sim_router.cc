@@ -8,11 +8,11 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/client/routing.h"
-#include "server/forwarding/call_codec.h"
-#include "server/forwarding/remote_trackers.h"
-#include "server/partition/errors.h"
-#include "server/partition/partition_call.h"
-#include "server/replica/replica_id.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/cluster/forwarding/remote_trackers.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/replica/replica_id.h"
 
 namespace sim {
 namespace {

@@ -7,9 +7,9 @@
 #include <functional>
 #include <string>
 
-#include "server/commands/api/shard_state.h"
-#include "server/forwarding/forwarder.h"
-#include "server/host/host_table.h"
+#include "server/api/shard_state.h"
+#include "server/cluster/forwarding/forwarder.h"
+#include "server/partition/host/host_table.h"
 
 namespace sim {
 

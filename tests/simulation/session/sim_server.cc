@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/partition/errors.h"
+#include "server/partition/execution/errors.h"
 
 namespace sim {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/commands/api/services.h"
-#include "server/config/config.h"
+#include "server/api/services.h"
+#include "server/platform/config/config.h"
 
 namespace sim {
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "server/host/batch_runner.h"
-#include "server/transaction/coordinator.h"
+#include "server/partition/host/batch_runner.h"
+#include "server/transaction/coordinator/coordinator.h"
 #include "tests/simulation/session/sim_connection.h"
 #include "tests/simulation/session/sim_router.h"
 #include "tests/simulation/session/sim_scripts.h"

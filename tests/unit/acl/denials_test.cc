@@ -1,4 +1,4 @@
-#include "server/acl/denials.h"
+#include "server/platform/acl/denials.h"
 
 #include <doctest/doctest.h>
 

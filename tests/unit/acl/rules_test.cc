@@ -1,8 +1,8 @@
 // The permissions that ACL rules grant, and their text form. Compared with redis-server 8.8.
 #include <doctest/doctest.h>
 
-#include "server/acl/sha256.h"
-#include "server/acl/users.h"
+#include "server/platform/acl/sha256.h"
+#include "server/platform/acl/users.h"
 
 namespace server::acl {
 namespace {

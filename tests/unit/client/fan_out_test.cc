@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "server/transaction/merge_replies.h"
+#include "server/transaction/coordinator/merge_replies.h"
 
 namespace server {
 namespace {

@@ -1,9 +1,9 @@
-#include "server/transaction/key_split.h"
+#include "server/transaction/coordinator/key_split.h"
 
 #include <doctest/doctest.h>
 
 #include "discovery/slots.h"
-#include "server/partition/errors.h"
+#include "server/partition/execution/errors.h"
 
 namespace server {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "server/replica/partition_log.h"
+#include "server/partition/replica/partition_log.h"
 
 namespace server {
 namespace {

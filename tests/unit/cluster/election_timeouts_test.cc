@@ -1,4 +1,4 @@
-#include "server/cluster/election_timeouts.h"
+#include "server/cluster/membership/election_timeouts.h"
 
 #include <doctest/doctest.h>
 

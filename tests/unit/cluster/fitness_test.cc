@@ -1,5 +1,5 @@
 // When a node reports that it is unfit to lead.
-#include "server/cluster/fitness.h"
+#include "server/cluster/leaders/fitness.h"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "server/cluster/absent_members.h"
+#include "server/cluster/healing/absent_members.h"
 #include "tests/unit/cluster/world.h"
 
 namespace server {

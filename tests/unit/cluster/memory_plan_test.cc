@@ -1,11 +1,11 @@
-#include "server/cluster/memory_plan.h"
+#include "server/cluster/memory/memory_plan.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <vector>
 
-#include "server/cluster/announcement.h"
+#include "server/cluster/membership/announcement.h"
 
 namespace server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/cluster/peer_watch.h"
+#include "server/cluster/membership/peer_watch.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/cluster/quorum_recovery.h"
+#include "server/cluster/healing/quorum_recovery.h"
 
 #include <doctest/doctest.h>
 

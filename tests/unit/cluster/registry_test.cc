@@ -1,8 +1,8 @@
-#include "server/cluster/registry.h"
+#include "server/cluster/membership/registry.h"
 
 #include <doctest/doctest.h>
 
-#include "server/cluster/controller.h"
+#include "server/cluster/placement/controller.h"
 #include "tests/unit/cluster/world.h"
 
 namespace server {

@@ -1,7 +1,7 @@
 // Partitions split and merge in a world of nodes (see world.h).
 #include <doctest/doctest.h>
 
-#include "server/cluster/sizing.h"
+#include "server/cluster/placement/sizing.h"
 #include "tests/unit/cluster/world.h"
 
 namespace server {

@@ -1,4 +1,4 @@
-#include "server/cluster/slot_planner.h"
+#include "server/cluster/placement/slot_planner.h"
 
 #include <doctest/doctest.h>
 

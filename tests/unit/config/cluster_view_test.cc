@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "resp/split_args.h"
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 
 namespace server {
 namespace {

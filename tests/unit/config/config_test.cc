@@ -1,4 +1,4 @@
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 
 #include <doctest/doctest.h>
 
@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/config/version.h"
+#include "server/platform/config/version.h"
 
 namespace {
 

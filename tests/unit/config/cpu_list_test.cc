@@ -1,4 +1,4 @@
-#include "server/config/cpu_list.h"
+#include "server/platform/config/cpu_list.h"
 
 #include <doctest/doctest.h>
 

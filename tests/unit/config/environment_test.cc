@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 
 namespace {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "server/config/glob.h"
+#include "server/platform/config/glob.h"
 
 #include <doctest/doctest.h>
 

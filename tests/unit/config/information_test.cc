@@ -1,13 +1,13 @@
-#include "server/config/information.h"
+#include "server/platform/config/information.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "server/config/config.h"
-#include "server/config/suggestion.h"
-#include "server/config/version.h"
+#include "server/platform/config/config.h"
+#include "server/platform/config/suggestion.h"
+#include "server/platform/config/version.h"
 
 namespace server {
 namespace {

@@ -4,7 +4,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 #include "tests/unit/storage/temporary_directory.h"
 
 namespace server {

@@ -1,11 +1,11 @@
-#include "server/config/text_file.h"
+#include "server/platform/config/text_file.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <string_view>
 
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "server/console/reply_cutter.h"
+#include "server/http/console/reply_cutter.h"
 
 #include <doctest/doctest.h>
 

@@ -4,8 +4,8 @@
 #include <cmath>
 
 #include "base/random.h"
-#include "server/families/aggregation/exact_sum.h"
-#include "server/families/aggregation/pipeline.h"
+#include "server/families/search/aggregation/exact_sum.h"
+#include "server/families/search/aggregation/pipeline.h"
 
 namespace server::aggregation {
 namespace {

@@ -5,9 +5,9 @@
 #include <memory_resource>
 #include <random>
 
-#include "server/families/bloom/bloom_filter.h"
-#include "server/families/count_min/count_min_sketch.h"
-#include "server/families/cuckoo/cuckoo_filter.h"
+#include "server/families/sketches/bloom/bloom_filter.h"
+#include "server/families/sketches/count_min/count_min_sketch.h"
+#include "server/families/sketches/cuckoo/cuckoo_filter.h"
 #include "storage/rdb/module_data.h"
 #include "tests/families/redis_filters.h"
 #include "tests/unit/families/sketch_harness.h"

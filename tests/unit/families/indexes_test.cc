@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "server/families/search/replica_indexes.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/field_codec.h"
 #include "tests/unit/families/sketch_harness.h"
 
 namespace server::index_tests {

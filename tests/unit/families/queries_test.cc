@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "resp/double_text.h"
-#include "server/families/queries/description.h"
-#include "server/families/queries/limits.h"
-#include "server/families/queries/query.h"
-#include "server/families/queries/words.h"
+#include "server/families/search/queries/description.h"
+#include "server/families/search/queries/limits.h"
+#include "server/families/search/queries/query.h"
+#include "server/families/search/queries/words.h"
 
 namespace server::queries {
 namespace {

@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "base/random.h"
-#include "server/families/t_digest/distribution.h"
+#include "server/families/sketches/t_digest/distribution.h"
 #include "tests/families/redis_sketches.h"
 #include "tests/unit/families/sketch_harness.h"
 

@@ -3,8 +3,8 @@
 #include <cmath>
 
 #include "base/random.h"
-#include "server/families/top_k/decay.h"
-#include "server/families/top_k/sketch.h"
+#include "server/families/sketches/top_k/decay.h"
+#include "server/families/sketches/top_k/sketch.h"
 #include "tests/families/redis_sketches.h"
 #include "tests/unit/families/sketch_harness.h"
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "server/families/vector_sets/filter.h"
-#include "server/families/vector_sets/vector_set.h"
+#include "server/families/vectors/sets/filter.h"
+#include "server/families/vectors/sets/vector_set.h"
 #include "tests/unit/partition/commands_harness.h"
 
 namespace server::vector_sets {

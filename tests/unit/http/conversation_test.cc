@@ -1,4 +1,4 @@
-#include "server/http/conversation.h"
+#include "server/http/protocol/conversation.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/http/exposition.h"
+#include "server/http/protocol/exposition.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/http/key_request.h"
+#include "server/http/protocol/key_request.h"
 
 #include <doctest/doctest.h>
 

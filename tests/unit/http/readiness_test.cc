@@ -1,8 +1,8 @@
-#include "server/http/readiness.h"
+#include "server/http/protocol/readiness.h"
 
 #include <doctest/doctest.h>
 
-#include "server/http/json_writer.h"
+#include "server/http/protocol/json_writer.h"
 
 namespace {
 

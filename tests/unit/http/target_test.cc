@@ -1,4 +1,4 @@
-#include "server/http/target.h"
+#include "server/http/protocol/target.h"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include <random>
 
 #include "server/call/command.h"
-#include "server/interop/aof_replay.h"
+#include "server/transfer/redis/aof_replay.h"
 #include "tests/unit/interop/loading.h"
 #include "tests/unit/storage/random_seed.h"
 

@@ -2,12 +2,12 @@
 
 #include <random>
 
-#include "server/interop/encode_command.h"
-#include "server/interop/stream_cut.h"
-#include "server/partition/batch.h"
-#include "server/partition/entry_feed.h"
-#include "server/partition/receipts.h"
-#include "server/replica/partition_log.h"
+#include "server/partition/execution/batch.h"
+#include "server/partition/execution/entry_feed.h"
+#include "server/partition/execution/receipts.h"
+#include "server/partition/replica/partition_log.h"
+#include "server/transfer/redis/encode_command.h"
+#include "server/transfer/redis/stream_cut.h"
 
 namespace server {
 namespace {

@@ -1,15 +1,15 @@
-#include "server/interop/entry_merger.h"
+#include "server/transfer/redis/entry_merger.h"
 
 #include <doctest/doctest.h>
 
 #include <memory>
 #include <string>
 
-#include "server/interop/encode_command.h"
-#include "server/interop/stream_cut.h"
-#include "server/partition/batch.h"
-#include "server/partition/field_codec.h"
-#include "server/partition/slot_record.h"
+#include "server/partition/execution/batch.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/execution/slot_record.h"
+#include "server/transfer/redis/encode_command.h"
+#include "server/transfer/redis/stream_cut.h"
 
 namespace server {
 namespace {

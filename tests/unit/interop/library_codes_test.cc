@@ -1,4 +1,4 @@
-#include "server/interop/library_codes.h"
+#include "server/transfer/redis/library_codes.h"
 
 #include <doctest/doctest.h>
 

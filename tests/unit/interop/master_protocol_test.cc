@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
-#include "server/interop/encode_command.h"
-#include "server/interop/master_handshake.h"
-#include "server/interop/master_stream.h"
+#include "server/transfer/redis/encode_command.h"
+#include "server/transfer/redis/master_handshake.h"
+#include "server/transfer/redis/master_stream.h"
 
 namespace server {
 namespace {

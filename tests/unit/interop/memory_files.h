@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/interop/rdb_export.h"
-#include "server/interop/redis_data.h"
+#include "server/transfer/redis/rdb_export.h"
+#include "server/transfer/redis/redis_data.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/value_codec.h"
 

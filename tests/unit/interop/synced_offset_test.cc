@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/interop/master_position.h"
+#include "server/transfer/redis/master_position.h"
 
 namespace server {
 

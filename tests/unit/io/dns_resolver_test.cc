@@ -1,5 +1,5 @@
 // Runs c-ares on a real loop against fake DNS servers: UDP and TCP, silent and failing.
-#include "server/io/dns_resolver.h"
+#include "server/platform/io/dns_resolver.h"
 
 #include <arpa/inet.h>
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-#include "server/io/event_loop.h"
+#include "server/platform/io/event_loop.h"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +7,8 @@
 #include <thread>
 #include <vector>
 
-#include "server/io/mailbox.h"
-#include "server/io/timer.h"
+#include "server/platform/io/mailbox.h"
+#include "server/platform/io/timer.h"
 
 namespace server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/io/handle.h"
+#include "server/platform/io/handle.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/io/keep_alive.h"
+#include "server/platform/io/keep_alive.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>

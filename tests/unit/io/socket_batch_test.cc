@@ -1,4 +1,4 @@
-#include "server/io/socket_batch.h"
+#include "server/platform/io/socket_batch.h"
 
 #include <doctest/doctest.h>
 #include <linux/filter.h>
@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/io/socket.h"
+#include "server/platform/io/socket.h"
 #include "tests/skip.h"
 
 namespace server {

@@ -1,4 +1,4 @@
-#include "server/io/spare_memory.h"
+#include "server/platform/io/spare_memory.h"
 
 #include <doctest/doctest.h>
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "server/io/tls_context.h"
+#include "server/platform/io/tls_context.h"
 #include "tests/tls/files.h"
 
 namespace {

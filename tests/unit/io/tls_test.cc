@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
-#include "server/io/socket.h"
-#include "server/io/tls_context.h"
+#include "server/platform/io/socket.h"
+#include "server/platform/io/tls_context.h"
 #include "tests/simulation/random.h"
 #include "tests/tls/files.h"
 

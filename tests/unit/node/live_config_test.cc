@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "server/config/text_file.h"
+#include "server/platform/config/text_file.h"
 
 TEST_CASE("live config: a second rewrite removes a user that the first has written") {
   const std::string path =

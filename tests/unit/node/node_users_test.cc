@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "server/acl/sha256.h"
+#include "server/platform/acl/sha256.h"
 
 TEST_CASE("node users: the password is shared again when one of its inputs changes") {
   int changes = 0;

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "server/config/config.h"
+#include "server/platform/config/config.h"
 
 namespace server::commands {
 namespace {

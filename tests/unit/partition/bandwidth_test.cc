@@ -3,7 +3,7 @@
 #include <thread>
 #include <vector>
 
-#include "server/replica/node_limits.h"
+#include "server/partition/replica/node_limits.h"
 
 using server::Bandwidth;
 

@@ -1,4 +1,4 @@
-#include "server/partition/batch.h"
+#include "server/partition/execution/batch.h"
 
 #include <doctest/doctest.h>
 

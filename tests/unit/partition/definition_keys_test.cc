@@ -1,4 +1,4 @@
-#include "server/commands/definition_keys.h"
+#include "server/api/definition_keys.h"
 
 #include "tests/unit/partition/commands_harness.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/function_set.h"
 #include "tests/unit/partition/host_fixture.h"

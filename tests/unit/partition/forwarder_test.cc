@@ -1,4 +1,4 @@
-#include "server/forwarding/forwarder.h"
+#include "server/cluster/forwarding/forwarder.h"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "server/call/command.h"
-#include "server/forwarding/call_codec.h"
-#include "server/partition/partition_call.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/partition/execution/partition_call.h"
 #include "tests/simulation/random.h"
 
 namespace server {

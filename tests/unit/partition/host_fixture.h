@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/call/command.h"
-#include "server/host/partition_host.h"
+#include "server/partition/host/partition_host.h"
 
 namespace server {
 

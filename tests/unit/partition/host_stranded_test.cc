@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/partition/batch.h"
+#include "server/partition/execution/batch.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/unit/partition/host_fixture.h"
 

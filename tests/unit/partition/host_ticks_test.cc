@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/host/host_table.h"
+#include "server/partition/host/host_table.h"
 #include "tests/unit/partition/host_fixture.h"
 
 namespace server {

@@ -1,6 +1,6 @@
 // Leases and tags on one partition, across changes of its leader.
 #include "server/commands/cache/sweep.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/field_codec.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"

@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "server/replica/log_writer.h"
+#include "server/partition/replica/log_writer.h"
 #include "tests/simulation/queued_executor.h"
 #include "tests/simulation/simulated_disk.h"
 

@@ -1,5 +1,5 @@
 // Tests the write latency that LogWriter reports to Fitness.
-#include "server/replica/log_writer.h"
+#include "server/partition/replica/log_writer.h"
 
 #include <doctest/doctest.h>
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "server/replica/group_membership.h"
+#include "server/partition/replica/group_membership.h"
 #include "tests/simulation/partition_cluster.h"
 
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 #include "tests/unit/partition/session_fakes.h"
 
 namespace server {

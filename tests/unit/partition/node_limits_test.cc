@@ -1,11 +1,11 @@
 // The limits that the replicas of a node share: memory for log entries, checkpoints and snapshots.
-#include "server/replica/node_limits.h"
+#include "server/partition/replica/node_limits.h"
 
 #include <doctest/doctest.h>
 
 #include <deque>
 
-#include "server/replica/replica_id.h"
+#include "server/partition/replica/replica_id.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/partition_cluster.h"
 #include "tests/unit/partition/host_fixture.h"

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "resp/writer.h"
+#include "server/api/node_apis.h"
+#include "server/api/services.h"
+#include "server/api/session.h"
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
-#include "server/commands/api/node_apis.h"
-#include "server/commands/api/services.h"
-#include "server/commands/session/session.h"
 #include "server/commands/session/session_call.h"
 #include "server/scripting/engine.h"
 

@@ -1,11 +1,11 @@
 // A target that applies the copier's changes has the source's keys, whatever clients write
 // meanwhile.
-#include "server/host/slot_copier.h"
+#include "server/partition/host/slot_moves/slot_copier.h"
 
 #include <optional>
 
-#include "server/host/slot_receiver.h"
-#include "server/partition/field_codec.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/host/slot_moves/slot_receiver.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/value_codec.h"
 #include "tests/unit/partition/command_generator.h"

@@ -1,4 +1,4 @@
-#include "server/replica/snapshot_rows.h"
+#include "server/partition/replica/snapshot_rows.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/replica/snapshot_transfer.h"
+#include "server/partition/replica/snapshot_transfer.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/commands/cluster/topology.h"
+#include "server/api/topology.h"
 
 #include <doctest/doctest.h>
 

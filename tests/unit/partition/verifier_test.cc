@@ -1,4 +1,4 @@
-#include "server/replica/verifier.h"
+#include "server/partition/replica/verifier.h"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
-#include "server/notification/wait_alarms.h"
+#include "server/partition/notification/wait_alarms.h"
 
 #include <doctest/doctest.h>
 
-#include "server/partition/partition_call.h"
+#include "server/partition/execution/partition_call.h"
 #include "tests/unit/partition/host_fixture.h"
 
 namespace server {

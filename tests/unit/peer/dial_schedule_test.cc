@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/peer/link_timeouts.h"
+#include "server/cluster/peer/link_timeouts.h"
 
 TEST_CASE("dial schedule: timeouts and delays do not depend on the tick interval") {
   for (const uint64_t tick_ms : {10U, 50U, 100U}) {

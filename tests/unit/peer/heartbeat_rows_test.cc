@@ -1,4 +1,4 @@
-#include "server/peer/heartbeat_rows.h"
+#include "server/cluster/peer/heartbeat_rows.h"
 
 #include <doctest/doctest.h>
 

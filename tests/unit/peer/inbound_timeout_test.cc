@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/peer/link_timeouts.h"
+#include "server/cluster/peer/link_timeouts.h"
 
 using server::InboundTimeout;
 

@@ -1,5 +1,5 @@
 // Tests how a link resolves and dials its endpoint.
-#include "server/peer/peer_link.h"
+#include "server/cluster/peer/peer_link.h"
 
 #include <doctest/doctest.h>
 

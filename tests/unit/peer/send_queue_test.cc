@@ -1,4 +1,4 @@
-#include "server/peer/send_queue.h"
+#include "server/cluster/peer/send_queue.h"
 
 #include <doctest/doctest.h>
 

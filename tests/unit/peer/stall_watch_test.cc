@@ -1,10 +1,10 @@
-#include "server/peer/stall_watch.h"
+#include "server/cluster/peer/stall_watch.h"
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
-#include "server/peer/busy_marks.h"
+#include "server/cluster/peer/busy_marks.h"
 
 namespace {
 

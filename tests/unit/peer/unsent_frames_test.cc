@@ -1,4 +1,4 @@
-#include "server/peer/unsent_frames.h"
+#include "server/cluster/peer/unsent_frames.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/commands/api/busy_scripts.h"
+#include "server/api/busy_scripts.h"
 
 #include <doctest/doctest.h>
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "server/partition/partition_call.h"
-#include "server/partition/transaction_messages.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/transaction_messages.h"
 
 namespace server {
 

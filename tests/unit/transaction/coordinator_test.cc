@@ -1,12 +1,12 @@
 // A coordinator whose participants are played by the test.
-#include "server/transaction/coordinator.h"
+#include "server/transaction/coordinator/coordinator.h"
 
 #include <doctest/doctest.h>
 
 #include <deque>
 
 #include "server/call/replies.h"
-#include "server/participant/lock_queue.h"
+#include "server/transaction/participant/lock_queue.h"
 #include "tests/unit/transaction/calls.h"
 #include "tests/unit/transaction/held_batches.h"
 

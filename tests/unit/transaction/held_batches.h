@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "server/partition/command_batch.h"
+#include "server/partition/execution/command_batch.h"
 
 namespace server {
 

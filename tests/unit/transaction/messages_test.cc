@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
 #include "server/call/peer_commands.h"
-#include "server/forwarding/call_codec.h"
-#include "server/partition/field_codec.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/partition/execution/field_codec.h"
 #include "tests/simulation/random.h"
 #include "tests/unit/transaction/calls.h"
 

@@ -2,9 +2,9 @@
 #include <doctest/doctest.h>
 
 #include "server/call/peer_commands.h"
-#include "server/host/batch_runner.h"
-#include "server/interop/rdb_export.h"
-#include "server/partition/gates.h"
+#include "server/partition/execution/gates.h"
+#include "server/partition/host/batch_runner.h"
+#include "server/transfer/redis/rdb_export.h"
 #include "storage/keyspace/digest_walk.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"

@@ -6,7 +6,7 @@
 #include "server/call/command.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
-#include "server/transaction/coordinator.h"
+#include "server/transaction/coordinator/coordinator.h"
 #include "tests/unit/transaction/calls.h"
 #include "tests/unit/transaction/held_batches.h"
 

@@ -13,7 +13,7 @@
 
 #include "server/call/key_positions.h"
 #include "server/scripting/engine.h"
-#include "server/transaction/coordinator.h"
+#include "server/transaction/coordinator/coordinator.h"
 #include "storage/keyspace/digest.h"
 #include "tests/unit/partition/host_fixture.h"
 #include "tests/unit/transaction/calls.h"

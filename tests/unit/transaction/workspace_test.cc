@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/notification/tracked_keys.h"
+#include "server/partition/notification/tracked_keys.h"
 #include "tests/unit/transaction/two_partitions.h"
 
 namespace server {

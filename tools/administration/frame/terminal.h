@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/http/json_writer.h"
+#include "server/http/protocol/json_writer.h"
 #include "tools/administration/frame/failure.h"
 
 namespace administration {

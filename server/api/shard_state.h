@@ -1,0 +1,83 @@
+// A shard's view of its node: immutable snapshots, the clocks, and conditions that affect every
+// command. Only the shard's thread reads and writes it.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "discovery/slots.h"
+#include "server/api/busy_scripts.h"
+#include "server/api/cursors.h"
+#include "server/api/definition_set.h"
+#include "server/api/topology.h"
+#include "server/call/command_names.h"
+#include "server/partition/execution/partition.h"
+#include "server/platform/acl/users.h"
+#include "server/platform/config/settings.h"
+#include "server/scripting/run.h"
+
+namespace server {
+
+// Counters and other thread-safe state that all shards of a node share.
+struct NodeCounters {
+  std::atomic<int> partitions_loading = 0;  // Commands get LOADING until it is zero.
+  std::atomic<int> monitors = 0;            // Clients that have sent MONITOR, and peers with some.
+  std::array<std::atomic<uint64_t>, 3> command_log_ids = {};  // By LogKind.
+  std::array<std::atomic<uint64_t>, 5> denials = {};          // By acl::Denied.
+  std::atomic<bool> master_link_up = false;                   // With `replicaof`.
+  BusyScripts scripts;                                        // In a cluster.
+  SharedDefinitions definitions;
+  Cursors cursors;
+};
+
+// CLIENT PAUSE
+struct PauseState {
+  int64_t until_ms = 0;  // Unix time; 0 if clients are not paused.
+  bool writes_only = false;
+
+  bool active() const { return until_ms != 0; }
+  // If two pauses overlap, the later end and the stricter mode apply. An inactive one ends both.
+  PauseState With(const PauseState& next) const {
+    if (!active() || !next.active()) return next;
+    return {std::max(until_ms, next.until_ms), writes_only && next.writes_only};
+  }
+};
+
+struct ShardState {
+  NodeCounters& counters;
+  const CommandNames& command_names;
+  std::shared_ptr<const Settings> settings;
+  TopologyPtr topology;
+  acl::UsersPtr users;
+  uint32_t index = 0;
+  size_t shards = 1;
+  discovery::PartitionMap partition_map{1};  // A copy of the topology's, at a fixed address.
+  IterationTime time = {};
+  uint64_t monotonic_ns = 0;  // Read together with `time`.
+  PauseState pause = {};
+  // cluster-require-full-coverage is on, and a partition has lacked a leader for too long.
+  bool cluster_is_down = false;
+  bool log_memory_full = false;            // See LogBudget::exhausted.
+  FeatureSet features = kDefaultFeatures;  // Those that the cluster has adopted.
+  // Set while a script has occupied this thread for longer than busy-reply-threshold.
+  std::optional<scripting::Kind> busy_with = {};
+
+  bool loading() const { return counters.partitions_loading.load(std::memory_order_relaxed) != 0; }
+  bool monitored() const { return counters.monitors.load(std::memory_order_relaxed) != 0; }
+  // Whether all nodes can run transactions across partitions.
+  bool transactions() const { return features.Has(Feature::kTransactions); }
+  bool clustered() const { return topology->cluster_enabled; }
+  uint32_t partitions() const { return partition_map.partitions(); }
+  // Null if the partition is unknown.
+  const PartitionPlacement* PlacementOf(uint32_t partition) const;
+  bool Leads(uint32_t partition) const;
+  // Empty while the leader's address is unknown. `encrypted` selects its TLS port.
+  std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const;
+};
+
+}  // namespace server

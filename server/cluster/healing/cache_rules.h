@@ -1,0 +1,18 @@
+// The controller's rules for heal-with-misses: a partition that has lost its majority continues
+// from a replica that has every acknowledged write, or else empty. See docs/internals/healing.md.
+#pragma once
+
+#include "server/api/healing_status.h"
+#include "server/cluster/placement/round.h"
+
+namespace server {
+
+// If so, RestartPartitions replaces quorum loss recovery, which may bring old values back.
+bool HealsWithMisses(const Round& round);
+
+// Switches the leases on or off, fences the nodes whose lease has lapsed, and readmits them.
+void FenceNodes(Round& round);
+
+void RestartPartitions(Round& round);
+
+}  // namespace server

@@ -1,0 +1,154 @@
+#include "server/cluster/healing/quorum_recovery.h"
+
+#include <algorithm>
+
+#include "raft/core/quorum.h"
+#include "server/cluster/placement/control_ring.h"
+
+namespace server {
+namespace {
+
+class Group {
+ public:
+  Group(const Registry& registry, const ControlFacts& facts, uint32_t partition)
+      : registry_(registry),
+        facts_(facts),
+        partition_(partition),
+        placement_(*registry.PlacementOf(partition)) {}
+
+  // The most up-to-date log (Raft paper §5.4.1) holds every entry that any of these replicas knows
+  // to be acknowledged. It may belong to a lost replica or to an intact one.
+  std::optional<RecoverySource> Find() const {
+    Furthest furthest;
+    raft::NodeId replacement = raft::kNobody;
+    for (const raft::NodeId replica : placement_.replicas) {
+      if (IsRemoved(replica)) {
+        const raft::NodeId next = NodeOnSeat(registry_, registry_.Find(replica)->seat);
+        if (FactsOf(next) != nullptr) replacement = next;
+      } else if (!Compare(replica, furthest)) {
+        return std::nullopt;
+      }
+    }
+    // The disks of all current replicas may be gone. If the group was recovered from one of them,
+    // past replicas that had not rejoined yet still hold older data.
+    const bool uses_past = furthest.source.node == raft::kNobody;
+    if ((uses_past || furthest.any_intact) && !AllPastNodesReported()) return std::nullopt;
+    for (const raft::NodeId replica : placement_.past) {
+      if (uses_past && HasReport(replica) && !Compare(replica, furthest)) return std::nullopt;
+    }
+    if (furthest.any_intact && AnyBlocksRecovery(furthest.source.last)) return std::nullopt;
+    RecoverySource source = furthest.source;
+    if (source.node == raft::kNobody) source.node = replacement;
+    if (source.node == raft::kNobody) source.node = AnyHome();
+    if (source.node == raft::kNobody) return std::nullopt;
+    return source;
+  }
+
+ private:
+  struct Furthest {
+    RecoverySource source;
+    bool any_intact = false;
+  };
+  // Returns false if the replica has not reported its last position yet.
+  bool Compare(raft::NodeId replica, Furthest& furthest) const {
+    const LostReplica* lost = LostReport(replica);
+    const StrandedReplica* intact = lost == nullptr ? IntactReport(replica) : nullptr;
+    if (lost == nullptr && intact == nullptr) return false;
+    const raft::Position last = lost != nullptr ? lost->last : intact->what.last;
+    if (last == kUnknownPosition) return false;
+    RecoverySource& source = furthest.source;
+    furthest.any_intact = furthest.any_intact || intact != nullptr;
+    // On a tie, prefer an intact replica, which need not be reloaded from disk.
+    const bool further = last > source.last || (last == source.last && intact != nullptr);
+    if (source.node == raft::kNobody || further) source = {NodeOf(replica), last};
+    return true;
+  }
+  bool HasReport(raft::NodeId replica) const {
+    return LostReport(replica) != nullptr || IntactReport(replica) != nullptr;
+  }
+
+  bool IsRemoved(raft::NodeId replica) const { return registry_.IsRemoved(replica); }
+  // Spreads the groups that restart empty over the nodes. Rebalancing moves them later.
+  raft::NodeId AnyHome() const {
+    std::vector<raft::NodeId> homes;
+    for (const RegistryNode& node : registry_.nodes) {
+      const bool active = node.state == RegistryNode::State::kActive;
+      if (active && FactsOf(node.id()) != nullptr) homes.push_back(node.id());
+    }
+    return homes.empty() ? raft::kNobody : homes[partition_ % homes.size()];
+  }
+  // Returns the facts of the replica's node, or null if it is not connected.
+  const NodeFacts* FactsOf(raft::NodeId replica) const {
+    const RegistryNode* node = registry_.Find(replica);
+    if (node == nullptr) return nullptr;
+    const auto found =
+        std::find_if(facts_.nodes.begin(), facts_.nodes.end(),
+                     [&](const NodeFacts& facts) { return facts.name == node->name; });
+    return found != facts_.nodes.end() && found->connected ? &*found : nullptr;
+  }
+  template <typename Report>
+  const Report* Find(const std::vector<Report>& reports, raft::NodeId replica) const {
+    const auto found = std::find_if(reports.begin(), reports.end(), [&](const Report& report) {
+      return report.partition == partition_ && report.generation == GenerationOf(replica);
+    });
+    return found == reports.end() ? nullptr : &*found;
+  }
+  const LostReplica* LostReport(raft::NodeId replica) const {
+    const NodeFacts* facts = FactsOf(replica);
+    return facts == nullptr ? nullptr : Find(facts->lost, replica);
+  }
+  const StrandedReplica* IntactReport(raft::NodeId replica) const {
+    const NodeFacts* facts = FactsOf(replica);
+    return facts == nullptr ? nullptr : Find(facts->stranded, replica);
+  }
+
+  // A past replica may still exist, and may be a member that the other replicas do not know of.
+  bool AllPastNodesReported() const {
+    return std::all_of(
+        placement_.past.begin(), placement_.past.end(),
+        [this](raft::NodeId replica) { return IsRemoved(replica) || FactsOf(replica) != nullptr; });
+  }
+
+  // Whether an intact replica knows members that could still elect a leader, or an outgoing replica
+  // has a more complete log than the remaining ones.
+  bool AnyBlocksRecovery(const raft::Position& furthest) const {
+    return std::any_of(facts_.nodes.begin(), facts_.nodes.end(), [&](const NodeFacts& node) {
+      return node.connected &&
+             std::any_of(node.stranded.begin(), node.stranded.end(),
+                         [&](const StrandedReplica& intact) {
+                           return intact.partition == partition_ &&
+                                  (intact.what.last > furthest || MayReachQuorum(node, intact));
+                         });
+    });
+  }
+  // A node ignores a removed voter only once it has the registry that says so.
+  bool MayReachQuorum(const NodeFacts& node, const StrandedReplica& intact) const {
+    return raft::IsQuorum(intact.what.members, [&](raft::NodeId voter) {
+      return IsRemoved(voter) ? node.registry < registry_.revision : !IsGone(voter);
+    });
+  }
+  // Whether the voter can never vote again: its node reports it as lost, or knows of a newer
+  // generation and wipes it.
+  bool IsGone(raft::NodeId voter) const {
+    const NodeFacts* facts = FactsOf(voter);
+    if (facts == nullptr) return false;
+    if (Find(facts->lost, voter) != nullptr) return true;
+    const raft::NodeId now = placement_.ReplicaOn(NodeOf(voter));
+    return now != raft::kNobody && GenerationOf(now) > GenerationOf(voter) &&
+           facts->registry >= placement_.since;
+  }
+
+  const Registry& registry_;
+  const ControlFacts& facts_;
+  const uint32_t partition_;
+  const GroupPlacement& placement_;
+};
+
+}  // namespace
+
+std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
+                                                 const ControlFacts& facts, uint32_t partition) {
+  return Group(registry, facts, partition).Find();
+}
+
+}  // namespace server

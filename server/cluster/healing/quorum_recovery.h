@@ -1,0 +1,24 @@
+// Quorum loss recovery: chooses the replica from which the controller restarts a group that has
+// lost a majority of its replicas. The function is pure.
+#pragma once
+
+#include <optional>
+
+#include "server/cluster/placement/controller.h"
+
+namespace server {
+
+struct RecoverySource {
+  // The node with the most complete replica. If all replicas' nodes were removed, the replacement
+  // of one of them, or else any connected node.
+  raft::NodeId node = raft::kNobody;
+  raft::Position last;
+};
+
+// Call this for a group without a leader. It returns nullopt while a quorum may still form. It also
+// does so until every node that may hold data has reported, so that no surviving acknowledged write
+// is dropped.
+std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
+                                                 const ControlFacts& facts, uint32_t partition);
+
+}  // namespace server

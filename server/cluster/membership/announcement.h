@@ -1,0 +1,146 @@
+// A node's description of itself. It is sent when a link opens and then several times a second.
+//
+// The format is one "key=value" per line, so that a version can add keys that older ones skip:
+//   protocol=3  protocol-min=3  calls=<format>  forwards=<0 or 1>  and EncodeFeatures's keys
+//   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
+//   key=<40 hex>  allows-join=1  proofs=<1 or 2>      each only if set
+//   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
+//   registry=<revision>  documents=<revision>  replicas=<count>
+//   unfit=<reason or no>  memory-level=<bytes>  memory-budget=<bytes>
+//   memory=<partition>:<leads>:<bytes>:<warmth>:<bytes of that layer>:<three more layers>,...
+//   leads=<partition>:<term>:<settled>,...
+//   lost=<partition>:<generation>:<last term>:<last index>,...
+//   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
+//   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
+//   give-up=<name>,...  absent=<name>,...  wants=<feature>,...  the lines of Encode(HealingReport)
+//   threads=<count>  room=<bytes>  measures=<partition>:<epoch>:<state>:<bytes>:<load>,...
+//   moved=<epoch>,...  resize=<kind>:<value>:<serial>
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "discovery/endpoint.h"
+#include "server/api/resize_request.h"
+#include "server/api/topology.h"
+#include "server/call/features.h"
+#include "server/cluster/healing/healing_state.h"
+#include "server/cluster/memory/memory_shares.h"
+#include "server/cluster/placement/measures.h"
+#include "server/partition/replica/replica_id.h"
+#include "server/partition/replica/stranded.h"
+
+namespace server {
+
+// The newest and oldest peer protocol versions that this program supports. Two nodes use the newest
+// that both support. An addition that older versions can safely skip needs no new version.
+inline constexpr int kPeerProtocol = 3;
+inline constexpr int kPeerProtocolMin = 3;
+// The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB, MOVE and
+// CallOrigin, and format 3 batches and kLockAndPrepare. Unlike a Feature it is agreed per peer, so
+// it does not prevent a downgrade.
+inline constexpr uint32_t kCallFormat = 3;
+
+// A group that a node leads. Its committed members match the placement of registry revision
+// `settled`.
+struct Leadership {
+  uint32_t partition = 0;  // Or kControlGroup.
+  raft::Term term = 0;
+  uint64_t settled = 0;
+  bool operator==(const Leadership&) const = default;
+};
+
+// A replica whose disk can no longer be trusted. `last` is the last position in its log or
+// checkpoint, or {0,0} if both are empty.
+struct LostReplica {
+  uint32_t partition = 0;
+  Generation generation = 0;
+  raft::Position last;
+  bool operator==(const LostReplica&) const = default;
+};
+
+// An intact replica whose group has had no leader for seconds.
+struct StrandedReplica {
+  uint32_t partition = 0;
+  Generation generation = 0;
+  Stranded what;  // Without learners.
+  bool operator==(const StrandedReplica&) const = default;
+};
+
+// The address at which the sender reaches a peer.
+struct PeerAddress {
+  std::string node;
+  discovery::Endpoint endpoint;
+  bool operator==(const PeerAddress&) const = default;
+};
+
+// Whether a node authenticates its links.
+enum class PeerProofs : uint8_t {
+  kNone,     // Version 0.2.0 or older, or cluster-require-proof is off.
+  kOffered,  // It also accepts links without a proof.
+  kRequired,
+};
+
+struct Announcement {
+  int protocol = kPeerProtocol;
+  int protocol_min = kPeerProtocolMin;
+  FeatureSet features;  // Those that it supports, and that this program knows.
+  uint32_t call_format = 1;
+  bool forwards = false;       // cluster-forward
+  std::string cluster;         // Empty until the node belongs to a cluster.
+  std::string node;            // 40 hex digits.
+  int port = 0;                // 0: only with TLS.
+  int tls_port = 0;            // 0: none.
+  int sentinel_port = 0;       // 0: none.
+  int redis_cluster_port = 0;  // Likewise.
+  int bus_port = 0;
+  std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
+  std::string hostname;  // cluster-announce-hostname, or empty.
+  std::string zone;
+  std::string plain_key;  // See JoinTerms. LocalIdentity sets this and the next.
+  PeerProofs proofs = PeerProofs::kNone;
+  bool allows_join = false;          // cluster-allow-join
+  uint64_t election_timeout_ms = 0;  // The minimum duration of its promises; 0: unknown.
+  std::vector<Leadership> leads;
+  uint64_t registry = 0;          // The newest revision on its disk; 0: none.
+  std::vector<LostReplica> lost;  // Its replicas that wait for a new generation.
+  std::vector<StrandedReplica> stranded;
+  Unfit unfit = Unfit::kNo;
+  uint64_t memory_level = 0;        // See ClusterNode.
+  MemoryShares memory;              // Empty while no node has a limit.
+  std::vector<std::string> forget;  // Pending operator requests, by node name.
+  std::vector<std::string> drain;
+  std::vector<std::string> undrain;
+  std::vector<std::string> give_up;  // CLUSTER FORGET ... FORCE
+  FeatureSet wants;  // Those of kFeaturesOnDemand that its clients have tried to use.
+  // The members that it has not reached for kGoneAfterMs, sorted. Version 0.1.0 does not say.
+  std::optional<std::vector<std::string>> absent;
+  HealingReport healing;
+  uint64_t replicas = 0;     // The number of replicas on its disk, including lost ones.
+  uint64_t definitions = 0;  // The newest definitions revision that it has seen.
+  // The peers that it reaches, sent only while it has no cluster. Discovery may give each node a
+  // partial list, but all founders must see each other.
+  std::vector<PeerAddress> knows;
+  NodeMeasures measures;
+  std::vector<discovery::SlotEpoch> moved;  // Decided moves that its registry still lists.
+  std::optional<ResizeRequest> resize;
+  bool operator==(const Announcement&) const = default;
+};
+
+// Whether the sender and this node share a protocol version.
+constexpr bool CanSpeakWith(const Announcement& announcement) {
+  return announcement.protocol >= kPeerProtocolMin && announcement.protocol_min <= kPeerProtocol;
+}
+
+std::string Encode(const Announcement& announcement);
+// Returns nullopt for malformed text. The input is untrusted.
+std::optional<Announcement> DecodeAnnouncement(std::string_view text);
+
+// Returns the first 64 bits of the name, with the low 16 cleared for the generation. The result is
+// never kNobody. Returns nullopt if the name is malformed.
+std::optional<raft::NodeId> NodeIdOf(std::string_view name);
+
+}  // namespace server

@@ -1,0 +1,90 @@
+#include "server/cluster/peer/frame_router.h"
+
+#include <optional>
+#include <utility>
+
+#include "raft/codec.h"
+
+namespace server {
+namespace {
+
+bool IsElectionMessage(const raft::Message& message) {
+  return std::holds_alternative<raft::PreVoteRequest>(message) ||
+         std::holds_alternative<raft::PreVoteReply>(message) ||
+         std::holds_alternative<raft::VoteRequest>(message) ||
+         std::holds_alternative<raft::VoteReply>(message) ||
+         std::holds_alternative<raft::TimeoutNow>(message);
+}
+
+}  // namespace
+
+void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
+                          const raft::FrameReader::Frame& frame) {
+  switch (static_cast<PeerFrame>(frame.header.kind)) {
+    case PeerFrame::kPrepare:
+    case PeerFrame::kPrepared:
+    case PeerFrame::kRegistry:
+    case PeerFrame::kLease:
+      return env_.observer.OnFormingFrame(from, static_cast<PeerFrame>(frame.header.kind),
+                                          frame.payload);
+    default:
+      break;
+  }
+  // Drop frames of another cluster, and frames that arrive before this node has joined.
+  if (!identity_.IsFromOwnCluster(frame.header)) return;
+  switch (static_cast<PeerFrame>(frame.header.kind)) {
+    case PeerFrame::kRaft:
+      if (std::optional<raft::Message> message = raft::Decode(frame.payload)) {
+        Deliver({.partition = frame.header.partition,
+                 .from = ReplicaIdOf(from_id, frame.header.from_generation),
+                 .to = frame.header.to_generation},
+                std::move(*message));
+      }
+      return;
+    case PeerFrame::kCall:
+    case PeerFrame::kCallReply:
+    case PeerFrame::kCallEnd:
+    case PeerFrame::kBatch:
+    case PeerFrame::kBatchResults:
+    case PeerFrame::kCounts:
+    case PeerFrame::kLogSync:
+    case PeerFrame::kAccessHints:
+    case PeerFrame::kExport:
+    case PeerFrame::kPublish:
+    case PeerFrame::kRelay:
+      return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),
+                                      frame.header.partition, frame.payload);
+    case PeerFrame::kBusy:
+      if (frame.payload.starts_with('\1')) env_.busy.MarkBusy(env_.state.time.monotonic_ms);
+      if (frame.payload.size() <= 1) return;
+      return env_.state.counters.scripts.Decode(from_id, frame.payload.substr(1),
+                                                env_.state.time.monotonic_ms);
+    case PeerFrame::kDigest:
+      return env_.inbox.OnDigest({.partition = frame.header.partition,
+                                  .from = ReplicaIdOf(from_id, frame.header.from_generation),
+                                  .to = frame.header.to_generation},
+                                 frame.payload);
+    default:
+      return;  // The frame is from a newer version.
+  }
+}
+
+void FrameRouter::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, bool is_reply) {
+  const Envelope envelope{
+      .partition = row.partition, .from = ReplicaIdOf(from_node, row.from), .to = row.to};
+  if (is_reply) {
+    Deliver(envelope,
+            raft::HeartbeatReply{.term = row.term, .round = row.round, .last = row.value});
+  } else {
+    Deliver(envelope, raft::Heartbeat{.term = row.term, .commit = row.value, .round = row.round});
+  }
+}
+
+void FrameRouter::Deliver(const Envelope& envelope, raft::Message&& message) {
+  if (identity_.IsRemoved(envelope.from)) return;
+  if (identity_.IsFenced(envelope.from) && envelope.partition != kControlGroup) return;
+  if (out_of_elections_ && IsElectionMessage(message)) return;
+  env_.inbox.OnRaftMessage(envelope, std::move(message));
+}
+
+}  // namespace server

@@ -1,0 +1,82 @@
+#include "server/cluster/peer/local_identity.h"
+
+#include "base/parse_number.h"
+#include "server/cluster/peer/link_proof.h"
+#include "server/platform/acl/sha256.h"
+#include "server/platform/logging/logging.h"
+
+namespace server {
+namespace {
+
+constexpr raft::FrameHeader kAnnouncementHeader{.kind =
+                                                    static_cast<uint8_t>(PeerFrame::kAnnouncement)};
+
+}  // namespace
+
+LocalIdentity::LocalIdentity() { raft::AppendFrame(kAnnouncementHeader, "", frame_); }
+
+void LocalIdentity::SetCluster(const std::string& cluster_id) {
+  cluster_id_ = cluster_id;
+  incarnation_ =
+      base::ParseNumber<uint64_t>(std::string_view(cluster_id).substr(0, 16), 16).value_or(0);
+}
+
+void LocalIdentity::SetAnnouncement(const Announcement& announcement) {
+  if (announcement == announcement_) return;
+  announcement_ = announcement;
+  EncodeAnnouncement();
+}
+
+void LocalIdentity::SetCredentials(const PeerCredentials& credentials) {
+  credentials_ = credentials;
+  EncodeAnnouncement();
+}
+
+void LocalIdentity::EncodeAnnouncement() {
+  Announcement whole = announcement_;
+  whole.plain_key = credentials_.plain_key;
+  whole.proofs = credentials_.proofs;
+  text_ = Encode(whole);
+  ++version_;
+  frame_.clear();
+  raft::AppendFrame(kAnnouncementHeader, text_, frame_);
+}
+
+std::string LocalIdentity::NewGreeting() const {
+  return secrets().empty() ? text_ : WithChallenge(text_);
+}
+
+bool LocalIdentity::AdmitsUnproven(const Announcement& peer, bool dialled) const {
+  if (!credentials_.required()) {
+    return credentials_.plain_key.empty() ||
+           acl::IsSameSecret(credentials_.plain_key, peer.plain_key);
+  }
+  // A new node must be able to join a cluster that is still being upgraded. It believes only the
+  // endpoints that it was given that there is such a cluster, and no caller.
+  return dialled && credentials_.may_join_unprotected && !has_cluster() && !peer.cluster.empty() &&
+         peer.proofs != PeerProofs::kRequired;
+}
+
+bool LocalIdentity::Accepts(const Announcement& announcement, const std::string& host,
+                            PeerObserver& observer) const {
+  if (!CanSpeakWith(announcement)) {
+    logging::Warn("node {} is refused: it speaks peer protocols {} to {}, this node {} to {}",
+                  announcement.node, announcement.protocol_min, announcement.protocol,
+                  kPeerProtocolMin, kPeerProtocol);
+    return false;
+  }
+  if (const FeatureSet missing = features_.Without(announcement.features); !missing.empty()) {
+    logging::Warn(
+        "node {} is refused: it lacks features that the cluster uses ({}): "
+        "it runs an older version than all members have run",
+        announcement.node, missing.Names());
+    return false;
+  }
+  // Nodes of different clusters refuse each other. A node without a cluster is compatible with all.
+  const bool foreign =
+      !announcement.cluster.empty() && !cluster_id_.empty() && announcement.cluster != cluster_id_;
+  if (foreign) observer.OnForeignNode(announcement, host);
+  return !foreign;
+}
+
+}  // namespace server

@@ -1,0 +1,101 @@
+#include "server/cluster/peer/send_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/cluster/peer_frame.h"
+
+namespace server {
+
+std::string& SendQueue::BeginBulk(const raft::FrameHeader& header) {
+  header_ = header;
+  frame_begin_ = raft::BeginFrame(header, open_);
+  return open_;
+}
+
+void SendQueue::EndBulk() {
+  const size_t size = open_.size() - frame_begin_;
+  const bool splits = frame_begin_ != 0 && open_.size() > kChunkBytes;
+  if (splits) runs_.push_back({open_.substr(0, frame_begin_)});
+  if (size <= 2 * kChunkBytes) {
+    raft::EndFrame(frame_begin_, open_);
+    if (splits) open_.erase(0, frame_begin_);
+    bulk_bytes_ += size;
+    return;
+  }
+  runs_.push_back({.bytes = std::exchange(open_, {}),
+                   .large = header_,
+                   .begin = frame_begin_ + raft::kFramePrefixBytes + raft::kFrameHeaderBytes});
+  bulk_bytes_ += runs_.back().size();
+  excess_bytes_ += runs_.back().excess();
+}
+
+bool SendQueue::Take(std::string& out) {
+  out.clear();
+  std::swap(out, urgent_);
+  if (runs_.empty()) {
+    out += open_;
+    open_.clear();
+    bulk_bytes_ = 0;
+    return !out.empty();
+  }
+  Run& run = runs_.front();
+  bulk_bytes_ -= run.size();
+  if (run.large) {
+    excess_bytes_ -= run.excess();
+    TakePart(run, out);
+    excess_bytes_ += run.excess();
+    bulk_bytes_ += run.size();
+    if (run.size() != 0) return true;
+  } else {
+    out += run.bytes;
+  }
+  runs_.pop_front();
+  return true;
+}
+
+void SendQueue::TakePart(Run& run, std::string& out) {
+  const size_t size = std::min(kChunkBytes, run.size());
+  raft::FrameHeader header = *run.large;
+  header.kind = static_cast<uint8_t>(PeerFrame::kPart);
+  const size_t begin = raft::BeginFrame(header, out);
+  out.push_back(static_cast<char>(run.large->kind));
+  out.push_back(size == run.size() ? 1 : 0);
+  out.append(run.bytes, run.begin, size);
+  raft::EndFrame(begin, out);
+  run.begin += size;
+}
+
+void SendQueue::Clear() {
+  urgent_.clear();
+  runs_.clear();
+  open_.clear();
+  bulk_bytes_ = 0;
+  excess_bytes_ = 0;
+}
+
+size_t SendQueue::memory() const {
+  size_t bytes = urgent_.capacity() + open_.capacity();
+  for (const Run& run : runs_) bytes += run.bytes.capacity();
+  return bytes;
+}
+
+std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part) {
+  constexpr size_t kHeadBytes = 2;
+  if (bad_ || part.payload.size() < kHeadBytes ||
+      payload_.size() + part.payload.size() > payload_bytes_max_) {
+    bad_ = true;
+    return std::nullopt;
+  }
+  const auto kind = static_cast<uint8_t>(part.payload[0]);
+  const bool last = part.payload[1] != 0;
+  payload_.append(part.payload.substr(kHeadBytes));
+  if (!last) return std::nullopt;
+  joined_ = std::exchange(payload_, {});
+  raft::FrameReader::Frame whole = part;
+  whole.header.kind = kind;
+  whole.payload = joined_;
+  return whole;
+}
+
+}  // namespace server

@@ -1,0 +1,33 @@
+#include "server/cluster/placement/measures.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+struct Tolerance {
+  uint64_t divisor;
+  uint64_t least;
+};
+
+uint64_t KeepIfClose(uint64_t before, uint64_t now, Tolerance tolerance) {
+  const auto [low, high] = std::minmax(before, now);
+  return high - low <= std::max(low / tolerance.divisor, tolerance.least) ? before : now;
+}
+
+}  // namespace
+
+NodeMeasures Steadied(const NodeMeasures& announced, NodeMeasures fresh) {
+  fresh.room = KeepIfClose(announced.room, fresh.room, {.divisor = 4, .least = 64 << 10});
+  for (PartitionMeasure& now : fresh.partitions) {
+    const auto before = std::ranges::lower_bound(announced.partitions, now.partition, {},
+                                                 &PartitionMeasure::partition);
+    if (before == announced.partitions.end() || before->partition != now.partition) continue;
+    if (before->epoch != now.epoch || before->idle != now.idle) continue;
+    now.bytes = KeepIfClose(before->bytes, now.bytes, {.divisor = 32, .least = 64 << 10});
+    now.load = KeepIfClose(before->load, now.load, {.divisor = 4, .least = 500});
+  }
+  return fresh;
+}
+
+}  // namespace server

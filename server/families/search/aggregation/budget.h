@@ -1,0 +1,78 @@
+// The limits of an aggregation, and the account that enforces them.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "server/families/search/queries/schema.h"
+
+namespace server::aggregation {
+
+using queries::Result;
+
+inline constexpr size_t kMaxClauses = 64;
+inline constexpr size_t kMaxProperties = 256;  // Of a row, without those of LOAD *.
+inline constexpr size_t kMaxNameBytes = 1024;  // Also of a path.
+inline constexpr size_t kMaxExpressionBytes = 32 << 10;
+inline constexpr size_t kMaxExpressionDepth = 64;
+inline constexpr size_t kMaxStringBytes = 1 << 20;  // That a function returns.
+inline constexpr size_t kMaxHeldRows = 100'000;     // Groups count as rows.
+inline constexpr size_t kMaxHeldBytes = 128 << 20;
+
+// A step is one operation of an expression, or the handling of kBytesPerStep bytes.
+inline constexpr size_t kBytesPerStep = 32;
+inline constexpr size_t kMaxStepsPerHit = 200'000;
+inline constexpr size_t kMaxStepsToFinish = 8'000'000;
+
+inline tl::unexpected<std::string> Failure(std::string_view text) {
+  return tl::unexpected("ERR " + std::string(text));
+}
+
+inline tl::unexpected<std::string> Beyond(size_t limit, std::string_view unit) {
+  return Failure("the aggregation exceeds the limit of " + std::to_string(limit) + " " +
+                 std::string(unit));
+}
+
+// Makes a client's word fit into an error reply.
+inline std::string Quoted(std::string_view word) {
+  std::string quoted = "`";
+  for (const char c : word.substr(0, 64)) quoted += static_cast<unsigned char>(c) < ' ' ? ' ' : c;
+  return quoted + "`";
+}
+
+class Budget {
+ public:
+  void AllowSteps(size_t steps) {
+    steps_ = 0;
+    steps_max_ = steps;
+  }
+  void Spend(size_t steps, size_t bytes) { steps_ += steps + bytes / kBytesPerStep; }
+
+  void Hold(size_t rows, size_t bytes) {
+    rows_ += rows;
+    bytes_ += bytes;
+  }
+  void Release(size_t rows, size_t bytes) {
+    rows_ -= rows;
+    bytes_ -= bytes;
+  }
+
+  bool exceeded() const {
+    return rows_ > kMaxHeldRows || bytes_ > kMaxHeldBytes || steps_ > steps_max_;
+  }
+  Result<void> Check() const {
+    if (!exceeded()) return {};
+    if (rows_ > kMaxHeldRows) return Beyond(kMaxHeldRows, "rows in memory; use LIMIT or MAX");
+    if (bytes_ > kMaxHeldBytes) return Beyond(kMaxHeldBytes, "bytes in memory");
+    return Beyond(steps_max_, "steps of work");
+  }
+
+ private:
+  size_t rows_ = 0;
+  size_t bytes_ = 0;
+  size_t steps_ = 0;
+  size_t steps_max_ = 0;
+};
+
+}  // namespace server::aggregation

@@ -1,0 +1,202 @@
+#include "server/families/search/aggregation/clauses.h"
+
+#include <algorithm>
+
+#include "base/ascii.h"
+#include "base/parse_number.h"
+
+namespace server::aggregation {
+namespace {
+
+// Reads the words of a clause. After an error it returns empty words, and keeps the first error.
+class WordReader {
+ public:
+  WordReader(queries::Words words, std::string_view clause, std::string& error)
+      : words_(words), clause_(clause), error_(error) {}
+
+  bool has_more() const { return error_.empty() && !words_.empty(); }
+  queries::Words rest() const { return words_; }
+
+  void Fail(tl::unexpected<std::string> failure) {
+    if (error_.empty()) error_ = std::move(failure.value());
+  }
+
+  void Reject(const std::string& reason) {
+    Fail(Failure("Bad arguments for " + base::ToUpper(clause_) + ": " + reason));
+  }
+
+  bool Take(std::string_view lower) {
+    if (!has_more() || !base::EqualsIgnoreCase(words_[0], lower)) return false;
+    words_ = words_.subspan(1);
+    return true;
+  }
+
+  std::string_view Word(size_t bytes_max = kMaxNameBytes) {
+    if (words_.empty()) Reject("an argument is missing");
+    if (!has_more()) return {};
+    const std::string_view word = words_[0];
+    words_ = words_.subspan(1);
+    if (word.size() <= bytes_max) return word;
+    Fail(Beyond(bytes_max, "bytes in an argument of " + base::ToUpper(clause_)));
+    return {};
+  }
+
+  std::string Property() {
+    std::string_view name = Word();
+    if (name.starts_with('@')) name.remove_prefix(1);
+    if (name.empty()) Reject("a property has no name");
+    return std::string(name);
+  }
+
+  SortKey Key() {
+    SortKey key{.property = Property()};
+    key.descending = !Take("asc") && Take("desc");
+    return key;
+  }
+
+  uint64_t Number() {
+    const std::string_view word = Word();
+    const std::optional<uint64_t> number = base::ParseNumber<uint64_t>(word);
+    if (!number) Reject(Quoted(word) + " is not a count");
+    return number.value_or(0);
+  }
+
+  // Takes a count and that many words.
+  WordReader Counted() {
+    const uint64_t count = Number();
+    if (count > words_.size()) Reject("an argument is missing");
+    if (count > 3 * kMaxProperties) Fail(Beyond(kMaxProperties, "properties"));
+    const queries::Words counted = words_.first(error_.empty() ? count : 0);
+    words_ = words_.subspan(counted.size());
+    return {counted, clause_, error_};
+  }
+
+ private:
+  queries::Words words_;
+  std::string_view clause_;
+  std::string& error_;
+};
+
+void ReadLoad(WordReader& reader, Clauses& clauses) {
+  for (const Clause& step : clauses.steps) {
+    if (step.type == Clause::Type::kGroup) reader.Reject("it cannot follow GROUPBY");
+  }
+  if (reader.Take("*")) {
+    clauses.loads_all = true;
+    return;
+  }
+  for (WordReader list = reader.Counted(); list.has_more();) {
+    const std::string source = list.Property();
+    clauses.loads.push_back({source, list.Take("as") ? std::string(list.Word()) : source});
+  }
+  if (clauses.loads.size() > kMaxProperties) reader.Fail(Beyond(kMaxProperties, "properties"));
+}
+
+std::string GeneratedName(std::string_view function, queries::Words arguments) {
+  std::string name = "__generated_alias" + std::string(function);
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    if (i > 0) name += ',';
+    name += arguments[i].substr(arguments[i].starts_with('@') ? 1 : 0);
+  }
+  return base::ToLower(name);
+}
+
+Reduction ReadReduction(WordReader& reader) {
+  const std::string_view function = reader.Word();
+  const std::optional<Reducer::Type> type = FindReducer(function);
+  if (!type) {
+    reader.Fail(Failure("the reducer " + Quoted(function) + " is not supported"));
+    return {};
+  }
+  Reduction reduction{.type = *type};
+  WordReader list = reader.Counted();
+  const queries::Words arguments = list.rest();
+  if (type != Reducer::Type::kCount) reduction.property = list.Property();
+  if (type == Reducer::Type::kFirstValue && list.Take("by")) reduction.by = list.Key();
+  if (!list.rest().empty()) {
+    reader.Reject("too many arguments for " + Quoted(function));
+    return {};
+  }
+  reduction.name = reader.Take("as") ? reader.Word() : GeneratedName(function, arguments);
+  return reduction;
+}
+
+Clause ReadGroup(WordReader& reader) {
+  Clause clause{.type = Clause::Type::kGroup};
+  for (WordReader list = reader.Counted(); list.has_more();)
+    clause.keys.push_back({list.Property()});
+  while (reader.Take("reduce")) {
+    clause.reductions.push_back(ReadReduction(reader));
+    if (clause.reductions.size() > kMaxProperties)
+      reader.Fail(Beyond(kMaxProperties, "properties"));
+  }
+  return clause;
+}
+
+Clause ReadSort(WordReader& reader) {
+  Clause clause{.type = Clause::Type::kSort};
+  for (WordReader list = reader.Counted(); list.has_more();) clause.keys.push_back(list.Key());
+  const uint64_t max = reader.Take("max") ? reader.Number() : 0;
+  if (max > 0) clause.window.end = max;
+  return clause;
+}
+
+Clause ReadApply(WordReader& reader) {
+  Clause clause{.expression = std::string(reader.Word(kMaxExpressionBytes))};
+  clause.name = reader.Take("as") ? reader.Word() : std::string_view(clause.expression);
+  return clause;
+}
+
+// Joins a LIMIT with the SORTBY beside it, which then holds only the rows that it passes on.
+void AddSort(Clause clause, std::vector<Clause>& steps) {
+  size_t index = steps.size();
+  while (clause.keys.empty() && index > 0 && steps[index - 1].type == Clause::Type::kApply) --index;
+  Clause* last = index > 0 ? &steps[index - 1] : nullptr;
+  if (last == nullptr || last->type != Clause::Type::kSort ||
+      (!last->keys.empty() && !clause.keys.empty())) {
+    steps.push_back(std::move(clause));
+  } else if (clause.keys.empty()) {
+    last->window = last->window.Then(clause.window);
+  } else {
+    last->keys = std::move(clause.keys);
+    last->window = clause.window.Then(last->window);
+  }
+}
+
+uint64_t SaturatedSum(uint64_t a, uint64_t b) { return a + std::min(b, UINT64_MAX - a); }
+
+}  // namespace
+
+Window Window::Then(Window inner) const {
+  return {std::min(end, SaturatedSum(begin, inner.begin)),
+          std::min(end, SaturatedSum(begin, inner.end))};
+}
+
+Result<size_t> Clauses::Take(queries::Words args) {
+  if (args.empty()) return 0;
+  std::string error;
+  WordReader reader(args, args[0], error);
+  if (reader.Take("addscores")) {
+    adds_scores = true;
+  } else if (reader.Take("load")) {
+    ReadLoad(reader, *this);
+  } else if (reader.Take("groupby")) {
+    steps.push_back(ReadGroup(reader));
+  } else if (reader.Take("apply")) {
+    steps.push_back(ReadApply(reader));
+  } else if (reader.Take("filter")) {
+    steps.push_back({.type = Clause::Type::kFilter,
+                     .expression = std::string(reader.Word(kMaxExpressionBytes))});
+  } else if (reader.Take("sortby")) {
+    AddSort(ReadSort(reader), steps);
+  } else if (reader.Take("limit")) {
+    const uint64_t offset = reader.Number();
+    const Window window{offset, SaturatedSum(offset, reader.Number())};
+    AddSort({.type = Clause::Type::kSort, .window = window}, steps);
+  }
+  if (!error.empty()) return tl::unexpected(std::move(error));
+  if (steps.size() > kMaxClauses) return Beyond(kMaxClauses, "clauses");
+  return args.size() - reader.rest().size();
+}
+
+}  // namespace server::aggregation

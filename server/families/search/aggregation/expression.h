@@ -1,0 +1,46 @@
+// An expression of APPLY or FILTER, compiled for a stack machine.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "server/families/search/aggregation/functions.h"
+
+namespace server::aggregation {
+
+// Returns the index of a property among the values of a row.
+using Resolver = base::FunctionRef<Result<size_t>(std::string_view name)>;
+
+class Expression {
+ public:
+  static Result<Expression> Compile(std::string_view text, Resolver resolve);
+
+  Result<Value> Evaluate(std::span<const Value> row, Budget& budget);
+
+ private:
+  class Compiler;
+
+  struct Instruction {
+    enum class Type : uint8_t {
+      kConstant,  // Pushes the constant, or the property, with the index `operand`.
+      kProperty,
+      kCall,  // Replaces `operand` arguments with the result.
+      kAnd,   // These two jump to `operand` if the top decides the result, and otherwise pop it.
+      kOr,
+      kTruth,  // Replaces the top with 0 or 1.
+    };
+
+    Type type;
+    size_t operand = 0;
+    const Function* function = nullptr;
+  };
+
+  std::vector<Instruction> program_;
+  std::vector<Value> constants_;
+  std::vector<Value> stack_;  // A member only to keep its capacity.
+};
+
+}  // namespace server::aggregation

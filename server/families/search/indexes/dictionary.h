@@ -1,0 +1,77 @@
+// An ordered map from terms to sorted sets of numbers. A term exists while its set is not empty.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory_resource>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "server/families/search/indexes/window.h"
+
+namespace server::indexes {
+
+using TermId = uint32_t;
+using Realm = uint16_t;  // Terms of different realms are unrelated.
+
+// The set lies in short blocks, so that a change moves little.
+class Postings {
+ public:
+  explicit Postings(std::pmr::memory_resource& memory) : blocks_(&memory) {}
+
+  uint32_t size() const { return size_; }
+  void AddTo(Window& window) const;
+  void AppendTo(std::vector<uint32_t>& members) const;
+
+  void Insert(uint32_t member);  // It may be there.
+  void Erase(uint32_t member);   // It must be there.
+
+ private:
+  using Block = std::pmr::vector<uint32_t>;
+
+  size_t BlockOf(uint32_t member) const;
+
+  std::pmr::vector<Block> blocks_;  // None is empty.
+  uint32_t size_ = 0;
+};
+
+class Dictionary {
+ public:
+  explicit Dictionary(std::pmr::memory_resource& memory)
+      : memory_(memory), terms_(&memory), by_id_(&memory), free_ids_(&memory) {}
+
+  std::optional<TermId> Find(Realm realm, std::string_view text) const;
+  std::string_view text(TermId id) const {
+    return std::string_view(by_id_[id]->first).substr(sizeof(Realm));
+  }
+  Realm realm(TermId id) const;
+  const Postings& postings(TermId id) const { return by_id_[id]->second.postings; }
+  // Visits the terms that start with `prefix`. Returns false as soon as `visit` does.
+  bool Scan(Realm realm, std::string_view prefix, base::FunctionRef<bool(TermId id)> visit) const;
+
+  struct Added {
+    TermId id;
+    bool is_new;
+  };
+  Added Add(Realm realm, std::string_view text, uint32_t member);
+  void Remove(TermId id, uint32_t member);
+
+ private:
+  struct Entry {
+    TermId id;
+    Postings postings;
+  };
+  using Terms = std::pmr::map<std::pmr::string, Entry, std::less<>>;  // By realm and text.
+
+  std::pmr::memory_resource& memory_;
+  Terms terms_;
+  std::pmr::deque<Terms::iterator> by_id_;
+  std::pmr::deque<TermId> free_ids_;
+};
+
+}  // namespace server::indexes

@@ -1,0 +1,254 @@
+#include "server/families/search/indexes/finder.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/random.h"
+#include "server/families/search/indexes/hit_maker.h"
+#include "server/families/search/queries/limits.h"
+
+namespace server::indexes {
+namespace {
+
+constexpr uint64_t kOfferWork = 25;
+constexpr uint64_t kAdmitWork = 100;
+constexpr uint64_t kHitWork = 1000;
+constexpr uint64_t kSamples = 64;
+// A search in a graph cannot be interrupted. A longer one gives way to an exact scan in steps.
+constexpr uint64_t kGraphWorkMax = 8'000'000;
+
+class Finder {
+ public:
+  Finder(Contents& contents, const Step& step);
+
+  queries::Result<Found> Run();
+
+ private:
+  struct Candidate {
+    queries::Hit hit;
+    Doc doc = 0;
+  };
+
+  auto BetterFirst() const {
+    return
+        [this](const Candidate& a, const Candidate& b) { return Precedes(order_, a.hit, b.hit); };
+  }
+  uint64_t work() const { return work_ + matcher_.work(); }
+
+  uint64_t OfferWork() const;
+  void Filter(Window& window);
+  bool Accepts(Doc doc);
+  bool Offer(Doc doc);
+  std::vector<Doc> AskGraph(uint64_t vector_count);
+  bool SearchGraph();
+  Doc Scan();
+  queries::Result<void> Complete(Candidate& candidate);
+
+  const Contents& contents_;
+  const Step& step_;
+  const queries::Order order_;
+  const uint64_t count_;
+  const uint64_t began_;
+  Matcher matcher_;
+  const HitMaker maker_;
+  const VectorColumn* column_ = nullptr;  // For KNN, like `row_`.
+  std::string row_;
+  std::vector<Doc> named_;       // By INKEYS, sorted.
+  std::vector<Candidate> best_;  // A heap with the worst in front.
+  Candidate offered_;
+  uint64_t total_ = 0;
+  uint64_t work_ = 0;
+};
+
+Finder::Finder(Contents& contents, const Step& step)
+    : contents_(contents),
+      step_(step),
+      order_(OrderOf(step.selection, step.query)),
+      count_(step.query.nearest ? step.query.nearest->count : step.selection.count),
+      began_(step.position.next != 0 ? step.position.began : contents.documents.births()),
+      matcher_(contents, step.query.filter, step.counts),
+      maker_(contents, step, matcher_) {
+  if (step.query.nearest) {
+    column_ = &contents.vectors.at(step.query.nearest->field);
+    row_ = column_->space().Encode(step.query.nearest->vector).value();
+    work_ += 10 * column_->distance_work();
+  }
+  for (const std::string& key : step.selection.in_keys) {
+    if (const std::optional<Doc> doc = contents.documents.Find(key)) named_.push_back(*doc);
+  }
+  std::sort(named_.begin(), named_.end());
+  work_ += 2 * kAdmitWork * (step.selection.in_keys.size() + step.selection.loads.size());
+}
+
+uint64_t Finder::OfferWork() const {
+  if (count_ == 0) return 0;
+  if (column_ != nullptr) return kOfferWork + column_->document_work();
+  if (order_ != queries::Order::kScore) return kOfferWork + maker_.sort_work();
+  return kOfferWork + (step_.selection.scores ? matcher_.score_work() : 0);
+}
+
+void Finder::Filter(Window& window) {
+  const Documents& documents = contents_.documents;
+  documents.Fill(window);
+  if (!step_.selection.in_keys.empty()) {
+    Window named = window.Emptied();
+    named.AddSorted(named_);
+    window.Intersect(named);
+  }
+  matcher_.Narrow(window);
+  if (began_ != documents.births()) {
+    work_ += 4 * window.Count();
+    window.Keep([&](Doc doc) { return documents.birth(doc) < began_; });
+  }
+  if (step_.admits != nullptr) {
+    work_ += kAdmitWork * window.Count();
+    window.Keep([&](Doc doc) { return (*step_.admits)(documents.key(doc)); });
+  }
+}
+
+bool Finder::Accepts(Doc doc) {
+  Window one(doc, doc + 1);
+  Filter(one);
+  return !one.IsEmpty();
+}
+
+// Keeps the document if it is among the best. Returns false if it lacks the vector for KNN.
+bool Finder::Offer(Doc doc) {
+  queries::Hit& hit = offered_.hit;
+  if (column_ != nullptr) {
+    const std::optional<float> distance = column_->Distance(row_.data(), doc);
+    if (!distance) return false;
+    hit.distance = *distance;
+  } else if (order_ != queries::Order::kScore) {
+    maker_.SetSortValue(doc, hit);
+  } else if (step_.selection.scores) {
+    hit.score = matcher_.Score(doc);
+  }
+
+  const bool is_full = best_.size() == count_;
+  const queries::Hit* worst = is_full ? &best_[0].hit : step_.bound;
+  hit.key.clear();  // It wins a tie, so most documents lose without a look at their key.
+  if (worst != nullptr && !worst->key.empty() && !Precedes(order_, hit, *worst)) return true;
+  hit.key = contents_.documents.key(doc);
+  if (worst != nullptr && !Precedes(order_, hit, *worst)) return true;
+
+  offered_.doc = doc;
+  if (is_full) {
+    std::pop_heap(best_.begin(), best_.end(), BetterFirst());
+  } else {
+    best_.emplace_back();
+    work_ += kHitWork;
+  }
+  std::swap(best_.back(), offered_);
+  std::push_heap(best_.begin(), best_.end(), BetterFirst());
+  return true;
+}
+
+// Returns the documents of so many nearest vectors. Returns none if an exact scan is about as
+// cheap, or if the graph has given too few results.
+std::vector<Doc> Finder::AskGraph(uint64_t vector_count) {
+  const uint64_t breadth = std::max<uint64_t>(step_.query.nearest->breadth, vector_count);
+  const uint64_t scan_work = column_->linked() * column_->distance_work();
+  if (scan_work <= column_->SearchWork(breadth)) return {};
+
+  uint64_t accepted = 0;
+  const uint64_t end = contents_.documents.end();
+  for (uint64_t i = 0; i < kSamples; ++i) {
+    // Equal distances between the samples could follow a pattern in the keys.
+    accepted += Accepts(static_cast<Doc>((i * end + base::MixBits(i) % end) / kSamples)) ? 1 : 0;
+  }
+  if (accepted == 0) return {};
+  const uint64_t visits = breadth * kSamples / accepted;
+  const uint64_t unlinked_work = column_->unlinked() * column_->distance_work();
+  const uint64_t graph_work = (column_->SearchWork(visits) + unlinked_work) *
+                              (1 + matcher_.narrow_work() / column_->distance_work());
+  if (graph_work > std::min(kGraphWorkMax, (scan_work + unlinked_work) * accepted / kSamples))
+    return {};
+
+  const vectors::Query query = {
+      .row = row_.data(), .count = vector_count, .breadth = breadth, .visits_max = 4 * visits + 64};
+  size_t results = 0;
+  const auto accepts = [&](Doc doc) {
+    const bool is_result = Accepts(doc);
+    results += is_result ? 1 : 0;
+    return is_result;
+  };
+  std::vector<Doc> found = column_->SearchGraph(query, accepts);
+  if (results < breadth) found.clear();
+  return found;
+}
+
+// Returns false if the query needs an exact scan.
+bool Finder::SearchGraph() {
+  const std::optional<queries::Nearest>& nearest = step_.query.nearest;
+  if (!nearest || nearest->exact || count_ == 0 || step_.position.next != 0) return false;
+  std::vector<Doc> found;
+  // The nearest vectors may belong to few documents.
+  for (uint64_t each = column_->vectors_per_document(); found.size() < count_; each *= 4) {
+    found = AskGraph(each * count_);
+    if (found.empty()) return false;
+  }
+  for (const Doc doc : found) Offer(doc);
+  for (const Doc doc : column_->FlatDocuments()) {
+    if (!std::ranges::binary_search(found, doc) && Accepts(doc)) Offer(doc);
+  }
+  total_ = found.size();
+  return true;
+}
+
+// Returns the document at which the next step begins, or 0.
+Doc Finder::Scan() {
+  // Each step binds the query again, which must not be most of its work.
+  const uint64_t budget = std::max(step_.work, 2 * work());
+  const uint64_t limit = work() + budget;
+  const uint64_t offer_work = OfferWork();
+  const uint64_t document_work = matcher_.narrow_work() + offer_work +
+                                 (step_.admits != nullptr ? kAdmitWork : 0) +
+                                 (count_ > budget / kHitWork ? kHitWork : 0);
+  const auto size =
+      static_cast<Doc>(std::clamp<uint64_t>(budget / document_work, 1, Window::kSizeMax));
+  const Doc end = contents_.documents.end();
+  for (auto begin = static_cast<Doc>(std::min<uint64_t>(step_.position.next, end)); begin < end;) {
+    const uint64_t work_before = work();
+    Window window(begin, std::min(begin + size, end));
+    Filter(window);
+    work_ += offer_work * window.Count();
+    if (count_ != 0) window.Keep([this](Doc doc) { return Offer(doc); });
+    total_ += window.Count();
+    begin = window.end();
+    const uint64_t window_work = work() - work_before;  // The next one will cost about as much.
+    if (work() + window_work > limit && begin < end) return begin;
+  }
+  return 0;
+}
+
+// Adds what the order did not need.
+queries::Result<void> Finder::Complete(Candidate& candidate) {
+  if (step_.selection.scores && order_ != queries::Order::kScore)
+    candidate.hit.score = matcher_.Score(candidate.doc);
+  if (order_ == queries::Order::kDistance) maker_.SetSortValue(candidate.doc, candidate.hit);
+  return maker_.LoadValues(candidate.doc, candidate.hit);
+}
+
+queries::Result<Found> Finder::Run() {
+  Found found;
+  if (!SearchGraph()) found.next = {.next = Scan(), .began = began_};
+  found.total = std::max<uint64_t>(total_, best_.size());
+  size_t bytes = 0;
+  for (Candidate& candidate : best_) {
+    if (const auto completed = Complete(candidate); !completed)
+      return tl::unexpected(completed.error());
+    bytes += BytesOf(candidate.hit);
+    if (bytes > queries::kHitsBytesMax) return tl::unexpected(std::string(queries::kHitsTooLarge));
+    found.hits.push_back(std::move(candidate.hit));
+  }
+  return found;
+}
+
+}  // namespace
+
+queries::Result<Found> FindIn(Contents& contents, const Step& step) {
+  return Finder(contents, step).Run();
+}
+
+}  // namespace server::indexes

@@ -1,0 +1,89 @@
+// One search index over the keys of one partition. It holds no pointer into the keyspace, and its
+// owner tells it of every change.
+//
+// A query runs in short steps, between which keys may change. A key that is in the table during
+// all steps is considered exactly once, and no key is considered twice.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "server/families/search/queries/hits.h"
+
+namespace storage {
+class Item;
+}
+
+namespace server::indexes {
+
+// Where a query continues in one table. All zero is the start.
+struct Position {
+  uint64_t next = 0;   // 0 after the last step.
+  uint64_t began = 0;  // Keys that are added later are skipped.
+
+  static auto Fields(auto& self) { return std::tie(self.next, self.began); }
+};
+
+struct Step {
+  const queries::Selection& selection;
+  const queries::Query& query;
+  const queries::TextCounts* counts = nullptr;  // Of all partitions. See Matcher.
+  const queries::Hit* bound = nullptr;          // Hits that follow it only count.
+  Position position = {};
+  int64_t now_ms = 0;
+  uint64_t work = 0;  // In units of about a nanosecond. A step always makes progress.
+  base::FunctionRef<const storage::Item&(std::string_view key)> find;
+  const base::FunctionRef<bool(std::string_view key)>* admits = nullptr;  // Null: all keys.
+};
+
+struct Found {
+  uint64_t total = 0;                   // Of this step. With KNN it is at least the number of hits.
+  std::vector<queries::Hit> hits = {};  // The best of this step, in any order.
+  Position next = {};
+
+  static auto Fields(auto& self) { return std::tie(self.total, self.hits, self.next); }
+};
+
+struct Contents;
+
+class KeyTable {
+ public:
+  // The seed is for hash tables and for the levels of graphs.
+  KeyTable(std::shared_ptr<const queries::Schema> schema, uint64_t seed);
+  ~KeyTable();
+
+  // Each of these three returns its work, in the unit of Step::work.
+  // Indexes the item as a reader sees it at `now_ms`, or removes its key if it has expired, is
+  // hidden, has another type or has a value that does not fit the schema. Unchanged fields cost
+  // little, and a new vector is not linked into a graph yet.
+  uint64_t Put(const storage::Item& item, int64_t now_ms);
+  uint64_t Remove(std::string_view key);  // The key need not be there.
+  uint64_t LinkOne();                     // Returns 0 if all vectors are in their graphs.
+
+  queries::Result<Found> Find(const Step& step);
+  // Returns a key that must be put again or removed, because it or one of its fields has expired.
+  std::optional<std::string> NextExpired(int64_t now_ms) const;
+  queries::TextCounts CountText(const queries::Query& query);
+
+  bool Contains(std::string_view key) const;
+  size_t size() const;
+  size_t unlinked() const;      // Vectors that wait for LinkOne. Queries find them all the same.
+  size_t memory_bytes() const;  // As the allocator rounds it. Its time does not depend on the keys.
+  uint64_t failures() const { return failures_; }  // Values that did not fit the schema.
+  const std::string& last_failure() const { return last_failure_; }
+  const std::string& last_failed_key() const { return last_failed_key_; }
+
+ private:
+  const std::unique_ptr<Contents> contents_;
+  uint64_t failures_ = 0;
+  std::string last_failure_;
+  std::string last_failed_key_;
+};
+
+}  // namespace server::indexes

@@ -1,0 +1,404 @@
+#include "server/families/search/indexes/matcher.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "server/commands/sorted_sets/geo_hash.h"
+
+namespace server::indexes {
+namespace {
+
+using Type = queries::Condition::Type;
+using Match = queries::Term::Match;
+
+// The entries of the dictionary that the prefixes, suffixes and infixes of a query may visit.
+constexpr size_t kExpansionsMax = 4096;
+
+constexpr uint64_t kLookupWork = 400;
+constexpr uint64_t kSeekWork = 40;
+constexpr uint64_t kRecordWork = 30;
+constexpr uint64_t kCellWork = 3;
+constexpr uint64_t kNumberWork = 4;
+constexpr uint64_t kPointWork = 60;
+
+// BM25
+constexpr double kSaturation = 1.2;
+constexpr double kLengthShare = 0.75;
+constexpr size_t kUncounted = SIZE_MAX;  // In place of a count's index, for a part of a term.
+
+bool HasAffix(std::string_view text, const queries::Term& term) {
+  if (term.match == Match::kPrefix) return text.starts_with(term.text);
+  if (term.match == Match::kSuffix) return text.ends_with(term.text);
+  return text.find(term.text) != std::string_view::npos;
+}
+
+template <typename Id>
+void SortUnique(std::vector<Id>& ids) {
+  std::sort(ids.begin(), ids.end());
+  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
+}
+
+bool Lists(const std::vector<uint32_t>& sorted, uint32_t id) {
+  return std::binary_search(sorted.begin(), sorted.end(), id);
+}
+
+int RankOf(Type type) {
+  if (type == Type::kSphere) return 3;
+  if (type == Type::kCircle || type == Type::kPhrase) return 2;
+  return type == Type::kNumbers ? 1 : 0;
+}
+
+}  // namespace
+
+// A prefix stands for many terms, among which each word of each document is looked up.
+void Matcher::TermSet::Seal() {
+  constexpr size_t kIdsMin = 4;
+  constexpr size_t kBitsPerIdMax = 4096;
+  SortUnique(ids);
+  if (ids.size() < kIdsMin || ids.back() - ids.front() > ids.size() * kBitsPerIdMax) return;
+  bitmap.resize(ids.back() - ids.front() + 1);
+  for (const TermId id : ids) bitmap[id - ids.front()] = true;
+}
+
+bool Matcher::TermSet::Has(TermId id) const {
+  if (bitmap.empty()) return Lists(ids, id);
+  const TermId offset = id - ids.front();  // A lower id wraps around.
+  return offset < bitmap.size() && bitmap[offset];
+}
+
+Matcher::Matcher(Contents& contents, const queries::Condition& filter,
+                 const queries::TextCounts* sums)
+    : contents_(contents),
+      counts_{.documents = contents.documents.size(), .words = contents.terms.total_words()},
+      sums_(sums != nullptr ? *sums : counts_),
+      expansions_left_(kExpansionsMax),
+      root_(Bind(filter)) {
+  has_exact_sums_ = sums_.matches.size() == counts_.matches.size() + exact_counts_.size() + 1 &&
+                    sums_.matches.back() == sums_.documents;
+  for (std::vector<const Node*> pending = {&root_}; !pending.empty();) {
+    const Node* node = pending.back();
+    pending.pop_back();
+    if (!node->condition->distance_name.empty()) spheres_.push_back(node);
+    for (const Node& child : node->children) pending.push_back(&child);
+  }
+}
+
+queries::TextCounts Matcher::CountTerms() const {
+  queries::TextCounts all = counts_;
+  all.matches.insert(all.matches.end(), exact_counts_.begin(), exact_counts_.end());
+  all.matches.push_back(all.documents);
+  return all;
+}
+
+Matcher::Node Matcher::Bind(const queries::Condition& condition) {
+  Node node{.condition = &condition, .fields = condition.fields, .rank = RankOf(condition.type)};
+  SortUnique(node.fields);
+  work_ += kLookupWork + node.fields.size();
+  ++narrow_work_;
+  for (const queries::Condition& child : condition.children) {
+    node.children.push_back(Bind(child));
+    node.rank = std::max(node.rank, node.children.back().rank);
+    node.has_text = node.has_text || node.children.back().has_text;
+    if (condition.type != Type::kNot && node.children.back().has_tags) node.has_tags = true;
+  }
+  std::stable_sort(node.children.begin(), node.children.end(),
+                   [](const Node& a, const Node& b) { return a.rank < b.rank; });
+
+  if (condition.type == Type::kSphere) {
+    const VectorColumn& column = contents_.vectors.at(node.fields[0]);
+    node.row = column.space().Encode(condition.vector).value();
+    work_ += 10 * column.distance_work();
+    narrow_work_ += column.document_work();
+  } else if (condition.type == Type::kNumbers || condition.type == Type::kCircle) {
+    narrow_work_ += condition.type == Type::kNumbers ? kNumberWork : kPointWork;
+  } else if (!node.fields.empty()) {
+    BindTerms(node);
+  }
+  return node;
+}
+
+void Matcher::BindTerms(Node& node) {
+  const queries::Condition& condition = *node.condition;
+  const std::vector<queries::Field>& fields = contents_.schema->fields;
+  node.has_text = condition.type == Type::kWord || condition.type == Type::kPhrase;
+  node.has_tags = condition.type == Type::kTags;
+  node.terms.resize(condition.type == Type::kPhrase ? condition.terms.size() : 1);
+  TermSet& first = node.terms[0];
+  if (condition.type == Type::kMissing)
+    BindTerm(kMissingRealm, {.text = fields[node.fields[0]].name}, first);
+  for (size_t i = 0; i < condition.terms.size(); ++i) {
+    if (node.has_text) BindWord(condition.terms[i], condition.stems, node.terms[i]);
+    if (node.has_tags) BindTag(condition.terms[i], node);
+  }
+  first.Seal();
+  if (condition.type == Type::kWord && first.count_index) CountExactWord(node);
+
+  node.trusts_postings = condition.type != Type::kPhrase && first.affixes.empty();
+  for (uint32_t i = 0; i < fields.size() && node.has_text; ++i) {
+    if (fields[i].type != queries::FieldType::kText || fields[i].no_index) continue;
+    if (!Lists(node.fields, i) || (fields[i].no_stem && !first.by_stem.empty()))
+      node.trusts_postings = false;
+  }
+  const uint64_t cells = contents_.terms.total_cells() / std::max<uint64_t>(counts_.documents, 1);
+  const uint64_t record_work = kRecordWork + cells * kCellWork * (1 + 4 * first.affixes.size());
+  if (!node.trusts_postings) narrow_work_ += record_work;
+  if (node.has_text) score_work_ += record_work;
+  if (node.has_tags) score_work_ += first.affixes.empty() ? 2 * kRecordWork : record_work;
+}
+
+void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
+  const Dictionary& dictionary = contents_.terms.dictionary();
+  work_ += kLookupWork;
+  if (term.match == Match::kWhole) {
+    if (const std::optional<TermId> id = dictionary.Find(realm, term.text)) set.ids.push_back(*id);
+    return;
+  }
+  const size_t listed = set.ids.size();
+  const auto visit = [&](TermId id) {
+    if (expansions_left_ == 0) return false;
+    --expansions_left_;
+    work_ += kSeekWork;
+    if (HasAffix(dictionary.text(id), term)) set.ids.push_back(id);
+    return true;
+  };
+  const std::string_view text = term.text;
+  if (dictionary.Scan(realm, term.match == Match::kPrefix ? text : "", visit)) return;
+  set.ids.resize(listed);
+  set.affixes.push_back(&term);
+}
+
+void Matcher::BindWord(const queries::Term& term, bool stems, TermSet& set) {
+  BindTerm(kWordRealm, term, set);
+  if (term.match != Match::kWhole) return;
+  if (stems && !term.text.empty()) {
+    contents_.terms.FindByStem(term.text, set.by_stem);
+    SortUnique(set.by_stem);
+    if (!set.ids.empty()) std::erase(set.by_stem, set.ids[0]);
+    work_ += 3 * kLookupWork;
+  }
+  uint64_t matches = 0;
+  for (const auto* ids : {&set.ids, &set.by_stem}) {
+    for (const TermId id : *ids) matches += contents_.terms.dictionary().postings(id).size();
+  }
+  set.count_index = counts_.matches.size();
+  counts_.matches.push_back(matches);
+}
+
+void Matcher::BindTag(const queries::Term& term, Node& node) {
+  TermSet& set = node.terms[0];
+  const size_t listed = set.ids.size();
+  BindTerm(static_cast<Realm>(node.fields[0]), term, set);
+  if (term.match != Match::kWhole) return;
+  const bool is_known = set.ids.size() > listed;
+  if (is_known) node.tag_indexes.emplace(set.ids.back(), exact_counts_.size());
+  exact_counts_.push_back(is_known ? contents_.terms.dictionary().postings(set.ids.back()).size()
+                                   : 0);
+}
+
+void Matcher::CountExactWord(Node& node) {
+  const std::string& word = node.condition->terms[0].text;
+  const std::vector<TermId>& ids = node.terms[0].ids;
+  const auto has_stems = [this](uint32_t field) {
+    return !contents_.schema->fields[field].no_stem;
+  };
+  node.stems = node.condition->stems && std::ranges::any_of(node.fields, has_stems);
+  node.is_own_stem = node.stems && contents_.terms.Stem(word) == word;
+  node.exact_index = exact_counts_.size();
+  exact_counts_.push_back(ids.empty() ? 0 : contents_.terms.dictionary().postings(ids[0]).size());
+}
+
+void Matcher::Narrow(const Node& node, Window& window) {
+  work_ += 10 + (window.end() - window.begin()) / 64;
+  if (window.IsEmpty()) return;
+  switch (node.condition->type) {
+    case Type::kEverything:
+    case Type::kOptional:
+      return;
+    case Type::kNothing:
+      return window.Clear();
+    case Type::kAll:
+      for (const Node& child : node.children) Narrow(child, window);
+      return;
+    case Type::kAny:
+    case Type::kNot: {
+      Window unmatched = window;
+      for (const Node& child : node.children) {
+        Window matched = unmatched;
+        Narrow(child, matched);
+        unmatched.Subtract(matched);
+      }
+      if (node.condition->type == Type::kNot) return window.Intersect(unmatched);
+      return window.Subtract(unmatched);
+    }
+    case Type::kTags:
+    case Type::kWord:
+    case Type::kPhrase:
+    case Type::kMissing:
+      return NarrowByTerms(node, window);
+    case Type::kNumbers:
+    case Type::kCircle:
+    case Type::kSphere:
+      return NarrowByValues(node, window);
+  }
+}
+
+void Matcher::NarrowByTerms(const Node& node, Window& window) {
+  bool is_exact = node.trusts_postings;
+  for (const TermSet& set : node.terms) {
+    const size_t lists = set.ids.size() + set.by_stem.size();
+    const size_t candidates = window.Count();
+    if (!set.affixes.empty() || lists > candidates) {  // The records are the shorter way.
+      is_exact = false;
+      break;
+    }
+    Window listed = window.Emptied();
+    for (const auto* ids : {&set.ids, &set.by_stem}) {
+      for (const TermId id : *ids) contents_.terms.dictionary().postings(id).AddTo(listed);
+    }
+    work_ += lists * kSeekWork + 2 * listed.Count();
+    window.Intersect(listed);
+  }
+  if (!is_exact) window.Keep([&](Doc doc) { return Occurrences(node, doc).count != 0; });
+}
+
+void Matcher::NarrowByValues(const Node& node, Window& window) {
+  const queries::Condition& wanted = *node.condition;
+  if (wanted.type == Type::kSphere) {
+    const VectorColumn& column = contents_.vectors.at(node.fields[0]);
+    work_ += window.Count() * column.document_work();
+    return window.Keep([&](Doc doc) {
+      const std::optional<float> distance = column.Distance(node.row.data(), doc);
+      return distance && *distance <= wanted.radius;
+    });
+  }
+  const NumberColumn& column = contents_.numbers.at(node.fields[0]);
+  const auto is_between = [&](double number, double) {
+    work_ += kNumberWork;
+    return number >= wanted.min && number <= wanted.max;
+  };
+  const auto is_near = [&](double longitude, double latitude) {
+    work_ += kPointWork;
+    return commands::MetersBetween({wanted.longitude, wanted.latitude}, {longitude, latitude}) <=
+           wanted.radius;
+  };
+  work_ += window.Count();
+  if (wanted.type == Type::kCircle)
+    return window.Keep([&](Doc doc) { return column.Any(doc, is_near); });
+  window.Keep([&](Doc doc) { return column.Any(doc, is_between); });
+}
+
+bool Matcher::Matches(const Node& node, Doc doc) {
+  Window one(doc, doc + 1);
+  one.Add(doc);
+  Narrow(node, one);
+  return !one.IsEmpty();
+}
+
+bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId id) const {
+  if (set.Has(id) || (!field.no_stem && Lists(set.by_stem, id))) return true;
+  const Dictionary& dictionary = contents_.terms.dictionary();
+  if (set.affixes.empty() || id == kGap || dictionary.realm(id) == kMissingRealm) return false;
+  return std::ranges::any_of(
+      set.affixes, [&](const queries::Term* term) { return HasAffix(dictionary.text(id), *term); });
+}
+
+Matcher::Frequency Matcher::Occurrences(const Node& node, Doc doc) {
+  Frequency found;
+  work_ += kRecordWork;
+  contents_.terms.ForEachField(doc, [&](uint32_t index, std::span<const TermId> ids) {
+    if (!Lists(node.fields, index)) return;
+    const queries::Field& field = contents_.schema->fields[index];
+    const size_t length = node.terms.size();
+    for (size_t first = 0; first + length <= ids.size(); ++first) {
+      size_t same = 0;
+      while (same < length && Contains(node.terms[same], field, ids[first + same])) ++same;
+      work_ += kCellWork * (1 + same + 4 * node.terms[0].affixes.size());
+      if (same != length) continue;
+      ++found.count;
+      found.weighted += field.weight;
+      if (node.terms[0].Has(ids[first])) found.exact += field.weight;
+    }
+  });
+  return found;
+}
+
+double Matcher::Score(Doc doc) {
+  const bool has_terms = root_.has_text || (root_.has_tags && has_exact_sums_);
+  return contents_.schema->score * (has_terms ? Score(root_, doc) : 1);
+}
+
+// It is 0 if the node does not match.
+double Matcher::Score(const Node& node, Doc doc) {
+  const queries::Condition& condition = *node.condition;
+  if (!(node.has_text || node.has_tags) || condition.type == Type::kNot) return 0;
+  if (!node.terms.empty()) return node.has_text ? ScoreText(node, doc) : ScoreTags(node, doc);
+  if (condition.type == Type::kAll && &node != &root_ && !Matches(node, doc)) return 0;
+  double sum = 0;
+  for (const Node& child : node.children) sum += Score(child, doc);
+  return condition.weight * sum;
+}
+
+// A word and its stem are two terms, so the word that was asked for scores twice. They are one term
+// if the word is its own stem and the index has no other form of it.
+double Matcher::ScoreText(const Node& node, Doc doc) {
+  const Frequency frequency = Occurrences(node, doc);
+  if (frequency.weighted == 0) return 0;
+  const double weight = node.condition->weight;
+  double rarity = 0;
+  for (const TermSet& set : node.terms) rarity += Rarity(set.count_index.value_or(kUncounted));
+  const double by_stem = Bm25(weight * rarity, frequency.weighted, doc);
+  const std::optional<size_t> stem_index = node.terms[0].count_index;
+  if (!has_exact_sums_ || node.condition->type != Type::kWord || !stem_index) return by_stem;
+
+  const size_t index = counts_.matches.size() + node.exact_index;
+  const double by_word = Bm25(weight * Rarity(index), frequency.exact, doc);
+  const bool is_only_form = node.is_own_stem && sums_.matches[index] == sums_.matches[*stem_index];
+  return node.stems && !is_only_form ? by_word + by_stem : by_word;
+}
+
+// Each whole tag counts once, and so do all parts of tags together.
+double Matcher::ScoreTags(const Node& node, Doc doc) {
+  if (!has_exact_sums_) return 0;
+  matched_tags_.clear();
+  contents_.terms.ForEachField(doc, [&](uint32_t field, std::span<const TermId> ids) {
+    if (field != node.fields[0]) return;
+    work_ += kCellWork * ids.size();
+    for (const TermId id : ids) {
+      if (!Contains(node.terms[0], contents_.schema->fields[field], id)) continue;
+      const auto whole = node.tag_indexes.find(id);
+      matched_tags_.push_back(
+          whole != node.tag_indexes.end() ? counts_.matches.size() + whole->second : kUncounted);
+    }
+  });
+  SortUnique(matched_tags_);
+  double rarity = 0;
+  for (const size_t index : matched_tags_) rarity += Rarity(index);
+  return Bm25(node.condition->weight * rarity, 1, doc);
+}
+
+double Matcher::Rarity(size_t count_index) const {
+  if (count_index >= sums_.matches.size()) return 1;
+  const auto documents = static_cast<double>(sums_.documents);
+  const double matches = std::min(static_cast<double>(sums_.matches[count_index]), documents);
+  return std::log1p((documents - matches + 0.5) / (matches + 0.5));
+}
+
+double Matcher::Bm25(double rarity, double frequency, Doc doc) const {
+  const double length = contents_.terms.CountWords(doc) * static_cast<double>(sums_.documents) /
+                        static_cast<double>(std::max<uint64_t>(sums_.words, 1));
+  return rarity * frequency * (kSaturation + 1) /
+         (frequency + kSaturation * (1 - kLengthShare + kLengthShare * length));
+}
+
+std::optional<float> Matcher::Distance(std::string_view name, Doc doc) const {
+  for (const Node* sphere : spheres_) {
+    if (sphere->condition->distance_name != name) continue;
+    const VectorColumn& column = contents_.vectors.at(sphere->fields[0]);
+    const std::optional<float> distance = column.Distance(sphere->row.data(), doc);
+    if (distance && *distance <= sphere->condition->radius) return distance;
+  }
+  return std::nullopt;
+}
+
+}  // namespace server::indexes

@@ -1,0 +1,56 @@
+// Reads a hash or a JSON document as the fields of a schema.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/families/search/queries/hits.h"
+
+namespace storage {
+class Item;
+}
+
+namespace server::indexes {
+
+// A field of a JSON document may have many values.
+struct FieldValues {
+  bool is_present = false;
+  std::vector<std::string> texts;  // Tags are not split yet.
+  std::vector<double> numbers;     // A point is a longitude and a latitude.
+  std::string rows;                // One for each vector. See vectors::Space.
+};
+
+vectors::Space SpaceOf(const queries::VectorOptions& options);
+
+class Source {
+ public:
+  // Whether a reader sees the item as a value of the schema's type.
+  static bool Fits(const queries::Schema& schema, const storage::Item& item, int64_t now_ms);
+
+  Source(const storage::Item& item, int64_t now_ms) : item_(item), now_ms_(now_ms) {}
+
+  queries::Result<FieldValues> Read(const queries::Field& field) const;
+  int64_t DeadlineMs(const queries::Schema& schema) const;  // When the key or a field has expired.
+
+  // Returns the text that a reply shows for a hash field or a JSON path. `as_array` gives all
+  // matches of the path, as DIALECT 3 does. The text is cut off soon after `bytes_max`.
+  queries::Result<std::optional<queries::LoadedValue>> Load(std::string_view hash_field,
+                                                            const json::Path& path, bool as_array,
+                                                            size_t bytes_max) const;
+  void LoadAll(bool as_array, std::vector<queries::LoadedValue>& values) const;
+  size_t memory_bytes() const;
+
+ private:
+  bool is_hash() const;
+  bool HasExpired(std::string_view hash_field) const;
+  std::optional<std::string> HashField(std::string_view name) const;
+  std::optional<std::vector<json::Match>> Select(const json::Path& path) const;  // Unless too slow.
+
+  const storage::Item& item_;
+  const int64_t now_ms_;
+};
+
+}  // namespace server::indexes

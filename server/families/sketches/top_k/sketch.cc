@@ -1,0 +1,306 @@
+#include "server/families/sketches/top_k/sketch.h"
+
+#include <algorithm>
+#include <cassert>
+#include <cstring>
+#include <utility>
+
+#include "base/little_endian.h"
+#include "base/murmur_hash.h"
+#include "base/random.h"
+#include "server/families/sketches/top_k/decay.h"
+#include "storage/rdb/module_data.h"
+#include "storage/types/size_class.h"
+
+namespace server::top_k {
+namespace {
+
+constexpr uint32_t kFingerprintSeed = 1919;
+constexpr size_t kBucketsPerChunk = 4096;
+constexpr size_t kEntriesPerChunk = 512;
+
+// An entry of the heap in an RDB file.
+struct RdbEntry {
+  uint32_t fingerprint = 0;
+  uint32_t item_size = 0;
+  uint64_t address = 0;  // In the process that wrote it.
+  uint32_t count = 0;
+  uint32_t padding = 0;
+};
+static_assert(sizeof(RdbEntry) == 24);
+
+uint32_t FingerprintOf(std::string_view item) { return base::MurmurHash2(item, kFingerprintSeed); }
+
+size_t BucketChunks(const Shape& shape) {
+  return (shape.width * shape.depth + kBucketsPerChunk - 1) / kBucketsPerChunk;
+}
+
+size_t EntryChunks(const Shape& shape) {
+  return (shape.k + kEntriesPerChunk - 1) / kEntriesPerChunk;
+}
+
+template <typename T>
+std::string_view BytesOf(const T* first, size_t count) {
+  return {reinterpret_cast<const char*>(first), count * sizeof(T)};
+}
+
+Sketch& AsSketch(storage::FamilyValue& value) { return static_cast<Sketch&>(value); }
+
+}  // namespace
+
+const storage::FamilyType Sketch::kType = {
+    .name = "TopK-TYPE", .rdb_version = 0, .decode = Decode, .read_rdb = ReadRdb};
+
+bool Shape::IsValid() const {
+  return k >= 1 && k <= kItemsMax && depth >= 1 && depth <= kDepthMax && width >= 1 &&
+         width <= kBucketsMax / depth && decay > 0 && decay <= 1;
+}
+
+Sketch::Sketch(const Shape& shape)
+    : shape_(shape), buckets_(shape.width * shape.depth), heap_(shape.k) {
+  assert(shape.IsValid());
+}
+
+std::optional<Sketch::Entry> Sketch::Add(std::string_view item, uint32_t increment) {
+  if (increment == 0) return std::nullopt;
+  const uint32_t fingerprint = FingerprintOf(item);
+  const uint32_t count = AddToBuckets(item, fingerprint, increment);
+  if (count == 0 || count < heap_[0].count) return std::nullopt;
+
+  if (const std::optional<size_t> index = Find(item, fingerprint)) {
+    SetCount(*index, count);
+    Sift(*index);
+    return std::nullopt;
+  }
+  Entry expelled = Replace(0, {fingerprint, count, {item.begin(), item.end()}});
+  Sift(0);
+  if (expelled.count == 0) return std::nullopt;
+  return expelled;
+}
+
+uint32_t Sketch::Count(std::string_view item) const {
+  const uint32_t fingerprint = FingerprintOf(item);
+  uint32_t count = 0;
+  for (uint32_t row = 0; row < shape_.depth; ++row) {
+    const Bucket& bucket = buckets_[BucketOf(item, row)];
+    if (bucket.fingerprint == fingerprint) count = std::max(count, bucket.count);
+  }
+  return count;
+}
+
+bool Sketch::IsListed(std::string_view item) const {
+  return Find(item, FingerprintOf(item)).has_value();
+}
+
+std::vector<const Sketch::Entry*> Sketch::List() const {
+  std::vector<const Entry*> entries;
+  entries.reserve(listed_);
+  for (const Entry& entry : heap_) {
+    if (entry.count > 0) entries.push_back(&entry);
+  }
+  std::sort(entries.begin(), entries.end(), [](const Entry* a, const Entry* b) {
+    return a->count != b->count ? a->count > b->count : a < b;
+  });
+  return entries;
+}
+
+size_t Sketch::BucketOf(std::string_view item, uint32_t row) const {
+  return row * shape_.width + base::MurmurHash2(item, row) % static_cast<uint32_t>(shape_.width);
+}
+
+// Returns the item's new estimate.
+uint32_t Sketch::AddToBuckets(std::string_view item, uint32_t fingerprint, uint32_t increment) {
+  uint64_t random = uint64_t{NextDraw()} << 32 | fingerprint;
+  uint32_t estimate = 0;
+  for (uint32_t row = 0; row < shape_.depth; ++row) {
+    const size_t index = BucketOf(item, row);
+    Bucket bucket = buckets_[index];
+    if (bucket.count == 0 || bucket.fingerprint == fingerprint) {
+      bucket = {fingerprint, bucket.count + std::min(increment, UINT32_MAX - bucket.count)};
+    } else {
+      const Contest left = Decay({.count = bucket.count, .occurrences = increment}, shape_.decay,
+                                 base::NextRandom(random));
+      if (left.count == bucket.count) continue;
+      bucket.count = left.count;
+      if (left.count == 0) bucket = {fingerprint, left.occurrences};
+    }
+    SetBucket(index, bucket);
+    if (bucket.fingerprint == fingerprint) estimate = std::max(estimate, bucket.count);
+  }
+  return estimate;
+}
+
+std::optional<size_t> Sketch::Find(std::string_view item, uint32_t fingerprint) const {
+  // The most frequent items are near the end.
+  for (size_t index = heap_.size(); index-- > 0;) {
+    const Entry& entry = heap_[index];
+    if (entry.fingerprint == fingerprint && entry.count > 0 && entry.item() == item) return index;
+  }
+  return std::nullopt;
+}
+
+// An entry sinks below its equals, so that the oldest of them is expelled first. It rises if its
+// buckets have decayed.
+void Sketch::Sift(size_t index) {
+  for (; index > 0 && heap_[index].count < heap_[(index - 1) / 2].count; index = (index - 1) / 2)
+    Swap(index, (index - 1) / 2);
+  for (size_t child = 2 * index + 1; child < heap_.size(); child = 2 * index + 1) {
+    if (child + 1 < heap_.size() && heap_[child + 1].count < heap_[child].count) ++child;
+    if (heap_[child].count > heap_[index].count) return;
+    Swap(index, child);
+    index = child;
+  }
+}
+
+void Sketch::LoadEntry(size_t index, std::string_view item, uint32_t count) {
+  if (count > 0) Replace(index, {FingerprintOf(item), count, {item.begin(), item.end()}});
+}
+
+uint32_t Sketch::NextDraw() {
+  if (journal() != nullptr) journal()->Add([](FamilyValue& value) { --AsSketch(value).draws_; });
+  return draws_++;
+}
+
+void Sketch::SetBucket(size_t index, Bucket bucket) {
+  const Bucket old = std::exchange(buckets_[index], bucket);
+  if (journal() != nullptr)
+    journal()->Add([index, old](FamilyValue& value) { AsSketch(value).SetBucket(index, old); });
+}
+
+void Sketch::SetCount(size_t index, uint32_t count) {
+  const uint32_t old = std::exchange(heap_[index].count, count);
+  if (journal() != nullptr)
+    journal()->Add([index, old](FamilyValue& value) { AsSketch(value).SetCount(index, old); });
+}
+
+Sketch::Entry Sketch::Replace(size_t index, Entry entry) {
+  if (entry.count > 0) ++listed_;
+  item_bytes_ += storage::AllocatedSize(entry.bytes.size());
+  Entry old = std::exchange(heap_[index], std::move(entry));
+  if (old.count > 0) --listed_;
+  item_bytes_ -= storage::AllocatedSize(old.bytes.size());
+  if (journal() != nullptr)
+    journal()->Add([index, old](FamilyValue& value) { AsSketch(value).Replace(index, old); });
+  return old;
+}
+
+void Sketch::Swap(size_t index, size_t other) {
+  std::swap(heap_[index], heap_[other]);
+  if (journal() != nullptr)
+    journal()->Add([index, other](FamilyValue& value) { AsSketch(value).Swap(index, other); });
+}
+
+size_t Sketch::memory_bytes() const {
+  return storage::AllocatedSize(sizeof(Sketch)) +
+         storage::AllocatedSize(buckets_.size() * sizeof(Bucket)) +
+         storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_bytes_;
+}
+
+// The head, little-endian:
+//   k u64 | width u64 | depth u64 | decay f64 | draws u32
+void Sketch::EncodeHead(std::string& out) const {
+  for (const uint64_t number : {shape_.k, shape_.width, shape_.depth})
+    base::PutInteger(number, out);
+  base::PutInteger(shape_.decay, out);
+  base::PutInteger(draws_, out);
+}
+
+size_t Sketch::chunk_count() const { return BucketChunks(shape_) + EntryChunks(shape_); }
+
+// The chunks of buckets come first, and then those of the heap:
+//   for each bucket: fingerprint u32 | count u32
+//   for each entry:  count u32 | size u32 | item
+void Sketch::EncodeChunk(size_t index, std::string& out) const {
+  if (index < BucketChunks(shape_)) {
+    const size_t first = index * kBucketsPerChunk;
+    out += BytesOf(&buckets_[first], std::min(kBucketsPerChunk, buckets_.size() - first));
+    return;
+  }
+  const size_t first = (index - BucketChunks(shape_)) * kEntriesPerChunk;
+  for (size_t at = first; at < std::min(first + kEntriesPerChunk, heap_.size()); ++at) {
+    base::PutInteger(heap_[at].count, out);
+    base::PutInteger(static_cast<uint32_t>(heap_[at].bytes.size()), out);
+    out += heap_[at].item();
+  }
+}
+
+storage::FamilyValuePtr Sketch::Decode(std::string_view head,
+                                       std::span<const std::string_view> chunks) {
+  base::Reader in(head);
+  const Shape shape = {.k = in.Take<uint64_t>(),
+                       .width = in.Take<uint64_t>(),
+                       .depth = in.Take<uint64_t>(),
+                       .decay = in.Take<double>()};
+  const auto draws = in.Take<uint32_t>();
+  if (!in.AtEnd() || !shape.IsValid()) return nullptr;
+  if (chunks.size() != BucketChunks(shape) + EntryChunks(shape)) return nullptr;
+  size_t bytes = 0;
+  for (const std::string_view chunk : chunks) bytes += chunk.size();
+  // An entry takes no less than a bucket.
+  if (bytes < (shape.width * shape.depth + shape.k) * sizeof(Bucket)) return nullptr;
+
+  auto sketch = std::make_unique<Sketch>(shape);
+  sketch->draws_ = draws;
+  auto chunk = chunks.begin();
+  for (size_t first = 0; first < sketch->buckets_.size(); first += kBucketsPerChunk, ++chunk) {
+    const size_t count = std::min(kBucketsPerChunk, sketch->buckets_.size() - first);
+    if (chunk->size() != count * sizeof(Bucket)) return nullptr;
+    std::memcpy(&sketch->buckets_[first], chunk->data(), chunk->size());
+  }
+  for (size_t first = 0; first < shape.k; first += kEntriesPerChunk, ++chunk) {
+    base::Reader entries(*chunk);
+    for (size_t at = first; at < std::min<size_t>(first + kEntriesPerChunk, shape.k); ++at) {
+      const auto count = entries.Take<uint32_t>();
+      sketch->LoadEntry(at, entries.TakeBytes(entries.Take<uint32_t>()), count);
+    }
+    if (!entries.AtEnd()) return nullptr;
+  }
+  return sketch;
+}
+
+// In an RDB file:
+//   k | width | depth | decay | string of buckets | string of RdbEntry | each item, with a NUL
+//
+// Redis has no field for the generator. It travels in the padding of the first entry, so that a
+// restored value continues exactly as the original does.
+void Sketch::WriteRdb(storage::rdb::ModuleWriter& out) const {
+  for (const uint64_t number : {shape_.k, shape_.width, shape_.depth}) out.Unsigned(number);
+  out.Double(shape_.decay);
+  out.String(BytesOf(buckets_.data(), buckets_.size()));
+  std::vector<RdbEntry> entries;
+  entries.reserve(heap_.size());
+  for (const Entry& entry : heap_) {
+    entries.push_back({.fingerprint = entry.fingerprint,
+                       .item_size = static_cast<uint32_t>(entry.bytes.size()),
+                       .count = entry.count,
+                       .padding = entries.empty() ? draws_ : 0});
+  }
+  out.String(BytesOf(entries.data(), entries.size()));
+  for (const Entry& entry : heap_) out.String(std::string(entry.item()) + '\0');
+}
+
+// The order of the heap is not checked: a wrong one only makes Add expel another item.
+storage::FamilyValuePtr Sketch::ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
+  const Shape shape = {
+      .k = in.Unsigned(), .width = in.Unsigned(), .depth = in.Unsigned(), .decay = in.Double()};
+  if (version != kType.rdb_version || !shape.IsValid()) return nullptr;
+  const std::string buckets(in.String());
+  const std::string entries(in.String());
+  if (buckets.size() != shape.width * shape.depth * sizeof(Bucket)) return nullptr;
+  if (entries.size() != shape.k * sizeof(RdbEntry)) return nullptr;
+
+  auto sketch = std::make_unique<Sketch>(shape);
+  std::memcpy(sketch->buckets_.data(), buckets.data(), buckets.size());
+  base::Reader reader(entries);
+  for (size_t index = 0; index < shape.k; ++index) {
+    const auto entry = reader.Take<RdbEntry>();
+    if (index == 0) sketch->draws_ = entry.padding;
+    std::string_view item = in.String();
+    if (item.ends_with('\0')) item.remove_suffix(1);
+    sketch->LoadEntry(index, item, entry.count);
+  }
+  if (!in.ok()) return nullptr;
+  return sketch;
+}
+
+}  // namespace server::top_k

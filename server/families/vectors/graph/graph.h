@@ -1,0 +1,67 @@
+// The layered links of an HNSW index. Every link exists in both directions, so a node knows all
+// nodes that point to it and can be removed without a trace. Index decides which links to make.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "server/families/vectors/graph/rows.h"
+
+namespace server::vectors {
+
+inline constexpr size_t kLevelMax = 16;
+inline constexpr size_t kLinksMax = 1024;  // Of one node in one layer.
+
+// A node and its distance from another node or from a query.
+struct Neighbor {
+  Slot slot;
+  float distance;
+
+  bool operator<(const Neighbor& other) const {
+    return distance != other.distance ? distance < other.distance : slot < other.slot;
+  }
+};
+
+using Links = std::vector<Neighbor>;  // Nearest first.
+
+struct Node {
+  Links base;
+  std::vector<Links> upper;
+
+  size_t level() const { return upper.size(); }
+  Links& layer(size_t index) { return index == 0 ? base : upper[index - 1]; }
+  const Links& layer(size_t index) const { return index == 0 ? base : upper[index - 1]; }
+};
+
+// Is called before the links of a node change, so that the owner can save them.
+using BeforeChange = base::FunctionRef<void(Slot slot)>;
+
+class Graph {
+ public:
+  const Node& operator[](Slot slot) const { return nodes_[slot]; }
+  size_t memory_bytes() const { return link_bytes_ + HeapBytes(nodes_); }
+  bool AreLinked(Slot a, Slot b, size_t layer) const;
+
+  void Link(Slot from, Neighbor to, size_t layer, BeforeChange before);
+  void Unlink(Slot a, Slot b, size_t layer, BeforeChange before);
+  // Exchanges the numbers of two nodes, of which one has no links.
+  void Swap(Slot a, Slot b, BeforeChange before);
+  void Pop();  // The last node must have no links.
+
+  // These two do not add or remove the reverse links.
+  void Push(Node node);
+  void Set(Slot slot, Node node);
+
+  // Checks links that came from outside, and gives them their distances and order.
+  [[nodiscard]] bool Adopt(base::FunctionRef<float(Slot a, Slot b)> distance);
+
+ private:
+  void AddHalf(Slot from, Neighbor to, size_t layer);
+
+  std::vector<Node> nodes_;
+  size_t link_bytes_ = 0;
+};
+
+}  // namespace server::vectors

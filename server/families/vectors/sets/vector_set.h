@@ -1,0 +1,87 @@
+// A vector set: named vectors with optional attributes, in an HNSW index. It is never empty.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/families/vectors/graph/index.h"
+#include "server/families/vectors/sets/projection.h"
+#include "storage/types/family_value.h"
+
+namespace server::vector_sets {
+
+using vectors::Slot;
+
+class VectorSet final : public storage::FamilyValue {
+ public:
+  static const storage::FamilyType kType;
+
+  struct Element {
+    Slot slot;
+    std::unique_ptr<std::string> attributes;  // Null: none.
+  };
+  using Names = std::map<std::string, Element, std::less<>>;
+
+  VectorSet(const vectors::Space& space, uint32_t degree, Projection projection);
+
+  const vectors::Index& index() const { return index_; }
+  const Projection& projection() const { return projection_; }
+  const Names& names() const { return names_; }
+  size_t attribute_count() const { return attribute_count_; }
+  uint64_t insertions() const { return insertions_; }
+
+  std::optional<Slot> Find(std::string_view name) const;
+  std::string_view name(Slot slot) const { return slots_[slot]->first; }
+  std::string_view attributes(Slot slot) const;  // Empty: none.
+
+  // Adds an element or replaces its vector, and returns its slot.
+  Slot Put(std::string_view name, std::string_view row, size_t breadth);
+  void Remove(Slot slot);  // The last element takes the slot.
+  void SetAttributes(Slot slot, std::string_view text);
+
+  const storage::FamilyType& type() const override { return kType; }
+  size_t memory_bytes() const override;
+  size_t size() const override { return slots_.size(); }
+  bool uses_journal() const override { return true; }
+
+  // These are in codec.cc.
+  void EncodeHead(std::string& out) const override;
+  size_t chunk_count() const override;
+  void EncodeChunk(size_t index, std::string& out) const override;
+  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
+  void Digest(base::FunctionRef<void(std::string_view piece)> add) const override;
+
+ private:
+  static storage::FamilyValuePtr Decode(std::string_view head,
+                                        std::span<const std::string_view> chunks);
+  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
+
+  // Chunk 0 is the projection. Each run of slots then has a chunk of elements and one of links.
+  size_t SlotsPerChunk() const;
+
+  // Each of these steps records its reverse.
+  void Push(std::string_view name, std::string_view row, vectors::Node node);
+  void Pop();
+  void Swap(Slot a, Slot b);
+  void SetRow(Slot slot, std::string_view row);
+  void SaveLinks(Slot slot);
+  void SaveHead();
+  template <typename Function>
+  void OnUndo(Function undo);
+
+  vectors::Index index_;
+  Projection projection_;
+  Names names_;
+  std::vector<Names::iterator> slots_;
+  uint64_t insertions_ = 0;  // Its hash gives a new node's level.
+  size_t attribute_count_ = 0;
+  size_t element_bytes_ = 0;
+};
+
+}  // namespace server::vector_sets

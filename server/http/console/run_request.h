@@ -1,0 +1,43 @@
+// The console's only request for data, without I/O.
+//
+// POST /console/run
+//   X-Console: 1           Required. A page of another site cannot set a header without permission.
+//   X-Console-User         Percent-encoded, like the password. Without it, the user is `default`.
+//   X-Console-Password
+//   X-Console-Database     0 if absent.
+//   The body is a pipeline of commands in the Redis protocol, and may be empty.
+//
+// The response has one RESP3 reply for each command (see reply_cutter.h), and X-Console-Data with
+// the setting http-console-data. The login is not in Authorization, because browsers add that
+// header by themselves, and a proxy in front may have its own use for it.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tl/expected.hpp>
+#include <vector>
+
+#include "server/http/protocol/head_parser.h"
+#include "server/http/protocol/message.h"
+#include "server/http/protocol/target.h"
+
+namespace server::console {
+
+inline constexpr std::string_view kRunPath = "/console/run";
+inline constexpr size_t kBodyBytesMax = 1 << 20;
+inline constexpr size_t kPipelineMax = 512;
+
+struct RunHead {
+  std::optional<http::Credentials> login;
+  int database = 0;
+};
+
+// Refuses requests that another site has caused. Uses only the head.
+tl::expected<RunHead, http::HttpError> ParseRunHead(const http::Request& head);
+
+using Commands = std::vector<std::vector<std::string>>;
+tl::expected<Commands, http::HttpError> ParseCommands(std::string_view body);
+
+}  // namespace server::console

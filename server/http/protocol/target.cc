@@ -1,0 +1,91 @@
+#include "server/http/protocol/target.h"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace server::http {
+namespace {
+
+int HexValue(char c) {
+  if (c >= '0' && c <= '9') return c - '0';
+  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
+  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
+  return -1;
+}
+
+std::optional<std::string> Base64Decode(std::string_view text) {
+  constexpr std::string_view kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  while (text.ends_with('=')) text.remove_suffix(1);
+  std::string out;
+  uint32_t bits = 0;
+  int count = 0;
+  for (const char c : text) {
+    const size_t digit = kDigits.find(c);
+    if (digit == std::string_view::npos) return std::nullopt;
+    bits = (bits << 6 | static_cast<uint32_t>(digit)) & 0xffffff;
+    count += 6;
+    if (count < 8) continue;
+    count -= 8;
+    out += static_cast<char>(bits >> count & 0xff);
+  }
+  return out;
+}
+
+bool IsSchemeBasic(std::string_view text) {
+  constexpr std::string_view kBasic = "basic ";
+  return text.size() > kBasic.size() &&
+         std::equal(kBasic.begin(), kBasic.end(), text.begin(),
+                    [](char wanted, char c) { return wanted == c || wanted == (c | 0x20); });
+}
+
+}  // namespace
+
+std::optional<std::string> PercentDecode(std::string_view text) {
+  std::string out;
+  out.reserve(text.size());
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '%') {
+      out += text[i];
+      continue;
+    }
+    const int high = i + 2 < text.size() ? HexValue(text[i + 1]) : -1;
+    const int low = i + 2 < text.size() ? HexValue(text[i + 2]) : -1;
+    if (high < 0 || low < 0) return std::nullopt;
+    out += static_cast<char>(high * 16 + low);
+    i += 2;
+  }
+  return out;
+}
+
+std::optional<std::string_view> FindParameter(std::string_view query, std::string_view name) {
+  while (!query.empty()) {
+    const size_t end = std::min(query.find('&'), query.size());
+    const std::string_view part = query.substr(0, end);
+    const size_t equals = std::min(part.find('='), part.size());
+    if (part.substr(0, equals) == name) return part.substr(std::min(equals + 1, part.size()));
+    query.remove_prefix(std::min(end + 1, query.size()));
+  }
+  return std::nullopt;
+}
+
+std::optional<Credentials> ParseBasic(std::string_view authorization) {
+  if (!IsSchemeBasic(authorization)) return std::nullopt;
+  authorization.remove_prefix(authorization.find(' '));
+  while (authorization.starts_with(' ')) authorization.remove_prefix(1);
+  const std::optional<std::string> plain = Base64Decode(authorization);
+  if (!plain) return std::nullopt;
+  const size_t colon = plain->find(':');
+  if (colon == std::string::npos) return std::nullopt;
+  return Credentials{plain->substr(0, colon), plain->substr(colon + 1)};
+}
+
+bool IsPlainHost(std::string_view host) {
+  if (host.starts_with('[')) return true;  // An IPv6 address.
+  host = host.substr(0, host.find(':'));
+  if (host == "localhost") return true;
+  return !host.empty() && std::all_of(host.begin(), host.end(),
+                                      [](char c) { return c == '.' || (c >= '0' && c <= '9'); });
+}
+
+}  // namespace server::http

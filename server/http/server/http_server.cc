@@ -1,0 +1,272 @@
+#include "server/http/server/http_server.h"
+
+#include <algorithm>
+#include <ctime>
+
+#include "server/http/console/files.h"
+#include "server/http/protocol/json_writer.h"
+#include "server/platform/config/version.h"
+#include "server/platform/logging/logging.h"
+#include "server/shard/shard_loop.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kHttpTickMs = 200;
+constexpr uint64_t kIdleAtEndMs = 150;  // As for clients of the Redis protocol.
+
+http::Response Refusal(int status, const std::string& text) {
+  return http::TextResponse(status, text);
+}
+
+// The rest of kConnectionsMax stays available to probes while commands wait for their leaders.
+constexpr size_t kCommandsMax = 192;
+// The rest of kCommandsMax stays available to the clients that the waiters wait for.
+constexpr size_t kLeaseWaitersMax = 128;
+constexpr size_t kHeldBytesMax = 256 << 20;  // Requests and responses of all connections.
+
+void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
+  json.Key(check.name).BeginObject();
+  json.Key("ok").Bool(check.ok);
+  if (check.waived) json.Key("waived").Bool(true);
+  json.Key("reason").Text(check.reason);
+  json.EndObject();
+}
+
+}  // namespace
+
+const HttpServer::Route HttpServer::kRoutes[] = {
+    {"/livez", &HttpServer::Livez},
+    {"/readyz", &HttpServer::Readyz},
+    {"/health", &HttpServer::Health},
+    {"/metrics", &HttpServer::Metrics},
+};
+
+HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, ClientPorts& ports)
+    : node_(node), probes_(probes), home_(home), ports_(ports), tick_(home.events(), [this] {
+        OnTick();
+      }) {
+  events_.refuse = [this](HttpConnection& client, const http::Request& head) {
+    if (console::IsConsolePath(head.path)) return RefuseConsole(client, head);
+    return IsForKeys(head) ? RefuseKeys(client, head) : Refuse(head);
+  };
+  events_.on_request = [this](HttpConnection& client, http::Request request, Answer answer) {
+    if (console::IsConsolePath(request.path)) {
+      return OnConsole(client, std::move(request), std::move(answer));
+    }
+    if (IsForKeys(request)) return OnKeys(client, std::move(request), std::move(answer));
+    OnRequest(std::move(request), std::move(answer));
+  };
+  events_.on_received = [this] { LimitRequests(); };
+}
+
+HttpServer::~HttpServer() = default;
+
+bool HttpServer::Bind() {
+  const Settings& settings = home_.settings();
+  std::string error;
+  const bool bound = Listener::Bind(
+      home_.events(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
+      [this](Stream stream) { Accept(std::move(stream)); }, listeners_, error);
+  if (!bound) logging::Error("cannot listen on {} for HTTP", error);
+  return bound;
+}
+
+bool HttpServer::Listen() {
+  tick_.Every(kHttpTickMs);
+  std::string error;
+  for (const auto& listener : listeners_) {
+    if (listener->Listen(static_cast<int>(home_.settings().tcp_backlog), error)) continue;
+    logging::Error("cannot listen for HTTP: {}", error);
+    return false;
+  }
+  logging::Info("HTTP is answered on port={}", home_.settings().http_port);
+  return true;
+}
+
+bool HttpServer::Close() {
+  // Ignore new connections one call before closing, so that none arrives after the last accept.
+  if (!std::exchange(closing_, true)) {
+    for (const auto& listener : listeners_) listener->IgnoreNewConnections();
+    return false;
+  }
+  // Closing a listener resets its pending connections, and their clients could not know the outcome
+  // of their requests. So accept them first.
+  for (const auto& listener : listeners_) listener->AcceptPending();
+  listeners_.clear();
+  for (const auto& connection : connections_) connection->Leave(kIdleAtEndMs);
+  std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
+  return connections_.empty();
+}
+
+void HttpServer::Accept(Stream stream) {
+  auto session = home_.settings().http_tls ? home_.tls()->AcceptClient() : nullptr;
+  if (!EvictIfFull()) {
+    if (session) return;  // A TLS client cannot get a response before its handshake.
+    const std::string text = http::FormatResponse(Refusal(503, "too many clients"),
+                                                  {.close = true, .unix_s = std::time(nullptr)});
+    return SendAndForget(stream, text);
+  }
+  SetNoDelay(stream);
+  const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
+                                      .address = PeerAddressOf(stream)};
+  connections_.push_back(std::make_unique<HttpConnection>(home_.events(), std::move(stream),
+                                                          std::move(session), client, events_));
+  if (!connections_.back()->Start()) connections_.back()->Close();
+}
+
+uint64_t HttpServer::now_ms() const { return home_.events().now_ms(); }
+
+void HttpServer::OnTick() {
+  for (const auto& connection : connections_) connection->Tick(now_ms());
+  std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
+}
+
+// Runs before the body is read.
+std::optional<http::Response> HttpServer::Refuse(const http::Request& head) const {
+  const auto route = std::find_if(std::begin(kRoutes), std::end(kRoutes),
+                                  [&](const Route& row) { return row.path == head.path; });
+  if (route == std::end(kRoutes)) return Refusal(404, "there is nothing here");
+  return RefuseUnlessPlainRead(head);
+}
+
+std::optional<http::Response> HttpServer::RefuseUnlessPlainRead(const http::Request& head) {
+  if (head.method != http::Method::kGet && head.method != http::Method::kHead) {
+    http::Response response = Refusal(405, "only GET and HEAD");
+    response.headers.push_back({"Allow", "GET, HEAD"});
+    return response;
+  }
+  // These routes need no authentication, so a body must not be able to fill the memory.
+  if (head.has_body) return Refusal(413, "no body is taken here");
+  return std::nullopt;
+}
+
+void HttpServer::OnRequest(http::Request request, Answer answer) {
+  for (const Route& route : kRoutes) {
+    if (route.path == request.path) return (this->*route.handler)(request, std::move(answer));
+  }
+}
+
+// Clients that are silent, send slowly or do not read must not keep probes out. The client that has
+// been stalled longest is evicted, since a probe is among the newest. Clients whose requests are
+// running are exempt. Returns false if no connection could be freed.
+bool HttpServer::EvictIfFull() {
+  std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
+  if (connections_.size() < kConnectionsMax) return true;
+  HttpConnection* slowest = nullptr;
+  for (const auto& connection : connections_) {
+    const http::Conversation& conversation = connection->conversation();
+    if (!conversation.waits_for_client()) continue;
+    if (slowest == nullptr || conversation.since_ms() < slowest->conversation().since_ms()) {
+      slowest = connection.get();
+    }
+  }
+  if (slowest == nullptr) return false;
+  slowest->Abort(503, "too many clients");
+  slowest->Close();
+  return true;
+}
+
+// Aborts only requests with bodies, because heads are small and may belong to probes. A closed
+// connection holds its memory until the next tick.
+void HttpServer::LimitRequests() {
+  size_t held = 0;
+  HttpConnection* largest = nullptr;
+  for (const auto& connection : connections_) {
+    held += connection->held_bytes();
+    if (connection->closed() || !connection->conversation().receives_body()) continue;
+    if (largest == nullptr || connection->held_bytes() > largest->held_bytes()) {
+      largest = connection.get();
+    }
+  }
+  if (held > kHeldBytesMax && largest != nullptr) {
+    largest->Abort(503, "too much is being sent to this node at the same time");
+  }
+}
+
+// One response at a time may exceed the limit. Otherwise a larger value could never be read.
+bool HttpServer::CanBufferAnswer(uint64_t bytes) const {
+  size_t held = 0;
+  bool alone = true;
+  for (const auto& connection : connections_) {
+    held += connection->held_bytes();
+    alone = alone && connection->answer_bytes() <= http::kValueAtOnceBytes;
+  }
+  return alone || held + bytes <= kHeldBytesMax;
+}
+
+bool HttpServer::CanRunCommand() const {
+  return std::count_if(connections_.begin(), connections_.end(), [](const auto& connection) {
+           return connection->runs_command();
+         }) < static_cast<std::ptrdiff_t>(kCommandsMax);
+}
+
+bool HttpServer::CanWait(const HttpConnection& client) const {
+  if (node_.stopping() || client.closed() || client.conversation().input_ended()) return false;
+  return std::ranges::count_if(connections_, [](const auto& connection) {
+           return connection->waits_for_lease();
+         }) < static_cast<std::ptrdiff_t>(kLeaseWaitersMax);
+}
+
+// The node is alive if every shard answers a message. Disks, peers and leaders do not count,
+// because a restart would not repair them.
+void HttpServer::Livez(const http::Request&, Answer answer) {
+  probes_.AskShards(ReportKind::kAlive, [answer = std::move(answer)](const Reports& reports) {
+    std::string silent;
+    for (size_t i = 0; i < reports.size(); ++i) {
+      if (!reports[i]) silent += " " + std::to_string(i);
+    }
+    answer(silent.empty() ? http::TextResponse(200, "ok")
+                          : http::TextResponse(503, "loops that do not answer:" + silent));
+  });
+}
+
+void HttpServer::Readyz(const http::Request&, Answer answer) {
+  probes_.AskShards(ReportKind::kPartitions,
+                    [this, answer = std::move(answer)](const Reports& reports) {
+                      const http::ReadyVerdict verdict = probes_.Judge(probes_.FactsOf(reports));
+                      http::Response response = http::TextResponse(verdict.ready ? 200 : 503, "");
+                      response.body = ReadyText(verdict);
+                      answer(std::move(response));
+                    });
+}
+
+void HttpServer::Health(const http::Request&, Answer answer) {
+  probes_.AskShards(ReportKind::kPartitions,
+                    [this, answer = std::move(answer)](const Reports& reports) {
+                      const http::ReadyFacts facts = probes_.FactsOf(reports);
+                      const http::ReadyVerdict verdict = probes_.Judge(facts);
+                      size_t leading = 0;
+                      for (const auto& report : reports) {
+                        if (!report) continue;
+                        for (const PartitionReport& partition : report->partitions) {
+                          if (partition.serving && !partition.control) ++leading;
+                        }
+                      }
+                      const NodeSummary node = node_.Summary();
+                      http::JsonWriter json;
+                      json.BeginObject();
+                      json.Key("status").Text(verdict.ready ? "ready" : "unready");
+                      json.Key("node").Text(node.id);
+                      json.Key("version").Text(kVersion);
+                      json.Key("uptime_seconds").Number(node.uptime_s);
+                      json.Key("partitions").BeginObject();
+                      json.Key("here").Number(static_cast<int64_t>(facts.partitions));
+                      json.Key("leading").Number(static_cast<int64_t>(leading));
+                      json.EndObject();
+                      if (facts.clustered) {
+                        json.Key("nodes").BeginObject();
+                        json.Key("expected").Number(static_cast<int64_t>(facts.expected_count));
+                        json.Key("connected").Number(static_cast<int64_t>(facts.connected.size()));
+                        json.EndObject();
+                      }
+                      json.Key("checks").BeginObject();
+                      for (const http::ReadyCheck& check : verdict.checks) CheckJson(check, json);
+                      json.EndObject().EndObject();
+                      answer({.status = verdict.ready ? 200 : 503,
+                              .headers = {{"Content-Type", "application/json"}},
+                              .body = json.text() + "\n"});
+                    });
+}
+
+}  // namespace server

@@ -1,0 +1,64 @@
+#include "server/partition/execution/admission_control.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+// Counts the voting followers that answer this leader.
+int64_t ActiveReplicas(const raft::Core& core) {
+  return std::ranges::count_if(core.followers(), [&core](const raft::Progress& follower) {
+    return core.configuration().IsVoter(follower.id) && core.IsActive(follower.id);
+  });
+}
+
+// Whether a follower may serve reads. A cache's partition may continue without this replica.
+bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
+  if (!state.needs_node_lease()) return state.in_step();
+  return state.in_step() && monotonic_ms < state.node_lease_end_ms() &&
+         state.leader() != raft::kNobody;
+}
+
+}  // namespace
+
+Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
+                                  bool nested) {
+  if (!state_.started() || replacing_) return Admission::kLoading;
+  if (entry_.large() && !nested) [[unlikely]]
+    entry_.Seal();
+  const raft::Replica& replica = state_.replica();
+  // serving() is stale if leadership was lost earlier in this event loop iteration.
+  const bool leads = state_.serving() && replica.IsServing();
+  if (!leads) {
+    // A follower holds only committed state, unless it is a former leader that awaits a rebuild. A
+    // learner's data may be arbitrarily old.
+    if (stale && (command.flags & kWrite) == 0 && !state_.IsLeader() && !replica.rebuilding() &&
+        IsCurrent(state_, monotonic_ms) &&
+        replica.core().configuration().IsVoter(state_.options().raft.id)) {
+      return Admission::kYes;
+    }
+    const raft::NodeId leader = replica.core().leader();
+    const bool elsewhere = leader != raft::kNobody && leader != state_.options().raft.id;
+    return elsewhere ? Admission::kMoved : Admission::kNoLeader;
+  }
+  if (!state_.in_step() || monotonic_ms >= state_.node_lease_end_ms()) [[unlikely]]
+    return Admission::kNoLeader;
+  if ((command.flags & kWrite) != 0) {
+    if (!replica.CanPropose()) return Admission::kNoLeader;
+    if (writes_refused_ != Admission::kYes) [[unlikely]]
+      return writes_refused_;
+    if (replicas_min_ > 0 && ActiveReplicas(replica.core()) + redis_replicas_ < replicas_min_)
+      return Admission::kFewReplicas;
+  }
+  if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;
+  if (!gates_.reads_by_round() && !replica.HasLease(monotonic_ms)) return Admission::kNoLeader;
+  // Evict only before a script starts, so that no key disappears between its reads and writes.
+  if ((command.flags & (kGrows | kMayGrow | kMayWrite)) != 0 && eviction_.over_memory())
+      [[unlikely]] {
+    if (!nested) could_evict_ = eviction_.EvictSome();
+    if ((command.flags & kGrows) != 0 && !could_evict_) return Admission::kOutOfMemory;
+  }
+  return Admission::kYes;
+}
+
+}  // namespace server

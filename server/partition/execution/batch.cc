@@ -1,0 +1,136 @@
+#include "server/partition/execution/batch.h"
+
+#include <algorithm>
+#include <cassert>
+#include <charconv>
+#include <cstring>
+#include <limits>
+#include <utility>
+
+#include "base/little_endian.h"
+#include "server/call/call.h"
+#include "server/partition/execution/database_field.h"
+
+namespace server {
+namespace {
+
+constexpr char kVersion = 1;
+constexpr size_t kHeaderBytes = 1 + sizeof(int64_t);
+constexpr size_t kEffectHeaderBytesMax = 3 + sizeof(uint32_t);
+constexpr char kMarkerTag = '\xff';
+constexpr size_t kPieceBytes = 16 << 20;
+// A batch reserves the size of the last one, up to this. A smaller entry keeps the unused space.
+constexpr size_t kExpectedBytesMax = 64 << 10;
+
+void AppendDecimal(std::string& out, char sigil, size_t value) {
+  char line[24] = {sigil};
+  char* end = std::to_chars(line + 1, line + sizeof line - 2, value).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  out.append(line, static_cast<size_t>(end - line));
+}
+
+// Logged commands have already passed the client limits.
+resp::Parser::Limits NoLimits() {
+  resp::Parser::Limits limits;
+  limits.bulk_bytes_max = std::numeric_limits<int64_t>::max() / 4;
+  return limits;
+}
+
+}  // namespace
+
+size_t EffectBytesMax(std::span<const std::string_view> args) {
+  size_t bytes = kEffectHeaderBytesMax + LoggedBytes({});  // Includes the array header.
+  for (const std::string_view arg : args) bytes += LoggedBytes(arg);
+  return bytes;
+}
+
+void Batch::Reserve(size_t size) {
+  if (bytes_.size() + size <= bytes_.capacity()) return;
+  if (bytes_.size() > kPieceBytes / 2) {
+    pieces_bytes_ += bytes_.size();
+    pieces_.push_back(std::exchange(bytes_, {}));
+  }
+  // The margin lets a few small effects follow a large one without a copy in Take.
+  bytes_.reserve(std::max(kPieceBytes, bytes_.size() + size + (64 << 10)));
+}
+
+void Batch::BeginEffect(int database, size_t size, int64_t now_ms) {
+  if (empty()) {
+    bytes_.reserve(last_taken_bytes_ + last_taken_bytes_ / 4);
+    bytes_.push_back(kVersion);
+    bytes_.append(reinterpret_cast<const char*>(&now_ms), sizeof now_ms);
+  }
+  if (bytes_.size() + size > kPieceBytes) [[unlikely]]
+    Reserve(kEffectHeaderBytesMax + size);
+  assert(size <= std::numeric_limits<uint32_t>::max());
+  database == kMarkerDatabase ? bytes_.push_back(kMarkerTag) : PutDatabase(database, bytes_);
+  base::PutInteger(static_cast<uint32_t>(size), bytes_);
+}
+
+void Batch::AddRaw(int database, std::string_view resp_command, int64_t now_ms) {
+  BeginEffect(database, resp_command.size(), now_ms);
+  bytes_.append(resp_command);
+}
+
+void Batch::AddCommand(int database, std::span<const std::string_view> args, int64_t now_ms) {
+  BeginEffect(database, EffectBytesMax(args), now_ms);  // The size is corrected below.
+  const size_t start = bytes_.size();
+  AppendDecimal(bytes_, '*', args.size());
+  for (const std::string_view arg : args) {
+    AppendDecimal(bytes_, '$', arg.size());
+    bytes_.append(arg);
+    bytes_.append("\r\n", 2);
+  }
+  const size_t size = bytes_.size() - start;
+  assert(size <= std::numeric_limits<uint32_t>::max());
+  const auto size32 = static_cast<uint32_t>(size);
+  std::memcpy(bytes_.data() + start - sizeof size32, &size32, sizeof size32);
+}
+
+void Batch::Truncate(size_t bytes) {
+  while (bytes < pieces_bytes_) {
+    bytes_ = std::move(pieces_.back());
+    pieces_.pop_back();
+    pieces_bytes_ -= bytes_.size();
+  }
+  bytes_.resize(bytes - pieces_bytes_);
+}
+
+std::string Batch::Take() {
+  last_taken_bytes_ = std::min(bytes(), kExpectedBytesMax);
+  if (pieces_.empty()) return std::exchange(bytes_, {});
+  std::string payload;
+  payload.reserve(bytes());
+  for (std::string& piece : pieces_) payload += std::exchange(piece, {});  // Frees each at once.
+  payload += std::exchange(bytes_, {});
+  pieces_.clear();
+  pieces_bytes_ = 0;
+  return payload;
+}
+
+BatchReader::BatchReader(std::string_view payload) : parser_(NoLimits()) {
+  if (payload.size() < kHeaderBytes || payload[0] != kVersion) return;
+  std::memcpy(&now_ms_, payload.data() + 1, sizeof now_ms_);
+  rest_ = payload.substr(kHeaderBytes);
+  valid_ = true;
+}
+
+bool BatchReader::Next(int& database, resp::Parser::Command& command) {
+  if (!valid_ || rest_.empty()) return false;
+  valid_ = false;
+  const bool is_marker = rest_.front() == kMarkerTag;
+  base::Reader in(rest_.substr(is_marker ? 1 : 0));
+  database = is_marker ? kMarkerDatabase : TakeDatabase(in);
+  const auto size = in.Take<uint32_t>();
+  const std::string_view effect = in.TakeBytes(size);
+  if (!in.ok()) return false;
+  parser_.Feed(effect);
+  rest_.remove_prefix(rest_.size() - in.rest());
+  // An effect must be exactly one RESP array. `raw` is empty for inline commands.
+  valid_ = parser_.Next(command) == resp::Parser::Outcome::kCommand && !command.args.empty() &&
+           command.raw.size() == size;
+  return valid_;
+}
+
+}  // namespace server

@@ -1,0 +1,53 @@
+// The services that running commands need from their shard. The defaults do nothing.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "server/call/call.h"
+#include "server/call/memory_steps.h"
+#include "server/partition/execution/request.h"
+
+namespace server {
+
+struct PartitionCall;
+
+class CommandServices {
+ public:
+  virtual ~CommandServices() = default;
+  // See CommandRunner for these three.
+  virtual bool HasMemory(size_t /*bytes*/) { return true; }
+  virtual int64_t Publish(ChannelKind /*kind*/, std::string_view /*channel*/,
+                          std::string_view /*message*/) {
+    return 0;
+  }
+  virtual scripting::Engine* scripts() { return nullptr; }
+  virtual FeatureSet features() const { return FeatureSet::All(); }  // The cluster's.
+  virtual void WantFeature(Feature /*feature*/) {}                   // See Call::Require.
+  // These two surround each run of a call that has Caller::counted_by. Its lookups are missing from
+  // the partition's counts.
+  virtual void BeginRemoteCall(const PartitionCall& /*call*/) {}
+  virtual void EndRemoteCall(const PartitionCall& /*call*/, const KeyCounts& /*lookups*/,
+                             std::string_view /*reply*/, const BlockRequest* /*block*/) {}
+  // Returns what Publish would.
+  virtual int64_t CountReceivers(ChannelKind /*kind*/, std::string_view /*channel*/) { return 0; }
+  // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.
+  // With `is_nested`, OnNested reports it too.
+  virtual void OnRan(const Request& /*request*/, uint64_t /*ticks*/, bool /*is_nested*/) {}
+  // A command of a transaction or script has run and returned `reply`.
+  virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
+                        std::string_view /*reply*/) {}
+  // A transaction that this shard has coordinated has looked up keys. Its participants count none.
+  virtual void OnLookups(uint64_t /*hits*/, uint64_t /*misses*/) {}
+
+  // Call it after a transaction's command has appended its reply at `begin`. Replaces that reply
+  // by an error if the replies are about to exhaust the memory.
+  void LimitReplies(resp::Writer& replies, size_t begin) {
+    const size_t end = replies.out().size();
+    if (!PassesMemoryStep(begin, end) || HasMemory(kBufferCopies * end)) return;
+    replies.out().resize(begin);
+    replies.Error(kNoMemoryToReplyError);
+  }
+};
+
+}  // namespace server

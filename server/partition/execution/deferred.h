@@ -1,0 +1,38 @@
+// A command that may have to wait: for a leader, a lock, a key, or its way to another shard or
+// node. It owns its data.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "server/call/key_wait.h"
+#include "server/partition/execution/outcome.h"
+#include "server/partition/execution/partition.h"
+
+namespace server {
+
+struct PartitionCall;
+
+struct Deferred {
+  const Command* command = nullptr;  // For admission.
+  Caller caller;
+  uint16_t slot = 0;  // For MOVED.
+  size_t bytes = 0;   // The memory that it holds while it waits.
+  // Null: `call` runs.
+  std::function<Gate(Partition& partition, std::string& reply)> run;
+  OnOutcome answer;          // Called once, when the reply may leave.
+  uint64_t deadline_ms = 0;  // Slow clock; set when it begins to wait.
+  // Set if the command can be forwarded to another node; see Forwarder.
+  std::shared_ptr<const PartitionCall> call;
+  // When the search for a remote leader ends, by the slow clock. 0: it has not begun.
+  uint64_t forward_deadline_ms = 0;
+  std::shared_ptr<KeyWait> wait;  // Set for a local client's blocking command.
+
+  // For the limits of queues. One huge value must not fill them, or other commands would fail.
+  size_t capped_bytes() const { return std::min<size_t>(bytes, 8 << 20); }
+};
+
+}  // namespace server

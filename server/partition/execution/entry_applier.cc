@@ -1,0 +1,143 @@
+#include "server/partition/execution/entry_applier.h"
+
+#include <algorithm>
+#include <array>
+#include <cassert>
+#include <optional>
+#include <vector>
+
+#include "resp/split_args.h"
+#include "server/call/command.h"
+#include "server/partition/execution/key_prefetcher.h"
+#include "server/partition/execution/ledger.h"
+#include "storage/disk/failpoint.h"
+#include "storage/keyspace/change_count.h"
+
+namespace server {
+namespace {
+
+// Parses several effects at a time, so that their keys load while the first ones run.
+class EffectsAhead {
+ public:
+  struct Effect {
+    int database;
+    std::span<const std::string_view> args;  // Valid until the next call of Next.
+  };
+
+  EffectsAhead(BatchReader& reader, storage::Keyspace& keyspace)
+      : reader_(reader), prefetcher_(keyspace) {
+    args_.reserve(4 * KeyPrefetcher::kKeysMax);
+  }
+
+  std::optional<Effect> Next() {
+    if (next_ == count_) Refill();
+    if (next_ == count_) return std::nullopt;
+    const Parsed& parsed = parsed_[next_++];
+    return Effect{parsed.database, std::span(args_).subspan(parsed.first, parsed.count)};
+  }
+
+ private:
+  struct Parsed {
+    int database;
+    size_t first;  // In args_.
+    size_t count;
+  };
+
+  void Refill() {
+    args_.clear();
+    next_ = count_ = 0;
+    int database = 0;
+    while (count_ < parsed_.size() && reader_.Next(database, command_)) {
+      prefetcher_.Add(database, command_.args);
+      parsed_[count_++] = {database, args_.size(), command_.args.size()};
+      args_.insert(args_.end(), command_.args.begin(), command_.args.end());
+    }
+    prefetcher_.Finish();
+  }
+
+  BatchReader& reader_;
+  KeyPrefetcher prefetcher_;
+  resp::Parser::Command command_;
+  std::vector<std::string_view> args_;  // They view the payload.
+  std::array<Parsed, KeyPrefetcher::kKeysMax> parsed_ = {};
+  size_t count_ = 0;
+  size_t next_ = 0;
+};
+
+}  // namespace
+
+EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& digests,
+                           SlotEditor& slots, Watches& watches, PartitionOwner& owner)
+    : state_(state),
+      gates_(gates),
+      digests_(digests),
+      slots_(slots),
+      watches_(watches),
+      owner_(owner),
+      environment_{.applying = true, .thresholds = &state.thresholds()} {}
+
+void EntryApplier::Apply(const raft::Entry& entry) {
+  if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return;
+  applying_ = true;
+  // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
+  uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
+  BatchReader reader(*entry.payload);
+  EffectsAhead effects(reader, state_.keyspace());
+  while (const std::optional<EffectsAhead::Effect> effect = effects.Next()) {
+    const auto [database, args] = *effect;
+    if (database == kMarkerDatabase && args[0] == kPositionMarker) {
+      state_.keyspace().set_master_position(args.back());
+      continue;
+    }
+    if (database == kMarkerDatabase && args[0] == kLedgerMarker) {
+      ApplyLedgerMarker(args, state_.keyspace());
+      continue;
+    }
+    if (database == kMarkerDatabase && args[0] == kSlotsMarker) {
+      slots_.Apply(args, uncommitted_index_);
+      continue;
+    }
+    if (database == kMarkerDatabase) {
+      const std::optional<DigestMarker> marker = DigestMarker::Decode(args);
+      assert(marker && "unknown marker in the log");
+      digests_.Start(*marker, {.term = entry.term, .index = entry.index});
+      continue;
+    }
+    if (watches_.ApplyHandover(args, entry.term) || receipts_.Read(args, entry.index)) continue;
+    if (storage::Failpoint("partition.skip_effect")) continue;
+    RunEffect(args, database, reader.now_ms());
+  }
+  assert(reader.valid() && "an effect in the log does not parse");
+  applying_ = false;
+  uncommitted_index_ = 0;
+}
+
+void EntryApplier::RunEffect(std::span<const std::string_view> effect, int database,
+                             int64_t now_ms) {
+  const Command* command = CommandOf(effect);
+  // Skipping an effect that this version does not know would make the replicas diverge. No leader
+  // logs one (Command::needs), but an operator may start this version on a newer one's data.
+  if (command == nullptr) [[unlikely]] {
+    std::string why = "a newer version wrote this log, and only that version can apply ";
+    resp::AppendQuoted(effect[0].substr(0, 64), why);
+    owner_.OnEffectFailed(why);
+  }
+  assert(command != nullptr && command->handler != nullptr && "unknown effect in the log");
+  assert(database < storage::kDatabases);
+  reply_.clear();
+  resp::Writer writer(reply_, 2);
+  Call call(effect, writer, environment_,
+            {.keyspace = state_.keyspace(), .now_ms = now_ms, .database = database});
+  command->handler(call);
+  storage::CountChanges(state_.keyspace(), 1);
+  if (reply_.starts_with('-')) [[unlikely]]
+    owner_.OnEffectFailed(std::string(command->name) + ": " + reply_);
+}
+
+CommittedReceipts EntryApplier::TakeReceipts() {
+  if (!state_.started() || state_.replica().rebuilding()) return {};
+  const raft::Index index = std::min(gates_.commit(), state_.executed());
+  return receipts_.Take({.term = state_.TermAt(index).value_or(0), .index = index});
+}
+
+}  // namespace server

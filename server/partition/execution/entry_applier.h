@@ -1,0 +1,50 @@
+// Applies log entries that this replica has not executed itself, and collects their receipts.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/partition/execution/digest_task.h"
+#include "server/partition/execution/gates.h"
+#include "server/partition/execution/partition_owner.h"
+#include "server/partition/execution/partition_state.h"
+#include "server/partition/execution/receipts.h"
+#include "server/partition/execution/slot_editor.h"
+#include "server/partition/execution/watches.h"
+
+namespace server {
+
+class EntryApplier {
+ public:
+  EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, SlotEditor& slots,
+               Watches& watches, PartitionOwner& owner);
+
+  void Apply(const raft::Entry& entry);
+  bool applying() const { return applying_; }
+  // Returns the index of the entry being applied if it is uncommitted, else 0.
+  raft::Index uncommitted_index() const { return uncommitted_index_; }
+
+  // See ReceiptReader.
+  void set_receipt_sender(uint64_t sender) { receipts_.set_sender(sender); }
+  void OnGap() { receipts_.OnGap(); }
+  CommittedReceipts TakeReceipts();
+
+ private:
+  void RunEffect(std::span<const std::string_view> effect, int database, int64_t now_ms);
+
+  PartitionState& state_;
+  const Gates& gates_;
+  Digests& digests_;
+  SlotEditor& slots_;
+  Watches& watches_;
+  PartitionOwner& owner_;
+  const Call::Environment environment_;
+  bool applying_ = false;
+  raft::Index uncommitted_index_ = 0;
+  ReceiptReader receipts_;
+  std::string reply_;  // Reused between effects.
+};
+
+}  // namespace server

@@ -1,0 +1,71 @@
+// Keeps a partition within its memory limit. Only the leader evicts, and it logs each deletion.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "server/partition/execution/key_notifier.h"
+#include "server/partition/execution/open_entry.h"
+#include "server/partition/execution/partition_state.h"
+#include "storage/keyspace/eviction.h"
+
+namespace server {
+
+class Eviction {
+ public:
+  // It varies with the other data on the nodes that hold this partition's replicas.
+  struct Allowance {
+    uint64_t bytes_max = UINT64_MAX;  // Above it, a command evicts before it stores more.
+    uint64_t cut = 0;                 // The bytes to give up to other partitions.
+    bool others_make_room = false;    // So writes go on if nothing here can be evicted.
+  };
+
+  Eviction(PartitionState& state, OpenEntry& entry, KeyNotifier& notifier)
+      : state_(state), entry_(entry), notifier_(notifier) {}
+
+  // `keys_at_once` bounds one call of EvictSome; 0 means no bound.
+  void SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_once);
+  void SetAllowance(const Allowance& allowance) { allowance_ = allowance; }
+  const Allowance& allowance() const { return allowance_; }
+  // EvictSome calls it first. It may change the allowance and call CutSome.
+  void set_on_limit(std::function<void()> on_limit) { on_limit_ = std::move(on_limit); }
+
+  // The budget of this node, or 0 for none.
+  void set_budget(uint64_t bytes) { budget_ = bytes; }
+  // True if storing that much would evict every key, and then the value itself.
+  bool CannotHold(size_t bytes) const {
+    // Under a limit of a few bytes, an admitted transaction still runs as in Redis.
+    constexpr size_t kRefusedBytesMin = 1 << 20;
+    return bytes >= kRefusedBytesMin && budget_ != 0 && bytes > budget_ &&
+           policy_.order != storage::EvictionPolicy::Order::kNone;
+  }
+
+  bool over_memory() const { return state_.keyspace().memory_bytes() > allowance_.bytes_max; }
+  // Call it on a leader that is over its limit. Returns false if no room can be made.
+  bool EvictSome();
+  // Evicts a few keys towards the cut, and lowers the limit by as much. False if it cannot.
+  bool CutSome();
+
+  storage::MemoryLayers Survey();
+  bool survey_is_outdated() const { return survey_credit_bytes_ < 0; }
+  void OnKeyspaceReplaced() { evictor_.Forget(); }
+
+ private:
+  enum class Outcome { kEvicted, kLocked, kNoKey };
+
+  Outcome EvictOne();
+
+  PartitionState& state_;
+  OpenEntry& entry_;
+  KeyNotifier& notifier_;
+  Allowance allowance_;
+  uint64_t budget_ = 0;
+  std::function<void()> on_limit_;
+  storage::EvictionPolicy policy_;
+  size_t keys_at_once_ = 0;
+  int64_t survey_credit_bytes_ = -1;  // How much may be evicted until the next survey.
+  storage::Evictor evictor_;
+};
+
+}  // namespace server

@@ -1,0 +1,269 @@
+#include "server/partition/execution/execution.h"
+
+#include <algorithm>
+#include <cassert>
+#include <string>
+
+#include "discovery/partition_map.h"
+#include "server/call/errors.h"
+#include "server/call/ticks.h"
+#include "server/partition/execution/refusals.h"
+#include "server/partition/execution/savepoint.h"
+#include "server/partition/execution/split_move.h"
+#include "storage/keyspace/change_count.h"
+#include "storage/types/list.h"
+
+namespace server {
+namespace {
+
+KeyScope KeyScopeOf(const PartitionState& state, bool any_slot) {
+  return state.options().clustered ? ScopeInCluster(any_slot, state.map().partitions())
+                                   : KeyScope::kAll;
+}
+
+// The target of a move of slots can apply only effects on one key, and a queue is too large to be
+// copied again for each element. Returns false if it has logged nothing.
+[[gnu::noinline]] bool LogSplitMove(storage::Keyspace& keyspace, int database,
+                                    std::span<const std::string_view> effect, OpenEntry& entry) {
+  const Command* row = CommandOf(effect);
+  if (row == nullptr || !MovesElement(*row) || effect[1] == effect[2]) return false;
+  storage::IntegerBuffer digits;
+  std::string_view element;
+  if (row->verb() == Verb::kListMove) {
+    storage::Item* target = keyspace.database(database).Find(keyspace.Hash(effect[2]));
+    if (target == nullptr || target->type() != storage::Type::kList) return false;
+    element = *target->list().At(MovesToFront(effect) ? 0 : target->list().size() - 1, digits);
+  }
+  // The command was admitted with room for its own size only.
+  if (entry.large() || 2 * EffectBytesMax(effect) + element.size() > entry.BytesLeft())
+    return false;
+  for (const auto& part : SplitMove(*row, effect, element)) entry.Add(database, part);
+  return true;
+}
+
+}  // namespace
+
+Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyNotifier& notifier,
+                     AdmissionControl& admission, CommandServices& services)
+    : state_(state),
+      entry_(entry),
+      gates_(gates),
+      notifier_(notifier),
+      admission_(admission),
+      services_(services),
+      environment_{.log = this,
+                   .gate = &gates,
+                   .random = &state.random_state(),
+                   .counts = &state.key_counts(),
+                   .runner = this,
+                   .thresholds = &state.thresholds(),
+                   .databases = state.options().databases},
+      scopes_{KeyScopeOf(state, false), KeyScopeOf(state, true)} {}
+
+inline Call::Context Execution::ContextFor(const Request& request, Flags flags) {
+  // A forwarded write runs even during a pause. It must delete an expired key, or it would act on
+  // the old value.
+  const bool may_expire =
+      (state_.expires_keys() || environment_.applying || (flags & kWrite) != 0) &&
+      state_.CanPropose();
+  return {.keyspace = state_.keyspace(),
+          .now_ms = state_.wall_ms(),
+          .database = request.database,
+          .may_expire = may_expire,
+          .reads = (flags & kRead) != 0,
+          .touches = request.caller.touches && (flags & kNoTouch) == 0,
+          .scope = scopes_[request.caller.any_slot ? 1 : 0],
+          .events = notifier_.wants_events() ? &notifier_ : nullptr,
+          .block = request.block,
+          .user = request.caller.rights.get()};
+}
+
+inline void Execution::AfterHandler(Flags flags) {
+  added_flags_ = 0;
+  if (environment_.tap != nullptr)
+    environment_.tap->AfterHandler(state_.keyspace(), (flags & kWrite) != 0);
+}
+
+[[gnu::noinline]] void Execution::RunSampled(const Request& request, Call& call) {
+  const size_t begin = call.reply.out().size();
+  environment_.tap->BeginCommand();
+  request.command->handler(call);
+  const std::string_view out = call.reply.out();
+  environment_.tap->EndCommand({.command = *request.command,
+                                .args = request.args,
+                                .database = request.database,
+                                .request_bytes = request.raw.size(),
+                                .reply = out.substr(std::min(begin, out.size()))});
+}
+
+Gate Execution::Execute(const Request& request, resp::Writer& reply) {
+  const Flags flags = request.command->flags;
+  if ((flags & kWrite) != 0) {
+    const size_t bytes = request.raw.empty() ? EffectBytesMax(request.args) : request.raw.size();
+    if (bytes > entry_.BytesLeft()) [[unlikely]] {
+      reply.Error(commands::kTooMuchAtOnce);
+      return {};
+    }
+    if (bytes >= KeyTap::kLargeWriteBytes) [[unlikely]] {
+      if (!request.is_decided && (flags & kGrows) != 0 && admission_.CannotHold(bytes)) {
+        reply.Error(kOutOfMemoryError);
+        return {};
+      }
+      if (environment_.tap != nullptr) environment_.tap->OnLargeWrite();
+    }
+  }
+  running_ = &request;
+  wrote_ = false;
+  script_bytes_ = 0;
+  // Only the commands of one transaction continue a large entry.
+  others_bytes_ = entry_.large() ? 0 : entry_.bytes();
+  gates_.BeginCommand();
+
+  Call call(request.args, reply, environment_, ContextFor(request, flags));
+  if (request.first_key) call.set_first_key(*request.first_key);
+  const size_t queued = notifier_.size();
+  if (environment_.tap != nullptr && environment_.tap->IsDue()) [[unlikely]] {
+    RunSampled(request, call);
+  } else {
+    request.command->handler(call);
+  }
+  AfterHandler(flags);
+  // Without a write the open entry may never be proposed. Events such as a key miss then wait for
+  // the data that the command has read.
+  if (!wrote_ && notifier_.size() > queued) [[unlikely]]
+    notifier_.Regate(queued, gates_.newest_read());
+  running_ = nullptr;
+  if (request.caller.tracker != nullptr) [[unlikely]]
+    notifier_.TrackReads(request);
+  return wrote_ ? Gate{.index = entry_.index()} : gates_.GateOfRead();
+}
+
+void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply) {
+  environment_.applying = true;
+  Execute(request, reply);
+  environment_.applying = false;
+}
+
+void Execution::ApplyEffect(const Request& effect) {
+  const Call::Environment applying{.applying = true, .thresholds = &state_.thresholds()};
+  const uint16_t event_classes = notifier_.event_classes();
+  notifier_.set_event_classes(0);
+  running_ = &effect;
+  std::string unused;
+  resp::Writer nowhere(unused, 2);
+  Call call(
+      effect.args, nowhere, applying,
+      {.keyspace = state_.keyspace(), .now_ms = state_.wall_ms(), .database = effect.database});
+  effect.command->handler(call);
+  AfterHandler(kWrite);
+  LogAsIs(effect.database);
+  running_ = nullptr;
+  notifier_.set_event_classes(event_classes);
+}
+
+// A script with a savepoint may name any key, and MayRun decides.
+void Execution::set_savepoint(Savepoint* savepoint) {
+  savepoint_ = savepoint;
+  scopes_[1] = savepoint != nullptr ? KeyScope::kAll : KeyScopeOf(state_, true);
+}
+
+bool Execution::ExpireIfDue(int database, std::string_view key) {
+  if (!state_.serving() || state_.keyspace().IsForeign(key)) return false;
+  const storage::Item* item =
+      state_.keyspace().database(database).Find(state_.keyspace().Hash(key));
+  if (item == nullptr) return false;
+  const bool was_hidden = item->hidden();
+  Request request;
+  request.database = database;
+  request.caller.touches = false;
+  running_ = &request;
+  std::string unused;
+  resp::Writer nowhere(unused, 2);
+  Call call({}, nowhere, environment_, ContextFor(request, kRead));
+  call.set_reads(false);
+  const bool is_due = call.Find(key) == nullptr;  // Find deletes an expired key and logs that.
+  AfterHandler(/*flags=*/0);
+  running_ = nullptr;
+  return is_due && !was_hidden;
+}
+
+void Execution::LogAsIs(int database) {
+  assert(running_ != nullptr);
+  wrote_ = true;
+  storage::CountChanges(state_.keyspace(), 1);
+  if (entry_.listener() != nullptr &&
+      LogSplitMove(state_.keyspace(), database, running_->args, entry_))
+    return;
+  entry_.Add(database, running_->args, running_->raw);
+}
+
+void Execution::Log(int database, std::span<const std::string_view> command) {
+  wrote_ = true;
+  if (entry_.listener() != nullptr && LogSplitMove(state_.keyspace(), database, command, entry_))
+    return;
+  entry_.Add(database, command);
+}
+
+void Execution::RunNested(const Command& command, std::span<const std::string_view> args,
+                          int database, resp::Writer& reply) {
+  Request request = *running_;  // For the same client.
+  request.command = &command;
+  request.args = args;
+  request.raw = {};
+  request.database = database;
+  request.first_key.reset();
+  request.block = nullptr;
+  const Request* outer = std::exchange(running_, &request);
+  const size_t begin = reply.out().size();
+  const uint64_t began = ReadTicks();
+  Call call(args, reply, environment_, ContextFor(request, command.flags));
+  command.handler(call);
+  AfterHandler(command.flags);
+  running_ = outer;
+  OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
+  if (request.caller.tracker != nullptr) notifier_.TrackReads(request);
+}
+
+void Execution::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {
+  savepoint_ != nullptr ? savepoint_->ran().Add(command, ticks, reply)
+                        : services_.OnNested(command, ticks, reply);
+}
+
+int64_t Execution::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
+  if (savepoint_ != nullptr) return savepoint_->messages().Add(kind, channel, message);
+  return services_.Publish(kind, channel, message);
+}
+
+bool Execution::MayRun(const Command& command, std::span<const std::string_view> args) {
+  return savepoint_ == nullptr || savepoint_->MayRun(command, args);
+}
+
+bool Execution::IsAbandoned() { return savepoint_ != nullptr && savepoint_->abandoned(); }
+
+std::string_view Execution::RefusalOf(const Command& command) {
+  assert(running_ != nullptr);
+  if (environment_.applying) return {};
+  const Admission admission =
+      admission_.Admit(command, running_->caller.stale, state_.monotonic_ms(), /*nested=*/true);
+  if (admission == Admission::kYes) return {};
+  const std::string_view refusal = RefusalText(admission);
+  // The script itself was admitted, so a redirection means that it runs on a follower.
+  return refusal.empty() ? kReadOnlyReplicaError : refusal;
+}
+
+std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) {
+  const size_t bytes = EffectBytesMax(args);
+  if (bytes > entry_.BytesLeft()) return commands::kTooMuchAtOnce;
+  // Earlier effects may have been larger than their commands.
+  const size_t total = std::max(script_bytes_, entry_.bytes() - others_bytes_) + bytes;
+  if (PassesMemoryStep(script_bytes_, total) && !HasMemory(bytes + entry_.MemoryFor(total)))
+    return kNoMemoryToWriteError;
+  script_bytes_ = total;
+  return {};
+}
+
+bool Execution::HasSlot(uint16_t slot) const {
+  return state_.map().PartitionOf(slot) == state_.id();
+}
+
+}  // namespace server

@@ -1,0 +1,105 @@
+// Runs client commands and the nested commands of scripts. It adds their effects to the open entry
+// and computes the gate of each reply.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "server/partition/execution/admission_control.h"
+#include "server/partition/execution/command_services.h"
+#include "server/partition/execution/gates.h"
+#include "server/partition/execution/key_notifier.h"
+#include "server/partition/execution/open_entry.h"
+#include "server/partition/execution/request.h"
+
+namespace server {
+
+class Savepoint;
+
+class Execution final : private CommandRunner, private EffectLog {
+ public:
+  Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyNotifier& notifier,
+            AdmissionControl& admission, CommandServices& services);
+
+  // See Partition::Execute.
+  Gate Execute(const Request& request, resp::Writer& reply);
+  // Runs a command of a Redis master. It needs no admission, and sees expired keys as the master
+  // did.
+  void ExecuteForMaster(const Request& request, resp::Writer& reply);
+  // Applies and logs an effect that a coordinator has computed. It emits no keyspace events.
+  void ApplyEffect(const Request& effect);
+  // Deletes the key if it has expired. Returns false if it is live or was already absent.
+  bool ExpireIfDue(int database, std::string_view key);
+
+  // `tap` must outlive this. It sees the commands that run here, and their changes.
+  void set_tap(KeyTap& tap) { environment_.tap = &tap; }
+  void OnChange(int database, const storage::HashedKey& key) {
+    KeyTap* const tap = environment_.tap;
+    if (tap != nullptr && tap->Wants(key) && running_ != nullptr) [[unlikely]]
+      tap->NoteChange(database, key);
+  }
+  void OnClear(int database) {
+    if (environment_.tap != nullptr && running_ != nullptr) environment_.tap->OnClear(database);
+  }
+
+  const Request* running() const { return running_; }  // Null between commands.
+  Flags running_flags() const {
+    const bool has_row = running_ != nullptr && running_->command != nullptr;
+    return has_row ? running_->command->flags | added_flags_ : 0;
+  }
+  CommandServices& services() { return services_; }
+  // Counts a command of a transaction or script, once it is certain to take effect.
+  void OnNested(const Command& command, uint64_t ticks, std::string_view reply);
+  Savepoint* savepoint() const { return savepoint_; }  // Null unless the commands may be undone.
+  void set_savepoint(Savepoint* savepoint);
+  // Returns the slot of a script's first key if another partition holds it. The script has then
+  // done nothing and can run there.
+  std::optional<uint16_t> TakeWantedSlot() { return std::exchange(wanted_slot_, std::nullopt); }
+
+ private:
+  // EffectLog
+  void LogAsIs(int database) override;
+  void Log(int database, std::span<const std::string_view> command) override;
+  size_t BytesLeft() const override { return entry_.BytesLeft(); }
+  void KeepWatches() override { added_flags_ = kKeepsWatches; }
+  FeatureSet features() const override { return services_.features(); }
+  void WantFeature(Feature feature) override { services_.WantFeature(feature); }
+  // CommandRunner
+  void RunNested(const Command& command, std::span<const std::string_view> args, int database,
+                 resp::Writer& reply) override;
+  int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
+  std::string_view RefusalOf(const Command& command) override;
+  std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
+  bool HasMemory(size_t bytes) override { return services_.HasMemory(bytes); }
+  bool HasSlot(uint16_t slot) const override;
+  void WantSlot(uint16_t slot) override { wanted_slot_ = slot; }
+  bool MayRun(const Command& command, std::span<const std::string_view> args) override;
+  bool IsAbandoned() override;
+  scripting::Engine* scripts() override { return services_.scripts(); }
+
+  Call::Context ContextFor(const Request& request, Flags flags);
+  void RunSampled(const Request& request, Call& call);
+  void AfterHandler(Flags flags);
+
+  PartitionState& state_;
+  OpenEntry& entry_;
+  Gates& gates_;
+  KeyNotifier& notifier_;
+  AdmissionControl& admission_;
+  CommandServices& services_;
+  Call::Environment environment_;
+  std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
+  const Request* running_ = nullptr;
+  Flags added_flags_ = 0;    // Until the running handler returns.
+  bool wrote_ = false;       // The running command has logged an effect.
+  size_t others_bytes_ = 0;  // The effects of other clients in the open entry.
+  size_t script_bytes_ = 0;  // The writes and messages of the running script.
+  std::optional<uint16_t> wanted_slot_;
+  Savepoint* savepoint_ = nullptr;
+};
+
+}  // namespace server

@@ -1,0 +1,75 @@
+#include "server/partition/execution/ledger.h"
+
+#include <cassert>
+#include <utility>
+
+#include "server/partition/execution/field_codec.h"
+
+namespace server {
+namespace {
+
+template <typename T>
+T DecodeStored(std::string_view bytes) {
+  std::optional<T> value = DecodeFields<T>(bytes);
+  assert(value && "a record in the ledger does not parse");  // It has passed the checksums.
+  return std::move(*value);
+}
+
+// A decider_epoch other than 0 follows the fields. That needs Feature::kSlots.
+std::string EncodeRecord(const LedgerRecord& record) {
+  std::string bytes = EncodeFields(record);
+  if (record.decider_epoch != 0) PutFields(record.decider_epoch, bytes);
+  return bytes;
+}
+
+LedgerRecord DecodeRecord(std::string_view bytes) {
+  base::Reader in(bytes);
+  LedgerRecord record;
+  TakeFields(in, record);
+  if (!in.AtEnd()) TakeFields(in, record.decider_epoch);
+  assert(in.AtEnd() && "a record in the ledger does not parse");
+  return record;
+}
+
+}  // namespace
+
+std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
+  const storage::Keyspace& keyspace = state_.keyspace();
+  const storage::Item* item =
+      keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(EncodeFields(id)));
+  if (item == nullptr) return std::nullopt;
+  return DecodeRecord(item->string());
+}
+
+void Ledger::ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)> visit) const {
+  const storage::Database& records = state_.keyspace().database(storage::kLedgerDatabase);
+  records.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    if (item.key() == kSlotRecordKey || item.key() == kSlotPiecesKey) return;
+    visit(DecodeStored<TransactionId>(item.key()), DecodeRecord(item.string()));
+  });
+}
+
+void Ledger::Put(const TransactionId& id, const LedgerRecord& record) {
+  Log(id, EncodeRecord(record));
+}
+
+void Ledger::Erase(const TransactionId& id) { Log(id, ""); }
+
+void Ledger::Log(const TransactionId& id, std::string_view record) {
+  const std::string key = EncodeFields(id);
+  const std::string_view marker[] = {kLedgerMarker, key, record};
+  entry_.Add(kMarkerDatabase, marker);
+  ApplyLedgerMarker(marker, state_.keyspace());
+}
+
+void ApplyLedgerMarker(std::span<const std::string_view> marker, storage::Keyspace& keyspace) {
+  assert(marker.size() == 3);
+  storage::Database& records = keyspace.database(storage::kLedgerDatabase);
+  if (marker[2].empty()) {
+    records.Delete(keyspace.Hash(marker[1]));
+  } else {
+    records.PutString(keyspace.Hash(marker[1]), marker[2]);
+  }
+}
+
+}  // namespace server

@@ -1,0 +1,61 @@
+// A partition's durable records of transactions across partitions. They are strings in a hidden
+// database of the keyspace, so checkpoints, snapshots and digests contain them.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/partition/execution/open_entry.h"
+#include "server/partition/execution/transaction_messages.h"
+
+namespace server {
+
+// The marker `ledger | id | record` sets a record, or deletes it if the record is empty.
+inline constexpr std::string_view kLedgerMarker = "ledger";
+
+struct LedgerRecord {
+  enum class Kind : uint8_t { kPrepared, kCommitted };
+
+  Kind kind = Kind::kPrepared;
+  // While it is prepared:
+  uint32_t decider = 0;
+  discovery::SlotEpoch decider_epoch = 0;
+  int64_t locked_ms = 0;  // Unix time.
+  Claim claim = {};
+  Work work = {};
+  // Once it is committed:
+  std::vector<uint32_t> prepared = {};  // The other writers, if this partition has decided.
+  std::vector<std::string> replies = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.kind, self.decider, self.locked_ms, self.claim, self.work, self.prepared,
+                    self.replies);
+  }
+};
+
+class Ledger {
+ public:
+  Ledger(PartitionState& state, OpenEntry& entry) : state_(state), entry_(entry) {}
+
+  std::optional<LedgerRecord> Find(const TransactionId& id) const;
+  void ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)> visit) const;
+
+  // These add to the open entry, so the partition must be able to propose.
+  void Put(const TransactionId& id, const LedgerRecord& record);
+  void Erase(const TransactionId& id);
+  void LogNothing() { Erase({}); }
+
+ private:
+  void Log(const TransactionId& id, std::string_view record);
+
+  PartitionState& state_;
+  OpenEntry& entry_;
+};
+
+void ApplyLedgerMarker(std::span<const std::string_view> marker, storage::Keyspace& keyspace);
+
+}  // namespace server

@@ -1,0 +1,64 @@
+#include "server/partition/execution/open_entry.h"
+
+#include <cassert>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "server/call/memory_steps.h"
+
+namespace server {
+namespace {
+
+// A peer message holds 1 GiB. The margin is for encoding and for implicit effects, such as keys
+// that expire while a script runs.
+constexpr size_t kEntryBytesMax = 960 << 20;
+// A single server is limited only by the 4 GiB of a log record.
+constexpr size_t kEntryBytesMaxAlone = size_t{3} << 30;
+
+size_t EntryBytesMax(const PartitionOptions& options) {
+  if (options.entry_bytes_max != 0) return options.entry_bytes_max;
+  return options.clustered ? kEntryBytesMax : kEntryBytesMaxAlone;
+}
+
+}  // namespace
+
+OpenEntry::OpenEntry(PartitionState& state)
+    : state_(state),
+      bytes_max_(EntryBytesMax(state.options())),
+      logs_effects_(state.options().log_effects) {}
+
+size_t OpenEntry::MemoryFor(size_t bytes) const {
+  if (!logs_effects_) return 0;
+  return bytes * (state_.options().clustered ? kEffectCopiesInCluster : kEffectCopiesAlone);
+}
+
+void OpenEntry::SetMasterPosition(std::string_view position) {
+  if (position == state_.keyspace().master_position()) return;
+  state_.keyspace().set_master_position(position);
+  const std::string_view marker[] = {kPositionMarker, position};
+  Add(kMarkerDatabase, marker);
+}
+
+void OpenEntry::Seal() {
+  if (empty()) return;
+  // A former replica's first own write ends the history that it shared with its master.
+  if (!state_.follows_master()) SetMasterPosition({});
+  raft::Payload payload;
+  if (!batch_.empty()) payload = std::make_shared<const std::string>(batch_.Take());
+  if (listener_ != nullptr && payload) listener_->OnSealed(*payload);
+  unlogged_changes_ = false;
+  const std::optional<raft::Index> index =
+      state_.replica().Propose(raft::EntryKind::kCommands, std::move(payload));
+  // Admission was decided before the commands ran, and nothing since then could change the role.
+  assert(index && *index == index_);
+  index_ = *index + 1;
+}
+
+void OpenEntry::FollowLog() {
+  assert(empty());  // Otherwise gates would already refer to the old index.
+  index_ = state_.core().last().index + 1;
+}
+
+}  // namespace server

@@ -1,0 +1,377 @@
+#include "server/partition/execution/partition_call.h"
+
+#include <algorithm>
+#include <array>
+#include <cassert>
+#include <charconv>
+
+#include "server/call/command.h"
+#include "server/call/key_positions.h"
+#include "server/call/peer_commands.h"
+#include "server/call/ticks.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/replica_count.h"
+#include "server/partition/execution/savepoint.h"
+
+namespace server {
+namespace {
+
+int DemandOf(const Command* command) {
+  if (command == nullptr) return 0;
+  if ((command->flags & kGrows) != 0) return 4;
+  if ((command->flags & kWrite) != 0) return 3;
+  return (command->flags & kMayWrite) != 0 ? 2 : 1;
+}
+
+// Views of a step's arguments. A few of them need no allocation.
+class ArgViews {
+ public:
+  explicit ArgViews(const std::vector<std::string>& args) : size_(args.size()) {
+    if (size_ > few_.size()) many_.resize(size_);
+    std::ranges::copy(args, many_.empty() ? few_.data() : many_.data());
+  }
+  std::span<const std::string_view> span() const {
+    return {many_.empty() ? few_.data() : many_.data(), size_};
+  }
+
+ private:
+  std::array<std::string_view, 8> few_;
+  std::vector<std::string_view> many_;
+  size_t size_;
+};
+
+Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partition& partition,
+             resp::Writer& writer, BlockRequest* block = nullptr) {
+  const ArgViews views(step.args);
+  Request request;
+  request.command = step.command;
+  request.args = views.span();
+  request.database = step.database;
+  request.block = block;
+  request.caller = call.caller;
+  if (call.session) call.session->Complete(request);
+  const size_t begin = writer.out().size();
+  const uint64_t began = ReadTicks();
+  const Gate gate = partition.Execute(request, writer);
+  const uint64_t ticks = ReadTicks() - began;
+  const bool waits = block != nullptr && !block->keys.empty();
+  CommandServices& services = partition.services();
+  const bool is_nested = call.transaction && !call.pipeline;
+  if (!waits) services.OnRan(request, ticks, is_nested);
+  if (is_nested) {
+    partition.execution().OnNested(*step.command, ticks,
+                                   std::string_view(writer.out()).substr(begin));
+    services.LimitReplies(writer, begin);
+  }
+  return gate;
+}
+
+Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, std::string& out) {
+  raft::Index index = 0;
+  const std::string& digits = step.args[1];
+  std::from_chars(digits.data(), digits.data() + digits.size(), index);
+  if (index == 0) index = partition.entry().last_write();
+  const int64_t replicas =
+      partition.state().ReplicasWith(index) + partition.feed().ReplicasWith(index);
+  WriteReplicaCount({.replicas = replicas, .index = index}, out);
+  return {};
+}
+
+// Estimates the effects' size from the arguments. A transaction runs only if it fits into one
+// entry.
+size_t WrittenBytesMax(const PartitionCall& call) {
+  size_t bytes = 0;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command == nullptr || (step.command->flags & kWrite) == 0) continue;
+    bytes += EffectBytesMax(ArgViews(step.args).span());
+  }
+  return bytes;
+}
+
+std::string_view WhyTooLarge(const PartitionCall& call, Partition& partition) {
+  const size_t bytes = WrittenBytesMax(call);
+  if (bytes > partition.entry().BytesLeft()) return kTransactionTooLargeError;
+  const bool fits = !PassesMemoryStep(0, bytes) ||
+                    partition.services().HasMemory(bytes + partition.entry().MemoryFor(bytes));
+  return fits ? "" : kNoMemoryForTransactionError;
+}
+
+Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
+  Gate last;
+  bool wrote = false;
+  resp::Writer writer(out, call.caller.resp_version);
+  size_t conditions = 0;
+  bool changed = false;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command != &commands::kWatchKey) continue;
+    ++conditions;
+    changed =
+        !partition.watches().IsUnchanged(step.database, step.args[1], WatchTokenIn(step.reply)) ||
+        changed;
+  }
+  if (changed) {
+    writer.NullArray();
+    return last;
+  }
+  if (const std::string_view error = WhyTooLarge(call, partition); !error.empty()) {
+    writer.Error(error);
+    return last;
+  }
+  writer.Array(call.steps.size() - conditions);
+  for (size_t i = 0; i < call.steps.size(); ++i) {
+    const PartitionCall::Step& step = call.steps[i];
+    if (step.command == &commands::kWatchKey) continue;
+    if (call.may_span && partition.execution().savepoint()->abandoned()) break;
+    if (call.session && call.session->Take(i, step.args, writer)) continue;
+    if (step.command == nullptr) {
+      out += step.reply;
+      continue;
+    }
+    const Gate gate = RunStep(call, step, partition, writer);
+    wrote = wrote || gate.index == partition.entry().index();
+    last.index = std::max(last.index, gate.index);
+    last.read = std::max(last.read, gate.read);
+  }
+  // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
+  // would report "not executed" for an entry that may still commit.
+  if (wrote) last.read = 0;
+  return last;
+}
+
+Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& out,
+                 BlockRequest* block) {
+  if (call.transaction) return RunTransaction(call, partition, out);
+  resp::Writer writer(out, call.caller.resp_version);
+  const PartitionCall::Step& step = call.steps.front();
+  if (step.command == &commands::kCountReplicas) return CountReplicas(step, partition, out);
+  if (step.command != &commands::kWatchKey) return RunStep(call, step, partition, writer, block);
+  writer.Integer(static_cast<int64_t>(
+      partition.watches().WatchRemotely(step.database, step.args[1], step.reply == kOwnedWatch)));
+  return {};
+}
+
+// Returns nullopt if the call has to run across partitions.
+std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, Outcome& outcome) {
+  Savepoint savepoint(partition);
+  const Gate gate = RunDirectly(call, partition, outcome.reply, /*block=*/nullptr);
+  if (savepoint.abandoned()) {
+    savepoint.Undo();
+    outcome = {.status = Outcome::Status::kSpans, .slot = savepoint.wanted_slot()};
+    return std::nullopt;
+  }
+  savepoint.Keep();
+  return gate;
+}
+
+// Whether the next script of a pipeline may follow at once. Blocked clients must be served first,
+// and all scripts must share an entry, because they share a gate.
+bool MayContinue(const PartitionCall& call, const Command& next, Partition& partition,
+                 size_t reply_bytes) {
+  constexpr size_t kReplyBytesMax = 16 << 10;
+  return reply_bytes < kReplyBytesMax && !partition.key_waits().has_changed() &&
+         !partition.entry().large() &&
+         partition.Admit(next, call.caller.stale, partition.monotonic_ms()) == Admission::kYes;
+}
+
+Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outcome) {
+  std::string replies;
+  size_t count = 0;
+  Gate last;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (count > 0 && !MayContinue(call, *step.command, partition, replies.size())) break;
+    Savepoint savepoint(partition);
+    const size_t begin = replies.size();
+    resp::Writer writer(replies, call.caller.resp_version);
+    const Gate gate = RunStep(call, step, partition, writer);
+    if (savepoint.abandoned()) {
+      savepoint.Undo();
+      replies.resize(begin);
+      break;
+    }
+    savepoint.Keep();
+    ++count;
+    last = {std::max(last.index, gate.index), std::max(last.read, gate.read)};
+  }
+  if (count == 0) {
+    outcome.status = Outcome::Status::kSpans;
+    return {};
+  }
+  resp::Writer(outcome.reply, 2).Array(count);
+  outcome.reply += replies;
+  if (last.index == partition.entry().index()) last.read = 0;  // See RunTransaction.
+  return last;
+}
+
+Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
+              BlockRequest* block) {
+  if (call.pipeline) return RunPipeline(call, partition, outcome);
+  const std::optional<Gate> gate = call.may_span
+                                       ? RunUndoably(call, partition, outcome)
+                                       : RunDirectly(call, partition, outcome.reply, block);
+  if (!gate) return {};
+  for (const PartitionCall::Step& step : call.steps) {
+    if (call.transaction && step.command == &commands::kWatchKey)
+      partition.watches().End(WatchTokenIn(step.reply));
+  }
+  return *gate;
+}
+
+Gate RunCounted(const PartitionCall& call, Partition& partition, Outcome& outcome,
+                BlockRequest* block) {
+  if (call.caller.counted_by == raft::kNobody) return RunSteps(call, partition, outcome, block);
+  KeyCounts& counts = partition.state().key_counts();
+  KeyCounts apart;
+  counts.SwapLookups(apart);
+  partition.services().BeginRemoteCall(call);
+  const Gate gate = RunSteps(call, partition, outcome, block);
+  counts.SwapLookups(apart);
+  partition.services().EndRemoteCall(call, apart, outcome.reply, block);
+  return gate;
+}
+
+}  // namespace
+
+const Command* StricterOf(const Command* first, const Command* second) {
+  return DemandOf(second) > DemandOf(first) ? second : first;
+}
+
+const Command* PartitionCall::strictest() const {
+  const Command* strictest = nullptr;
+  for (const Step& step : steps) strictest = StricterOf(strictest, step.command);
+  return strictest;
+}
+
+bool PartitionCall::has_script() const {
+  return std::ranges::any_of(
+      steps, [](const Step& step) { return step.command != nullptr && IsScript(*step.command); });
+}
+
+size_t PartitionCall::bytes() const {
+  size_t bytes = sizeof *this;
+  for (const Step& step : steps) {
+    bytes += sizeof step + step.reply.size();
+    for (const std::string& arg : step.args) bytes += sizeof arg + arg.size();
+  }
+  return bytes;
+}
+
+PartitionCall CallOf(const Command& command, std::span<const std::string_view> args, int database,
+                     int resp_version) {
+  PartitionCall call;
+  call.steps.push_back({&command, {args.begin(), args.end()}, database, {}});
+  call.caller.resp_version = resp_version;
+  return call;
+}
+
+void SetCaller(PartitionCall& call, Caller caller, bool may_span) {
+  call.caller = std::move(caller);
+  call.may_span = may_span && call.has_script();
+  if (call.caller.rights) call.user = call.caller.rights->name();
+}
+
+PartitionCall PeerCallOf(const Command& command, std::string message) {
+  PartitionCall call;
+  PartitionCall::Step& step = call.steps.emplace_back();
+  step.command = &command;
+  step.args.reserve(2);
+  step.args.emplace_back(command.name);
+  step.args.push_back(std::move(message));
+  return call;
+}
+
+PartitionCall::Step WatchStep(int database, std::string key, std::string reply) {
+  return {&commands::kWatchKey,
+          {std::string(commands::kWatchKey.name), std::move(key)},
+          database,
+          std::move(reply)};
+}
+
+uint64_t WatchTokenIn(std::string_view reply) {
+  uint64_t token = 0;
+  if (reply.starts_with(':')) std::from_chars(reply.data() + 1, reply.data() + reply.size(), token);
+  return token;
+}
+
+std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {
+  if (step.command != &commands::kWatchKey) return std::nullopt;
+  return WatchTokenIn(step.reply);
+}
+
+PartitionCall ReplicasCall(raft::Index index) {
+  PartitionCall call;
+  call.steps.push_back({&commands::kCountReplicas,
+                        {std::string(commands::kCountReplicas.name), std::to_string(index)},
+                        0,
+                        {}});
+  return call;
+}
+
+PartitionCall ScriptCall(std::optional<std::string_view> source) {
+  PartitionCall call;
+  call.steps.push_back({&commands::kShareScript, {}, 0, {}});
+  if (source) call.steps.front().args.emplace_back(*source);
+  return call;
+}
+
+bool IsScriptCall(const PartitionCall& call) {
+  return call.steps.front().command == &commands::kShareScript;
+}
+
+Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block) {
+  if (!call.origin) return RunCounted(call, partition, outcome, block);
+  // The sender repeats the call once its term has ended, or its fence is logged, without a receipt.
+  const raft::Term term = call.origin->term;
+  if (term != 0 && (term != partition.term() || partition.fences().Refuses(term, call.receipt))) {
+    outcome = Outcome::Of(Outcome::Status::kNotLeader);
+    return {};
+  }
+  const Gate gate = RunCounted(call, partition, outcome, block);
+  const std::string_view reply = outcome.reply;
+  if (term != 0 && partition.serving() && !reply.empty()) {
+    const Command* command = call.strictest();
+    if (command == &commands::kFence) partition.fences().Add(term, call.receipt);
+    // A write that changed nothing needs a receipt only if its reply cannot leave at once.
+    const bool writes = (command->flags & (kWrite | kMayWrite)) != 0 && gate.index != 0;
+    if (writes || command == &commands::kFence) partition.entry().LogReceipt(call.receipt, reply);
+  }
+  if (!gate.open()) partition.gates().CountHeldReply(reply.size());
+  return gate;
+}
+
+Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& reply) {
+  assert(!call.origin);
+  assert(!call.may_span);
+  Outcome outcome{.reply = std::move(reply)};
+  const Gate gate = Run(call, partition, outcome);
+  reply = std::move(outcome.reply);
+  return gate;
+}
+
+PartitionCall FenceCall() { return CallOf(commands::kFence, {&commands::kFence.name, 1}, 0, 2); }
+
+void UseResolvedArguments(Deferred& command) {
+  if (!command.wait || command.wait->resolved.empty()) return;
+  PartitionCall call = *command.call;
+  call.steps.front().args = command.wait->resolved;
+  command.call = std::make_shared<const PartitionCall>(std::move(call));
+}
+
+void SetSlotEpoch(Deferred& command, discovery::SlotEpoch epoch) {
+  command.caller.slot_epoch = epoch;
+  if (!command.call || command.call->caller.slot_epoch == epoch) return;
+  PartitionCall call = *command.call;
+  call.caller.slot_epoch = epoch;
+  command.call = std::make_shared<const PartitionCall>(std::move(call));
+}
+
+Deferred DeferredOf(PartitionCall call, uint16_t slot) {
+  Deferred deferred;
+  deferred.command = call.strictest();
+  deferred.caller = call.caller;
+  deferred.slot = slot;
+  deferred.bytes = call.bytes();
+  deferred.call = std::make_shared<const PartitionCall>(std::move(call));
+  return deferred;
+}
+
+}  // namespace server

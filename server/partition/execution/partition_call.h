@@ -1,0 +1,124 @@
+// A command or transaction for one partition. It owns its data, so it can wait or move to another
+// shard or node.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/partition/execution/deferred.h"
+
+namespace server {
+
+// The session's side of a transaction that runs on its connection's thread. All commands then run
+// in order, including session and node commands such as SELECT and CONFIG SET.
+class TransactionSession {
+ public:
+  virtual ~TransactionSession() = default;
+  // True: the session has answered the step, which does not run on the partition.
+  virtual bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) = 0;
+  // Fills in the database, user and tracker, which earlier commands may have changed.
+  virtual void Complete(Request& request) const = 0;
+};
+
+// The data that a node adds to a forwarded call for receipts, tracking and transactions. Needs call
+// format 2.
+struct CallOrigin {
+  raft::Term term = 0;  // The call runs in this term only, and a write gets a receipt. 0: neither.
+  uint64_t client = 0;
+  uint64_t waited_ms = 0;  // How long a blocking command has waited already.
+  bool touches = true;
+  bool tracks = false;       // CLIENT TRACKING covers this call.
+  bool no_loop = false;      // See TrackingClient.
+  bool only_client = false;  // The rest is left out. Needs call format 3.
+  bool operator==(const CallOrigin&) const = default;
+};
+
+struct PartitionCall {
+  struct Step {
+    const Command* command = nullptr;  // Null: the step's result is already in `reply`.
+    std::vector<std::string> args;
+    int database = 0;
+    std::string reply;
+    std::vector<std::string_view> views() const { return {args.begin(), args.end()}; }
+    bool operator==(const Step&) const = default;
+  };
+  std::vector<Step> steps;   // One, unless it is a transaction. See WatchStep() for conditions.
+  bool transaction = false;  // All steps run atomically, and their replies form one array.
+  // With `transaction`: the steps are scripts of a pipeline instead. The leader runs one or more of
+  // them, in order, and the array has their replies. Needs call format 3.
+  bool pipeline = false;
+  bool may_span = false;  // Its scripts may use undeclared keys of any partition; see Savepoint.
+  Caller caller;          // Other nodes learn most of it through `origin` only.
+  std::optional<CallOrigin> origin;
+  ReceiptKey receipt;  // Set by the receiving node.
+  // Monotonic time from which a blocking command's timeout counts, if not from when it runs.
+  std::optional<int64_t> began_ms;
+  std::string user;  // The name by which the receiving node looks up Caller::rights.
+  // Null where the connection belongs to another thread or node.
+  std::shared_ptr<TransactionSession> session = nullptr;
+  bool operator==(const PartitionCall&) const = default;
+
+  // Returns the command with the strictest admission rules, or null if there is no command.
+  const Command* strictest() const;
+  bool may_write() const { return (strictest()->flags & (kWrite | kMayWrite)) != 0; }
+  bool has_script() const;
+  size_t bytes() const;  // Estimates its memory use.
+};
+
+// The command with the stricter admission rules. Either may be null.
+const Command* StricterOf(const Command* first, const Command* second);
+
+PartitionCall CallOf(const Command& command, std::span<const std::string_view> args, int database,
+                     int resp_version);
+// Completes a call that has its steps. `may_span` applies if it has a script.
+void SetCaller(PartitionCall& call, Caller caller, bool may_span);
+
+// A call of a peer command whose one argument is a message.
+PartitionCall PeerCallOf(const Command& command, std::string message);
+
+// Watches a key for a client of any node. In a transaction the step is a condition without a reply,
+// and `reply` is the result of the original WATCH step. If the key has changed since, the
+// transaction does not run and returns a null array.
+PartitionCall::Step WatchStep(int database, std::string key, std::string reply);
+// Outside of a transaction, this `reply` promises that the sender will end the watch. 0.1.0 ignores
+// it.
+inline constexpr std::string_view kOwnedWatch = "+";
+
+// Parses the result of a WatchStep. Returns the invalid token 0 for any other reply.
+uint64_t WatchTokenIn(std::string_view reply);
+// Returns nullopt unless the step is a WatchStep.
+std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step);
+
+// Counts the followers that hold the log up to `index`, for WAIT. Index 0 means the last write. The
+// reply is a ReplicaCount.
+PartitionCall ReplicasCall(raft::Index index);
+
+// Makes the leader refuse all earlier calls of the sender in this term, and gets a receipt.
+PartitionCall FenceCall();
+
+// Makes a blocking command that is repeated use KeyWait::resolved, if there is one.
+void UseResolvedArguments(Deferred& command);
+
+// Propagates SCRIPT LOAD to another node, or SCRIPT FLUSH if there is no source. The call addresses
+// the node and must not be passed to Run. Older versions answer kUnknownCallError.
+PartitionCall ScriptCall(std::optional<std::string_view> source);
+bool IsScriptCall(const PartitionCall& call);
+
+// Runs an admitted call on the partition's thread and fills the empty `outcome`. Pass `block` if a
+// single-step call may block; see Call::Block.
+Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome,
+         BlockRequest* block = nullptr);
+// The same for a call that has neither an origin nor `may_span`. It appends to `reply`.
+Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& reply);
+
+// Wraps a call for submission to the partition's leader. The caller sets `answer`. `slot` is for
+// MOVED.
+Deferred DeferredOf(PartitionCall call, uint16_t slot);
+// Sets Caller::slot_epoch of the command and of its call, which it copies if that has another one.
+void SetSlotEpoch(Deferred& command, discovery::SlotEpoch epoch);
+
+}  // namespace server

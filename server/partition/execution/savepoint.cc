@@ -1,0 +1,66 @@
+#include "server/partition/execution/savepoint.h"
+
+#include "discovery/partition_map.h"
+#include "discovery/slots.h"
+#include "server/call/key_positions.h"
+#include "server/partition/execution/ledger.h"
+#include "server/partition/execution/partition.h"
+
+namespace server {
+
+Savepoint::Savepoint(Partition& partition)
+    : partition_(partition),
+      entry_bytes_(partition.entry().bytes()),
+      notifications_(partition.notifier().size()),
+      counts_(partition.state().key_counts()),
+      changed_(std::in_place, partition.keyspace()),
+      messages_(partition.services()) {
+  partition.execution().set_savepoint(this);
+}
+
+void Savepoint::OnWatchedChange(int database, std::string_view key) {
+  if (!partition_.watches().list().empty()) watched_.emplace(database, key);
+}
+
+bool Savepoint::MayRun(const Command& command, std::span<const std::string_view> args) {
+  if (abandoned_ || command.Has(kPubSub)) return !abandoned_;
+  abandoned_ = UsesUnnamedKeys(command, args);
+  (void)ForEachKey(command, args, [&](std::string_view key) {
+    abandoned_ =
+        abandoned_ || !IsHere(key) || partition_.locked().Conflicts(key, command.Has(kWrite));
+  });
+  return !abandoned_;
+}
+
+bool Savepoint::IsHere(std::string_view key) {
+  const uint16_t slot = discovery::SlotOf(key);
+  const bool here = partition_.state().map().PartitionOf(slot) == partition_.id();
+  if (!std::exchange(has_used_key_, true) && !here) wanted_slot_ = slot;
+  return here;
+}
+
+void Savepoint::Keep() {
+  End();
+  for (const auto& [database, key] : watched_)
+    partition_.watches().list().KeyChanged(database, key);
+  ran_.Report(partition_.services());
+  messages_.Publish();
+}
+
+void Savepoint::Undo() {
+  const bool has_changed = !changed_->empty();
+  changed_->Undo();
+  End();
+  partition_.state().key_counts() = counts_;
+  partition_.notifier().DropEventsFrom(notifications_);
+  partition_.entry().Truncate(entry_bytes_);
+  // Reads of the restored keys wait for the open entry, so it has to be proposed.
+  if (has_changed) Ledger(partition_.state(), partition_.entry()).LogNothing();
+}
+
+void Savepoint::End() {
+  changed_.reset();
+  partition_.execution().set_savepoint(nullptr);
+}
+
+}  // namespace server

@@ -1,0 +1,57 @@
+// Undoes a script that began in one partition and then needs a key that is elsewhere or locked. The
+// client's node then runs it as a transaction across partitions.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/partition/execution/held_counts.h"
+#include "server/partition/execution/held_messages.h"
+#include "storage/keyspace/undo_log.h"
+
+namespace server {
+
+class Partition;
+
+class Savepoint {
+ public:
+  // Covers the partition's commands until Keep or Undo.
+  explicit Savepoint(Partition& partition);
+
+  // WATCH, subscribers and the statistics learn only of what is kept.
+  void OnWatchedChange(int database, std::string_view key);
+  HeldMessages& messages() { return messages_; }
+  HeldCounts& ran() { return ran_; }
+
+  // Whether a script's command may run here. If not, the call is abandoned.
+  bool MayRun(const Command& command, std::span<const std::string_view> args);
+  bool abandoned() const { return abandoned_; }
+
+  void Keep();
+  void Undo();
+  std::optional<uint16_t> wanted_slot() const { return wanted_slot_; }  // See Outcome::slot.
+
+ private:
+  bool IsHere(std::string_view key);
+  void End();
+
+  Partition& partition_;
+  const size_t entry_bytes_;
+  const size_t notifications_;
+  const KeyCounts counts_;
+  std::optional<storage::UndoLog> changed_;
+  HeldMessages messages_;
+  HeldCounts ran_;
+  std::set<std::pair<int, std::string>> watched_;
+  std::optional<uint16_t> wanted_slot_;
+  bool has_used_key_ = false;
+  bool abandoned_ = false;
+};
+
+}  // namespace server

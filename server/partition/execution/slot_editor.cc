@@ -1,0 +1,150 @@
+#include "server/partition/execution/slot_editor.h"
+
+#include <cassert>
+#include <utility>
+#include <vector>
+
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/execution/transaction_messages.h"
+#include "storage/keyspace/value_codec.h"
+
+namespace server {
+namespace {
+
+storage::KeyTally TallyOf(const storage::Item* item) {
+  if (item == nullptr || item->hidden()) return {};
+  return {.keys = 1, .expiring = item->expires() ? 1U : 0U};
+}
+
+}  // namespace
+
+bool SlotEditor::Log(const SlotEdit& edit) {
+  const std::string encoded = EncodeFields(edit);
+  const std::string_view marker[] = {kSlotsMarker, encoded};
+  entry_.Add(kMarkerDatabase, marker);
+  return Run(edit, entry_.index());
+}
+
+void SlotEditor::Apply(std::span<const std::string_view> marker, raft::Index index) {
+  const std::optional<SlotEdit> edit = DecodeFields<SlotEdit>(marker.back());
+  assert(edit && "a marker of slots does not parse");
+  (void)Run(*edit, index);
+}
+
+bool SlotEditor::Run(const SlotEdit& edit, raft::Index index) {
+  editing_ = true;
+  bool is_valid = true;
+  for (const KeyChange& change : edit.changes) is_valid = Change(change) && is_valid;
+  editing_ = false;
+  if (edit.kind != SlotEdit::Kind::kKeys) SetRecord(edit, index);
+  return is_valid;
+}
+
+void SlotEditor::SetRecord(const SlotEdit& edit, raft::Index index) {
+  storage::Keyspace& keyspace = state_.keyspace();
+  storage::Database& ledger = keyspace.database(storage::kLedgerDatabase);
+  const SlotRecord& record = edit.record;
+  const bool is_new_epoch = record.epoch != state_.slot_record().epoch;
+  ledger.PutString(keyspace.Hash(kSlotRecordKey), EncodeFields(record));
+  if (record.arriving == 0) ledger.Delete(keyspace.Hash(kSlotPiecesKey));
+  state_.set_slot_record(record);
+  MarkForeign();
+  if (edit.kind == SlotEdit::Kind::kRecount) CountForeign();
+  if (edit.kind == SlotEdit::Kind::kLeave) {
+    for (const ForeignTally& each : record.tallies)
+      keyspace.database(each.database).foreign() = {each.keys, each.expiring};
+  }
+  if (!is_new_epoch) return;
+  // Reads wait for the entry, and the keys that have arrived count as just written.
+  if (index != 0) gates_.hazards().WroteAll(index);
+  if (edit.kind == SlotEdit::Kind::kRecord) return;
+  // A partition that adopts an epoch may have missed changes to its own keys.
+  watches_.list().ChangedIf([&](std::string_view key) {
+    return edit.kind == SlotEdit::Kind::kRecount || keyspace.IsForeign(key);
+  });
+  // The next owner knows nothing of this partition's tracking clients.
+  if (notifier_.tracking()) notifier_.InvalidateAll(index, /*database=*/0);
+}
+
+void SlotEditor::OnKeyspaceReplaced() {
+  state_.set_slot_record(SlotRecord::Of(state_.keyspace()));
+  MarkForeign();
+  if (!state_.slot_record().foreign.empty()) CountForeign();
+}
+
+void SlotEditor::MarkForeign() {
+  discovery::SlotSet slots = state_.slot_record().foreign_slots();
+  if (slots.empty()) return state_.keyspace().SetForeign(nullptr);
+  state_.keyspace().SetForeign(
+      [slots = std::move(slots)](std::string_view key) { return slots.ContainsKey(key); });
+}
+
+void SlotEditor::CountForeign() {
+  storage::Keyspace& keyspace = state_.keyspace();
+  for (const int index : keyspace.databases_in_use()) {
+    storage::Database& database = keyspace.database(index);
+    storage::KeyTally foreign;
+    uint64_t cursor = 0;
+    do {
+      cursor = database.Scan(cursor, database.size(), [&](const storage::Item& item) {
+        if (keyspace.IsForeign(item.key())) foreign.Add(TallyOf(&item));
+      });
+    } while (cursor != 0);
+    database.foreign() = foreign;
+  }
+}
+
+bool SlotEditor::Change(const KeyChange& change) {
+  storage::Keyspace& keyspace = state_.keyspace();
+  if (change.database < 0 || change.database >= storage::kDatabases ||
+      !keyspace.IsForeign(change.key))
+    return false;
+  storage::Database& database = keyspace.database(change.database);
+  const storage::HashedKey key = keyspace.Hash(change.key);
+  database.foreign().Subtract(TallyOf(database.Find(key)));
+  bool is_valid = true;
+  if (change.kind == KeyChange::Kind::kDelete) {
+    database.Delete(key);
+  } else {
+    is_valid = change.kind == KeyChange::Kind::kEffect ? RunEffect(change) : Put(change, key);
+  }
+  database.foreign().Add(TallyOf(database.Find(key)));
+  return is_valid;
+}
+
+bool SlotEditor::Put(const KeyChange& change, const storage::HashedKey& key) {
+  if (change.data.size() != 1) return false;
+  storage::Keyspace& keyspace = state_.keyspace();
+  storage::Database& ledger = keyspace.database(storage::kLedgerDatabase);
+  const storage::HashedKey pieces_key = keyspace.Hash(kSlotPiecesKey);
+  const storage::Item* pieces = ledger.Find(pieces_key);
+  std::string_view value = change.data[0];
+  if (pieces != nullptr || change.kind == KeyChange::Kind::kPiece) {
+    pieces = ledger.WriteString(pieces_key, pieces != nullptr ? pieces->string().size() : 0, value);
+    if (change.kind == KeyChange::Kind::kPiece) return true;
+    value = pieces->string();
+  }
+  auto item = storage::DecodeValue(key.key, value, keyspace.hash_seed());
+  if (pieces != nullptr) ledger.Delete(pieces_key);
+  if (!item) return false;
+  storage::Database& database = keyspace.database(change.database);
+  database.Delete(key);
+  database.Insert(key, item->release())->set_access(change.access);
+  return true;
+}
+
+bool SlotEditor::RunEffect(const KeyChange& change) {
+  const StoredCommand effect{change.database, change.data};
+  const Command* row = effect.row();
+  if (row == nullptr) return false;
+  const std::vector<std::string_view> args = effect.views();
+  const Call::Environment environment{.applying = true, .thresholds = &state_.thresholds()};
+  std::string reply;
+  resp::Writer writer(reply, 2);
+  Call call(args, writer, environment,
+            {.keyspace = state_.keyspace(), .now_ms = change.now_ms, .database = change.database});
+  row->handler(call);
+  return true;
+}
+
+}  // namespace server

@@ -1,0 +1,48 @@
+// Logs and applies the changes to a partition's slots and to its foreign keys. Nothing else changes
+// a foreign key, apart from the commands that clear or swap whole databases.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/partition/execution/gates.h"
+#include "server/partition/execution/key_notifier.h"
+#include "server/partition/execution/slot_record.h"
+#include "server/partition/execution/watches.h"
+
+namespace server {
+
+class SlotEditor {
+ public:
+  SlotEditor(PartitionState& state, OpenEntry& entry, Gates& gates, KeyNotifier& notifier,
+             Watches& watches)
+      : state_(state), entry_(entry), gates_(gates), notifier_(notifier), watches_(watches) {}
+
+  // Adds the edit to the open entry, so the partition must be able to propose. Returns false if a
+  // change is malformed. All replicas then skip that change.
+  bool Log(const SlotEdit& edit);
+  // `index` is that of the marker's entry, or 0 if that is committed.
+  void Apply(std::span<const std::string_view> marker, raft::Index index);
+  void OnKeyspaceReplaced();
+
+  bool editing() const { return editing_; }  // No client must learn of the current change.
+
+ private:
+  bool Run(const SlotEdit& edit, raft::Index index);
+  void SetRecord(const SlotEdit& edit, raft::Index index);
+  void MarkForeign();
+  void CountForeign();
+  bool Change(const KeyChange& change);
+  bool Put(const KeyChange& change, const storage::HashedKey& key);
+  bool RunEffect(const KeyChange& change);
+
+  PartitionState& state_;
+  OpenEntry& entry_;
+  Gates& gates_;
+  KeyNotifier& notifier_;
+  Watches& watches_;
+  bool editing_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,41 @@
+#include "server/partition/execution/slot_record.h"
+
+#include <cassert>
+#include <utility>
+
+#include "server/partition/execution/field_codec.h"
+
+namespace server {
+
+std::vector<ForeignTally> ForeignTalliesOf(const storage::Keyspace& keyspace) {
+  std::vector<ForeignTally> tallies;
+  for (const int index : keyspace.databases_in_use()) {
+    const storage::KeyTally& foreign = keyspace.database(index).foreign();
+    if (foreign.keys != 0) tallies.push_back({index, foreign.keys, foreign.expiring});
+  }
+  return tallies;
+}
+
+discovery::SlotSet SlotRecord::foreign_slots() const {
+  std::optional<discovery::SlotSet> slots = discovery::SlotSet::Parse(foreign);
+  assert(slots && "the slots in the log do not parse");  // They have passed the checksums.
+  return std::move(*slots);
+}
+
+SlotRecord SlotRecord::Of(const storage::Keyspace& keyspace) {
+  const storage::Item* item =
+      keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotRecordKey));
+  if (item == nullptr) return {};
+  std::optional<SlotRecord> record = DecodeFields<SlotRecord>(item->string());
+  assert(record && "the record of slots does not parse");
+  return std::move(*record);
+}
+
+size_t KeyChange::bytes() const {
+  constexpr size_t kOverhead = 32;
+  size_t bytes = kOverhead + key.size();
+  for (const std::string& each : data) bytes += each.size();
+  return bytes;
+}
+
+}  // namespace server

@@ -1,0 +1,112 @@
+#include "server/partition/execution/watches.h"
+
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/execution/receipts.h"
+
+namespace server {
+namespace {
+
+constexpr std::string_view kWatchHandoverKey = "watches-handover";
+static_assert(kWatchHandoverKey.size() == sizeof(ReceiptKey));
+
+struct WatchHandover {
+  raft::NodeId successor = raft::kNobody;
+  std::vector<WatchToken> owned = {};
+  std::vector<WatchToken> unowned = {};
+
+  static auto Fields(auto& self) { return std::tie(self.successor, self.owned, self.unowned); }
+};
+
+}  // namespace
+
+void Watches::Watch(int database, std::string_view key, std::shared_ptr<WatchState> watcher) {
+  execution_.ExpireIfDue(database, key);
+  list_.Add(database, key, std::move(watcher));
+}
+
+uint64_t Watches::WatchRemotely(int database, std::string_view key, bool owned) {
+  auto state = std::make_shared<WatchState>();
+  Watch(database, key, state);
+  return remote_.Add(std::move(state), owned);
+}
+
+bool Watches::IsUnchanged(int database, std::string_view key, uint64_t token) {
+  const bool has_expired = execution_.ExpireIfDue(database, key);
+  return remote_.IsUnchanged(token) && !has_expired;
+}
+
+std::vector<WatchToken> Watches::ListOwned(const discovery::SlotSet& slots) const {
+  constexpr size_t kBytesMax = 1 << 20;
+  std::vector<WatchToken> watches;
+  size_t bytes = 0;
+  list_.ForEach([&](int database, std::string_view key, const WatchState& state) {
+    if (!remote_.IsOwned(state.token) || !slots.ContainsKey(key)) return;
+    bytes += key.size() + sizeof(WatchToken);
+    if (bytes <= kBytesMax) watches.push_back({database, std::string(key), state.token});
+  });
+  return watches;
+}
+
+void Watches::Adopt(const discovery::SlotSet& slots, const std::vector<WatchToken>& watches) {
+  list_.ChangedIf([&slots](std::string_view key) { return slots.ContainsKey(key); });
+  Continue(watches, /*owned=*/true);
+}
+
+void Watches::Continue(const std::vector<WatchToken>& watches, bool owned) {
+  for (const WatchToken& watch : watches) {
+    auto state = std::make_shared<WatchState>();
+    state->token = watch.token;
+    list_.Add(watch.database, watch.key, state);
+    remote_.Adopt(std::move(state), owned);
+  }
+}
+
+// The effect is
+//   exists | kWatchHandoverKey | WatchHandover
+// Older versions take it for another node's receipt, and skip it.
+void Watches::LogHandover(raft::NodeId successor, OpenEntry& entry) const {
+  constexpr size_t kBytesMax = 4 << 20;
+  WatchHandover handover{.successor = successor};
+  size_t bytes = 0;
+  list_.ForEach([&](int database, std::string_view key, const WatchState& state) {
+    // The keys of arriving slots change without notice to watches.
+    if (state.token == 0 || state_.keyspace().IsForeign(key)) return;
+    bytes += key.size() + sizeof(WatchToken);
+    auto& watches = remote_.IsOwned(state.token) ? handover.owned : handover.unowned;
+    if (bytes <= kBytesMax) watches.push_back({database, std::string(key), state.token});
+  });
+  if (bytes == 0) return;
+  const std::string encoded = EncodeFields(handover);
+  const std::string_view effect[] = {"exists", kWatchHandoverKey, encoded};
+  entry.Add(/*database=*/0, effect);
+}
+
+// The keys were unchanged up to this entry, and the successor applies every later one. So it misses
+// no change, even if the transfer fails and the old leader goes on writing.
+bool Watches::ApplyHandover(std::span<const std::string_view> effect, raft::Term term) {
+  if (!IsReceipt(effect) || effect[1] != kWatchHandoverKey) return false;
+  const std::optional<WatchHandover> handover = DecodeFields<WatchHandover>(effect[2]);
+  if (!handover || handover->successor != state_.core().id()) return true;
+  handover_term_ = term;
+  if (!IsTakingOver()) return true;
+  list_.AllChanged();  // Drops the watches of a failed transfer.
+  Continue(handover->owned, /*owned=*/true);
+  Continue(handover->unowned, /*owned=*/false);
+  return true;
+}
+
+bool Watches::IsTakingOver() const {
+  const bool follows = state_.core().role() == raft::Role::kFollower;
+  return handover_term_ != 0 && state_.term() == handover_term_ + (follows ? 0 : 1);
+}
+
+void Watches::OnNotServing() {
+  if (!IsTakingOver()) list_.AllChanged();
+}
+
+}  // namespace server

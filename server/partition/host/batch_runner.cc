@@ -1,0 +1,268 @@
+#include "server/partition/host/batch_runner.h"
+
+#include <algorithm>
+#include <cassert>
+#include <span>
+#include <utility>
+
+#include "server/call/command.h"
+#include "server/call/key_positions.h"
+#include "server/call/ticks.h"
+#include "server/partition/execution/refusals.h"
+
+namespace server {
+namespace {
+
+using Fate = BatchResult::Status;
+
+// Further commands are skipped. Small commands may have large replies, which must fit the link.
+constexpr size_t kResultBytesMax = 4 << 20;
+constexpr size_t kKeptResultBytesMax = 256 << 10;
+
+raft::Index LastWriteOf(Partition& partition, const Command& command,
+                        std::span<const std::string_view> args,
+                        const std::optional<storage::HashedKey>& first_key) {
+  raft::Index written = 0;
+  (void)ForEachKeyIndex(command, args, [&](size_t index) {
+    const storage::HashedKey key =
+        index == 1 && first_key ? *first_key : partition.keyspace().Hash(args[index]);
+    written = std::max(written, partition.gates().hazards().LastWrite(key.hash));
+  });
+  return written;
+}
+
+// Returns `results` with `failure` in place of each.
+std::string FailAll(std::string_view results, const Outcome& failure) {
+  base::Reader in(results);
+  std::string failed;
+  PutBatchHeader(TakeBatchHeader(in), failed);
+  const Fate fate =
+      failure.status == Outcome::Status::kNotExecuted ? Fate::kNotExecuted : Fate::kUnknown;
+  while (const std::optional<BatchResult> result = TakeBatchResult(in))
+    PutBatchResult({.index = result->index, .status = fate, .reply = failure.reply}, failed);
+  return failed;
+}
+
+}  // namespace
+
+void BatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
+  assert(clients_.empty());  // No command of a batch serves other clients while it runs.
+  base::Reader in(bytes);
+  header_ = TakeBatchHeader(in);
+  if (from != raft::kNobody) header_.sender.node = from;
+  may_run_ = may_run;
+  last_name_ = {};
+  last_named_ = nullptr;
+  // Each slow client may hold one batch's results, in several copies.
+  const uint64_t limit = env_.process_bytes_max ? env_.process_bytes_max() : 0;
+  result_bytes_max_ = limit == 0
+                          ? kResultBytesMax
+                          : std::clamp<size_t>(limit / 1024, kKeptResultBytesMax, kResultBytesMax);
+  result_bytes_ = 0;
+  results_.clear();
+  PutBatchHeader(header_, results_);
+  const size_t header_bytes = results_.size();
+
+  while (const size_t count = ParseSome(in)) {
+    is_single_ = count == 1;
+    for (const Parsed& next : std::span(parsed_).first(count)) RunOne(next);
+  }
+  clients_.clear();
+  parser_.Release();
+  if (header_.sender.remote() && env_.on_lookups)
+    env_.on_lookups(header_.sender.node, std::exchange(lookups_, {}));
+
+  for (uint32_t shard = 0; shard < passed_.size(); ++shard) {
+    std::string& commands = passed_[shard].commands;
+    if (!commands.empty()) env_.transport.Send({.shard = shard}, BatchPart::kCommands, commands);
+    commands.clear();
+  }
+  if (results_.size() > header_bytes)
+    env_.transport.Send(header_.sender, BatchPart::kResults, results_);
+  if (results_.capacity() > kKeptResultBytesMax) std::string().swap(results_);
+  for (Held& held : held_) SendWhenOpen(std::move(held));
+  held_.clear();
+}
+
+// Prefetches the keys in two passes, like Pipeline. A malformed batch ends at its fault.
+size_t BatchRunner::ParseSome(base::Reader& in) {
+  size_t count = 0;
+  while (count < parsed_.size() && in.ok() && !in.AtEnd()) {
+    if (clients_.empty() || IsAtBatchCaller(in)) {
+      Client& client = clients_.emplace_back();
+      client.wants = TakeBatchCaller(in, client.caller);
+      client.number = ++clients_seen_;
+      client.caller.remote = header_.sender.remote();
+      client.caller.counted_by = header_.sender.node;
+      client.caller.client = RemoteClientId(header_.sender.node, client.caller.client);
+    }
+    Parsed& next = parsed_[count];
+    next.item = TakeBatchCommand(in);
+    if (!in.ok()) break;
+    next.client = clients_.size() - 1;
+    next.host = env_.find_host(next.item.partition);
+    if (next.host == nullptr && PassOn(next.item)) continue;
+    Prepare(next);
+    ++count;
+  }
+  for (const Parsed& next : std::span(parsed_).first(count)) {
+    if (!next.first_key) continue;
+    next.host->partition()
+        .keyspace()
+        .database(next.item.database)
+        .PrefetchItem(next.first_key->hash);
+  }
+  return count;
+}
+
+// Another node does not know which thread has a partition.
+bool BatchRunner::PassOn(const BatchCommand& item) {
+  const uint32_t shard = env_.transport.Locate(item.partition, /*local=*/true).shard;
+  if (shard == env_.shard || !may_run_) return false;
+  if (passed_.size() <= shard) passed_.resize(shard + 1);
+  Passed& passed = passed_[shard];
+  if (passed.commands.empty()) PutBatchHeader(header_, passed.commands);
+  const Client& client = clients_.back();
+  if (std::exchange(passed.client, client.number) != client.number) {
+    Caller as_sent = client.caller;
+    as_sent.client = RemoteClientId(header_.sender.node, as_sent.client);
+    PutBatchCaller(as_sent, client.wants, passed.commands);
+  }
+  PutBatchCommand(item, passed.commands);
+  return true;
+}
+
+void BatchRunner::Prepare(Parsed& next) {
+  next.command = nullptr;
+  next.first_key.reset();
+  if (next.host == nullptr || !may_run_) return;
+  parser_.Feed(next.item.raw);
+  if (parser_.Next(next.parsed) != resp::Parser::Outcome::kCommand ||
+      next.parsed.raw.size() != next.item.raw.size()) {
+    parser_ = resp::Parser({});
+    return;
+  }
+  const std::span<const std::string_view> args = next.parsed.args;
+  if (std::exchange(last_name_, args[0]) != args[0]) last_named_ = FindCommand(args[0]);
+  const Command* command = SubcommandOf(last_named_, args);
+  if (command == nullptr || !MayBatch(*command) || !ArityFits(*command, args.size()) ||
+      UsesUnnamedKeys(*command, args))
+    return;
+  next.command = command;
+  if (command->keys.first != 1 || args.size() < 2) return;
+  Partition& partition = next.host->partition();
+  next.first_key = partition.keyspace().Hash(args[1]);
+  partition.keyspace().database(next.item.database).Prefetch(next.first_key->hash);
+  partition.gates().hazards().Prefetch(next.first_key->hash);
+}
+
+BatchResult::Status BatchRunner::Admit(const Parsed& next, const Client& client,
+                                       std::string_view& refusal) {
+  if (client.fate != Fate::kRan) return client.fate;
+  if (next.command == nullptr) return Fate::kDeclined;
+  if (result_bytes_ > result_bytes_max_) return Fate::kSkipped;
+  Partition& partition = next.host->partition();
+  const bool is_congested =
+      header_.sender.remote() && partition.gates().held_reply_bytes() > kReplyBytesWaitingMax;
+  const bool must_wait =
+      next.host->deferred().MayDelay(*next.command, next.parsed.args, client.caller.client);
+  const bool is_misrouted = next.item.slot_epoch != partition.state().slot_record().epoch;
+  if (is_congested || must_wait || is_misrouted) return Fate::kDeclined;
+  const Admission admission =
+      partition.Admit(*next.command, client.caller.stale, partition.monotonic_ms());
+  refusal = RefusalText(admission);
+  return admission == Admission::kYes || !refusal.empty() ? Fate::kRan : Fate::kDeclined;
+}
+
+void BatchRunner::RunOne(const Parsed& next) {
+  Client& client = clients_[next.client];
+  std::string_view refusal;
+  client.fate = Admit(next, client, refusal);
+  BatchResult result{next.item.index, client.fate};
+  const size_t offset = BeginBatchResult(results_);
+  if (client.fate != Fate::kRan) return EndBatchResult(result, offset, results_);
+
+  PartitionHost& host = *next.host;
+  Partition& partition = host.partition();
+  Gates& gates = partition.gates();
+  Gate gate;
+  if (client.wants == BatchWants::kAges) {
+    gates.BeginCommand();
+    gate = gates.GateOfRead();
+  } else if (refusal.empty()) {
+    gate = Execute(next, client);
+  } else {
+    resp::Writer(results_, 2).Error(refusal);
+  }
+  const bool wrote = gate.index == partition.entry().index();
+  if (client.wants != BatchWants::kReplies) {
+    // This follows the command, because a read deletes a key that has expired.
+    result.written = LastWriteOf(partition, *next.command, next.parsed.args, next.first_key);
+    result.term = static_cast<uint32_t>(partition.term());
+    gates.NoteTime();
+    result.age_ms = gates.AgeMs(result.written);
+    // A later write to the same entry would go unnoticed by a reader that compares indexes.
+    if (result.written == partition.entry().index()) partition.Seal();
+  }
+  EndBatchResult(result, offset, results_);
+  result_bytes_ += results_.size() - offset;
+  if (!partition.IsOpen(gate)) Hold(host, gate, wrote, offset);
+  host.deferred().AfterDirectCommand();
+}
+
+Gate BatchRunner::Execute(const Parsed& next, const Client& client) {
+  request_.command = next.command;
+  request_.args = next.parsed.args;
+  request_.raw = next.item.raw;
+  request_.database = next.item.database;
+  request_.first_key = next.first_key;
+  if (std::exchange(request_client_, client.number) != client.number)
+    request_.caller = client.caller;
+  const size_t begin = results_.size();
+  resp::Writer reply(results_, client.caller.resp_version);
+  const bool is_timed = is_single_ || env_.timer.Times(next.command, next.item.raw.size());
+  const uint64_t began = is_timed ? ReadTicks() : 0;
+  KeyCounts& counts = next.host->state().key_counts();
+  if (client.caller.remote) counts.SwapLookups(lookups_);
+  const Gate gate = next.host->partition().Execute(request_, reply);
+  if (client.caller.remote) counts.SwapLookups(lookups_);
+  if (is_timed) env_.on_timed(request_, ReadTicks() - began);
+  if (results_.size() - begin > (header_.sender.remote() ? kForwardedReplyBytesMax : UINT32_MAX)) {
+    results_.resize(begin);
+    reply.Error(kReplyTooLargeError);
+  }
+  return gate;
+}
+
+// Moves the result at `offset`. A write shares its gate with no later entry, whose failure would
+// report the write as not executed.
+void BatchRunner::Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset) {
+  const auto last = std::ranges::find(held_.rbegin(), held_.rend(), &host, &Held::host);
+  const bool joins = last != held_.rend() && (!last->wrote || gate.index <= last->gate.index);
+  Held& held = joins ? *last : held_.emplace_back();
+  if (!joins) {
+    held.host = &host;
+    held.results.reserve(512);
+    PutBatchHeader(header_, held.results);
+  }
+  held.wrote = held.wrote || wrote;
+  held.gate.index = std::max(held.gate.index, gate.index);
+  // The entry's commit proves leadership; see RunTransaction.
+  held.gate.read = held.wrote ? 0 : std::max(held.gate.read, gate.read);
+  held.results.append(results_, offset);
+  results_.resize(offset);
+}
+
+void BatchRunner::SendWhenOpen(Held held) {
+  if (header_.sender.remote()) held.host->partition().gates().CountHeldReply(held.results.size());
+  held.host->replies().AnswerWhenOpen(
+      held.gate, {},
+      [this, alive = lifetime_.token(), to = header_.sender,
+       results = std::move(held.results)](const Outcome& outcome) mutable {
+        if (!alive) return;
+        if (outcome.status != Outcome::Status::kReplied) results = FailAll(results, outcome);
+        env_.transport.Send(to, BatchPart::kResults, results);
+      });
+}
+
+}  // namespace server

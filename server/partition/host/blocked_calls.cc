@@ -1,0 +1,245 @@
+#include "server/partition/host/blocked_calls.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "resp/writer.h"
+#include "server/call/peer_commands.h"
+#include "server/call/replies.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/transaction/participant/lock_queue.h"
+
+namespace server {
+namespace {
+
+int DatabaseOf(const Deferred& command) { return command.call->steps.front().database; }
+
+// Long enough for a coordinator to take an element.
+constexpr uint64_t kOfferMs = 100;
+constexpr uint64_t kRetryMs = 30;
+constexpr uint64_t kPollMs = 50;
+
+bool OnlyAwaits(const Command& command) { return &command == &commands::kAwaitKeys; }
+
+// XREAD takes nothing away from the clients behind it.
+bool AwaitsElement(const Deferred& command) {
+  return OnlyAwaits(*command.command) && command.call->steps.front().args[1] != "stream";
+}
+
+// A reader of a consumer group, or a wait on its behalf, wakes up when its key is deleted or
+// changes type. No other blocking command changes only groups. A client that waits for a value
+// then gets the lease.
+bool WakesOnDeletion(const Command& command) {
+  return (command.flags & kKeepsWatches) != 0 || OnlyAwaits(command) ||
+         command.verb() == Verb::kLeaseKey;
+}
+
+bool Concerns(const Command& command, const storage::Item* item) {
+  if (WakesOnDeletion(command)) return true;
+  if (item == nullptr) return false;
+  const Verb verb = command.verb();
+  switch (item->type()) {
+    case storage::Type::kList:
+      return verb == Verb::kListPop || verb == Verb::kListMove;
+    case storage::Type::kSortedSet:
+      return verb == Verb::kSortedSetPop;
+    case storage::Type::kStream:
+      return verb == Verb::kStreamRead || verb == Verb::kGroupRead;
+    default:
+      return false;
+  }
+}
+
+KeyWait::End EndOf(const Deferred& command) {
+  return command.wait ? command.wait->end.load() : KeyWait::End::kNone;
+}
+
+void Unblock(const Deferred& command, KeyWait::End end) {
+  if (end == KeyWait::End::kGone) return;
+  if (end == KeyWait::End::kError) return command.answer(Outcome::Of(Outcome::Status::kUnblocked));
+  if (end == KeyWait::End::kLinkLost)
+    return command.answer(Outcome::Of(Outcome::Status::kRoleChanged));
+  command.answer(Outcome::Replied(commands::NullArrayReply(command.call->caller.resp_version)));
+}
+
+// Returns 0 if there is no deadline.
+uint64_t DeadlineOf(const PartitionCall& call, int64_t timeout_ms, uint64_t now_ms) {
+  if (timeout_ms == 0) return 0;
+  const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
+  return now_ms + static_cast<uint64_t>(timeout_ms - std::clamp<int64_t>(waited_ms, 0, timeout_ms));
+}
+
+}  // namespace
+
+BlockedCalls::Counts BlockedCalls::Count() const {
+  Counts counts{.keys = partition_.key_waits().size()};
+  std::set<std::pair<int, std::string_view>> group_keys;
+  for (const auto& [id, blocked] : blocked_) {
+    const Deferred& command = blocked.command;
+    if (OnlyAwaits(*command.command)) continue;
+    if (WakesOnDeletion(*command.command)) {
+      for (const std::string& key : blocked.keys) group_keys.emplace(DatabaseOf(command), key);
+    }
+    if (command.caller.counted_by != raft::kNobody) continue;
+    ++counts.clients;
+    counts.with_timeout += blocked.deadline_ms != 0 ? 1 : 0;
+  }
+  counts.group_keys = group_keys.size();
+  return counts;
+}
+
+void BlockedCalls::Run(Deferred command) {
+  // The client may have left during the wait for a leader. An element popped now would be lost.
+  const KeyWait::End end = EndOf(command);
+  if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) return Unblock(command, end);
+  UseResolvedArguments(command);
+  BlockRequest request;
+  Outcome outcome;
+  const Gate gate = server::Run(*command.call, partition_, outcome, &request);
+  if (request.keys.empty())
+    return replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+  Park(std::move(command), std::move(request));
+}
+
+void BlockedCalls::Park(Deferred command, BlockRequest request) {
+  if (!request.args.empty() && request.args != command.call->steps.front().args) {
+    if (command.wait) command.wait->resolved = request.args;
+    if (command.wait && command.wait->on_resolved) command.wait->on_resolved(request.args);
+    PartitionCall call = *command.call;
+    call.steps.front().args = std::move(request.args);
+    command.call = std::make_shared<const PartitionCall>(std::move(call));
+  }
+  if (command.wait) {
+    command.wait->waits.store(true, std::memory_order_relaxed);
+    command.wait->counts_at_session.store(false, std::memory_order_relaxed);
+  }
+  const uint64_t deadline_ms =
+      DeadlineOf(*command.call, request.timeout_ms, partition_.monotonic_ms());
+  const uint64_t id = ++last_;
+  partition_.key_waits().Add(id, DatabaseOf(command), request.keys);
+  if (WakesOnDeletion(*command.command)) ++waking_on_deletion_;
+  if (request.polls) polling_.insert(id);
+  alarms_.Add(id, command.wait.get(), deadline_ms);
+  blocked_.emplace(id, Blocked{std::move(command), std::move(request.keys), deadline_ms});
+}
+
+Deferred BlockedCalls::Take(Entry entry) {
+  Deferred command = std::move(entry->second.command);
+  partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
+  if (command.wait) command.wait->waits.store(false, std::memory_order_relaxed);
+  if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
+  alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
+  polling_.erase(entry->first);
+  blocked_.erase(entry);
+  return command;
+}
+
+// As in Redis, the memory limit does not apply, because the command was admitted before it blocked.
+bool BlockedCalls::MayRun(const Deferred& command) const {
+  const Admission admission =
+      partition_.Admit(*command.command, command.caller.stale, partition_.monotonic_ms());
+  return admission == Admission::kYes || admission == Admission::kOutOfMemory;
+}
+
+void BlockedCalls::OnUnlocked(bool ran_work) {
+  for (const KeyWaits::Key& key : std::exchange(locked_out_, {}))
+    partition_.key_waits().KeyChanged(key.database, key.name);
+  for (auto next = offered_.begin(); next != offered_.end();) {
+    const auto entry = next++;
+    auto& [key, offer] = *entry;
+    const bool was_locked =
+        std::exchange(offer.locked, partition_.locked().Conflicts(key.name, /*writes=*/false));
+    if (offer.locked) continue;
+    // A coordinator that has lost its locks tries again at once.
+    const uint64_t now_ms = partition_.monotonic_ms();
+    if (was_locked) offer.until_ms = ran_work ? now_ms : now_ms + kRetryMs;
+    if (now_ms < offer.until_ms) continue;
+    partition_.key_waits().KeyChanged(key.database, key.name);
+    offered_.erase(entry);
+  }
+}
+
+void BlockedCalls::ServeChanged() {
+  if (std::exchange(serving_, true)) return;
+  // A served command may change keys that others wait for (BLMOVE).
+  while (partition_.key_waits().has_changed()) {
+    for (const KeyWaits::Key& key : partition_.key_waits().TakeChanged()) Serve(key);
+  }
+  serving_ = false;
+}
+
+void BlockedCalls::Serve(const KeyWaits::Key& key) {
+  const storage::Keyspace& keyspace = partition_.keyspace();
+  const storage::HashedKey hashed = keyspace.Hash(key.name);
+  if (offered_.contains(key)) return;
+  for (const uint64_t id : partition_.key_waits().On(key)) {
+    // Once the key is drained, the remaining clients stay blocked without being checked.
+    const storage::Item* item = keyspace.database(key.database).Find(hashed);
+    if (item == nullptr && waking_on_deletion_ == 0) return;
+    const auto entry = blocked_.find(id);
+    if (entry == blocked_.end()) continue;
+    const Deferred& command = entry->second.command;
+    if (EndOf(command) != KeyWait::End::kNone) continue;
+    if (!Concerns(*command.command, item)) continue;
+    if (!MayRun(command)) continue;  // Leadership is moving. EndAll or Tick follows.
+    const bool only_awaits = OnlyAwaits(*command.command);
+    if (!only_awaits && !partition_.locked().empty() &&
+        partition_.locked().Conflicts(ClaimOf(command))) {
+      locked_out_.insert(key);
+      continue;
+    }
+    BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
+    Outcome outcome;
+    const Gate gate = server::Run(*command.call, partition_, outcome, &request);
+    if (!request.keys.empty()) continue;
+    const bool offers = item != nullptr && AwaitsElement(command);
+    if (offers) offered_[key] = {.until_ms = partition_.monotonic_ms() + kOfferMs};
+    replies_.AnswerWhenOpen(gate, std::move(outcome), Take(entry).answer);
+    if (offers) return;
+  }
+}
+
+// All commands are polled at once, because a changed key reruns every command that waits for it.
+void BlockedCalls::Poll(uint64_t monotonic_ms) {
+  next_poll_ms_ = monotonic_ms + kPollMs;
+  for (const uint64_t id : polling_) {
+    const Blocked& blocked = blocked_.at(id);
+    for (const std::string& key : blocked.keys)
+      partition_.key_waits().KeyChanged(DatabaseOf(blocked.command), key);
+  }
+}
+
+void BlockedCalls::Tick(uint64_t monotonic_ms) {
+  OnUnlocked(/*ran_work=*/false);
+  if (IsPollDue(monotonic_ms)) Poll(monotonic_ms);
+  for (const uint64_t id : alarms_.TakeDue(monotonic_ms)) {
+    const auto entry = blocked_.find(id);
+    if (entry == blocked_.end()) continue;
+    const KeyWait::End end = EndOf(entry->second.command);
+    Unblock(Take(entry), end);
+  }
+}
+
+void BlockedCalls::EndMisrouted() {
+  const auto is_owned = [this](const std::string& key) {
+    return partition_.state().map().PartitionOf(discovery::SlotOf(key)) == partition_.id();
+  };
+  for (auto entry = blocked_.begin(); entry != blocked_.end();) {
+    const auto here = entry++;
+    if (!std::ranges::all_of(ClaimOf(here->second.command).keys, is_owned))
+      Take(here).answer(Outcome::Misrouted());
+  }
+}
+
+void BlockedCalls::EndAll(bool stale_too) {
+  for (auto entry = blocked_.begin(); entry != blocked_.end();) {
+    const auto here = entry++;
+    const Deferred& blocked = here->second.command;
+    if (!stale_too && blocked.caller.stale && (blocked.command->flags & kWrite) == 0) continue;
+    const Deferred command = Take(here);
+    command.answer(Outcome::Of(Outcome::Status::kRoleChanged));
+  }
+}
+
+}  // namespace server

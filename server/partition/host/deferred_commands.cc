@@ -1,0 +1,232 @@
+#include "server/partition/host/deferred_commands.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "server/call/peer_commands.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/refusals.h"
+#include "server/partition/host/slot_moves/slot_receiver.h"
+
+namespace server {
+namespace {
+
+// Recovery sends steps to these partitions, and the ledger would keep a wrong one forever.
+bool NamesOnlyPartitionsBelow(uint32_t count, const StepRequest& request) {
+  return request.decider < count &&
+         std::ranges::all_of(request.prepared, [count](uint32_t each) { return each < count; });
+}
+
+// The others address the partition whatever its slots are. A transaction's step depends on them if
+// it locks.
+bool DependsOnSlots(const Command& command) {
+  return &command != &commands::kFence && &command != &commands::kCountReplicas &&
+         &command != &commands::kSlotChunk && !commands::IsTransactionStep(command);
+}
+
+}  // namespace
+
+DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, GatedReplies& replies,
+                                   const HostOptions& options)
+    : status_(status),
+      partition_(partition),
+      replies_(replies),
+      waiting_commands_max_(options.waiting_commands_max),
+      waiting_bytes_max_(options.waiting_bytes_max),
+      election_wait_ms_(options.election_wait_ms),
+      blocked_(partition, replies),
+      participant_(partition),
+      lock_queue_(participant_.locks(), {.hash_seed = options.partition.random_seed,
+                                         .waiters_max = waiting_commands_max_,
+                                         .bytes_max = waiting_bytes_max_}) {}
+
+// A leader whose address is unknown counts as no leader.
+Admission DeferredCommands::Admit(const Deferred& command) {
+  const Admission admission =
+      partition_.Admit(*command.command, command.caller.stale, partition_.monotonic_ms());
+  // The sender has learned of a move before this node.
+  if (admission == Admission::kYes && command.caller.slot_epoch > slot_epoch())
+    return Admission::kNoLeader;
+  // The successor has been sent the watches already.
+  if (admission == Admission::kYes && command.command == &commands::kWatchKey &&
+      partition_.state().core().transferring())
+    return Admission::kNoLeader;
+  const bool nowhere = admission == Admission::kMoved &&
+                       status_.owner()
+                           .MovedError(command.slot, partition_.leader(), command.caller.encrypted)
+                           .empty();
+  return nowhere ? Admission::kNoLeader : admission;
+}
+
+void DeferredCommands::Submit(Deferred command) {
+  status_.set_quiet(false);
+  const Admission admission = Admit(command);
+  if (waiting_.empty() && admission != Admission::kNoLeader) return Run(std::move(command));
+  // Queue behind waiting commands to keep the arrival order.
+  if (waiting_.size() >= waiting_commands_max_ ||
+      waiting_bytes_ + command.capped_bytes() > waiting_bytes_max_) {
+    return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
+  }
+  waiting_bytes_ += command.capped_bytes();
+  command.deadline_ms = partition_.state().slow_ms() + static_cast<uint64_t>(election_wait_ms_);
+  waiting_.push_back(std::move(command));
+}
+
+// `has_waited` means that the lock queue has released the command.
+void DeferredCommands::Run(Deferred command, bool has_waited) {
+  status_.RequestFlush();
+  const Admission admission = Admit(command);
+  switch (admission) {
+    case Admission::kYes:
+      break;
+    case Admission::kMoved:
+      if (status_.owner().TakeElsewhere(status_.host(), partition_.leader(), command)) return;
+      return command.answer(Outcome::Of(
+          Outcome::Status::kNotLeader,
+          status_.owner().MovedError(command.slot, partition_.leader(), command.caller.encrypted)));
+    case Admission::kNoLeader:
+      return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
+    case Admission::kLoading:
+      return command.answer(Outcome::Of(Outcome::Status::kRefused, kLoadingError));
+    default:
+      return command.answer(RefusalOutcome(admission));
+  }
+  if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
+  if (command.command == &commands::kSlotChunk) return RunChunk(std::move(command));
+  if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
+    return command.answer(Outcome::Misrouted());
+  if (!has_waited && lock_queue_.Delay(command, partition_.state().slow_ms())) return;
+  // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
+  // transaction.
+  const bool is_nested = std::exchange(running_, true);
+  const bool may_block =
+      command.call && !command.call->transaction && (command.command->flags & kBlocking) != 0;
+  if (may_block) {
+    blocked_.Run(std::move(command));
+  } else {
+    Outcome outcome;
+    const Gate gate = command.run ? command.run(partition_, outcome.reply)
+                                  : server::Run(*command.call, partition_, outcome);
+    replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+  }
+  running_ = is_nested;
+  if (!is_nested) ServeBlocked();
+}
+
+void DeferredCommands::RunStep(Deferred command, bool has_waited) {
+  std::optional<StepRequest> request = StepRequestOf(*command.call);
+  const discovery::PartitionMap& map = partition_.state().map();
+  if (!request) return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  if (!NamesOnlyPartitionsBelow(map.groups(), *request))  // This node may not know them yet.
+    return command.answer(Outcome::Of(Outcome::Status::kNotExecuted));
+  using Kind = StepRequest::Kind;
+  const Kind kind = request->kind;
+  const bool locks = kind == Kind::kLock || kind == Kind::kLockAndPrepare;
+  if (locks && command.caller.slot_epoch != slot_epoch())
+    return command.answer(Outcome::Misrouted());
+  const bool may_wait = kind == Kind::kLock && !has_waited;
+  if (may_wait && lock_queue_.Delay(command, *request, partition_.state().slow_ms())) return;
+  if (kind == Kind::kLockAndPrepare && !lock_queue_.IsFreeFor(*request))
+    return command.answer(Outcome::Replied(EncodeStepReply({StepReply::Status::kAborted})));
+
+  Outcome outcome;
+  const Gate gate = participant_.Run(std::move(*request), *command.call, outcome.reply);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+  blocked_.OnUnlocked(kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish);
+  ServeBlocked();
+}
+
+void DeferredCommands::RunChunk(Deferred command) {
+  std::optional<SlotChunk> chunk;
+  if (!command.call->transaction) chunk = DecodeFields<SlotChunk>(command.call->steps[0].args[1]);
+  if (!chunk || !partition_.CanPropose())
+    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  Outcome outcome;
+  const Gate gate = ReceiveChunk(partition_, std::move(*chunk), outcome.reply);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+}
+
+void DeferredCommands::ServeUnlocked() {
+  if (lock_queue_.empty()) return;
+  lock_queue_.Serve(
+      [this](const Deferred& command) { return Admit(command) != Admission::kNoLeader; },
+      [this](Deferred command) { Run(std::move(command), /*has_waited=*/true); });
+}
+
+// They arrived before the commands that wait for a leader.
+void DeferredCommands::RequeueLockWaiters() {
+  std::vector<Deferred> waiters = lock_queue_.TakeAll();
+  for (Deferred& command : waiters) {
+    waiting_bytes_ += command.capped_bytes();
+    command.deadline_ms = partition_.state().slow_ms() + static_cast<uint64_t>(election_wait_ms_);
+  }
+  waiting_.insert(waiting_.begin(), std::move_iterator(waiters.begin()),
+                  std::move_iterator(waiters.end()));
+}
+
+// A forwarded call that names an earlier term is refused, and its sender repeats it. The calls that
+// wait behind it have passed the CallFence already, and must not overtake it.
+void DeferredCommands::RunWaiting() {
+  while (!waiting_.empty()) {
+    Deferred& first = waiting_.front();
+    if (Admit(first) == Admission::kNoLeader) return;
+    const raft::Term term = first.call && first.call->origin ? first.call->origin->term : 0;
+    if (term != 0 && term != partition_.term() && first.caller.remote) {
+      RefuseRemoteWaiting();
+      continue;
+    }
+    waiting_bytes_ -= first.capped_bytes();
+    Deferred command = std::move(first);
+    waiting_.pop_front();
+    Run(std::move(command));
+  }
+}
+
+void DeferredCommands::RefuseRemoteWaiting() {
+  std::vector<OnOutcome> refused;
+  std::erase_if(waiting_, [&](const Deferred& command) {
+    if (!command.caller.remote) return false;
+    waiting_bytes_ -= command.capped_bytes();
+    refused.push_back(command.answer);
+    return true;
+  });
+  for (const OnOutcome& answer : refused) answer(Outcome::Of(Outcome::Status::kNotLeader));
+}
+
+void DeferredCommands::ExpireWaiting() {
+  while (!waiting_.empty() && waiting_.front().deadline_ms <= partition_.state().slow_ms()) {
+    waiting_bytes_ -= waiting_.front().capped_bytes();
+    const auto answer = std::move(waiting_.front().answer);
+    waiting_.pop_front();
+    answer(Outcome::Of(Outcome::Status::kNoLeader));
+  }
+}
+
+void DeferredCommands::Tick(uint64_t monotonic_ms) {
+  RunWaiting();
+  ExpireWaiting();
+  for (const Overdue& overdue : participant_.Tick())
+    status_.owner().OnOverdue(status_.host(), overdue);
+  lock_queue_.Tick(partition_.state().slow_ms());
+  blocked_.Tick(monotonic_ms);
+}
+
+void DeferredCommands::OnRoleChanged() {
+  participant_.OnRoleChanged();
+  if (!partition_.serving()) RequeueLockWaiters();
+  if (!partition_.serving() || partition_.state().follows_master())
+    blocked_.EndAll(/*stale_too=*/false);
+}
+
+std::vector<Deferred> DeferredCommands::Close() {
+  blocked_.EndAll(/*stale_too=*/true);
+  RequeueLockWaiters();
+  waiting_bytes_ = 0;
+  const auto waiting = std::exchange(waiting_, {});
+  return {waiting.begin(), waiting.end()};
+}
+
+}  // namespace server

@@ -1,0 +1,90 @@
+// Runs a partition's deferred commands in arrival order, and queues them while it has no reachable
+// leader or their keys are locked.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "server/partition/execution/deferred.h"
+#include "server/partition/execution/partition.h"
+#include "server/partition/host/blocked_calls.h"
+#include "server/partition/host/gated_replies.h"
+#include "server/partition/replica/host_options.h"
+#include "server/partition/replica/host_owner.h"
+#include "server/transaction/participant/lock_queue.h"
+#include "server/transaction/participant/participant.h"
+
+namespace server {
+
+class DeferredCommands {
+ public:
+  DeferredCommands(HostStatus& status, Partition& partition, GatedReplies& replies,
+                   const HostOptions& options);
+
+  void set_election_wait_ms(int64_t wait_ms) { election_wait_ms_ = wait_ms; }
+  void Submit(Deferred command);
+  bool has_waiting() const { return !waiting_.empty(); }  // Some commands wait for a leader.
+  bool idle() const {
+    return waiting_.empty() && blocked_.empty() && lock_queue_.empty() && participant_.idle();
+  }
+  // Blocked clients keep the host from being idle, but need no tick until one of them ends.
+  bool WantsTick(uint64_t monotonic_ms) const {
+    return !waiting_.empty() || !lock_queue_.empty() || !participant_.idle() ||
+           blocked_.WantsTick(monotonic_ms);
+  }
+  // False if the command may bypass Submit.
+  bool MayDelay(const Command& command, std::span<const std::string_view> args,
+                uint64_t client) const {
+    return MayDelayAny() && (has_waiting() || lock_queue_.MayDelay(command, args, client));
+  }
+  bool MayDelayAny() const {
+    return has_waiting() || !lock_queue_.empty() || !partition_.locked().empty();
+  }
+  // Call it after a command that bypassed Submit, once its reply is complete.
+  void AfterDirectCommand() {
+    status_.RequestFlush();
+    ServeBlocked();
+  }
+  // Runs the commands whose keys are no longer locked. Call it once per event loop iteration.
+  void ServeUnlocked();
+  const Participant& participant() const { return participant_; }
+  void RunWaiting();
+  // Serves blocked clients whose keys have changed.
+  void ServeBlocked() {
+    if (partition_.key_waits().has_changed()) [[unlikely]]
+      blocked_.ServeChanged();
+  }
+  BlockedCalls::Counts CountBlocked() const { return blocked_.Count(); }
+
+  void Tick(uint64_t monotonic_ms);
+  void OnRoleChanged();
+  void OnSlotsChanged() { blocked_.EndMisrouted(); }  // In the node's map.
+  // Unblocks all blocked clients and returns the commands that have not run.
+  std::vector<Deferred> Close();
+
+ private:
+  Admission Admit(const Deferred& command);
+  void Run(Deferred command, bool has_waited = false);
+  void RunStep(Deferred command, bool has_waited);
+  void RunChunk(Deferred command);
+  discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }
+  void RequeueLockWaiters();
+  void RefuseRemoteWaiting();
+  void ExpireWaiting();
+
+  HostStatus& status_;
+  Partition& partition_;
+  GatedReplies& replies_;
+  const size_t waiting_commands_max_;
+  const size_t waiting_bytes_max_;
+  int64_t election_wait_ms_;
+  BlockedCalls blocked_;
+  Participant participant_;
+  LockQueue lock_queue_;
+  std::deque<Deferred> waiting_;
+  size_t waiting_bytes_ = 0;
+  bool running_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,174 @@
+#include "server/partition/host/partition_host.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+constexpr uint64_t kQuietTickMs = 1000;
+
+bool HasStableLeader(const PartitionState& state) {
+  const raft::Core& core = state.core();
+  if (core.role() == raft::Role::kLeader) return !core.transferring();
+  return core.HearsItsLeader(state.monotonic_ms());
+}
+
+}  // namespace
+
+PartitionHost::PartitionHost(const Options& options, const Environment& environment)
+    : status_(*this, environment.owner),
+      transport_(environment.transport),
+      log_(environment.log == nullptr
+               ? nullptr
+               : std::make_unique<PartitionLog>(*environment.log, options.partition.id)),
+      partition_(options.partition, *this, environment.owner),
+      verifier_(partition_, options.partition.raft.id,
+                [this](raft::NodeId to, const std::string& report) {
+                  status_.owner().SendDigest(*this, to, report);
+                }),
+      saver_(environment.store == nullptr
+                 ? nullptr
+                 : std::make_unique<CheckpointSaver>(partition_, *environment.store,
+                                                     environment.executor)),
+      loader_(partition_.state(), environment.store, environment.executor),
+      membership_(status_, partition_, options),
+      retention_(status_, partition_, environment, saver_.get(), membership_, options),
+      snapshots_(status_, partition_, saver_.get(), loader_, retention_, environment,
+                 options.snapshot_chunk_bytes),
+      recovery_(status_, partition_, environment.log, log_.get(), saver_.get(), loader_, snapshots_,
+                options),
+      checkpoints_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_,
+                   membership_, environment.limits, options.checkpoint_log_bytes),
+      leader_watch_(status_, partition_.state()),
+      replies_(status_, partition_),
+      deferred_(status_, partition_, replies_, options),
+      driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_),
+      slots_({status_, partition_, replies_, deferred_},
+             {options.slot_slice_bytes, options.slot_slice_bytes / 8}) {}
+
+void PartitionHost::Load() {
+  recovery_.Load([this](const raft::Replica::Restored& restored) {
+    driver_.Start(restored, transport_, log_ ? static_cast<raft::LogStorage&>(*log_) : no_log_);
+    // An unreadable entry may have held the group's configuration.
+    if (!recovery_.CheckLogReadable()) return;
+    status_.RequestFlush();
+    status_.owner().OnRoleChanged(*this);
+    deferred_.RunWaiting();
+  });
+}
+
+void PartitionHost::SetLive(const Live& live) {
+  status_.set_quiet(false);
+  deferred_.set_election_wait_ms(live.election_wait_ms);
+  checkpoints_.SetLive(live);
+  partition_.gates().set_reads_by_round(live.reads_by_round);
+  state().set_thresholds(live.thresholds);
+  partition_.eviction().SetPolicy(live.eviction, live.evictions_at_once);
+}
+
+void PartitionHost::SetMap(const discovery::PartitionMap& map) {
+  const bool has_new_slots = map.EpochOf(id()) != state().map().EpochOf(id());
+  partition_.SetMap(map);
+  if (has_new_slots) deferred_.OnSlotsChanged();
+  if (!partition_.started() || (slots_.idle() && !has_new_slots)) return;
+  status_.set_quiet(false);
+  status_.RequestFlush();
+}
+
+std::vector<Deferred> PartitionHost::Close() {
+  if (partition_.started()) replies_.ServeWaiters();
+  verifier_.Abandon();
+  partition_.feed().OnGap();
+  replies_.FailAll();
+  return deferred_.Close();
+}
+
+uint64_t PartitionHost::entries_to_apply() const {
+  if (lost()) return 0;
+  if (!partition_.started() || indexing.pending) return UINT64_MAX;
+  const raft::Index last = core().last().index;
+  return last - std::min(state().executed(), last);
+}
+
+void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
+  if (!partition_.started()) return;  // Raft resends dropped messages.
+  // Waiting commands need a Flush, because the message may renew the lease.
+  const bool is_idle = !deferred_.has_waiting() && !active_mark && partition_.idle();
+  if (is_idle && replica().TakeQuietly(partition_.monotonic_ms(), from, message)) return;
+  status_.set_quiet(false);
+  status_.RequestFlush();
+  driver_.OnMessage(from, message);
+}
+
+void PartitionHost::Tick(uint64_t monotonic_ms) {
+  driver_.Tick(monotonic_ms);
+  if (!partition_.started() || !recovery_.CheckLogReadable()) return;
+  status_.RequestFlush();
+  snapshots_.Tick(monotonic_ms);
+  verifier_.Tick(monotonic_ms);
+  deferred_.Tick(monotonic_ms);
+  retention_.Tick(monotonic_ms, snapshots_.sending_to());
+  checkpoints_.Tick();
+  leader_watch_.Tick(monotonic_ms, snapshots_.loading());
+  membership_.Reconfigure(monotonic_ms);
+  status_.set_quiet(HasNothingToWaitFor());
+  quiet_last_ = core().last().index;
+  full_tick_at_ms_ = monotonic_ms + kQuietTickMs;
+}
+
+bool PartitionHost::HasNothingToWaitFor() const {
+  return HasStableLeader(state()) && membership_.idle() && partition_.idle() && deferred_.idle() &&
+         !snapshots_.transferring() && !snapshots_.checkpoint_wanted() && !checkpoints_.running() &&
+         !checkpoints_.waiting() && !recovery_.rebuilding() && !verifier_.running() &&
+         !verifier_.digesting() && (slots_.idle() || !state().IsLeader());
+}
+
+bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
+  if (!quiet() || active_mark || monotonic_ms >= full_tick_at_ms_) return false;
+  if (core().last().index != quiet_last_) return false;
+  if (core().role() == raft::Role::kFollower) return core().HearsItsLeader(monotonic_ms);
+  return partition_.idle() && replica().BeatQuietly(partition_.monotonic_ms());
+}
+
+bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
+  if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring())
+    return true;
+  return core().WantsTick(monotonic_ms) || (state().serving() && !slots_.idle());
+}
+
+void PartitionHost::Flush() {
+  deferred_.ServeBlocked();  // Applied entries may unblock READONLY clients on a follower.
+  slots_.Continue();
+  deferred_.ServeUnlocked();
+  driver_.Flush();
+  // The replica may have been told to hand over or to suspect its leader.
+  status_.set_quiet(quiet() && HasStableLeader(state()));
+  // The flush may have established a leader or renewed the lease.
+  if (deferred_.has_waiting()) {
+    deferred_.RunWaiting();
+    driver_.Flush();
+  }
+  if (log_ == nullptr) {
+    // Without a log, storing completes at once. Each completion may produce more to store.
+    while (const std::optional<uint64_t> ticket = no_log_.TakeStored()) {
+      driver_.OnStored(*ticket);
+      driver_.Flush();
+    }
+  }
+  if (partition_.started()) driver_.TrimWindow();
+}
+
+void PartitionHost::OnLogSafe(uint64_t sequence) {
+  if (log_ == nullptr) return;
+  const std::optional<uint64_t> ticket = log_->TakeStored(sequence);
+  if (!ticket) return;
+  status_.set_quiet(false);
+  driver_.OnStored(*ticket);
+  status_.RequestFlush();
+}
+
+void PartitionHost::OnEffectFailed(const std::string& reply) {
+  status_.owner().Report(*this, /*error=*/true, "cannot do what its leader did: " + reply);
+}
+
+}  // namespace server

@@ -1,0 +1,130 @@
+#include "server/partition/host/raft_driver.h"
+
+#include <string>
+#include <variant>
+
+namespace server {
+
+RaftDriver::RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver* saver,
+                       LogRetention& retention, Snapshots& snapshots, ReplicaRecovery& recovery,
+                       DeferredCommands& deferred)
+    : status_(status),
+      partition_(partition),
+      saver_(saver),
+      retention_(retention),
+      snapshots_(snapshots),
+      recovery_(recovery),
+      deferred_(deferred) {}
+
+void RaftDriver::Start(const raft::Replica::Restored& restored, raft::Transport& transport,
+                       raft::LogStorage& log) {
+  state_.Start(restored, transport, log, *this);
+  gates_.OnCommitted(state_.core().commit());
+  entry_.FollowLog();
+}
+
+void RaftDriver::OnMessage(raft::NodeId from, const raft::Message& message) {
+  if (const auto* reply = std::get_if<raft::SnapshotReply>(&message)) {
+    snapshots_.OnReply(from, *reply);
+  }
+  entry_.Seal();
+  // The core needs a time from after the message arrived (core.h). With a time from before a pause,
+  // our promise not to vote would end before the lease that depends on it.
+  state_.replica().Tick(state_.monotonic_ms());
+  state_.replica().OnMessage(from, message);
+  entry_.FollowLog();
+}
+
+void RaftDriver::Tick(uint64_t monotonic_ms) {
+  state_.AdvanceTime(monotonic_ms);
+  if (!state_.started()) return;
+  entry_.Seal();
+  state_.replica().Tick(state_.monotonic_ms());
+  entry_.FollowLog();
+  // Without leadership or disk space, a reply could wait indefinitely.
+  if (!state_.IsLeader() || partition_.admission().disk_full()) gates_.FailUndecided();
+}
+
+void RaftDriver::OnStored(uint64_t ticket) {
+  entry_.Seal();  // Stored entries may commit, and a commit may end leadership.
+  state_.replica().OnStored(ticket);
+  entry_.FollowLog();
+}
+
+void RaftDriver::Flush() {
+  if (!state_.started()) return;
+  entry_.Seal();
+  state_.replica().Flush();
+  gates_.CloseRound();
+  if (const bool serves = state_.replica().IsServing(); serves != state_.serving()) {
+    state_.set_serving(serves);
+    AnnounceRole();
+  }
+  entry_.FollowLog();
+  notifier_.SendUpTo(gates_.commit());
+  if (gates_.HasConfirmedRead()) status_.owner().OnGatesOpened(status_.host());
+}
+
+// A long backlog is applied over several event loop iterations. But a follower acknowledges entries
+// before it applies them, so a backlog in memory would grow if it applied less than arrives.
+void RaftDriver::TrimWindow() {
+  constexpr int kExtraFlushesMax = 16;
+  retention_.TrimWindow();
+  for (int i = 0; i < kExtraFlushesMax; ++i) {
+    if (!retention_.window_overdrawn() || !state_.replica().HasMoreToApply()) break;
+    Flush();
+    retention_.TrimWindow();
+  }
+  if (state_.replica().HasMoreToApply()) status_.RequestFlush();
+}
+
+void RaftDriver::OnCommitted(raft::Index commit) {
+  gates_.OnCommitted(commit);
+  if (partition_.feed().active()) partition_.feed().OnCommitted(state_.core().log(), commit);
+  notifier_.SendUpTo(gates_.commit());
+  if (gates_.has_waiters()) status_.owner().OnGatesOpened(status_.host());
+}
+
+void RaftDriver::OnTruncated(const raft::Core::Truncation& truncation) {
+  notifier_.OnTruncated(truncation.last_kept);
+  partition_.applier().OnGap();
+  watchers_.AllChanged();
+  state_.set_serving(false);
+  gates_.OnTruncated(truncation);
+  status_.Report("rebuilds its keyspace: entries above " + std::to_string(truncation.last_kept) +
+                 " were replaced by a new leader's");
+  if (saver_ != nullptr) saver_->Abort();
+  recovery_.Rebuild();
+}
+
+void RaftDriver::OnReplacedStored() {
+  if (gates_.FailReplaced()) OnCommitted(state_.core().commit());
+}
+
+void RaftDriver::OnRoleChanged() {
+  state_.set_serving(state_.replica().IsServing());
+  if (!state_.serving()) partition_.watches().OnNotServing();
+  gates_.OnRoleChanged();
+  AnnounceRole();
+}
+
+void RaftDriver::AnnounceRole() {
+  status_.set_quiet(false);
+  deferred_.OnRoleChanged();
+  status_.owner().OnRoleChanged(status_.host());
+  status_.RequestFlush();
+}
+
+void RaftDriver::OnForgot() {
+  status_.Lose("its log ends before what this replica has acknowledged to its leader");
+}
+
+// Without a log this can follow a truncation: the rebuild needs old entries, and memory keeps only
+// the ones that followers may request.
+void RaftDriver::OnEntryGone(raft::Index index) {
+  if (!recovery_.CheckLogReadable()) return;
+  status_.Lose("has to run entry " + std::to_string(index) +
+               ", which is neither in memory nor in a log");
+}
+
+}  // namespace server

@@ -1,0 +1,42 @@
+// The messages from the source of a move of slots to its target, and the replies. `Fields` defines
+// their wire format; see field_codec.h. They need Feature::kSlots.
+#pragma once
+
+#include <cstdint>
+#include <tuple>
+#include <vector>
+
+#include "server/partition/execution/slot_record.h"
+#include "server/partition/execution/transaction_messages.h"
+
+namespace server {
+
+// Every chunk may be lost, delayed or repeated.
+struct SlotChunk {
+  discovery::SlotEpoch move = 0;
+  uint64_t attempt = 0;   // Random, and never 0.
+  uint64_t number = 0;    // Chunk 0 is empty, and begins the attempt
+  uint64_t replaces = 0;  // if the target's last attempt is this one.
+  bool is_last = false;   // The source is locked, and has no further change.
+  std::vector<KeyChange> changes = {};
+  std::vector<WatchToken> watches = {};  // With `is_last`: those that the target continues.
+  static auto Fields(auto& self) {
+    return std::tie(self.move, self.attempt, self.number, self.replaces, self.is_last, self.changes,
+                    self.watches);
+  }
+};
+
+// It follows the byte '+', and leaves once what it reports is committed.
+struct SlotChunkReply {
+  enum class Status : uint8_t {
+    kStored,
+    kNotYet,      // Send the chunk again later.
+    kStartAgain,  // The attempt cannot continue.
+  };
+  Status status = Status::kStored;
+  uint64_t attempt = 0;                    // The target's last one.
+  std::vector<ForeignTally> tallies = {};  // The keys that have arrived.
+  static auto Fields(auto& self) { return std::tie(self.status, self.attempt, self.tallies); }
+};
+
+}  // namespace server

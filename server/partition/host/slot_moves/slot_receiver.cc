@@ -1,0 +1,64 @@
+#include "server/partition/host/slot_moves/slot_receiver.h"
+
+#include <utility>
+
+#include "server/partition/execution/field_codec.h"
+#include "storage/disk/failpoint.h"
+
+namespace server {
+namespace {
+
+using ChunkStatus = SlotChunkReply::Status;
+
+// The keys of an earlier attempt or move are deleted first.
+ChunkStatus BeginAttempt(Partition& partition, const SlotChunk& chunk,
+                         const discovery::SlotMove& move) {
+  SlotRecord record = partition.state().slot_record();
+  if (record.attempt == chunk.attempt && record.arriving == move.epoch) return ChunkStatus::kStored;
+  if (record.attempt != chunk.attempt && record.attempt != chunk.replaces)
+    return ChunkStatus::kStartAgain;
+  const bool is_clean = record.foreign.empty();
+  if (!is_clean && record.attempt == chunk.attempt) return ChunkStatus::kNotYet;
+  record = {.epoch = record.epoch,
+            .foreign = is_clean ? move.slots.ToString() : record.foreign,
+            .arriving = is_clean ? move.epoch : 0,
+            .attempt = chunk.attempt};
+  partition.slots().Log({SlotEdit::Kind::kRecord, std::move(record)});
+  return is_clean ? ChunkStatus::kStored : ChunkStatus::kNotYet;
+}
+
+ChunkStatus Store(Partition& partition, SlotChunk chunk) {
+  const discovery::SlotMove* move = partition.state().map().MoveOf(partition.id());
+  if (move == nullptr || move->epoch != chunk.move || move->to != partition.id())
+    return ChunkStatus::kNotYet;
+  // The source may have run its part of a FLUSHALL or SWAPDB that is still to come here.
+  if (partition.locked().CoversAll()) return ChunkStatus::kNotYet;
+  if (partition.admission().disk_full()) return ChunkStatus::kNotYet;
+  if (chunk.number == 0) return BeginAttempt(partition, chunk, *move);
+
+  SlotRecord record = partition.state().slot_record();
+  if (record.attempt != chunk.attempt || record.arriving != chunk.move ||
+      chunk.number > record.chunks + 1 || record.tallies != ForeignTalliesOf(partition.keyspace()))
+    return ChunkStatus::kStartAgain;
+  if (chunk.number <= record.chunks) return ChunkStatus::kStored;
+  if (!partition.slots().Log({.changes = std::move(chunk.changes)})) record.arriving = 0;
+  if (chunk.is_last) partition.watches().Adopt(move->slots, chunk.watches);
+  record.chunks = chunk.number;
+  record.complete = chunk.is_last;
+  record.tallies = ForeignTalliesOf(partition.keyspace());
+  partition.slots().Log({SlotEdit::Kind::kRecord, record});
+  (void)storage::Failpoint(chunk.is_last ? "slots.received_all" : "slots.received");
+  return record.arriving != 0 ? ChunkStatus::kStored : ChunkStatus::kStartAgain;
+}
+
+}  // namespace
+
+Gate ReceiveChunk(Partition& partition, SlotChunk chunk, std::string& reply) {
+  const ChunkStatus status = Store(partition, std::move(chunk));
+  const SlotRecord& record = partition.state().slot_record();
+  reply = "+";
+  PutFields(SlotChunkReply{status, record.attempt, record.tallies}, reply);
+  return {.index = partition.entry().last_write()};
+}
+
+}  // namespace server

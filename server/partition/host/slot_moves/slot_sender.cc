@@ -1,0 +1,171 @@
+#include "server/partition/host/slot_moves/slot_sender.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/random.h"
+#include "server/call/peer_commands.h"
+#include "server/partition/execution/field_codec.h"
+#include "server/partition/execution/ledger.h"
+#include "server/partition/execution/partition_call.h"
+#include "storage/disk/failpoint.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kRepeatChunkMs = 20;
+// If the target does not answer, the partition's commands wait this long. It grows with each
+// failure, because a slow target may need longer.
+constexpr uint32_t kFirstLockMs = 100;
+constexpr uint32_t kLockMsMax = 2000;
+
+uint32_t LockLeaseMs(uint64_t locks) {
+  return std::min(kFirstLockMs << std::min<uint64_t>(locks - 1, 8), kLockMsMax);
+}
+
+}  // namespace
+
+SlotSender::SlotSender(const Environment& env, const discovery::SlotMove& move, uint64_t replaces,
+                       const SlotCopier::Options& options)
+    : env_(env),
+      move_(move),
+      attempt_(base::NextRandom(env.partition.state().random_state()) | 1),
+      replaces_(replaces),
+      copier_(env.partition, move.slots, options) {}
+
+template <typename Handle>
+OnOutcome SlotSender::Await(Handle handle) {
+  awaits_ = true;
+  return lifetime_.Guard([this, handle](const Outcome& outcome) {
+    awaits_ = false;
+    handle(outcome);
+    env_.status.RequestFlush();
+  });
+}
+
+void SlotSender::Pause(uint64_t duration_ms) {
+  paused_until_ms_ = env_.partition.monotonic_ms() + duration_ms;
+}
+
+void SlotSender::Continue() {
+  if (awaits_ || env_.partition.monotonic_ms() < paused_until_ms_) return;
+  if (!is_proven_) return ProveLeadership();
+  if (unsent_) return SendChunk();
+  if (ticket_ != 0 && !HoldsLock()) {
+    ticket_ = 0;
+    return Pause(uint64_t{4} * LockLeaseMs(locks_));  // The clients get most of the time.
+  }
+  if (ticket_ == 0 && ShouldLock()) return Lock();
+  env_.partition.Seal();
+  if (ticket_ != 0 && is_last_ && copier_.backlog() == 0) return Leave();
+
+  SlotChunk chunk{
+      .move = move_.epoch, .attempt = attempt_, .number = chunks_, .replaces = replaces_};
+  if (chunks_ != 0) {
+    const bool walks = !copier_.has_walked() && env_.status.owner().TakeMoveBytes(unpaid_bytes_);
+    if (walks) unpaid_bytes_ = 0;
+    if (!walks && copier_.backlog() == 0 && ticket_ == 0) return Pause(1);
+    chunk.changes = copier_.Next(walks);
+    for (const KeyChange& change : chunk.changes) unpaid_bytes_ += walks ? change.bytes() : 0;
+    chunks_since_walk_ += copier_.has_walked() ? 1 : 0;
+  }
+  is_last_ = chunk.is_last = ticket_ != 0 && copier_.backlog() == 0;
+  if (is_last_) chunk.watches = env_.partition.watches().ListOwned(move_.slots);
+  unsent_ =
+      std::make_shared<const PartitionCall>(PeerCallOf(commands::kSlotChunk, EncodeFields(chunk)));
+  SendChunk();
+}
+
+// A leader that commits an entry now was still the leader when it learned `replaces_`. So a deposed
+// leader cannot replace the attempt of its successor.
+void SlotSender::ProveLeadership() {
+  Ledger(env_.partition.state(), env_.partition.entry()).LogNothing();
+  env_.status.RequestFlush();
+  env_.replies.AnswerWhenOpen({.index = env_.partition.entry().index()}, {},
+                              Await([this](const Outcome& outcome) {
+                                is_proven_ = outcome.status == Outcome::Status::kReplied;
+                              }));
+}
+
+void SlotSender::SendChunk() {
+  Deferred command;
+  command.command = &commands::kSlotChunk;
+  command.bytes = unsent_->bytes();
+  command.call = unsent_;
+  command.answer = Await([this](const Outcome& outcome) { OnReply(outcome); });
+  env_.status.owner().SubmitTo(env_.status.host(), move_.to, std::move(command));
+}
+
+void SlotSender::OnReply(const Outcome& outcome) {
+  std::optional<SlotChunkReply> reply;
+  if (outcome.status == Outcome::Status::kReplied && !outcome.reply.empty())
+    reply = DecodeFields<SlotChunkReply>(std::string_view(outcome.reply).substr(1));
+  if (!reply || reply->status == SlotChunkReply::Status::kNotYet) {
+    Unlock();
+    return Pause(kRepeatChunkMs);
+  }
+  replaces_ = reply->attempt;
+  unsent_.reset();
+  if (reply->status == SlotChunkReply::Status::kStored) {
+    tallies_ = std::move(reply->tallies);
+    ++chunks_;
+  } else if (chunks_ == 0) {
+    is_proven_ = false;  // It has only learned which attempt it must replace.
+  } else {
+    failed_ = true;
+  }
+}
+
+bool SlotSender::ShouldLock() const {
+  constexpr size_t kBacklogMax = 256;
+  constexpr int kChunksToCatchUpMax = 16;
+  if (!copier_.has_walked()) return false;
+  return copier_.backlog() <= kBacklogMax || chunks_since_walk_ > kChunksToCatchUpMax;
+}
+
+void SlotSender::SubmitStep(const StepRequest& step, OnOutcome answer) {
+  Deferred command = DeferredOf(CallOf(step), /*slot=*/0);
+  SetSlotEpoch(command, env_.partition.state().slot_record().epoch);
+  command.caller.remote = true;  // It must not follow the leadership to another node.
+  command.answer = std::move(answer);
+  env_.deferred.Submit(std::move(command));
+}
+
+// The lock has the lowest rank, so it revokes the locks of transactions that are not prepared, and
+// waits for the others. While it waits, no transaction gets new locks.
+void SlotSender::Lock() {
+  constexpr uint64_t kStuckMs = 200;
+  if (env_.deferred.participant().HasPreparedFor(kStuckMs)) return Pause(kRepeatChunkMs);
+  ++locks_;
+  is_last_ = false;
+  SubmitStep({.id = {attempt_, locks_},
+              .lease_ms = LockLeaseMs(locks_),
+              .lock = {.claim = {.all = true, .writes = true}}},
+             Await([this](const Outcome& outcome) {
+               ticket_ = DecodeStepReply(outcome).ticket;
+               if (ticket_ == 0) Pause(kRepeatChunkMs);
+             }));
+}
+
+bool SlotSender::HoldsLock() const {
+  return env_.deferred.participant().locks().holders().contains({attempt_, locks_});
+}
+
+void SlotSender::Unlock() {
+  if (!HoldsLock()) return;
+  SubmitStep({.kind = StepRequest::Kind::kAbort, .id = {attempt_, locks_}}, [](const Outcome&) {});
+}
+
+// This entry decides the move. The partition then admits nothing until its node has the new map.
+void SlotSender::Leave() {
+  (void)storage::Failpoint("slots.leaving");
+  const SlotRecord& before = env_.partition.state().slot_record();
+  env_.partition.slots().Log({SlotEdit::Kind::kLeave,
+                              {.epoch = move_.epoch,
+                               .foreign = move_.slots.ToString(),
+                               .attempt = before.attempt,
+                               .tallies = tallies_}});
+  env_.status.RequestFlush();
+}
+
+}  // namespace server

@@ -1,0 +1,53 @@
+// Reads a partition's newest checkpoint into a new keyspace on the executor.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "server/partition/execution/partition_state.h"
+#include "server/partition/replica/executor.h"
+#include "storage/checkpoint/checkpoint_store.h"
+
+namespace server {
+
+struct LoadedCheckpoint {
+  // Null if the checkpoint is missing or unreadable. Only the latter sets `error`.
+  std::unique_ptr<storage::Keyspace> keyspace = nullptr;
+  raft::SnapshotInfo snapshot = {};
+  std::string error = {};
+};
+
+class CheckpointLoader {
+ public:
+  CheckpointLoader(const PartitionState& state, storage::CheckpointStore* store, Executor& executor)
+      : state_(state), store_(store), executor_(executor) {}
+  ~CheckpointLoader() { shared_->alive = false; }
+
+  // Requires a store. Calls `done` on this thread, unless the loader is destroyed first.
+  void Load(std::function<void(LoadedCheckpoint&)> done);
+  bool busy() const { return shared_->loads != 0; }
+  uint64_t loaded_keys() const { return shared_->loaded_keys.load(std::memory_order_relaxed); }
+  uint64_t keys_to_load() const { return shared_->keys_to_load.load(std::memory_order_relaxed); }
+
+ private:
+  // Jobs on the executor may outlive the loader.
+  struct Shared {
+    std::atomic<uint64_t> loaded_keys = 0;
+    std::atomic<uint64_t> keys_to_load = 0;
+    bool alive = true;  // Only the partition's thread uses it, and the next.
+    int loads = 0;
+  };
+
+  static LoadedCheckpoint Read(storage::CheckpointStore& store, storage::PartitionId id,
+                               const storage::AccessClock& now, Shared& shared);
+
+  const PartitionState& state_;
+  storage::CheckpointStore* const store_;
+  Executor& executor_;
+  const std::shared_ptr<Shared> shared_ = std::make_shared<Shared>();
+};
+
+}  // namespace server

@@ -1,0 +1,167 @@
+#include "server/partition/replica/checkpoint_saver.h"
+
+#include <algorithm>
+#include <cassert>
+#include <chrono>
+
+#include "server/partition/execution/partition.h"
+
+namespace server {
+namespace {
+
+// The limit keeps the worker busy and bounds memory.
+constexpr int kSlicesInFlightMax = 4;
+
+}  // namespace
+
+struct CheckpointSaver::Running {
+  std::unique_ptr<storage::Capture>
+      capture;  // Owner's thread only; null once the keyspace is gone.
+  std::unique_ptr<storage::CheckpointWriter> writer;  // The worker owns it during a step.
+  storage::CheckpointInfo info;
+  storage::Status
+      status;  // First failure; written by the worker's steps, which run one after another.
+  uint64_t bytes = 0;
+  uint64_t rows = 0;  // Counts changed and deleted keys.
+  int slices_in_flight = 0;
+  bool full = false;
+  bool finishing = false;
+  bool aborted = false;
+  std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
+};
+
+CheckpointSaver::CheckpointSaver(Partition& partition, storage::CheckpointStore& store,
+                                 Executor& executor)
+    : partition_(partition), state_(partition.state()), store_(store), executor_(executor) {}
+
+CheckpointSaver::~CheckpointSaver() { Abort(); }
+
+bool CheckpointSaver::Start() {
+  if (running_ != nullptr || !state_.started()) return false;
+  const raft::Index index = state_.executed();
+  const std::optional<raft::Term> term = state_.TermAt(index);
+  if (!term || index == 0) return false;
+
+  running_ = std::make_shared<Running>();
+  running_->info.snapshot.last = {*term, index};
+  running_->info.snapshot.configuration = state_.core().ConfigurationAt(index);
+  running_->info.hash_seed = state_.keyspace().hash_seed();
+  running_->info.keys = state_.keyspace().size();
+  running_->info.master_position = state_.keyspace().master_position();
+  running_->full = full_next_ || damaged_;
+  running_->capture = storage::Capture::Begin(state_.keyspace(), running_->full);
+
+  executor_.Run(
+      [run = running_, &store = store_, id = state_.id()] {
+        using Kind = storage::CheckpointStore::Kind;
+        auto writer = store.NewWriter(id, run->full ? Kind::kFull : Kind::kIncremental);
+        if (writer) {
+          run->writer = std::move(*writer);
+        } else {
+          run->status = tl::unexpected(writer.error());
+        }
+      },
+      [] {});
+  return true;
+}
+
+CheckpointSaver::Progress CheckpointSaver::progress() const {
+  if (running_ == nullptr) return {};
+  return {.keys = std::min(running_->rows, running_->info.keys), .total = running_->info.keys};
+}
+
+void CheckpointSaver::WriteSlice(storage::CaptureSlice slice) {
+  running_->rows += slice.rows();
+  ++running_->slices_in_flight;
+  auto shared = std::make_shared<storage::CaptureSlice>(std::move(slice));
+  executor_.Run(
+      [run = running_, shared] {
+        if (run->status) run->status = shared->WriteTo(*run->writer);
+      },
+      [run = running_, shared] {
+        run->bytes += shared->bytes();
+        --run->slices_in_flight;
+      });
+}
+
+bool CheckpointSaver::Advance(size_t bytes_max) {
+  if (running_ == nullptr || running_->finishing) return false;
+  if (!running_->capture->done()) {
+    if (running_->slices_in_flight >= kSlicesInFlightMax) return false;
+    storage::CaptureSlice slice = running_->capture->Next(bytes_max);
+    if (slice.rows() > 0) WriteSlice(std::move(slice));
+    return true;
+  }
+  // Wait for the captured entry to commit: until then another leader may replace it.
+  const raft::Position captured = running_->info.snapshot.last;
+  if (partition_.commit() < captured.index) return false;
+  const std::optional<raft::Term> term = state_.TermAt(captured.index);
+  if (term && *term != captured.term) {
+    Abort();  // Another leader replaced the entry. Only this checkpoint is affected.
+    return false;
+  }
+  FinishAndIngest();
+  return false;
+}
+
+void CheckpointSaver::FinishAndIngest() {
+  running_->finishing = true;
+  executor_.Run(
+      [run = running_] {
+        if (run->status) run->status = run->writer->Finish(run->info);
+        if (run->status) run->status = run->writer->Ingest();
+        run->writer.reset();
+      },
+      [this, run = running_] {
+        if (run->aborted) return;  // `this` may be gone.
+        Result result;
+        if (!run->status) {
+          // An incremental checkpoint reads its base, so its retry would fail too.
+          if (run->status.error().code == storage::Code::kCorrupt) MarkDamaged();
+          result.outcome = Outcome::kFailed;
+          result.error = run->status.error().what;
+        }
+        result.last = run->info.snapshot.last;
+        result.keys = run->info.keys;
+        result.bytes = run->bytes;
+        result.duration_ms =
+            static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(
+                                      std::chrono::steady_clock::now() - run->started)
+                                      .count());
+        End(std::move(result));
+      });
+}
+
+void CheckpointSaver::End(Result result) {
+  if (result.outcome == Outcome::kDone) {
+    running_->capture->Succeed();
+    newest_ = result.last;
+    if (running_->full) full_next_ = damaged_ = false;
+  }
+  running_.reset();
+  result_ = std::move(result);
+}
+
+void CheckpointSaver::Abort() {
+  if (running()) Discard("the state it was taken of was replaced");
+}
+
+void CheckpointSaver::AbortUncommitted() {
+  if (running() && partition_.commit() < running_->info.snapshot.last.index)
+    Discard("no majority has confirmed this node's latest writes");
+}
+
+void CheckpointSaver::Discard(std::string reason) {
+  running_->aborted = true;
+  running_->capture.reset();
+  // Delete the writer's files on the worker, after the steps that may still use them.
+  executor_.Run([run = running_] { run->writer.reset(); }, [] {});
+  running_.reset();
+  result_ = Result{.outcome = Outcome::kAborted, .error = std::move(reason), .last = {}};
+}
+
+std::optional<CheckpointSaver::Result> CheckpointSaver::TakeResult() {
+  return std::exchange(result_, std::nullopt);
+}
+
+}  // namespace server

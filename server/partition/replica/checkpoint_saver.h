@@ -1,0 +1,88 @@
+// Takes one partition's checkpoint: captures its keyspace in slices between commands, has a worker
+// write and ingest them, and releases the log below it (docs/internals/storage.md). Runs on the
+// partition's thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "raft/core/types.h"
+#include "server/partition/replica/executor.h"
+#include "storage/checkpoint/capture.h"
+#include "storage/checkpoint/checkpoint_store.h"
+
+namespace server {
+
+class Partition;
+class PartitionState;
+
+class CheckpointSaver {
+ public:
+  CheckpointSaver(Partition& partition, storage::CheckpointStore& store, Executor& executor);
+  ~CheckpointSaver();
+
+  // Starts a checkpoint unless one is running. The partition must be sealed.
+  bool Start();
+  bool running() const { return running_ != nullptr; }
+  struct Progress {
+    uint64_t keys = 0;   // Keys captured so far.
+    uint64_t total = 0;  // All keys at the start. Unchanged keys are not captured.
+  };
+  Progress progress() const;
+
+  // Captures about `bytes_max` more bytes. Returns true if it should be called again soon.
+  bool Advance(size_t bytes_max);
+
+  // Discards the running checkpoint, because a truncation or snapshot has replaced its state.
+  void Abort();
+  // Discards the running checkpoint if it waits for an entry to commit.
+  void AbortUncommitted();
+
+  enum class Outcome {
+    kDone,
+    kFailed,   // The disk returned an error.
+    kAborted,  // Its state was replaced or did not commit, which says nothing about the disk.
+  };
+  struct Result {
+    Outcome outcome = Outcome::kDone;
+    std::string error;    // Empty for kDone.
+    raft::Position last;  // The last entry that the checkpoint includes.
+    uint64_t keys = 0;
+    uint64_t bytes = 0;
+    uint64_t duration_ms = 0;
+  };
+  // The outcome of a checkpoint that ended since the last call.
+  std::optional<Result> TakeResult();
+
+  // Returns the log position of the newest checkpoint.
+  raft::Position newest() const { return newest_; }
+  void set_newest(raft::Position newest) { newest_ = newest; }
+  // A full checkpoint is needed when the one on disk is not the base of this keyspace's changes.
+  void set_full_next(bool full) { full_next_ = full; }
+  // The checkpoint on disk cannot be read. The mark stays until a full one has replaced it.
+  void MarkDamaged() { damaged_ = true; }
+  bool damaged() const { return damaged_; }
+
+ private:
+  struct Running;
+
+  void WriteSlice(storage::CaptureSlice slice);
+  void FinishAndIngest();
+  void End(Result result);
+  void Discard(std::string reason);
+
+  Partition& partition_;
+  PartitionState& state_;
+  storage::CheckpointStore& store_;
+  Executor& executor_;
+  std::shared_ptr<Running> running_;  // Shared with the worker during a step.
+  std::optional<Result> result_;
+  raft::Position newest_;
+  bool full_next_ = false;
+  bool damaged_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,124 @@
+#include "server/partition/replica/checkpoint_schedule.h"
+
+#include <algorithm>
+
+namespace server {
+namespace {
+
+// Redis's CONFIG_BGSAVE_RETRY_DELAY. After a failure, writes are refused until a retry succeeds.
+constexpr uint64_t kRetryFailedMs = 5000;
+// Longer than an election, after which a deposed leader learns the fate of its entries.
+constexpr uint64_t kUndecidedMsMax = 5000;
+
+}  // namespace
+
+CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
+                                       CheckpointSaver* saver, LogRetention& retention,
+                                       Snapshots& snapshots, const ReplicaRecovery& recovery,
+                                       GroupMembership& membership, NodeLimits* limits,
+                                       uint64_t checkpoint_log_bytes)
+    : status_(status),
+      partition_(partition),
+      saver_(saver),
+      retention_(retention),
+      snapshots_(snapshots),
+      recovery_(recovery),
+      membership_(membership),
+      ticket_(limits == nullptr ? nullptr : &limits->checkpoints),
+      checkpoint_log_bytes_(checkpoint_log_bytes) {}
+
+void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
+  checkpoint_log_bytes_ = live.checkpoint_log_bytes;
+  segment_bytes_max_ = live.segment_bytes_max;
+}
+
+void CheckpointSchedule::Tick() {
+  if (!saver_) return;
+  if (const auto result = saver_->TakeResult()) OnEnded(*result);
+  // Without a majority, a deposed leader's checkpoint would wait forever for its last entry to
+  // commit, and with it SAVE or a shutdown.
+  const bool undecided = !state_.IsLeader() && state_.executed() > partition_.commit();
+  if (failed_ || concluding_ || undecided) ticket_.Return();
+  if (!undecided || concluding_) decided_ms_ = state_.monotonic_ms();
+  if (state_.monotonic_ms() - decided_ms_ > kUndecidedMsMax) return saver_->AbortUncommitted();
+  if (failed_) {
+    if (state_.monotonic_ms() >= retry_at_ms_ && !running()) Start();
+    return;
+  }
+  if (concluding_) return ContinueConcluding();
+  // The checkpoint removes the last traces of a re-created replica's old group.
+  if (!running() && membership_.recreating() && state_.serving()) Start();
+  if (!running() && snapshots_.TakeCheckpointWanted()) Start();
+  if (!running()) StartIfLogIsLong();
+}
+
+bool CheckpointSchedule::LogIsLong() {
+  if (checkpoint_log_bytes_ != 0 && retention_.has_log()) {
+    if (log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) return true;
+    const raft::Index saved = std::min(newest().index, state_.executed());
+    if (state_.executed() - saved > retention_.entries_max()) return true;
+  }
+  return !retention_.FreeSegments(segment_bytes_max_);
+}
+
+// Under an even load, the logs of all partitions become too long at the same time.
+void CheckpointSchedule::StartIfLogIsLong() {
+  if (state_.monotonic_ms() < postponed_until_ms_ || !LogIsLong()) return ticket_.Return();
+  if (ticket_.Admit() && !Start()) ticket_.Return();
+}
+
+bool CheckpointSchedule::CanStart() const {
+  return saver_ && state_.started() && !suspended_ && !snapshots_.receiving() &&
+         !recovery_.rebuilding() && !state_.replica().rebuilding();
+}
+
+bool CheckpointSchedule::Start() {
+  if (!CanStart()) return false;
+  status_.set_quiet(false);
+  partition_.Seal();
+  const bool nothing_new = state_.executed() <= saver_->newest().index;
+  // After a failure, even a checkpoint without changes shows whether the disk has recovered.
+  const bool repairs = saver_->damaged() && state_.executed() == saver_->newest().index;
+  if (nothing_new && retention_.has_log() && !failed_ && !repairs) return false;
+  began_ms_ = state_.monotonic_ms();
+  return saver_->Start();
+}
+
+void CheckpointSchedule::OnEnded(const CheckpointSaver::Result& result) {
+  ticket_.Return();
+  if (result.outcome == CheckpointSaver::Outcome::kFailed) {
+    failed_ = true;
+    // The retry may fail too, so pause for as long as this attempt took. A longer pause would
+    // refuse writes long after the disk has recovered.
+    const uint64_t now_ms = state_.monotonic_ms();
+    retry_at_ms_ = now_ms + std::max(kRetryFailedMs, now_ms - began_ms_);
+  }
+  if (result.outcome == CheckpointSaver::Outcome::kDone) {
+    failed_ = false;
+    retention_.ReleaseLog();
+    membership_.OnCheckpointDone();
+  }
+  if (on_ended) on_ended(status_.host(), result);
+}
+
+void CheckpointSchedule::Conclude() {
+  concluding_ = true;
+  status_.set_quiet(false);
+}
+
+// Applies the whole log and saves the result in a checkpoint.
+void CheckpointSchedule::ContinueConcluding() {
+  if (recovery_.rebuilding() || snapshots_.loading()) return;
+  snapshots_.StopReceiving();  // No leader will send the remaining chunks.
+  state_.replica().CommitAll();
+  const raft::Position last = state_.core().last();
+  if (state_.executed() != last.index || running()) return;
+  if (last.index != 0 && saver_->newest() != last) {
+    Start();
+    return;
+  }
+  concluding_ = false;
+  status_.owner().OnConcluded(status_.host(), last);
+}
+
+}  // namespace server

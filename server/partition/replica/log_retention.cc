@@ -1,0 +1,164 @@
+#include "server/partition/replica/log_retention.h"
+
+#include <algorithm>
+
+namespace server {
+
+void LogHolds::Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms) {
+  const auto held = std::find_if(holds_.begin(), holds_.end(),
+                                 [&](const Hold& hold) { return hold.follower == follower; });
+  if (held == holds_.end()) return holds_.push_back({follower, index, now_ms});
+  // Keep the old index: the follower may still be loading the previous snapshot and continue from
+  // it.
+  held->progress_ms = now_ms;
+}
+
+void LogHolds::Update(const raft::Core& core, raft::NodeId sending, uint64_t now_ms) {
+  if (core.role() != raft::Role::kLeader) return Clear();
+  std::erase_if(holds_, [&](Hold& hold) {
+    const auto& followers = core.followers();
+    const auto follower =
+        std::find_if(followers.begin(), followers.end(),
+                     [&](const raft::Progress& one) { return one.id == hold.follower; });
+    if (follower == followers.end() || follower->match >= hold.goal) return true;
+    if (follower->match > hold.index || sending == hold.follower) hold.progress_ms = now_ms;
+    hold.index = std::max(hold.index, follower->match);
+    hold.goal = core.commit();
+    return now_ms - hold.progress_ms > kIdleTimeoutMs;
+  });
+}
+
+std::optional<raft::Index> LogHolds::lowest() const {
+  std::optional<raft::Index> lowest;
+  for (const Hold& hold : holds_) lowest = std::min(lowest.value_or(hold.index), hold.index);
+  return lowest;
+}
+
+void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held,
+                     uint64_t monotonic_ms) {
+  using Use = LogBudget::Use;
+  const raft::Core& core = replica.core();
+  const raft::Log& log = core.log();
+  Needs needs = NeedsOfFollowers(core);
+  needs.follower = std::min(needs.follower, held.value_or(raft::kIndexMax));
+  if (logged_ || core.role() == raft::Role::kLeader) {
+    replica.TrimWindow(std::min(needs.follower, needs.reserve));
+  } else if (!replica.rebuilding()) {  // A rebuild applies the entries in memory again.
+    ReleaseOld(replica, monotonic_ms);
+  }
+  overdrawn_ = false;
+  if (log.window_bytes() == 0) return account_.Set(Use::kUnfinished, 0);
+
+  replica.TrimWindow(needs.follower, account_.Allowance(Use::kReserve));
+  replica.TrimWindow(raft::kIndexMax, account_.Allowance(Use::kFollower));
+  Use use = log.window_start() < needs.follower ? Use::kReserve : Use::kFollower;
+  if (log.window_start() >= std::min({replica.executed(), core.commit(), log.stored()})) {
+    use = Use::kUnfinished;
+    overdrawn_ = log.window_bytes() > account_.Allowance(use);
+  }
+  account_.Set(use, log.window_bytes());
+}
+
+LogWindow::Needs LogWindow::NeedsOfFollowers(const raft::Core& core) const {
+  Needs needs;
+  if (core.role() != raft::Role::kLeader) return needs;
+  for (const raft::Progress& follower : core.followers()) {
+    // A follower that is behind the window is served from disk or by a snapshot.
+    if (follower.next <= core.log().window_start()) continue;
+    if (core.IsActive(follower.id)) {
+      needs.follower = std::min(needs.follower, follower.match);
+    } else if (!logged_) {
+      needs.reserve = std::min(needs.reserve, follower.match);
+    }
+  }
+  return needs;
+}
+
+// A follower without a log may become leader, and must then send a snapshot to each member that
+// lacks a released entry. Members are rarely more than a moment or a few entries behind.
+void LogWindow::ReleaseOld(raft::Replica& replica, uint64_t monotonic_ms) {
+  constexpr uint64_t kKeptMs = 2000;
+  constexpr size_t kTailBytes = 64 << 10;
+  if (monotonic_ms - sampled_ms_ < kKeptMs) return;
+  replica.TrimWindow(sampled_, kTailBytes);
+  sampled_ms_ = monotonic_ms;
+  sampled_ = replica.core().commit();
+}
+
+LogRetention::LogRetention(HostStatus& status, Partition& partition,
+                           const HostEnvironment& environment, const CheckpointSaver* saver,
+                           const GroupMembership& membership, const HostOptions& options)
+    : status_(status),
+      partition_(partition),
+      log_(environment.log),
+      saver_(saver),
+      membership_(membership),
+      kept_log_bytes_(options.kept_log_bytes),
+      held_log_bytes_max_(options.held_log_bytes_max),
+      window_(environment.limits == nullptr ? nullptr : &environment.limits->log, has_log()) {}
+
+// The newest checkpoint may be ahead of the keyspace, if it is a received snapshot and the replica
+// caught up from the log instead.
+raft::Index LogRetention::ReleasableUpTo() const {
+  return std::min(saver_->newest().index, state_.executed());
+}
+
+void LogRetention::ReleaseLog() {
+  if (log_ == nullptr) return;
+  // Keep a tail for followers and Redis replicas that are slightly behind.
+  raft::Index index = ReleasableUpTo();
+  if (!membership_.alone() || partition_.feed().active()) {
+    const raft::Index tail = log_->IndexBefore(state_.id(), index, kept_log_bytes_);
+    index -= std::min(index - tail, entries_max());
+  }
+  const raft::Index held = log_holds_.lowest().value_or(index);
+  log_->Release(state_.id(), std::min(index, held));
+  held_log_bytes_ = held < index ? log_->bytes_since(state_.id()) : 0;
+}
+
+// Partitions share log segments, so one that rarely writes, such as the control group, would pin
+// all newer segments. It therefore takes a checkpoint and keeps no tail.
+bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
+  if (log_ == nullptr || segment_bytes_max == 0) return true;
+  const storage::PartitionId id = state_.id();
+  const raft::Index checkpoint = saver_->newest().index;
+  if (log_->SegmentBytesAbove(id, checkpoint) > segment_bytes_max) return false;
+  const raft::Index needless = std::min(ReleasableUpTo(), log_holds_.lowest().value_or(checkpoint));
+  const bool keeps_old = log_->SegmentBytesAbove(id, 0) > segment_bytes_max;
+  if (keeps_old && log_->FirstIndex(id) <= needless) log_->Release(id, needless);
+  return true;
+}
+
+// The transfer may use a newer checkpoint. The hold then keeps slightly more than needed.
+void LogRetention::HoldLogFor(raft::NodeId follower, raft::Index index) {
+  log_holds_.Begin(follower, index, state_.monotonic_ms());
+}
+
+void LogRetention::TrimWindow() {
+  raft::Replica& replica = state_.replica();
+  if (has_log()) return window_.Trim(replica, std::nullopt, state_.monotonic_ms());
+  window_.Trim(replica, log_holds_.lowest(), state_.monotonic_ms());
+  // A hold that has lost an entry is useless, and its memory may let another transfer succeed.
+  if (log_holds_.DropBelow(replica.core().log().window_start()))
+    status_.Report(
+        "keeps no more log for a follower that is far behind: wal-memory-size is used up");
+}
+
+void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
+  constexpr uint64_t kEveryMs = 1000;
+  if (log_holds_.empty() || monotonic_ms - holds_watched_ms_ < kEveryMs) return;
+  holds_watched_ms_ = monotonic_ms;
+  log_holds_.Update(state_.core(), sending, monotonic_ms);
+  if (has_log() && !log_holds_.empty() && !MayHoldLog()) {
+    status_.Report("keeps no more log for a follower that is far behind");
+    log_holds_.Clear();
+  }
+  if (log_holds_.empty()) ReleaseLog();
+}
+
+bool LogRetention::MayHoldLog() const {
+  const uint64_t bytes = log_->SegmentBytesAbove(state_.id(), *log_holds_.lowest());
+  return bytes <= held_log_bytes_max_ && !status_.owner().DiskIsShort();
+}
+
+}  // namespace server

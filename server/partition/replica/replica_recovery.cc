@@ -1,0 +1,121 @@
+#include "server/partition/replica/replica_recovery.h"
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace server {
+
+ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition, storage::SharedLog* log,
+                                 PartitionLog* partition_log, CheckpointSaver* saver,
+                                 CheckpointLoader& loader, Snapshots& snapshots,
+                                 const HostOptions& options)
+    : status_(status),
+      partition_(partition),
+      log_(log),
+      partition_log_(partition_log),
+      saver_(saver),
+      loader_(loader),
+      snapshots_(snapshots),
+      initial_(options.initial),
+      recreated_(options.recreated),
+      recovered_(options.recovered) {}
+
+void ReplicaRecovery::Load(const Start& start) {
+  if (saver_ == nullptr) return Restore({.last = {}, .configuration = initial_}, start);
+  loader_.Load([this, start](LoadedCheckpoint& loaded) {
+    // Starting without the checkpoint would lose acknowledged writes.
+    if (!loaded.error.empty()) return status_.Lose("cannot load its checkpoint: " + loaded.error);
+    if (loaded.keyspace) partition_.ReplaceKeyspace(std::move(loaded.keyspace));
+    if (loaded.snapshot.last.index == 0 || recreated_) loaded.snapshot.configuration = initial_;
+    saver_->set_newest(loaded.snapshot.last);
+    Restore(loaded.snapshot, start);
+  });
+}
+
+void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& start) {
+  if (recreated_ && recovered_.corrupt) {
+    // Discard the corrupt log and continue from the checkpoint.
+    recovered_ = {};
+    if (log_ != nullptr) log_->Reset(state_.id(), snapshot.last, {});
+  }
+  if (recreated_ && partition_log_ != nullptr) {
+    partition_log_->IgnoreConfigurationsTo(recovered_.last.index);
+  }
+  raft::Replica::Restored restored;
+  restored.hard_state = recovered_.hard_state;
+  restored.snapshot = snapshot;
+  restored.last = recovered_.last;
+  restored.executed = snapshot.last.index;
+  if (restored.hard_state.term < snapshot.last.term) {
+    // A replica stores a term before it votes in it. A group member without a stored term has
+    // therefore lost its votes.
+    const bool sole = snapshot.configuration.voters.size() == 1;
+    if (!sole && restored.hard_state.term == 0) {
+      return status_.Lose("has a checkpoint, and its log is gone");
+    }
+    // Otherwise the term was still being written along with its first entries, or no log is kept.
+    restored.hard_state = {.term = snapshot.last.term};
+  }
+  if (!LogContinues(snapshot.last)) {
+    // The log ends below its checkpoint or conflicts with it. Either the process stopped between
+    // ingesting a snapshot and resetting the log, or no log is kept.
+    restored.last = snapshot.last;
+    if (log_ != nullptr && recovered_.last != snapshot.last) {
+      log_->Reset(state_.id(), snapshot.last);
+    }
+  } else if (recovered_.start.index > snapshot.last.index) {
+    return status_.Lose("has a gap between its checkpoint at " +
+                        std::to_string(snapshot.last.index) + " and its log from " +
+                        std::to_string(recovered_.start.index + 1));
+  }
+  // The snapshot's term may have reached the disk before the hard state that adopted it. No vote of
+  // ours can have left in a term that was not stored.
+  if (restored.hard_state.term < restored.last.term) {
+    restored.hard_state = {.term = restored.last.term, .voted_for = raft::kNobody};
+  }
+  start(restored);
+}
+
+// Whether the log continues from this checkpoint. True if there is no checkpoint.
+bool ReplicaRecovery::LogContinues(const raft::Position& checkpoint) const {
+  if (checkpoint.index == 0) return true;
+  if (log_ == nullptr || recovered_.last.index <= checkpoint.index) return false;
+  const std::optional<raft::Term> term = log_->TermAt(state_.id(), checkpoint.index);
+  return !term || *term == checkpoint.term;
+}
+
+void ReplicaRecovery::Rebuild() {
+  if (std::exchange(rebuilding_, true)) {
+    rebuild_again_ = true;
+    return;
+  }
+  if (state_.replica().rebuilding()) snapshots_.UnloadIfLimited();
+  loader_.Load([this](LoadedCheckpoint& loaded) {
+    rebuilding_ = false;
+    if (std::exchange(rebuild_again_, false)) return Rebuild();
+    if (!loaded.error.empty()) {
+      return status_.Lose("cannot load its checkpoint: " + loaded.error);
+    }
+    if (!state_.replica().rebuilding()) return;  // A snapshot was installed meanwhile.
+    if (!loaded.keyspace) {
+      loaded.keyspace = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
+    }
+    // The loaded checkpoint may be a received snapshot that is not installed yet.
+    if (loaded.snapshot.last.index > state_.core().commit()) {
+      snapshots_.Install(std::move(loaded.keyspace), loaded.snapshot);
+    } else {
+      partition_.ReplaceKeyspace(std::move(loaded.keyspace));
+      state_.replica().Rebuilt(loaded.snapshot.last.index);
+    }
+    status_.RequestFlush();
+  });
+}
+
+bool ReplicaRecovery::CheckLogReadable() {
+  if (partition_log_ == nullptr || partition_log_->unreadable() == nullptr) return true;
+  status_.Lose("cannot read its log: " + *partition_log_->unreadable());
+  return false;
+}
+
+}  // namespace server

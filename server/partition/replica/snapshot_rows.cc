@@ -1,0 +1,94 @@
+#include "server/partition/replica/snapshot_rows.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "base/little_endian.h"
+#include "storage/keyspace/database_numbers.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kRowHeaderBytes = 8 + 1 + 4 + 4;
+constexpr uint8_t kWideTag = 255;
+
+void AppendHeader(const storage::CheckpointRow& row, std::string& out) {
+  assert(row.value.size() <= storage::kCheckpointValueBytesMax);  // The store refuses larger ones.
+  base::PutInteger(row.hash, out);
+  const int number = storage::StoredNumberOf(row.database);
+  const bool wide = number > storage::kLowDatabases;
+  base::PutInteger(wide ? kWideTag : static_cast<uint8_t>(number), out);
+  base::PutInteger(static_cast<uint32_t>(row.key.size()), out);
+  base::PutInteger(static_cast<uint32_t>(row.value.size()), out);
+  if (wide) base::PutInteger(static_cast<uint16_t>(number), out);
+}
+
+bool IsWide(std::string_view row) { return base::GetInteger<uint8_t>(row.data() + 8) == kWideTag; }
+size_t KeyOffset(std::string_view row) { return kRowHeaderBytes + (IsWide(row) ? 2 : 0); }
+
+void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
+  const size_t bytes = std::min(from.size(), bytes_max - std::min(out.size(), bytes_max));
+  out.append(from.substr(0, bytes));
+  from.remove_prefix(bytes);
+}
+
+// Returns the size of the header until that is complete, then the size of the whole row.
+size_t BytesWanted(std::string_view row) {
+  if (row.size() < kRowHeaderBytes) return kRowHeaderBytes;
+  return KeyOffset(row) + size_t{base::GetInteger<uint32_t>(row.data() + 9)} +
+         base::GetInteger<uint32_t>(row.data() + 13);
+}
+
+storage::CheckpointRow RowOf(std::string_view whole) {
+  const size_t key_size = base::GetInteger<uint32_t>(whole.data() + 9);
+  const int number = IsWide(whole) ? base::GetInteger<uint16_t>(whole.data() + kRowHeaderBytes)
+                                   : base::GetInteger<uint8_t>(whole.data() + 8);
+  return {.hash = base::GetInteger<uint64_t>(whole.data()),
+          .database = storage::DatabaseStoredAs(number),
+          .key = whole.substr(KeyOffset(whole), key_size),
+          .value = whole.substr(KeyOffset(whole) + key_size)};
+}
+
+}  // namespace
+
+storage::Status SnapshotRowCutter::Fill(std::string& out, size_t bytes_max) {
+  while (out.size() < bytes_max && !done_) {
+    if (key_.empty() && value_.empty()) {
+      const auto row = reader_.Next();
+      if (!row) return tl::unexpected(row.error());
+      done_ = !*row;
+      if (done_) break;
+      AppendHeader(**row, out);
+      key_ = (*row)->key;
+      value_ = (*row)->value;
+      largest_value_ = std::max(largest_value_, value_.size());
+    }
+    MoveSome(key_, out, bytes_max);
+    MoveSome(value_, out, bytes_max);
+  }
+  return {};
+}
+
+storage::Status SnapshotRowJoiner::Add(std::string_view bytes, const Put& put) {
+  while (!bytes.empty()) {
+    // Most rows arrive complete and need no copy.
+    const size_t wanted = BytesWanted(begun_.empty() ? bytes : begun_);
+    if (begun_.empty() && wanted <= bytes.size()) {
+      if (auto status = put(RowOf(bytes.substr(0, wanted))); !status) return status;
+      bytes.remove_prefix(wanted);
+      continue;
+    }
+    const size_t taken = std::min(bytes.size(), wanted - begun_.size());
+    begun_.append(bytes.substr(0, taken));
+    bytes.remove_prefix(taken);
+    if (begun_.size() < kRowHeaderBytes || begun_.size() < BytesWanted(begun_)) continue;
+    auto status = put(RowOf(begun_));
+    begun_.clear();
+    begun_.shrink_to_fit();
+    if (!status) return status;
+  }
+  return {};
+}
+
+}  // namespace server

@@ -1,0 +1,209 @@
+#include "server/partition/replica/snapshot_transfer.h"
+
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "server/partition/replica/snapshot_rows.h"
+#include "storage/checkpoint/counted_reader.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kChunksInFlight = 8;
+// The follower writes a value in one step once it is complete, and acknowledges no chunk meanwhile.
+constexpr uint64_t kValueBytesPerMs = 8 << 10;
+
+}  // namespace
+
+struct SnapshotSender::Reading {
+  // The owner's thread only.
+  SnapshotSender* sender = nullptr;  // Null once it has ended or is gone.
+  uint64_t value_ms = 0;             // The follower's time to write the largest value so far.
+  // The executor owns these during a read.
+  std::unique_ptr<storage::CheckpointReader> reader;
+  std::optional<SnapshotRowCutter> rows;
+  std::string bytes;
+  storage::Status status;
+};
+
+SnapshotSender::SnapshotSender(const Options& options, storage::CheckpointStore& store,
+                               Executor& executor, Send send, Pace pace, Ended ended)
+    : options_(options),
+      store_(store),
+      executor_(executor),
+      send_(std::move(send)),
+      pace_(std::move(pace)),
+      ended_(std::move(ended)),
+      reading_(std::make_shared<Reading>()) {
+  reading_->sender = this;
+  ReadOn();
+}
+
+SnapshotSender::~SnapshotSender() { reading_->sender = nullptr; }
+
+void SnapshotSender::ReadOn() {
+  if (read_under_way_ || all_sent_ || next_sequence_ >= acknowledged_ + kChunksInFlight) return;
+  read_under_way_ = true;
+  executor_.Run(
+      [reading = reading_, &store = store_, options = options_] {
+        if (!reading->reader) {
+          auto reader = storage::NewCountedReader(store, options.partition);
+          if (!reader) {
+            reading->status = tl::unexpected(reader.error());
+            return;
+          }
+          reading->reader = std::move(*reader);
+          reading->rows.emplace(*reading->reader);
+        }
+        reading->status = reading->rows->Fill(reading->bytes, options.chunk_bytes);
+      },
+      [reading = reading_] {
+        if (reading->sender != nullptr) reading->sender->OnRead();
+      });
+}
+
+void SnapshotSender::OnRead() {
+  if (reading_->status) return SendRead();
+  read_error_ = reading_->status.error();
+  End(false);
+}
+
+// Reading pauses until this chunk is sent.
+void SnapshotSender::SendRead() {
+  paced_ = pace_ && !pace_(reading_->bytes.size());
+  if (paced_) return;
+  read_under_way_ = false;
+  raft::SnapshotChunk chunk;
+  chunk.term = options_.term;
+  chunk.transfer = options_.transfer;
+  chunk.info = reading_->reader->info().snapshot;
+  chunk.hash_seed = reading_->reader->info().hash_seed;
+  chunk.sequence = next_sequence_++;
+  chunk.bytes = std::make_shared<const std::string>(std::exchange(reading_->bytes, {}));
+  chunk.done = all_sent_ = reading_->rows->done();
+  reading_->value_ms = reading_->rows->largest_value() / kValueBytesPerMs;
+  send_(options_.follower, std::move(chunk));
+  ReadOn();
+}
+
+void SnapshotSender::OnReply(const raft::SnapshotReply& reply) {
+  if (reply.term != options_.term || reply.transfer != options_.transfer) return;
+  if (!reply.accepted) return End(false);
+  if (reply.sequence <= acknowledged_) return;
+  acknowledged_ = reply.sequence;
+  last_progress_ms_ = now_ms_;
+  if (all_sent_ && acknowledged_ >= next_sequence_) return End(true);
+  ReadOn();
+}
+
+void SnapshotSender::OnLinkBroken() { End(false); }
+
+void SnapshotSender::Tick(uint64_t monotonic_ms) {
+  now_ms_ = monotonic_ms;
+  const bool follower_is_asked = acknowledged_ < next_sequence_;
+  if (paced_ || !follower_is_asked) last_progress_ms_ = monotonic_ms;
+  if (paced_) SendRead();
+  if (last_progress_ms_ == 0) last_progress_ms_ = monotonic_ms;
+  if (monotonic_ms - last_progress_ms_ > options_.idle_timeout_ms + reading_->value_ms) End(false);
+}
+
+void SnapshotSender::End(bool ok) {
+  if (std::exchange(ended_called_, true)) return;
+  reading_->sender = nullptr;
+  paced_ = false;
+  ended_(ok);
+}
+
+struct SnapshotReceiver::Writing {
+  SnapshotReceiver* receiver = nullptr;  // Null once it is gone. The owner's thread only.
+  bool failed = false;                   // The owner's thread only.
+  // The executor owns these.
+  std::unique_ptr<storage::CheckpointWriter> writer;
+  SnapshotRowJoiner rows;
+  storage::Status status;
+  uint64_t keys = 0;
+
+  void Open(storage::CheckpointStore& store, storage::PartitionId partition) {
+    auto opened = store.NewWriter(partition, storage::CheckpointStore::Kind::kFull);
+    if (opened) {
+      writer = std::move(*opened);
+    } else {
+      status = tl::unexpected(opened.error());
+    }
+  }
+
+  void Write(std::string_view bytes) {
+    if (!status) return;
+    status = rows.Add(bytes, [this](const storage::CheckpointRow& row) {
+      if (row.database != storage::kLedgerDatabase) ++keys;
+      return writer->Put(row);
+    });
+  }
+
+  void Finish(const raft::SnapshotInfo& snapshot, uint64_t hash_seed) {
+    if (status && !rows.whole()) {
+      status = tl::unexpected(
+          storage::Error{storage::Code::kCorrupt, "a snapshot ends in the middle of a row"});
+    }
+    if (status) {
+      status = writer->Finish({.snapshot = snapshot, .hash_seed = hash_seed, .keys = keys});
+    }
+    if (status) status = writer->Ingest();
+  }
+};
+
+SnapshotReceiver::SnapshotReceiver(storage::PartitionId partition, storage::CheckpointStore& store,
+                                   Executor& executor, const raft::SnapshotChunk& first,
+                                   Reply reply, Ingested ingested)
+    : executor_(executor),
+      term_(first.term),
+      transfer_(first.transfer),
+      info_(first.info),
+      reply_(std::move(reply)),
+      ingested_(std::move(ingested)),
+      writing_(std::make_shared<Writing>()) {
+  writing_->receiver = this;
+  executor_.Run([writing = writing_, &store, partition] { writing->Open(store, partition); },
+                [] {});
+}
+
+SnapshotReceiver::~SnapshotReceiver() {
+  writing_->receiver = nullptr;
+  // Delete an unfinished transfer's files on the executor, after the steps that may still use them.
+  executor_.Run([writing = writing_] { writing->writer.reset(); }, [] {});
+}
+
+bool SnapshotReceiver::Continues(const raft::SnapshotChunk& chunk) const {
+  return chunk.term == term_ && chunk.transfer == transfer_;
+}
+
+// Chunks from a broken link may be read after chunks from its successor.
+bool SnapshotReceiver::Replaces(const raft::SnapshotChunk& chunk) const {
+  return chunk.term == term_ && chunk.transfer < transfer_;
+}
+
+bool SnapshotReceiver::failed() const { return writing_->failed; }
+
+void SnapshotReceiver::OnChunk(const raft::SnapshotChunk& chunk) {
+  // Answer a duplicate again, since the reply may have been lost.
+  if (!writing_->failed && chunk.sequence < next_sequence_) return reply_(written_, true);
+  if (chunk.sequence > next_sequence_) writing_->failed = true;  // One was lost: start over.
+  if (writing_->failed) return reply_(written_, false);
+  ++next_sequence_;
+  executor_.Run(
+      [writing = writing_, chunk, info = info_] {
+        if (chunk.bytes) writing->Write(*chunk.bytes);
+        if (chunk.done) writing->Finish(info, chunk.hash_seed);
+      },
+      [writing = writing_, sequence = chunk.sequence, done = chunk.done] {
+        SnapshotReceiver* receiver = writing->receiver;
+        if (receiver == nullptr || writing->failed) return;
+        writing->failed = !writing->status;
+        if (!writing->failed) receiver->written_ = sequence + 1;
+        receiver->reply_(receiver->written_, !writing->failed);
+        if (done && !writing->failed) receiver->ingested_(receiver->info_);
+      });
+}
+
+}  // namespace server

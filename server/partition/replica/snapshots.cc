@@ -1,0 +1,234 @@
+#include "server/partition/replica/snapshots.h"
+
+#include <algorithm>
+
+#include "server/partition/replica/replica_id.h"
+
+namespace server {
+
+Snapshots::Snapshots(HostStatus& status, Partition& partition, CheckpointSaver* saver,
+                     CheckpointLoader& loader, LogRetention& retention,
+                     const HostEnvironment& environment, size_t chunk_bytes)
+    : status_(status),
+      partition_(partition),
+      saver_(saver),
+      loader_(loader),
+      retention_(retention),
+      store_(environment.store),
+      executor_(environment.executor),
+      transport_(environment.transport),
+      limits_(environment.limits),
+      logged_(environment.log != nullptr),
+      chunk_bytes_(chunk_bytes),
+      ticket_(environment.limits == nullptr ? nullptr : &environment.limits->snapshots) {}
+
+void Snapshots::Tick(uint64_t monotonic_ms) {
+  // The core repeats its request with each heartbeat that the follower answers.
+  constexpr uint64_t kRequestTimeoutMs = 1000;
+  if (sender_) sender_->Tick(monotonic_ms);
+  DropFinishedSender();
+  RetryUnserved();
+  if (!sender_ && monotonic_ms - requested_ms_ > kRequestTimeoutMs) ticket_.Return();
+  DropLateReceiver();
+}
+
+// A sender cannot be destroyed inside its own callback, so it stays until the next call of this.
+void Snapshots::DropFinishedSender() {
+  if (!sender_) return;
+  const bool runs = !sender_->ended() && sender_->term() == state_.term();
+  if (runs && MayNeedSnapshot(sender_->follower())) return;
+  sender_.reset();
+  ticket_.Return();
+}
+
+// The core waits for a transfer's result without a deadline, because only the sender sees progress.
+// So no follower may wait without a sender.
+void Snapshots::RetryUnserved() {
+  for (const raft::Progress& follower : state_.core().followers()) {
+    if (follower.state == raft::Progress::State::kSnapshot && follower.id != sending_to())
+      state_.replica().SnapshotSent(follower.id, false);
+  }
+}
+
+// A follower ignores a snapshot that it is loading already, and then continues from the log.
+bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
+  const auto& followers = state_.core().followers();
+  const auto found = std::ranges::find(followers, follower, &raft::Progress::id);
+  return state_.IsLeader() && found != followers.end() &&
+         found->state != raft::Progress::State::kReplicate;
+}
+
+// Without a log on disk, the entries after a checkpoint exist only in a bounded window in memory.
+// TermAt alone does not tell: the log remembers the term of an installed snapshot for ever.
+bool Snapshots::LogReachesCheckpoint() const {
+  const raft::Position newest = saver_->newest();
+  const raft::Log& log = state_.core().log();
+  if (newest.index < log.window_start()) return false;
+  return newest.index != 0 && log.TermAt(newest.index) == newest.term;
+}
+
+// A move adds a replica on a node that had none. It is less urgent than restoring a replica.
+bool Snapshots::IsMove(raft::NodeId follower) const {
+  const raft::Configuration& members = state_.core().configuration();
+  if (members.IsVoter(follower)) return false;
+  return std::none_of(members.voters.begin(), members.voters.end(),
+                      [&](raft::NodeId voter) { return NodeOf(voter) == NodeOf(follower); });
+}
+
+void Snapshots::SendTo(raft::NodeId follower) {
+  constexpr uint64_t kLoadWaitMs = 500;
+  // Only one transfer runs at a time. The core asks again for other followers.
+  DropFinishedSender();
+  // A follower that has just received a snapshot rejects appends until it has loaded it.
+  const bool loads =
+      follower == delivered_to_ && state_.monotonic_ms() < delivered_ms_ + kLoadWaitMs;
+  if (sender_ || store_ == nullptr || loads) {
+    return state_.replica().SnapshotSent(follower, false);
+  }
+  // Moves have their own limits, and may be so slow that they would block the restores.
+  requested_ms_ = state_.monotonic_ms();
+  if (!IsMove(follower) && !ticket_.Admit()) {
+    return state_.replica().SnapshotSent(follower, false);
+  }
+  checkpoint_wanted_ = saver_->damaged() || (!logged_ && !LogReachesCheckpoint());
+  if (checkpoint_wanted_) {
+    retention_.HoldLogFor(follower, state_.executed());
+    return state_.replica().SnapshotSent(follower, false);
+  }
+  if (!status_.owner().AdmitBulk(follower)) {
+    return state_.replica().SnapshotSent(follower, false);
+  }
+  status_.Report("sends a snapshot to=" + std::to_string(follower));
+  retention_.HoldLogFor(follower, saver_->newest().index);
+  SnapshotSender::Pace pace;
+  if (IsMove(follower)) {
+    ticket_.Return();  // It was taken for another follower, which must wait for this transfer.
+    pace = [this](size_t bytes) { return status_.owner().TakeMoveBytes(bytes); };
+  }
+  sender_ = std::make_unique<SnapshotSender>(
+      SnapshotSender::Options{.partition = state_.id(),
+                              .follower = follower,
+                              .term = state_.term(),
+                              .transfer = ++last_transfer_,
+                              .chunk_bytes = chunk_bytes_},
+      *store_, executor_,
+      [this](raft::NodeId to, raft::SnapshotChunk chunk) {
+        transport_.Send(to, std::move(chunk));
+        status_.RequestFlush();
+      },
+      std::move(pace), [this, follower](bool ok) { OnSent(follower, ok); });
+}
+
+void Snapshots::OnSent(raft::NodeId follower, bool ok) {
+  ticket_.Return();
+  delivered_to_ = ok ? follower : raft::kNobody;
+  delivered_ms_ = state_.monotonic_ms();
+  if (const auto& error = sender_->read_error()) {
+    // Each retry would fail in the same way. The keyspace is intact.
+    status_.owner().Report(status_.host(), /*error=*/true,
+                           "cannot read its checkpoint, and writes a new one: " + error->what);
+    saver_->MarkDamaged();
+  } else {
+    status_.owner().OnBulkEnded(follower, ok);
+  }
+  state_.replica().SnapshotSent(follower, ok);
+  status_.RequestFlush();
+}
+
+void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
+  if (sender_ && sender_->follower() == from) sender_->OnReply(reply);
+}
+
+void Snapshots::OnLinkBroken(raft::NodeId node) {
+  if (sender_ && NodeOf(sender_->follower()) == node) sender_->OnLinkBroken();
+}
+
+void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
+  if (store_ == nullptr) return;
+  chunk_ms_ = state_.monotonic_ms();
+  const auto reply = [this, from, term = chunk.term, transfer = chunk.transfer](uint64_t sequence,
+                                                                                bool accepted) {
+    transport_.Send(
+        from, raft::SnapshotReply{
+                  .term = term, .transfer = transfer, .sequence = sequence, .accepted = accepted});
+    status_.RequestFlush();
+  };
+  if (receiver_ && receiver_->Continues(chunk)) return receiver_->OnChunk(chunk);
+  // Ignore a resend of the snapshot being loaded. A refusal would trigger another resend at once.
+  if (loading_index_ != 0 && chunk.info.last.index == loading_index_) return;
+  if (chunk.sequence != 0 || (receiver_ && receiver_->Replaces(chunk))) return reply(0, false);
+  // A snapshot must not roll state back. That includes the snapshot being loaded, which is already
+  // on disk.
+  if (chunk.info.last.index <= std::max(partition_.commit(), loading_index_)) {
+    return reply(0, false);
+  }
+  status_.Report("receives a snapshot index=" + std::to_string(chunk.info.last.index));
+  saver_->Abort();
+  // The snapshot may replace our checkpoint on disk, so an incremental checkpoint would have the
+  // wrong base.
+  saver_->set_full_next(true);
+  receiver_ = std::make_unique<SnapshotReceiver>(
+      state_.id(), *store_, executor_, chunk, reply,
+      [this](const raft::SnapshotInfo& info) { InstallReceived(info); });
+  receiver_->OnChunk(chunk);
+}
+
+bool Snapshots::UnloadIfLimited() {
+  if (limits_ == nullptr || !limits_->has_process_limit ||
+      state_.core().role() != raft::Role::kFollower)
+    return false;
+  saver_->Abort();
+  state_.replica().Unload();
+  auto empty = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
+  std::shared_ptr<storage::Keyspace> old = partition_.ReplaceKeyspace(std::move(empty));
+  executor_.Run([old = std::move(old)]() mutable { old.reset(); }, [] {});
+  return true;
+}
+
+void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
+  loading_index_ = info.last.index;
+  loader_.Load([this, info, unloaded = UnloadIfLimited()](LoadedCheckpoint& loaded) {
+    if (loading_index_ == info.last.index) loading_index_ = 0;
+    // A newer transfer may have begun, and it must continue.
+    if (receiver_ && receiver_->last() == info.last) receiver_.reset();
+    if (!loaded.error.empty() || !loaded.keyspace) {
+      return status_.Lose("cannot load a received snapshot: " + loaded.error);
+    }
+    // The log may have caught up while the snapshot was on its way.
+    if (state_.replica().WantsSnapshot(loaded.snapshot)) {
+      Install(std::move(loaded.keyspace), loaded.snapshot);
+    } else {
+      saver_->set_newest(loaded.snapshot.last);
+      if (unloaded && state_.replica().rebuilding()) {
+        partition_.ReplaceKeyspace(std::move(loaded.keyspace));
+        state_.replica().Rebuilt(loaded.snapshot.last.index);
+      }
+    }
+    status_.RequestFlush();
+  });
+}
+
+// Drops a transfer that has failed, that the log has overtaken, or whose leader is gone. It would
+// otherwise block checkpoints forever. Silence alone proves nothing, because moves are paced.
+void Snapshots::DropLateReceiver() {
+  constexpr uint64_t kOrphanTimeoutMs = 10'000;
+  if (!receiver_ || loading_index_ != 0) return;
+  const bool has_sender =
+      receiver_->term() == state_.term() && partition_.leader() != raft::kNobody;
+  const bool is_orphan = !has_sender && receiver_->awaits_chunk() &&
+                         state_.monotonic_ms() > chunk_ms_ + kOrphanTimeoutMs;
+  if (is_orphan || receiver_->failed() || receiver_->last().index <= partition_.commit())
+    receiver_.reset();
+}
+
+void Snapshots::Install(std::unique_ptr<storage::Keyspace> keyspace,
+                        const raft::SnapshotInfo& info) {
+  if (saver_) {
+    saver_->Abort();
+    saver_->set_newest(info.last);
+    saver_->set_full_next(receiver_ != nullptr);
+  }
+  partition_.InstallSnapshot(std::move(keyspace), info);
+}
+
+}  // namespace server

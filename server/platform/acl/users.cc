@@ -1,0 +1,144 @@
+#include "server/platform/acl/users.h"
+
+#include <algorithm>
+
+namespace server::acl {
+namespace {
+
+std::vector<std::string_view> Split(std::string_view text, char separator) {
+  std::vector<std::string_view> parts;
+  while (!text.empty()) {
+    const size_t end = std::min(text.find(separator), text.size());
+    parts.push_back(text.substr(0, end));
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return parts;
+}
+
+std::string_view Trim(std::string_view line) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  const size_t begin = line.find_first_not_of(kBlanks);
+  if (begin == std::string_view::npos) return {};
+  return line.substr(begin, line.find_last_not_of(kBlanks) - begin + 1);
+}
+
+}  // namespace
+
+JoinedRules JoinSelectors(std::span<const std::string_view> words) {
+  JoinedRules joined;
+  for (size_t i = 0; i < words.size(); ++i) {
+    const std::string_view word = words[i];
+    if (joined.unmatched >= 0) {
+      joined.rules.back().append(" ").append(word);
+      if (word.ends_with(')')) joined.unmatched = -1;
+      continue;
+    }
+    joined.rules.emplace_back(word);
+    if (word.starts_with('(') && !word.ends_with(')')) joined.unmatched = static_cast<int>(i);
+  }
+  return joined;
+}
+
+Users::Users(CataloguePtr commands, bool all_channels_by_default)
+    : commands_(std::move(commands)), all_channels_by_default_(all_channels_by_default) {
+  User user(std::string(kDefaultUser), commands_, all_channels_by_default_);
+  for (const std::string_view rule : {"+@all", "~*", "&*", "on", "nopass"}) (void)user.Apply(rule);
+  Put(std::move(user));
+}
+
+void Users::Put(User user) {
+  auto shared = std::make_shared<const User>(std::move(user));
+  if (shared->name() == kDefaultUser) default_ = shared;
+  all_[shared->name()] = std::move(shared);
+}
+
+UserPtr Users::Find(std::string_view name) const {
+  const auto found = all_.find(name);
+  return found == all_.end() ? nullptr : found->second;
+}
+
+UserPtr Users::Authenticate(std::string_view name, std::string_view password) const {
+  UserPtr user = Find(name);
+  return user != nullptr && user->Accepts(password) ? user : nullptr;
+}
+
+std::string Users::Set(std::string_view name, std::span<const std::string_view> rules) {
+  if (HasSpaces(name)) return "Usernames can't contain spaces or null characters";
+  const JoinedRules joined = JoinSelectors(rules);
+  if (joined.unmatched >= 0) {
+    return "Unmatched parenthesis in acl selector starting at '" +
+           std::string(rules[static_cast<size_t>(joined.unmatched)]) + "'.";
+  }
+  const UserPtr present = Find(name);
+  User user = present ? *present : User(std::string(name), commands_, all_channels_by_default_);
+  for (const std::string& rule : joined.rules) {
+    if (const std::string_view why = user.Apply(rule); !why.empty()) {
+      return "Error in ACL SETUSER modifier '" + rule + "': " + std::string(why);
+    }
+  }
+  Put(std::move(user));
+  return {};
+}
+
+bool Users::Delete(std::string_view name) {
+  const auto found = all_.find(name);
+  if (found == all_.end() || name == kDefaultUser) return false;
+  all_.erase(found);
+  return true;
+}
+
+void Users::SetDefaultPassword(std::string_view password) {
+  User user = *default_;
+  (void)user.Apply("resetpass");
+  (void)user.Apply(password.empty() ? "nopass" : ">" + std::string(password));
+  Put(std::move(user));
+}
+
+std::string ReadUsers(std::string_view text, const std::string& path, Users& users) {
+  Users read(users.commands(), users.all_channels_by_default());
+  std::map<std::string, int, std::less<>> seen;
+  std::string errors;
+  int number = 0;
+  for (std::string_view line : Split(text, '\n')) {
+    const std::string where = path + ":" + std::to_string(++number);
+    line = Trim(line);
+    if (line.empty()) continue;
+    const std::vector<std::string_view> words = Split(line, ' ');
+    if (words[0] != "user" || words.size() < 2) {
+      errors += where + " should start with user keyword followed by the username. ";
+      continue;
+    }
+    const std::string_view name = words[1];
+    if (HasSpaces(name)) {
+      errors +=
+          "'" + where + ": username '" + std::string(name) + "' contains invalid characters. ";
+      continue;
+    }
+    if (++seen[std::string(name)] > 1) {
+      errors += "WARNING: Duplicate user '" + std::string(name) + "' found on line " +
+                std::to_string(number) + ". ";
+      continue;
+    }
+    const JoinedRules joined = JoinSelectors(std::span(words).subspan(2));
+    if (joined.unmatched >= 0) {
+      errors += where + ": Unmatched parenthesis in selector definition.";
+      continue;
+    }
+    User user(std::string(name), read.commands(), read.all_channels_by_default());
+    for (const std::string& rule : joined.rules) {
+      const std::string_view why = user.Apply(Trim(rule));
+      if (!why.empty()) errors += where + ": " + std::string(why) + ". ";
+    }
+    read.Put(std::move(user));
+  }
+  if (errors.empty()) users = std::move(read);
+  return errors;
+}
+
+std::string WriteUsers(const Users& users) {
+  std::string text;
+  for (const auto& [name, user] : users.all()) text += "user " + name + " " + user->Text() + "\n";
+  return text;
+}
+
+}  // namespace server::acl

@@ -1,0 +1,20 @@
+// Settings of the process and of its clients whose values have a syntax of their own. Words and
+// errors are those of Redis 7.0.
+#pragma once
+
+#include "server/platform/config/setting_table.h"
+
+namespace server {
+
+template <ShutdownOptions Settings::*kField>
+SpecialKind ShutdownValue();  // shutdown-on-sigterm nosave now
+template <std::string Settings::*kField>
+SpecialKind CpuListValue();            // server_cpulist 0,2-4,8-15:2
+EnumKind OomScoreAdjValue();           // oom-score-adj no|yes|relative|absolute
+SpecialKind OomScoreAdjValuesValue();  // oom-score-adj-values 0 200 800
+SpecialKind SourceAddressValue();      // bind-source-addr, an IP address
+SpecialKind MaxmemoryClientsValue();   // maxmemory-clients 1gb, or 5%
+SpecialKind MaxmemoryProcessValue();   // maxmemory-process 1gb, or 85%
+SpecialKind RenamedCommandsValue();    // rename-command config "", once for each command
+
+}  // namespace server

@@ -1,0 +1,57 @@
+// Accepts on one address for one shard: every shard listens on the same port, and the kernel
+// spreads the connections (SO_REUSEPORT).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/platform/io/event_loop.h"
+#include "server/platform/io/stream.h"
+
+namespace server {
+
+class Listener {
+ public:
+  using OnAccept = std::function<void(Stream stream)>;
+
+  struct Port {
+    int number = 0;
+    bool first = true;  // The process's first socket to bind and listen. Later ones share its port.
+    int64_t mark = 0;   // socket-mark-id
+  };
+
+  // Binds the port on each host. Hosts have the syntax of the setting `bind`: a leading '-' marks
+  // an address that may be missing. Connections are refused until Listen. On failure, returns false
+  // and puts the address and the reason in `error`.
+  static bool Bind(EventLoop& loop, const std::vector<std::string>& hosts, const Port& port,
+                   const OnAccept& on_accept, std::vector<std::unique_ptr<Listener>>& listeners,
+                   std::string& error);
+  // Binds a Unix socket, whose file the destructor removes. Returns null on failure, for example if
+  // another process listens there. `permissions` 0 leaves the mode to the umask. Another process
+  // may still take the path before Listen, which then fails.
+  static std::unique_ptr<Listener> BindPath(EventLoop& loop, const std::string& path,
+                                            int permissions, OnAccept on_accept,
+                                            std::string& error);
+  bool Listen(int backlog, std::string& error);
+  // Accepts the connections in the backlog. Closing the listener would reset them, and their
+  // clients would not know the outcome of their commands.
+  void AcceptPending();
+  // For a TCP listener that is about to close. Handshakes that have begun still complete. A later
+  // client is refused when it repeats its SYN, so it knows that it has sent nothing.
+  void IgnoreNewConnections();
+  ~Listener();
+
+ private:
+  explicit Listener(OnAccept on_accept);
+  static void OnConnection(uv_stream_t* server, int status);
+
+  class SocketFile;
+  Stream server_;
+  std::unique_ptr<SocketFile> file_;  // Null for TCP.
+  OnAccept on_accept_;
+};
+
+}  // namespace server

@@ -1,0 +1,133 @@
+#include "server/platform/io/process_memory.h"
+
+#ifdef LOOM_JEMALLOC
+#include <jemalloc/jemalloc.h>
+#else
+#include <malloc.h>
+#endif
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstring>
+#include <fstream>
+
+#include "server/platform/logging/logging.h"
+
+#ifdef LOOM_JEMALLOC
+// Freed pages count against a container's limit, and by default stay for ten seconds. The
+// environment variable MALLOC_CONF overrides this.
+const char* malloc_conf = "dirty_decay_ms:1000";
+#endif
+
+namespace server {
+
+uint64_t ResidentBytes() {
+  std::ifstream file("/proc/self/statm");
+  uint64_t total = 0;
+  uint64_t resident = 0;
+  file >> total >> resident;
+  return resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+#ifdef LOOM_JEMALLOC
+namespace {
+
+uint64_t ReadStatistic(const char* name) {
+  size_t value = 0;
+  size_t size = sizeof value;
+  mallctl(name, &value, &size, nullptr, 0);
+  return value;
+}
+
+}  // namespace
+
+std::string_view AllocatorName() { return "jemalloc-" JEMALLOC_VERSION; }
+
+AllocatorMemory ReadAllocatorMemory() {
+  uint64_t epoch = 1;
+  size_t size = sizeof epoch;
+  mallctl("epoch", &epoch, &size, &epoch, size);
+  const std::string arenas = "stats.arenas." + std::to_string(MALLCTL_ARENAS_ALL);
+  const uint64_t page_bytes = ReadStatistic("arenas.page");
+  return {.allocated = ReadStatistic("stats.allocated"),
+          .active = ReadStatistic("stats.active"),
+          .resident = ReadStatistic("stats.resident"),
+          .muzzy = ReadStatistic((arenas + ".pmuzzy").c_str()) * page_bytes,
+          .dirty = ReadStatistic((arenas + ".pdirty").c_str()) * page_bytes};
+}
+
+void PurgeAllocator() {
+  const std::string purge = "arena." + std::to_string(MALLCTL_ARENAS_ALL) + ".purge";
+  mallctl(purge.c_str(), nullptr, nullptr, nullptr, 0);
+}
+
+void PurgeInBackground() {
+  bool on = true;
+  if (const int error = mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
+      error != 0) {
+    logging::Warn("freed memory returns to the system late: {}", std::strerror(error));
+  }
+}
+
+std::string DescribeAllocator() {
+  std::string report;
+  malloc_stats_print(
+      [](void* to, const char* text) { static_cast<std::string*>(to)->append(text); }, &report,
+      nullptr);
+  return report;
+}
+
+SparseSlabs::SparseSlabs() {
+  size_t parts = query_.size();
+  can_query_ = mallctlnametomib("experimental.utilization.query", query_.data(), &parts) == 0;
+  bool off = false;
+  size_t size = sizeof had_cache_;
+  mallctl("thread.tcache.enabled", &had_cache_, &size, &off, sizeof off);
+}
+
+SparseSlabs::~SparseSlabs() {
+  mallctl("thread.tcache.enabled", nullptr, nullptr, &had_cache_, sizeof had_cache_);
+}
+
+bool SparseSlabs::Contain(const void* allocation) const {
+  // The query's result. A bin is all slabs of one size class in one arena.
+  struct {
+    uintptr_t current_slab;  // The bin's next allocation comes from it.
+    size_t free_regions;
+    size_t regions;
+    size_t slab_bytes;
+    size_t bin_free_regions;
+    size_t bin_regions;
+  } use{};
+  size_t size = sizeof use;
+  if (!can_query_ ||
+      mallctlbymib(query_.data(), query_.size(), &use, &size, &allocation, sizeof allocation) != 0)
+    return false;
+  const bool is_current =
+      reinterpret_cast<uintptr_t>(allocation) - use.current_slab < use.slab_bytes;
+  if (use.free_regions == 0 || is_current) return false;
+  // A nearly full bin has no slab to gain, or too few for the work.
+  if (use.bin_free_regions < std::max(use.regions, use.bin_regions / 64)) return false;
+  // Slabs with half of the average share of holes count, or evenly used ones would never empty.
+  return 2 * use.free_regions * use.bin_regions >= use.bin_free_regions * use.regions;
+}
+#else
+std::string_view AllocatorName() { return "libc"; }
+
+AllocatorMemory ReadAllocatorMemory() {
+  const struct mallinfo2 info = mallinfo2();
+  const uint64_t allocated = info.uordblks + info.hblkhd;
+  return {.allocated = allocated, .active = allocated, .resident = info.arena + info.hblkhd};
+}
+
+void PurgeAllocator() { malloc_trim(0); }
+void PurgeInBackground() {}  // Not supported by glibc or the sanitizers.
+
+std::string DescribeAllocator() { return "Stats not supported for the current allocator"; }
+
+SparseSlabs::SparseSlabs() = default;
+SparseSlabs::~SparseSlabs() = default;
+bool SparseSlabs::Contain(const void* /*allocation*/) const { return can_query_; }
+#endif
+
+}  // namespace server

@@ -1,0 +1,103 @@
+// A connected byte stream that hides whether it uses TLS. Use it only on its loop's thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "server/platform/io/stream.h"
+#include "server/platform/io/tls_session.h"
+
+namespace server {
+
+class SocketBatch;
+
+class Socket {
+ public:
+  enum class End { kEndOfInput, kBroken };
+  using OnWritten = std::function<void(bool ok)>;
+
+  class User {
+   public:
+    virtual ~User() = default;
+    // OnReceived and OnEnded may destroy the socket.
+    virtual void OnReceived(std::string_view bytes) = 0;
+    // Called once.
+    virtual void OnEnded(End end) = 0;
+    // Called before OnEnded, and must not destroy the socket. Port scanners cause most failures, so
+    // the default logs at debug level.
+    virtual void OnTlsFailed(const std::string& why);
+    // Only after SocketBatch::Send. It must not destroy any socket.
+    virtual void OnBatchSent(size_t /*size*/) {}
+  };
+
+  // `session` is null for a plain connection.
+  Socket(Stream stream, std::unique_ptr<TlsSession> session, User& user);
+  ~Socket();
+  Socket(const Socket&) = delete;
+  Socket& operator=(const Socket&) = delete;
+
+  // Starts reading into `buffer`, which the sockets of a loop may share. Returns false on failure.
+  // With a `batch`, which must always be the same, small inputs are received through it.
+  bool Read(std::span<char> buffer, SocketBatch* batch = nullptr);
+  // Bytes that have already been read are still delivered.
+  void StopReading();
+  // Reads once without the event loop and delivers the bytes. Only the loop reports a disconnect.
+  void ReceiveNow(std::span<char> buffer);
+  bool HasUnreadInput() const;
+
+  // Returns how many bytes the socket accepted at once, or nullopt if the connection is broken.
+  std::optional<size_t> TryWrite(std::string_view bytes) {
+    return session_ ? TryWriteEncrypted(bytes) : TryWriteRaw(bytes);
+  }
+  // The same for up to three parts, in one system call. Takes nothing with TLS or after an error.
+  size_t TryWriteParts(std::span<const std::string_view> parts);
+  // Sends the bytes from `begin` on, without a timeout. `done` is not called after the socket is
+  // destroyed. Returns false if the write cannot start.
+  bool Write(std::string bytes, size_t begin, OnWritten done);
+  // Counts the unacknowledged bytes. The result changes as long as the other side reads.
+  size_t unsent_bytes() const;
+  // Closes the sending direction after the pending writes.
+  bool Shutdown();
+
+  int file_descriptor() const { return descriptor_; }
+  bool encrypted() const { return session_ != nullptr; }
+
+ private:
+  friend class SocketBatch;
+  struct Sending;
+
+  static void OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
+  void ReceiveAvailable();
+  void OnResult(ssize_t result, const char* bytes);
+  std::optional<size_t> TryWriteRaw(std::string_view bytes);
+  std::optional<size_t> TryWriteEncrypted(std::string_view bytes);
+  void Deliver(std::string_view bytes);
+  void Decrypt(std::string_view bytes);
+  void OnReady();
+  bool SendOutput(bool later = false);
+  void EncryptWaiting();
+  bool Send(std::string bytes, size_t begin, OnWritten done);
+
+  Stream stream_;
+  const int descriptor_ = FileDescriptorOf(stream_);
+  std::unique_ptr<TlsSession> session_;
+  User& user_;
+  uv_buf_t buffer_{};
+  SocketBatch* batch_ = nullptr;
+  bool reading_ = false;
+  bool receives_much_ = false;     // The last input would have filled a buffer of the batch.
+  std::shared_ptr<Socket*> self_;  // Holds null after destruction, for late callbacks.
+
+  size_t encrypted_bytes_ = 0;  // Queued in libuv.
+  // Plaintext from Write. It waits for the handshake and for earlier ciphertext to be sent.
+  std::string waiting_;
+  size_t waiting_begin_ = 0;
+  OnWritten waiting_done_;
+  bool ready_ = false;
+};
+
+}  // namespace server

@@ -1,0 +1,101 @@
+#include "server/platform/io/spare_memory.h"
+
+#ifdef LOOM_JEMALLOC
+#include <jemalloc/jemalloc.h>
+#endif
+#include <sys/resource.h>
+#include <sys/sysinfo.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <string>
+
+#include "server/platform/io/process_memory.h"
+
+namespace server {
+namespace {
+
+// Without a limit the file says "max", or does not exist.
+uint64_t LimitIn(const std::filesystem::path& path) {
+  uint64_t bytes = 0;
+  return std::ifstream(path) >> bytes ? bytes : UINT64_MAX;
+}
+
+uint64_t LowestLimitAlong(std::filesystem::path folder, const std::filesystem::path& group,
+                          const char* file) {
+  uint64_t lowest = LimitIn(folder / file);
+  for (const std::filesystem::path& part : group.relative_path()) {
+    folder /= part;
+    lowest = std::min(lowest, LimitIn(folder / file));
+  }
+  return lowest;
+}
+
+uint64_t MachineBytes(bool with_swap) {
+  struct sysinfo machine {};
+  if (sysinfo(&machine) != 0) return UINT64_MAX;
+  return (uint64_t{machine.totalram} + (with_swap ? machine.totalswap : 0)) * machine.mem_unit;
+}
+
+uint64_t ResourceLimit(decltype(RLIMIT_AS) resource) {
+  rlimit limit{};
+  return getrlimit(resource, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;
+}
+
+uint64_t Remainder(uint64_t whole, uint64_t part) { return whole - std::min(whole, part); }
+
+uint64_t MappedBytesMax() { return std::min(ResourceLimit(RLIMIT_AS), ResourceLimit(RLIMIT_DATA)); }
+
+uint64_t SpareBytes() {
+  uint64_t mapped_pages = 0;
+  uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  const uint64_t resident_max =
+      std::min(MachineBytes(/*with_swap=*/true), ControlGroupBytesMax("/"));
+  return std::min(Remainder(resident_max, resident_pages * page_bytes),
+                  Remainder(MappedBytesMax(), mapped_pages * page_bytes));
+}
+
+#ifdef LOOM_JEMALLOC
+// jemalloc normally reserves ever larger ranges of addresses and never returns one, which exhausts
+// a limited address space early. It reads its options at the first allocation, before main.
+void ReturnAddressesIfLimited(int /*count*/, char** /*arguments*/, char** /*environment*/) {
+  if (MappedBytesMax() != RLIM_INFINITY) malloc_conf = "retain:false";
+}
+[[gnu::used, gnu::section(".preinit_array")]] constexpr auto kAtStart = ReturnAddressesIfLimited;
+#endif
+
+}  // namespace
+
+bool HasSpareMemory(uint64_t bytes) {
+  if (SpareBytes() >= bytes) return true;
+  PurgeAllocator();
+  return SpareBytes() >= bytes;
+}
+
+uint64_t AvailableMemoryBytes() {
+  return std::min(MachineBytes(/*with_swap=*/false), ControlGroupBytesMax("/"));
+}
+
+// A line of /proc/self/cgroup is "0::/path" for version 2, and "4:memory:/path" for version 1.
+uint64_t ControlGroupBytesMax(const std::filesystem::path& root) {
+  const std::filesystem::path groups = root / "sys/fs/cgroup";
+  uint64_t lowest = UINT64_MAX;
+  std::ifstream file(root / "proc/self/cgroup");
+  for (std::string line; std::getline(file, line);) {
+    const size_t slash = line.find('/');
+    if (slash == std::string::npos) continue;
+    const std::string group = line.substr(slash);
+    line.resize(slash);
+    if (line == "0::") lowest = std::min(lowest, LowestLimitAlong(groups, group, "memory.max"));
+    if (line.ends_with(":memory:")) {
+      lowest =
+          std::min(lowest, LowestLimitAlong(groups / "memory", group, "memory.limit_in_bytes"));
+    }
+  }
+  return lowest;
+}
+
+}  // namespace server

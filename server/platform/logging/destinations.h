@@ -1,0 +1,11 @@
+// Where log messages go: standard output or a file, and syslog.
+#pragma once
+
+#include "server/platform/config/settings.h"
+
+namespace server::logging {
+
+// Call once, before any thread starts. On failure it prints the reason and returns false.
+bool OpenDestinations(const Settings& settings);
+
+}  // namespace server::logging

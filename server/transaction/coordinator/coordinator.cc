@@ -1,0 +1,120 @@
+#include "server/transaction/coordinator/coordinator.h"
+
+#include <algorithm>
+
+#include "base/random.h"
+
+namespace server {
+
+RunPtr Coordinator::NewRun() {
+  if (spare_runs_.empty()) return std::make_shared<CommandRun>(context_.env);
+  RunPtr run = std::move(spare_runs_.back());
+  spare_runs_.pop_back();
+  return run;
+}
+
+void Coordinator::Reuse(RunPtr run) {
+  constexpr size_t kSpareRunsMax = 128;
+  run->Clear();
+  if (spare_runs_.size() < kSpareRunsMax) spare_runs_.push_back(std::move(run));
+}
+
+void Coordinator::Serve(const RunPtr& run) {
+  run->BeginRound();
+  if (std::optional<PartitionCall> call = run->CallInsteadOfPieces()) {
+    return Run({std::make_shared<const PartitionCall>(std::move(*call)),
+                [run](const Outcome& outcome) { run->EndRoundWith(outcome); }});
+  }
+  const bool may_batch = run->way() == CommandRun::Way::kBatches;
+  if (!run->needs_one_instant()) return may_batch ? batcher_.Add(run) : batcher_.AddAsCalls(run);
+  // A read without locks may have to run again, which would repeat its notifications.
+  const bool has_effects =
+      run->writes() || (context_.env.notifies_misses && context_.env.notifies_misses());
+  const bool needs_locks = !may_batch || has_effects || !context_.env.peers_are_current;
+  needs_locks ? combiner_.Add(run) : batcher_.Add(run);
+}
+
+void Coordinator::Run(SpanningCall call) {
+  context_.sender.Post([this, call = std::move(call)]() mutable { Start(std::move(call)); });
+}
+
+void Coordinator::Submit(uint32_t partition, Deferred command) {
+  context_.sender.Post([this, partition, command = std::move(command)] {
+    context_.sender.SubmitOwn(partition, command, command.answer);
+  });
+}
+
+void Coordinator::Start(SpanningCall call) {
+  const CoordinatorEnvironment& env = context_.env;
+  const uint64_t version = env.map.version();
+  call.answer = [this, call, version](Outcome outcome) {
+    if (outcome.status != Outcome::Status::kMisrouted) return call.answer(std::move(outcome));
+    context_.sender.AwaitNextMap(version, [this, call](bool changed) {
+      changed ? Start(call) : call.answer(Outcome::WithoutMap());
+    });
+  };
+  const TransactionId seed = context_.NextId();
+  std::shared_ptr<Plan> plan = MakeProbePlan(*call.call, env);
+  if (!plan) plan = MakeSplitPlan(*call.call, env);
+  if (!plan)
+    plan = MakeWorkspacePlan(*call.call, env, base::MixBits(seed.coordinator + seed.number));
+  if (!call.wait)
+    return std::make_shared<SpanningTransaction>(context_, std::move(call), std::move(plan),
+                                                 version)
+        ->Attempt();
+  const auto wait = waits_[seed.number] = std::make_shared<SpanningWait>(
+      context_, alarms_, seed.number, std::move(call), std::move(plan));
+  wait->Run();
+}
+
+void Coordinator::Recover(uint32_t partition, const Overdue& transaction) {
+  context_.sender.Post([=, this] {
+    transaction.decider ? Resolve(partition, transaction) : CleanUp(partition, transaction);
+  });
+}
+
+void Coordinator::Resolve(uint32_t partition, const Overdue& transaction) {
+  const TransactionId id = transaction.id;
+  const auto settle = [=, this](const StepReply& decision) {
+    if (decision.status == StepReply::Status::kFailed) return;
+    ++context_.counts.recovered;
+    context_.sender.Send(
+        partition,
+        {.kind = decision.ok() ? StepRequest::Kind::kFinish : StepRequest::Kind::kAbort, .id = id});
+  };
+  const discovery::PartitionMap& map = context_.env.map;
+  if (map.IsRetired(*transaction.decider) &&
+      map.EpochOf(*transaction.decider) > transaction.decider_epoch)
+    return settle({.status = StepReply::Status::kAborted});
+  context_.sender.Send(*transaction.decider, {.kind = StepRequest::Kind::kResolve, .id = id},
+                       settle);
+}
+
+// A decision must outlast every prepared record, whose partition would otherwise abort.
+void Coordinator::CleanUp(uint32_t partition, const Overdue& transaction) {
+  const TransactionId id = transaction.id;
+  ByPartition<PartitionCall> calls;
+  for (const uint32_t each : transaction.prepared) {
+    // A partition is retired only after it has finished its transactions.
+    if (!context_.env.map.IsRetired(each))
+      calls[each] = CallOf({.kind = StepRequest::Kind::kFinish, .id = id});
+  }
+  context_.sender.Send(
+      std::move(calls), /*until_ms=*/0, [=, this](const StepSender::Replies& replies) {
+        if (std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); }))
+          context_.sender.Forget(partition, id);
+      });
+}
+
+void Coordinator::Tick() {
+  context_.sender.Tick();
+  batcher_.Tick();
+  for (const uint64_t id : alarms_.TakeDue(context_.env.time.monotonic_ms)) {
+    const auto found = waits_.find(id);
+    if (found == waits_.end()) continue;
+    found->second->Tick();
+    if (found->second->answered()) waits_.erase(found);
+  }
+}
+
+}  // namespace server

@@ -1,0 +1,83 @@
+// Turns a client's call into locks and work for the partitions, and their replies into the
+// client's. A plan sends nothing itself; SpanningTransaction does.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/transaction_messages.h"
+#include "server/transaction/coordinator/environment.h"
+
+namespace server {
+
+template <typename T>
+using ByPartition = std::map<uint32_t, T>;
+
+// What a blocking command waits for. See commands::kAwaitKeys.
+struct Awaited {
+  std::string_view kind;
+  std::vector<std::pair<std::string, std::string>> keys;  // With their details.
+  int64_t timeout_ms = 0;
+};
+
+class Plan {
+ public:
+  struct Next {
+    std::string_view error = {};
+    ByPartition<LockRequest> locks = {};  // If there are any, OnLocked is called again.
+    ByPartition<Work> work = {};
+  };
+
+  virtual ~Plan() = default;
+
+  // Called before each attempt. Returns whether its steps are extended; see StepRequest.
+  virtual bool Extend(bool /*possible*/) { return false; }
+  // Whether it may take many rounds of locks, and work as large as kExtendedBytesMax.
+  virtual bool is_unbounded() const { return false; }
+  // Starts an attempt. The caller sets Claim::writes.
+  virtual ByPartition<LockRequest> Begin() = 0;
+  virtual Next OnLocked(ByPartition<StepReply> granted) = 0;
+  // True if the work writes in every partition and is known without the other partitions' locks.
+  // OnLocked then gets the decider's alone.
+  virtual bool only_writes() const { return false; }
+  // These partitions, in ascending order, are slow to answer before the decision. Returns true if
+  // the plan has passed its work to other transactions. This one then ends without a reply.
+  virtual bool Regroup(std::span<const uint32_t> /*silent*/) { return false; }
+  virtual bool may_regroup() const { return false; }
+  // The transaction ends without having run, perhaps because of these partitions.
+  virtual void OnFailed(std::span<const uint32_t> /*partitions*/) {}
+  virtual void OnCommitted() {}
+  // False if the reply is known without those of the work.
+  virtual bool needs_replies() const = 0;
+  virtual std::string Reply(ByPartition<std::vector<std::string>> replies) = 0;
+  // After Reply: set if the command has found nothing and blocks.
+  virtual std::optional<Awaited> Block() { return std::nullopt; }
+};
+
+// Whether a partition that refuses to grow for this reason also refuses the command.
+inline bool RefusalApplies(std::string_view refusal, const Command& command) {
+  return !refusal.empty() &&
+         (command.flags & (refusal == kOutOfMemoryError ? kGrows : kWrite)) != 0;
+}
+
+// The plans, in order of preference. All but the last return null for a call that they cannot run.
+// The arguments must outlive the plan.
+
+// A single pop, move or stream read inspects its keys, and then runs as commands on one key each.
+std::unique_ptr<Plan> MakeProbePlan(const PartitionCall& call, const CoordinatorEnvironment& env);
+// Each command runs where its keys are, in parts if it treats keys independently.
+std::unique_ptr<Plan> MakeSplitPlan(const PartitionCall& call, const CoordinatorEnvironment& env);
+// Everything runs in a Workspace, and the partitions get the effects.
+std::unique_ptr<Plan> MakeWorkspacePlan(const PartitionCall& call,
+                                        const CoordinatorEnvironment& env, uint64_t seed);
+
+}  // namespace server

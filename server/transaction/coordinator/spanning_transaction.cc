@@ -1,0 +1,460 @@
+#include "server/transaction/coordinator/spanning_transaction.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "server/call/errors.h"
+#include "server/call/replies.h"
+#include "storage/disk/failpoint.h"
+
+namespace server {
+namespace {
+
+using Kind = StepRequest::Kind;
+using Status = StepReply::Status;
+
+// Participants take the coordinator for dead after the lease. It grows if transactions are slow.
+constexpr uint64_t kLeaseMs = 500;
+// For a transaction of little effort. Commands that wait for its keys outlast this.
+constexpr uint64_t kLeaseMsMax = 4000;
+constexpr size_t kBytesPerEffortMs = 1000;
+// For attempts, and for learning the decision and the replies.
+constexpr uint64_t kPersistMs = 5000;
+constexpr int kAttemptsMin = 3;
+
+constexpr uint64_t kCarefulMs = 1000;
+// A partition that is silent for this long may be down, or held by a stuck transaction.
+constexpr uint64_t kRegroupAfterMs = 100;
+
+bool IsWorthRetrying(Outcome::Status failure) {
+  return failure == Outcome::Status::kNotExecuted || failure == Outcome::Status::kUnknown ||
+         failure == Outcome::Status::kNotLeader;
+}
+
+std::vector<uint32_t> FailedAlike(const StepSender::Replies& replies, std::string_view error) {
+  std::vector<uint32_t> partitions;
+  for (const auto& [partition, reply] : replies) {
+    if (reply.status == Status::kFailed && reply.error == error) partitions.push_back(partition);
+  }
+  return partitions;
+}
+
+Outcome Refusal(std::string_view error) { return Outcome::Of(Outcome::Status::kRefused, error); }
+
+uint64_t FirstLeaseMs(const PartitionCall& call, double usual_ms) {
+  constexpr size_t kLoggedBytesPerMs = 20'000;
+  const uint64_t lease_ms = std::max(static_cast<uint64_t>(4 * usual_ms), kLeaseMs);
+  return std::min(lease_ms + call.bytes() / kLoggedBytesPerMs, kLeaseMsMax);
+}
+
+// The decider logs its work only once, and a step on this node needs no message.
+std::optional<uint32_t> ChooseDecider(const ByPartition<Work>& work,
+                                      const CoordinatorEnvironment& env) {
+  constexpr size_t kBytesPerMessage = 64 << 10;
+  std::optional<uint32_t> decider;
+  size_t saved_max = 0;
+  for (const auto& [partition, its] : work) {
+    if (!its.writes()) continue;
+    const bool is_here = env.leads && env.leads(partition);
+    const size_t saved = its.bytes() / kBytesPerMessage + (is_here ? 1 : 0);
+    if (decider && saved <= saved_max) continue;
+    decider = partition;
+    saved_max = saved;
+  }
+  return decider;
+}
+
+// The larger of both clocks counts, because the monotonic one may stop while a machine is
+// suspended.
+bool MayBeForgotten(const IterationTime& sent, const IterationTime& now) {
+  constexpr int64_t kSafeMs = kOutcomeKeptMs / 3;
+  return now.monotonic_ms - sent.monotonic_ms > kSafeMs || now.wall_ms - sent.wall_ms > kSafeMs;
+}
+
+}  // namespace
+
+SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCall call,
+                                         std::shared_ptr<Plan> plan, uint64_t map_version)
+    : context_(context),
+      client_(std::move(call)),
+      plan_(std::move(plan)),
+      map_version_(map_version),
+      rank_{context.env.time.wall_ms, context.NextId()},
+      began_slow_ms_(slow_ms()),
+      lease_ms_(FirstLeaseMs(*client_.call, context.usual_ms)) {}
+
+void SpanningTransaction::Attempt() {
+  assert(!ended_);
+  ++attempts_;
+  id_ = context_.NextId();
+  attempt_began_ms_ = now_ms();
+  effort_ms_ = 0;
+  shares_.clear();
+  if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
+  extended_ = plan_->Extend(may_extend_ && context_.env.peers_are_current);
+  ByPartition<LockRequest> locks = plan_->Begin();
+  for (const PartitionCall::Step& step : client_.call->steps) {
+    const std::optional<uint64_t> token = WatchTokenOf(step);
+    if (!token) continue;
+    LockRequest& lock = locks[context_.env.PartitionOf(step.args[1])];
+    lock.claim.keys.push_back(step.args[1]);
+    lock.watches.push_back({step.database, step.args[1], *token});
+  }
+  KeepLocksForPrepare(locks);
+  if (attempts_ == 1 && plan_->may_regroup()) WatchProgress();
+  Lock(std::move(locks));
+}
+
+// Leaves only the decider in `locks`. Its lock must exist before anything is prepared, or a late
+// commit could follow its answer that there was none.
+void SpanningTransaction::KeepLocksForPrepare(ByPartition<LockRequest>& locks) {
+  const CoordinatorEnvironment& env = context_.env;
+  unlocked_.clear();
+  if (attempts_ > 1 || !env.peers_are_current || now_ms() < context_.careful_until_ms ||
+      locks.size() < 2 || !plan_->only_writes())
+    return;
+  const auto led = std::ranges::find_if(
+      locks, [&env](const auto& each) { return env.leads && env.leads(each.first); });
+  auto decider = locks.extract(led != locks.end() ? led : locks.begin());
+  unlocked_ = std::exchange(locks, {});
+  locks.insert(std::move(decider));
+}
+
+void SpanningTransaction::WatchProgress() {
+  context_.sender.After(kRegroupAfterMs, [weak = weak_from_this()] {
+    const auto self = weak.lock();
+    if (!self || self->ended_) return;
+    if (const auto round = self->undecided_round_.lock(); round && round->done) {
+      std::vector<uint32_t> silent = round->asked;
+      std::erase_if(silent, [&](uint32_t each) { return round->replies.contains(each); });
+      self->ended_ = self->plan_->Regroup(silent);
+    }
+    self->ended_ ? self->Abort() : self->WatchProgress();
+  });
+}
+
+void SpanningTransaction::Lock(ByPartition<LockRequest> locks) {
+  ByPartition<PartitionCall> calls;
+  for (auto& [partition, lock] : locks)
+    calls[partition] = LockCall(partition, {.lock = std::move(lock)});
+  if (const std::string_view error = WhyTooLarge(calls); !error.empty())
+    return Fail(Refusal(error));
+  Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnLocked);
+}
+
+void SpanningTransaction::OnLocked(Replies replies) {
+  if (!Succeeded(replies)) return;
+  (void)storage::Failpoint("transaction.locked");
+  const Command& strictest = *client_.call->strictest();
+  for (const auto& [partition, reply] : replies) {
+    if (RefusalApplies(reply.error, strictest)) return Fail(Refusal(reply.error));
+    shares_[partition].ticket = reply.ticket;
+    effort_ms_ += reply.value_bytes() / kBytesPerEffortMs;
+  }
+  granted_ = std::move(replies);
+  // Nothing is sent while a script runs, so all leases must outlast the next run.
+  ByPartition<PartitionCall> renewals;
+  for (const auto& [partition, share] : shares_) {
+    if (plan_->is_unbounded() && share.lease_ends_ms < now_ms() + LeaseMs() / 2)
+      renewals[partition] = LockCall(partition, {});
+  }
+  Send(std::move(renewals), /*repeat_ms=*/0, &SpanningTransaction::OnRenewed);
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): all steps' callbacks have this type.
+void SpanningTransaction::OnRenewed(Replies replies) {
+  if (!Succeeded(replies)) return;
+  if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
+  const uint64_t before_ms = now_ms();
+  Plan::Next next = plan_->OnLocked(std::exchange(granted_, {}));
+  if (!next.error.empty()) return Fail(Refusal(next.error));
+  next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
+  effort_ms_ += now_ms() - before_ms;  // Sending a step reads the clock.
+}
+
+// The deciding partition needs no prepared state: its commit checks the ticket.
+void SpanningTransaction::Prepare(ByPartition<Work> work) {
+  decider_.reset();
+  prepared_.clear();
+  commit_.clear();
+  if (!unlocked_.empty()) {
+    decider_ = shares_.begin()->first;
+    for (const auto& [partition, lock] : unlocked_) shares_.try_emplace(partition);
+    // The decider has refused some commands, and left a partition without a write.
+    if (!std::ranges::all_of(shares_, [&](const auto& each) { return work[each.first].writes(); }))
+      return Retry();
+  } else {
+    decider_ = ChooseDecider(work, context_.env);
+  }
+  ByPartition<PartitionCall> calls;
+  for (auto& [partition, share] : shares_) {
+    Work& its = work[partition];
+    share.commands = its.commands.size();
+    if (!its.writes()) {
+      calls[partition] = CallTo(partition, {.kind = Kind::kRead, .work = std::move(its)});
+    } else if (partition != decider_) {
+      prepared_.push_back(partition);
+      calls[partition] = PrepareCall(partition, std::move(its));
+    }
+  }
+  assert(work.size() == shares_.size() && "work for a partition without locks");
+  if (decider_)
+    commit_[*decider_] =
+        CallTo(*decider_,
+               {.kind = Kind::kCommit, .work = std::move(work[*decider_]), .prepared = prepared_});
+  for (const std::string_view error : {WhyTooLarge(calls), WhyTooLarge(commit_)}) {
+    if (!error.empty()) return Fail(Refusal(error));
+  }
+  Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnPrepared);
+}
+
+PartitionCall SpanningTransaction::PrepareCall(uint32_t partition, Work work) {
+  StepRequest request{.kind = Kind::kPrepare,
+                      .work = std::move(work),
+                      .decider = *decider_,
+                      .decider_epoch = context_.env.map.EpochOf(*decider_)};
+  if (unlocked_.empty()) return CallTo(partition, std::move(request));
+  request.kind = Kind::kLockAndPrepare;
+  request.lock = std::move(unlocked_.at(partition));
+  return LockCall(partition, std::move(request));
+}
+
+void SpanningTransaction::OnPrepared(Replies replies) {
+  if (!Succeeded(replies)) return;
+  KeepReplies(std::move(replies));
+  if (!decider_) return OnCommitted();
+  (void)storage::Failpoint("transaction.prepared");
+  // An element that is popped for a client that has left would be lost.
+  if (client_.wait && client_.wait->end.load() == KeyWait::End::kGone)
+    return Fail(Outcome::Of(Outcome::Status::kRoleChanged));
+  commit_sent_ = context_.env.time;
+  Send(std::move(commit_), kPersistMs, &SpanningTransaction::OnDecided);
+  undecided_round_.reset();
+}
+
+void SpanningTransaction::OnDecided(Replies replies) {
+  const Status status = replies.at(*decider_).status;
+  if (status == Status::kAborted && !MayBeForgotten(commit_sent_, context_.env.time)) {
+    const std::string& refusal = replies.at(*decider_).error;
+    return refusal.empty() ? Retry() : Fail(Refusal(refusal), {&*decider_, 1});
+  }
+  if (status != Status::kOk) {  // The participants ask the deciding partition themselves.
+    ++context_.counts.uncertain;
+    return Answer(Outcome::Of(Outcome::Status::kUnknown));
+  }
+  (void)storage::Failpoint("transaction.committed");
+  KeepReplies(std::move(replies));
+  if (client_.on_write) {
+    client_.on_write(*decider_);
+    std::ranges::for_each(prepared_, client_.on_write);
+  }
+  OnCommitted();
+}
+
+// If the decider restarted empty, the participants that have not finished would abort.
+bool SpanningTransaction::MayLoseDecision() const {
+  const CoordinatorEnvironment& env = context_.env;
+  return decider_ && env.may_restart_empty && env.may_restart_empty(*decider_);
+}
+
+// The reply may leave before the others finish, because their locks hide the old values.
+void SpanningTransaction::OnCommitted() {
+  constexpr double kWeight = 1.0 / 32;
+  context_.usual_ms +=
+      kWeight * (static_cast<double>(now_ms() - attempt_began_ms_) - context_.usual_ms);
+  ++context_.counts.committed;
+  plan_->OnCommitted();
+  EndWatchesOfReaders();
+  ByPartition<PartitionCall> calls;
+  for (const uint32_t partition : prepared_)
+    calls[partition] = CallTo(partition, {.kind = Kind::kFinish});
+  Send(std::move(calls), kPersistMs, &SpanningTransaction::OnFinished);
+  undecided_round_.reset();
+  if (!ended_ && !plan_->needs_replies() && !MayLoseDecision())
+    Answer(Outcome::Replied(plan_->Reply({})));
+}
+
+void SpanningTransaction::EndWatchesOfReaders() {
+  for (const PartitionCall::Step& step : client_.call->steps) {
+    const std::optional<uint64_t> token = WatchTokenOf(step);
+    if (!token) continue;
+    const uint32_t partition = context_.env.PartitionOf(step.args[1]);
+    if (partition != decider_ && std::ranges::count(prepared_, partition) == 0)
+      context_.sender.EndWatch(partition, *token);
+  }
+}
+
+void SpanningTransaction::OnFinished(Replies replies) {
+  const bool all_finished =
+      std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); });
+  const bool all_ran =
+      std::ranges::all_of(replies, [](const auto& each) { return each.second.ticket != 0; });
+  KeepReplies(std::move(replies));
+  CountLookups();
+  if (all_ran || !all_finished || ended_ || !MayLoseDecision()) return Conclude(all_finished);
+  // A participant has ended the transaction earlier. It has not aborted if the decision still
+  // exists.
+  ByPartition<PartitionCall> question;
+  question[*decider_] = CallTo(*decider_, {.kind = Kind::kResolve});
+  Send(std::move(question), kPersistMs, &SpanningTransaction::OnConfirmed);
+  undecided_round_.reset();
+}
+
+void SpanningTransaction::OnConfirmed(Replies replies) { Conclude(replies.at(*decider_).ok()); }
+
+void SpanningTransaction::Conclude(bool all_finished) {
+  if (decider_ && all_finished) {
+    (void)storage::Failpoint("transaction.finished");
+    Forget();
+  }
+  if (ended_) return;
+  if (!all_finished && MayLoseDecision()) {
+    ++context_.counts.uncertain;
+    return Answer(Outcome::Of(Outcome::Status::kUnknown));
+  }
+  plan_->needs_replies() ? AnswerCommitted() : Answer(Outcome::Replied(plan_->Reply({})));
+}
+
+void SpanningTransaction::CountLookups() {
+  for (const auto& [partition, share] : shares_) {
+    if (share.hits + share.misses > 0) context_.env.services.OnLookups(share.hits, share.misses);
+  }
+}
+
+void SpanningTransaction::Forget() {
+  // A step that locks and prepares has no ticket. Only its outcome keeps a repetition from running
+  // again, so that must outlast the decision.
+  if (!unlocked_.empty()) return context_.sender.Forget(*decider_, id_, prepared_);
+  context_.sender.Forget(*decider_, id_);
+  for (const uint32_t partition : prepared_) {
+    if (shares_[partition].commands > 0) context_.sender.Forget(partition, id_);
+  }
+}
+
+void SpanningTransaction::AnswerCommitted() {
+  ByPartition<std::vector<std::string>> replies;
+  for (auto& [partition, share] : shares_) {
+    if (share.replies.size() != share.commands) {
+      ++context_.counts.uncertain;
+      return Answer(Outcome::Of(Outcome::Status::kUnknown, kReplyLostError));
+    }
+    replies[partition] = std::move(share.replies);
+  }
+  Answer(Outcome::Replied(plan_->Reply(std::move(replies))));
+}
+
+PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest request) {
+  request.id = id_;
+  request.ticket = shares_[partition].ticket;
+  const bool locks = request.kind == Kind::kLock || request.kind == Kind::kLockAndPrepare;
+  const bool tracks = client_.call->caller.tracker && !request.work.tracked.empty();
+  request.extended = (extended_ && (locks || tracks)) || request.decider_epoch != 0;
+  return CallOf(request);
+}
+
+PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest request) {
+  request.rank = rank_;
+  request.lease_ms = static_cast<uint32_t>(LeaseMs());
+  shares_[partition].lease_ends_ms = now_ms() + request.lease_ms;
+  request.lock.claim.writes = client_.call->may_write();
+  PartitionCall call = CallTo(partition, std::move(request));
+  call.caller = client_.call->caller;
+  call.caller.slot_epoch = context_.env.map.EpochOf(partition);
+  call.caller.stale = false;  // Followers take no locks.
+  return call;
+}
+
+// The next run may take a few times as long as all earlier ones, and must handle the bytes that
+// have arrived. Time without effort was spent waiting, and does not count.
+uint64_t SpanningTransaction::LeaseMs() const {
+  if (!plan_->is_unbounded()) return lease_ms_;
+  return lease_ms_ + effort_ms_ / 8 + 8 * std::min(now_ms() - attempt_began_ms_, effort_ms_);
+}
+
+std::string_view SpanningTransaction::WhyTooLarge(const ByPartition<PartitionCall>& calls) const {
+  const bool is_large = extended_ && plan_->is_unbounded();
+  const bool fits = std::ranges::all_of(calls, [is_large](const auto& each) {
+    return each.second.bytes() <= (is_large ? kExtendedBytesMax : kTransactionBytesMax);
+  });
+  if (fits) return {};
+  return is_large ? commands::kTooMuchAtOnce : kTooLargeToSpanError;
+}
+
+void SpanningTransaction::Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
+                               void (SpanningTransaction::*next)(Replies)) {
+  for (const auto& [partition, call] : calls) effort_ms_ += call.bytes() / kBytesPerEffortMs;
+  if (calls.empty()) return (this->*next)({});
+  undecided_round_ = context_.sender.Send(std::move(calls), slow_ms() + repeat_ms,
+                                          std::bind_front(next, shared_from_this()));
+}
+
+// For the steps before the decision. Returns false after ending the attempt.
+bool SpanningTransaction::Succeeded(const Replies& replies) {
+  if (ended_) {  // Steps that were slow have taken locks since its plan regrouped.
+    Abort();
+    return false;
+  }
+  bool all_ok = true;
+  for (const auto& [partition, reply] : replies) {
+    all_ok = all_ok && reply.ok();
+    const bool is_too_new =
+        reply.failure == Outcome::Status::kUnsupported && (extended_ || !unlocked_.empty());
+    may_extend_ = may_extend_ && !is_too_new;
+    if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure) && !is_too_new) {
+      Fail(Outcome::Of(reply.failure, reply.error), FailedAlike(replies, reply.error));
+      return false;
+    }
+    if (reply.status == Status::kWatchedChanged) {
+      Abort();
+      Answer(Outcome::Replied(commands::NullArrayReply(client_.call->caller.resp_version)));
+      return false;
+    }
+  }
+  if (!all_ok) Retry();
+  return all_ok;
+}
+
+void SpanningTransaction::KeepReplies(Replies replies) {
+  for (auto& [partition, reply] : replies) {
+    Share& share = shares_[partition];
+    share.replies = std::move(reply.replies);
+    share.hits = reply.hits;
+    share.misses = reply.misses;
+  }
+}
+
+// If an abort is lost, the lease ends the locks.
+void SpanningTransaction::Abort() {
+  for (const auto& [partition, share] : shares_)
+    context_.sender.Send(partition, {.kind = Kind::kAbort, .id = id_});
+}
+
+void SpanningTransaction::Retry() {
+  constexpr int kAttemptsAtOnce = 16;
+  if (attempts_ >= kAttemptsMin && slow_ms() - began_slow_ms_ >= kPersistMs)
+    return Fail(Outcome::Of(Outcome::Status::kNotExecuted, kAttemptsFailedError));
+  Abort();
+  ++context_.counts.retried;
+  if (!unlocked_.empty()) context_.careful_until_ms = now_ms() + kCarefulMs;
+  // An attempt that was slow without effort has waited, mostly for an election. A long lease would
+  // not help the next one, and would hold up others if this node died.
+  lease_ms_ = std::max(lease_ms_,
+                       std::min(2 * (now_ms() - attempt_began_ms_), kLeaseMsMax + 2 * effort_ms_));
+  if (attempts_ < kAttemptsAtOnce) return Attempt();
+  context_.sender.After(1, [self = shared_from_this()] { self->Attempt(); });
+}
+
+void SpanningTransaction::Fail(Outcome outcome, std::span<const uint32_t> partitions) {
+  Abort();
+  plan_->OnFailed(partitions);
+  Answer(std::move(outcome));
+}
+
+void SpanningTransaction::Answer(Outcome outcome) {
+  assert(!ended_);
+  ended_ = true;
+  client_.answer(std::move(outcome));
+}
+
+}  // namespace server

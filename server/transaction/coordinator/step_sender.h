@@ -1,0 +1,71 @@
+// Sends the steps of transactions, and runs the callbacks for their replies in Flush. A partition
+// answers from within its own functions, where it must not be given the next step.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "server/transaction/coordinator/plan.h"
+
+namespace server {
+
+class StepSender {
+ public:
+  using Task = std::function<void()>;
+  using Replies = ByPartition<StepReply>;
+
+  // Calls that were sent in parallel, and the replies so far.
+  struct Round {
+    std::vector<uint32_t> asked;
+    std::function<void(Replies)> done;
+    Replies replies = {};
+  };
+
+  explicit StepSender(const CoordinatorEnvironment& env) : env_(env) {}
+
+  void Submit(uint32_t partition, Deferred command, OnOutcome done);
+  // The same for a command of the coordinator, which follows its partition's leader anywhere.
+  void SubmitOwn(uint32_t partition, Deferred command, OnOutcome done);
+  // Sends the calls in parallel. One that fails is repeated until `until_ms` on the slow clock.
+  // The result expires after `done` was called.
+  std::weak_ptr<const Round> Send(ByPartition<PartitionCall> calls, uint64_t until_ms,
+                                  std::function<void(Replies)> done);
+  void Send(
+      uint32_t partition, const StepRequest& request,
+      std::function<void(StepReply)> done = [](const StepReply&) {});
+  // Both are sent in batches, so that forgetting adds few log entries.
+  // The partitions in `then` forget only after `partition` has.
+  void Forget(uint32_t partition, const TransactionId& id, std::span<const uint32_t> then = {});
+  void EndWatch(uint32_t partition, uint64_t token);
+
+  void Post(Task task) { tasks_.push_back(std::move(task)); }
+  void After(uint64_t delay_ms, Task task);
+  void AwaitNextMap(uint64_t version, std::function<void(bool changed)> done);  // See next_map.h.
+
+  void Flush();
+  void Tick();
+  bool has_work() const { return !tasks_.empty(); }
+  bool idle() const { return tasks_.empty() && timers_.empty(); }
+
+ private:
+  void SendUntil(uint32_t partition, const Deferred& step, uint64_t until_ms,
+                 const std::shared_ptr<Round>& round);
+  StepRequest& BatchFor(uint32_t partition);
+  void SendForgotten();
+
+  const CoordinatorEnvironment& env_;
+  std::vector<Task> tasks_;
+  std::vector<Task> running_;  // A member, so that its memory is reused.
+  std::multimap<uint64_t, Task> timers_;
+  ByPartition<StepRequest> forgotten_;
+  ByPartition<std::vector<std::pair<uint32_t, TransactionId>>> forgotten_next_;
+  base::Lifetime lifetime_;  // Replies may outlive this.
+};
+
+}  // namespace server

@@ -1,0 +1,65 @@
+// The transactions that hold locks on a partition's leader.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+#include "server/partition/execution/caller.h"
+#include "server/partition/execution/transaction_messages.h"
+
+namespace server {
+
+struct LockHolder {
+  TransactionId id;
+  Rank rank = {};
+  Claim claim = {};
+  uint64_t ticket = 0;  // Differs for each grant, so it proves that the locks were never lost.
+  // Set once it is prepared. Until then its locks may be revoked at any time.
+  std::optional<uint32_t> decider = {};
+  discovery::SlotEpoch decider_epoch = 0;
+  int64_t locked_ms = 0;  // Unix time. Its commands run as of this time.
+  uint64_t since_ms = 0;  // Monotonic.
+  uint64_t due_ms = 0;    // By the slow clock.
+  uint32_t lease_ms = 0;
+  std::vector<WatchToken> watches = {};
+  Caller caller = {};
+  bool extended = false;  // See StepRequest::extended.
+  Work work = {};         // Once it is prepared: a copy of what the ledger holds.
+};
+
+class LockTable {
+ public:
+  // The table keeps `claims` equal to the claims of its holders.
+  explicit LockTable(Claims& claims) : claims_(claims) {}
+
+  LockHolder* Find(const TransactionId& id);
+  // Null unless the transaction holds the revocable locks of this ticket.
+  LockHolder* Find(const TransactionId& id, uint64_t ticket);
+  LockHolder& Add(LockHolder holder, uint64_t term);
+  void Extend(LockHolder& holder, const Claim& claim);
+  void Release(TransactionId id);
+  void Clear();
+
+  // Wound-wait: if all conflicting holders other than `id` are revocable and rank higher, it
+  // releases them and returns true. So nothing ever waits for a younger transaction that may itself
+  // wait, and there is no deadlock.
+  bool MakeWayFor(const Claim& claim, const Rank& rank, const TransactionId& id);
+  bool HasPreparedUpTo(const Rank& rank) const;
+
+  std::map<TransactionId, LockHolder>& holders() { return holders_; }
+  const std::map<TransactionId, LockHolder>& holders() const { return holders_; }
+  const Claims& claims() const { return claims_; }
+  uint64_t releases() const { return releases_; }
+
+ private:
+  Claims& claims_;
+  std::map<TransactionId, LockHolder> holders_;
+  std::unordered_map<uint64_t, const LockHolder*> by_ticket_;
+  uint32_t grants_ = 0;
+  uint64_t releases_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,283 @@
+#include "server/transaction/participant/locked_access.h"
+
+#include <algorithm>
+#include <cassert>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "server/call/command.h"
+#include "server/call/key_positions.h"
+#include "server/call/peer_commands.h"
+#include "server/call/replies.h"
+#include "server/call/ticks.h"
+#include "server/partition/execution/command_batch.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/key_prefetcher.h"
+#include "server/transaction/participant/trial_runner.h"
+#include "storage/keyspace/note_index.h"
+#include "storage/keyspace/value_codec.h"
+
+namespace server {
+namespace {
+
+// Without extensions a value is copied whole or not at all. This size costs less than a round trip.
+constexpr size_t kEagerCopyBytesMax = 32 << 10;
+
+class Copier {
+ public:
+  Copier(Call& call, StepReply& reply, const LockRequest& request)
+      : call_(call), reply_(reply), request_(request) {}
+
+  bool fits() const {
+    return bytes_ <= (reply_.extended ? kExtendedBytesMax : kTransactionBytesMax);
+  }
+  size_t bytes_left() const {
+    return request_.reply_bytes_max - std::min<size_t>(bytes_, request_.reply_bytes_max);
+  }
+
+  bool SendsValue(const storage::Item& item, bool whole) const {
+    if (!reply_.extended) return whole || item.memory_bytes() <= kEagerCopyBytesMax;
+    return item.memory_bytes() <=
+           std::min<size_t>(bytes_left(), whole ? SIZE_MAX : request_.small_bytes_max);
+  }
+
+  void Add(int database, const storage::Item& item, bool with_value) {
+    // No value takes this many times more space in memory than encoded, but for tiny elements.
+    constexpr size_t kMemoryRatioMax = 8;
+    if (with_value && item.memory_bytes() / kMemoryRatioMax > kTransactionBytesMax)
+      bytes_ += item.memory_bytes();
+    if (!fits()) return;
+    KeyCopy copy{.database = database,
+                 .key = std::string(item.key()),
+                 .type = item.type(),
+                 .expire_at_ms = item.expire_at_ms(),
+                 .access = item.access(),
+                 .size = item.value_size(),
+                 .memory_bytes = item.memory_bytes(),
+                 .hash_seed = call_.keyspace().hash_seed()};
+    if (item.has_note()) {
+      copy.note = item.note().Encode();
+      copy.is_fenced = call_.db(database).notes().IsOvertakenByAnyTag(item.note().lease);
+    }
+    if (with_value) storage::EncodeValue(item, copy.value);
+    bytes_ += LoggedBytes(copy.key) + copy.value.size() + copy.note.size();
+    reply_.copies.push_back(std::move(copy));
+  }
+
+  void AddPiece(ValuePiece piece, const storage::Item& item) {
+    if (bytes_left() == 0) return;
+    do {
+      piece.cursor = storage::EncodeValuePart(item, piece.cursor, piece.bytes);
+    } while (piece.cursor != 0 && piece.bytes.size() < bytes_left());
+    bytes_ += piece.bytes.size();
+    reply_.pieces.push_back(std::move(piece));
+  }
+
+  void AddNames(int database) {
+    constexpr size_t kKeysAtOnce = 1024;
+    uint64_t cursor = 0;
+    do {
+      cursor = call_.db(database).Scan(cursor, kKeysAtOnce, [&](const storage::Item& item) {
+        if (!call_.IsExpired(item)) Add(database, item, /*with_value=*/false);
+      });
+    } while (cursor != 0 && fits());
+  }
+
+ private:
+  Call& call_;
+  StepReply& reply_;
+  const LockRequest& request_;
+  size_t bytes_ = 0;
+};
+
+class Prober {
+ public:
+  Prober(Partition& partition, int64_t now_ms) : partition_(partition), now_ms_(now_ms) {}
+
+  std::string Run(const StoredCommand& probe) {
+    args_.assign(probe.args.begin(), probe.args.end());
+    const Command* row = probe.row();
+    const std::span<const std::string_view> rest = std::span(args_).subspan(1);
+    std::string reply;
+    resp::Writer writer(reply, 2);
+    if (row == &commands::kReplySize) {
+      const size_t bytes =
+          reply_bytes_ > kCombinedReplyBytesMax ? 0 : ReplyBytes(rest, probe.database);
+      reply_bytes_ += bytes;
+      writer.Integer(static_cast<int64_t>(bytes));
+    } else if (row == &commands::kAwaitedKeys) {
+      writer.Simple(IsAwaited(rest, probe.database) ? "yes" : "no");
+    } else {
+      Read(*row, args_, probe.database, reply);
+    }
+    return reply;
+  }
+
+ private:
+  void Read(const Command& command, std::span<const std::string_view> args, int database,
+            std::string& reply) {
+    const Call::Environment environment{.random = &partition_.state().random_state()};
+    resp::Writer writer(reply, 2);
+    Call call(args, writer, environment,
+              {.keyspace = partition_.keyspace(), .now_ms = now_ms_, .database = database});
+    command.handler(call);
+  }
+
+  size_t ReplyBytes(std::span<const std::string_view> args, int database) {
+    const Command* command = CommandOf(args);
+    if (command == nullptr || !MayBatch(*command) || !ArityFits(*command, args.size()) ||
+        UsesUnnamedKeys(*command, args))
+      return 0;
+    if (!command->Has(kWrite)) {
+      discarded_.clear();
+      Read(*command, args, database, discarded_);
+      return discarded_.size();
+    }
+    // A write cannot be tried out. Without options it returns one element of a collection.
+    const bool takes_one =
+        command->arity > 0 || args.size() == static_cast<size_t>(-command->arity);
+    const storage::Keyspace& keyspace = partition_.keyspace();
+    size_t bytes = 0;
+    (void)ForEachKey(*command, args, [&](std::string_view key) {
+      const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
+      if (item == nullptr) return;
+      const bool is_string = item->type() == storage::Type::kString;
+      bytes += item->memory_bytes() /
+               (takes_one && !is_string ? std::max<size_t>(item->value_size(), 1) : 1);
+    });
+    return bytes;
+  }
+
+  bool IsAwaited(std::span<const std::string_view> keys, int database) const {
+    const KeyWaits& waits = partition_.key_waits();
+    return !waits.empty() && std::ranges::any_of(keys, [&](std::string_view key) {
+      return !waits.On({database, std::string(key)}).empty();
+    });
+  }
+
+  Partition& partition_;
+  const int64_t now_ms_;
+  std::vector<std::string_view> args_;
+  std::string discarded_;
+  size_t reply_bytes_ = 0;
+};
+
+void Prefetch(std::span<const StoredCommand> next, storage::Keyspace& keyspace) {
+  KeyPrefetcher prefetcher(keyspace);
+  for (const StoredCommand& command : next.first(std::min(next.size(), KeyPrefetcher::kKeysMax)))
+    prefetcher.Add(command.database, command.args);
+  prefetcher.Finish();
+}
+
+Request RequestFor(const LockHolder& holder, const StoredCommand& command,
+                   std::span<const std::string_view> args) {
+  Request request;
+  request.command = command.row();
+  request.args = args;
+  request.database = command.database;
+  request.is_decided = true;
+  request.caller = holder.caller;
+  request.caller.any_slot = true;
+  return request;
+}
+
+// Returns null if the value has changed since the coordinator learned of it.
+const storage::Item* FindUnchanged(const storage::Keyspace& keyspace, const LargeValue& value) {
+  const storage::Item* item = keyspace.database(value.database).Find(keyspace.Hash(value.key));
+  return item != nullptr && item->value_size() == value.size ? item : nullptr;
+}
+
+void Track(Partition& partition, const LockHolder& holder, const Work& work, bool outdated) {
+  for (const TrackedRead& read : work.tracked) {
+    if (holder.caller.tracker && read.is_outdated == outdated)
+      partition.notifier().Track(read.key, holder.caller.tracker);
+  }
+}
+
+}  // namespace
+
+StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
+                     StepReply reply) {
+  Prober prober(partition, holder.locked_ms);
+  for (const StoredCommand& probe : request.probes) reply.replies.push_back(prober.Run(probe));
+
+  const Call::Environment environment{};
+  std::string unused;
+  resp::Writer nowhere(unused, 2);
+  Call call(
+      {}, nowhere, environment,
+      {.keyspace = partition.keyspace(), .now_ms = partition.state().wall_ms(), .database = 0});
+  Copier copier(call, reply, request);
+  for (const int database : request.listed) copier.AddNames(database);
+  for (const WantedCopy& wanted : request.copies) {
+    // Effects must not find a key that the workspace took for absent. If it cannot be deleted
+    // now, it is copied, and the run deletes it.
+    partition.execution().ExpireIfDue(wanted.database, wanted.key);
+    if (holder.caller.tracker && !holder.extended)
+      partition.notifier().Track(wanted.key, holder.caller.tracker);
+    storage::Item* item = call.db(wanted.database).Find(call.Hash(wanted.key));
+    if (item == nullptr) continue;
+    copier.Add(wanted.database, *item, copier.SendsValue(*item, wanted.whole));
+    if (holder.caller.touches) partition.keyspace().Touch(*item, wanted.database);
+  }
+  if (!copier.fits()) {
+    return {.status = StepReply::Status::kFailed,
+            .error = std::string(reply.extended ? kTooManyKeysError : kTooLargeToSpanError)};
+  }
+  for (const ValuePiece& piece : request.pieces) {
+    const storage::Item* item = FindUnchanged(partition.keyspace(), piece.of);
+    if (item == nullptr) return {.status = StepReply::Status::kAborted};
+    copier.AddPiece(piece, *item);
+  }
+  TrialRunner runner(partition, holder, request.now_ms, copier.bytes_left());
+  for (const Trial& trial : request.trials) {
+    if (runner.is_full()) break;
+    if (FindUnchanged(partition.keyspace(), trial.of) == nullptr)
+      return {.status = StepReply::Status::kAborted};
+    reply.trials.push_back(runner.Run(trial));
+  }
+  return reply;
+}
+
+// Admission has left room for a whole transaction in the entry, and Participant has checked the
+// memory limit before the decision. So no command is refused for its size.
+std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
+  CommandServices& services = partition.services();
+  std::vector<std::string> replies;
+  replies.reserve(work.commands.size());
+  std::vector<std::string_view> args;
+  size_t reply_bytes = 0;
+  // A key that was live when it was locked stays live for the whole transaction.
+  partition.state().RunAsOf(holder.locked_ms, [&] {
+    for (const StoredCommand& command : work.commands) {
+      if (replies.size() % KeyPrefetcher::kKeysMax == 0)
+        Prefetch(std::span(work.commands).subspan(replies.size()), partition.keyspace());
+      args.assign(command.args.begin(), command.args.end());
+      const Request request = RequestFor(holder, command, args);
+      std::string& reply = replies.emplace_back();
+      resp::Writer writer(reply, work.resp_version);
+      const uint64_t began = ReadTicks();
+      partition.Execute(request, writer);
+      // The client of such an MSET may have been told OK already.
+      assert(work.commands.size() > 1 || !request.command->Has(kBlindWrite) ||
+             args.size() % 2 == 0 || reply == commands::OkReply());
+      services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);
+      const size_t total = reply_bytes + reply.size();
+      if (PassesMemoryStep(reply_bytes, total) && !services.HasMemory(kBufferCopies * total))
+        reply = commands::ErrorReply(kNoMemoryToReplyError);
+      reply_bytes += reply.size();
+    }
+  });
+  Track(partition, holder, work, /*outdated=*/true);
+  for (const StoredCommand& effect : work.effects) {
+    partition.execution().ApplyEffect(RequestFor(holder, effect, effect.views()));
+  }
+  Track(partition, holder, work, /*outdated=*/false);
+  for (const StoredEvent& each : work.events)
+    partition.notifier().OnKeyEvent(each.kind, each.event, each.database, each.key);
+  return replies;
+}
+
+}  // namespace server

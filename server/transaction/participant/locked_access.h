@@ -1,0 +1,19 @@
+// Reads and changes the keys that a transaction has locked.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "server/partition/execution/partition.h"
+#include "server/transaction/participant/lock_table.h"
+
+namespace server {
+
+// Returns `reply` with all that the request wants to read, or a reply that ends the attempt.
+StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
+                     StepReply reply);
+
+// Returns the replies of the commands.
+std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work);
+
+}  // namespace server

@@ -1,0 +1,303 @@
+#include "server/transaction/participant/participant.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/refusals.h"
+#include "server/transaction/participant/locked_access.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kResolveEveryMs = 200;
+constexpr uint64_t kCleanUpEveryMs = 5000;
+constexpr size_t kKeptReplyBytesMax = 1 << 20;
+
+// For admission.
+constexpr Command kGrowingWrite = {"set", -3, kWrite | kGrows, {}, nullptr, nullptr, "", "", ""};
+
+StepReply AbortedStep() { return {.status = StepReply::Status::kAborted}; }
+
+// Work is refused before the decision or never, because the other partitions run their shares.
+bool CannotHold(const Eviction& eviction, const Work& work) {
+  const auto is_too_large = [&eviction](const StoredCommand& command) {
+    size_t bytes = 0;
+    for (const std::string& arg : command.args) bytes += LoggedBytes(arg);
+    return eviction.CannotHold(bytes) && command.row()->Has(kGrows);
+  };
+  return std::ranges::any_of(work.commands, is_too_large) ||
+         std::ranges::any_of(work.effects, is_too_large);
+}
+
+}  // namespace
+
+Gate Participant::Run(StepRequest request, const PartitionCall& call, std::string& out) {
+  using Kind = StepRequest::Kind;
+  assert(term_ != 0);
+  const Kind kind = request.kind;
+  StepReply reply;
+  Gate gate;
+  switch (kind) {
+    case Kind::kLock:  // It needs no gate: a later step vouches for what it has read.
+      reply = Lock(request, call);
+      break;
+    case Kind::kRead:
+      reply = Read(request, gate);
+      break;
+    case Kind::kPrepare:
+      reply = Prepare(std::move(request));
+      break;
+    case Kind::kLockAndPrepare:
+      reply = LockAndPrepare(std::move(request), call);
+      break;
+    case Kind::kCommit:
+      reply = Commit(request);
+      break;
+    case Kind::kFinish:
+      reply = Finish(request.id);
+      break;
+    case Kind::kResolve:
+      reply = Resolve(request.id);
+      break;
+    case Kind::kAbort:
+      Abort(request.id);
+      break;
+    case Kind::kForget:
+      for (const TransactionId& id : request.forgotten) Forget(id);
+      EndWatches(request.lock.watches);
+      break;
+  }
+  if (kind > Kind::kRead) gate.index = partition_.entry().last_write();
+  out = EncodeStepReply(reply);
+  return gate;
+}
+
+StepReply Participant::Lock(const StepRequest& request, const PartitionCall& call) {
+  const LockRequest& wanted = request.lock;
+  StepReply reply{.event_classes = partition_.notifier().event_classes(),
+                  .extended = request.extended};
+  // Admission may evict, so it precedes the check of the watched keys.
+  if (wanted.claim.writes && partition_.CanPropose())
+    reply.error = MakeRoom(wanted.claim.keys.size());
+  LockHolder* holder = Grant(request, call);
+  if (holder == nullptr) return AbortedStep();
+  holder->due_ms = partition_.state().slow_ms() + holder->lease_ms;
+  reply.ticket = holder->ticket;
+  for (const WatchToken& watch : wanted.watches) {
+    if (!partition_.watches().IsUnchanged(watch.database, watch.key, watch.token))
+      return {.status = StepReply::Status::kWatchedChanged};
+  }
+  return ReadLocked(partition_, *holder, wanted, std::move(reply));
+}
+
+// Evicts as much as that many single writes would. Returns the refusal of a write, if any.
+std::string_view Participant::MakeRoom(size_t writes) {
+  Admission admission = Admission::kYes;
+  do {
+    admission = partition_.Admit(kGrowingWrite, /*stale=*/false, partition_.monotonic_ms());
+  } while (admission == Admission::kYes && writes-- > 1 && partition_.eviction().over_memory());
+  return RefusalText(admission);
+}
+
+// Returns null if the request adds to locks that are gone, or comes after the commit.
+LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& call) {
+  const Claim& claim = request.lock.claim;
+  if (LockHolder* holder = locks_.Find(request.id)) {
+    const bool same = request.ticket == 0 || request.ticket == holder->ticket;
+    if (!same || holder->decider || holder->claim.writes != claim.writes) return nullptr;
+    locks_.Extend(*holder, claim);
+    holder->lease_ms = std::max(holder->lease_ms, request.lease_ms);
+    return holder;
+  }
+  if (request.ticket != 0 || outcomes_.contains(request.id)) return nullptr;
+  return &locks_.Add({.id = request.id,
+                      .rank = request.rank,
+                      .claim = claim,
+                      .locked_ms = partition_.state().wall_ms(),
+                      .since_ms = partition_.monotonic_ms(),
+                      .lease_ms = request.lease_ms,
+                      .watches = request.lock.watches,
+                      .caller = call.caller,
+                      .extended = request.extended},
+                     term_);
+}
+
+StepReply Participant::Read(const StepRequest& request, Gate& gate) {
+  const LockHolder* holder = locks_.Find(request.id, request.ticket);
+  if (holder == nullptr) return AbortedStep();
+  const Claim claim = holder->claim;
+  const size_t queued = partition_.notifier().size();
+  StepReply reply = RunAndRelease(*holder, request.work);
+  Gates& gates = partition_.gates();
+  gates.BeginCommand();
+  if (claim.all) gates.OnReadAll();
+  for (const std::string& key : claim.keys) gates.OnRead(0, partition_.keyspace().Hash(key));
+  partition_.notifier().Regate(queued, gates.newest_read());
+  gate = gates.GateOfRead();
+  return reply;
+}
+
+StepReply Participant::Prepare(StepRequest request) {
+  LockHolder* holder = locks_.Find(request.id, request.ticket);
+  if (holder == nullptr) return AbortedStep();
+  if (!holder->decider && CannotHold(partition_.eviction(), request.work)) {
+    locks_.Release(request.id);
+    return {.status = StepReply::Status::kFailed, .error = std::string(kOutOfMemoryError)};
+  }
+  holder->decider = request.decider;
+  holder->decider_epoch = request.decider_epoch;
+  holder->due_ms = partition_.state().slow_ms() + holder->lease_ms;
+  LedgerRecord record{.decider = request.decider,
+                      .decider_epoch = request.decider_epoch,
+                      .locked_ms = holder->locked_ms,
+                      .claim = std::move(holder->claim),
+                      .work = std::move(request.work)};
+  ledger_.Put(request.id, record);
+  holder->claim = std::move(record.claim);
+  holder->work = std::move(record.work);
+  return {};
+}
+
+// After a refusal the coordinator takes the separate steps, which tell it the reason.
+StepReply Participant::LockAndPrepare(StepRequest request, const PartitionCall& call) {
+  const StepReply locked = Lock(request, call);
+  if (!locked.ok() || !locked.error.empty()) {
+    if (locked.ticket != 0) locks_.Release(request.id);
+    return AbortedStep();
+  }
+  request.ticket = locked.ticket;
+  return Prepare(std::move(request));
+}
+
+StepReply Participant::Commit(const StepRequest& request) {
+  const LockHolder* holder = locks_.Find(request.id, request.ticket);
+  if (holder == nullptr) return RepeatOutcome(request.id);
+  if (CannotHold(partition_.eviction(), request.work))
+    return {.status = Resolve(request.id).status, .error = std::string(kOutOfMemoryError)};
+  StepReply reply = RunAndRelease(*holder, request.work);
+  KeepOutcome(request.id, request.prepared, reply);
+  return reply;
+}
+
+StepReply Participant::Finish(const TransactionId& id) {
+  const LockHolder* holder = locks_.Find(id);
+  if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
+  const uint64_t ticket = holder->ticket;
+  StepReply reply = RunAndRelease(*holder, holder->work);
+  reply.ticket = ticket;  // It proves that the work has run; a repetition cannot tell.
+  reply.replies.empty() ? ledger_.Erase(id) : KeepOutcome(id, {}, reply);
+  return reply;
+}
+
+// Without its ticket the transaction cannot commit any more, so the abort needs no record.
+StepReply Participant::Resolve(const TransactionId& id) {
+  Abort(id);
+  return {.status = RepeatOutcome(id).status};
+}
+
+void Participant::Abort(const TransactionId& id) {
+  const LockHolder* holder = locks_.Find(id);
+  if (holder != nullptr && holder->decider) ledger_.Erase(id);
+  locks_.Release(id);
+}
+
+void Participant::Forget(const TransactionId& id) {
+  if (outcomes_.erase(id) != 0) ledger_.Erase(id);
+}
+
+void Participant::EndWatches(const std::vector<WatchToken>& watches) {
+  for (const WatchToken& watch : watches) partition_.watches().End(watch.token);
+}
+
+// The locks need not wait for the entry's commit: gates keep later commands from revealing it.
+StepReply Participant::RunAndRelease(const LockHolder& holder, const Work& work) {
+  // After a read, another partition may still abort, and the next attempt checks the watches again.
+  if (work.writes()) EndWatches(holder.watches);
+  KeyCounts& counts = partition_.state().key_counts();
+  const KeyCounts before = counts;
+  StepReply reply{.replies = RunWork(partition_, holder, work), .extended = holder.extended};
+  if (holder.extended) {
+    reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
+    reply.misses = std::exchange(counts.misses, before.misses) - before.misses;
+  }
+  locks_.Release(holder.id);
+  return reply;
+}
+
+void Participant::KeepOutcome(const TransactionId& id, std::vector<uint32_t> prepared,
+                              const StepReply& reply) {
+  assert(!outcomes_.contains(id));  // The work has run once.
+  LedgerRecord record{.kind = LedgerRecord::Kind::kCommitted, .prepared = std::move(prepared)};
+  size_t bytes = 0;
+  for (const std::string& each : reply.replies) bytes += each.size();
+  if (bytes <= kKeptReplyBytesMax) record.replies = reply.replies;
+  ledger_.Put(id, record);
+  outcomes_[id] = partition_.state().slow_ms() + kOutcomeKeptMs;
+}
+
+// The reply waits for a new entry. That proves, without a lease, that the ledger is current.
+StepReply Participant::RepeatOutcome(const TransactionId& id) {
+  ledger_.LogNothing();
+  if (!outcomes_.contains(id)) return AbortedStep();
+  return {.replies = ledger_.Find(id)->replies};
+}
+
+void Participant::OnRoleChanged() {
+  const raft::Term term = partition_.serving() ? partition_.term() : 0;
+  if (std::exchange(term_, term) == term) return;
+  locks_.Clear();
+  outcomes_.clear();
+  if (term == 0) return;
+  const uint64_t now_ms = partition_.monotonic_ms();
+  ledger_.ForEach([&](const TransactionId& id, LedgerRecord record) {
+    if (record.kind == LedgerRecord::Kind::kCommitted) {
+      outcomes_[id] = partition_.state().slow_ms() + kOutcomeKeptMs;
+      return;
+    }
+    locks_.Add({.id = id,
+                .claim = std::move(record.claim),
+                .decider = record.decider,
+                .decider_epoch = record.decider_epoch,
+                .locked_ms = record.locked_ms,
+                .since_ms = now_ms,
+                .due_ms = partition_.state().slow_ms(),
+                .work = std::move(record.work)},
+               term);
+  });
+}
+
+std::vector<Overdue> Participant::Tick() {
+  const uint64_t now_ms = partition_.state().slow_ms();
+  std::vector<Overdue> overdue;
+  for (auto next = locks_.holders().begin(); next != locks_.holders().end();) {
+    LockHolder& holder = next++->second;
+    if (now_ms < holder.due_ms) continue;
+    holder.due_ms = now_ms + kResolveEveryMs;
+    holder.decider ? overdue.push_back({holder.id, holder.decider, {}, holder.decider_epoch})
+                   : locks_.Release(holder.id);
+  }
+  for (auto& [id, due_ms] : outcomes_) {
+    if (now_ms < due_ms) continue;
+    due_ms = now_ms + kCleanUpEveryMs;
+    overdue.push_back({id, std::nullopt, ledger_.Find(id)->prepared});
+  }
+  return overdue;
+}
+
+bool Participant::HasPreparedFor(uint64_t duration_ms) const {
+  return std::ranges::any_of(locks_.holders(), [&](const auto& each) {
+    return each.second.decider && each.second.since_ms + duration_ms <= partition_.monotonic_ms();
+  });
+}
+
+void Participant::AddCountsTo(LockCounts& counts) const {
+  for (const auto& [id, holder] : locks_.holders()) {
+    ++counts.holders;
+    counts.prepared += holder.decider ? 1 : 0;
+    counts.oldest_ms = std::max(counts.oldest_ms, partition_.monotonic_ms() - holder.since_ms);
+  }
+}
+
+}  // namespace server

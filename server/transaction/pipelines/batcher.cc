@@ -1,0 +1,264 @@
+#include "server/transaction/pipelines/batcher.h"
+
+#include <algorithm>
+#include <cassert>
+#include <span>
+#include <utility>
+
+namespace server {
+namespace {
+
+using RunPiece = CommandRun::Piece;
+using Result = BatchResult::Status;
+
+// Beyond it, the next run opens new batches.
+constexpr size_t kBatchBytesMax = 1 << 20;
+constexpr size_t kKeptBatchBytesMax = 64 << 10;
+// A read that has waited this long is repeated if its partition has a new leader.
+constexpr uint64_t kFollowLeaderAfterMs = 100;
+constexpr uint64_t kResultsTimeoutMs = 10'000;
+
+constexpr auto kEveryPiece = [](const CommandRun&, const RunPiece&) { return true; };
+
+// Whether a value that was read within the last `elapsed_ms` was current before them. The margin is
+// for rounding, and for the difference in clock rates that leases allow.
+bool Predates(const RunPiece& piece, uint64_t elapsed_ms) {
+  return 9 * uint64_t{piece.age_ms} >= 10 * (elapsed_ms + 1);
+}
+
+void TakeResult(const BatchResult& result, CommandRun& run, RunPiece& piece) {
+  const bool ran = result.status == Result::kRan;
+  const bool has_failed = result.status >= Result::kNotExecuted;
+  if (run.batches.rechecks) {
+    if (ran && result.term == piece.term && result.written == piece.written) return;
+    piece.state = RunPiece::State::kOpen;
+    run.batches.must_wait = true;
+  } else if (ran) {
+    run.SetReply(piece, result.reply);
+    piece.age_ms = result.age_ms;
+    piece.term = result.term;
+    piece.written = result.written;
+  } else if (has_failed && run.writes()) {  // Even a read would overtake the writes behind it.
+    run.SetReply(piece, result.reply,
+                 result.status == Result::kUnknown ? Outcome::Status::kUnknown
+                                                   : Outcome::Status::kNotExecuted);
+  } else if (result.status != Result::kSkipped) {
+    run.batches.must_wait = true;
+    run.batches.lost_read = run.batches.lost_read || has_failed;
+  }
+}
+
+// Returns the pieces of the units before the first one that has not run, and reopens the rest. A
+// later read must not be older than an earlier one that runs again.
+std::span<RunPiece> KeepPrefix(CommandRun& run) {
+  const std::span<RunPiece> pieces = run.pieces();
+  auto end = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
+  if (end == pieces.end()) return pieces;
+  end = std::ranges::find(pieces, end->unit, &RunPiece::unit);
+  for (RunPiece& piece : std::span(end, pieces.end())) piece.state = RunPiece::State::kOpen;
+  return {pieces.begin(), end};
+}
+
+}  // namespace
+
+void Batcher::Add(const RunPtr& run) {
+  assert(!run->writes() || !run->needs_one_instant());
+  const auto leaves = [&](const RunPiece& piece) {
+    return context_.env.batches.Locate(piece.partition, run->options.local).remote();
+  };
+  if (run->writes() && run->options.needs_receipts && std::ranges::any_of(run->pieces(), leaves))
+    return AddAsCalls(run);
+  run->batches = {.began_ms = context_.env.time.monotonic_ms};
+  Append(run, run->needs_one_instant() ? BatchWants::kRepliesAndAges : BatchWants::kReplies);
+}
+
+void Batcher::AddAsCalls(const RunPtr& run) {
+  assert(!run->needs_one_instant());
+  run->batches = {.unanswered = run->pieces().size()};
+  context_.sender.Post([this, run] {
+    for (RunPiece& piece : run->pieces()) {
+      const CommandList::Item& item = run->commands()[piece.command];
+      PartitionCall call = CallOf(*item.command, run->Read(piece).args, item.database, 2);
+      SetCaller(call, run->options.caller, /*may_span=*/false);
+      call.caller.slot_epoch = piece.slot_epoch;
+      context_.sender.Submit(piece.partition, DeferredOf(std::move(call), item.slot),
+                             [this, run, &piece](const Outcome& outcome) {
+                               if (outcome.status != Outcome::Status::kMisrouted)
+                                 run->SetReply(piece, outcome.reply, outcome.status);
+                               if (--run->batches.unanswered == 0) OnCallsAnswered(run);
+                             });
+    }
+  });
+}
+
+// The pieces that are still open were misrouted.
+void Batcher::OnCallsAnswered(const RunPtr& run) {
+  const auto is_open = [](const RunPiece& piece) { return piece.state == RunPiece::State::kOpen; };
+  if (std::ranges::none_of(run->pieces(), is_open)) return run->EndRound(CommandRun::Way::kBatches);
+  context_.sender.AwaitNextMap(run->map_version(), [run, is_open](bool changed) {
+    if (!changed) run->FailWhere(is_open, Outcome::WithoutMap());
+    run->EndRound(CommandRun::Way::kBatches);
+  });
+}
+
+// All pieces of a run for one partition share a batch, which keeps their order.
+void Batcher::Append(const RunPtr& run, BatchWants wants) {
+  bool is_full = false;
+  for (RunPiece& piece : run->pieces()) {
+    if (run->batches.rechecks && piece.state != RunPiece::State::kRan) continue;
+    // A cached route may name another node, although this one leads by now.
+    const bool local = run->options.local || (run->writes() && run->options.needs_receipts);
+    Batch& batch = OpenBatchFor(piece.partition, local);
+    if (batch.runs.empty() || batch.runs.back() != run) {
+      batch.runs.push_back(run);
+      PutBatchCaller(run->options.caller, wants, batch.commands);
+    }
+    PutBatchCommand({static_cast<uint32_t>(batch.entries.size()), piece.partition,
+                     run->commands()[piece.command].database, run->RawOf(piece), piece.slot_epoch},
+                    batch.commands);
+    batch.entries.push_back({&piece, static_cast<uint32_t>(batch.runs.size() - 1)});
+    ++batch.unanswered;
+    ++run->batches.unanswered;
+    is_full = is_full || batch.commands.size() >= kBatchBytesMax;
+  }
+  assert(run->batches.unanswered > 0);
+  if (is_full) CloseBatches();
+}
+
+Batcher::Batch& Batcher::OpenBatchFor(uint32_t partition, bool local) {
+  const size_t key = 2 * size_t{partition} + (local ? 1 : 0);
+  if (routes_.size() <= key) routes_.resize(key + 1);
+  Route& route = routes_[key];
+  if (std::exchange(route.generation, generation_) == generation_) return *route.batch;
+
+  const ShardAddress to = context_.env.batches.Locate(partition, local);
+  const std::span<Batch*> open = std::span(unsent_).subspan(first_open_);
+  if (const auto found = std::ranges::find(open, to, &Batch::to); found != open.end())
+    return *(route.batch = *found);
+
+  if (unsent_.empty()) context_.sender.Post([this] { Send(); });
+  if (free_.empty()) {
+    free_.push_back(&batches_.emplace_back());
+    batches_.back().slot = static_cast<uint32_t>(batches_.size() - 1);
+  }
+  Batch& batch = *unsent_.emplace_back(free_.back());
+  free_.pop_back();
+  batch.to = to;
+  batch.serial = ++last_serial_;
+  batch.commands.clear();
+  PutBatchHeader({{.shard = context_.env.shard}, batch.slot, batch.serial}, batch.commands);
+  return *(route.batch = &batch);
+}
+
+void Batcher::CloseBatches() {
+  first_open_ = unsent_.size();
+  ++generation_;
+}
+
+void Batcher::Send() {
+  std::vector<Batch*> refused;
+  for (Batch* batch : unsent_) {
+    batch->in_flight = true;
+    batch->sent_ms = context_.env.time.slow_ms();
+    if (!context_.env.batches.Send(batch->to, BatchPart::kCommands, batch->commands))
+      refused.push_back(batch);
+    if (batch->commands.capacity() > kKeptBatchBytesMax) std::string().swap(batch->commands);
+  }
+  unsent_.clear();
+  CloseBatches();
+  for (Batch* batch : refused) Fail(*batch, Result::kDeclined, kEveryPiece);
+}
+
+void Batcher::OnResults(std::string_view bytes) {
+  base::Reader in(bytes);
+  const BatchHeader header = TakeBatchHeader(in);
+  if (header.slot >= batches_.size()) return;
+  Batch& batch = batches_[header.slot];
+  while (batch.in_flight && batch.serial == header.serial) {
+    const std::optional<BatchResult> result = TakeBatchResult(in);
+    if (!result) return;
+    Take(batch, *result);
+  }
+}
+
+// Frees the batch after its last result.
+void Batcher::Take(Batch& batch, const BatchResult& result) {
+  if (result.index >= batch.entries.size()) return;
+  Batch::Entry& entry = batch.entries[result.index];
+  if (entry.piece == nullptr) return;
+  const RunPtr& run = batch.runs[entry.run];
+  const bool has_reply = result.status == Result::kRan ? !run->batches.rechecks
+                                                       : result.status >= Result::kNotExecuted;
+  if (has_reply && result.reply.empty()) return;
+  TakeResult(result, *run, *std::exchange(entry.piece, nullptr));
+  if (--run->batches.unanswered == 0) OnAllAnswered(run);
+  if (--batch.unanswered > 0) return;
+  batch.in_flight = false;
+  batch.runs.clear();
+  batch.entries.clear();
+  if (batch.entries.capacity() * sizeof(Batch::Entry) > kKeptBatchBytesMax)
+    batch.entries.shrink_to_fit();
+  free_.push_back(&batch);
+}
+
+void Batcher::Fail(Batch& batch, Result status,
+                   base::FunctionRef<bool(const CommandRun&, const RunPiece&)> fails) {
+  const Outcome unknown = Outcome::Of(Outcome::Status::kUnknown);
+  for (uint32_t index = 0; batch.in_flight && index < batch.entries.size(); ++index) {
+    const Batch::Entry entry = batch.entries[index];
+    if (entry.piece != nullptr && fails(*batch.runs[entry.run], *entry.piece))
+      Take(batch, {.index = index, .status = status, .reply = unknown.reply});
+  }
+}
+
+// These two index batches_, because a run may open further batches meanwhile.
+void Batcher::Abandon(raft::NodeId node) {
+  for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
+    if (batches_[slot].to.node == node) Fail(batches_[slot], Result::kUnknown, kEveryPiece);
+  }
+}
+
+void Batcher::Tick() {
+  if (idle()) return;
+  for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
+    Batch& batch = batches_[slot];
+    const uint64_t waited_ms = context_.env.time.slow_ms() - batch.sent_ms;
+    if (!batch.in_flight || !batch.to.remote() || waited_ms < kFollowLeaderAfterMs) continue;
+    Fail(batch, Result::kUnknown, [&](const CommandRun& run, const RunPiece& piece) {
+      return waited_ms >= kResultsTimeoutMs ||
+             (!run.writes() && context_.env.batches.Locate(piece.partition, false) != batch.to);
+    });
+  }
+}
+
+bool Batcher::Awaits(raft::NodeId node) const {
+  return std::ranges::any_of(
+      batches_, [node](const Batch& batch) { return batch.in_flight && batch.to.node == node; });
+}
+
+void Batcher::OnAllAnswered(const RunPtr& run) {
+  if (run->needs_one_instant()) {
+    const uint64_t elapsed_ms = context_.env.time.monotonic_ms - run->batches.began_ms;
+    const auto predates = [elapsed_ms](const RunPiece& piece) {
+      return Predates(piece, elapsed_ms);
+    };
+    if (!std::ranges::all_of(KeepPrefix(*run), predates) && !run->batches.rechecks) {
+      // If nothing has changed by then, all values were current between the two rounds.
+      run->batches.rechecks = true;
+      ++context_.counts.rechecked_reads;
+      return Append(run, BatchWants::kAges);
+    }
+    ++(run->batches.must_wait ? context_.counts.locking_reads : context_.counts.unlocked_reads);
+  } else if (run->batches.lost_read) {
+    (void)KeepPrefix(*run);
+  }
+  const std::span<const RunPiece> pieces = run->pieces();
+  const auto open = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
+  if (open == pieces.end()) return run->EndRound(CommandRun::Way::kBatches);
+  const size_t answered = open->unit - pieces.front().unit;
+  if (!run->batches.must_wait) run->Narrow(answered);
+  const bool retries = answered > 0 && !run->batches.must_wait;
+  run->EndRound(retries ? CommandRun::Way::kBatches : CommandRun::Way::kWaiting);
+}
+
+}  // namespace server

@@ -1,0 +1,80 @@
+// Serves runs without locks. It keeps one open batch for each destination, and sends it at the end
+// of the event loop iteration. What a batch declines, it sends as calls, which can wait.
+//
+// Reads in several partitions count as one read if the ages of their keys show that all values were
+// current at one instant (docs/internals/transactions.md).
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/partition/execution/command_batch.h"
+#include "server/transaction/coordinator/spanning_transaction.h"
+#include "server/transaction/pipelines/command_run.h"
+
+namespace server {
+
+class Batcher {
+ public:
+  explicit Batcher(TransactionContext& context)
+      : context_(context), last_serial_(context.last_id.coordinator) {}
+
+  // The run's round must have begun. Only a run that reads may need one instant, and only in Add.
+  void Add(const RunPtr& run);
+  void AddAsCalls(const RunPtr& run);
+
+  // The bytes are untrusted. The clock must have been read after they arrived.
+  void OnResults(std::string_view bytes);
+  // The results from this node may be lost. Reads are repeated; the outcome of writes is unknown.
+  void Abandon(raft::NodeId node);
+  bool Awaits(raft::NodeId node) const;
+  void Tick();
+  bool idle() const { return free_.size() == batches_.size(); }
+
+ private:
+  struct Batch {
+    struct Entry {
+      CommandRun::Piece* piece;  // Null once it is answered.
+      uint32_t run;              // Index in `runs`.
+    };
+
+    ShardAddress to;
+    uint32_t slot = 0;  // Its index in batches_.
+    uint64_t serial = 0;
+    bool in_flight = false;
+    uint64_t sent_ms = 0;  // By the slow clock.
+    size_t unanswered = 0;
+    std::string commands;
+    std::vector<Entry> entries;  // By BatchCommand::index.
+    std::vector<RunPtr> runs;
+  };
+  // Remembers the open batch of a partition, while `generation` is current.
+  struct Route {
+    uint64_t generation = 0;
+    Batch* batch = nullptr;
+  };
+
+  void Append(const RunPtr& run, BatchWants wants);
+  Batch& OpenBatchFor(uint32_t partition, bool local);
+  void CloseBatches();
+  void Send();
+  void Take(Batch& batch, const BatchResult& result);
+  void Fail(Batch& batch, BatchResult::Status status,
+            base::FunctionRef<bool(const CommandRun&, const CommandRun::Piece&)> fails);
+  void OnAllAnswered(const RunPtr& run);
+  void OnCallsAnswered(const RunPtr& run);
+
+  TransactionContext& context_;
+  std::deque<Batch> batches_;  // They are reused.
+  std::vector<Batch*> free_;
+  std::vector<Batch*> unsent_;
+  size_t first_open_ = 0;      // The earlier ones of unsent_ take no more commands.
+  std::vector<Route> routes_;  // By 2 * partition + local.
+  uint64_t generation_ = 1;
+  uint64_t last_serial_;  // It starts at random, so that no result of an earlier process fits.
+};
+
+}  // namespace server

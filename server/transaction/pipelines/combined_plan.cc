@@ -1,0 +1,239 @@
+#include "server/transaction/pipelines/combined_plan.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/parse_number.h"
+#include "server/call/key_positions.h"
+#include "server/call/peer_commands.h"
+#include "server/call/replies.h"
+
+namespace server {
+namespace {
+
+constexpr std::string_view kIsAwaited = "+yes\r\n";
+
+bool MayServeBlocked(const Command& command) { return command.Has(kGrows); }
+bool MayTakeAway(const Command& command) {
+  return command.Has(kWrite) && (!command.Has(kGrows) || command.verb() == Verb::kListMove);
+}
+
+// Whether the command replies OK whatever its keys hold. Its client then need not wait until the
+// transaction has finished everywhere.
+bool RepliesOk(const Command& command, std::span<const std::string_view> args) {
+  if (command.Has(kBlindWrite)) return args.size() % 2 == 1;
+  if (command.verb() != Verb::kSetString) return false;
+  if (args.size() != 5) return args.size() == 3;
+  const bool has_ttl =
+      base::EqualsIgnoreCase(args[3], "ex") || base::EqualsIgnoreCase(args[3], "px");
+  const std::optional<int64_t> ttl = commands::ParseInteger(args[4]);
+  return has_ttl && ttl && *ttl > 0 && *ttl <= INT32_MAX;
+}
+
+size_t MeasuredBytes(const ByPartition<StepReply>& granted) {
+  size_t bytes = 0;
+  for (const auto& [partition, reply] : granted) {
+    for (const std::string_view size : reply.replies) {
+      if (size.starts_with(':') && size.size() > 3)
+        bytes += base::ParseNumber<size_t>(size.substr(1, size.size() - 3)).value_or(0);
+    }
+  }
+  return bytes;
+}
+
+}  // namespace
+
+template <typename Visit>
+void CombinedPlan::ForEachOpenPiece(const Visit& visit) const {
+  for (const RunPtr& run : runs_) {
+    for (CommandRun::Piece& piece : run->pieces()) {
+      if (piece.state == CommandRun::Piece::State::kOpen) visit(*run, piece);
+    }
+  }
+}
+
+// No refusal applies to these rows. OnLocked decides for each command instead.
+std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
+  const CommandRun& first = *runs_[0];
+  PartitionCall call =
+      PeerCallOf(first.writes() ? commands::kTransactionWrite : commands::kTransactionRead, {});
+  if (runs_.size() == 1) call.caller = first.options.caller;
+  call.caller.touches = first.options.caller.touches;
+  return std::make_shared<const PartitionCall>(std::move(call));
+}
+
+ByPartition<LockRequest> CombinedPlan::Begin() {
+  ByPartition<LockRequest> locks;
+  only_writes_ = true;
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    const Command& command = run.CommandOf(piece);
+    only_writes_ = only_writes_ && command.Has(kWrite);
+    std::vector<std::string>& keys = locks[piece.partition].claim.keys;
+    (void)ForEachKey(command, run.Read(piece).args, [&keys](std::string_view key) {
+      if (keys.empty() || keys.back() != key) keys.emplace_back(key);  // A hot key repeats.
+    });
+  });
+  const CommandRun& first = *runs_[0];
+  const bool is_one_unit = runs_.size() == 1 && first.round_units() == 1;
+  if (context_.probes && !is_one_unit) AddProbes(locks);
+
+  granted_.clear();
+  later_locks_.clear();
+  ByPartition<LockRequest> doubtful;
+  for (const uint32_t partition : context_.down) doubtful.insert(locks.extract(partition));
+  if (!doubtful.empty()) later_locks_ = std::exchange(locks, std::move(doubtful));
+  const auto has_probes = [](const auto& each) { return !each.second.probes.empty(); };
+  only_writes_ = only_writes_ && later_locks_.empty() && std::ranges::none_of(locks, has_probes);
+  return locks;
+}
+
+void CombinedPlan::AddProbes(ByPartition<LockRequest>& locks) const {
+  bool takes_away = false;
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    const Command& command = run.CommandOf(piece);
+    takes_away = takes_away || MayTakeAway(command);
+    if (command.Has(kWrite) && !command.Has(kReturnsValues)) return;
+    const std::vector<std::string_view>& args = run.Read(piece).args;
+    if (RepliesOk(command, args)) return;
+    StoredCommand& probe = locks[piece.partition].probes.emplace_back(StoredCommand{
+        run.commands()[piece.command].database, {std::string(commands::kReplySize.name)}});
+    probe.args.insert(probe.args.end(), args.begin(), args.end());
+  });
+  if (!takes_away) return;
+  std::map<std::pair<uint32_t, int>, std::vector<std::string>> grown;  // By partition and database.
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    const Command& command = run.CommandOf(piece);
+    if (!MayServeBlocked(command) || RepliesOk(command, run.Read(piece).args)) return;
+    std::vector<std::string>& args =
+        grown[{piece.partition, run.commands()[piece.command].database}];
+    if (args.empty()) args.emplace_back(commands::kAwaitedKeys.name);
+    (void)ForEachKey(command, run.Read(piece).args,
+                     [&args](std::string_view key) { args.emplace_back(key); });
+  });
+  for (auto& [where, args] : grown)
+    locks[where.first].probes.push_back({where.second, std::move(args)});
+}
+
+void CombinedPlan::Refuse(uint32_t partition, std::string_view refusal) {
+  for (const RunPtr& run : runs_) {
+    const auto is_refused = [&](const CommandRun::Piece& piece) {
+      return piece.partition == partition && RefusalApplies(refusal, run->CommandOf(piece));
+    };
+    run->FailWhere(is_refused, Outcome::Of(Outcome::Status::kRefused, refusal));
+    run->PostponeBehindFailure();
+  }
+}
+
+// Blocked clients are served only after the transaction. So it must not hold both a push and a
+// later command that could take the element away, unless they belong to one EXEC.
+void CombinedPlan::LetBlockedClientsGoFirst(uint32_t partition) {
+  using Grower = std::pair<const CommandRun*, uint32_t>;  // The first unit that grew the key.
+  std::map<std::string, Grower, std::less<>> grown;
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    if (piece.partition != partition) return;
+    const Command& command = run.CommandOf(piece);
+    bool overtakes = false;
+    (void)ForEachKey(command, run.Read(piece).args, [&](std::string_view key) {
+      const auto found = grown.find(key);
+      overtakes = overtakes || (found != grown.end() && MayTakeAway(command) &&
+                                found->second != Grower(&run, piece.unit));
+    });
+    if (overtakes) return run.PostponeFrom(piece.unit);
+    if (MayServeBlocked(command))
+      (void)ForEachKey(command, run.Read(piece).args,
+                       [&](std::string_view key) { grown.emplace(key, Grower(&run, piece.unit)); });
+  });
+}
+
+Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
+  for (const auto& [partition, reply] : granted) context_.down.erase(partition);
+  granted_.merge(granted);
+  if (!later_locks_.empty()) return {.locks = std::exchange(later_locks_, {})};
+  replies_too_large_ = MeasuredBytes(granted_) > kCombinedReplyBytesMax;
+  if (replies_too_large_) return {.error = kTooLargeToSpanError};
+  for (const auto& [partition, reply] : granted_) {
+    if (!reply.error.empty()) Refuse(partition, reply.error);
+  }
+  for (const auto& [partition, reply] : granted_) {
+    if (std::ranges::count(reply.replies, kIsAwaited) > 0) LetBlockedClientsGoFirst(partition);
+  }
+  Next next;
+  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
+    Work& work = next.work[piece.partition];
+    const std::vector<std::string_view>& args = run.Read(piece).args;
+    needs_replies_ = needs_replies_ || !RepliesOk(run.CommandOf(piece), args);
+    work.resp_version = run.options.caller.resp_version;
+    work.commands.push_back({run.commands()[piece.command].database, {args.begin(), args.end()}});
+  });
+  return next;
+}
+
+void CombinedPlan::OnFailed(std::span<const uint32_t> partitions) {
+  failed_ = true;
+  failed_partitions_.assign(partitions.begin(), partitions.end());
+}
+
+bool CombinedPlan::Regroup(std::span<const uint32_t> silent) {
+  const auto is_silent = [silent](const CommandRun::Piece& piece) {
+    return std::ranges::binary_search(silent, piece.partition);
+  };
+  std::vector<RunPtr> stuck;
+  std::vector<RunPtr> free;
+  for (const RunPtr& run : runs_)
+    (std::ranges::any_of(run->pieces(), is_silent) ? stuck : free).push_back(run);
+  if (stuck.empty() || free.empty()) return false;
+  runs_.clear();
+  context_.restart(std::move(free));
+  context_.restart(std::move(stuck));
+  return true;
+}
+
+std::string CombinedPlan::Reply(ByPartition<std::vector<std::string>> replies) {
+  committed_ = true;
+  const std::string ok = commands::OkReply();
+  const std::string lost = commands::ErrorReply(kReplyLostError);
+  ByPartition<size_t> used;
+  ForEachOpenPiece([&](CommandRun& run, CommandRun::Piece& piece) {
+    const std::string& reply =
+        needs_replies_ ? replies[piece.partition].at(used[piece.partition]++) : ok;
+    run.SetReply(piece, reply.empty() ? lost : reply);
+  });
+  return ok;
+}
+
+void CombinedPlan::End(const Outcome& outcome) {
+  if (outcome.status == Outcome::Status::kNoLeader)
+    context_.down.insert(failed_partitions_.begin(), failed_partitions_.end());
+  for (const RunPtr& run : runs_) {
+    if (failed_) {
+      EndUnexecuted(*run, outcome);
+      continue;
+    }
+    if (!committed_) run->FailWhere([](const CommandRun::Piece&) { return true; }, outcome);
+    // A run that has given way to others entirely goes alone, so that it cannot starve.
+    const bool gave_way = run->pieces().front().state == CommandRun::Piece::State::kPostponed;
+    run->EndRound(gave_way ? CommandRun::Way::kAlone : CommandRun::Way::kBatches);
+  }
+}
+
+void CombinedPlan::EndUnexecuted(CommandRun& run, const Outcome& error) const {
+  const auto is_affected = [this](const CommandRun::Piece& piece) {
+    return failed_partitions_.empty() ||
+           std::ranges::binary_search(failed_partitions_, piece.partition);
+  };
+  if (error.status == Outcome::Status::kMisrouted ||
+      !std::ranges::any_of(run.pieces(), is_affected))
+    return run.EndRound(run.way());
+  // Unless a partition is down, another client's commands may be the cause.
+  if (runs_.size() > 1 && error.status != Outcome::Status::kNoLeader)
+    return run.EndRound(CommandRun::Way::kAlone);
+  // A refusal may be meant for one command only, which halving finds.
+  const bool narrows = replies_too_large_ || (error.status == Outcome::Status::kRefused &&
+                                              !failed_partitions_.empty() && run.round_units() > 1);
+  narrows ? run.Narrow(run.round_units() / 2) : run.FailWhere(is_affected, error);
+  run.EndRound(run.way());
+}
+
+}  // namespace server

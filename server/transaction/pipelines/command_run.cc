@@ -1,0 +1,322 @@
+#include "server/transaction/pipelines/command_run.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "discovery/slots.h"
+#include "resp/writer.h"
+#include "server/call/key_positions.h"
+#include "server/partition/execution/command_batch.h"
+
+namespace server {
+
+namespace {
+
+using PieceState = CommandRun::Piece::State;
+
+// Removes the leading pieces that agree in `field` from `rest`.
+template <typename T>
+std::span<T> TakeAlike(std::span<T>& rest, uint32_t CommandRun::Piece::*field) {
+  size_t count = 1;
+  while (count < rest.size() && rest[count].*field == rest[0].*field) ++count;
+  return std::exchange(rest, rest.subspan(count)).first(count);
+}
+
+}  // namespace
+
+std::optional<uint16_t> CommandRun::SlotFor(const Command& command,
+                                            std::span<const std::string_view> args,
+                                            const discovery::PartitionMap& map) {
+  if (!MayBatch(command) || UsesUnnamedKeys(command, args)) return std::nullopt;
+  std::optional<uint16_t> slot;
+  (void)ForEachKey(command, args, [&](std::string_view key) {
+    if (slot == kSeveralSlots) return;
+    const uint16_t its = discovery::SlotOf(key);
+    slot = !slot || map.PartitionOf(*slot) == map.PartitionOf(its) ? its : kSeveralSlots;
+  });
+  if (slot != kSeveralSlots) return slot;
+  // A piece has only a key and its values, and no argument that all keys share.
+  const bool splits = command.Has(kEachKey) && command.keys.last == -1 &&
+                      (args.size() - 1) % static_cast<size_t>(command.keys.step) == 0;
+  return splits ? slot : std::nullopt;
+}
+
+void CommandRun::Clear() {
+  assert(!in_round_);
+  commands_.Clear();
+  ClearForReuse(units_);
+  ClearForReuse(reply_bytes_);
+  ClearForReuse(pieces_);
+  ClearForReuse(parsed_.args);
+  ClearForReuse(scratch_);
+  options = {};
+  taken_ = round_units_ = 0;
+  window_ = SIZE_MAX;
+  has_separated_ = false;
+  way_ = Way::kBatches;
+}
+
+// Units and pieces are filled in place. Copying a struct right after its fields were set stalls the
+// processor.
+void CommandRun::BeginUnit(const Command& command, uint64_t reservation, bool discards) {
+  assert(round_units_ == 0);
+  if (units_.empty()) map_version_ = env_.map.version();
+  Unit& unit = units_.emplace_back();
+  unit.command = &command;
+  unit.reservation = reservation;
+  unit.discards = discards;
+  unit.first = static_cast<uint32_t>(commands_.size());
+}
+
+void CommandRun::Add(const CommandList::Item& item, const resp::Parser::Command& parsed) {
+  assert(item.slot != kSeveralSlots || item.command->Has(kEachKey));
+  assert(units_.back().first == commands_.size() || units_.back().is_transaction());
+  commands_.Add(item, parsed);
+}
+
+void CommandRun::TakeAnswered(base::FunctionRef<void(const Unit&, std::string_view, bool)> visit) {
+  while (!complete() && units_[taken_].reply_size != 0) {
+    const Unit& unit = units_[taken_++];
+    visit(unit, {reply_bytes_.data() + unit.reply_begin, unit.reply_size},
+          complete() || units_[taken_].reservation != unit.reservation);
+  }
+  if (complete()) return;
+  // Only the replies that wait for an earlier unit stay.
+  std::string kept;
+  for (Unit& unit : std::span(units_).subspan(taken_)) {
+    if (unit.reply_size != 0) kept.append(reply_bytes_, unit.reply_begin, unit.reply_size);
+    unit.reply_begin = kept.size() - unit.reply_size;
+  }
+  reply_bytes_ = std::move(kept);
+}
+
+std::string CommandRun::TakeReply(const Unit& unit) {
+  if (unit.reply_size == reply_bytes_.size()) return std::exchange(reply_bytes_, {});
+  return reply_bytes_.substr(unit.reply_begin, unit.reply_size);
+}
+
+size_t CommandRun::EndOf(size_t unit) const {
+  return unit + 1 == units_.size() ? commands_.size() : units_[unit + 1].first;
+}
+
+// Keys that shared a partition may no longer do so. With one partition, the session has not even
+// computed their slots.
+void CommandRun::FollowMap() {
+  map_version_ = env_.map.version();
+  if (!options.caller.any_slot) return;  // The keys of each unit share a slot.
+  if (!options.caller.stale) options.ordered = true;
+  for (size_t command = units_[taken_].first; command < commands_.size(); ++command) {
+    commands_.Read(command, parsed_);
+    const uint16_t slot =
+        SlotFor(*commands_[command].command, parsed_.args, env_.map).value_or(kSeparated);
+    commands_.set_slot(command, slot);
+    has_separated_ = has_separated_ || slot == kSeparated;
+  }
+}
+
+bool CommandRun::IsSeparated(size_t unit) const {
+  const auto items = std::span(commands_.items()).first(EndOf(unit)).subspan(units_[unit].first);
+  return std::ranges::count(items, kSeparated, &CommandList::Item::slot) > 0;
+}
+
+std::optional<PartitionCall> CommandRun::CallInsteadOfPieces() {
+  if (!pieces_.empty()) return std::nullopt;
+  PartitionCall call;
+  call.transaction = units_[taken_].is_transaction();
+  for (size_t command = units_[taken_].first; command < EndOf(taken_); ++command) {
+    commands_.Read(command, parsed_);
+    const CommandList::Item& item = commands_[command];
+    call.steps.push_back(
+        {item.command, {parsed_.args.begin(), parsed_.args.end()}, item.database, {}});
+  }
+  SetCaller(call, options.caller, /*may_span=*/false);
+  return call;
+}
+
+void CommandRun::EndRoundWith(const Outcome& outcome) {
+  Unit& unit = units_[taken_];
+  unit.status = outcome.status;
+  unit.reply_begin = reply_bytes_.size();
+  unit.reply_size = outcome.reply.size();
+  reply_bytes_ += outcome.reply;
+  EndRound(Way::kBatches);
+}
+
+void CommandRun::BeginRound() {
+  // Each command may become a call, and all clients share the links that carry those.
+  constexpr size_t kWaitingUnitsMax = 256;
+  assert(!in_round_ && !complete());
+  in_round_ = true;
+  if (map_version_ != env_.map.version()) [[unlikely]]
+    FollowMap();
+  pieces_.clear();
+  round_units_ = 0;
+  writes_ = needs_one_instant_ = false;
+  const size_t window = way() == Way::kBatches ? window_ : std::min(window_, kWaitingUnitsMax);
+  for (size_t i = taken_; i < units_.size() && i - taken_ < window; ++i) {
+    const bool is_answered = units_[i].reply_size != 0;
+    if (is_answered && options.ordered) break;  // It has failed.
+    if (!is_answered && has_separated_ && IsSeparated(i)) break;
+    if (!is_answered) AddPieces(static_cast<uint32_t>(i));
+  }
+  const auto is_elsewhere = [this](const Piece& piece) {
+    return piece.partition != pieces_[0].partition;
+  };
+  if (options.ordered && std::ranges::any_of(pieces_, is_elsewhere)) needs_one_instant_ = true;
+}
+
+inline void CommandRun::AddPiece(uint32_t unit, uint32_t command, uint32_t key,
+                                 uint32_t partition) {
+  Piece& piece = pieces_.emplace_back();
+  piece.unit = unit;
+  piece.command = command;
+  piece.key = key;
+  piece.partition = partition;
+  piece.slot_epoch = env_.map.EpochOf(partition);
+}
+
+void CommandRun::AddPieces(uint32_t unit) {
+  ++round_units_;
+  if (units_[unit].is_transaction()) needs_one_instant_ = true;
+  const size_t end = EndOf(unit);
+  for (uint32_t command = units_[unit].first; command < end; ++command) {
+    const CommandList::Item& item = commands_[command];
+    writes_ = writes_ || item.command->Has(kWrite);
+    if (item.slot != kSeveralSlots) {
+      AddPiece(unit, command, /*key=*/0, env_.map.PartitionOf(item.slot));
+      continue;
+    }
+    needs_one_instant_ = true;
+    const auto step = static_cast<uint32_t>(item.command->keys.step);
+    for (uint32_t key = 1; key < commands_.CountArgs(command); key += step)
+      AddPiece(unit, command, key, env_.PartitionOf(commands_.Arg(command, key)));
+  }
+}
+
+void CommandRun::EndRound(Way next) {
+  assert(in_round_);
+  size_t answered = 0;
+  for (std::span<const Piece> rest = pieces_; !rest.empty();) {
+    const std::span<const Piece> its = TakeAlike(rest, &Piece::unit);
+    Unit& unit = units_[its[0].unit];
+    Answer(unit, its);
+    answered += unit.reply_size != 0 ? 1 : 0;
+  }
+  if (answered == round_units_ && window_ < units_.size()) window_ *= 2;
+  way_ = next;
+  in_round_ = false;
+  if (owner) on_round_ended();
+}
+
+void CommandRun::Narrow(size_t units) { window_ = std::max<size_t>(units, 1); }
+
+// Does nothing unless a piece has failed or all have run.
+void CommandRun::Answer(Unit& unit, std::span<const Piece> pieces) {
+  const auto failed = std::ranges::find(pieces, PieceState::kFailed, &Piece::state);
+  const auto has_run = [](const Piece& piece) { return piece.state == PieceState::kRan; };
+  if (failed == pieces.end() && !std::ranges::all_of(pieces, has_run)) return;
+  if (failed != pieces.end() || (pieces.size() == 1 && !unit.is_transaction())) {
+    const Piece& only = failed != pieces.end() ? *failed : pieces[0];
+    unit.status = only.failure;
+    unit.reply_begin = only.reply_begin;
+    unit.reply_size = only.reply_size;
+    return;
+  }
+  unit.reply_begin = reply_bytes_.size();
+  if (unit.is_transaction())
+    resp::Writer(reply_bytes_, 2).Array(pieces.back().command - unit.first + 1);
+  while (!pieces.empty()) {
+    const std::span<const Piece> its = TakeAlike(pieces, &Piece::command);
+    const size_t begin = reply_bytes_.size();
+    AppendJoined(its);
+    if (unit.is_transaction())
+      env_.services.OnNested(CommandOf(its[0]), /*ticks=*/0,
+                             std::string_view(reply_bytes_).substr(begin));
+  }
+  unit.reply_size = reply_bytes_.size() - unit.reply_begin;
+}
+
+// The pieces of MGET are arrays of one value, those of DEL are counts, and those of MSET are alike.
+void CommandRun::AppendJoined(std::span<const Piece> pieces) {
+  constexpr std::string_view kArrayOfOne = "*1\r\n";
+  const char kind = ReplyOf(pieces[0])[0];
+  const auto differs = [&](const Piece& piece) { return ReplyOf(piece)[0] != kind; };
+  const auto odd = std::ranges::find_if(pieces, differs);
+  resp::Writer writer(reply_bytes_, 2);
+  if (pieces.size() == 1 || odd != pieces.end() || (kind != '*' && kind != ':')) {
+    const Piece& chosen = odd != pieces.end() && kind != '-' ? *odd : pieces[0];  // An error wins.
+    reply_bytes_.append(reply_bytes_, chosen.reply_begin, chosen.reply_size);
+  } else if (kind == '*') {
+    writer.Array(pieces.size());
+    for (const Piece& piece : pieces) {
+      const size_t skipped = std::min(kArrayOfOne.size(), piece.reply_size);
+      reply_bytes_.append(reply_bytes_, piece.reply_begin + skipped, piece.reply_size - skipped);
+    }
+  } else {
+    int64_t sum = 0;
+    for (const Piece& piece : pieces)
+      sum += base::ParseNumber<uint8_t>(ReplyOf(piece).substr(1, piece.reply_size - 3)).value_or(0);
+    writer.Integer(sum);
+  }
+}
+
+const resp::Parser::Command& CommandRun::Read(const Piece& piece) {
+  if (piece.key == 0) {
+    commands_.Read(piece.command, parsed_);
+    return parsed_;
+  }
+  parsed_.raw = {};
+  parsed_.args.assign(1, commands_.Arg(piece.command, 0));
+  for (size_t i = 0; i < static_cast<size_t>(CommandOf(piece).keys.step); ++i)
+    parsed_.args.push_back(commands_.Arg(piece.command, piece.key + i));
+  return parsed_;
+}
+
+std::string_view CommandRun::RawOf(const Piece& piece) {
+  if (piece.key == 0) return commands_.Raw(piece.command);
+  const std::vector<std::string_view>& args = Read(piece).args;
+  scratch_.clear();
+  resp::Writer writer(scratch_, 2);
+  writer.Array(args.size());
+  for (const std::string_view arg : args) writer.Bulk(arg);
+  return scratch_;
+}
+
+void CommandRun::SetReply(Piece& piece, std::string_view reply, Outcome::Status status) {
+  assert(!reply.empty());
+  piece.state = status == Outcome::Status::kReplied ? PieceState::kRan : PieceState::kFailed;
+  piece.failure = status;
+  piece.reply_begin = reply_bytes_.size();
+  piece.reply_size = reply.size();
+  reply_bytes_ += reply;
+}
+
+void CommandRun::FailWhere(base::FunctionRef<bool(const Piece&)> fails, const Outcome& failure) {
+  assert(failure.status != Outcome::Status::kReplied);
+  for (std::span<Piece> rest = pieces_; !rest.empty();) {
+    const std::span<Piece> its = TakeAlike(rest, &Piece::unit);
+    if (its[0].state != PieceState::kOpen || !std::ranges::any_of(its, fails)) continue;
+    for (Piece& piece : its) SetReply(piece, failure.reply, failure.status);
+  }
+}
+
+void CommandRun::PostponeBehindFailure() {
+  if (!options.ordered) return;
+  const std::span behind(std::ranges::find(pieces_, PieceState::kFailed, &Piece::state),
+                         pieces_.end());
+  const auto is_open_write = [this](const Piece& piece) {
+    return piece.state == PieceState::kOpen && CommandOf(piece).Has(kWrite);
+  };
+  if (std::ranges::any_of(behind, is_open_write)) PostponeFrom(behind.front().unit);
+}
+
+void CommandRun::PostponeFrom(uint32_t unit) {
+  for (Piece& piece : pieces_) {
+    if (piece.state == PieceState::kOpen && piece.unit >= unit)
+      piece.state = PieceState::kPostponed;
+  }
+}
+
+}  // namespace server

@@ -1,0 +1,187 @@
+// A run: consecutive commands of one client, for any partitions, and their replies. The coordinator
+// serves it in rounds, together with the runs of other clients (docs/internals/sessions.md).
+//
+// It consists of units, which have one reply each: a command, or the commands of an EXEC. A round
+// divides the unanswered units into pieces that each stay within a partition. Usually the first
+// round answers all units.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "base/lifetime.h"
+#include "raft/core/types.h"
+#include "server/partition/execution/caller.h"
+#include "server/partition/execution/command_batch.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/transaction/coordinator/environment.h"
+#include "server/transaction/pipelines/command_list.h"
+
+namespace server {
+
+class CommandRun {
+ public:
+  // The slot of a kEachKey command whose keys are in several partitions.
+  static constexpr uint16_t kSeveralSlots = UINT16_MAX;
+  // The slot of another command whose keys a move of slots has since separated.
+  static constexpr uint16_t kSeparated = UINT16_MAX - 1;
+  // A larger unit travels alone, so that it does not delay the commands of other clients.
+  static constexpr size_t kUnitBytesMax = 256 << 10;
+
+  struct Options {
+    Caller caller;
+    bool ordered = false;  // All units take effect in order, and not only those of each partition.
+    bool local = false;    // Its batches stay on this node.
+    bool needs_receipts =
+        false;  // Its writes go to other nodes as calls, which outlast a failover.
+
+    bool operator==(const Options&) const = default;
+  };
+
+  // How the next round runs, from the cheapest to the surest.
+  enum class Way : uint8_t {
+    kBatches,  // Without waiting or locks, if its commands allow that.
+    kWaiting,  // As calls, or in one transaction with other runs.
+    kAlone,    // As calls, or in a transaction of its own.
+  };
+
+  struct Unit {
+    const Command* command = nullptr;
+    uint64_t reservation = 0;  // These two are for the session.
+    bool discards = false;
+    Outcome::Status status = Outcome::Status::kReplied;
+    uint32_t first = 0;  // The index of its first command in commands().
+    size_t reply_begin = 0;
+    size_t reply_size = 0;  // 0 until it is answered.
+
+    bool is_transaction() const { return command->verb() == Verb::kExec; }
+  };
+
+  struct Piece {
+    enum class State : uint8_t { kOpen, kRan, kFailed, kPostponed };
+
+    uint32_t unit = 0;
+    uint32_t command = 0;  // Its index in commands().
+    uint32_t key = 0;      // The index of its one key among the arguments; 0 if it is the whole.
+    uint32_t partition = 0;
+    discovery::SlotEpoch slot_epoch = 0;
+    State state = State::kOpen;
+    Outcome::Status failure = Outcome::Status::kReplied;
+    uint32_t age_ms = 0;  // See BatchResult for these three.
+    uint32_t term = 0;
+    raft::Index written = 0;
+    size_t reply_begin = 0;
+    size_t reply_size = 0;
+  };
+
+  static bool Fits(const Command& command, size_t bytes) {
+    return MayBatch(command) && bytes <= kUnitBytesMax;
+  }
+  // The slot to add a command with. Returns nullopt if a run cannot hold the command.
+  static std::optional<uint16_t> SlotFor(const Command& command,
+                                         std::span<const std::string_view> args,
+                                         const discovery::PartitionMap& map);
+
+  explicit CommandRun(const CoordinatorEnvironment& env) : env_(env) {}
+
+  void Clear();
+  // Its commands must follow.
+  void BeginUnit(const Command& command, uint64_t reservation = 0, bool discards = false);
+  void Add(const CommandList::Item& item, const resp::Parser::Command& parsed);
+  const CommandList& commands() const { return commands_; }
+
+  // Visits the units that are new since the last call and follow no unanswered one. `ends` is true
+  // for the last unit of a reservation. The visitor may move from a large reply with TakeReply.
+  void TakeAnswered(base::FunctionRef<void(const Unit&, std::string_view reply, bool ends)> visit);
+  std::string TakeReply(const Unit& unit);
+  bool complete() const { return taken_ == units_.size(); }
+
+  void BeginRound();
+  // Answers the units whose pieces have all run or one has failed, and calls `on_round_ended`.
+  void EndRound(Way next);
+  // After BeginRound: set if the round has one unit that pieces cannot express. It must run across
+  // partitions, and the round ends with EndRoundWith.
+  std::optional<PartitionCall> CallInsteadOfPieces();
+  void EndRoundWith(const Outcome& outcome);
+  // Lets the next round take fewer units, because their replies are large.
+  void Narrow(size_t units);
+
+  // These describe the current round, or the last one.
+  std::span<Piece> pieces() { return pieces_; }
+  std::span<const Piece> pieces() const { return pieces_; }
+  size_t round_units() const { return round_units_; }
+  bool writes() const { return writes_; }
+  uint64_t map_version() const { return map_version_; }  // The slots and pieces are of that map.
+  // Whether its pieces must appear to run at one instant, which no single partition ensures.
+  bool needs_one_instant() const { return needs_one_instant_; }
+  Way way() const { return options.caller.tracks ? Way::kAlone : way_; }
+
+  const Command& CommandOf(const Piece& piece) const { return *commands_[piece.command].command; }
+  // The result is valid until the next call.
+  const resp::Parser::Command& Read(const Piece& piece);
+  std::string_view RawOf(const Piece& piece);  // The same as a RESP array.
+  // The piece has run if `status` is kReplied, and has failed otherwise.
+  void SetReply(Piece& piece, std::string_view reply,
+                Outcome::Status status = Outcome::Status::kReplied);
+  // Fails each unanswered unit that has such a piece.
+  void FailWhere(base::FunctionRef<bool(const Piece&)> fails, const Outcome& failure);
+
+  void PostponeFrom(uint32_t unit);  // Leaves this unit and the later ones to the next round.
+  // The same behind a failed unit, if a write follows. In an ordered run, no write takes effect
+  // before the earlier errors have gone to the client.
+  void PostponeBehindFailure();
+
+  Options options;
+  std::function<void()> on_round_ended;  // It is called only while `owner` is true.
+  base::Lifetime::Token owner;
+
+  // The state of a round without locks; see Batcher.
+  struct {
+    uint64_t began_ms = 0;
+    size_t unanswered = 0;
+    bool rechecks = false;
+    bool must_wait = false;
+    bool lost_read = false;
+  } batches;
+
+ private:
+  void FollowMap();
+  size_t EndOf(size_t unit) const;
+  bool IsSeparated(size_t unit) const;
+  void AddPieces(uint32_t unit);
+  void AddPiece(uint32_t unit, uint32_t command, uint32_t key, uint32_t partition);
+  void Answer(Unit& unit, std::span<const Piece> pieces);
+  void AppendJoined(std::span<const Piece> pieces);
+  std::string_view ReplyOf(const Piece& piece) const {
+    return {reply_bytes_.data() + piece.reply_begin, piece.reply_size};
+  }
+
+  const CoordinatorEnvironment& env_;
+  CommandList commands_;
+  std::vector<Unit> units_;
+  std::string reply_bytes_;
+  uint64_t map_version_ = 0;
+  bool has_separated_ = false;
+  size_t taken_ = 0;
+  size_t window_ = SIZE_MAX;  // The most units that a round takes.
+  Way way_ = Way::kBatches;
+
+  std::vector<Piece> pieces_;
+  size_t round_units_ = 0;  // 0 before the first round.
+  bool in_round_ = false;
+  bool writes_ = false;
+  bool needs_one_instant_ = false;
+  resp::Parser::Command parsed_;
+  std::string scratch_;
+};
+
+using RunPtr = std::shared_ptr<CommandRun>;
+
+}  // namespace server

@@ -1,0 +1,123 @@
+#include "server/transaction/workspace/key_fetcher.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace server {
+namespace {
+
+// Trials may return as much as has arrived so far, so that large replies take few runs.
+constexpr size_t kTrialReplyBytesMax = 256 << 20;
+constexpr int kFreeRestarts = 4;
+
+}  // namespace
+
+KeyFetcher::KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs, bool extended)
+    : env_(env), needs_(needs), copies_{.has_operations = extended} {
+  Request(needs);
+}
+
+void KeyFetcher::Want(const CopyNeeds& more) {
+  for (const auto& [name, whole] : more.keys) needs_.keys[name] = whole;
+  needs_.listed.insert(more.listed.begin(), more.listed.end());
+  needs_.locks_all = needs_.locks_all || more.locks_all;
+  Request(more);
+}
+
+void KeyFetcher::Request(const CopyNeeds& needs) {
+  for (const auto& [name, whole] : needs.keys) RequestCopy(name, whole);
+  if (!needs.locks_all && needs.listed.empty()) return;
+  copies_.locks_all = true;
+  copies_.listed.insert(needs.listed.begin(), needs.listed.end());
+  for (uint32_t partition = 0; partition < env_.map.partitions(); ++partition) {
+    requests_[partition].claim.all = true;
+    requests_[partition].listed.assign(needs.listed.begin(), needs.listed.end());
+  }
+}
+
+// The key counts as absent until Accept gets its copy.
+void KeyFetcher::RequestCopy(const KeyName& name, bool whole) {
+  LockRequest& lock = requests_[env_.PartitionOf(name.second)];
+  lock.claim.keys.push_back(name.second);
+  lock.copies.push_back({name.first, name.second, whole});
+  const auto [copy, is_new] = copies_.keys.try_emplace(name);
+  if (copy->second) replaced_bytes_ = std::max(replaced_bytes_, copy->second->memory_bytes);
+  copy->second.reset();
+  replaced_ = replaced_ || !is_new;
+  if (whole && copies_.has_operations) cursors_[name] = 0;
+}
+
+void KeyFetcher::Replace(const KeyName& name) {
+  needs_.keys[name] = true;
+  RequestCopy(name, /*whole=*/true);
+}
+
+// Replacing a stub restarts the script, which takes quadratic time if it happens for key after key.
+// So all values up to twice that size are then copied, including those that are found later.
+void KeyFetcher::ReplaceSimilar() {
+  if (!replaced_ || ++restarts_ <= kFreeRestarts) return;
+  small_bytes_max_ = std::max(small_bytes_max_, 2 * replaced_bytes_);
+  const uint64_t wanted_bytes = replaced_bytes_;
+  for (const auto& [name, whole] : needs_.keys) {
+    const std::optional<KeyCopy>& copy = copies_.keys.at(name);
+    if (copy && copy->value.empty() && copy->memory_bytes <= small_bytes_max_) Replace(name);
+  }
+  replaced_bytes_ = wanted_bytes;  // Otherwise the limit would double with each restart.
+}
+
+void KeyFetcher::WantResults(int64_t now_ms, bool copies) {
+  for (const KeyName& name : operations_.pending_keys()) {
+    const std::optional<KeyCopy>& copy = copies_.keys.at(name);
+    if (copy && (copies || operations_.PrefersCopy(name, copy->memory_bytes))) Replace(name);
+  }
+  ReplaceSimilar();
+  for (const KeyName& name : operations_.pending_keys()) {
+    const std::optional<KeyCopy>& copy = copies_.keys.at(name);
+    if (!copy) continue;  // Its value has been asked for.
+    LockRequest& lock = requests_[env_.PartitionOf(name.second)];
+    lock.trials.push_back(operations_.TrialFor(name, copy->size));
+    lock.now_ms = now_ms;
+  }
+}
+
+ByPartition<LockRequest> KeyFetcher::TakeRequests() {
+  if (requests_.empty()) {
+    std::erase_if(cursors_, [this](const auto& each) { return !copies_.keys.at(each.first); });
+    for (const auto& [name, cursor] : cursors_) {
+      requests_[env_.PartitionOf(name.second)].pieces.push_back(
+          {{name.first, name.second, copies_.keys.at(name)->size}, cursor});
+    }
+  }
+  for (auto& [partition, lock] : requests_) {
+    lock.small_bytes_max = small_bytes_max_;
+    lock.reply_bytes_max =
+        std::max(env_.workspace.piece_bytes,
+                 lock.trials.empty() ? 0 : std::min(received_bytes_, kTrialReplyBytesMax));
+  }
+  return std::exchange(requests_, {});
+}
+
+void KeyFetcher::Accept(StepReply reply) {
+  received_bytes_ += reply.value_bytes();
+  for (KeyCopy& copy : reply.copies) {
+    const KeyName name{copy.database, copy.key};
+    if (!copy.value.empty()) cursors_.erase(name);
+    std::optional<KeyCopy>& known = copies_.keys[name];
+    if (!known || known->value.empty()) known = std::move(copy);
+  }
+  for (const ValuePiece& piece : reply.pieces) Accept(piece);
+  for (TrialResult& trial : reply.trials) {
+    if (trial.needs_copy) Replace({trial.of.database, trial.of.key});
+    operations_.Accept(std::move(trial));
+  }
+}
+
+void KeyFetcher::Accept(const ValuePiece& piece) {
+  const auto cursor = cursors_.find({piece.of.database, piece.of.key});
+  if (cursor == cursors_.end()) return;
+  if (std::optional<KeyCopy>& copy = copies_.keys.at(cursor->first)) copy->value += piece.bytes;
+  cursor->second = piece.cursor;
+  if (piece.cursor == 0) cursors_.erase(cursor);
+}
+
+}  // namespace server

@@ -1,0 +1,53 @@
+// Turns what runs lack into lock requests, and keeps what the participants return.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "server/transaction/coordinator/plan.h"
+#include "server/transaction/workspace/operation_log.h"
+
+namespace server {
+
+// It serves one attempt.
+class KeyFetcher {
+ public:
+  // `needs` collects the keys of all attempts. The first requests are for those that it has.
+  KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs, bool extended);
+
+  void Want(const CopyNeeds& more);
+  // Asks for trials of the pending operations, or for copies where those are cheaper or `copies`.
+  void WantResults(int64_t now_ms, bool copies);
+  // Returns nothing once all that was wanted has arrived.
+  ByPartition<LockRequest> TakeRequests();
+  void Accept(StepReply reply);
+
+  const Copies& copies() const { return copies_; }
+  OperationLog& operations() { return operations_; }
+  size_t received_bytes() const { return received_bytes_; }
+  // Whether a copy has replaced operations since the last call. A run cannot continue after that.
+  bool TakeReplaced() { return std::exchange(replaced_, false); }
+
+ private:
+  void Request(const CopyNeeds& needs);
+  void RequestCopy(const KeyName& name, bool whole);
+  void Replace(const KeyName& name);
+  void ReplaceSimilar();
+  void Accept(const ValuePiece& piece);
+
+  const CoordinatorEnvironment& env_;
+  CopyNeeds& needs_;
+  Copies copies_;
+  OperationLog operations_;
+  ByPartition<LockRequest> requests_;
+  std::map<KeyName, uint64_t> cursors_;  // Of the wanted values that have not fully arrived.
+  size_t received_bytes_ = 0;
+  bool replaced_ = false;
+  int restarts_ = 0;             // The runs that have asked to replace a stub.
+  uint64_t replaced_bytes_ = 0;  // The memory of the largest such value.
+  uint64_t small_bytes_max_ = env_.workspace.small_bytes_max;
+};
+
+}  // namespace server

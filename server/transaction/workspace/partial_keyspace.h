@@ -1,0 +1,100 @@
+// A keyspace that is filled from copies as commands need them. It records the keys that it lacks,
+// and treats them as absent, so that one run finds as many as possible.
+//
+// A large value stays at its partition. Its key has a stub here: an empty value with the right type
+// and deadline.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/function_ref.h"
+#include "server/partition/execution/transaction_messages.h"
+#include "server/transaction/coordinator/environment.h"
+
+namespace server {
+
+using KeyName = std::pair<int, std::string>;  // With its database.
+
+struct CopyNeeds {
+  std::map<KeyName, bool> keys;  // See WantedCopy::whole.
+  std::set<int> listed;
+  bool locks_all = false;
+
+  size_t size() const { return keys.size() + listed.size() + (locks_all ? 1 : 0); }
+};
+
+struct Copies {
+  std::map<KeyName, std::optional<KeyCopy>> keys = {};  // Nullopt: the key is absent.
+  std::set<int> listed = {};
+  bool locks_all = false;
+  bool has_operations = false;  // Otherwise a value is copied for any command that uses it.
+};
+
+// How a command can run if a value that it uses is large.
+enum class Way : uint8_t {
+  kHere,       // On copies.
+  kOperation,  // At the partition of its only key.
+  kRewritten,  // As commands on one key each; see rewrites.h.
+};
+Way WayOf(const Command& command, std::span<const std::string_view> args);
+
+// Visits the keys whose values the command uses. It may only test or overwrite the others.
+void ForEachSource(const Command& command, std::span<const std::string_view> args,
+                   base::FunctionRef<void(std::string_view key)> visit);
+
+class PartialKeyspace {
+ public:
+  // `observer` sees the changes of commands, but not the loading of copies.
+  PartialKeyspace(const Copies& copies, const WorkspaceOptions& options, int64_t now_ms,
+                  storage::ChangeObserver& observer);
+
+  storage::Keyspace& keyspace() { return keyspace_; }
+  const CopyNeeds& missing() const { return missing_; }
+  // Call it when the missing keys have been fetched, if no command has run without them.
+  void ForgetMissing();
+
+  // Call it before a command runs. Returns kHere unless the command uses a stub's value.
+  Way Provide(const Command& command, std::span<const std::string_view> args, int database);
+  // Afterwards the command can run here.
+  void ProvideValues(const Command& command, std::span<const std::string_view> args, int database);
+  // Call it for each key that a command looks up.
+  void Provide(int database, std::string_view key, bool needs_value);
+
+  // The key's name at its partition. SWAPDB may have changed its database since.
+  KeyName OriginalName(int database, std::string_view key) const {
+    return {OriginOf(database), std::string(key)};
+  }
+  // Call these after a command has overwritten a key, after an operation, and after a FLUSHDB,
+  // FLUSHALL or SWAPDB.
+  void OnOverwritten(const KeyName& name);
+  void OnOperated(int database, std::string_view key, const OperationResult& result);
+  void OnDatabasesChanged(const StoredCommand& effect);
+
+ private:
+  enum class State : uint8_t { kHere, kStub, kMissing };
+  static constexpr int kFlushed = -1;
+
+  State Load(int database, std::string_view key);
+  void LoadNames(int database);
+  State Insert(int database, const KeyCopy& copy);
+  int OriginOf(int database) const;  // The index that it had at the start, or kFlushed.
+
+  const Copies& copies_;
+  const int64_t now_ms_;
+  storage::ChangeObserver& observer_;
+  storage::Keyspace keyspace_;
+  std::map<int, int> origins_;  // Of the databases that were swapped or flushed.
+  bool flushed_all_ = false;
+  std::map<KeyName, State> loaded_;  // By their original names.
+  std::set<int> listed_;
+  CopyNeeds missing_;
+};
+
+}  // namespace server

@@ -1,0 +1,140 @@
+// One run of a call at its coordinator. Nothing outside changes until Publish, so it can be
+// discarded.
+//
+// Commands run on copies of small values, and as operations on large ones. A run that lacks a key
+// or the result of an operation goes on with a guess, to find more of what it needs.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/call/errors.h"
+#include "server/observe/sampling/held_uses.h"
+#include "server/partition/execution/held_counts.h"
+#include "server/partition/execution/held_messages.h"
+#include "server/transaction/workspace/effect_splitter.h"
+#include "server/transaction/workspace/key_fetcher.h"
+
+namespace server {
+
+// What all runs of an attempt share.
+struct RunConditions {
+  int64_t now_ms = 0;
+  uint64_t seed = 0;
+  std::string refusal;  // See StepReply::error.
+  uint16_t event_classes = 0;
+  Repetition repetition;
+  // The next two are set only while a run can wait. `await` returns true once what the run lacks
+  // has been fetched, or false if the run must guess.
+  std::function<bool()> await;
+  scripting::Engine* engine = nullptr;
+};
+
+class Workspace final : private CommandRunner,
+                        private EffectLog,
+                        private ReadGate,
+                        private KeyEvents,
+                        private storage::ChangeObserver {
+ public:
+  Workspace(const PartitionCall& call, const CoordinatorEnvironment& env, KeyFetcher& fetched,
+            RunConditions& conditions);
+
+  // Returns the reply. It and the work are valid only if nothing is lacking or in error.
+  std::string Run();
+  bool lacks() const { return missing().size() + operations_.pending_count() > 0; }
+  const CopyNeeds& missing() const { return keys_.missing(); }
+  std::string_view error() const { return error_; }  // Empty unless the call must fail.
+  // Measures the work before the first guess, roughly in commands.
+  uint64_t progress() const { return progress_.work; }
+  void Abandon() { error_ = commands::kScriptKilled; }
+
+  ByPartition<Work> TakeWork() { return splitter_.Take(); }
+  // Sends the messages, and counts the commands.
+  void Publish();
+
+ private:
+  struct Nested {
+    const Command& command;
+    std::span<const std::string_view> args;
+    int database;
+    resp::Writer& reply;
+    bool is_probe = false;  // It counts as neither a hit nor a miss.
+  };
+  struct Progress {
+    uint64_t work = 0;
+    uint64_t reports = 0;  // See OnProgress.
+    uint64_t reports_after_guess = 0;
+    uint64_t commands_after_guess = 0;
+  };
+
+  void RunCommand(const Nested& nested);
+  void Dispatch(const Nested& nested);
+  bool Await();
+  void RunHere(const Nested& nested);
+  void Operate(const Nested& nested);
+  void Guess(const Nested& nested, const KeyName& name);
+  bool RunRewritten(const Nested& nested);
+  void AddEffects(std::string_view reply);
+
+  // CommandRunner
+  void RunNested(const Command& command, std::span<const std::string_view> args, int database,
+                 resp::Writer& reply) override;
+  int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override {
+    return messages_.Add(kind, channel, message);
+  }
+  std::string_view RefusalOf(const Command& command) override;
+  std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
+  bool HasMemory(size_t bytes) override { return env_.services.HasMemory(bytes); }
+  void OnProgress() override { ++(lacks() ? progress_.reports_after_guess : progress_.reports); }
+  bool HasSlot(uint16_t /*slot*/) const override { return true; }
+  void WantSlot(uint16_t /*slot*/) override {}
+  bool MayRun(const Command&, std::span<const std::string_view>) override { return !IsAbandoned(); }
+  bool IsAbandoned() override;
+  void OnKilled() override { Abandon(); }
+  Repetition* repetition() override { return &conditions_.repetition; }
+  scripting::Engine* scripts() override {
+    return conditions_.engine != nullptr ? conditions_.engine : env_.services.scripts();
+  }
+
+  // EffectLog, ReadGate, KeyEvents and ChangeObserver
+  void LogAsIs(int database) override { Log(database, running_->args); }
+  void Log(int database, std::span<const std::string_view> command) override;
+  FeatureSet features() const override { return env_.services.features(); }
+  void WantFeature(Feature feature) override { env_.services.WantFeature(feature); }
+  void OnRead(int database, const storage::HashedKey& key) override;
+  void OnReadAll() override {}
+  void OnKeyEvent(KeyEvent kind, std::string_view event, int database,
+                  std::string_view key) override;
+  void OnChange(int database, const storage::HashedKey& key) override;
+  void OnClear(int /*database*/) override {}
+
+  const PartitionCall& call_;
+  const CoordinatorEnvironment& env_;
+  RunConditions& conditions_;
+  OperationLog& operations_;
+  const bool writes_;
+  KeyCounts counts_;
+  const Call::Environment environment_;
+  PartialKeyspace keys_;
+  std::optional<storage::Keyspace> guessed_;  // Large values, as if they had been empty.
+  EffectSplitter splitter_;
+  HeldMessages messages_;
+  HeldCounts ran_;
+  HeldUses uses_;
+  uint64_t ticks_ = 0;
+  Progress progress_;
+  bool has_guessed_ = false;
+  size_t script_bytes_ = 0;  // The writes and messages of scripts.
+  std::string_view error_;
+  const Nested* running_ = nullptr;  // Null unless a handler runs.
+  std::vector<StoredCommand> effects_;
+  std::set<KeyName> changed_;
+};
+
+}  // namespace server

@@ -1,0 +1,197 @@
+// See MakeWorkspacePlan. A run that has guessed is repeated once what it lacked has been fetched.
+#include <algorithm>
+#include <cassert>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "server/call/key_positions.h"
+#include "server/scripting/engine.h"
+#include "server/transaction/workspace/fiber.h"
+#include "server/transaction/workspace/workspace.h"
+
+namespace server {
+namespace {
+
+constexpr std::string_view kOtherKeysError =
+    "ERR The script names other undeclared keys each time that it runs: declare them";
+constexpr std::string_view kNoMemoryToReadError =
+    "OOM The server lacks the memory to read so much from other partitions";
+
+// Decides from the progress of an attempt's runs how the next one gets what it lacks.
+class Pace {
+ public:
+  void OnGuessed(uint64_t progress) {
+    stalls_ = progress > best_ ? 0 : stalls_ + 1;
+    best_ = std::max(best_, progress);
+    total_ += progress + 1;
+  }
+  // The next run may take another path, because SPOP and the like choose anew.
+  void OnValuesReplaced() { best_ = 0; }
+
+  // Each run of a script gets further than the last, unless it depends on something that changes
+  // between runs, such as a library's variable. Its operations then never get their results.
+  bool needs_copies() const { return stalls_ >= 4; }
+  bool is_hopeless() const { return stalls_ >= 500; }
+
+  // How often the next run waits before it guesses. If each key depends on the last, guesses find
+  // one key in each run, and repeating the script would take quadratic time.
+  uint64_t waits() const {
+    constexpr uint64_t kRepetitionsMax = 8;
+    constexpr uint64_t kProgressPerWait = 8;
+    constexpr uint64_t kWaitsMin = 100;
+    const bool repeats_much = stalls_ < 4 && total_ > kRepetitionsMax * (best_ + 1);
+    return repeats_much ? kWaitsMin + best_ / kProgressPerWait : 0;
+  }
+
+ private:
+  uint64_t best_ = 0;
+  uint64_t total_ = 0;
+  int stalls_ = 0;
+};
+
+class WorkspacePlan final : public Plan {
+ public:
+  WorkspacePlan(const PartitionCall& call, const CoordinatorEnvironment& env, uint64_t seed)
+      : call_(call), env_(env), seed_(seed) {
+    for (const PartitionCall::Step& step : call.steps) {
+      if (step.command != nullptr && !WatchTokenOf(step) && !step.command->Has(kPubSub))
+        AddNeeds(*step.command, step.views(), step.database);
+    }
+  }
+
+  bool Extend(bool possible) override { return extended_ = possible; }
+  bool is_unbounded() const override { return true; }
+
+  // A later attempt starts with all keys that the earlier ones have found.
+  ByPartition<LockRequest> Begin() override {
+    EndWaitingRun();
+    workspace_.reset();
+    conditions_ = {};
+    conditions_.seed = seed_;
+    pace_ = {};
+    return fetcher_.emplace(env_, needs_, extended_).TakeRequests();
+  }
+
+  Next OnLocked(ByPartition<StepReply> granted) override {
+    const size_t before = fetcher_->received_bytes();
+    for (auto& [partition, reply] : granted) {
+      if (conditions_.refusal.empty()) conditions_.refusal = reply.error;
+      conditions_.event_classes |= reply.event_classes;
+      fetcher_->Accept(std::move(reply));
+    }
+    const size_t bytes = fetcher_->received_bytes();
+    if (PassesMemoryStep(before, bytes) && !env_.services.HasMemory(kBufferCopies * bytes))
+      return {.error = kNoMemoryToReadError};
+    if (ByPartition<LockRequest> rest = fetcher_->TakeRequests(); !rest.empty())
+      return {.locks = std::move(rest)};
+
+    Run();
+    if (!workspace_->error().empty()) return {.error = workspace_->error()};
+    if (!workspace_->lacks()) return {.work = workspace_->TakeWork()};
+    if (!fiber_) pace_.OnGuessed(workspace_->progress());
+    if (pace_.is_hopeless()) return {.error = kOtherKeysError};
+    fetcher_->Want(workspace_->missing());
+    fetcher_->WantResults(conditions_.now_ms, pace_.needs_copies());
+    Next next{.locks = fetcher_->TakeRequests()};
+    assert(!next.locks.empty());  // Otherwise a run that has guessed would commit.
+    return next;
+  }
+
+  void OnFailed(std::span<const uint32_t> /*partitions*/) override { EndWaitingRun(); }
+  void OnCommitted() override { workspace_->Publish(); }
+  bool needs_replies() const override { return false; }
+  std::string Reply(ByPartition<std::vector<std::string>> /*replies*/) override {
+    return std::move(reply_);
+  }
+
+ private:
+  void AddNeeds(const Command& command, std::span<const std::string_view> args, int database) {
+    const auto need = [&](std::string_view key) -> bool& {
+      return needs_.keys[{database, std::string(key)}];
+    };
+    (void)ForEachKey(command, args, need);
+    if (!IsScript(command) && WayOf(command, args) == Way::kHere)
+      ForEachSource(command, args, [&](std::string_view key) { need(key) = true; });
+  }
+
+  // Continues the run that waits, or else starts one.
+  void Run() {
+    if (fetcher_->TakeReplaced()) {
+      EndWaitingRun();
+      pace_.OnValuesReplaced();
+    }
+    if (!fiber_) {
+      if (!workspace_) conditions_.now_ms = env_.time.wall_ms;
+      workspace_.emplace(call_, env_, *fetcher_, conditions_);
+      if (!StartWaitingRun()) {
+        reply_ = workspace_->Run();
+        return;
+      }
+    }
+    fiber_->Resume();
+    if (fiber_->ended()) EndWaitingRun();
+  }
+
+  bool StartWaitingRun() {
+    waits_left_ = pace_.waits();
+    if (waits_left_ == 0) return false;
+    fiber_ = Fiber::Create([this] { reply_ = workspace_->Run(); });
+    if (!fiber_) return false;
+    if (!engine_ && env_.services.scripts() != nullptr)
+      engine_ = env_.services.scripts()->NewSibling();
+    conditions_.engine = engine_.get();
+    conditions_.await = [this] { return Await(); };
+    return true;
+  }
+
+  // It runs on the fiber.
+  bool Await() {
+    if (waits_left_ == 0) return false;
+    --waits_left_;
+    if (engine_) engine_->OnSuspended();
+    fiber_->Suspend();
+    return workspace_->error().empty();
+  }
+
+  // A script that still waits runs to an error, which frees what it has allocated.
+  void EndWaitingRun() {
+    if (fiber_ && !fiber_->ended()) {
+      workspace_->Abandon();
+      fiber_->Resume();
+    }
+    fiber_.reset();
+    conditions_.engine = nullptr;
+    conditions_.await = nullptr;
+  }
+
+  const PartitionCall& call_;
+  const CoordinatorEnvironment& env_;
+  const uint64_t seed_;
+  CopyNeeds needs_;
+  bool extended_ = false;
+  // The current attempt.
+  std::optional<KeyFetcher> fetcher_;
+  RunConditions conditions_;
+  Pace pace_;
+  // The current run.
+  std::optional<Workspace> workspace_;
+  std::string reply_;
+  std::unique_ptr<Fiber> fiber_;  // Set while it can wait.
+  uint64_t waits_left_ = 0;
+  std::unique_ptr<scripting::Engine> engine_;  // For the runs that can wait.
+};
+
+}  // namespace
+
+std::unique_ptr<Plan> MakeWorkspacePlan(const PartitionCall& call,
+                                        const CoordinatorEnvironment& env, uint64_t seed) {
+  return std::make_unique<WorkspacePlan>(call, env, seed);
+}
+
+}  // namespace server

@@ -1,0 +1,31 @@
+// Opens the checkpoints for an RDB file.
+//
+// Partitions take their checkpoints one after another, so slots may move between two of them. The
+// keys would then be in both or in neither. Checkpoints are therefore repeated until all have the
+// epochs of one map.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "discovery/partition_map.h"
+#include "server/transfer/backup/rdb_worker.h"
+
+namespace server {
+
+struct CheckpointSet {
+  discovery::PartitionMap map;
+  std::vector<uint32_t> partitions = {};
+  RdbWorker::ReadersPtr readers = nullptr;  // In the same order. They have no foreign keys.
+};
+
+// Returns the partitions that the file needs under this node's present map, or an error.
+using ChoosePartitions = std::function<tl::expected<std::vector<uint32_t>, std::string>()>;
+using OnCheckpointSet = std::function<void(const tl::expected<CheckpointSet, std::string>&)>;
+
+// Call it after all partitions have taken a checkpoint.
+void OpenCheckpointSet(RdbWorker& worker, ChoosePartitions choose, OnCheckpointSet done);
+
+}  // namespace server

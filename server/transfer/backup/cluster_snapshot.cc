@@ -1,0 +1,142 @@
+#include "server/transfer/backup/cluster_snapshot.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "server/partition/execution/partition_call.h"
+#include "server/transfer/backup/remote_rows.h"
+#include "server/transfer/psync/message_feed.h"
+
+namespace server {
+
+ClusterSnapshot::ClusterSnapshot(Shard& home, ExportCalls& calls, Options options,
+                                 OnCheckpointSet done)
+    : home_(home), calls_(calls), options_(std::move(options)), done_(std::move(done)) {
+  home.loop().Defer(lifetime_.Guard([this] { Prepare(); }));
+}
+
+ClusterSnapshot::~ClusterSnapshot() {
+  if (!home_.group().running()) return;
+  ReleaseLocks();
+  for (const auto& [node, parts] : leaders_)
+    calls_.Ask(node, {ExportRequest::Kind::kEnd, id_}, [](const ExportReply&) {});
+}
+
+void ClusterSnapshot::Prepare() {
+  set_.map = home_.state().partition_map;
+  for (const uint32_t partition : OwnersOf(discovery::SlotSet::All(), set_.map)) {
+    const PartitionPlacement* placement = home_.state().PlacementOf(partition);
+    if (placement == nullptr || placement->leader == raft::kNobody)
+      return Fail(fmt::format("partition {} has no leader", partition));
+    leaders_[placement->leader].push_back({partition, set_.map.EpochOf(partition)});
+  }
+  AskLeaders(ExportRequest::Kind::kPrepare, &ClusterSnapshot::Lock);
+  Keep();
+}
+
+// A read lock on a whole partition waits for its prepared transactions, and admits no write. While
+// all are held, the partitions therefore show one moment, and no half transaction.
+void ClusterSnapshot::Lock() {
+  SendSteps(StepRequest::Kind::kLock, &ClusterSnapshot::Cut);
+  home_.loop().After(options_.lease_ms, lifetime_.Guard([this] {
+    if (!tickets_.empty()) Fail("a leader was too slow to lock its partitions");
+  }));
+}
+
+void ClusterSnapshot::Cut() { AskLeaders(ExportRequest::Kind::kCut, &ClusterSnapshot::Unlock); }
+
+// The read step proves that no other leader has accepted writes meanwhile.
+void ClusterSnapshot::Unlock() {
+  SendSteps(StepRequest::Kind::kRead, &ClusterSnapshot::Open);
+  tickets_.clear();
+}
+
+void ClusterSnapshot::Open() { AskLeaders(ExportRequest::Kind::kOpen, &ClusterSnapshot::Finish); }
+
+void ClusterSnapshot::Finish() {
+  set_.readers = std::make_shared<CheckpointReaders>();
+  for (const auto& [node, parts] : leaders_) {
+    for (const ExportedPart& part : parts) {
+      const auto ask = [this, leader = node, id = part.partition](uint64_t number,
+                                                                  const ExportCalls::Done& done) {
+        calls_.Ask(leader, {ExportRequest::Kind::kRows, id_, {{id}}, {}, number}, done);
+      };
+      const auto fetch = [&home = home_, ask = lifetime_.Guard(ask)](
+                             uint64_t number, const ExportCalls::Done& done) {
+        home.Post([=] { ask(number, done); });
+      };
+      set_.partitions.push_back(part.partition);
+      set_.readers->push_back(std::make_unique<RemoteRows>(part, fetch, options_.progress));
+    }
+  }
+  std::exchange(done_, nullptr)(CheckpointSet(set_));
+}
+
+void ClusterSnapshot::Keep() {
+  home_.loop().After(kExportKeptMs / 10, lifetime_.Guard([this] {
+    for (const auto& [node, parts] : leaders_)
+      calls_.Ask(node, {ExportRequest::Kind::kKeep, id_}, [](const ExportReply&) {});
+    Keep();
+  }));
+}
+
+void ClusterSnapshot::AskLeaders(ExportRequest::Kind kind, Next next) {
+  missing_ = leaders_.size();
+  for (const auto& [node, parts] : leaders_) {
+    const auto on_reply = [this, kind, next, leader = node](ExportReply reply) {
+      if (!done_) return;
+      if (!reply.ok()) return Fail(reply.bytes);
+      if (kind == ExportRequest::Kind::kOpen) {
+        if (!std::ranges::equal(reply.parts, leaders_.at(leader), {}, &ExportedPart::partition,
+                                &ExportedPart::partition))
+          return Fail("a leader has opened other partitions");
+        leaders_.at(leader) = std::move(reply.parts);
+      }
+      if (--missing_ == 0) (this->*next)();
+    };
+    calls_.Ask(node, {kind, id_, parts, rank_.first}, lifetime_.Guard(on_reply));
+  }
+}
+
+void ClusterSnapshot::SendSteps(StepRequest::Kind kind, Next next) {
+  const std::vector<uint32_t> partitions = OwnersOf(discovery::SlotSet::All(), set_.map);
+  missing_ = partitions.size();
+  for (const uint32_t partition : partitions) {
+    const auto on_reply = [this, kind, next, partition](const Outcome& outcome) {
+      if (!done_) return;
+      const StepReply reply = DecodeStepReply(outcome);
+      if (!reply.ok())
+        return Fail(fmt::format("partition {} has changed its leader or slots", partition));
+      if (kind == StepRequest::Kind::kLock) tickets_[partition] = reply.ticket;
+      if (--missing_ == 0) (this->*next)();
+    };
+    SendStep(partition, kind, lifetime_.Guard(on_reply));
+  }
+}
+
+void ClusterSnapshot::SendStep(uint32_t partition, StepRequest::Kind kind, OnOutcome done) {
+  PartitionCall call = CallOf(StepRequest{.kind = kind,
+                                          .id = rank_.first,
+                                          .ticket = tickets_[partition],
+                                          .rank = rank_,
+                                          .lease_ms = options_.lease_ms,
+                                          .lock = {.claim = {.all = true}}});
+  call.caller.slot_epoch = set_.map.EpochOf(partition);
+  Deferred step = DeferredOf(std::move(call), /*slot=*/0);
+  step.answer = std::move(done);
+  home_.coordinator().Submit(partition, std::move(step));
+}
+
+void ClusterSnapshot::ReleaseLocks() {
+  for (const auto& [partition, ticket] : tickets_)
+    SendStep(partition, StepRequest::Kind::kAbort, [](const Outcome&) {});
+  tickets_.clear();
+}
+
+void ClusterSnapshot::Fail(const std::string& error) {
+  ReleaseLocks();
+  if (done_) std::exchange(done_, nullptr)(tl::unexpected(error));
+}
+
+}  // namespace server

@@ -1,0 +1,183 @@
+#include "server/transfer/backup/rdb_worker.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "server/platform/logging/logging.h"
+#include "server/transfer/redis/defining_commands.h"
+#include "storage/disk/small_file.h"
+
+namespace server {
+namespace {
+
+constexpr std::string_view kTemporaryPrefix = "unfinished-rdb-";
+
+Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::string&)>& done) {
+  return [done](const Maintenance::CheckpointErrors& errors) {
+    done(errors.failed.empty() ? errors.aborted : errors.failed);
+  };
+}
+
+// This file says that a cache runs on a store's checkpoints, and whether it has loaded them yet.
+// Version 0.2.0 removes it as a temporary file, so a return to that version finds the data.
+constexpr const char* kStoreMarker = "/unfinished-rdb-store";
+constexpr const char* kStoreToLoad = "store, to load";
+constexpr const char* kStoreLoaded = "store, loaded";
+
+bool IsVolatileCache(const Settings& settings) {
+  return settings.profile == Profile::kCache && !settings.appendonly && settings.save.empty();
+}
+
+// A start that fails while it loads must not make the next one drop the store's data.
+void MarkOnceLoaded(Shard& home, const std::string& marker) {
+  home.loop().After(1, [&home, marker] {
+    const Topology& topology = *home.state().topology;
+    const bool is_led =
+        !topology.cluster_enabled ||
+        std::ranges::any_of(topology.partitions, [](const PartitionPlacement& each) {
+          return each.leader != raft::kNobody;
+        });
+    if (home.state().loading() || !is_led) return MarkOnceLoaded(home, marker);
+    if (storage::ReadSmallFile(marker) != kStoreToLoad) return;  // A save has removed it.
+    if (const storage::Status status = storage::WriteSmallFile(marker, kStoreLoaded); !status)
+      logging::Error("{}", status.error().what);
+  });
+}
+
+}  // namespace
+
+RdbWorker::RdbWorker(Shard& home, storage::CheckpointStore& store, std::string directory)
+    : home_(home),
+      loop_(home.loop()),
+      hosts_(home.hosts()),
+      store_(store),
+      directory_(std::move(directory)),
+      executor_(loop_.shared().rdb_worker, loop_.mailbox()) {}
+
+bool RdbWorker::RemoveLeftovers() {
+  const auto disk = storage::MakePosixDisk();
+  const std::string store_marker = directory_ + kStoreMarker;
+  const std::string mark =
+      IsVolatileCache(loop_.settings()) ? storage::ReadSmallFile(store_marker) : "";
+  for (const std::string& name : disk->List(directory_).value_or(std::vector<std::string>())) {
+    const std::string path = directory_ + "/" + name;
+    const bool is_needed = path == disposable_marker() || (path == store_marker && !mark.empty());
+    if (name.starts_with(kTemporaryPrefix) && !is_needed) (void)disk->Remove(path);
+  }
+  std::vector<storage::PartitionId> partitions = store_.Partitions();
+  // A cluster's control group has a log that depends on its checkpoint.
+  if (loop_.settings().cluster_enabled) std::erase(partitions, kControlGroup);
+  storage::Status status;
+  if (mark == kStoreToLoad) {
+    logging::Warn(
+        "this store is now a cache: its next start as a cache will drop the data on disk");
+    disposable_ = true;
+    MarkOnceLoaded(home_, store_marker);
+  } else if (mark == kStoreLoaded || disk->Open(disposable_marker())) {
+    for (const storage::PartitionId partition : partitions) {
+      if (status) status = store_.DropPartition(partition);
+    }
+    if (status) status = disk->Remove(mark == kStoreLoaded ? store_marker : disposable_marker());
+  } else {
+    saved_ = !partitions.empty();
+  }
+  if (!status) logging::Error("{}", status.error().what);
+  if (status && loop_.settings().cluster_enabled) MarkDisposable();
+  return status.has_value();
+}
+
+void RdbWorker::MarkDisposable() {
+  const Settings& settings = loop_.settings();
+  if (saved_ || disposable_ || settings.appendonly || !settings.save.empty()) return;
+  disposable_ = true;
+  (void)storage::WriteSmallFile(disposable_marker(), "");  // Else checkpoints fail too.
+}
+
+storage::Status RdbWorker::MarkLeftByStore(const Settings& settings, const std::string& directory) {
+  if (!IsVolatileCache(settings)) return {};
+  return storage::WriteSmallFile(directory + kStoreMarker, kStoreToLoad);
+}
+
+// 0.1.0 would drop the control group's checkpoint if it found a single server's marker. A cluster
+// node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
+std::string RdbWorker::disposable_marker() const {
+  return directory_ +
+         (loop_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
+}
+
+void RdbWorker::Save(const Maintenance::OnCheckpointed& done) {
+  if (disposable_) {
+    for (const std::string& marker : {disposable_marker(), directory_ + kStoreMarker}) {
+      const storage::Status removed = storage::MakePosixDisk()->Remove(marker);
+      if (!removed && removed.error().code != storage::Code::kNotFound)
+        return loop_.Defer(
+            [done, removed] { done({.failed = removed.error().what, .aborted = ""}); });
+    }
+    disposable_ = false;
+  }
+  saved_ = true;
+  CheckpointShards(done);
+}
+
+void RdbWorker::Checkpoint(const std::function<void(const std::string&)>& done) {
+  Save(WithFirstError(done));
+}
+
+void RdbWorker::CheckpointForTransfer(const std::function<void(const std::string&)>& done) {
+  const PartitionHost* host = hosts_.Find(0);
+  // A single server that has loaded Redis's data may have a checkpoint that no save wrote.
+  if (host != nullptr && host->checkpoints().newest().index == 0) MarkDisposable();
+  CheckpointShards(WithFirstError(done));
+}
+
+void RdbWorker::CheckpointAgain(const std::vector<uint32_t>& partitions,
+                                const std::function<void(const std::string&)>& done) {
+  CheckpointShards(WithFirstError(done), partitions);
+}
+
+void RdbWorker::CheckpointShards(const Maintenance::OnCheckpointed& done,
+                                 const std::optional<std::vector<uint32_t>>& only) {
+  struct Progress {
+    size_t missing;
+    Maintenance::CheckpointErrors errors;
+  };
+  ShardGroup& shards = loop_.group();
+  const auto progress = std::make_shared<Progress>(Progress{shards.size(), {}});
+  const auto on_shard_done = [this, progress, done](const Maintenance::CheckpointErrors& errors) {
+    home_.Post([progress, done, errors] {
+      Maintenance::CheckpointErrors& first = progress->errors;
+      if (first.failed.empty()) first.failed = errors.failed;
+      if (first.aborted.empty()) first.aborted = errors.aborted;
+      if (--progress->missing == 0) done(first);
+    });
+  };
+  shards.OnAll([on_shard_done, only](Shard& shard) {
+    only ? shard.maintenance().Checkpoint(*only, on_shard_done)
+         : shard.maintenance().CheckpointAll(on_shard_done);
+  });
+}
+
+ExportOptions RdbWorker::CurrentExportOptions(bool for_replica) const {
+  ExportOptions options{.now_s = loop_.state().time.wall_ms / 1000,
+                        .compresses = loop_.settings().rdbcompression};
+  const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();
+  for (const auto& [name, library] : functions->libraries) options.libraries[name] = library->code;
+  options.definitions = ExportDefinitions(*loop_.state().counters.definitions.Get(), for_replica);
+  return options;
+}
+
+RdbWorker::FilePtr RdbWorker::NewFile() {
+  // The log must always be able to create its next segment.
+  const Settings& settings = loop_.settings();
+  const auto spare_bytes =
+      static_cast<uint64_t>(settings.appendonly ? settings.wal_segment_size : 0);
+  auto file = std::make_shared<storage::TemporaryFile>(
+      directory_ + "/" + std::string(kTemporaryPrefix) + std::to_string(++files_), spare_bytes);
+  // Removing a large file would stall the event loop.
+  Worker& worker = loop_.shared().lazy_free.worker();
+  return {file.get(), [&worker, file](storage::TemporaryFile*) mutable {
+            worker.Submit([last = std::move(file)] {});
+          }};
+}
+
+}  // namespace server

@@ -1,0 +1,262 @@
+#include "server/transfer/psync/change_stream.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "server/platform/io/system_random.h"
+#include "server/transfer/psync/feed_source.h"
+#include "server/transfer/redis/encode_command.h"
+
+namespace server {
+
+// Takes a partition's reports from its shard to the stream.
+class ChangeStream::Sink final : public FeedSink {
+ public:
+  Sink(ChangeStream& stream, uint32_t partition)
+      : shards_(stream.loop_.group()),
+        partition_(partition),
+        reader_(stream.reader_),
+        clustered_(stream.loop_.settings().cluster_enabled),
+        run_(stream.lifetime_.Guard([&stream](const Task& task) { task(stream); })) {}
+
+  // Starts the feed unless it is running. See StartOfFeed for the last two parameters.
+  static void Follow(const std::shared_ptr<Sink>& sink, Shard& shard, discovery::SlotEpoch epoch,
+                     bool has_slots) {
+    PartitionHost* host = shard.hosts().FindStarted(sink->partition_);
+    if (host == nullptr) return sink->OnGap();
+    Partition& partition = host->partition();
+    if (partition.feed().Serves(sink->reader_)) return;
+    const std::optional<raft::Index> start = StartOfFeed(*host, epoch, has_slots);
+    if (!start) return sink->OnGap();
+    const raft::Index index = *start;
+    partition.entry().set_has_reader(true);
+    partition.feed().Start(sink->reader_, index, sink);
+    sink->Post([id = sink->partition_, index](ChangeStream& to) { to.OnFeedStarted(id, index); });
+    if (sink->clustered_) partition.feed().OnCommitted(host->core().log(), partition.commit());
+  }
+
+  void OnEntries(std::vector<raft::Entry> entries) override {
+    Post([partition = partition_, entries = std::move(entries)](ChangeStream& stream) {
+      stream.OnEntries(partition, entries);
+    });
+  }
+  void OnGap() override {
+    Post([partition = partition_](ChangeStream& stream) { stream.OnFeedEnded(partition); });
+  }
+  // In a cluster, WAIT counts only Raft followers. A single server's partition is on the home
+  // shard.
+  int64_t ReplicasWith(raft::Index index) override {
+    int64_t count = 0;
+    if (!clustered_) run_([&](ChangeStream& stream) { count = stream.ReplicasWith(index); });
+    return count;
+  }
+
+ private:
+  using Task = std::function<void(ChangeStream&)>;
+
+  void Post(Task task) {
+    if (shards_.IsCurrent(0)) return run_(task);
+    shards_.On(0, [run = run_, task = std::move(task)](Shard&) { run(task); });
+  }
+
+  ShardGroup& shards_;
+  const uint32_t partition_;
+  const uint64_t reader_;
+  const bool clustered_;
+  const std::function<void(const Task&)> run_;
+};
+
+ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet slots,
+                           std::optional<MasterPosition> previous, Events events)
+    : loop_(home.loop()),
+      hosts_(home.hosts()),
+      log_(home.log()),
+      slots_(std::move(slots)),
+      id_(fmt::format("{:016x}{:016x}{:08x}", RandomBits(), RandomBits(), RandomBits() >> 32)),
+      previous_(std::move(previous)),
+      events_(std::move(events)),
+      backlog_(previous_ ? previous_->offset : 0, *this, loop_.state().command_names),
+      merger_(loop_.state().partition_map, slots_),
+      messages_(loop_, home.services().partitions, slots_, [this] { AddMessages(); }),
+      remote_(loop_, calls, reader_,
+              {std::bind_front(&ChangeStream::OnFeedStarted, this),
+               std::bind_front(&ChangeStream::OnEntries, this),
+               std::bind_front(&ChangeStream::OnFeedEnded, this)}) {
+  if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
+  FollowPartitions();
+}
+
+ChangeStream::~ChangeStream() {
+  loop_.group().OnAll([reader = reader_](Shard& shard) {
+    for (const auto& host : shard.hosts().all()) {
+      Partition& partition = host->partition();
+      partition.feed().Stop(reader);
+      partition.entry().set_has_reader(false);
+    }
+  });
+}
+
+std::vector<uint32_t> ChangeStream::Partitions() const {
+  return OwnersOf(slots_, loop_.state().partition_map);
+}
+
+// A partition without slots may get some of this stream's.
+void ChangeStream::FollowPartitions() {
+  const discovery::PartitionMap& map = loop_.state().partition_map;
+  for (uint32_t id = 0; id < map.groups(); ++id) {
+    const bool has_slots = merger_.Needs(id);
+    const bool is_wanted = has_slots || loop_.settings().one_redis() || loop_.state().Leads(id);
+    if (!is_wanted || feeds_.contains(id) || remote_.Follows(id)) continue;
+    if (const PartitionPlacement* placement = loop_.state().PlacementOf(id);
+        loop_.settings().one_redis() && placement != nullptr &&
+        std::ranges::count(placement->replicas, loop_.state().topology->self) == 0) {
+      remote_.Follow(id, merger_.EpochOf(id), has_slots);
+      continue;
+    }
+    loop_.group().On(loop_.group().IndexOf(id),
+                     [sink = std::make_shared<Sink>(*this, id), epoch = merger_.EpochOf(id),
+                      has_slots](Shard& shard) { Sink::Follow(sink, shard, epoch, has_slots); });
+  }
+}
+
+void ChangeStream::OnFeedStarted(uint32_t partition, raft::Index index) {
+  if (feeds_.contains(partition)) return Break("a partition is being moved off this node");
+  feeds_[partition] = static_cast<uint32_t>(partitions_of_feeds_.size());
+  partitions_of_feeds_.push_back(partition);
+  streamed_[partition] = index;
+  AddMessages();
+}
+
+void ChangeStream::OnFeedEnded(uint32_t partition) {
+  feeds_.erase(partition);
+  if (merger_.Needs(partition)) Break("a partition is being restored or moved");
+}
+
+void ChangeStream::OnEntries(uint32_t partition, std::vector<raft::Entry> entries) {
+  if (!broken_.empty()) return;
+  for (raft::Entry& entry : entries) merger_.Add(partition, std::move(entry));
+  while (const std::optional<EntryMerger::Merged> merged = merger_.Next()) {
+    AddEntry(*merged);
+    if (!broken_.empty()) return;
+  }
+  if (merger_.failed()) return Break("a partition has other slots now");
+  AddMessages();
+  events_.on_changed();
+}
+
+void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
+  const int64_t begin = backlog_.end();
+  // Redis has no command that flushes only the keys of one partition.
+  if (merged.counts &&
+      backlog_.AddEntry(feeds_.at(merged.partition), merged.entry) == EntryScope::kDatabases &&
+      !merged.has_all_slots)
+    return Break("a database was flushed or swapped");
+  if (cut_) cut_->Add({merged.partition, merged.entry.index, begin, backlog_.end(), merged.epoch});
+  streamed_[merged.partition] = merged.entry.index;
+}
+
+void ChangeStream::AddMessages() {
+  const std::string commands = messages_.TakeReady(streamed_);
+  if (commands.empty() || !broken_.empty()) return;
+  backlog_.AddText(commands);
+  events_.on_changed();
+}
+
+void ChangeStream::OnSecond(int64_t waiting_bytes_max) {
+  constexpr int kAwaitedSecondsMax = 10;
+  if (std::cmp_greater(messages_.waiting_bytes(), waiting_bytes_max))
+    return Break("published messages exceed client-output-buffer-limit");
+  if (std::cmp_greater(merger_.waiting_bytes(), waiting_bytes_max))
+    return Break("the writes after a move of slots exceed client-output-buffer-limit");
+  const discovery::SlotEpoch before = std::exchange(awaited_, merger_.awaited());
+  awaited_seconds_ = awaited_ != 0 && awaited_ == before ? awaited_seconds_ + 1 : 0;
+  if (awaited_seconds_ == kAwaitedSecondsMax)
+    return Break("this node has only one of the partitions between which slots have moved");
+  FollowPartitions();
+  messages_.AskAgain();
+  backlog_.ForgetReleased();
+}
+
+void ChangeStream::Break(std::string_view reason) {
+  broken_ = reason;
+  events_.on_changed();
+}
+
+void ChangeStream::AddCommand(std::initializer_list<std::string_view> args) {
+  backlog_.AddText(EncodeCommand(args));
+  events_.on_changed();
+}
+
+bool ChangeStream::CanResume(std::string_view id, int64_t offset) {
+  backlog_.ForgetReleased();
+  const bool same_history =
+      id == id_ || (previous_ && id == previous_->id && offset == previous_->offset);
+  return same_history && offset >= std::max(backlog_.begin(), resumable_offset_) &&
+         offset <= backlog_.end();
+}
+
+bool ChangeStream::IsComplete() {
+  PartitionHost* host = hosts_.FindStarted(0);
+  return host != nullptr && broken_.empty() &&
+         streamed_[0] == host->partition().entry().last_write();
+}
+
+bool ChangeStream::HasStarted() const {
+  return std::ranges::all_of(Partitions(), [this](uint32_t id) { return feeds_.contains(id); });
+}
+
+bool ChangeStream::HasReached(const PartitionIndexes& indexes) const {
+  return std::ranges::all_of(indexes, [this](const auto& wanted) {
+    const auto found = streamed_.find(wanted.first);
+    return found != streamed_.end() && found->second >= wanted.second;
+  });
+}
+
+std::optional<StreamCut> ChangeStream::FinishCut(const PartitionIndexes& checkpoints,
+                                                 const discovery::PartitionMap& map) {
+  std::optional<StreamCut> cut;
+  if (cut_ && broken_.empty()) cut = cut_->Find(checkpoints, streamed_, backlog_, map);
+  cut_.reset();
+  if (cut && !cut->prefix.empty()) resumable_offset_ = cut->offset;
+  return cut;
+}
+
+// WAIT polls this. The first call for an index asks the replicas for their offsets.
+int64_t ChangeStream::ReplicasWith(raft::Index index) {
+  constexpr size_t kProbesMax = 4096;  // A later probe can answer for a forgotten one.
+  if (streamed_[0] < index) return 0;
+  if (probes_.empty() || probes_.back().index < index) {
+    if (probes_.size() == kProbesMax) probes_.pop_front();
+    probes_.push_back({streamed_[0], backlog_.end()});
+    AddCommand({"REPLCONF", "GETACK", "*"});
+  }
+  const auto probe = std::partition_point(
+      probes_.begin(), probes_.end(), [index](const Probe& each) { return each.index < index; });
+  return events_.count_acknowledged(probe->offset);
+}
+
+bool ChangeStream::IsRunning(uint32_t feed) const {
+  const auto running = feeds_.find(partitions_of_feeds_[feed]);
+  return running != feeds_.end() && running->second == feed;
+}
+
+bool ChangeStream::Has(uint32_t feed, raft::Index index) const {
+  const uint32_t partition = partitions_of_feeds_[feed];
+  if (!IsRunning(feed)) return false;
+  const storage::SharedLog* log = log_.get();
+  const PartitionHost* host = hosts_.FindStarted(partition);
+  return log != nullptr && host != nullptr && host->logged() && log->FirstIndex(partition) <= index;
+}
+
+std::vector<raft::Entry> ChangeStream::Read(uint32_t feed, raft::Index first,
+                                            size_t bytes_max) const {
+  std::vector<raft::Entry> entries;
+  const PartitionHost* host = hosts_.FindStarted(partitions_of_feeds_[feed]);
+  if (host != nullptr && IsRunning(feed)) host->core().log().Read(first, bytes_max, entries);
+  return entries;
+}
+
+}  // namespace server

@@ -1,0 +1,114 @@
+// One replication id's stream: the committed entries of the partitions that own a fixed set of
+// slots, merged as they reach the home shard, and the published messages.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "server/shard/shard.h"
+#include "server/transfer/psync/message_feed.h"
+#include "server/transfer/psync/remote_feeds.h"
+#include "server/transfer/redis/entry_merger.h"
+#include "server/transfer/redis/master_position.h"
+#include "server/transfer/redis/stream_cut.h"
+
+namespace server {
+
+class ChangeStream final : private RetainedLogs {
+ public:
+  struct Events {
+    std::function<void()> on_changed;  // It has grown or broken. This must not destroy it.
+    std::function<int64_t(int64_t offset)> count_acknowledged;
+  };
+
+  // After a promotion, `previous` is the end of the old master's stream, which this one continues.
+  ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet slots,
+               std::optional<MasterPosition> previous, Events events);
+  ~ChangeStream() override;
+
+  const std::string& id() const { return id_; }
+  const std::optional<MasterPosition>& previous() const { return previous_; }
+  const discovery::SlotSet& slots() const { return slots_; }
+  std::vector<uint32_t> Partitions() const;  // Those that own them in this node's map.
+  Backlog& backlog() { return backlog_; }
+  // The reason why the stream cannot continue, or empty.
+  std::string_view broken() const { return broken_; }
+
+  void AddCommand(std::initializer_list<std::string_view> args);
+  // The same for a change of data that is in no log of the stream. WAIT then covers it too.
+  void AddChange(std::initializer_list<std::string_view> args) {
+    probes_.clear();
+    AddCommand(args);
+  }
+
+  // Call it when the topology has changed. It starts to read the logs of new partitions.
+  void FollowPartitions();
+  // Call it every second. The stream breaks if more than `waiting_bytes_max` are held up.
+  void OnSecond(int64_t waiting_bytes_max);
+
+  bool CanResume(std::string_view id, int64_t offset);
+  // Whether a single server's keyspace equals the end of the stream.
+  bool IsComplete();
+
+  bool HasStarted() const;  // It reads the logs of all its partitions.
+  bool HasReached(const PartitionIndexes& indexes) const;
+  // For a full synchronisation: call BeginCut before the checkpoints begin.
+  void BeginCut() { cut_.emplace(backlog_.end()); }
+  std::optional<StreamCut> FinishCut(const PartitionIndexes& checkpoints,
+                                     const discovery::PartitionMap& map);
+  void CancelCut() { cut_.reset(); }
+
+ private:
+  class Sink;
+  // The stream up to `offset` holds the log up to `index`.
+  struct Probe {
+    raft::Index index;
+    int64_t offset;
+  };
+
+  void OnFeedStarted(uint32_t partition, raft::Index index);
+  void OnFeedEnded(uint32_t partition);
+  void OnEntries(uint32_t partition, std::vector<raft::Entry> entries);
+  void AddEntry(const EntryMerger::Merged& merged);
+  void AddMessages();
+  void Break(std::string_view reason);
+  int64_t ReplicasWith(raft::Index index);
+  bool IsRunning(uint32_t feed) const;
+
+  // RetainedLogs. The logs of other shards count as released.
+  bool Has(uint32_t feed, raft::Index index) const override;
+  std::vector<raft::Entry> Read(uint32_t feed, raft::Index first, size_t bytes_max) const override;
+
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  ShardLog& log_;
+  const discovery::SlotSet slots_;
+  const std::string id_;
+  const uint64_t reader_ = RandomBits();  // Its name in the feeds of partitions.
+  const std::optional<MasterPosition> previous_;
+  const Events events_;
+  Backlog backlog_;
+  EntryMerger merger_;
+  // The backlog knows a log by the number of its feed, because a retired partition's id may return.
+  std::vector<uint32_t> partitions_of_feeds_;
+  std::map<uint32_t, uint32_t> feeds_;  // The running ones, by partition.
+  discovery::SlotEpoch awaited_ = 0;
+  int awaited_seconds_ = 0;
+  PartitionIndexes streamed_;
+  std::optional<CutFinder> cut_;
+  int64_t resumable_offset_ = 0;  // Below it, some replica has received other bytes.
+  std::deque<Probe> probes_;
+  std::string_view broken_;
+  MessageFeed messages_;
+  RemoteFeeds remote_;
+  base::Lifetime lifetime_;
+};
+
+}  // namespace server

@@ -1,0 +1,137 @@
+#include "server/transfer/psync/stream_applier.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "base/ascii.h"
+#include "resp/split_args.h"
+#include "server/call/ticks.h"
+#include "server/platform/logging/logging.h"
+#include "server/transfer/psync/definition_edits.h"
+#include "server/transfer/redis/tags_message.h"
+
+namespace server {
+namespace {
+
+constexpr uint64_t kRetryApplyMs = 10;
+
+bool ChangesLibraries(const MasterStream::Step& step) {
+  return step.command->verb() == Verb::kManageFunctions;
+}
+
+}  // namespace
+
+StreamApplier::StreamApplier(Shard& home, const MasterPosition& start,
+                             std::function<void()> on_ready)
+    : loop_(home.loop()),
+      hosts_(home.hosts()),
+      services_(home.services()),
+      command_stats_(home.command_stats()),
+      on_ready_(std::move(on_ready)),
+      stream_(start, static_cast<int>(loop_.settings().databases), loop_.state().command_names),
+      position_(start),
+      retry_(loop_.events(), on_ready_) {}
+
+bool StreamApplier::Apply() {
+  PartitionHost* host = hosts_.FindStarted(0);
+  if (host == nullptr) return false;  // The log has failed, and the process is stopping.
+  Partition& partition = host->partition();
+  if (!partition.CanPropose() || partition.admission().disk_full() || partition.state().paused()) {
+    retry_.After(kRetryApplyMs);
+    return false;
+  }
+
+  while (error_.empty() && PrepareUnit()) {
+    for (const MasterStream::Step& step : stream_.unit()) {
+      if (error_.empty()) error_ = Run(step, partition);
+    }
+    unit_ = Unit::kNone;
+    position_.offset = stream_.position().offset;
+    position_.database = stream_.position().database;
+  }
+  partition.entry().SetMasterPosition(error_.empty() ? position_.Encode() : "");
+  partition.Seal();
+  hosts_.Activate(*host);
+  return unit_ == Unit::kNone;
+}
+
+// Returns true if the stream's unit can run.
+bool StreamApplier::PrepareUnit() {
+  if (unit_ == Unit::kNone) {
+    if (stream_.Next() != MasterStream::Outcome::kUnit) {
+      error_ = stream_.error();
+      return false;
+    }
+    unit_ = Unit::kReady;
+    if (stream_.TakeSkippedIndexCommand()) logging::Warn("the master's {}", kIndexCommandsSkipped);
+    if (std::ranges::any_of(stream_.unit(), ChangesLibraries)) ChangeLibraries();
+  }
+  if (!library_error_.empty()) error_ = library_error_;
+  return error_.empty() && unit_ == Unit::kReady;
+}
+
+// Libraries are in another Raft group, so they must be durable before the position passes them.
+void StreamApplier::ChangeLibraries() {
+  std::vector<std::vector<std::string>> commands;
+  for (const MasterStream::Step& step : stream_.unit()) {
+    if (ChangesLibraries(step)) commands.emplace_back(step.args.begin(), step.args.end());
+  }
+  const auto edit = [commands = std::move(commands)](LibraryCodes& libraries) {
+    for (const std::vector<std::string>& command : commands) {
+      const std::vector<std::string_view> args(command.begin(), command.end());
+      if (std::string error = ApplyFunctionCommand(args, libraries); !error.empty()) return error;
+    }
+    return std::string();
+  };
+  unit_ = Unit::kChangingLibraries;
+  const auto done = [this](const std::string& error) {
+    library_error_ = error;
+    unit_ = Unit::kReady;
+    on_ready_();
+  };
+  services_.config.ChangeDefinitions(LibraryEdit(services_, edit), lifetime_.Guard(done));
+}
+
+// Returns an error text, or an empty string.
+std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partition) {
+  const Command& command = *step.command;
+  if (command.verb() == Verb::kPing) {
+    const std::vector<std::string_view> tagging = CommandOfTagsMessage(step.args.back());
+    if (!tagging.empty()) return Run({CommandOf(tagging), tagging, {}, step.database}, partition);
+  }
+  loop_.stats().commands.Add();
+  if (loop_.state().monitored())
+    services_.clients.ShowToMonitors(command, step.args, step.database, "master");
+
+  if (command.handler == nullptr) {
+    if (command.verb() == Verb::kConfigureReplica) {
+      ack_requested_ = true;  // GETACK is the only form that masters send.
+    } else if (command.verb() == Verb::kLoadScript) {
+      (void)services_.scripts.engine().Load(step.args[2]);
+    } else if (command.verb() == Verb::kFlushScripts) {
+      loop_.shared().scripts.library.Forget();
+    } else if (command.verb() != Verb::kPing && !ChangesLibraries(step)) {
+      return "unexpected command " + std::string(command.name);
+    }
+    return {};
+  }
+
+  reply_.clear();
+  resp::Writer writer(reply_, 2);
+  const uint64_t began = ReadTicks();
+  partition.execution().ExecuteForMaster({.command = &command,
+                                          .args = step.args,
+                                          .raw = step.raw,
+                                          .database = step.database,
+                                          .first_key = {}},
+                                         writer);
+  command_stats_.OnNested(command, ReadTicks() - began, reply_);
+  // Masters before Redis 7 may send whole scripts, even those that failed after a write.
+  const bool is_script = (command.flags & kMayWrite) != 0;
+  if (!reply_.starts_with(is_script ? "-NOSCRIPT" : "-")) return {};
+  std::string error = std::string(command.name) + " failed with ";
+  resp::AppendQuoted(reply_.substr(1, std::min<size_t>(reply_.size() - 3, 200)), error);
+  return error;
+}
+
+}  // namespace server

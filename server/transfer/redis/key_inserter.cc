@@ -1,0 +1,126 @@
+#include "server/transfer/redis/key_inserter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/transfer/redis/load_errors.h"
+#include "storage/keyspace/key_hash.h"
+#include "storage/keyspace/note.h"
+#include "storage/keyspace/prefetch.h"
+
+namespace server {
+
+KeyInserter::KeyInserter(const storage::rdb::DecodeOptions& decoding, LoadProgress& progress,
+                         RedisData& data)
+    : decoding_(decoding), progress_(progress), data_(data) {}
+
+void KeyInserter::TagNext(std::string_view tags) { filling_.tags[filling_.entries.size()] = tags; }
+
+storage::Status KeyInserter::AddEncoded(const RdbKeyInfo& info, std::string_view key,
+                                        std::string_view value) {
+  const size_t key_at = filling_.bytes.size();
+  filling_.bytes.append(key).append(value);
+  return Add({.info = info, .key_at = key_at, .key_size = key.size()});
+}
+
+storage::Status KeyInserter::AddDecoded(const RdbKeyInfo& info, storage::ItemPtr item) {
+  return Add({.info = info, .item = std::move(item)});
+}
+
+storage::Status KeyInserter::Add(Entry entry) {
+  // A batch takes milliseconds, so starting a thread for each costs little.
+  constexpr size_t kBatchBytes = 1 << 20;
+  constexpr size_t kBatchKeys = 16384;
+  constexpr size_t kJobsMax = 4;
+  std::vector<Entry>& entries = filling_.entries;
+  entries.push_back(std::move(entry));
+  const uint64_t bytes = entries.back().info.offset - entries.front().info.offset;
+  if (bytes < kBatchBytes && entries.size() < kBatchKeys) return {};
+  Job& job = jobs_.emplace_back();
+  std::swap(job.batch, filling_);
+  // The default policy runs the task in get() if no thread can be started.
+  job.decoded = std::async(Decode, std::ref(job.batch), decoding_);
+  return jobs_.size() < kJobsMax ? storage::Status() : InsertOldest();
+}
+
+storage::Status KeyInserter::Flush() {
+  Decode(filling_, decoding_);
+  std::swap(jobs_.emplace_back().batch, filling_);
+  while (!jobs_.empty()) {
+    if (storage::Status status = InsertOldest(); !status) return status;
+  }
+  return {};
+}
+
+void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options) {
+  storage::rdb::Reader in(batch.bytes);
+  for (Entry& entry : batch.entries) {
+    if (!entry.item) {
+      options.expire_at_ms = entry.info.expire_at_ms;
+      entry.item = storage::rdb::DecodeItemOfType(entry.info.type, in.TakeBytes(entry.key_size), in,
+                                                  options);
+      if (!entry.item) return;
+    }
+    entry.item->set_access(entry.info.access);
+    entry.hash = storage::KeyHash(entry.item->key(), options.hash_seed);
+  }
+}
+
+// A tight loop lets the cache and TLB misses overlap.
+void KeyInserter::Prefetch(std::span<const Entry> entries) const {
+  for (const Entry& entry : entries.first(std::min(entries.size(), kPrefetchKeys))) {
+    data_.keyspace->database(entry.info.database).Prefetch(entry.hash);
+    storage::PrefetchLine(entry.item.get());
+  }
+}
+
+// An error discards all batches.
+storage::Status KeyInserter::InsertOldest() {
+  if (jobs_.front().decoded.valid()) jobs_.front().decoded.get();
+  Batch batch = std::move(jobs_.front().batch);
+  jobs_.pop_front();
+  for (size_t i = 0; i < batch.entries.size(); ++i) {
+    if (i % kPrefetchKeys == 0) Prefetch(std::span(batch.entries).subspan(i));
+    if (storage::Status status = Insert(batch, i); !status) {
+      jobs_.clear();
+      return status;
+    }
+  }
+  progress_.keys = data_.keyspace->size();
+  batch.bytes.clear();
+  batch.entries.clear();
+  batch.tags.clear();
+  filling_ = std::move(batch);  // Reuses its memory.
+  return {};
+}
+
+storage::Status KeyInserter::Insert(Batch& batch, size_t index) {
+  Entry& entry = batch.entries[index];
+  const std::string_view bytes = batch.bytes;
+  const RdbKeyInfo& info = entry.info;
+  if (!entry.item) {
+    return DamagedValue(info.offset,
+                        "the value of " +
+                            DescribeKey(bytes.substr(entry.key_at, entry.key_size), info.database) +
+                            " is damaged");
+  }
+  const storage::HashedKey key{.key = entry.item->key(), .hash = entry.hash};
+  storage::Database& database = data_.keyspace->database(info.database);
+  if (entry.item->is_empty_collection()) {
+    ++empty_keys_;
+  } else if (info.is_left_out) {
+    ++data_.expired_keys;
+  } else if (database.Find(key) == nullptr) {
+    storage::Item* item = database.Insert(key, entry.item.release());
+    if (const auto tags = batch.tags.find(index); tags != batch.tags.end()) {
+      const std::string name(item->key());  // The note moves the item.
+      database.Annotate(item, {.key = name, .hash = key.hash},
+                        {.tags = storage::Tags(tags->second)});
+    }
+  } else {
+    return DamagedRdb(info.offset, DescribeKey(key.key, info.database) + " occurs twice");
+  }
+  return {};
+}
+
+}  // namespace server

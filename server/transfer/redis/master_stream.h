@@ -1,0 +1,66 @@
+// Splits a Redis master's stream into units that must be applied atomically: single commands and
+// transactions. It does no I/O, and its input is untrusted.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "resp/parser.h"
+#include "server/call/command_names.h"
+#include "server/transfer/redis/master_position.h"
+
+namespace server {
+
+class MasterStream {
+ public:
+  struct Step {
+    const Command* command;  // The arguments fit its arity.
+    std::vector<std::string_view> args;
+    std::string_view raw;  // Empty if commands are renamed.
+    int database;
+  };
+  enum class Outcome { kUnit, kNeedMore, kFailed };
+
+  MasterStream(MasterPosition start, int databases, CommandNames names = {});
+
+  void Append(std::string_view bytes) { queued_ += bytes; }
+  size_t queued_bytes() const { return queued_.size(); }
+
+  // kFailed is final.
+  [[nodiscard]] Outcome Next();
+
+  // The unit's commands without MULTI, EXEC and SELECT. They are valid until the next call of Next.
+  std::span<const Step> unit() const { return steps_; }
+  const MasterPosition& position() const { return position_; }  // Behind the last unit.
+  const std::string& error() const { return error_; }
+  bool TakeSkippedIndexCommand() { return std::exchange(skipped_index_command_, false); }
+
+ private:
+  bool ReadCommand();
+  void AddCommand();
+  void CopyLastStep();
+
+  const int databases_;
+  const CommandNames names_;
+  resp::Parser parser_;
+  resp::Parser::Command parsed_;
+  std::string parsing_;  // The parser views it.
+  std::string queued_;
+  MasterPosition position_;
+  int64_t fed_offset_;
+  int database_;
+
+  std::vector<Step> steps_;
+  bool in_transaction_ = false;
+  bool skipped_index_command_ = false;
+  std::deque<std::string> copies_;  // The bytes of a transaction's steps.
+  size_t copied_bytes_ = 0;
+  std::string error_;
+};
+
+}  // namespace server

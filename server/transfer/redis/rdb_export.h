@@ -1,0 +1,45 @@
+// Converts checkpoints to an RDB file. It reads no keyspace, so it runs on any thread and does not
+// delay commands.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "discovery/partition_map.h"
+#include "server/call/family.h"
+#include "server/transfer/redis/library_codes.h"
+#include "server/transfer/redis/master_position.h"
+#include "storage/checkpoint/checkpoint_store.h"
+#include "storage/disk/file.h"
+
+namespace server {
+
+using CheckpointReaders = std::vector<std::unique_ptr<storage::CheckpointReader>>;
+
+// Shared between the writing thread and its observers.
+struct ExportProgress {
+  std::atomic<uint64_t> keys = 0;
+  std::atomic<bool> cancelled = false;  // Makes the export fail soon.
+};
+
+struct ExportOptions {
+  LibraryCodes libraries = {};
+  DefiningCommands definitions = {};
+  std::optional<MasterPosition> position = {};
+  discovery::SlotSet slots = discovery::SlotSet::All();  // Those of the checkpoints.
+  int64_t now_s = 0;
+  bool for_valkey = false;  // It matters only for deadlines of fields and producers of streams.
+  bool compresses = true;   // rdbcompression
+};
+
+// Writes the keys of all checkpoints to an empty file. Returns its size.
+storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportOptions& options,
+                                    storage::File& file, ExportProgress& progress);
+
+// Whether ExportRdb has written this file.
+bool IsOwnRdb(const storage::File& file);
+
+}  // namespace server

@@ -1,0 +1,91 @@
+#include "server/transfer/redis/redis_files.h"
+
+#include <filesystem>
+#include <system_error>
+
+#include "server/transfer/redis/aof_manifest.h"
+#include "server/transfer/redis/load_errors.h"
+
+namespace server {
+namespace {
+
+constexpr std::string_view kManifestSuffix = ".manifest";
+constexpr size_t kManifestBytesMax = 1 << 20;
+
+tl::unexpected<storage::Error> BadRedisPath(const std::string& name, const std::string& what,
+                                            storage::Code code = storage::Code::kInvalid) {
+  return tl::unexpected(storage::Error{code, name + ": " + what});
+}
+
+storage::Result<RedisFile> OpenRedisFile(const std::string& path, const std::string& name) {
+  std::error_code error;
+  const bool is_regular = std::filesystem::is_regular_file(path, error);
+  if (error == std::errc::no_such_file_or_directory) {
+    return BadRedisPath(name, error.message() + "; correct the name, or restore the file",
+                        storage::Code::kNotFound);
+  }
+  if (error) return BadRedisPath(name, error.message(), storage::Code::kIo);
+  if (!is_regular) return BadRedisPath(name, "it is not a regular file; copy the data into one");
+  auto file = storage::MakePosixDisk()->Open(path);
+  if (!file) return tl::unexpected(file.error());
+  return RedisFile{.name = name, .file = std::move(*file)};
+}
+
+storage::Result<std::string> ReadFileStart(const storage::File& file, size_t size) {
+  std::string text(size, '\0');
+  const storage::Result<size_t> read = file.ReadAt(0, text.data(), size);
+  if (!read) return tl::unexpected(read.error());
+  text.resize(*read);
+  return text;
+}
+
+storage::Result<std::string> FindManifest(const std::string& directory) {
+  auto names = storage::MakePosixDisk()->List(directory);
+  if (!names) return tl::unexpected(names.error());
+  // Redis writes a new manifest under a temporary name, which a crash can leave behind.
+  std::erase_if(*names, [](const std::string& name) {
+    return !name.ends_with(kManifestSuffix) || name.starts_with("temp-") || name.starts_with('.');
+  });
+  if (names->size() == 1) return (std::filesystem::path(directory) / names->front()).string();
+  return BadRedisPath(directory, "the directory has " + std::to_string(names->size()) +
+                                     " manifests; name one manifest, append-only file or RDB file");
+}
+
+storage::Result<std::vector<RedisFile>> OpenListedFiles(const RedisFile& manifest) {
+  const auto text = ReadFileStart(*manifest.file, kManifestBytesMax + 1);
+  if (!text) return tl::unexpected(text.error());
+  if (text->size() > kManifestBytesMax)
+    return BadRedisPath(manifest.name, DescribeWrongFile(*text, "a manifest"));
+  const auto names = ParseAofManifest(*text);
+  if (!names) return BadRedisPath(manifest.name, names.error().what, names.error().code);
+  std::vector<RedisFile> files;
+  for (const std::string& name : *names) {
+    auto file = OpenRedisFile(std::filesystem::path(manifest.name).replace_filename(name),
+                              manifest.name + ": file " + QuotedExcerpt(name));
+    if (!file) return tl::unexpected(file.error());
+    file->is_aof = true;
+    files.push_back(std::move(*file));
+  }
+  return files;
+}
+
+}  // namespace
+
+storage::Result<std::vector<RedisFile>> OpenRedisFiles(const std::string& path) {
+  std::error_code ignored;  // OpenRedisFile reports it.
+  const storage::Result<std::string> found =
+      std::filesystem::is_directory(path, ignored) ? FindManifest(path) : path;
+  if (!found) return tl::unexpected(found.error());
+  auto file = OpenRedisFile(*found, *found);
+  if (!file) return tl::unexpected(file.error());
+  const auto head = ReadFileStart(*file->file, 5);
+  if (!head) return tl::unexpected(head.error());
+  if (found->ends_with(kManifestSuffix) || *head == "file ") return OpenListedFiles(*file);
+  // An append-only file may be empty, but an empty RDB file has lost its data.
+  file->is_aof = head->empty() && found->ends_with(".aof");
+  std::vector<RedisFile> files;
+  files.push_back(std::move(*file));
+  return files;
+}
+
+}  // namespace server
