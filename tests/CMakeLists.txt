@@ -64,7 +64,7 @@ loom_unit_test(client LINK loom_session_simulation)
 loom_unit_test(shard LINK loom_shard)
 loom_unit_test(node LINK loom_node)
 
-# Larger than a unit test can be. docs/performance.md has the command for 200 nodes.
+# Larger than a unit test can be. docs/reference/performance.md has the command for 200 nodes.
 loom_library(loom_large_world SOURCES scale/*.cc LINK loom_peer)
 # It measures time, and the linker would give the server's code any unoptimised copies of templates.
 loom_program(large_cluster SOURCES unit/cluster/world.cc unit/cluster/world_slots.cc large_cluster.cc

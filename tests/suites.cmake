@@ -23,7 +23,7 @@ loom_test(nightly.mutations 14400 tests/drivers/mutate --seconds 600)
 # MOVE of a large key that the copier follows in both databases.
 loom_test(unit.slot_copier_move 60 env LOOM_SEED=929683579 $<TARGET_FILE:partition_test> "--test-case=slot copier:*")
 loom_test(docs.checker 60 ${python} tests/docs/test_checker.py)
-loom_test(docs.settings 60 settings_page --check docs/configuration.md)
+loom_test(docs.settings 60 settings_page --check docs/reference/configuration.md)
 if(PROJECT_BINARY_DIR STREQUAL ${PROJECT_SOURCE_DIR}/build/release)  # Which tools/run and tools/package use.
   loom_test(docs.readme 300 ${python} tests/docs/test_readme.py)
   loom_test(package 300 ${python} tests/package/test_install.py ${PROJECT_BINARY_DIR})

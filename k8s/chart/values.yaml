@@ -1,4 +1,4 @@
-# docs/helm.md explains these values, and values.schema.json checks them.
+# docs/operate/helm.md explains these values, and values.schema.json checks them.
 
 # The number of pods. Use one, or three and more: two pods stop when either fails.
 replicas: 1

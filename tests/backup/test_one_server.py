@@ -115,7 +115,7 @@ class OneServer(fixture.Backups):
                 self.assert_untouched(message)
 
     def test_the_backup_user_of_the_manual_reads_settings_but_no_password(self) -> None:
-        manual = pathlib.Path(server.ROOT, "docs/backups.md").read_text()
+        manual = pathlib.Path(server.ROOT, "docs/operate/backups.md").read_text()
         self.source.call("ACL", "SETUSER", *re.findall("^user (backup .*)", manual, re.MULTILINE)[0].split())
         self.source.call("CONFIG", "SET", "timeout", "777", "requirepass", "hidden")
         with resp.Connection(self.source.port) as client:

@@ -62,7 +62,7 @@ class Remote(fixture.Backups):
         source, target = self.single(), self.single()
         fixture.fill(source, 100)
         # The manual's options must suffice for a key that may not create buckets.
-        manual = pathlib.Path(server.ROOT, "docs/backups.md").read_text()
+        manual = pathlib.Path(server.ROOT, "docs/operate/backups.md").read_text()
         os.environ.update(re.findall(r"(RCLONE_CONFIG_S3_\w+)=(true)", manual), RCLONE_CONFIG_S3_ACCESS_KEY_ID="job")
 
         with unittest.mock.patch.dict(os.environ, RCLONE_CONFIG_S3_SECRET_ACCESS_KEY="wrong", RCLONE_RETRIES="1"):

@@ -6,7 +6,7 @@ import subprocess
 
 from copying_fixture import PEERS, Copying, Server, fill, free_ports, info, main, run, url, wait
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/migrate"
 REMOVE = "SENTINEL REMOVE"
 
 

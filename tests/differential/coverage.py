@@ -1,4 +1,4 @@
-"""Generates docs/commands.md, which compares COMMAND and COMMAND DOCS of Redis 8.8 and Valkey 9.1 with ours."""
+"""Generates docs/reference/commands.md, which compares COMMAND and COMMAND DOCS of Redis 8.8 and Valkey 9.1 with ours."""
 
 import collections
 import contextlib
@@ -14,7 +14,7 @@ from wire import Connection
 
 from loomtools import reference  # `servers` has put it on the path.
 
-FILE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "commands.md"
+FILE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/commands.md"
 
 FIELDS = ("arity", "flags", "first key", "last key", "step", "categories", "tips", "key specs")
 PROSE = ("summary", "complexity", "replaced_by")  # COMMAND DOCS fields that we word ourselves.
@@ -27,8 +27,8 @@ LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, time ser
 `COMMAND DOCS` describes each. `tests/drivers/diff-test --coverage` generates this page from the three servers, and
 `tests/drivers/diff-test` compares their replies. See also [Limits](limits.md)."""
 FAMILIES = ("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset", "search")
-MODULES = ("See [JSON](json.md), [filters](filters.md), [sketches](sketches.md), [vector sets](vector-sets.md) and "
-           "[search](search.md).")
+MODULES = ("See [JSON](../data/json.md), [filters](../data/filters.md), [sketches](../data/sketches.md), "
+           "[vector sets](../data/vector-sets.md) and [search](../data/search.md).")
 
 Rows = dict[str, list[dict]]  # COMMAND INFO and COMMAND DOCS by name.
 
@@ -183,7 +183,7 @@ def wrapped(line: str) -> str:
 
 
 def main(redis_program: str, our_program: str, only_check: bool) -> int:
-    """Writes docs/commands.md, or checks it. Without the newest peers, only looks for what the reference has more."""
+    """Writes docs/reference/commands.md, or checks it. Without the newest peers, only looks for what the reference has more."""
     valkey_program = reference.find(reference.VALKEY)
     with contextlib.ExitStack() as stack:
         redis_port, our_port = (stack.enter_context(running(each)).port for each in (redis_program, our_program))

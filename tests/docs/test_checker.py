@@ -10,8 +10,8 @@ from loomtools.docs import Manual  # noqa: E402
 
 # A text with a gap, what is right there, and what is wrong.
 CASES = [
-    ("[a](docs/{}.md)", "limits", "limitz"),
-    ("[a](docs/limits.md#{})", "not-supported", "unsupported"),
+    ("[a](docs/reference/{}.md)", "limits", "limitz"),
+    ("[a](docs/reference/limits.md#{})", "not-supported", "unsupported"),
     ("`tools/{}`", "run", "walk"),
     ("`{} key`", "HGETALL", "HGETAL"),
     ("`CLUSTER {}`", "DRAIN", "KILL"),
@@ -38,7 +38,7 @@ class Checker(unittest.TestCase):
 
     def test_a_users_page_names_installed_programs(self) -> None:
         manual = Manual(ROOT)
-        users, developers = ROOT / "docs/cache.md", ROOT / "docs/internals/storage.md"
+        users, developers = ROOT / "docs/cache/cache.md", ROOT / "docs/internals/storage.md"
         ((_, missing),) = manual.missing_in(users, "`tools/cluster start`")
         self.assertIn("loomcache-cluster", missing)
         self.assertEqual(list(manual.missing_in(users, "`loomcache-cluster`, or `tools/cluster` in a checkout")), [])

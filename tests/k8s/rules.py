@@ -8,7 +8,7 @@ import schema
 from image import ROOT
 from render import containers, identity, pod_specs, references
 
-# Made by hand before deploying (docs/kubernetes.md), unless an overlay generates it.
+# Made by hand before deploying (docs/operate/kubernetes.md), unless an overlay generates it.
 EXTERNAL_SECRETS = {"loomcache-password": {"password"}, "loomcache-users": {"users.conf"},
                     "loomcache-tls": {"tls.crt", "tls.key", "ca.crt"}}
 PROBE_PATHS = {"livenessProbe": "/livez", "startupProbe": "/livez", "readinessProbe": "/readyz"}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What docs/kubernetes.md says of backing up and restoring, on real processes.
+"""What docs/operate/kubernetes.md says of backing up and restoring, on real processes.
 
   tests/k8s/test_backup.py BINARY [unittest's arguments]
 """

@@ -1,4 +1,4 @@
-// loomcache-admin: shows and changes a server or a cluster (docs/admin.md).
+// loomcache-admin: shows and changes a server or a cluster (docs/operate/admin.md).
 #include <algorithm>
 #include <csignal>
 #include <string>

@@ -1,4 +1,4 @@
-// The commands backup and restore of loomcache-admin (docs/backups.md).
+// The commands backup and restore of loomcache-admin (docs/operate/backups.md).
 #pragma once
 
 #include <span>

@@ -1,4 +1,4 @@
-// Writes the generated part of docs/configuration.md from the settings table.
+// Writes the generated part of docs/reference/configuration.md from the settings table.
 //
 //   settings_page FILE           replaces what follows the marker
 //   settings_page --check FILE   fails if that would change the file

@@ -4,7 +4,7 @@
 //   const user = await cache.getOrCompute("user:7", 60, ["users"], () => loadUser(7));
 //   await cache.invalidate("users");
 //
-// All times in the interface are in seconds. See docs/stampedes.md.
+// All times in the interface are in seconds. See docs/cache/stampedes.md.
 // @ts-check
 
 const RETRY_PAUSE_MS = 50;

@@ -4,7 +4,7 @@
     user = cache.get_or_compute("user:7", 60, ["users"], lambda: load_user(7))
     cache.invalidate("users")
 
-All times are in seconds. See docs/stampedes.md.
+All times are in seconds. See docs/cache/stampedes.md.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-# After a change, tools/generate/alerts-page updates docs/alerts.md and the rule file of the chart and the package.
+# After a change, tools/generate/alerts-page updates docs/operate/alerts.md and the rule file of the chart and the package.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:

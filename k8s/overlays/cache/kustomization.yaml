@@ -1,4 +1,4 @@
-# A cache of three pods that fill their containers and evict (docs/cache.md). Any pod answers for all.
+# A cache of three pods that fill their containers and evict (docs/cache/cache.md). Any pod answers for all.
 # To change the cache's size, change the memory in stateful-set.yaml.
 #   kubectl create secret generic loomcache-password --from-literal=password="$(openssl rand -hex 24)"
 #   kubectl apply -k k8s/overlays/cache

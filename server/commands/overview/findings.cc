@@ -1,4 +1,5 @@
-// Decides what is wrong with a Status, and what to do about it. docs/monitoring.md lists the codes.
+// Decides what is wrong with a Status, and what to do about it. docs/operate/monitoring.md lists
+// the codes.
 #include <algorithm>
 #include <utility>
 

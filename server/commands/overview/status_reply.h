@@ -1,4 +1,4 @@
-// The reply of OVERVIEW STATUS. docs/monitoring.md describes its fields.
+// The reply of OVERVIEW STATUS. docs/operate/monitoring.md describes its fields.
 #pragma once
 
 #include "resp/writer.h"

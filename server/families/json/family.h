@@ -1,4 +1,4 @@
-// JSON documents. See docs/json.md.
+// JSON documents. See docs/data/json.md.
 #pragma once
 
 #include "server/call/family.h"

@@ -1,4 +1,4 @@
-// Search: the FT.* commands. See docs/search.md and docs/internals/search.md.
+// Search: the FT.* commands. See docs/data/search.md and docs/internals/search.md.
 #pragma once
 
 #include "server/call/family.h"

@@ -1,4 +1,4 @@
-// The parts of the server's replies that the console reads. docs/commands.md describes them.
+// The parts of the server's replies that the console reads. docs/reference/commands.md describes them.
 
 /** One character for each byte. Only bytes.js turns it into text. */
 type Bytes = string;

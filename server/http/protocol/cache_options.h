@@ -1,4 +1,5 @@
-// What an HTTP request says about leases, stale values and tags. docs/http.md describes the syntax.
+// What an HTTP request says about leases, stale values and tags. docs/cache/http.md describes the
+// syntax.
 #pragma once
 
 #include <cstdint>

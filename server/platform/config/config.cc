@@ -22,7 +22,7 @@ constexpr int64_t kClusterPortOffset = 10000;  // As in Redis Cluster.
 
 constexpr const char* kImmutable = "can't set immutable config";
 
-// The defaults of `profile cache`. docs/cache.md gives the reasons.
+// The defaults of `profile cache`. docs/cache/cache.md gives the reasons.
 constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
     {"maxmemory-process", "85%"},
     {"maxmemory-policy", "allkeys-lhd"},

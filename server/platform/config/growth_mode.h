@@ -1,4 +1,4 @@
-// Tells apart the ways in which a node finds its cluster (docs/growing.md).
+// Tells apart the ways in which a node finds its cluster (docs/cluster/growing.md).
 #pragma once
 
 #include "server/platform/config/settings.h"

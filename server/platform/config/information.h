@@ -1,4 +1,5 @@
-// The output of --help and --version. docs/configuration.md describes settings in the same words.
+// The output of --help and --version. docs/reference/configuration.md describes settings in the
+// same words.
 #pragma once
 
 #include <optional>

@@ -83,7 +83,7 @@ struct Setting {
   When when;
   std::string_view default_text;
   SettingKind kind;
-  std::string_view help = {};   // For --help and docs/configuration.md.
+  std::string_view help = {};   // For --help and docs/reference/configuration.md.
   std::string_view alias = {};  // Another name of the same setting.
   bool only_in_files = false;   // CONFIG GET * of Redis and Valkey lacks it too.
 

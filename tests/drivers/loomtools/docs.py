@@ -62,11 +62,12 @@ class Manual:
         return set(reached)
 
     def missing_in(self, page: Path, text: str) -> Iterator[tuple[int, str]]:
+        is_for_users = page.parents[1] == self.root / "docs" and page.parent.name not in ("internals", "development")
         in_messages = False
         previous = ""
         for number, line, language in lines_of(text):
             missing: list[str] = []
-            if page.parent == self.root / "docs":  # A user's page may name both forms in one line.
+            if is_for_users:  # A user's page may name both forms in one line.
                 missing += [f"tools/{name} in the package: write loomcache-{name}"
                             for name in INSTALLED.findall(line) if f"loomcache-{name}" not in line]
             if language is None:

@@ -11,7 +11,7 @@ namespace {
 using linearizability::Outcome;
 using linearizability::RespValue;
 
-// Follows the table in docs/clients.md. Any other error is a violation.
+// Follows the table in docs/start/clients.md. Any other error is a violation.
 Outcome OutcomeOfReply(const RespValue* reply, const Clients::Environment& environment) {
   if (reply == nullptr) return Outcome::kUnknown;
   if (reply->kind != RespValue::Kind::kError) return Outcome::kDone;

@@ -263,7 +263,7 @@ TEST_CASE("access: no command touches a key outside the user's rights") {
     }
     for (const Command& subcommand : row->subcommands) CheckKeyRights(subcommand, *user, calls);
   }
-  // As in Redis, key patterns do not restrict these. See docs/security.md.
+  // As in Redis, key patterns do not restrict these. See docs/operate/security.md.
   CHECK(whole_keyspace == std::set<std::string_view>{"dbsize", "flushall", "flushdb", "keys",
                                                      "randomkey", "scan", "swapdb"});
 }

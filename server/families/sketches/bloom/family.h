@@ -1,4 +1,4 @@
-// Bloom filters: the BF.* commands. See docs/filters.md.
+// Bloom filters: the BF.* commands. See docs/data/filters.md.
 #pragma once
 
 #include "server/call/family.h"

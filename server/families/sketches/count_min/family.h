@@ -1,4 +1,4 @@
-// Count-min sketches: the CMS.* commands. See docs/filters.md.
+// Count-min sketches: the CMS.* commands. See docs/data/filters.md.
 #pragma once
 
 #include "server/call/family.h"

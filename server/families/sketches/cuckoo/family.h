@@ -1,4 +1,4 @@
-// Cuckoo filters: the CF.* commands. See docs/filters.md.
+// Cuckoo filters: the CF.* commands. See docs/data/filters.md.
 #pragma once
 
 #include "server/call/family.h"

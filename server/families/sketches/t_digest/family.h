@@ -1,4 +1,4 @@
-// TDIGEST.*: the quantiles of a stream. See docs/sketches.md.
+// TDIGEST.*: the quantiles of a stream. See docs/data/sketches.md.
 #pragma once
 
 #include "server/call/family.h"

@@ -1,4 +1,4 @@
-// TOPK.*: the most frequent items of a stream. See docs/sketches.md.
+// TOPK.*: the most frequent items of a stream. See docs/data/sketches.md.
 #pragma once
 
 #include "server/call/family.h"

@@ -1,4 +1,4 @@
-// Redis's vector sets: VADD, VSIM and the rest. See docs/vector-sets.md.
+// Redis's vector sets: VADD, VSIM and the rest. See docs/data/vector-sets.md.
 #pragma once
 
 #include "server/call/family.h"

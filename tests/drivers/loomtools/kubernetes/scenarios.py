@@ -1,4 +1,4 @@
-"""The procedures of docs/helm.md and docs/kubernetes.md, and the mistakes that those pages say how to undo."""
+"""The procedures of docs/operate/helm.md and docs/operate/kubernetes.md, and the mistakes that those pages say how to undo."""
 
 import contextlib
 import json
