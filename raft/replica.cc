@@ -238,7 +238,7 @@ bool Replica::IsServing() const {
   return core_.OwnTermCommitted() && executed_ >= core_.first_own() && !rebuilding_;
 }
 
-bool Replica::HasLease(uint64_t now_ms) const { return core_.HasLease(now_ms); }
+bool Replica::HasReadLease(uint64_t now_ms) const { return core_.HasReadLease(now_ms); }
 uint64_t Replica::StartRead() { return core_.StartRead(); }
 uint64_t Replica::ReadConfirmed() const { return core_.ReadConfirmed(); }
 

@@ -118,7 +118,7 @@ class Replica {
   // A leader whose first own entry is committed and which has executed its whole log.
   bool IsServing() const;
   // True if no other leader can have been elected as of `now_ms`. Raft thesis §6.4.1.
-  bool HasLease(uint64_t now_ms) const;
+  bool HasReadLease(uint64_t now_ms) const;
   // Starts a ReadIndex round; ReadConfirmed() >= the returned id once leadership was confirmed
   // after this call. Raft thesis §6.4.
   uint64_t StartRead();

@@ -6,7 +6,7 @@
 // seed. Sources: the Raft paper, Ongaro's thesis, and the design of etcd's raft.
 //
 // Leases need fresh clock readings, because the process can pause at any point. Tick with a time
-// read *after* a message arrived, then Step it. Call HasLease with a time read just before.
+// read *after* a message arrived, then Step it. Call HasReadLease with a time read just before.
 //
 // Peers' liveness is judged by a second, "attentive" clock, which one Tick advances by at most two
 // heartbeat intervals. After a longer pause (a long command, SIGSTOP, a throttled container) the
@@ -169,7 +169,7 @@ class Core {
 
   uint64_t StartRead();
   uint64_t ReadConfirmed() const;
-  bool HasLease(uint64_t now_ms) const;
+  bool HasReadLease(uint64_t now_ms) const;
 
   NodeId id() const { return options_.id; }
   Role role() const { return role_; }
@@ -224,7 +224,7 @@ class Core {
   bool MayCampaign() const;
   bool LeaderMayBeAlive() const;
   bool IsDisruptive(const Message& message) const;
-  uint64_t LeaseMs() const;
+  uint64_t ReadLeaseMs() const;
   void SetElectionTimer();
   void HeardFrom(NodeId leader);
   void BecomeFollower(Term term);

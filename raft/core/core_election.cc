@@ -11,7 +11,7 @@ bool Core::MayCampaign() const {
   return may_lead_ && configuration().IsVoter(options_.id);
 }
 
-uint64_t Core::LeaseMs() const {
+uint64_t Core::ReadLeaseMs() const {
   return options_.lease_ms != 0 ? options_.lease_ms : options_.election_timeout_ms * 9 / 10;
 }
 
@@ -56,7 +56,7 @@ void Core::Suspect(NodeId node) {
     if (voter == options_.id) break;
     if (voter != node) ++rank;
   }
-  const uint64_t lease_end_ms = heard_ms_ + (LeaseMs() * 10 + 8) / 9;
+  const uint64_t lease_end_ms = heard_ms_ + (ReadLeaseMs() * 10 + 8) / 9;
   no_vote_until_ms_ = std::min(no_vote_until_ms_, lease_end_ms);
   election_deadline_ms_ = attentive_ms_ + (std::max(lease_end_ms, now_ms_) - now_ms_) +
                           std::min<uint64_t>(rank, 3) * options_.election_timeout_ms / 5;

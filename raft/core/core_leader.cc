@@ -195,10 +195,10 @@ uint64_t Core::ReadConfirmed() const {
   return IsSoleVoter() ? rounds_.current() : confirmed_round_;
 }
 
-bool Core::HasLease(uint64_t now_ms) const {
+bool Core::HasReadLease(uint64_t now_ms) const {
   if (!OwnTermCommitted() || transferring() || timeout_now_sent_) return false;
   if (IsSoleVoter()) return true;
-  return confirmed_sent_ms_ != 0 && now_ms < confirmed_sent_ms_ + LeaseMs();
+  return confirmed_sent_ms_ != 0 && now_ms < confirmed_sent_ms_ + ReadLeaseMs();
 }
 
 void Core::UpdateConfirmed() {

@@ -13,7 +13,7 @@ void DigestValue(Call& call);
 void AwaitKeys(Call& call);
 void SweepTag(Call& call);
 inline void RefuseStep(Call& call) { call.reply.Error("ERR A transaction step cannot be nested"); }
-inline void ConfirmFence(Call& call) { call.reply.Ok(); }
+inline void ConfirmBarrier(Call& call) { call.reply.Ok(); }
 
 inline constexpr Command kDatabasesInfo = {
     "databases.info", 1, kRead | kInternal, {}, DatabasesInfo, nullptr, "", "", ""};
@@ -32,9 +32,9 @@ inline constexpr Command kDigestValue = {
 inline constexpr Command kWatchKey = {"watch", 2, 0, {1, 1, 1}, nullptr, nullptr, "", "", ""};
 inline constexpr Command kShareScript = {"script", -1, 0, {}, nullptr, nullptr, "", "", ""};
 inline constexpr Command kCountReplicas = {"wait", 2, 0, {}, nullptr, nullptr, "", "", ""};
-// See FenceCall.
-inline constexpr Command kFence = {
-    "calls.fence", 1, kMayWrite | kInternal, {}, ConfirmFence, nullptr, "", "", ""};
+// See BarrierCall.
+inline constexpr Command kBarrier = {
+    "calls.fence", 1, kMayWrite | kInternal, {}, ConfirmBarrier, nullptr, "", "", ""};
 
 // keys.await kind (key detail)...  replies 1 once a key is ready. The kind is "list", "zset",
 // "stream" with the last seen id as the detail, "group" with the group's name, or "reader" with a
@@ -78,7 +78,7 @@ inline const Command* FindProbeCommand(std::string_view name) {
 
 inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command :
-       {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kFence, &kAwaitKeys, &kSweepTag,
+       {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kBarrier, &kAwaitKeys, &kSweepTag,
         &kTransactionRead, &kTransactionWrite, &kSlotChunk}) {
     if (command->name == name) return command;
   }

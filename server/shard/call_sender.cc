@@ -27,7 +27,8 @@ CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms)
 bool IsWorthReceipt(const PartitionCall& call) {
   if (call.transaction || call.may_span) return true;
   const Command* command = call.steps.front().command;
-  return command == &commands::kFence || (command != nullptr && (command->flags & kBlocking) != 0);
+  return command == &commands::kBarrier ||
+         (command != nullptr && (command->flags & kBlocking) != 0);
 }
 
 bool TakesClient(const Topology& topology, raft::NodeId to) {

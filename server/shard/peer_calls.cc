@@ -40,7 +40,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   const auto answer = [this, from, partition, header, has_origin](Outcome outcome) {
     if (outcome.status == Outcome::Status::kNotLeader ||
         outcome.status == Outcome::Status::kThrottled)
-      fence_.Refused(header, partition);
+      refused_calls_.Refused(header, partition);
     if (outcome.status == Outcome::Status::kNotLeader) redirected_ms_ = loop_.monotonic_ms();
     counts_.Flush(from);
     peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome), has_origin));
@@ -62,7 +62,8 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   if ((call->origin || !call->may_write()) && IsCongested(from, partition))
     return answer(Outcome::Of(Outcome::Status::kThrottled));
   // It must not overtake the refused calls before it.
-  if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
+  if (refused_calls_.IsOver(header, partition))
+    return answer(Outcome::Of(Outcome::Status::kNotLeader));
 
   loop_.UpdateTime();
   call->caller.any_slot = call->caller.remote = true;

@@ -44,7 +44,7 @@ class PeerCalls {
   PartitionsApi& router_;
   Tracking& tracking_;
   CountExchange& counts_;
-  CallFence fence_;
+  RefusedCalls refused_calls_;
   CalledWaits waits_;
   uint64_t redirected_ms_ = 0;
 };

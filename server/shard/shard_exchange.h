@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/partition/host/batch_runner.h"
+#include "server/partition/host/command_batch_runner.h"
 #include "server/shard/count_exchange.h"
 #include "server/shard/router.h"
 
@@ -17,13 +17,13 @@ namespace server {
 
 class Coordinator;
 
-class ShardExchange final : public BatchTransport {
+class ShardExchange final : public CommandBatchTransport {
  public:
   ShardExchange(ShardLoop& loop, HostTable& hosts, Peers& peers, const Router& router,
                 const CommandTimer& timer, CountExchange& counts, Coordinator& coordinator);
   ~ShardExchange() override;
 
-  // BatchTransport
+  // CommandBatchTransport
   ShardAddress Locate(uint32_t partition, bool local) const override;
   bool Send(ShardAddress to, BatchPart part, std::string& bytes) override;
 
@@ -51,7 +51,7 @@ class ShardExchange final : public BatchTransport {
   const Router& router_;
   CountExchange& counts_;
   Coordinator& coordinator_;
-  BatchRunner runner_;
+  CommandBatchRunner runner_;
   std::vector<std::unique_ptr<Parcel>> own_;
   std::vector<std::unique_ptr<Parcel>> spare_;
   std::vector<Mailbox*> to_wake_;

@@ -69,7 +69,7 @@ uint64_t Database::ScanTagged(std::string_view tag, uint64_t cursor,
 // A lease keeps its serial for as long as it keeps its token.
 std::string Database::PackFor(const Item* item, Note note) {
   if (note.lease.token == 0) return note.Pack();
-  const Lease old = item != nullptr ? item->note().lease : Lease();
+  const KeyLease old = item != nullptr ? item->note().lease : KeyLease();
   note.lease.serial = old.token == note.lease.token ? old.serial : notes().NextSerial();
   return note.Pack();
 }

@@ -38,7 +38,7 @@ class Tags {
 };
 
 // The right to compute a key's value.
-struct Lease {
+struct KeyLease {
   uint64_t token = 0;    // 0: there is no lease.
   int64_t until_ms = 0;  // Unix time.
   // Orders the lease among the invalidations that this replica has seen; see NoteIndex. It is never
@@ -50,7 +50,7 @@ struct Lease {
 
 struct Note {
   int64_t stale_ms = 0;  // The value may be served stale until this long after the deadline.
-  Lease lease = {};
+  KeyLease lease = {};
   Tags tags = {};
 
   std::string Encode() const;  // For the log and for checkpoints. Empty if there is nothing to say.

@@ -22,13 +22,13 @@ void NoteIndex::Add(uint64_t key_hash, const Item& item) {
   if (item.hidden()) ++hidden_count_;
   if (note.lease.token != 0) ++lease_count_;
   if (note.lease.serial != 0) serials_.insert(note.lease.serial);
-  DropOldFences();
+  DropOldTagFences();
   Account();
 }
 
 // A note that changes is removed and added again, so its lease's fences must stay for now.
 void NoteIndex::Remove(uint64_t key_hash, const Item& item) {
-  DropOldFences();
+  DropOldTagFences();
   const Note note = item.note();
   note.tags.ForEach([&](std::string_view tag) { keys_.Erase({HashOf(tag), key_hash}); });
   if (item.hidden()) --hidden_count_;
@@ -42,16 +42,16 @@ void NoteIndex::Scan(std::string_view tag, uint64_t first_key_hash,
   keys_.Scan({HashOf(tag), first_key_hash}, visit);
 }
 
-void NoteIndex::Fence(std::string_view tag) {
-  fences_.Add(HashOf(tag), last_serial_);
-  DropOldFences();
+void NoteIndex::FenceTag(std::string_view tag) {
+  tag_fences_.Add(HashOf(tag), last_serial_);
+  DropOldTagFences();
   Account();
 }
 
-bool NoteIndex::IsOvertaken(const Lease& lease, const Tags& tags) const {
+bool NoteIndex::IsOvertaken(const KeyLease& lease, const Tags& tags) const {
   bool overtaken = false;
   tags.ForEach([&](std::string_view tag) {
-    if (lease.serial <= fences_.LastOf(HashOf(tag))) overtaken = true;
+    if (lease.serial <= tag_fences_.LastOf(HashOf(tag))) overtaken = true;
   });
   return overtaken;
 }
@@ -64,14 +64,14 @@ void NoteIndex::CountMove(const Tags& tags) {
 uint64_t NoteIndex::HashOf(std::string_view tag) const { return KeyHash(tag, hash_seed_); }
 
 // If an undo brings back a lease whose fences are gone, every tag overtakes it.
-void NoteIndex::DropOldFences() {
-  fences_.ForgetBefore(serials_.empty() ? UINT64_MAX : *serials_.begin());
+void NoteIndex::DropOldTagFences() {
+  tag_fences_.ForgetBefore(serials_.empty() ? UINT64_MAX : *serials_.begin());
 }
 
 void NoteIndex::Account() {
   constexpr size_t kSerialBytes = 48;
   const size_t bytes = keys_.memory_bytes() + serials_.size() * kSerialBytes +
-                       fences_.memory_bytes() + moves_.memory_bytes();
+                       tag_fences_.memory_bytes() + moves_.memory_bytes();
   *account_ += bytes - std::exchange(memory_bytes_, bytes);
 }
 

@@ -22,7 +22,7 @@ namespace storage {
 class NoteIndex {
  public:
   // Beyond this many fences, the oldest leases count as overtaken by every tag.
-  static constexpr size_t kFencesMax = 32768;
+  static constexpr size_t kTagFencesMax = 32768;
 
   // It tracks its memory in `account`, which must outlive it. `database` is its first owner.
   NoteIndex(uint64_t hash_seed, int database, size_t& account);
@@ -46,9 +46,11 @@ class NoteIndex {
             base::FunctionRef<bool(uint64_t key_hash)> visit) const;
 
   uint64_t NextSerial() { return ++last_serial_; }
-  void Fence(std::string_view tag);
-  bool IsOvertaken(const Lease& lease, const Tags& tags) const;
-  bool IsOvertakenByAnyTag(const Lease& lease) const { return lease.serial <= fences_.last(); }
+  void FenceTag(std::string_view tag);
+  bool IsOvertaken(const KeyLease& lease, const Tags& tags) const;
+  bool IsOvertakenByAnyTag(const KeyLease& lease) const {
+    return lease.serial <= tag_fences_.last();
+  }
 
   // A key that is renamed or copied may slip past a running invalidation. Such moves are numbered,
   // both where the key leaves and where it arrives.
@@ -62,7 +64,7 @@ class NoteIndex {
   static constexpr size_t kMovesMax = 8192;
 
   uint64_t HashOf(std::string_view tag) const;
-  void DropOldFences();
+  void DropOldTagFences();
   void Account();
 
   const uint64_t hash_seed_;
@@ -74,7 +76,7 @@ class NoteIndex {
   size_t lease_count_ = 0;
   std::set<uint64_t> serials_;  // Of the leases that have one.
   uint64_t last_serial_ = 0;
-  RecentTags fences_{kFencesMax};
+  RecentTags tag_fences_{kTagFencesMax};
   RecentTags moves_{kMovesMax};
 };
 

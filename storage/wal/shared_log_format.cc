@@ -82,7 +82,7 @@ std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed) {
 
 // A batch header is a record whose term is the batch's number, whose index is the durable one, and
 // whose payload is: bytes u64 | offset u64
-void EncodeBatchHeader(char* at, uint64_t seed, const BatchHeader& batch) {
+void EncodeBatchHeader(char* at, uint64_t seed, const WriteBatchHeader& batch) {
   Store(at + kRecordHeaderBytes, batch.bytes);
   Store(at + kRecordHeaderBytes + 8, batch.offset);
   const RecordHeader header{
@@ -90,8 +90,8 @@ void EncodeBatchHeader(char* at, uint64_t seed, const BatchHeader& batch) {
   EncodeRecordHeader(at, seed, header, kBatchHeaderBytes - kRecordHeaderBytes);
 }
 
-std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t seed,
-                                             uint64_t offset) {
+std::optional<WriteBatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t seed,
+                                                  uint64_t offset) {
   // Check the claimed size first, because a search tries every eighth byte of a segment.
   if (bytes.size() < kBatchHeaderBytes) return std::nullopt;
   if (ClaimedRecordBytes(bytes) != kBatchHeaderBytes) return std::nullopt;
@@ -99,10 +99,10 @@ std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t se
   if (!record || record->header.kind != RecordKind::kBatch || record->payload.size() != 16) {
     return std::nullopt;
   }
-  const BatchHeader batch{.number = record->header.term,
-                          .durable = record->header.index,
-                          .bytes = base::GetInteger<uint64_t>(record->payload.data()),
-                          .offset = base::GetInteger<uint64_t>(record->payload.data() + 8)};
+  const WriteBatchHeader batch{.number = record->header.term,
+                               .durable = record->header.index,
+                               .bytes = base::GetInteger<uint64_t>(record->payload.data()),
+                               .offset = base::GetInteger<uint64_t>(record->payload.data() + 8)};
   const bool is_valid =
       batch.bytes >= kBatchHeaderBytes && batch.bytes <= kBatchBytesMax && batch.bytes % 8 == 0;
   if (batch.offset != offset || !is_valid) return std::nullopt;

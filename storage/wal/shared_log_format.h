@@ -56,7 +56,7 @@ std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed);
 size_t ClaimedRecordBytes(std::string_view bytes);
 
 // The first record of each write.
-struct BatchHeader {
+struct WriteBatchHeader {
   uint64_t number = 0;   // Rises by one from batch to batch, over all segments.
   uint64_t durable = 0;  // Batches up to this one were synced before this one was written.
   uint64_t bytes = 0;    // The batch's size, including this header.
@@ -65,9 +65,9 @@ struct BatchHeader {
 inline constexpr size_t kBatchHeaderBytes = RecordBytes(16);
 // Exceeds any disk, and keeps a claimed size from overflowing a segment offset.
 inline constexpr uint64_t kBatchBytesMax = uint64_t{1} << 48;
-void EncodeBatchHeader(char* at, uint64_t seed, const BatchHeader& batch);
-std::optional<BatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t seed,
-                                             uint64_t offset);
+void EncodeBatchHeader(char* at, uint64_t seed, const WriteBatchHeader& batch);
+std::optional<WriteBatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t seed,
+                                                  uint64_t offset);
 
 // The payload of kState and kReset records.
 struct PartitionState {

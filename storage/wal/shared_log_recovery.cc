@@ -55,16 +55,16 @@ class Recovery {
   Result<bool> ReadSegment(size_t at);
   void CheckUnused(const Segment& segment);
   void DetectTotalLoss(size_t at, uint64_t offset);
-  void NoteBatch(uint64_t offset, const BatchHeader& batch);
+  void NoteBatch(uint64_t offset, const WriteBatchHeader& batch);
   // Handles an offset without a batch. Returns nullopt if the log ends here, or else the offset to
   // resume at. The segment's size means the next segment.
   Result<std::optional<uint64_t>> ResumeFrom(size_t at, uint64_t offset);
   // Returns the offset of the next batch, or else the segment's size.
   Result<std::optional<uint64_t>> SkipDamage(const Segment& segment, uint64_t offset) const;
   Result<std::vector<Seen>> ReadBatch(const Segment& segment, FileWindow& window, uint64_t offset,
-                                      const BatchHeader& batch) const;
+                                      const WriteBatchHeader& batch) const;
 
-  Result<std::optional<BatchHeader>> BatchAt(const Segment& segment, uint64_t offset) const;
+  Result<std::optional<WriteBatchHeader>> BatchAt(const Segment& segment, uint64_t offset) const;
   // Returns the offset of the first batch at or after `offset`.
   Result<std::optional<uint64_t>> FindBatch(const Segment& segment, uint64_t offset) const;
   // Returns the newest batch that any header from here on marks as durable.
@@ -199,9 +199,9 @@ Result<bool> Recovery::ReadSegment(size_t at) {
   while (true) {
     const Result<std::string_view> bytes = window.At(offset, kBatchHeaderBytes);
     if (!bytes) return tl::unexpected(bytes.error());
-    std::optional<BatchHeader> batch = DecodeBatchHeader(*bytes, segment.seed, offset);
+    std::optional<WriteBatchHeader> batch = DecodeBatchHeader(*bytes, segment.seed, offset);
     if (!batch) {  // Retry, because a bad read may be transient.
-      const Result<std::optional<BatchHeader>> again = BatchAt(segment, offset);
+      const Result<std::optional<WriteBatchHeader>> again = BatchAt(segment, offset);
       if (!again) return tl::unexpected(again.error());
       batch = *again;
     }
@@ -215,7 +215,7 @@ Result<bool> Recovery::ReadSegment(size_t at) {
       if (!*next) return true;
       if (**next >= segment.size) return false;
       offset = **next;
-      const Result<std::optional<BatchHeader>> found = BatchAt(segment, offset);
+      const Result<std::optional<WriteBatchHeader>> found = BatchAt(segment, offset);
       if (!found) return tl::unexpected(found.error());
       out_.last_batch = (*found)->number - 1;
       continue;
@@ -259,7 +259,7 @@ void Recovery::DetectTotalLoss(size_t at, uint64_t offset) {
   NoteDamage(number, offset, "the segments before it are missing, and it holds nothing");
 }
 
-void Recovery::NoteBatch(uint64_t offset, const BatchHeader& batch) {
+void Recovery::NoteBatch(uint64_t offset, const WriteBatchHeader& batch) {
   out_.last_batch = batch.number;
   undecided_.emplace_back(batch.number, offset);
   while (!undecided_.empty() && undecided_.front().first <= batch.durable) undecided_.pop_front();
@@ -269,7 +269,7 @@ Result<std::optional<uint64_t>> Recovery::ResumeFrom(size_t at, uint64_t offset)
   const Segment& segment = segments_[at];
   const bool has_next = at + 1 < segments_.size();
   if (has_next) {
-    const Result<std::optional<BatchHeader>> first =
+    const Result<std::optional<WriteBatchHeader>> first =
         BatchAt(segments_[at + 1], kSegmentHeaderBytes);
     if (!first) return tl::unexpected(first.error());
     if (*first && (*first)->number == out_.last_batch + 1) {
@@ -303,7 +303,8 @@ Result<std::optional<uint64_t>> Recovery::SkipDamage(const Segment& segment,
 }
 
 Result<std::vector<Seen>> Recovery::ReadBatch(const Segment& segment, FileWindow& window,
-                                              uint64_t offset, const BatchHeader& batch) const {
+                                              uint64_t offset,
+                                              const WriteBatchHeader& batch) const {
   std::vector<Seen> out;
   const uint64_t end = offset + batch.bytes;
   uint64_t at = offset + kBatchHeaderBytes;
@@ -342,8 +343,8 @@ Result<std::vector<Seen>> Recovery::ReadBatch(const Segment& segment, FileWindow
   return out;
 }
 
-Result<std::optional<BatchHeader>> Recovery::BatchAt(const Segment& segment,
-                                                     uint64_t offset) const {
+Result<std::optional<WriteBatchHeader>> Recovery::BatchAt(const Segment& segment,
+                                                          uint64_t offset) const {
   char bytes[kBatchHeaderBytes];
   const Result<size_t> read = segment.file->ReadAt(offset, bytes, sizeof(bytes));
   if (!read) return tl::unexpected(read.error());
@@ -370,7 +371,7 @@ Result<uint64_t> Recovery::DurableFrom(size_t at, uint64_t offset) {
       const Result<std::optional<uint64_t>> found = FindBatch(segments_[at], offset);
       if (!found) return tl::unexpected(found.error());
       if (!*found) break;
-      const Result<std::optional<BatchHeader>> batch = BatchAt(segments_[at], **found);
+      const Result<std::optional<WriteBatchHeader>> batch = BatchAt(segments_[at], **found);
       if (!batch) return tl::unexpected(batch.error());
       durable = std::max(durable, (*batch)->durable);
       offset = **found + 8;

@@ -33,7 +33,7 @@ fuzz_library(values storage/keyspace/item.cc storage/keyspace/note.cc storage/ty
              tests/fuzz/no_families.cc)
 fuzz_library(rdb storage/rdb/*.cc)
 fuzz_library(wal storage/wal/shared_log*.cc storage/wal/partition_log.cc storage/wal/tail_mark.cc storage/disk/tolerant_file.cc
-             storage/disk/failpoints_off.cc server/partition/execution/batch.cc tests/simulation/simulated_disk*.cc)
+             storage/disk/failpoints_off.cc server/partition/execution/effect_batch.cc tests/simulation/simulated_disk*.cc)
 fuzz_library(peer raft/codec.cc raft/frame.cc raft/core/configuration.cc discovery/static_seeds.cc
              discovery/partition_map.cc discovery/slot_set.cc server/cluster/membership/registry_slots.cc
              server/api/topology.cc server/cluster/membership/announcement.cc server/cluster/membership/registry.cc

@@ -14,7 +14,7 @@
 #include "server/cluster/membership/registry.h"
 #include "server/cluster/peer/heartbeat_rows.h"
 #include "server/cluster/peer_frame.h"
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "server/partition/replica/snapshot_rows.h"
@@ -187,7 +187,7 @@ void Write(storage::SharedLog& log) {
 }
 
 void Append(storage::SharedLog& log, storage::PartitionId partition, raft::Index index) {
-  server::Batch batch;
+  server::EffectBatch batch;
   batch.AddCommand(0, std::vector<std::string_view>{"set", "key", "value"}, /*now_ms=*/1);
   batch.AddRaw(3, "*2\r\n$3\r\ndel\r\n$1\r\nk\r\n", /*now_ms=*/1);
   const raft::Entry entry{1, index, raft::EntryKind::kCommands, Bytes(batch.Take())};

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "storage/wal/shared_log.h"
 #include "storage/wal/shared_log_segment.h"
 #include "storage/wal/tail_mark.h"
@@ -67,9 +67,9 @@ void SetTail(sim::SimulatedDisk& disk, uint64_t segment) {
 
 using Effects = std::vector<std::pair<int, std::vector<std::string>>>;
 
-Effects EffectsOf(std::string_view payload, server::Batch& again) {
+Effects EffectsOf(std::string_view payload, server::EffectBatch& again) {
   Effects effects;
-  server::BatchReader reader(payload);
+  server::EffectBatchReader reader(payload);
   int database = 0;
   resp::Parser::Command command;
   while (reader.Next(database, command)) {
@@ -81,8 +81,8 @@ Effects EffectsOf(std::string_view payload, server::Batch& again) {
 }
 
 void CheckEffects(std::string_view payload) {
-  server::Batch batch;
-  server::Batch unused;
+  server::EffectBatch batch;
+  server::EffectBatch unused;
   const Effects effects = EffectsOf(payload, batch);
   Require(EffectsOf(batch.Take(), unused) == effects);
 }

@@ -297,7 +297,7 @@ void RaftCluster::CheckLeases() {
   for (const auto& [id, member] : nodes_) {
     if (!member->node.running()) continue;
     // This includes paused nodes, which read their clock when they resume.
-    if (!member->node.replica().HasLease(ClockOf(*member))) continue;
+    if (!member->node.replica().HasReadLease(ClockOf(*member))) continue;
     Require(leaders_.rbegin()->first == member->node.replica().core().term(),
             "lease: a leader of a later term was elected under a running lease");
   }

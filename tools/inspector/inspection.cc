@@ -113,7 +113,7 @@ void ReadLog(storage::Disk& disk, const Options& options, const Identity& identi
     if (!file) continue;
     OnRecord on_record;
     if (options.on_record) {
-      on_record = [&](uint64_t offset, const storage::BatchHeader& batch,
+      on_record = [&](uint64_t offset, const storage::WriteBatchHeader& batch,
                       const storage::Record& record) {
         options.on_record(log.number, numbers[i], offset, batch, record);
       };

@@ -72,7 +72,7 @@ struct Options {
   std::function<void(const std::string& what, uint64_t done, uint64_t total)> progress;
   // Receives every intact record in file order; may be null.
   std::function<void(uint32_t log, uint64_t segment, uint64_t offset,
-                     const storage::BatchHeader& batch, const storage::Record& record)>
+                     const storage::WriteBatchHeader& batch, const storage::Record& record)>
       on_record;
 };
 

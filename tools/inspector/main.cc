@@ -99,7 +99,7 @@ int Run(const Arguments& arguments) {
   bool first = true;
   if (arguments.records) {
     options.on_record = [&](uint32_t log, uint64_t segment, uint64_t offset,
-                            const storage::BatchHeader& batch, const storage::Record& record) {
+                            const storage::WriteBatchHeader& batch, const storage::Record& record) {
       if (arguments.partition && record.header.partition != *arguments.partition) return;
       if (arguments.json) {
         std::cout << (first ? "" : ",\n")

@@ -18,9 +18,9 @@ void PrintJson(std::ostream& out, const Inspection& inspection,
 
 // One record, as a line or as a JSON object.
 std::string RecordText(uint32_t log, uint64_t segment, uint64_t offset,
-                       const storage::BatchHeader& batch, const storage::Record& record);
+                       const storage::WriteBatchHeader& batch, const storage::Record& record);
 std::string RecordJson(uint32_t log, uint64_t segment, uint64_t offset,
-                       const storage::BatchHeader& batch, const storage::Record& record);
+                       const storage::WriteBatchHeader& batch, const storage::Record& record);
 
 // Uses the format of the server's log messages.
 std::string ReplicaText(raft::NodeId id);

@@ -193,7 +193,7 @@ void PrintText(std::ostream& out, const Inspection& inspection, std::optional<Pa
 }
 
 std::string RecordText(uint32_t log, uint64_t segment, uint64_t offset,
-                       const storage::BatchHeader& batch, const storage::Record& record) {
+                       const storage::WriteBatchHeader& batch, const storage::Record& record) {
   const storage::RecordHeader& header = record.header;
   return "log " + std::to_string(log) + " segment " + std::to_string(segment) + " at " +
          std::to_string(offset) + " batch " + std::to_string(batch.number) + ": " +
@@ -203,7 +203,7 @@ std::string RecordText(uint32_t log, uint64_t segment, uint64_t offset,
 }
 
 std::string RecordJson(uint32_t log, uint64_t segment, uint64_t offset,
-                       const storage::BatchHeader& batch, const storage::Record& record) {
+                       const storage::WriteBatchHeader& batch, const storage::Record& record) {
   const storage::RecordHeader& header = record.header;
   return "{\"log\":" + std::to_string(log) + ",\"segment\":" + std::to_string(segment) +
          ",\"offset\":" + std::to_string(offset) + ",\"batch\":" + std::to_string(batch.number) +

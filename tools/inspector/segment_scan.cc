@@ -7,11 +7,11 @@
 namespace inspector {
 namespace {
 
-using storage::BatchHeader;
 using storage::FileWindow;
 using storage::kBatchHeaderBytes;
 using storage::Record;
 using storage::RecordKind;
+using storage::WriteBatchHeader;
 
 // Cannot fail, because a tolerant file returns zeros for unreadable bytes.
 std::string_view BytesAt(FileWindow& window, uint64_t offset, size_t size) {
@@ -46,7 +46,7 @@ class Scan {
   }
 
  private:
-  void ReadBatch(uint64_t offset, const BatchHeader& batch) {
+  void ReadBatch(uint64_t offset, const WriteBatchHeader& batch) {
     ++report_.batches;
     if (report_.first_batch == 0) report_.first_batch = batch.number;
     report_.last_batch = batch.number;

@@ -46,7 +46,7 @@ struct SegmentReport {
   std::map<storage::PartitionId, PartitionRecords> partitions;
 };
 
-using OnRecord = std::function<void(uint64_t offset, const storage::BatchHeader& batch,
+using OnRecord = std::function<void(uint64_t offset, const storage::WriteBatchHeader& batch,
                                     const storage::Record& record)>;
 
 // `seed` is the segment's. Records that cannot be trusted are not shown to `on_record`, which may

@@ -189,9 +189,9 @@ void Forwarder::PinEarlierCalls(const Call& call) {
 }
 
 void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
-  std::pair<uint64_t, raft::Term> fence;
+  std::pair<uint64_t, raft::Term> barrier;
   for (Receipt& receipt : committed.receipts) {
-    if (const auto sent = fences_.find(receipt.id); sent != fences_.end()) fence = *sent;
+    if (const auto sent = barriers_.find(receipt.id); sent != barriers_.end()) barrier = *sent;
     Call* call = Find(partition, receipt.id);
     if (call == nullptr) continue;  // Usually the reply has come first.
     call->repeatable = false;
@@ -201,17 +201,17 @@ void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
   // Each partition reports in each tick, so visiting all calls must be the exception.
   const auto oldest = oldest_terms_.find(partition);
   if (oldest == oldest_terms_.end()) return;
-  if (!committed.incomplete && fence.first == 0 && oldest->second >= committed.term) return;
+  if (!committed.incomplete && barrier.first == 0 && oldest->second >= committed.term) return;
   oldest_terms_.erase(oldest);
   ForEachCall([&](Call& call) {
     if (call.partition != partition || call.term == 0 || call.state == State::kIdle) return;
     NoteTerm(call);
     if (committed.incomplete) call.repeatable = false;
-    const bool fenced = call.id < fence.first && call.term == fence.second;
-    if (!fenced && call.term >= committed.term) return;
+    const bool barred = call.id < barrier.first && call.term == barrier.second;
+    if (!barred && call.term >= committed.term) return;
     // A deposed leader may still send the reply of a call that cannot be repeated.
     if (call.state == State::kSent && !call.repeatable) return;
-    if (fenced && call.command.wait) SendEnd(call, KeyWait::End::kGone);
+    if (barred && call.command.wait) SendEnd(call, KeyWait::End::kGone);
     SetState(call, State::kIdle);
     call.command.forward_deadline_ms = 0;
   });
@@ -277,18 +277,19 @@ void Forwarder::CheckTimeouts(Call& call) {
 }
 
 // A link may break while its leader stays. Then no new term decides the calls in doubt.
-void Forwarder::SendFence() {
-  constexpr uint64_t kFenceEveryMs = 100;
+void Forwarder::SendBarrier() {
+  constexpr uint64_t kBarrierEveryMs = 100;
   const Call* doubtful = nullptr;
   ForEachUnsettledCall([&](const Call& call) {
     if (call.state == State::kInDoubt) doubtful = &call;
   });
-  if (doubtful == nullptr) return fences_.clear();
-  if (now_ms_ < next_fence_ms_) return;
+  if (doubtful == nullptr) return barriers_.clear();
+  if (now_ms_ < next_barrier_ms_) return;
   const CallHeader header{sender_, shard_, ++last_attempt_, ++last_id_};
-  if (!events_.send(doubtful->to, doubtful->partition, header, FenceCall(), doubtful->term)) return;
-  fences_[header.id] = doubtful->term;
-  next_fence_ms_ = now_ms_ + kFenceEveryMs;
+  if (!events_.send(doubtful->to, doubtful->partition, header, BarrierCall(), doubtful->term))
+    return;
+  barriers_[header.id] = doubtful->term;
+  next_barrier_ms_ = now_ms_ + kBarrierEveryMs;
 }
 
 // With receipts a client loses its connection here, so the rest of its pipeline is not run either.
@@ -362,7 +363,7 @@ void Forwarder::Tick(uint64_t now_ms) {
   if (calls_ == 0) return;
   unsettled_.insert(ended.begin(), ended.end());
   ForEachUnsettledCall([this](Call& call) { CheckTimeouts(call); });
-  SendFence();
+  SendBarrier();
   const std::vector<OnOutcome> failed = TakeFailed();
   for (Call& call : TakeRetries()) {
     assert(call.repeatable);  // TakeFailed has removed every call that may have run.
@@ -401,12 +402,12 @@ void CalledWaits::End(const CallHeader& header, KeyWait::End end) {
   waits_.erase(found);
 }
 
-bool CallFence::IsOver(const CallHeader& header, uint32_t partition) const {
+bool RefusedCalls::IsOver(const CallHeader& header, uint32_t partition) const {
   const auto found = refused_.find({header.sender, partition});
   return found != refused_.end() && header.attempt <= found->second;
 }
 
-void CallFence::Refused(const CallHeader& header, uint32_t partition) {
+void RefusedCalls::Refused(const CallHeader& header, uint32_t partition) {
   // At worst, a call of a forgotten attempt runs out of order.
   if (refused_.size() >= kKeptMax) refused_.clear();
   uint64_t& attempt = refused_[{header.sender, partition}];

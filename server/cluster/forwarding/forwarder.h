@@ -3,9 +3,9 @@
 // and all calls for a partition pass through that partition's shard.
 //
 // Commands for one partition are sent and run in arrival order. A leader that refuses one refuses
-// all that were sent with it (CallFence). Once every reply is in, the commands that certainly did
-// not run are retried in order. A write whose reply was lost is resent only if the log proves that
-// it did not run (receipts.h).
+// all that were sent with it (RefusedCalls). Once every reply is in, the commands that certainly
+// did not run are retried in order. A write whose reply was lost is resent only if the log proves
+// that it did not run (receipts.h).
 #pragma once
 
 #include <cstdint>
@@ -125,7 +125,7 @@ class Forwarder {
   void PinEarlierCalls(const Call& call);
   void LoseReply(Call& call);
   void CheckTimeouts(Call& call);
-  void SendFence();
+  void SendBarrier();
   void SendEnd(Call& call, KeyWait::End end);
   std::vector<OnOutcome> TakeFailed();
   std::vector<Call> TakeRetries();
@@ -139,10 +139,10 @@ class Forwarder {
   std::map<uint64_t, Call> blocked_;
   std::set<uint64_t> unsettled_;  // The part of blocked_ that was ended, or has lost its reply.
   WaitAlarms alarms_;
-  std::map<uint64_t, raft::Term> fences_;  // Sent fences, by id.
+  std::map<uint64_t, raft::Term> barriers_;  // Sent barriers, by id.
   // By partition. No open call that expects a receipt has an earlier term.
   std::map<uint32_t, raft::Term> oldest_terms_;
-  uint64_t next_fence_ms_ = 0;
+  uint64_t next_barrier_ms_ = 0;
   uint64_t next_pin_ms_ = 0;
   uint64_t now_ms_ = 0;
   uint64_t timeout_ms_ = 0;
@@ -154,7 +154,7 @@ class Forwarder {
 };
 
 // On the receiving node: refuses the rest of an attempt once one of its calls was refused.
-class CallFence {
+class RefusedCalls {
  public:
   bool IsOver(const CallHeader& header, uint32_t partition) const;
   void Refused(const CallHeader& header, uint32_t partition);

@@ -5,11 +5,11 @@
 
 namespace server {
 
-LeaseGuard::LeaseGuard(const PeerEnvironment& env)
+ReadLeaseGuard::ReadLeaseGuard(const PeerEnvironment& env)
     : env_(env),
       election_timeouts_(static_cast<uint64_t>(env.state.settings->election_timeout_ms)) {}
 
-void LeaseGuard::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
+void ReadLeaseGuard::HearElectionTimeout(const std::string& name, uint64_t timeout_ms) {
   const raft::NodeId node = *NodeIdOf(name);
   if (!election_timeouts_.Hear(node, timeout_ms)) return;
   env_.events.OnLeasesChanged();
@@ -22,19 +22,19 @@ void LeaseGuard::HearElectionTimeout(const std::string& name, uint64_t timeout_m
                     : "reads of that node's leaders are confirmed by a round of heartbeats");
 }
 
-void LeaseGuard::ForgetElectionTimeout(raft::NodeId node) {
+void ReadLeaseGuard::ForgetElectionTimeout(raft::NodeId node) {
   election_timeouts_.Forget(node);
   env_.events.OnLeasesChanged();
 }
 
 // Every lease from before the pause ends within one election timeout.
-void LeaseGuard::DoubtLeases(uint64_t monotonic_ms) {
+void ReadLeaseGuard::DoubtLeases(uint64_t monotonic_ms) {
   const bool is_new = std::exchange(resumed_ms_, monotonic_ms) != monotonic_ms;
   doubt_end_ms_ = monotonic_ms + election_timeouts_.own_ms();
   if (is_new) env_.events.OnLeasesChanged();
 }
 
-void LeaseGuard::Tick(uint64_t monotonic_ms) {
+void ReadLeaseGuard::Tick(uint64_t monotonic_ms) {
   if (!in_doubt() || monotonic_ms < doubt_end_ms_) return;
   doubt_end_ms_ = 0;
   env_.events.OnLeasesChanged();

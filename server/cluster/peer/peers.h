@@ -29,9 +29,9 @@ namespace server {
 
 // Decides whether the shard's leaders may serve reads from their leases, and reports changes to
 // LinkEvents::OnLeasesChanged.
-class LeaseGuard {
+class ReadLeaseGuard {
  public:
-  explicit LeaseGuard(const PeerEnvironment& env);
+  explicit ReadLeaseGuard(const PeerEnvironment& env);
 
   void HearElectionTimeout(const std::string& name, uint64_t timeout_ms);
   void ForgetElectionTimeout(raft::NodeId node);
@@ -90,7 +90,7 @@ class Peers {
   // Call this before any other message of the node's new connection reaches a shard.
   void HearElectionTimeout(const std::string& name, uint64_t timeout_ms);
   void ForgetElectionTimeout(raft::NodeId node) { leases_.ForgetElectionTimeout(node); }
-  const LeaseGuard& leases() const { return leases_; }
+  const ReadLeaseGuard& leases() const { return leases_; }
   bool leases_hold() const { return leases_.leases_hold(); }
   // Call this after an unusually long pause of the thread. The clock of a suspended virtual machine
   // may miss part of the pause, so heartbeat rounds confirm reads for a while.
@@ -162,7 +162,7 @@ class Peers {
   std::shared_ptr<const TlsContext> stand_in_tls_;  // The last one that the stand-in got.
   uint64_t stand_in_version_ = 0;                   // Likewise, of the announcement.
   std::map<raft::NodeId, PeerTraffic> traffic_;
-  LeaseGuard leases_;
+  ReadLeaseGuard leases_;
   PeerHealth health_;
   OutgoingLinks outgoing_;
   FrameSender sender_;

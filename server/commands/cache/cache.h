@@ -13,9 +13,9 @@ void CacheTags(Call& call);
 void CacheInvalidate(SessionCall& call);
 
 // The effects. A note is the result of Note::Encode.
-void ApplyNote(Call& call);   // cache.note key note
-void ApplyHide(Call& call);   // cache.hide key note
-void ApplyFence(Call& call);  // cache.fence tag
+void ApplyNote(Call& call);      // cache.note key note
+void ApplyHide(Call& call);      // cache.hide key note
+void ApplyTagFence(Call& call);  // cache.fence tag
 void ApplyMoved(Call& call);  // cache.moved key note: it has come from or gone to another partition
 
 inline constexpr Flags kCacheWrite = kWrite | kNewWrite;
@@ -41,7 +41,7 @@ inline constexpr Command kCacheCommands[] = {
      "generic", "", "Internal: replaces a key's note"},
     {"cache.hide", 3, kCacheEffect | Verb::kHideKey, {1, 1, 1}, ApplyHide, nullptr,
      "generic", "", "Internal: keeps only a key's lease or stale value"},
-    {"cache.fence", 2, kCacheEffect, {}, ApplyFence, nullptr,
+    {"cache.fence", 2, kCacheEffect, {}, ApplyTagFence, nullptr,
      "generic", "", "Internal: keeps the present leases from storing a tag"},
     {"cache.moved", 3, kCacheEffect, {1, 1, 1}, ApplyMoved, nullptr,
      "generic", "", "Internal: counts a tagged key that was renamed or copied"},

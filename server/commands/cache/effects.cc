@@ -23,7 +23,7 @@ void ApplyHide(Call& call) {
   call.db().Hide(key, *note);
 }
 
-void ApplyFence(Call& call) { call.db().notes().Fence(call.args[1]); }
+void ApplyTagFence(Call& call) { call.db().notes().FenceTag(call.args[1]); }
 
 void ApplyMoved(Call& call) {
   const std::optional<storage::Note> note = storage::Note::Decode(call.args[2]);

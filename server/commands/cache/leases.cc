@@ -40,7 +40,7 @@ bool HasRoomForKey(Call& call) {
 
 // `item` is null for a missing key. Returns the item, or null if nothing is left of it.
 storage::Item* PutLease(Call& call, const storage::HashedKey& key, storage::Item* item,
-                        const storage::Lease& lease) {
+                        const storage::KeyLease& lease) {
   const ValueState state = StateOf(call, item);
   storage::Note note = item != nullptr ? item->note() : storage::Note();
   note.lease = lease;
@@ -142,7 +142,7 @@ std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& ke
   if (is_due && (item == nullptr || !item->is_leased(call.now_ms))) {
     if (!call.Require(Feature::kCache)) return std::nullopt;
     if (item == nullptr && !HasRoomForKey(call)) return std::nullopt;
-    const storage::Lease lease{call.Random() | 1, call.now_ms + options.lease_ms};
+    const storage::KeyLease lease{call.Random() | 1, call.now_ms + options.lease_ms};
     item = PutLease(call, key, item, lease);
     found.token = TokenText(lease.token);
   }
@@ -160,8 +160,8 @@ bool RenewLease(Call& call, const storage::HashedKey& key, std::string_view toke
                 int64_t lease_ms) {
   storage::Item* item = call.FindEvenHidden(key);
   if (!HoldsLease(call, item, token)) return false;
-  const storage::Lease renewed{item->note().lease.token, call.now_ms + lease_ms};
-  PutLease(call, key, item, lease_ms > 0 ? renewed : storage::Lease());
+  const storage::KeyLease renewed{item->note().lease.token, call.now_ms + lease_ms};
+  PutLease(call, key, item, lease_ms > 0 ? renewed : storage::KeyLease());
   return true;
 }
 

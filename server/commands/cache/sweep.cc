@@ -71,7 +71,7 @@ void SweepTag(Call& call) {
   if (request->keys_max == 0) return call.reply.Bulk(EncodeFields(reply));
   const uint64_t position = request->cursor.index_id == notes.id() ? request->cursor.position : 0;
   if (position == 0 && notes.lease_count() > 0) {
-    notes.Fence(request->tag);
+    notes.FenceTag(request->tag);
     call.LogEffect({"cache.fence", request->tag});
   }
   std::vector<std::string> keys;

@@ -13,7 +13,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/own_call.h"
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server::commands {

@@ -51,7 +51,7 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
       return Admission::kFewReplicas;
   }
   if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;
-  if (!gates_.reads_by_round() && !replica.HasLease(monotonic_ms)) return Admission::kNoLeader;
+  if (!gates_.reads_by_round() && !replica.HasReadLease(monotonic_ms)) return Admission::kNoLeader;
   // Evict only before a script starts, so that no key disappears between its reads and writes.
   if ((command.flags & (kGrows | kMayGrow | kMayWrite)) != 0 && eviction_.over_memory())
       [[unlikely]] {

@@ -28,14 +28,14 @@ struct [[gnu::packed]] ResultHead {
 
 }  // namespace
 
-void PutBatchHeader(const BatchHeader& header, std::string& out) {
+void PutBatchHeader(const CommandBatchHeader& header, std::string& out) {
   base::PutInteger(header.sender.node, out);
   base::PutInteger(static_cast<uint16_t>(header.sender.shard), out);
   base::PutInteger(header.slot, out);
   base::PutInteger(header.serial, out);
 }
 
-BatchHeader TakeBatchHeader(base::Reader& in) {
+CommandBatchHeader TakeBatchHeader(base::Reader& in) {
   return {{in.Take<raft::NodeId>(), in.Take<uint16_t>()}, in.Take<uint32_t>(), in.Take<uint64_t>()};
 }
 

@@ -36,9 +36,9 @@ struct ShardAddress {
 enum class BatchPart : uint8_t { kCommands, kResults };
 
 // Carries batches between shards.
-class BatchTransport {
+class CommandBatchTransport {
  public:
-  virtual ~BatchTransport() = default;
+  virtual ~CommandBatchTransport() = default;
   // Where the partition's leader is, as far as this shard knows. With `local`, or without a known
   // leader, it is the partition's shard on this node.
   virtual ShardAddress Locate(uint32_t partition, bool local) const = 0;
@@ -49,13 +49,13 @@ class BatchTransport {
 
 // Both parts begin with it. All numbers are little-endian.
 //   node u64 | shard u16 | slot u32 | serial u64
-struct BatchHeader {
+struct CommandBatchHeader {
   ShardAddress sender;
   uint32_t slot = 0;  // With `serial`, it identifies the batch at its sender.
   uint64_t serial = 0;
 };
-void PutBatchHeader(const BatchHeader& header, std::string& out);
-BatchHeader TakeBatchHeader(base::Reader& in);
+void PutBatchHeader(const CommandBatchHeader& header, std::string& out);
+CommandBatchHeader TakeBatchHeader(base::Reader& in);
 
 enum class BatchWants : uint8_t {
   kReplies,

@@ -24,7 +24,7 @@ class EffectsAhead {
     std::span<const std::string_view> args;  // Valid until the next call of Next.
   };
 
-  EffectsAhead(BatchReader& reader, storage::Keyspace& keyspace)
+  EffectsAhead(EffectBatchReader& reader, storage::Keyspace& keyspace)
       : reader_(reader), prefetcher_(keyspace) {
     args_.reserve(4 * KeyPrefetcher::kKeysMax);
   }
@@ -55,7 +55,7 @@ class EffectsAhead {
     prefetcher_.Finish();
   }
 
-  BatchReader& reader_;
+  EffectBatchReader& reader_;
   KeyPrefetcher prefetcher_;
   resp::Parser::Command command_;
   std::vector<std::string_view> args_;  // They view the payload.
@@ -81,7 +81,7 @@ void EntryApplier::Apply(const raft::Entry& entry) {
   applying_ = true;
   // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
   uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
-  BatchReader reader(*entry.payload);
+  EffectBatchReader reader(*entry.payload);
   EffectsAhead effects(reader, state_.keyspace());
   while (const std::optional<EffectsAhead::Effect> effect = effects.Next()) {
     const auto [database, args] = *effect;

@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/partition_state.h"
 #include "server/partition/execution/receipts.h"
 
@@ -75,7 +75,7 @@ class OpenEntry {
   bool logs_effects_;
   bool unlogged_changes_ = false;  // Data has changed while logs_effects_ is off.
   raft::Index index_ = 1;
-  Batch batch_;
+  EffectBatch batch_;
   ChangeListener* listener_ = nullptr;
 };
 

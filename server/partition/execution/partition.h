@@ -92,7 +92,7 @@ class Partition final : private storage::ChangeObserver {
   Watches& watches() { return watches_; }
   KeyWaits& key_waits() { return key_waits_; }
   ActiveExpiry& expiry() { return expiry_; }
-  ReceiptFences& fences() { return fences_; }
+  CallBarriers& barriers() { return barriers_; }
   EntryFeed& feed() { return feed_; }
 
  private:
@@ -118,7 +118,7 @@ class Partition final : private storage::ChangeObserver {
   EntryApplier applier_;
   KeyWaits key_waits_;
   ActiveExpiry expiry_;
-  ReceiptFences fences_;
+  CallBarriers barriers_;
   EntryFeed feed_;
 };
 

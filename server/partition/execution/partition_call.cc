@@ -319,9 +319,10 @@ bool IsScriptCall(const PartitionCall& call) {
 
 Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block) {
   if (!call.origin) return RunCounted(call, partition, outcome, block);
-  // The sender repeats the call once its term has ended, or its fence is logged, without a receipt.
+  // The sender repeats the call once its term has ended, or its barrier is logged, without a
+  // receipt.
   const raft::Term term = call.origin->term;
-  if (term != 0 && (term != partition.term() || partition.fences().Refuses(term, call.receipt))) {
+  if (term != 0 && (term != partition.term() || partition.barriers().Refuses(term, call.receipt))) {
     outcome = Outcome::Of(Outcome::Status::kNotLeader);
     return {};
   }
@@ -329,10 +330,10 @@ Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, Bloc
   const std::string_view reply = outcome.reply;
   if (term != 0 && partition.serving() && !reply.empty()) {
     const Command* command = call.strictest();
-    if (command == &commands::kFence) partition.fences().Add(term, call.receipt);
+    if (command == &commands::kBarrier) partition.barriers().Add(term, call.receipt);
     // A write that changed nothing needs a receipt only if its reply cannot leave at once.
     const bool writes = (command->flags & (kWrite | kMayWrite)) != 0 && gate.index != 0;
-    if (writes || command == &commands::kFence) partition.entry().LogReceipt(call.receipt, reply);
+    if (writes || command == &commands::kBarrier) partition.entry().LogReceipt(call.receipt, reply);
   }
   if (!gate.open()) partition.gates().CountHeldReply(reply.size());
   return gate;
@@ -347,7 +348,9 @@ Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& re
   return gate;
 }
 
-PartitionCall FenceCall() { return CallOf(commands::kFence, {&commands::kFence.name, 1}, 0, 2); }
+PartitionCall BarrierCall() {
+  return CallOf(commands::kBarrier, {&commands::kBarrier.name, 1}, 0, 2);
+}
 
 void UseResolvedArguments(Deferred& command) {
   if (!command.wait || command.wait->resolved.empty()) return;

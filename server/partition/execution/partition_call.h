@@ -98,7 +98,7 @@ std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step);
 PartitionCall ReplicasCall(raft::Index index);
 
 // Makes the leader refuse all earlier calls of the sender in this term, and gets a receipt.
-PartitionCall FenceCall();
+PartitionCall BarrierCall();
 
 // Makes a blocking command that is repeated use KeyWait::resolved, if there is one.
 void UseResolvedArguments(Deferred& command);

@@ -18,7 +18,7 @@ using ReceiptKeyBytes = std::array<char, sizeof(ReceiptKey)>;
 //   exists | sender u64, id u64 (little-endian) | reply
 // Reads are never logged otherwise. A version without receipts applies it and changes nothing,
 // whereas it would abort on a new kind of effect.
-void AddReceipt(const ReceiptKey& key, std::string_view reply, int64_t now_ms, Batch& batch) {
+void AddReceipt(const ReceiptKey& key, std::string_view reply, int64_t now_ms, EffectBatch& batch) {
   const auto bytes = std::bit_cast<ReceiptKeyBytes>(key);
   if (reply.size() > kReceiptReplyBytesMax) reply = "";
   const std::string_view effect[] = {kReceiptEffect, {bytes.data(), bytes.size()}, reply};
@@ -29,14 +29,14 @@ bool IsReceipt(std::span<const std::string_view> effect) {
   return effect.size() == 3 && effect[0] == kReceiptEffect;
 }
 
-void ReceiptFences::Add(raft::Term term, const ReceiptKey& fence) {
+void CallBarriers::Add(raft::Term term, const ReceiptKey& barrier) {
   if (std::exchange(term_, term) != term) ids_.clear();
-  ids_[fence.sender] = fence.id;
+  ids_[barrier.sender] = barrier.id;
 }
 
-bool ReceiptFences::Refuses(raft::Term term, const ReceiptKey& call) const {
-  const auto fence = ids_.find(call.sender);
-  return term == term_ && fence != ids_.end() && call.id < fence->second;
+bool CallBarriers::Refuses(raft::Term term, const ReceiptKey& call) const {
+  const auto barrier = ids_.find(call.sender);
+  return term == term_ && barrier != ids_.end() && call.id < barrier->second;
 }
 
 bool ReceiptReader::Read(std::span<const std::string_view> effect, raft::Index index) {

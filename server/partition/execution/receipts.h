@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "raft/core/types.h"
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 
 namespace server {
 
@@ -25,13 +25,13 @@ struct ReceiptKey {
 
 inline constexpr size_t kReceiptReplyBytesMax = 1 << 20;
 
-void AddReceipt(const ReceiptKey& key, std::string_view reply, int64_t now_ms, Batch& batch);
+void AddReceipt(const ReceiptKey& key, std::string_view reply, int64_t now_ms, EffectBatch& batch);
 bool IsReceipt(std::span<const std::string_view> effect);
 
-// On the leader: the newest FenceCall of each sender in the current term.
-class ReceiptFences {
+// On the leader: the newest BarrierCall of each sender in the current term.
+class CallBarriers {
  public:
-  void Add(raft::Term term, const ReceiptKey& fence);
+  void Add(raft::Term term, const ReceiptKey& barrier);
   bool Refuses(raft::Term term, const ReceiptKey& call) const;
 
  private:

@@ -241,7 +241,7 @@ struct StepRequest {
   TransactionId id = {};
   uint64_t ticket = 0;
   Rank rank = {};  // For kLock, like the next two.
-  uint32_t lease_ms = 0;
+  uint32_t lock_ttl_ms = 0;
   LockRequest lock = {};
   Work work = {};
   uint32_t decider = 0;                       // For kPrepare.
@@ -252,8 +252,8 @@ struct StepRequest {
   bool extended = false;
 
   static auto Fields(auto& self) {
-    return std::tie(self.kind, self.id, self.ticket, self.rank, self.lease_ms, self.lock, self.work,
-                    self.decider, self.prepared, self.forgotten);
+    return std::tie(self.kind, self.id, self.ticket, self.rank, self.lock_ttl_ms, self.lock,
+                    self.work, self.decider, self.prepared, self.forgotten);
   }
   static auto Extension(auto& self) {
     return std::tie(self.lock.pieces, self.lock.trials, self.lock.now_ms, self.lock.small_bytes_max,

@@ -23,7 +23,7 @@ bool NamesOnlyPartitionsBelow(uint32_t count, const StepRequest& request) {
 // The others address the partition whatever its slots are. A transaction's step depends on them if
 // it locks.
 bool DependsOnSlots(const Command& command) {
-  return &command != &commands::kFence && &command != &commands::kCountReplicas &&
+  return &command != &commands::kBarrier && &command != &commands::kCountReplicas &&
          &command != &commands::kSlotChunk && !commands::IsTransactionStep(command);
 }
 
@@ -168,7 +168,7 @@ void DeferredCommands::RequeueLockWaiters() {
 }
 
 // A forwarded call that names an earlier term is refused, and its sender repeats it. The calls that
-// wait behind it have passed the CallFence already, and must not overtake it.
+// wait behind it have passed the RefusedCalls already, and must not overtake it.
 void DeferredCommands::RunWaiting() {
   while (!waiting_.empty()) {
     Deferred& first = waiting_.front();

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "server/transaction/coordinator/spanning_wait.h"
-#include "server/transaction/pipelines/batcher.h"
 #include "server/transaction/pipelines/combiner.h"
+#include "server/transaction/pipelines/command_batcher.h"
 
 namespace server {
 
@@ -43,7 +43,7 @@ class Coordinator {
   void Tick();
   bool idle() const { return context_.sender.idle() && batcher_.idle() && waits_.empty(); }
 
-  Batcher& batcher() { return batcher_; }
+  CommandBatcher& batcher() { return batcher_; }
   bool peers_are_current() const { return context_.env.peers_are_current; }
   void set_peers_are_current(bool current) { context_.env.peers_are_current = current; }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }
@@ -56,7 +56,7 @@ class Coordinator {
   void CleanUp(uint32_t partition, const Overdue& transaction);
 
   TransactionContext context_;
-  Batcher batcher_{context_};
+  CommandBatcher batcher_{context_};
   Combiner combiner_{context_};
   std::vector<RunPtr> spare_runs_;
   WaitAlarms alarms_;

@@ -35,7 +35,7 @@ struct CoordinatorEnvironment {
   CommandServices& services;
   // Takes a command to the partition's leader. It must be answered once, unless it blocks.
   std::function<void(uint32_t partition, Deferred command)> submit;
-  BatchTransport& batches;
+  CommandBatchTransport& batches;
   uint32_t shard = 0;
   WorkspaceOptions workspace = {};
   // No node is known to lack call format 3. One that does refuses it, which only costs time.

@@ -14,10 +14,11 @@ namespace {
 using Kind = StepRequest::Kind;
 using Status = StepReply::Status;
 
-// Participants take the coordinator for dead after the lease. It grows if transactions are slow.
-constexpr uint64_t kLeaseMs = 500;
+// Participants take the coordinator for dead after the locks' time to live. It grows if
+// transactions are slow.
+constexpr uint64_t kLockTtlMs = 500;
 // For a transaction of little effort. Commands that wait for its keys outlast this.
-constexpr uint64_t kLeaseMsMax = 4000;
+constexpr uint64_t kLockTtlMsMax = 4000;
 constexpr size_t kBytesPerEffortMs = 1000;
 // For attempts, and for learning the decision and the replies.
 constexpr uint64_t kPersistMs = 5000;
@@ -42,10 +43,10 @@ std::vector<uint32_t> FailedAlike(const StepSender::Replies& replies, std::strin
 
 Outcome Refusal(std::string_view error) { return Outcome::Of(Outcome::Status::kRefused, error); }
 
-uint64_t FirstLeaseMs(const PartitionCall& call, double usual_ms) {
+uint64_t FirstLockTtlMs(const PartitionCall& call, double usual_ms) {
   constexpr size_t kLoggedBytesPerMs = 20'000;
-  const uint64_t lease_ms = std::max(static_cast<uint64_t>(4 * usual_ms), kLeaseMs);
-  return std::min(lease_ms + call.bytes() / kLoggedBytesPerMs, kLeaseMsMax);
+  const uint64_t lock_ttl_ms = std::max(static_cast<uint64_t>(4 * usual_ms), kLockTtlMs);
+  return std::min(lock_ttl_ms + call.bytes() / kLoggedBytesPerMs, kLockTtlMsMax);
 }
 
 // The decider logs its work only once, and a step on this node needs no message.
@@ -82,7 +83,7 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       map_version_(map_version),
       rank_{context.env.time.wall_ms, context.NextId()},
       began_slow_ms_(slow_ms()),
-      lease_ms_(FirstLeaseMs(*client_.call, context.usual_ms)) {}
+      lock_ttl_ms_(FirstLockTtlMs(*client_.call, context.usual_ms)) {}
 
 void SpanningTransaction::Attempt() {
   assert(!ended_);
@@ -153,10 +154,10 @@ void SpanningTransaction::OnLocked(Replies replies) {
     effort_ms_ += reply.value_bytes() / kBytesPerEffortMs;
   }
   granted_ = std::move(replies);
-  // Nothing is sent while a script runs, so all leases must outlast the next run.
+  // Nothing is sent while a script runs, so all locks must outlast the next run.
   ByPartition<PartitionCall> renewals;
   for (const auto& [partition, share] : shares_) {
-    if (plan_->is_unbounded() && share.lease_ends_ms < now_ms() + LeaseMs() / 2)
+    if (plan_->is_unbounded() && share.locks_end_ms < now_ms() + LockTtlMs() / 2)
       renewals[partition] = LockCall(partition, {});
   }
   Send(std::move(renewals), /*repeat_ms=*/0, &SpanningTransaction::OnRenewed);
@@ -355,8 +356,8 @@ PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest reques
 
 PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest request) {
   request.rank = rank_;
-  request.lease_ms = static_cast<uint32_t>(LeaseMs());
-  shares_[partition].lease_ends_ms = now_ms() + request.lease_ms;
+  request.lock_ttl_ms = static_cast<uint32_t>(LockTtlMs());
+  shares_[partition].locks_end_ms = now_ms() + request.lock_ttl_ms;
   request.lock.claim.writes = client_.call->may_write();
   PartitionCall call = CallTo(partition, std::move(request));
   call.caller = client_.call->caller;
@@ -367,9 +368,9 @@ PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest requ
 
 // The next run may take a few times as long as all earlier ones, and must handle the bytes that
 // have arrived. Time without effort was spent waiting, and does not count.
-uint64_t SpanningTransaction::LeaseMs() const {
-  if (!plan_->is_unbounded()) return lease_ms_;
-  return lease_ms_ + effort_ms_ / 8 + 8 * std::min(now_ms() - attempt_began_ms_, effort_ms_);
+uint64_t SpanningTransaction::LockTtlMs() const {
+  if (!plan_->is_unbounded()) return lock_ttl_ms_;
+  return lock_ttl_ms_ + effort_ms_ / 8 + 8 * std::min(now_ms() - attempt_began_ms_, effort_ms_);
 }
 
 std::string_view SpanningTransaction::WhyTooLarge(const ByPartition<PartitionCall>& calls) const {
@@ -424,7 +425,7 @@ void SpanningTransaction::KeepReplies(Replies replies) {
   }
 }
 
-// If an abort is lost, the lease ends the locks.
+// If an abort is lost, the locks expire.
 void SpanningTransaction::Abort() {
   for (const auto& [partition, share] : shares_)
     context_.sender.Send(partition, {.kind = Kind::kAbort, .id = id_});
@@ -437,10 +438,10 @@ void SpanningTransaction::Retry() {
   Abort();
   ++context_.counts.retried;
   if (!unlocked_.empty()) context_.careful_until_ms = now_ms() + kCarefulMs;
-  // An attempt that was slow without effort has waited, mostly for an election. A long lease would
-  // not help the next one, and would hold up others if this node died.
-  lease_ms_ = std::max(lease_ms_,
-                       std::min(2 * (now_ms() - attempt_began_ms_), kLeaseMsMax + 2 * effort_ms_));
+  // An attempt that was slow without effort has waited, mostly for an election. Long-lived locks
+  // would not help the next one, and would hold up others if this node died.
+  lock_ttl_ms_ = std::max(
+      lock_ttl_ms_, std::min(2 * (now_ms() - attempt_began_ms_), kLockTtlMsMax + 2 * effort_ms_));
   if (attempts_ < kAttemptsAtOnce) return Attempt();
   context_.sender.After(1, [self = shared_from_this()] { self->Attempt(); });
 }

@@ -60,7 +60,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
 
   struct Share {
     uint64_t ticket = 0;
-    uint64_t lease_ends_ms = 0;  // At the earliest.
+    uint64_t locks_end_ms = 0;  // At the earliest.
     size_t commands = 0;
     std::vector<std::string> replies;
     uint64_t hits = 0;
@@ -86,7 +86,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   PartitionCall LockCall(uint32_t partition, StepRequest request);
   void Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
             void (SpanningTransaction::*next)(Replies));
-  uint64_t LeaseMs() const;
+  uint64_t LockTtlMs() const;
   std::string_view WhyTooLarge(const ByPartition<PartitionCall>& calls) const;
   bool Succeeded(const Replies& replies);
   void KeepReplies(Replies replies);
@@ -108,7 +108,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const Rank rank_;
   const uint64_t began_slow_ms_;
   int attempts_ = 0;
-  uint64_t lease_ms_;
+  uint64_t lock_ttl_ms_;
   bool may_extend_ = true;  // No participant has refused an extension.
   bool ended_ = false;      // It has answered, or its plan has regrouped.
 
@@ -118,7 +118,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   uint64_t effort_ms_ = 0;  // The time of its scripts, and an estimate for the bytes it moves.
   bool extended_ = false;
   ByPartition<Share> shares_;
-  Replies granted_;                    // While the leases are renewed.
+  Replies granted_;                    // While the locks are renewed.
   ByPartition<LockRequest> unlocked_;  // These lock and prepare in one step.
   std::weak_ptr<const StepSender::Round> undecided_round_;
   std::optional<uint32_t> decider_;  // Empty if nothing is written.

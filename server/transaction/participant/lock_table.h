@@ -23,7 +23,7 @@ struct LockHolder {
   int64_t locked_ms = 0;  // Unix time. Its commands run as of this time.
   uint64_t since_ms = 0;  // Monotonic.
   uint64_t due_ms = 0;    // By the slow clock.
-  uint32_t lease_ms = 0;
+  uint32_t lock_ttl_ms = 0;
   std::vector<WatchToken> watches = {};
   Caller caller = {};
   bool extended = false;  // See StepRequest::extended.

@@ -83,7 +83,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
     reply.error = MakeRoom(wanted.claim.keys.size());
   LockHolder* holder = Grant(request, call);
   if (holder == nullptr) return AbortedStep();
-  holder->due_ms = partition_.state().slow_ms() + holder->lease_ms;
+  holder->due_ms = partition_.state().slow_ms() + holder->lock_ttl_ms;
   reply.ticket = holder->ticket;
   for (const WatchToken& watch : wanted.watches) {
     if (!partition_.watches().IsUnchanged(watch.database, watch.key, watch.token))
@@ -108,7 +108,7 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
     const bool same = request.ticket == 0 || request.ticket == holder->ticket;
     if (!same || holder->decider || holder->claim.writes != claim.writes) return nullptr;
     locks_.Extend(*holder, claim);
-    holder->lease_ms = std::max(holder->lease_ms, request.lease_ms);
+    holder->lock_ttl_ms = std::max(holder->lock_ttl_ms, request.lock_ttl_ms);
     return holder;
   }
   if (request.ticket != 0 || outcomes_.contains(request.id)) return nullptr;
@@ -117,7 +117,7 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
                       .claim = claim,
                       .locked_ms = partition_.state().wall_ms(),
                       .since_ms = partition_.monotonic_ms(),
-                      .lease_ms = request.lease_ms,
+                      .lock_ttl_ms = request.lock_ttl_ms,
                       .watches = request.lock.watches,
                       .caller = call.caller,
                       .extended = request.extended},
@@ -148,7 +148,7 @@ StepReply Participant::Prepare(StepRequest request) {
   }
   holder->decider = request.decider;
   holder->decider_epoch = request.decider_epoch;
-  holder->due_ms = partition_.state().slow_ms() + holder->lease_ms;
+  holder->due_ms = partition_.state().slow_ms() + holder->lock_ttl_ms;
   LedgerRecord record{.decider = request.decider,
                       .decider_epoch = request.decider_epoch,
                       .locked_ms = holder->locked_ms,

@@ -31,7 +31,8 @@ class Participant {
 
   // Call it when the role changes. A new leader takes its locks from the ledger.
   void OnRoleChanged();
-  // Revokes the locks whose lease has ended, and returns the transactions that need recovery.
+  // Revokes the locks whose time to live has ended, and returns the transactions that need
+  // recovery.
   std::vector<Overdue> Tick();
   bool idle() const { return locks_.holders().empty() && outcomes_.empty(); }
 

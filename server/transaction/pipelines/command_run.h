@@ -142,7 +142,7 @@ class CommandRun {
   std::function<void()> on_round_ended;  // It is called only while `owner` is true.
   base::Lifetime::Token owner;
 
-  // The state of a round without locks; see Batcher.
+  // The state of a round without locks; see CommandBatcher.
   struct {
     uint64_t began_ms = 0;
     size_t unanswered = 0;

@@ -7,7 +7,7 @@
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 #include "server/observe/sampling/key_sampler.h"
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/errors.h"
 
 namespace server {

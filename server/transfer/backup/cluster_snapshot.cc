@@ -39,7 +39,7 @@ void ClusterSnapshot::Prepare() {
 // all are held, the partitions therefore show one moment, and no half transaction.
 void ClusterSnapshot::Lock() {
   SendSteps(StepRequest::Kind::kLock, &ClusterSnapshot::Cut);
-  home_.loop().After(options_.lease_ms, lifetime_.Guard([this] {
+  home_.loop().After(options_.lock_ttl_ms, lifetime_.Guard([this] {
     if (!tickets_.empty()) Fail("a leader was too slow to lock its partitions");
   }));
 }
@@ -120,7 +120,7 @@ void ClusterSnapshot::SendStep(uint32_t partition, StepRequest::Kind kind, OnOut
                                           .id = rank_.first,
                                           .ticket = tickets_[partition],
                                           .rank = rank_,
-                                          .lease_ms = options_.lease_ms,
+                                          .lock_ttl_ms = options_.lock_ttl_ms,
                                           .lock = {.claim = {.all = true}}});
   call.caller.slot_epoch = set_.map.EpochOf(partition);
   Deferred step = DeferredOf(std::move(call), /*slot=*/0);

@@ -18,7 +18,7 @@ namespace server {
 class ClusterSnapshot {
  public:
   struct Options {
-    uint32_t lease_ms;  // The longest that writes wait if a leader stops answering.
+    uint32_t lock_ttl_ms;  // The longest that writes wait if a leader stops answering.
     std::shared_ptr<ExportProgress> progress;
   };
 

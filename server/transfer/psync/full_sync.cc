@@ -54,15 +54,15 @@ void FullSync::OpenOwnCheckpoints() {
 
 // The first attempts keep writes waiting only briefly. Later ones allow for slow machines.
 void FullSync::AskLeaders() {
-  constexpr uint32_t kLeaseMs = 100;
+  constexpr uint32_t kLockTtlMs = 100;
   constexpr int kDoublingsMax = 4;
   if (!options_.rdb_only) {
     if (!stream_->HasStarted()) return Soon([this] { AskLeaders(); });
     stream_->BeginCut();
   }
-  const uint32_t lease_ms = kLeaseMs << std::min(failures_, kDoublingsMax);
+  const uint32_t lock_ttl_ms = kLockTtlMs << std::min(failures_, kDoublingsMax);
   snapshot_ = std::make_unique<ClusterSnapshot>(worker_.home(), calls_,
-                                                ClusterSnapshot::Options{lease_ms, progress_},
+                                                ClusterSnapshot::Options{lock_ttl_ms, progress_},
                                                 std::bind_front(&FullSync::OnOpened, this));
 }
 

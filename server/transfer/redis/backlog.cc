@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/receipts.h"
 #include "server/transfer/redis/encode_command.h"
 #include "server/transfer/redis/tags_message.h"
@@ -42,7 +42,7 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
     if (std::exchange(grouped, 0) > 1) out += "*1\r\n$4\r\nEXEC\r\n";
   };
 
-  BatchReader reader(*entry.payload);
+  EffectBatchReader reader(*entry.payload);
   resp::Parser::Command effect;
   std::string message;
   for (int database = 0; reader.Next(database, effect);) {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/slot_record.h"
 
@@ -18,7 +18,7 @@ std::vector<SlotEdit> EpochChangesIn(const raft::Entry& entry, discovery::SlotEp
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload ||
       std::string_view(*entry.payload).find(kSlotsMarker) == std::string_view::npos)
     return edits;
-  BatchReader reader(*entry.payload);
+  EffectBatchReader reader(*entry.payload);
   resp::Parser::Command effect;
   for (int database = 0; reader.Next(database, effect);) {
     if (database != kMarkerDatabase || effect.args[0] != kSlotsMarker) continue;

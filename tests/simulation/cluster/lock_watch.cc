@@ -26,7 +26,7 @@ bool LockWatch::Leads(const SimNode& node, uint32_t partition) {
   const SimReplica* replica = node.replica(partition);
   return replica != nullptr && !node.paused() && !node.has_disk_fault() &&
          replica->host->partition().serving() &&
-         replica->host->replica().HasLease(node.clock().monotonic_ms());
+         replica->host->replica().HasReadLease(node.clock().monotonic_ms());
 }
 
 bool LockWatch::ReachesLeader(const SimNode& from, uint32_t partition) const {

@@ -22,7 +22,7 @@ using server::Outcome;
 bool HasFullOrigin(const server::PartitionCall& call) {
   if (call.transaction || call.may_span) return true;
   const server::Command* command = call.steps.front().command;
-  return command == &server::commands::kFence ||
+  return command == &server::commands::kBarrier ||
          (command != nullptr && (command->flags & server::kBlocking) != 0);
 }
 
@@ -125,13 +125,14 @@ void SimRouter::OnFrame(raft::NodeId from, const CallFrame& frame) {
   assert(call);
   const auto answer = [this, from, partition, header,
                        has_origin = !call->origin->only_client](Outcome outcome) {
-    if (outcome.status == Outcome::Status::kNotLeader) fence_.Refused(header, partition);
+    if (outcome.status == Outcome::Status::kNotLeader) refused_calls_.Refused(header, partition);
     std::string bytes;
     Encode(header, bytes);
     bytes += server::EncodeOutcome(std::move(outcome), has_origin);
     send_(from, {.kind = CallFrame::Kind::kReply, .partition = partition, .payload = bytes});
   };
-  if (fence_.IsOver(header, partition)) return answer(Outcome::Of(Outcome::Status::kNotLeader));
+  if (refused_calls_.IsOver(header, partition))
+    return answer(Outcome::Of(Outcome::Status::kNotLeader));
   call->caller.any_slot = call->caller.remote = true;
   call->receipt = {header.sender, header.id};
   call->caller.client = server::RemoteClientId(from, call->origin->client);

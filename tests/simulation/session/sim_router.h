@@ -54,7 +54,7 @@ class SimRouter {
   server::HostTable& hosts_;
   const Send send_;
   server::Forwarder forwarder_;
-  server::CallFence fence_;
+  server::RefusedCalls refused_calls_;
   server::CalledWaits waits_;
 };
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "server/partition/host/batch_runner.h"
+#include "server/partition/host/command_batch_runner.h"
 #include "server/transaction/coordinator/coordinator.h"
 #include "tests/simulation/session/sim_connection.h"
 #include "tests/simulation/session/sim_router.h"
@@ -25,7 +25,7 @@ class SimShard final : public server::PartitionsApi,
                        private server::TrackingApi,
                        private server::Scheduler,
                        private server::SessionOwner,
-                       private server::BatchTransport {
+                       private server::CommandBatchTransport {
  public:
   using Task = std::function<void()>;
 
@@ -113,7 +113,7 @@ class SimShard final : public server::PartitionsApi,
   CopyServices copy_services_{*this};
   server::Coordinator coordinator_;
   const server::SessionContext context_;
-  server::BatchRunner runner_;
+  server::CommandBatchRunner runner_;
   std::map<uint64_t, std::shared_ptr<SimConnection>> connections_;  // By client id.
   std::vector<std::shared_ptr<SimConnection>> closed_;
   std::deque<uint64_t> active_;

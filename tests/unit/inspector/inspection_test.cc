@@ -276,7 +276,7 @@ TEST_CASE_FIXTURE(Fixture, "inspect: every record is shown, and JSON is well-for
   uint64_t entries = 0;
   std::string line;
   options.on_record = [&](uint32_t log, uint64_t segment, uint64_t offset,
-                          const storage::BatchHeader& batch, const storage::Record& record) {
+                          const storage::WriteBatchHeader& batch, const storage::Record& record) {
     if (record.header.kind != storage::RecordKind::kEntry) return;
     if (++entries == 1) line = inspector::RecordJson(log, segment, offset, batch, record);
   };

@@ -2,7 +2,7 @@
 
 #include <random>
 
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/entry_feed.h"
 #include "server/partition/execution/receipts.h"
 #include "server/partition/replica/partition_log.h"
@@ -12,13 +12,13 @@
 namespace server {
 namespace {
 
-raft::Entry EntryOf(raft::Index index, Batch batch) {
+raft::Entry EntryOf(raft::Index index, EffectBatch batch) {
   return {1, index, raft::EntryKind::kCommands, std::make_shared<const std::string>(batch.Take())};
 }
 
 struct FakeLogs final : RetainedLogs {
   const raft::Entry& Add(uint32_t partition, const std::string& command) {
-    Batch batch;
+    EffectBatch batch;
     batch.AddRaw(0, command, 0);
     return entries[partition].emplace_back(EntryOf(entries[partition].size() + 1, batch));
   }
@@ -37,7 +37,7 @@ struct FakeLogs final : RetainedLogs {
 
 TEST_CASE("entry commands: effects form a transaction, and internal ones are left out") {
   const std::string del = EncodeCommand({"del", "a"});
-  Batch batch;
+  EffectBatch batch;
   batch.AddRaw(0, "*2\r\n$3\r\ndelXX$1\r\naYY", 0);
   batch.AddRaw(kMarkerDatabase, EncodeCommand({kPositionMarker, ""}), 0);
   AddReceipt({}, ":1\r\n", 0, batch);

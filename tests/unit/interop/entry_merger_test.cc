@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/slot_record.h"
 #include "server/transfer/redis/encode_command.h"
@@ -17,7 +17,7 @@ namespace {
 // A stream of two partitions, of which the second is new.
 struct MergedLogs final : RetainedLogs {
   void Add(uint32_t partition, int database, const std::string& effect) {
-    Batch batch;
+    EffectBatch batch;
     batch.AddRaw(database, effect, 0);
     merger.Add(partition, {1, ++last[partition], raft::EntryKind::kCommands,
                            std::make_shared<const std::string>(batch.Take())});

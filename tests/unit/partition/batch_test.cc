@@ -1,29 +1,29 @@
-#include "server/partition/execution/batch.h"
-
 #include <doctest/doctest.h>
 
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "server/partition/execution/effect_batch.h"
+
 namespace {
 
-using server::Batch;
-using server::BatchReader;
+using server::EffectBatch;
+using server::EffectBatchReader;
 
 constexpr std::string_view kDelete = "*2\r\n$3\r\ndel\r\n$1\r\nk\r\n";
 
 }  // namespace
 
 TEST_CASE("batch: effects come back as they were added") {
-  Batch batch;
+  EffectBatch batch;
   const std::vector<std::string_view> args = {"set", "key", std::string_view("\0\r\n", 3)};
   batch.AddCommand(2, args, /*now_ms=*/77);
   batch.AddRaw(0, kDelete, /*now_ms=*/78);
   const std::string payload = batch.Take();
   CHECK(batch.empty());
 
-  BatchReader reader(payload);
+  EffectBatchReader reader(payload);
   CHECK(reader.now_ms() == 77);
   int database = -1;
   resp::Parser::Command command;
@@ -41,11 +41,11 @@ TEST_CASE("batch: a low database or a marker takes one byte, as in 0.1.0, and an
   using Case = std::pair<int, std::string_view>;
   for (const Case& each : {Case{127, "\x7f"}, Case{server::kMarkerDatabase, "\xff"},
                            Case{1023, "\xfe\xff\x03"}, Case{255, {"\xfe\xff\0", 3}}}) {
-    Batch batch;
+    EffectBatch batch;
     batch.AddRaw(each.first, kDelete, /*now_ms=*/1);
     const std::string payload = batch.Take();
     CHECK(payload.substr(9, payload.size() - 9 - 4 - kDelete.size()) == each.second);
-    BatchReader reader(payload);
+    EffectBatchReader reader(payload);
     int database = -1;
     resp::Parser::Command command;
     REQUIRE(reader.Next(database, command));
@@ -59,11 +59,11 @@ TEST_CASE("batch: an effect that is more or less than one command is not underst
        {std::string_view(twice), kDelete.substr(0, kDelete.size() - 3),
         std::string_view("del k\r\n"), std::string_view("*0\r\n"), std::string_view()}) {
     CAPTURE(effect);
-    Batch batch;
+    EffectBatch batch;
     batch.AddRaw(0, effect, /*now_ms=*/1);
     batch.AddRaw(0, kDelete, /*now_ms=*/1);
     const std::string payload = batch.Take();
-    BatchReader reader(payload);
+    EffectBatchReader reader(payload);
     int database = 0;
     resp::Parser::Command command;
     CHECK_FALSE(reader.Next(database, command));
@@ -74,7 +74,7 @@ TEST_CASE("batch: an effect that is more or less than one command is not underst
 
 TEST_CASE("batch: a large one keeps its effects, also after it was cut back") {
   const std::string value(5 << 20, 'x');
-  Batch batch;
+  EffectBatch batch;
   std::vector<size_t> sizes;
   const auto add = [&](int database) {
     const std::string_view args[] = {"set", "key", value};
@@ -88,7 +88,7 @@ TEST_CASE("batch: a large one keeps its effects, also after it was cut back") {
   CHECK(payload.size() == sizes[7]);
   CHECK(batch.empty());
 
-  BatchReader reader(payload);
+  EffectBatchReader reader(payload);
   int count = 0;
   resp::Parser::Command command;
   for (int database = -1; reader.Next(database, command); ++count) {

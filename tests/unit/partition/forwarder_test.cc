@@ -36,8 +36,8 @@ struct Stage {
                   const PartitionCall& call, raft::Term) {
              CHECK(partition == kPartition);
              if (!linked) return false;
-             (call == FenceCall() ? fences : sent)
-                 .push_back({to, header, call == FenceCall() ? "" : call.steps[0].args[1]});
+             (call == BarrierCall() ? barriers : sent)
+                 .push_back({to, header, call == BarrierCall() ? "" : call.steps[0].args[1]});
              return true;
            },
        .end = [this](raft::NodeId, uint32_t, const CallHeader&, KeyWait::End) { ++ended; },
@@ -80,7 +80,7 @@ struct Stage {
   bool linked = true;
   uint64_t now_ms = 5000;
   std::vector<Sent> sent;
-  std::vector<Sent> fences;
+  std::vector<Sent> barriers;
   std::vector<std::string> told;
 };
 
@@ -227,14 +227,14 @@ TEST_CASE("forwarder: the log decides about writes whose replies are lost") {
     CHECK(stage.Keys() == "abb");
     return;
   }
-  SUBCASE("the receipt of a fence lets both run again in the same term") {
-    REQUIRE(stage.fences.size() == 1);
-    const uint64_t fence = stage.fences[0].header.id;
-    stage.forwarder.OnReceipts(kPartition, {{{9, fence, "+OK\r\n"}}, false, 4});
+  SUBCASE("the receipt of a barrier lets both run again in the same term") {
+    REQUIRE(stage.barriers.size() == 1);
+    const uint64_t barrier = stage.barriers[0].header.id;
+    stage.forwarder.OnReceipts(kPartition, {{{9, barrier, "+OK\r\n"}}, false, 4});
     stage.forwarder.Tick(stage.now_ms);
     REQUIRE(stage.Keys() == "abab");
-    ReceiptFences leader;
-    leader.Add(4, {11, fence});
+    CallBarriers leader;
+    leader.Add(4, {11, barrier});
     CHECK(leader.Refuses(4, {11, stage.sent[1].header.id}));
     CHECK_FALSE(leader.Refuses(4, {11, stage.sent[2].header.id}));
     return;
@@ -310,7 +310,7 @@ TEST_CASE("forwarder: a call that has blocked for long moves to the next leader"
 }
 
 TEST_CASE("receipts: a replica reports those of its own node once they are committed") {
-  Batch batch;
+  EffectBatch batch;
   AddReceipt({.sender = 11, .id = 1}, ":5\r\n", 0, batch);
   AddReceipt({.sender = 12, .id = 2}, ":6\r\n", 0, batch);
   AddReceipt({.sender = 11, .id = 3}, std::string(kReceiptReplyBytesMax + 1, 'x'), 0, batch);
@@ -319,7 +319,7 @@ TEST_CASE("receipts: a replica reports those of its own node once they are commi
   receipts.set_sender(11);
   CHECK(receipts.Take({}).incomplete);
 
-  BatchReader effects(payload);
+  EffectBatchReader effects(payload);
   int database = 0;
   for (resp::Parser::Command effect; effects.Next(database, effect);)
     CHECK(receipts.Read(effect.args, 8));
@@ -375,19 +375,19 @@ TEST_CASE("forwarder: only so much is under way") {
 }
 
 TEST_CASE("forwarder: a leader that refused a call refuses what was sent with it") {
-  CallFence fence;
+  RefusedCalls barrier;
   const CallHeader first{.sender = 1, .shard = 0, .attempt = 4, .id = 10};
   CallHeader later = first;
   later.id = 11;
-  CHECK_FALSE(fence.IsOver(later, kPartition));
-  fence.Refused(first, kPartition);
-  CHECK(fence.IsOver(later, kPartition));
-  CHECK_FALSE(fence.IsOver(later, kPartition + 1));
+  CHECK_FALSE(barrier.IsOver(later, kPartition));
+  barrier.Refused(first, kPartition);
+  CHECK(barrier.IsOver(later, kPartition));
+  CHECK_FALSE(barrier.IsOver(later, kPartition + 1));
   later.attempt = 5;
-  CHECK_FALSE(fence.IsOver(later, kPartition));
+  CHECK_FALSE(barrier.IsOver(later, kPartition));
   later.attempt = 4;
   later.sender = 2;
-  CHECK_FALSE(fence.IsOver(later, kPartition));
+  CHECK_FALSE(barrier.IsOver(later, kPartition));
 }
 
 // Leaders change and refuse calls at random. Each client's calls must run in order and at most
@@ -397,7 +397,7 @@ TEST_CASE("forwarder: whatever leaders refuse, calls run in order and once") {
     CAPTURE(seed);
     sim::Random random(seed);
     Stage stage;
-    std::map<raft::NodeId, CallFence> fences;
+    std::map<raft::NodeId, RefusedCalls> barriers;
     std::vector<int> ran;
     size_t arrived = 0;
     size_t answered = 0;
@@ -407,9 +407,9 @@ TEST_CASE("forwarder: whatever leaders refuse, calls run in order and once") {
       // Each link keeps its own messages in order.
       if (arrived < stage.sent.size() && random.Percent(60)) {
         const Stage::Sent& call = stage.sent[arrived];
-        CallFence& fence = fences[call.to];
-        const bool refuses = fence.IsOver(call.header, kPartition) || random.Percent(20);
-        if (refuses) fence.Refused(call.header, kPartition);
+        RefusedCalls& barrier = barriers[call.to];
+        const bool refuses = barrier.IsOver(call.header, kPartition) || random.Percent(20);
+        if (refuses) barrier.Refused(call.header, kPartition);
         if (!refuses) ran.push_back(std::stoi(call.key));
         replies.emplace_back(arrived++, refuses ? "-MOVED 1 :1\r\n" : "+OK\r\n");
       }

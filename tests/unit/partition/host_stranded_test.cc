@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/unit/partition/host_fixture.h"
 
@@ -10,7 +10,7 @@ namespace {
 // Member 2 sends three entries as leader, commits the first and dies.
 void LoseLeader(HostFixture& fixture) {
   const std::vector<std::string_view> effect{"incr", "key"};
-  Batch batch;
+  EffectBatch batch;
   raft::Append append{.term = 1, .prev = {}, .commit = 1};
   append.entries.push_back({1, 1, {}, {}});
   for (const raft::Index index : {2, 3}) {

@@ -90,7 +90,7 @@ TEST_CASE("host ticks: a quiet leader sends its heartbeats, and gives up when no
   CHECK(fixture.host->quiet());
   CHECK(fixture.TickUntil(fixture.now_ms + 10'000, answer) <= 11);
   CHECK(fixture.host->partition().serving());
-  CHECK(fixture.host->replica().HasLease(fixture.now_ms));
+  CHECK(fixture.host->replica().HasReadLease(fixture.now_ms));
 
   const uint64_t begin_ms = fixture.now_ms;
   fixture.transport.sent.clear();

@@ -177,8 +177,8 @@ TEST_CASE("tags: a lease whose fences are unknown stores no tag") {
     CHECK(!cache.Store({"tags", "1", "a"}));
   }
   SUBCASE("after too many invalidations") {
-    for (size_t i = 0; i < storage::NoteIndex::kFencesMax; ++i)
-      database.notes().Fence(std::to_string(i));
+    for (size_t i = 0; i < storage::NoteIndex::kTagFencesMax; ++i)
+      database.notes().FenceTag(std::to_string(i));
     CHECK(database.notes().memory_bytes() < 2 << 20);
     CHECK(!cache.Store({"tags", "1", "a"}));
   }

@@ -39,7 +39,7 @@ std::string Describe(const Core& core, uint64_t now_ms) {
   for (NodeId id = 1; id <= 3; ++id) text << core.IsActive(id) << core.IsCaughtUp(id, 0);
   text << Text(core.KeepAlives());
   for (uint64_t later = 0; later < 2 * kElectionMs; later += 30) {
-    text << core.WantsTick(now_ms + later) << core.HasLease(now_ms + later);
+    text << core.WantsTick(now_ms + later) << core.HasReadLease(now_ms + later);
     // Probe whether it would grant a vote, and how it reacts when all peers fall silent.
     Core asked = core;
     for (uint64_t ms = 0; ms <= later; ms += 30) asked.Tick(now_ms + ms);

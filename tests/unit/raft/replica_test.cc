@@ -100,7 +100,7 @@ TEST_CASE("replica: a group of one leads from its first tick and commits within 
   alone.replica->Tick(1000);
   alone.replica->Flush();
   REQUIRE(alone.replica->IsServing());
-  CHECK(alone.replica->HasLease(1'000'000));
+  CHECK(alone.replica->HasReadLease(1'000'000));
 
   const auto index = alone.replica->Propose(EntryKind::kCommands, Bytes(10));
   REQUIRE(index);

@@ -79,7 +79,7 @@ std::string Stage::Play(const std::string& line) {
     else if (command == "checkpoint")
       node.Checkpoint();
     else if (command == "lease")
-      Trace(node.replica().HasLease(clocks_[id]) ? "yes" : "no");
+      Trace(node.replica().HasReadLease(clocks_[id]) ? "yes" : "no");
     else if (command == "read")
       reads_[id] = node.replica().StartRead();
     else if (command == "confirmed") {

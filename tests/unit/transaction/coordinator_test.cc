@@ -170,30 +170,30 @@ TEST_CASE("coordinator: it ends the watches of partitions that only read") {
   CHECK(run.Grant(Sent::kForget).lock.watches.at(0).token == 7);
 }
 
-TEST_CASE("coordinator: an outage does not make the lease outlast those that wait for the keys") {
+TEST_CASE("coordinator: an outage does not make the locks outlast those that wait for the keys") {
   Coordinated run("mset a 1 b 2");
-  const uint32_t first_ms = run.Grant(Sent::kLock).lease_ms;
+  const uint32_t first_ms = run.Grant(Sent::kLock).lock_ttl_ms;
   run.Pass(10'000);
   run.LoseReply(Sent::kLock);
   run.AcceptAborts();
-  const uint32_t second_ms = run.Grant(Sent::kLock).lease_ms;
+  const uint32_t second_ms = run.Grant(Sent::kLock).lock_ttl_ms;
   CHECK(second_ms > first_ms);
   CHECK(second_ms < LockQueue::kWaitMsMax);
 }
 
-TEST_CASE("coordinator: the first lease grows with the size of the command") {
+TEST_CASE("coordinator: the first time to live grows with the size of the command") {
   Coordinated small("mset a 1 b 2");
   Coordinated large("mset a 1 b " + std::string(10 << 20, 'x'));
-  CHECK(large.Grant(Sent::kLock).lease_ms >= 2 * small.Grant(Sent::kLock).lease_ms);
+  CHECK(large.Grant(Sent::kLock).lock_ttl_ms >= 2 * small.Grant(Sent::kLock).lock_ttl_ms);
 }
 
-TEST_CASE("coordinator: a large transaction gets a lease as long as it needs") {
+TEST_CASE("coordinator: a large transaction keeps its locks as long as it needs") {
   Coordinated run("mset a 1 b " + std::string(10 << 20, 'x'));
   run.ReachCommit();
   run.Pass(8000);
   run.Grant(Sent::kCommit, kGone);
   run.AcceptAborts();
-  CHECK(run.Grant(Sent::kLock).lease_ms > 8000);
+  CHECK(run.Grant(Sent::kLock).lock_ttl_ms > 8000);
 }
 
 }  // namespace server

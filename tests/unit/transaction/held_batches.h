@@ -1,4 +1,4 @@
-// A BatchTransport that keeps what it is given until the test takes it.
+// A CommandBatchTransport that keeps what it is given until the test takes it.
 #pragma once
 
 #include <deque>
@@ -9,7 +9,7 @@
 
 namespace server {
 
-struct HeldBatches final : BatchTransport {
+struct HeldBatches final : CommandBatchTransport {
   struct Sent {
     ShardAddress to;
     BatchPart part;

@@ -14,7 +14,7 @@ StepRequest FullRequest() {
           .id = {1, 2},
           .ticket = 3,
           .rank = {-4, {5, 6}},
-          .lease_ms = 7,
+          .lock_ttl_ms = 7,
           .lock = {.claim = {{"a", ""}, true, true},
                    .watches = {{1, "w", 8}},
                    .probes = {Stored("llen a")},

@@ -3,7 +3,7 @@
 
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/gates.h"
-#include "server/partition/host/batch_runner.h"
+#include "server/partition/host/command_batch_runner.h"
 #include "server/transfer/redis/rdb_export.h"
 #include "storage/keyspace/digest_walk.h"
 #include "tests/simulation/memory_store.h"
@@ -20,7 +20,7 @@ using Step = StepRequest::Kind;
 using Answer = std::shared_ptr<std::string>;
 
 constexpr TransactionId kId = {1, 1};
-constexpr uint32_t kLeaseMs = 300;
+constexpr uint32_t kLockTtlMs = 300;
 
 // It leads partition 0 of 2.
 struct Leader : HostFixture {
@@ -55,7 +55,7 @@ struct Leader : HostFixture {
     return DecodeStepReply(Outcome::Replied(*answer));
   }
   StepReply Lock() {
-    return Ask({.id = kId, .lease_ms = kLeaseMs, .lock = {.claim = {{"a"}, false, true}}});
+    return Ask({.id = kId, .lock_ttl_ms = kLockTtlMs, .lock = {.claim = {{"a"}, false, true}}});
   }
   static StepRequest Increment(Step kind, uint64_t ticket) {
     return {.kind = kind, .id = kId, .ticket = ticket, .work = {{Stored("incr a")}}, .decider = 1};
@@ -121,9 +121,10 @@ struct Batched : Leader {
 
   HeldBatches batches;
   CommandTimer timer;
-  BatchRunner runner{{0, batches, timer,
-                      [this](uint32_t partition) { return partition == 0 ? host.get() : nullptr; },
-                      [](const Request&, uint64_t) {}}};
+  CommandBatchRunner runner{
+      {0, batches, timer,
+       [this](uint32_t partition) { return partition == 0 ? host.get() : nullptr; },
+       [](const Request&, uint64_t) {}}};
 };
 
 using Texts = std::vector<std::string>;
@@ -150,7 +151,7 @@ TEST_CASE("participant: no commit follows the answer that there was none") {
   CHECK(leader.Ask(commit).status == kAborted);
   REQUIRE(leader.Lock().ok());  // A delayed copy of the first step.
   CHECK(leader.Ask(commit).status == kAborted);
-  leader.Pass(kLeaseMs);
+  leader.Pass(kLockTtlMs);
   CHECK(leader.Ask("exists a") == ":0\r\n");
 }
 
@@ -191,17 +192,17 @@ TEST_CASE("participant: replies wait for the commit of the entries that they rev
   CHECK(DecodeStepReply(Outcome::Replied(*read)).ok());
 }
 
-TEST_CASE("participant: a lease ends revocable locks but not prepared ones") {
+TEST_CASE("participant: time ends revocable locks but not prepared ones") {
   Leader leader;
   const uint64_t ticket = leader.Lock().ticket;
   const Answer waiting = leader.Send(CallWith({"exists a"}));
   CHECK(*waiting == "");
-  leader.Pass(kLeaseMs);
+  leader.Pass(kLockTtlMs);
   CHECK(*waiting == ":0\r\n");
   CHECK(leader.Ask(Leader::Increment(Step::kPrepare, ticket)).status == kAborted);
 
   leader.Prepare();
-  leader.Pass(10 * kLeaseMs);
+  leader.Pass(10 * kLockTtlMs);
   CHECK(leader.locked());
   leader.Ask({.kind = Step::kAbort, .id = kId});
   CHECK(leader.Ask("exists a") == ":0\r\n");
@@ -335,7 +336,7 @@ TEST_CASE("participant: a step that locks and prepares never waits, and runs onc
   Leader leader;
   StepRequest both = Leader::Increment(Step::kLockAndPrepare, /*ticket=*/0);
   both.lock.claim = {{"a"}, false, true};
-  both.lease_ms = kLeaseMs;
+  both.lock_ttl_ms = kLockTtlMs;
   REQUIRE(leader.Ask(both).ok());
   CHECK(leader.records() == 1);
   StepRequest rival = both;

@@ -32,7 +32,7 @@ void SlotCopier::StopFollowing(std::string_view name) {
 
 void SlotCopier::OnSealed(std::string_view payload) {
   if (followed_.empty()) return;
-  BatchReader reader(payload);
+  EffectBatchReader reader(payload);
   resp::Parser::Command effect;
   for (int database = 0; reader.Next(database, effect);) {
     if (database != kMarkerDatabase) OnEffect(database, effect.args, reader.now_ms());

@@ -19,7 +19,7 @@ constexpr uint64_t kRepeatChunkMs = 20;
 constexpr uint32_t kFirstLockMs = 100;
 constexpr uint32_t kLockMsMax = 2000;
 
-uint32_t LockLeaseMs(uint64_t locks) {
+uint32_t LockTtlMs(uint64_t locks) {
   return std::min(kFirstLockMs << std::min<uint64_t>(locks - 1, 8), kLockMsMax);
 }
 
@@ -53,7 +53,7 @@ void SlotSender::Continue() {
   if (unsent_) return SendChunk();
   if (ticket_ != 0 && !HoldsLock()) {
     ticket_ = 0;
-    return Pause(uint64_t{4} * LockLeaseMs(locks_));  // The clients get most of the time.
+    return Pause(uint64_t{4} * LockTtlMs(locks_));  // The clients get most of the time.
   }
   if (ticket_ == 0 && ShouldLock()) return Lock();
   env_.partition.Seal();
@@ -139,7 +139,7 @@ void SlotSender::Lock() {
   ++locks_;
   is_last_ = false;
   SubmitStep({.id = {attempt_, locks_},
-              .lease_ms = LockLeaseMs(locks_),
+              .lock_ttl_ms = LockTtlMs(locks_),
               .lock = {.claim = {.all = true, .writes = true}}},
              Await([this](const Outcome& outcome) {
                ticket_ = DecodeStepReply(outcome).ticket;

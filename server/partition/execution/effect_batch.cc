@@ -1,4 +1,4 @@
-#include "server/partition/execution/batch.h"
+#include "server/partition/execution/effect_batch.h"
 
 #include <algorithm>
 #include <cassert>
@@ -45,7 +45,7 @@ size_t EffectBytesMax(std::span<const std::string_view> args) {
   return bytes;
 }
 
-void Batch::Reserve(size_t size) {
+void EffectBatch::Reserve(size_t size) {
   if (bytes_.size() + size <= bytes_.capacity()) return;
   if (bytes_.size() > kPieceBytes / 2) {
     pieces_bytes_ += bytes_.size();
@@ -55,7 +55,7 @@ void Batch::Reserve(size_t size) {
   bytes_.reserve(std::max(kPieceBytes, bytes_.size() + size + (64 << 10)));
 }
 
-void Batch::BeginEffect(int database, size_t size, int64_t now_ms) {
+void EffectBatch::BeginEffect(int database, size_t size, int64_t now_ms) {
   if (empty()) {
     bytes_.reserve(last_taken_bytes_ + last_taken_bytes_ / 4);
     bytes_.push_back(kVersion);
@@ -68,12 +68,12 @@ void Batch::BeginEffect(int database, size_t size, int64_t now_ms) {
   base::PutInteger(static_cast<uint32_t>(size), bytes_);
 }
 
-void Batch::AddRaw(int database, std::string_view resp_command, int64_t now_ms) {
+void EffectBatch::AddRaw(int database, std::string_view resp_command, int64_t now_ms) {
   BeginEffect(database, resp_command.size(), now_ms);
   bytes_.append(resp_command);
 }
 
-void Batch::AddCommand(int database, std::span<const std::string_view> args, int64_t now_ms) {
+void EffectBatch::AddCommand(int database, std::span<const std::string_view> args, int64_t now_ms) {
   BeginEffect(database, EffectBytesMax(args), now_ms);  // The size is corrected below.
   const size_t start = bytes_.size();
   AppendDecimal(bytes_, '*', args.size());
@@ -88,7 +88,7 @@ void Batch::AddCommand(int database, std::span<const std::string_view> args, int
   std::memcpy(bytes_.data() + start - sizeof size32, &size32, sizeof size32);
 }
 
-void Batch::Truncate(size_t bytes) {
+void EffectBatch::Truncate(size_t bytes) {
   while (bytes < pieces_bytes_) {
     bytes_ = std::move(pieces_.back());
     pieces_.pop_back();
@@ -97,7 +97,7 @@ void Batch::Truncate(size_t bytes) {
   bytes_.resize(bytes - pieces_bytes_);
 }
 
-std::string Batch::Take() {
+std::string EffectBatch::Take() {
   last_taken_bytes_ = std::min(bytes(), kExpectedBytesMax);
   if (pieces_.empty()) return std::exchange(bytes_, {});
   std::string payload;
@@ -109,14 +109,14 @@ std::string Batch::Take() {
   return payload;
 }
 
-BatchReader::BatchReader(std::string_view payload) : parser_(NoLimits()) {
+EffectBatchReader::EffectBatchReader(std::string_view payload) : parser_(NoLimits()) {
   if (payload.size() < kHeaderBytes || payload[0] != kVersion) return;
   std::memcpy(&now_ms_, payload.data() + 1, sizeof now_ms_);
   rest_ = payload.substr(kHeaderBytes);
   valid_ = true;
 }
 
-bool BatchReader::Next(int& database, resp::Parser::Command& command) {
+bool EffectBatchReader::Next(int& database, resp::Parser::Command& command) {
   if (!valid_ || rest_.empty()) return false;
   valid_ = false;
   const bool is_marker = rest_.front() == kMarkerTag;

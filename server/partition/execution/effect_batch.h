@@ -26,7 +26,7 @@ inline constexpr std::string_view kPositionMarker = "master-position";
 // Returns an upper bound for the size of a command as an effect.
 size_t EffectBytesMax(std::span<const std::string_view> args);
 
-class Batch {
+class EffectBatch {
  public:
   bool empty() const { return bytes() == 0; }
   size_t bytes() const { return pieces_bytes_ + bytes_.size(); }
@@ -48,9 +48,9 @@ class Batch {
 
 // Iterates over the effects of a payload. The bytes have passed the log's checksums but may come
 // from a newer version. Unknown data is reported, never skipped.
-class BatchReader {
+class EffectBatchReader {
  public:
-  explicit BatchReader(std::string_view payload);
+  explicit EffectBatchReader(std::string_view payload);
   bool valid() const { return valid_; }
   int64_t now_ms() const { return now_ms_; }
   // False at the end, or when the payload is malformed (valid() is false then).

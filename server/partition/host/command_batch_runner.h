@@ -18,11 +18,11 @@
 
 namespace server {
 
-class BatchRunner {
+class CommandBatchRunner {
  public:
   struct Environment {
     uint32_t shard = 0;
-    BatchTransport& transport;
+    CommandBatchTransport& transport;
     const CommandTimer& timer;
     std::function<PartitionHost*(uint32_t partition)> find_host;
     std::function<void(const Request& request, uint64_t ticks)> on_timed;
@@ -32,7 +32,7 @@ class BatchRunner {
     std::function<uint64_t()> process_bytes_max = {};
   };
 
-  explicit BatchRunner(Environment env) : env_(std::move(env)) {}
+  explicit CommandBatchRunner(Environment env) : env_(std::move(env)) {}
 
   // `from` is the node that sent the bytes, or kNobody for a shard of this one. Unless `may_run`,
   // all commands are declined. The clock must have been read after the bytes arrived.
@@ -82,7 +82,7 @@ class BatchRunner {
   uint64_t clients_seen_ = 0;
 
   // The running batch.
-  BatchHeader header_;
+  CommandBatchHeader header_;
   bool may_run_ = false;
   std::vector<Client> clients_;
   std::string_view last_name_;

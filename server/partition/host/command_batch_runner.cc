@@ -1,4 +1,4 @@
-#include "server/partition/host/batch_runner.h"
+#include "server/partition/host/command_batch_runner.h"
 
 #include <algorithm>
 #include <cassert>
@@ -45,7 +45,7 @@ std::string FailAll(std::string_view results, const Outcome& failure) {
 
 }  // namespace
 
-void BatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
+void CommandBatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
   assert(clients_.empty());  // No command of a batch serves other clients while it runs.
   base::Reader in(bytes);
   header_ = TakeBatchHeader(in);
@@ -85,7 +85,7 @@ void BatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
 }
 
 // Prefetches the keys in two passes, like Pipeline. A malformed batch ends at its fault.
-size_t BatchRunner::ParseSome(base::Reader& in) {
+size_t CommandBatchRunner::ParseSome(base::Reader& in) {
   size_t count = 0;
   while (count < parsed_.size() && in.ok() && !in.AtEnd()) {
     if (clients_.empty() || IsAtBatchCaller(in)) {
@@ -116,7 +116,7 @@ size_t BatchRunner::ParseSome(base::Reader& in) {
 }
 
 // Another node does not know which thread has a partition.
-bool BatchRunner::PassOn(const BatchCommand& item) {
+bool CommandBatchRunner::PassOn(const BatchCommand& item) {
   const uint32_t shard = env_.transport.Locate(item.partition, /*local=*/true).shard;
   if (shard == env_.shard || !may_run_) return false;
   if (passed_.size() <= shard) passed_.resize(shard + 1);
@@ -132,7 +132,7 @@ bool BatchRunner::PassOn(const BatchCommand& item) {
   return true;
 }
 
-void BatchRunner::Prepare(Parsed& next) {
+void CommandBatchRunner::Prepare(Parsed& next) {
   next.command = nullptr;
   next.first_key.reset();
   if (next.host == nullptr || !may_run_) return;
@@ -156,8 +156,8 @@ void BatchRunner::Prepare(Parsed& next) {
   partition.gates().hazards().Prefetch(next.first_key->hash);
 }
 
-BatchResult::Status BatchRunner::Admit(const Parsed& next, const Client& client,
-                                       std::string_view& refusal) {
+BatchResult::Status CommandBatchRunner::Admit(const Parsed& next, const Client& client,
+                                              std::string_view& refusal) {
   if (client.fate != Fate::kRan) return client.fate;
   if (next.command == nullptr) return Fate::kDeclined;
   if (result_bytes_ > result_bytes_max_) return Fate::kSkipped;
@@ -174,7 +174,7 @@ BatchResult::Status BatchRunner::Admit(const Parsed& next, const Client& client,
   return admission == Admission::kYes || !refusal.empty() ? Fate::kRan : Fate::kDeclined;
 }
 
-void BatchRunner::RunOne(const Parsed& next) {
+void CommandBatchRunner::RunOne(const Parsed& next) {
   Client& client = clients_[next.client];
   std::string_view refusal;
   client.fate = Admit(next, client, refusal);
@@ -210,7 +210,7 @@ void BatchRunner::RunOne(const Parsed& next) {
   host.deferred().AfterDirectCommand();
 }
 
-Gate BatchRunner::Execute(const Parsed& next, const Client& client) {
+Gate CommandBatchRunner::Execute(const Parsed& next, const Client& client) {
   request_.command = next.command;
   request_.args = next.parsed.args;
   request_.raw = next.item.raw;
@@ -236,7 +236,7 @@ Gate BatchRunner::Execute(const Parsed& next, const Client& client) {
 
 // Moves the result at `offset`. A write shares its gate with no later entry, whose failure would
 // report the write as not executed.
-void BatchRunner::Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset) {
+void CommandBatchRunner::Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset) {
   const auto last = std::ranges::find(held_.rbegin(), held_.rend(), &host, &Held::host);
   const bool joins = last != held_.rend() && (!last->wrote || gate.index <= last->gate.index);
   Held& held = joins ? *last : held_.emplace_back();
@@ -253,7 +253,7 @@ void BatchRunner::Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset
   results_.resize(offset);
 }
 
-void BatchRunner::SendWhenOpen(Held held) {
+void CommandBatchRunner::SendWhenOpen(Held held) {
   if (header_.sender.remote()) held.host->partition().gates().CountHeldReply(held.results.size());
   held.host->replies().AnswerWhenOpen(
       held.gate, {},

@@ -1,4 +1,4 @@
-#include "server/transaction/pipelines/batcher.h"
+#include "server/transaction/pipelines/command_batcher.h"
 
 #include <algorithm>
 #include <cassert>
@@ -61,7 +61,7 @@ std::span<RunPiece> KeepPrefix(CommandRun& run) {
 
 }  // namespace
 
-void Batcher::Add(const RunPtr& run) {
+void CommandBatcher::Add(const RunPtr& run) {
   assert(!run->writes() || !run->needs_one_instant());
   const auto leaves = [&](const RunPiece& piece) {
     return context_.env.batches.Locate(piece.partition, run->options.local).remote();
@@ -72,7 +72,7 @@ void Batcher::Add(const RunPtr& run) {
   Append(run, run->needs_one_instant() ? BatchWants::kRepliesAndAges : BatchWants::kReplies);
 }
 
-void Batcher::AddAsCalls(const RunPtr& run) {
+void CommandBatcher::AddAsCalls(const RunPtr& run) {
   assert(!run->needs_one_instant());
   run->batches = {.unanswered = run->pieces().size()};
   context_.sender.Post([this, run] {
@@ -92,7 +92,7 @@ void Batcher::AddAsCalls(const RunPtr& run) {
 }
 
 // The pieces that are still open were misrouted.
-void Batcher::OnCallsAnswered(const RunPtr& run) {
+void CommandBatcher::OnCallsAnswered(const RunPtr& run) {
   const auto is_open = [](const RunPiece& piece) { return piece.state == RunPiece::State::kOpen; };
   if (std::ranges::none_of(run->pieces(), is_open)) return run->EndRound(CommandRun::Way::kBatches);
   context_.sender.AwaitNextMap(run->map_version(), [run, is_open](bool changed) {
@@ -102,13 +102,13 @@ void Batcher::OnCallsAnswered(const RunPtr& run) {
 }
 
 // All pieces of a run for one partition share a batch, which keeps their order.
-void Batcher::Append(const RunPtr& run, BatchWants wants) {
+void CommandBatcher::Append(const RunPtr& run, BatchWants wants) {
   bool is_full = false;
   for (RunPiece& piece : run->pieces()) {
     if (run->batches.rechecks && piece.state != RunPiece::State::kRan) continue;
     // A cached route may name another node, although this one leads by now.
     const bool local = run->options.local || (run->writes() && run->options.needs_receipts);
-    Batch& batch = OpenBatchFor(piece.partition, local);
+    CommandBatch& batch = OpenBatchFor(piece.partition, local);
     if (batch.runs.empty() || batch.runs.back() != run) {
       batch.runs.push_back(run);
       PutBatchCaller(run->options.caller, wants, batch.commands);
@@ -125,15 +125,15 @@ void Batcher::Append(const RunPtr& run, BatchWants wants) {
   if (is_full) CloseBatches();
 }
 
-Batcher::Batch& Batcher::OpenBatchFor(uint32_t partition, bool local) {
+CommandBatcher::CommandBatch& CommandBatcher::OpenBatchFor(uint32_t partition, bool local) {
   const size_t key = 2 * size_t{partition} + (local ? 1 : 0);
   if (routes_.size() <= key) routes_.resize(key + 1);
   Route& route = routes_[key];
   if (std::exchange(route.generation, generation_) == generation_) return *route.batch;
 
   const ShardAddress to = context_.env.batches.Locate(partition, local);
-  const std::span<Batch*> open = std::span(unsent_).subspan(first_open_);
-  if (const auto found = std::ranges::find(open, to, &Batch::to); found != open.end())
+  const std::span<CommandBatch*> open = std::span(unsent_).subspan(first_open_);
+  if (const auto found = std::ranges::find(open, to, &CommandBatch::to); found != open.end())
     return *(route.batch = *found);
 
   if (unsent_.empty()) context_.sender.Post([this] { Send(); });
@@ -141,7 +141,7 @@ Batcher::Batch& Batcher::OpenBatchFor(uint32_t partition, bool local) {
     free_.push_back(&batches_.emplace_back());
     batches_.back().slot = static_cast<uint32_t>(batches_.size() - 1);
   }
-  Batch& batch = *unsent_.emplace_back(free_.back());
+  CommandBatch& batch = *unsent_.emplace_back(free_.back());
   free_.pop_back();
   batch.to = to;
   batch.serial = ++last_serial_;
@@ -150,14 +150,14 @@ Batcher::Batch& Batcher::OpenBatchFor(uint32_t partition, bool local) {
   return *(route.batch = &batch);
 }
 
-void Batcher::CloseBatches() {
+void CommandBatcher::CloseBatches() {
   first_open_ = unsent_.size();
   ++generation_;
 }
 
-void Batcher::Send() {
-  std::vector<Batch*> refused;
-  for (Batch* batch : unsent_) {
+void CommandBatcher::Send() {
+  std::vector<CommandBatch*> refused;
+  for (CommandBatch* batch : unsent_) {
     batch->in_flight = true;
     batch->sent_ms = context_.env.time.slow_ms();
     if (!context_.env.batches.Send(batch->to, BatchPart::kCommands, batch->commands))
@@ -166,14 +166,14 @@ void Batcher::Send() {
   }
   unsent_.clear();
   CloseBatches();
-  for (Batch* batch : refused) Fail(*batch, Result::kDeclined, kEveryPiece);
+  for (CommandBatch* batch : refused) Fail(*batch, Result::kDeclined, kEveryPiece);
 }
 
-void Batcher::OnResults(std::string_view bytes) {
+void CommandBatcher::OnResults(std::string_view bytes) {
   base::Reader in(bytes);
-  const BatchHeader header = TakeBatchHeader(in);
+  const CommandBatchHeader header = TakeBatchHeader(in);
   if (header.slot >= batches_.size()) return;
-  Batch& batch = batches_[header.slot];
+  CommandBatch& batch = batches_[header.slot];
   while (batch.in_flight && batch.serial == header.serial) {
     const std::optional<BatchResult> result = TakeBatchResult(in);
     if (!result) return;
@@ -182,9 +182,9 @@ void Batcher::OnResults(std::string_view bytes) {
 }
 
 // Frees the batch after its last result.
-void Batcher::Take(Batch& batch, const BatchResult& result) {
+void CommandBatcher::Take(CommandBatch& batch, const BatchResult& result) {
   if (result.index >= batch.entries.size()) return;
-  Batch::Entry& entry = batch.entries[result.index];
+  CommandBatch::Entry& entry = batch.entries[result.index];
   if (entry.piece == nullptr) return;
   const RunPtr& run = batch.runs[entry.run];
   const bool has_reply = result.status == Result::kRan ? !run->batches.rechecks
@@ -196,32 +196,32 @@ void Batcher::Take(Batch& batch, const BatchResult& result) {
   batch.in_flight = false;
   batch.runs.clear();
   batch.entries.clear();
-  if (batch.entries.capacity() * sizeof(Batch::Entry) > kKeptBatchBytesMax)
+  if (batch.entries.capacity() * sizeof(CommandBatch::Entry) > kKeptBatchBytesMax)
     batch.entries.shrink_to_fit();
   free_.push_back(&batch);
 }
 
-void Batcher::Fail(Batch& batch, Result status,
-                   base::FunctionRef<bool(const CommandRun&, const RunPiece&)> fails) {
+void CommandBatcher::Fail(CommandBatch& batch, Result status,
+                          base::FunctionRef<bool(const CommandRun&, const RunPiece&)> fails) {
   const Outcome unknown = Outcome::Of(Outcome::Status::kUnknown);
   for (uint32_t index = 0; batch.in_flight && index < batch.entries.size(); ++index) {
-    const Batch::Entry entry = batch.entries[index];
+    const CommandBatch::Entry entry = batch.entries[index];
     if (entry.piece != nullptr && fails(*batch.runs[entry.run], *entry.piece))
       Take(batch, {.index = index, .status = status, .reply = unknown.reply});
   }
 }
 
 // These two index batches_, because a run may open further batches meanwhile.
-void Batcher::Abandon(raft::NodeId node) {
+void CommandBatcher::Abandon(raft::NodeId node) {
   for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
     if (batches_[slot].to.node == node) Fail(batches_[slot], Result::kUnknown, kEveryPiece);
   }
 }
 
-void Batcher::Tick() {
+void CommandBatcher::Tick() {
   if (idle()) return;
   for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
-    Batch& batch = batches_[slot];
+    CommandBatch& batch = batches_[slot];
     const uint64_t waited_ms = context_.env.time.slow_ms() - batch.sent_ms;
     if (!batch.in_flight || !batch.to.remote() || waited_ms < kFollowLeaderAfterMs) continue;
     Fail(batch, Result::kUnknown, [&](const CommandRun& run, const RunPiece& piece) {
@@ -231,12 +231,13 @@ void Batcher::Tick() {
   }
 }
 
-bool Batcher::Awaits(raft::NodeId node) const {
-  return std::ranges::any_of(
-      batches_, [node](const Batch& batch) { return batch.in_flight && batch.to.node == node; });
+bool CommandBatcher::Awaits(raft::NodeId node) const {
+  return std::ranges::any_of(batches_, [node](const CommandBatch& batch) {
+    return batch.in_flight && batch.to.node == node;
+  });
 }
 
-void Batcher::OnAllAnswered(const RunPtr& run) {
+void CommandBatcher::OnAllAnswered(const RunPtr& run) {
   if (run->needs_one_instant()) {
     const uint64_t elapsed_ms = context_.env.time.monotonic_ms - run->batches.began_ms;
     const auto predates = [elapsed_ms](const RunPiece& piece) {

@@ -17,9 +17,9 @@
 
 namespace server {
 
-class Batcher {
+class CommandBatcher {
  public:
-  explicit Batcher(TransactionContext& context)
+  explicit CommandBatcher(TransactionContext& context)
       : context_(context), last_serial_(context.last_id.coordinator) {}
 
   // The run's round must have begun. Only a run that reads may need one instant, and only in Add.
@@ -35,7 +35,7 @@ class Batcher {
   bool idle() const { return free_.size() == batches_.size(); }
 
  private:
-  struct Batch {
+  struct CommandBatch {
     struct Entry {
       CommandRun::Piece* piece;  // Null once it is answered.
       uint32_t run;              // Index in `runs`.
@@ -54,23 +54,23 @@ class Batcher {
   // Remembers the open batch of a partition, while `generation` is current.
   struct Route {
     uint64_t generation = 0;
-    Batch* batch = nullptr;
+    CommandBatch* batch = nullptr;
   };
 
   void Append(const RunPtr& run, BatchWants wants);
-  Batch& OpenBatchFor(uint32_t partition, bool local);
+  CommandBatch& OpenBatchFor(uint32_t partition, bool local);
   void CloseBatches();
   void Send();
-  void Take(Batch& batch, const BatchResult& result);
-  void Fail(Batch& batch, BatchResult::Status status,
+  void Take(CommandBatch& batch, const BatchResult& result);
+  void Fail(CommandBatch& batch, BatchResult::Status status,
             base::FunctionRef<bool(const CommandRun&, const CommandRun::Piece&)> fails);
   void OnAllAnswered(const RunPtr& run);
   void OnCallsAnswered(const RunPtr& run);
 
   TransactionContext& context_;
-  std::deque<Batch> batches_;  // They are reused.
-  std::vector<Batch*> free_;
-  std::vector<Batch*> unsent_;
+  std::deque<CommandBatch> batches_;  // They are reused.
+  std::vector<CommandBatch*> free_;
+  std::vector<CommandBatch*> unsent_;
   size_t first_open_ = 0;      // The earlier ones of unsent_ take no more commands.
   std::vector<Route> routes_;  // By 2 * partition + local.
   uint64_t generation_ = 1;
