@@ -18,11 +18,11 @@ endfunction()
 
 # Fakes that unit tests and the simulator share.
 loom_library(loom_simulated SOURCES simulation/simulated_*.cc LINK loom_storage)
-loom_library(loom_test_tls UNOPTIMISED SOURCES tls/*.cc LINK PkgConfig::OPENSSL)
+loom_library(loom_test_tls UNOPTIMISED SOURCES harness/tls/*.cc LINK PkgConfig::OPENSSL)
 
 # The linearizability checker, and as a program for histories in files.
-loom_library(loom_linearizability SOURCES linearizability/*.cc EXCLUDE "/main.cc$" LINK PkgConfig::XXHASH)
-loom_program(check-history SOURCES linearizability/main.cc LINK loom_linearizability)
+loom_library(loom_linearizability SOURCES simulation/linearizability/*.cc EXCLUDE "/main.cc$" LINK PkgConfig::XXHASH)
+loom_program(check-history SOURCES simulation/linearizability/main.cc LINK loom_linearizability)
 
 # Client sessions without I/O, and the driver of their fuzzer.
 loom_library(loom_session_simulation SOURCES simulation/session/*.cc LINK loom_client)
@@ -47,11 +47,12 @@ target_compile_definitions(
 loom_unit_test(config LINK loom_config)
 loom_unit_test(acl LINK loom_acl)
 loom_unit_test(sampling LINK loom_sampling)
-loom_unit_test(partition SOURCES simulation/partition_*.cc PRECOMPILE server/partition/execution/partition.h
-               LINK loom_simulated loom_host loom_forwarding)
+loom_unit_test(partition SOURCES simulation/partition_*.cc unit/commands/commands_harness.cc
+               PRECOMPILE server/partition/execution/partition.h LINK loom_simulated loom_host loom_forwarding)
+loom_unit_test(commands PRECOMPILE server/call/call.h LINK loom_host loom_commands)
 loom_unit_test(families LINK loom_host)
-foreach(program families_test partition_test)
-  target_compile_definitions(${program} PRIVATE LOOM_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/families/samples")
+foreach(program commands_test families_test)
+  target_compile_definitions(${program} PRIVATE LOOM_SAMPLES="${CMAKE_CURRENT_SOURCE_DIR}/compatibility/families/samples")
 endforeach()
 loom_unit_test(transaction LINK loom_simulated loom_transaction loom_host loom_forwarding loom_redis)
 loom_unit_test(cluster LINK loom_cluster)
@@ -65,9 +66,9 @@ loom_unit_test(shard LINK loom_shard)
 loom_unit_test(node LINK loom_node)
 
 # Larger than a unit test can be. docs/reference/performance.md has the command for 200 nodes.
-loom_library(loom_large_world SOURCES scale/*.cc LINK loom_peer)
+loom_library(loom_large_world SOURCES simulation/scale/*.cc EXCLUDE "/main.cc$" LINK loom_peer)
 # It measures time, and the linker would give the server's code any unoptimised copies of templates.
-loom_program(large_cluster SOURCES unit/cluster/world.cc unit/cluster/world_slots.cc large_cluster.cc
+loom_program(large_cluster SOURCES unit/cluster/world.cc unit/cluster/world_slots.cc simulation/scale/main.cc
              LINK loom_large_world loom_test_main)
 
 loom_unit_test(crash LINK loom_crash_checker loom_crash_network)
@@ -78,8 +79,8 @@ loom_unit_test(inspector LINK loom_inspector)
 if(LOOM_SANITIZE)  # Their processes take no preloaded clock.
   set(needs_clock EXCLUDE "/cluster_suspend_test.cc$")
 endif()
-loom_test_program(integration_test SOURCES integration/*.cc ${needs_clock}
-                  PRECOMPILE tests/integration/server_process.h
+loom_test_program(integration_test SOURCES system/integration/*.cc ${needs_clock}
+                  PRECOMPILE tests/system/integration/server_process.h
                   LINK loom_discovery loom_storage loom_test_tls PkgConfig::HIREDIS)
 # The same objects as the server. The linker prefers these failpoints to those in a library.
 loom_program(loomcache_failpoints SOURCES ../storage/disk/failpoints_on.cc LINK loom_main)
@@ -89,7 +90,7 @@ target_compile_definitions(integration_test PRIVATE LOOMCACHE_BINARY="$<TARGET_F
 add_dependencies(integration_test loomcache loomcache_failpoints crash_clock)
 
 # A benchmark, not a test: built with the rest, run by hand.
-loom_program(bench_keyspace SOURCES bench_keyspace.cc LINK loom_storage)
+loom_program(bench_keyspace SOURCES bench/bench_keyspace.cc LINK loom_storage)
 if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(bench_keyspace PRIVATE PkgConfig::JEMALLOC)
 endif()

@@ -5,7 +5,7 @@
 #include <cstdio>
 #include <string_view>
 
-#include "tests/skip.h"
+#include "tests/harness/skip.h"
 
 namespace {
 

@@ -1,4 +1,5 @@
-// The clients that write and read chains (tests/linearizability/chain_checker.h) through any node.
+// The clients that write and read chains (tests/simulation/linearizability/chain_checker.h) through
+// any node.
 //
 // Besides writers and observers that run freely, one pair stages the race that a read of several
 // keys must survive: its keys have long been unchanged, one of its messages is held up, and a write
@@ -9,9 +10,9 @@
 #include <functional>
 #include <memory>
 
-#include "tests/linearizability/chain_workload.h"
 #include "tests/simulation/cluster/connector.h"
 #include "tests/simulation/cluster/network.h"
+#include "tests/simulation/linearizability/chain_workload.h"
 
 namespace sim {
 

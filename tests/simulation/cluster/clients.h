@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
-#include "tests/linearizability/history.h"
 #include "tests/simulation/cluster/client_link.h"
 #include "tests/simulation/cluster/workload.h"
+#include "tests/simulation/linearizability/history.h"
 
 namespace sim {
 

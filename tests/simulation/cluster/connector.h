@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/linearizability/exchange.h"
 #include "tests/simulation/cluster/clients.h"
+#include "tests/simulation/linearizability/exchange.h"
 
 namespace sim {
 

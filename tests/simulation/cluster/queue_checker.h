@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "tests/linearizability/history.h"
 #include "tests/simulation/cluster/event_queue.h"
+#include "tests/simulation/linearizability/history.h"
 
 namespace sim {
 

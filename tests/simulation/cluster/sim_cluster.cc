@@ -4,8 +4,8 @@
 #include <set>
 #include <utility>
 
-#include "tests/linearizability/checker.h"
-#include "tests/linearizability/transaction_checker.h"
+#include "tests/simulation/linearizability/checker.h"
+#include "tests/simulation/linearizability/transaction_checker.h"
 
 namespace sim {
 namespace {

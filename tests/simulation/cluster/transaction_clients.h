@@ -6,9 +6,9 @@
 #include <memory>
 #include <vector>
 
-#include "tests/linearizability/transaction_workload.h"
 #include "tests/simulation/cluster/cache_counts.h"
 #include "tests/simulation/cluster/connector.h"
+#include "tests/simulation/linearizability/transaction_workload.h"
 
 namespace sim {
 

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/commands/commands_harness.h"
 
 namespace server {
 namespace {

@@ -1,4 +1,4 @@
-#include "tests/drivers/crash/checker.h"
+#include "tests/harness/crash/checker.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tests/drivers/crash/network/link.h"
+#include "tests/harness/crash/network/link.h"
 
 #include <doctest/doctest.h>
 

@@ -11,7 +11,8 @@ using discovery::kSlots;
 using discovery::PartitionMap;
 using discovery::SlotOf;
 
-// Whole ranges of random keys are compared with redis-server in tests/integration/slots_test.cc.
+// Whole ranges of random keys are compared with redis-server in
+// tests/system/integration/slots_test.cc.
 TEST_CASE("slots: the checksum is CRC-16/XMODEM at every length around the stride") {
   static_assert(Crc16::Of("123456789") == 0x31C3);  // The check value of the catalogue of CRCs.
   static_assert(Crc16::Of("") == 0);

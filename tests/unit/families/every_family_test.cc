@@ -1,4 +1,5 @@
-// What the keyspace needs of every family. The commands come from tests/families/samples.
+// What the keyspace needs of every family. The commands come from
+// tests/compatibility/families/samples.
 #include <algorithm>
 #include <fstream>
 #include <set>
@@ -10,7 +11,7 @@
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/types/family_value.h"
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/commands/commands_harness.h"
 
 namespace server::every_family {
 namespace {

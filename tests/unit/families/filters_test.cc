@@ -9,7 +9,7 @@
 #include "server/families/sketches/count_min/count_min_sketch.h"
 #include "server/families/sketches/cuckoo/cuckoo_filter.h"
 #include "storage/rdb/module_data.h"
-#include "tests/families/redis_filters.h"
+#include "tests/compatibility/families/redis_filters.h"
 #include "tests/unit/families/sketch_harness.h"
 
 namespace server::filters {

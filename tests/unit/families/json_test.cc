@@ -7,7 +7,7 @@
 #include "server/families/json/cbor.h"
 #include "server/families/json/document.h"
 #include "server/families/json/text.h"
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/commands/commands_harness.h"
 
 namespace server::json {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "storage/rdb/payload.h"
 #include "storage/types/family_value.h"
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/commands/commands_harness.h"
 
 namespace server::sketch_tests {
 

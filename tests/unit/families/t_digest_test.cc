@@ -5,7 +5,7 @@
 
 #include "base/random.h"
 #include "server/families/sketches/t_digest/distribution.h"
-#include "tests/families/redis_sketches.h"
+#include "tests/compatibility/families/redis_sketches.h"
 #include "tests/unit/families/sketch_harness.h"
 
 namespace server::t_digest {

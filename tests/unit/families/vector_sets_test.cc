@@ -9,7 +9,7 @@
 
 #include "server/families/vectors/sets/filter.h"
 #include "server/families/vectors/sets/vector_set.h"
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/commands/commands_harness.h"
 
 namespace server::vector_sets {
 namespace {

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "server/platform/io/socket.h"
-#include "tests/skip.h"
+#include "tests/harness/skip.h"
 
 namespace server {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "server/platform/io/tls_context.h"
-#include "tests/tls/files.h"
+#include "tests/harness/tls/files.h"
 
 namespace {
 

@@ -10,8 +10,8 @@
 
 #include "server/platform/io/socket.h"
 #include "server/platform/io/tls_context.h"
+#include "tests/harness/tls/files.h"
 #include "tests/simulation/random.h"
-#include "tests/tls/files.h"
 
 namespace {
 

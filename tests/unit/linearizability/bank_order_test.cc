@@ -1,5 +1,5 @@
 // The search over sums finds an order where there is one, and none where there is none.
-#include "tests/linearizability/bank_order.h"
+#include "tests/simulation/linearizability/bank_order.h"
 
 #include <doctest/doctest.h>
 

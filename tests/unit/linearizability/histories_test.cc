@@ -3,8 +3,8 @@
 
 #include <sstream>
 
-#include "tests/linearizability/checker.h"
-#include "tests/linearizability/history_text.h"
+#include "tests/simulation/linearizability/checker.h"
+#include "tests/simulation/linearizability/history_text.h"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "tests/linearizability/history_text.h"
+#include "tests/simulation/linearizability/history_text.h"
 
 #include <doctest/doctest.h>
 

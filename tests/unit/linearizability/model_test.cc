@@ -1,4 +1,4 @@
-#include "tests/linearizability/model.h"
+#include "tests/simulation/linearizability/model.h"
 
 #include <doctest/doctest.h>
 

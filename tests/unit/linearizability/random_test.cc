@@ -6,9 +6,9 @@
 
 #include <algorithm>
 
-#include "tests/linearizability/checker.h"
-#include "tests/linearizability/history_text.h"
-#include "tests/linearizability/model.h"
+#include "tests/simulation/linearizability/checker.h"
+#include "tests/simulation/linearizability/history_text.h"
+#include "tests/simulation/linearizability/model.h"
 
 namespace {
 

@@ -1,10 +1,10 @@
-#include "tests/linearizability/transaction_checker.h"
+#include "tests/simulation/linearizability/transaction_checker.h"
 
 #include <doctest/doctest.h>
 
 #include <map>
 
-#include "tests/linearizability/exchange.h"
+#include "tests/simulation/linearizability/exchange.h"
 #include "tests/simulation/random.h"
 
 namespace linearizability {

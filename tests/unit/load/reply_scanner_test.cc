@@ -1,4 +1,4 @@
-#include "tests/drivers/load/reply_scanner.h"
+#include "tests/bench/load/reply_scanner.h"
 
 #include <doctest/doctest.h>
 

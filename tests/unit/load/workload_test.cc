@@ -1,4 +1,4 @@
-#include "tests/drivers/load/workload.h"
+#include "tests/bench/load/workload.h"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/simulation/memory_store.h"
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/commands/commands_harness.h"
 #include "tests/unit/partition/host_fixture.h"
 
 // With appendonly no, a deposed leader can undo uncommitted writes only from the entries in memory.

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "tests/simulation/partition_cluster.h"
-#include "tests/unit/partition/commands_harness.h"
+#include "tests/unit/commands/commands_harness.h"
 
 namespace {
 

@@ -8,7 +8,7 @@
 #include "server/partition/host/slot_moves/slot_receiver.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/value_codec.h"
-#include "tests/unit/partition/command_generator.h"
+#include "tests/unit/commands/command_generator.h"
 #include "tests/unit/partition/host_fixture.h"
 
 namespace server {

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "tests/linearizability/chain_checker.h"
 #include "tests/simulation/cluster/queue_checker.h"
+#include "tests/simulation/linearizability/chain_checker.h"
 
 namespace {
 

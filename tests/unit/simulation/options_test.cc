@@ -1,4 +1,4 @@
-#include "tests/drivers/simulator/options.h"
+#include "tests/simulation/simulator/options.h"
 
 #include <doctest/doctest.h>
 

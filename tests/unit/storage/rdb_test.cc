@@ -1,4 +1,5 @@
-// Tests values in Redis's RDB format. tests/differential/payloads.py checks them against Redis.
+// Tests values in Redis's RDB format. tests/compatibility/differential/payloads.py checks them
+// against Redis.
 #include <doctest/doctest.h>
 
 #include <algorithm>

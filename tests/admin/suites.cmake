@@ -1,2 +1,0 @@
-# loomcache-admin, against real servers.
-loom_test(admin.commands 600 ${python} tests/admin/test_commands.py ${server} $<TARGET_FILE:loomcache_admin>)

@@ -1,4 +1,0 @@
-# Backups and their restore.
-foreach(area one_server cluster indexes remote)
-  loom_test(backup.${area} 600 ${python} tests/backup/test_${area}.py ${server} $<TARGET_FILE:loomcache_admin>)
-endforeach()

@@ -1,0 +1,70 @@
+"""Measures a search index: memory, CPU time of writes and queries, recall, and the delay of other clients.
+
+    python3 tests/bench/measure_search.py --count 10000 build/release/loomcache
+"""
+
+import argparse
+import pathlib
+import random
+import tempfile
+import time
+from itertools import islice
+from typing import Any
+
+from measure_vectors import DIMENSIONS, QUERIES, SEED, fixture, free_ports, get_p99, make_vectors, run, server, show
+
+
+def await_index(node: fixture.Node) -> None:
+    """The server is idle once every vector is in the graph."""
+    while True:
+        before = node.cpu_seconds()
+        time.sleep(1)
+        if node.cpu_seconds() - before < 0.03:
+            return
+
+
+def knn(query: bytes, prefilter: str, options: str) -> list[Any]:
+    return ["FT.SEARCH", "i", f"({prefilter})=>[KNN 10 @v $v {options}]", "NOCONTENT", "PARAMS", 2, "v", query]
+
+
+def report_queries(node: fixture.Node, queries: list[bytes]) -> None:
+    for prefilter in "*", "@t:{t7}":
+        exact = [knn(query, prefilter, "HYBRID_POLICY ADHOC_BF") for query in queries]
+        truths, cpu = run([node], exact)
+        show(f"KNN of {prefilter}, exact: CPU, p99 of GET", [*cpu, get_p99(node, exact)])
+        for effort in 50, 100:
+            searches = [knn(query, prefilter, f"EF_RUNTIME {effort}") for query in queries]
+            replies, cpu = run([node], searches * 5)
+            hits = sum(len({*truth[1:]} & {*reply[1:]}) for truth, reply in zip(truths[node], replies[node]))
+            show(f"  EF_RUNTIME {effort}: CPU, p99 of GET, recall",
+                 [*cpu, get_p99(node, searches * 10), f"{hits / len(queries) / 10:.1%}"])
+    for text in "@t:{t7}", "@n:[100 199]", "w500", "w5*", "*":
+        show(f"{text}: CPU", run([node], [["FT.SEARCH", "i", text, "NOCONTENT"]] * 200)[1])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--count", type=int, default=10_000)
+    parser.add_argument("program")
+    options = parser.parse_args()
+    vectors = make_vectors()
+    queries = list(islice(vectors, QUERIES // 5))
+    generator = random.Random(SEED)
+    with server.Fleet([], tempfile.mkdtemp(prefix="loomcache-search-")) as fleet:
+        node = fixture.Node(str(pathlib.Path(options.program).absolute()), free_ports(1), fleet.directory, 'save ""')
+        fleet.servers.append(node)
+        node.start().wait_ready()
+        run([node], (["HSET", i, "v", next(vectors), "t", f"t{i % 100}", "n", i, "x",
+                      " ".join(f"w{generator.randrange(10_000)}" for _ in range(20))] for i in range(options.count)))
+        used, cpu = int(node.info()["used_memory"]), node.cpu_seconds()
+        node.call(*f"FT.CREATE i SCHEMA t TAG n NUMERIC x TEXT v VECTOR HNSW 6 TYPE FLOAT32 DIM {DIMENSIONS} "
+                  "DISTANCE_METRIC COSINE".split())
+        await_index(node)
+        show(f"Indexing one of {options.count} keys: CPU, bytes",
+             [f"{(node.cpu_seconds() - cpu) * 1e6 / options.count:.0f} us",
+              (int(node.info()["used_memory"]) - used) // options.count])
+        report_queries(node, queries)
+
+
+if __name__ == "__main__":
+    main()

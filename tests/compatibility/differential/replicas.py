@@ -1,0 +1,204 @@
+#!/usr/bin/env python3
+"""Sends random calls to a cluster of three nodes, and checks that all replicas end up equal.
+
+    tests/compatibility/differential/replicas.py --binary build/release/loomcache --seconds 60 [--seed 1]
+
+It uses the calls of tests/drivers/diff-test: valid and invalid, alone and in transactions, also on keys that expire
+soon. The nodes use different encodings for collections, to expose any dependence on one. Between rounds, nodes are
+killed and recover from their logs, from checkpoints, or after many writes from a peer's snapshot. After each round,
+CLUSTER VERIFY on every node compares the replicas.
+
+With --first, the first node runs another binary, such as an earlier release. Both versions must interpret each other's
+log entries in the same way.
+
+The seed is printed; it replays the calls, though not their timing. Exits with 1 if replicas differ.
+"""
+
+import argparse
+import random
+import sys
+import tempfile
+import time
+
+from calls import Calls
+from cluster import NODES, Cluster
+from contents import READ, canonical, reading
+from replies import is_error
+from syntax import read_commands
+from wire import Connection, Lost, parse_all
+from words import ANY_KEY, Key
+
+TAGS = 12
+BATCH = 40
+REFUSED = (b"MOVED", b"CLUSTERDOWN", b"TRYAGAIN", b"EXECABORT")
+SHORT_LIVED = """
+set <k> <v> px <soon>
+pexpire <k> <soon>
+getex <k> px <soon>
+hset <k> <m> <v>
+pexpire <k> <soon> gt
+sadd <k> <m> <m> <m> <m>
+spop <k> 2
+""".strip().splitlines()
+
+
+class Sender:
+    """Sends each call to the leader of its keys. After a lost connection, the call's outcome is unknown."""
+
+    def __init__(self, cluster):
+        self.cluster, self.clients, self.leader_of = cluster, {}, {}
+
+    def send(self, tag, calls):
+        """Sends the calls in one pipeline and returns how many were executed. Refused calls are not retried."""
+        port = self.leader_of.get(tag, self.cluster.base)
+        try:
+            if port not in self.clients:
+                self.clients[port] = Connection(port)
+            client = self.clients[port]
+            replies = parse_all(client.exchange(calls))
+        except (OSError, Lost):
+            self.clients.pop(port, None)
+            self.leader_of[tag] = self.cluster.base + random.randrange(NODES)
+            return 0
+        for reply in replies:
+            if is_error(reply) and reply[1].startswith(b"MOVED"):
+                self.leader_of[tag] = int(reply[1].rsplit(b":", 1)[1])
+        return sum(not is_error(reply) or not reply[1].startswith(REFUSED) for reply in replies)
+
+
+class Batches:
+    """Calls whose keys all carry one tag, so that they lie in one partition."""
+
+    def __init__(self, seed, commands):
+        self.calls = Calls(seed, commands)
+        self.calls.builders += SHORT_LIVED
+        self.random = self.calls.random
+
+    def one(self, tag):
+        words = self.calls.one()
+        while self.calls.may_wait(words):
+            words = self.calls.one()
+        if self.random.random() < 0.1 and "eval" in self.calls.commands:
+            words = self.calls.from_lua(words)
+        return [f"{{t{tag}}}{word}" if isinstance(word, Key) else word for word in words]
+
+    def batch(self, tag):
+        calls = []
+        while len(calls) < BATCH:
+            chance = self.random.random()
+            if chance < 0.05:
+                calls += [["MULTI"], *(self.one(tag) for _ in range(self.random.randrange(6))), ["EXEC"]]
+            elif chance < 0.002 + 0.05:
+                calls.append(["FLUSHALL"])
+            else:
+                calls.append(self.one(tag))
+        return calls
+
+
+def verify(cluster):
+    """Returns the number of partitions compared, and the lines of CLUSTER VERIFY that report a problem."""
+    wrong, compared = [], 0
+    for i in range(NODES):
+        for _ in range(40):
+            lines = [line.decode() for _, line in cluster.client(i).ask("CLUSTER", "VERIFY")[1]]
+            if not any("error=" in line or "silent=" in line and "silent=0" not in line for line in lines):
+                break
+            time.sleep(0.5)  # A leader was handing over, or a node was still recovering.
+        compared += sum(line.startswith("partition=") for line in lines)
+        wrong += [line for line in lines if "differing=" in line and "differing=0" not in line
+                  or "error=" in line or "silent=" in line and "silent=0" not in line]
+    return compared, wrong
+
+
+def show_differences(cluster):
+    dumps = []
+    for i in range(NODES):
+        contents = {}
+        client = cluster.client(i)
+        client.ask("READONLY")
+        for key in (f"{{t{tag}}}{name}" for tag in range(TAGS) for name in (*ANY_KEY, "flat")):
+            _, kind = client.ask("TYPE", key)
+            if kind in READ:
+                value = canonical(kind, client.ask(*reading(kind, key)))
+                contents[key] = (kind, value, client.ask("PEXPIRETIME", key))
+        dumps.append(contents)
+    for key in sorted(set().union(*dumps)):
+        values = [contents.get(key) for contents in dumps]
+        if any(value != values[0] for value in values):
+            print(key, *values, sep="\n    ")
+
+
+def disturb(cluster, sender, calls):
+    """Kills a node, writes while it is down, and restarts it, so that it has to catch up."""
+    kind = calls.random.choice(["nothing", "log", "log", "checkpoint", "snapshot", "all"])
+    victims = range(NODES) if kind == "all" else [calls.random.randrange(NODES)]
+    if kind == "nothing":
+        return kind
+    if kind == "checkpoint":
+        for i in range(NODES):
+            cluster.client(i).ask("BGSAVE")
+    for i in victims:
+        cluster.kill(i)
+    if kind != "all":
+        for _ in range(20):
+            tag = calls.random.randrange(TAGS)
+            sender.send(tag, calls.batch(tag))
+    if kind == "snapshot":
+        # More than the tail of the log that is kept for slow followers.
+        for n in range(24):
+            for tag in range(TAGS):
+                sender.send(tag, [["SET", f"{{t{tag}}}big{n % 4}", "x" * (512 << 10)]] * 2)
+        for i in set(range(NODES)) - set(victims):
+            cluster.client(i).ask("BGSAVE")
+        time.sleep(1)
+    for i in victims:
+        cluster.start(i)
+    return kind
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
+    parser.add_argument("--binary", required=True)
+    parser.add_argument("--first", help="another program for the first node")
+    parser.add_argument("--seconds", type=float, default=20)
+    parser.add_argument("--rounds", type=int, help="instead of a time")
+    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    options = parser.parse_args()
+    print(f"seed {options.seed}", flush=True)
+    sent = done = rounds = compared = 0
+    kinds = {}
+    with tempfile.TemporaryDirectory(prefix="loomcache-replicas-") as folder:
+        cluster = Cluster(options.binary, folder, options.first)
+        try:
+            cluster.wait_ready()
+            sender = Sender(cluster)
+            calls = Batches(options.seed, read_commands(Connection(cluster.base, 3)))
+            deadline = time.monotonic() + options.seconds
+            while (rounds < options.rounds if options.rounds else time.monotonic() < deadline):
+                for _ in range(100):
+                    tag = calls.random.randrange(TAGS)
+                    batch = calls.batch(tag)
+                    sent += len(batch)
+                    done += sender.send(tag, batch)
+                kind = disturb(cluster, sender, calls)
+                kinds[kind] = kinds.get(kind, 0) + 1
+                cluster.wait_ready()
+                rounds += 1
+                more, wrong = verify(cluster)
+                compared += more
+                if wrong:
+                    print(f"after round {rounds} ({kind}):", *wrong, sep="\n")
+                    show_differences(cluster)
+                    return 1
+            snapshots = sum(cluster.output(i).count("receives a snapshot") for i in range(NODES))
+        finally:
+            if options.first and 0 not in cluster.killed:
+                cluster.kill(0)  # The shutdown of an earlier release is not under test.
+            cluster.stop()
+    print(f"rounds {rounds} {kinds}, calls {sent}, done {done}, snapshots {snapshots},"
+          f" partitions compared {compared}, differing 0")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

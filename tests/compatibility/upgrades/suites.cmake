@@ -1,0 +1,19 @@
+# Upgrades from earlier releases.
+
+# The data that releases wrote, and the names that they offered, are kept beside the repository.
+foreach(check IN ITEMS check surface)
+  loom_test(upgrade.released_${check} 600 tests/compatibility/upgrades/released ${check}.py ${server})
+endforeach()
+
+# These are skipped without RELEASED_SERVER: see tests/drivers/build-released.
+loom_test(upgrade.mixed 600 ${python} tests/system/replicated/test_upgrade.py ${server})
+
+# The leader dies while each version has the majority.
+set(upgrade tests/drivers/crash-test --preset ${preset} --built --upgrade --rounds 5 --in-order --faults upgrade-node,kill-leader)
+loom_test(upgrade.cluster 300 ${upgrade})
+loom_test(upgrade.standalone 300 ${upgrade} --standalone)
+loom_test(upgrade.transactions 300 ${upgrade} --transactions)
+
+loom_test(nightly.upgrade_from_0_1_0 7200 sh -c "old=$(tests/drivers/build-released d67bffc) && RELEASED_SERVER=$old \
+          ctest --test-dir ${CMAKE_CURRENT_BINARY_DIR} --output-on-failure -R '^(upgrade|replicated.(eviction|growing|settings))'")
+loom_test(nightly.upgrade_to_transactions 3600 ${python} tests/system/replicated/test_spanning_upgrade.py ${server})

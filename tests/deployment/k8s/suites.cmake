@@ -1,0 +1,12 @@
+# The manifests, the chart and the alerts.
+
+foreach(area alerts chart compose manifests)
+  loom_test(k8s.${area} 300 ${python} tests/deployment/k8s/test_${area}.py)
+endforeach()
+foreach(area backup server)
+  loom_test(k8s.${area} 300 ${python} tests/deployment/k8s/test_${area}.py ${server})
+endforeach()
+foreach(area chart_running scale)
+  loom_test(k8s.${area} 600 ${python} tests/deployment/k8s/test_${area}.py ${server} $<TARGET_FILE:loomcache_admin>)
+endforeach()
+loom_test(nightly.kubernetes 10800 tests/drivers/kubernetes)

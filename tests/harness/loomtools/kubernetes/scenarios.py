@@ -1,0 +1,212 @@
+"""The manual's procedures for Helm and Kustomize, and the mistakes that it says how to undo."""
+
+import contextlib
+import json
+import re
+from collections.abc import Callable
+from functools import partial
+
+from ..resp import Connection
+from .clients import Client
+from .cluster import await_that
+from .site import Allow, Site
+
+
+def outage(profile: str) -> Allow:
+    """A cache has no log, so it loses the keys whose copies all stop."""
+    return Allow.ERRORS | Allow.MISSES if profile == "cache" else Allow.ERRORS
+
+
+def deletion_in(advice: str) -> str:
+    """The command that Helm prints for deleting claims."""
+    (command,) = re.findall(r"^ *((?:kubectl .*&&\s+)*kubectl .* delete pvc .*)", advice, re.MULTILINE)
+    return command
+
+
+def flush(site: Site) -> None:
+    with contextlib.closing(Client(site.service())) as client:
+        client.call("FLUSHALL")
+        assert client.call("DBSIZE") == 0
+
+
+def lifecycle(profile: str, site: Site) -> None:
+    site.install(f"profile={profile}")
+    site.fill(1)
+    for pods in (3, 5):
+        with site.step(f"grow to {pods}", pods):
+            site.upgrade(f"replicas={pods}")
+    with site.step("shrink to 3", 3, Allow.RECONNECTS):
+        notes = site.upgrade("replicas=3")
+    with site.step("delete the claims as advised, and grow to 4", 4):
+        site.upgrade("replicas=4", succeeds=False)
+        site.shell(deletion_in(notes))
+        site.upgrade("replicas=4")
+    with site.step("lose the volume of pod 0", 4, Allow.RECONNECTS):
+        site.kubectl("delete pvc/data-loomcache-0 pod/loomcache-0")
+    site.helm("test", "--logs")
+
+
+def upgrade(profile: str, site: Site) -> None:
+    site.install(f"profile={profile}", "replicas=3", "cluster.bootstrapExpect=3", source=site.released)
+    site.fill(3)
+    with site.step("upgrade from the last release", 3, Allow.RECONNECTS):
+        site.upgrade("replicas=3")
+    with site.step("roll back to it", 3, Allow.RECONNECTS):
+        with site.service().connect(site.host) as connection:
+            if connection.call("CONFIG", "GET", "cluster-require-proof"):
+                connection.call("CONFIG", "SET", "cluster-require-proof", "no")
+        site.helm("rollback")
+
+
+def rollback(profile: str, site: Site) -> None:
+    site.install(f"profile={profile}")
+    site.fill(1)
+    with site.step("grow to 5", 5):
+        site.upgrade("replicas=5")
+    with site.step("roll back to 1, and undo that", 5, outage(profile)):
+        site.helm("rollback")
+        site.await_pods(1)
+        site.upgrade("replicas=5")
+
+
+def advice(site: Site) -> None:
+    site.install("replicas=3")
+    site.fill(3)
+    with site.step("shrink without hooks, follow all advice, and undo that", 3, Allow.ERRORS):
+        site.shell(deletion_in(site.upgrade("replicas=1", "--no-hooks")), succeeds=False)
+        site.shell(deletion_in(site.upgrade("replicas=3", succeeds=False)), succeeds=False)
+        assert site.claims() == 3
+        site.helm("rollback")
+    with site.step("shrink to 1", 1, Allow.RECONNECTS):
+        site.upgrade("replicas=1")
+    with site.step("roll back onto the claims of removed nodes, and undo that", 1):
+        site.helm("rollback")
+        await_that(lambda: sum(pod["status"]["phase"] == "Running" for pod in site.pods()) == 3, "the pods run")
+        site.kubectl("wait --for=condition=Ready pod/loomcache-2 --timeout 10s", succeeds=False)
+        site.helm("rollback")
+    with site.step("delete the claims as advised, and grow to 3", 3):
+        site.shell(deletion_in(site.upgrade("replicas=3", succeeds=False)))
+        site.upgrade("replicas=3")
+    with site.step("shrink to 2, which is a warning, and grow again", 3, Allow.RECONNECTS):
+        site.shell(deletion_in(site.upgrade("replicas=2")))
+        site.upgrade("replicas=3")
+    with site.step("install again with too few pods, and undo that", 3, Allow.ERRORS):
+        site.helm("uninstall")
+        site.await_pods(0)
+        site.install()
+        site.upgrade("replicas=3")
+
+
+def restore_both_ways(site: Site) -> None:
+    """No clients write between a backup and its restore, so the backup must have every key."""
+    site.admin("backup - >backup.rdb")
+    flush(site)
+    site.admin("restore - <backup.rdb")
+    with site.step("after a restore from standard input", 3):
+        pass
+    site.kubectl("create job first --from cronjob/loomcache-backup")
+    site.await_job("first")
+    flush(site)
+    patch = {"spec": {"template": {"spec": {"containers": [
+        {"name": "admin", "args": ["restore", "--name", "loomcache", "--latest", "/backups"]}]}}}}
+    site.kubectl("create job restore --from cronjob/loomcache-backup --dry-run=client --output yaml | "
+                 f"kubectl patch --local --filename - --output yaml --patch '{json.dumps(patch)}' | "
+                 f"kubectl --namespace {site.name} create --filename -")
+    site.await_job("restore")
+    with site.step("after a restore by the job", 3):
+        pass
+
+
+# No scheduled backup may become the latest while the keys are flushed: February has no 31st.
+BACKUPS = ("replicas=3", "cluster.bootstrapExpect=3", "backup.enabled=true", "backup.schedule=0 0 31 2 *")
+
+
+def restore(profile: str, site: Site) -> None:
+    site.install(f"profile={profile}", *BACKUPS)
+    site.fill(3)
+    restore_both_ways(site)
+
+
+def tls_only(site: Site) -> None:
+    site.make_tls_secret()
+    site.install("tls.enabled=true", "tls.only=true", "tls.existingSecret=loomcache-tls", *BACKUPS)
+    site.fill(3)
+    restore_both_ways(site)
+
+
+def store_to_cache(pods: int, site: Site) -> None:
+    site.install(f"replicas={pods}")
+    site.fill(pods)
+    with site.step("become a cache", pods, outage("store") if pods == 1 else Allow.RECONNECTS):
+        site.upgrade("profile=cache")
+    site.fill(pods)
+    with site.step("roll back to a store", pods, outage("cache") if pods == 1 else Allow.RECONNECTS):
+        site.helm("rollback")
+    site.fill(pods)
+
+
+def deploy(site: Site, name: str, pods: int, *components: str) -> None:
+    if name != "dev":
+        site.kubectl('create secret generic loomcache-password --from-literal=password="$(openssl rand -hex 24)"')
+    site.apply(name, components)
+    site.fill(pods)
+
+
+def overlay(name: str, site: Site, *components: str) -> None:
+    deploy(site, name, 3, *components)
+    with site.step("restart", 3, Allow.RECONNECTS):
+        site.kubectl("rollout restart statefulset loomcache")
+
+
+def overlay_replicated(site: Site) -> None:
+    site.make_tls_secret()
+    site.kubectl("create secret generic loomcache-users --from-literal=users.conf='user shop on >secret ~* +@read'")
+    overlay("replicated", site, "tls", "users", "dashboard")
+    with Connection(6379, site.host) as connection:
+        connection.call("AUTH", "shop", "secret")
+
+
+def overlay_single(site: Site) -> None:
+    deploy(site, "single", 1)
+    assert "nothing was scaled" in site.scale(3, succeeds=False)
+    with site.step("become a cluster", 1, Allow.ERRORS):
+        site.apply("growing")
+    with site.step("grow to 3", 3):
+        site.scale(3)
+
+
+def overlay_growing(site: Site) -> None:
+    deploy(site, "growing", 1)
+    with site.step("grow to 5", 5):
+        site.scale(5)
+    with site.step("apply on the server's side, which is refused", 5):
+        assert ".spec.replicas" in site.apply("growing", options="--server-side", succeeds=False)
+    with site.step("apply again, and undo that by scaling to 3", 3, Allow.ERRORS):
+        site.apply("growing")
+        site.await_pods(1)
+        site.scale(3)
+    assert site.claims() == 3
+
+
+def benchmark(site: Site) -> None:
+    site.install("replicas=3", "cluster.bootstrapExpect=3")
+    site.fill(3)
+    with site.step("redis-benchmark through the Service", 3):
+        table = site.run("redis-benchmark", "-h", site.host, "-a", site.service().password, "--csv", "-n", "10000",
+                         "-r", "10000", "-t", "ping,set,get,incr,lpush,rpop,sadd,hset,zadd,lrange_100,mset")
+        assert all(line.startswith('"') for line in table.splitlines()) and "MSET" in table, table
+        site.say("\n" + table.strip())
+
+
+SCENARIOS: dict[str, Callable[[Site], None]] = {
+    **{f"{play.__name__}-{profile}": partial(play, profile)
+       for play in (lifecycle, upgrade, rollback, restore) for profile in ("store", "cache")},
+    "advice": advice,
+    "tls-only": tls_only,
+    **{f"store-to-cache-{pods}": partial(store_to_cache, pods) for pods in (1, 3)},
+    **{f"overlay-{name}": partial(overlay, name) for name in ("cache", "dev", "ha")},
+    "overlay-growing": overlay_growing,
+    "overlay-replicated": overlay_replicated,
+    "overlay-single": overlay_single,
+    "benchmark": benchmark,
+}

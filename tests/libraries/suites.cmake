@@ -1,2 +1,0 @@
-# Unchanged libraries that need JSON and search. The first run installs them with npm and micromamba.
-loom_test(libraries.search 900 ${python} tests/libraries/test_libraries.py ${server})

@@ -1,3 +1,0 @@
-# What OVERVIEW reports of real servers.
-loom_unit_test(overview LINK loom_commands)
-loom_test(overview.servers 300 ${python} tests/overview/test_overview.py ${server})

@@ -1,0 +1,2 @@
+# loomcache-admin, against real servers.
+loom_test(admin.commands 600 ${python} tests/system/admin/test_commands.py ${server} $<TARGET_FILE:loomcache_admin>)

@@ -1,0 +1,4 @@
+# The console, over HTTP and in Chromium.
+loom_unit_test(console LINK loom_console)
+loom_test(console.http 300 ${python} tests/system/console/test_http.py ${server})
+loom_test(console.browser 900 ${python} tests/system/console/test_browser.py ${server})

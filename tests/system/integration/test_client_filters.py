@@ -1,0 +1,67 @@
+"""The filters of CLIENT LIST and CLIENT KILL, and CLIENT CAPA. Takes the program."""
+
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "harness"))
+from loomtools import resp, server  # noqa: E402
+from loomtools.ports import free_ports  # noqa: E402
+
+
+class ClientFilters(unittest.TestCase):
+    def setUp(self) -> None:
+        directory = tempfile.mkdtemp(prefix="loomcache-clients-")
+        self.node = server.Server("loomcache", sys.argv[1], free_ports(1), directory, ["--threads", "2"])
+        self.enterContext(server.Fleet([self.node], directory))
+        self.node.start().wait_ready()
+        self.asker = self.connect("asker")
+
+    def connect(self, name: str, *commands: str) -> resp.Connection:
+        client = self.enterContext(resp.Connection(self.node.port, timeout=60))
+        for command in (f"CLIENT SETNAME {name}", *commands):
+            client.call(*command.split())
+        return client
+
+    def names(self, filters: str) -> list[str]:
+        lines = self.asker.call("CLIENT", "LIST", *filters.split()).decode().splitlines()
+        return sorted(name for line in lines if (name := line.split()[4].removeprefix("name=")))
+
+    def test_filters_select_and_combine(self) -> None:
+        first = self.connect("a", "SELECT 3", "CLIENT SETINFO LIB-NAME lib", "CLIENT CAPA redirect unknown")
+        self.connect("b", "CLIENT SETINFO LIB-VER 2", "CLIENT NO-TOUCH ON", "SUBSCRIBE news")
+        ids = f"{first.call('CLIENT', 'ID')} {self.asker.call('CLIENT', 'ID')}"
+        for filters, expected in {
+                "NAME a": "a", "not-name a": "asker b", "DB 3": "a", "NOT-DB 3 SKIPME yes": "b", "LIB-NAME lib": "a",
+                "LIB-VER 2": "b", "CAPA r": "a", "NOT-CAPA r": "asker b", "FLAGS TP": "b", "FLAGS N": "a asker",
+                "TYPE pubsub": "b", "NOT-TYPE normal": "b", "TYPE primary": "", f"ID {ids} DB 0": "asker",
+                f"NOT-ID {ids}": "b", "IP 127.0.0.1 USER default": "a asker b", "NOT-IP 127.0.0.1": "",
+                "MAXAGE 3600": "", "IDLE 3600": "", "NAME a NAME b": "b"}.items():
+            self.assertEqual(self.names(filters), expected.split(), filters)
+        server.wait_until(lambda: self.names("IDLE 1 MAXAGE 1 SKIPME yes") == ["a", "b"], 60, "idle clients")
+        self.assertEqual(self.asker.call("CLIENT", "KILL", "MAXAGE", 1, "NOT-NAME", "a"), 1)
+        self.assertEqual(self.names(""), ["a", "asker"])
+
+    def test_a_wrong_filter_kills_nobody(self) -> None:
+        self.connect("a")
+        for filters, error in {"MAXAGE 0": "greater than 0", "IDLE x": "not an integer", "DB 16": "between 0 and 15",
+                               "FLAGS Z": "Unknown flags", "CAPA z": "Unknown capa", "NOT-USER x": "No such user",
+                               "NOT-IDLE 1": "syntax", "NAME a DB": "syntax", "ID 0": "greater than 0"}.items():
+            with self.assertRaisesRegex(resp.ReplyError, error):
+                self.asker.call("CLIENT", "KILL", *filters.split())
+        self.assertEqual(self.names(""), ["a", "asker"])
+
+    def test_a_replica_redirects_the_clients_that_ask_for_it(self) -> None:
+        client, master_port = self.connect("a", "CLIENT CAPA redirect"), free_ports(1)
+        self.assertEqual(client.call("SET", "a", 1), "OK")
+        self.asker.call("REPLICAOF", "127.0.0.1", master_port)
+        for command in (("SET", "a", 2), ("GET", "a")):
+            with self.assertRaisesRegex(resp.ReplyError, f"^REDIRECT 127.0.0.1:{master_port}$"):
+                client.call(*command)
+        self.assertEqual((client.call("READONLY"), client.call("GET", "a")), ("OK", b"1"))
+        self.assertEqual(self.asker.call("GET", "a"), b"1")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
