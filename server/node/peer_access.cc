@@ -149,6 +149,15 @@ void PeerAccess::OnAccepted(const Announcement& peer, bool is_member) {
   if (is_member) members_[*NodeIdOf(peer.node)] = {peer.proofs, peer.definitions};
 }
 
+void PeerAccess::OnIncompatible(const Announcement& peer, const std::string& host,
+                                const std::string& why) {
+  const uint64_t now_ms = shards_[0].monotonic_ms();
+  if (!peer.cluster.empty()) shut_out_until_ms_ = now_ms + kShutOutMs;
+  if (warnings_.IsNew(peer.node + why, now_ms))
+    logging::Warn("node {} at {}:{} is refused: {}", peer.node, host,
+                  peer.port != 0 ? peer.port : peer.tls_port, why);
+}
+
 void PeerAccess::OnUnproven(Unproven what, const std::string& host) {
   const uint64_t now_ms = shards_[0].monotonic_ms();
   if (what == Unproven::kThisNodeToMember) shut_out_until_ms_ = now_ms + kShutOutMs;

@@ -28,10 +28,11 @@ class PeerAccess {
   void Tick(const Registry* registry);  // Null until the cluster has formed.
 
   void OnAccepted(const Announcement& peer, bool is_member);
+  void OnIncompatible(const Announcement& peer, const std::string& host, const std::string& why);
   void OnUnproven(Unproven what, const std::string& host);
 
   JoinTerms KeysForNewNode() const;
-  // A member has just refused this node, which must therefore not found a second cluster.
+  // A link with a member was just refused, so this node must not found a second cluster.
   bool IsShutOut() const;
   // Clients need a password or nodes an admission, but links need no proof.
   bool IsUnprotected() const;

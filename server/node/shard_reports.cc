@@ -51,6 +51,12 @@ void PeerReports::OnForeignNode(const Announcement& announcement, const std::str
   });
 }
 
+void PeerReports::OnIncompatible(const Announcement& peer, const std::string& host,
+                                 const std::string& why) {
+  shards_.On(
+      0, [this, peer, host, why](Shard&) { membership_.access().OnIncompatible(peer, host, why); });
+}
+
 void PeerReports::OnUnproven(Unproven what, const std::string& host) {
   shards_.On(0, [this, what, host](Shard&) { membership_.access().OnUnproven(what, host); });
 }

@@ -27,6 +27,8 @@ class PeerReports final : public PeerObserver {
   void OnReached(const Announcement& announcement, const std::string& host) override;
   void OnFormingFrame(const std::string& from, PeerFrame kind, std::string_view payload) override;
   void OnForeignNode(const Announcement& announcement, const std::string& host) override;
+  void OnIncompatible(const Announcement& peer, const std::string& host,
+                      const std::string& why) override;
   void OnUnproven(Unproven what, const std::string& host) override;
   void OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why) override;
   void OnCallerFailed(const std::string& caller, const std::string& why) override;

@@ -152,8 +152,7 @@ std::optional<std::string> WhyNotGone(const Registry& registry, const ControlFac
   const auto present = PresentMembers(registry, facts);
   if (present.contains(*NodeIdOf(name))) return node + " is connected: forget it without FORCE";
   for (const auto& [id, other] : present) {
-    if (!other->absent) return "FORCE needs version 0.2.0 or later on node " + other->name;
-    if (std::ranges::count(*other->absent, name) != 0) continue;
+    if (std::ranges::count(other->absent, name) != 0) continue;
     return node + " has not been out of reach of node " + other->name + " for " +
            std::to_string(kGoneAfterMs / 1000) + " s";
   }

@@ -31,15 +31,12 @@ class Attendance {
   // reached the node lately.
   bool IsOverdue(const RegistryNode& node) const {
     const raft::NodeId id = node.id();
-    size_t asked = 0;
     size_t agreed = 0;
     for (const auto& [other, facts] : present_) {
-      if (!facts->absent) continue;  // Version 0.1.0.
-      if (std::ranges::count(*facts->absent, node.name) == 0) return false;
-      ++asked;
+      if (std::ranges::count(facts->absent, node.name) == 0) return false;
       agreed += std::ranges::binary_search(facts->healing.overdue, id);
     }
-    return agreed != 0 && agreed * 2 >= asked;
+    return agreed != 0 && agreed * 2 >= present_.size();
   }
 
   // Returns kOk if the replicas of the missing nodes may be rebuilt.

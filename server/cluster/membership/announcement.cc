@@ -284,7 +284,7 @@ std::string Encode(const Announcement& announcement) {
   names("undrain", announcement.undrain);
   names("give-up", announcement.give_up);
   if (!announcement.wants.empty()) text += "wants=" + announcement.wants.Names() + "\n";
-  if (announcement.absent) names("absent", *announcement.absent);
+  names("absent", announcement.absent);
   text += Encode(announcement.healing);
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
@@ -304,6 +304,7 @@ std::string Encode(const Announcement& announcement) {
 std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
   Announcement announcement;
   announcement.protocol = announcement.protocol_min = 0;
+  announcement.call_format = 1;
   FeatureLines features;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
     if (key == "protocol") announcement.protocol = base::ParseNumber<int>(value).value_or(0);
@@ -342,7 +343,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "undrain") DecodeNames(value, announcement.undrain);
     if (key == "give-up") DecodeNames(value, announcement.give_up);
     if (key == "wants") announcement.wants = FeaturesNamed(value);
-    if (key == "absent") DecodeNames(value, announcement.absent.emplace());
+    if (key == "absent") DecodeNames(value, announcement.absent);
     ReadLine(key, value, announcement.healing);
     if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "protocol-min")
@@ -367,6 +368,23 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
                      IsPort(announcement.bus_port);
   if (!valid) return std::nullopt;
   return announcement;
+}
+
+std::optional<std::string> WhyIncompatible(const Announcement& peer, FeatureSet adopted) {
+  if (peer.protocol < kPeerProtocolMin || peer.protocol_min > kPeerProtocol) {
+    return "it speaks peer protocols " + std::to_string(peer.protocol_min) + " to " +
+           std::to_string(peer.protocol) + ", this node " + std::to_string(kPeerProtocolMin) +
+           " to " + std::to_string(kPeerProtocol);
+  }
+  if (peer.call_format < kCallFormat) {
+    return "it runs version 0.1.0 or older: upgrade all such nodes to 0.2.0 first, and then to "
+           "this version";
+  }
+  if (const FeatureSet missing = adopted.Without(peer.features); !missing.empty()) {
+    return "it lacks features that the cluster uses (" + missing.Names() +
+           "): it runs an older version than all members have run";
+  }
+  return std::nullopt;
 }
 
 std::optional<raft::NodeId> NodeIdOf(std::string_view name) {

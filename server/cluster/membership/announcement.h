@@ -39,9 +39,8 @@ namespace server {
 // that both support. An addition that older versions can safely skip needs no new version.
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
-// The newest format of forwarded calls that this program accepts. Format 2 adds SWAPDB, MOVE and
-// CallOrigin, and format 3 batches and kLockAndPrepare. Unlike a Feature it is agreed per peer, so
-// it does not prevent a downgrade.
+// The format of forwarded calls. Releases before 0.2.0 announce the same protocol as later ones, so
+// only their lower format identifies them.
 inline constexpr uint32_t kCallFormat = 3;
 
 // A group that a node leads. Its committed members match the placement of registry revision
@@ -88,7 +87,7 @@ struct Announcement {
   int protocol = kPeerProtocol;
   int protocol_min = kPeerProtocolMin;
   FeatureSet features;  // Those that it supports, and that this program knows.
-  uint32_t call_format = 1;
+  uint32_t call_format = kCallFormat;
   bool forwards = false;       // cluster-forward
   std::string cluster;         // Empty until the node belongs to a cluster.
   std::string node;            // 40 hex digits.
@@ -116,8 +115,8 @@ struct Announcement {
   std::vector<std::string> undrain;
   std::vector<std::string> give_up;  // CLUSTER FORGET ... FORCE
   FeatureSet wants;  // Those of kFeaturesOnDemand that its clients have tried to use.
-  // The members that it has not reached for kGoneAfterMs, sorted. Version 0.1.0 does not say.
-  std::optional<std::vector<std::string>> absent;
+  // The members that it has not reached for kGoneAfterMs, sorted.
+  std::vector<std::string> absent;
   HealingReport healing;
   uint64_t replicas = 0;     // The number of replicas on its disk, including lost ones.
   uint64_t definitions = 0;  // The newest definitions revision that it has seen.
@@ -130,10 +129,9 @@ struct Announcement {
   bool operator==(const Announcement&) const = default;
 };
 
-// Whether the sender and this node share a protocol version.
-constexpr bool CanSpeakWith(const Announcement& announcement) {
-  return announcement.protocol >= kPeerProtocolMin && announcement.protocol_min <= kPeerProtocol;
-}
+// Explains to an operator why this node cannot run beside the sender, in a cluster that has adopted
+// these features. Returns nullopt if it can.
+std::optional<std::string> WhyIncompatible(const Announcement& peer, FeatureSet adopted);
 
 std::string Encode(const Announcement& announcement);
 // Returns nullopt for malformed text. The input is untrusted.

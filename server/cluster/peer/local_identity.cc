@@ -3,7 +3,6 @@
 #include "base/parse_number.h"
 #include "server/cluster/peer/link_proof.h"
 #include "server/platform/acl/sha256.h"
-#include "server/platform/logging/logging.h"
 
 namespace server {
 namespace {
@@ -59,17 +58,8 @@ bool LocalIdentity::AdmitsUnproven(const Announcement& peer, bool dialled) const
 
 bool LocalIdentity::Accepts(const Announcement& announcement, const std::string& host,
                             PeerObserver& observer) const {
-  if (!CanSpeakWith(announcement)) {
-    logging::Warn("node {} is refused: it speaks peer protocols {} to {}, this node {} to {}",
-                  announcement.node, announcement.protocol_min, announcement.protocol,
-                  kPeerProtocolMin, kPeerProtocol);
-    return false;
-  }
-  if (const FeatureSet missing = features_.Without(announcement.features); !missing.empty()) {
-    logging::Warn(
-        "node {} is refused: it lacks features that the cluster uses ({}): "
-        "it runs an older version than all members have run",
-        announcement.node, missing.Names());
+  if (const auto why = WhyIncompatible(announcement, features_)) {
+    observer.OnIncompatible(announcement, host, *why);
     return false;
   }
   // Nodes of different clusters refuse each other. A node without a cluster is compatible with all.

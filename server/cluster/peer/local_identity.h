@@ -54,7 +54,7 @@ class LocalIdentity {
   bool IsFenced(raft::NodeId node) const { return fenced_.contains(NodeOf(node)); }
   // Whether a link may open although the peer has proved no secret.
   bool AdmitsUnproven(const Announcement& peer, bool dialled) const;
-  // Logs an incompatible version, and reports a node of another cluster to `observer`.
+  // Reports a node of an incompatible version or of another cluster to `observer`.
   bool Accepts(const Announcement& announcement, const std::string& host,
                PeerObserver& observer) const;
 

@@ -76,6 +76,9 @@ class PeerObserver {
   virtual void OnReached(const Announcement& announcement, const std::string& host) = 0;
   // A node of another cluster was refused.
   virtual void OnForeignNode(const Announcement& announcement, const std::string& host) = 0;
+  // A node was refused for its version. This repeats with each attempt to connect.
+  virtual void OnIncompatible(const Announcement& peer, const std::string& host,
+                              const std::string& why) = 0;
   virtual void OnUnproven(Unproven what, const std::string& host) = 0;
   // TLS has failed on an outgoing or an inbound link.
   virtual void OnDialFailed(const discovery::Endpoint& endpoint, const std::string& why) = 0;

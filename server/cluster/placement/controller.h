@@ -34,7 +34,7 @@ struct NodeFacts {
   uint64_t registry = 0;
   std::vector<LostReplica> lost;
   std::vector<StrandedReplica> stranded;
-  std::optional<std::vector<std::string>> absent = {};  // See Announcement.
+  std::vector<std::string> absent = {};  // See Announcement.
   HealingReport healing = {};
   uint32_t threads = 0;  // See NodeMeasures.
   uint64_t room = kUnlimitedRoom;

@@ -177,9 +177,8 @@ TEST_CASE("majority: there is a deputy only if all members agree on the revision
   }
   REQUIRE(DeputyOf(registry, facts) == world.IdOf(2));
   NodeFacts& other = facts.nodes.back();
-  SUBCASE("one still reaches the absent node") { other.absent->clear(); }
-  SUBCASE("one does not reach the deputy") { other.absent->push_back(NameOf(2)); }
-  SUBCASE("one runs 0.1.0") { other.absent.reset(); }
+  SUBCASE("one still reaches the absent node") { other.absent.clear(); }
+  SUBCASE("one does not reach the deputy") { other.absent.push_back(NameOf(2)); }
   SUBCASE("one has another revision") { ++other.registry; }
   CHECK(DeputyOf(registry, facts) == raft::kNobody);
 }

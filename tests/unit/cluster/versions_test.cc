@@ -34,7 +34,7 @@ TEST_CASE("versions: two nodes speak if their ranges of protocols meet") {
     Announcement announcement;
     announcement.protocol_min = oldest;
     announcement.protocol = newest;
-    return CanSpeakWith(announcement);
+    return !WhyIncompatible(announcement, {});
   };
   CHECK(speaks(kPeerProtocolMin, kPeerProtocol));
   CHECK(speaks(kPeerProtocol, kPeerProtocol + 3));  // A newer one that knows ours.
@@ -42,17 +42,33 @@ TEST_CASE("versions: two nodes speak if their ranges of protocols meet") {
   CHECK_FALSE(speaks(kPeerProtocolMin - 1, kPeerProtocolMin - 1));
 }
 
-TEST_CASE("versions: what the previous release announces is understood, and ours by it") {
-  const auto first = DecodeAnnouncement(kFirstAnnouncement);
-  REQUIRE(first.has_value());
-  CHECK(CanSpeakWith(*first));
-  CHECK(first->protocol_min == 3);
-  CHECK(first->features.empty());
-  CHECK(first->leads == std::vector<Leadership>{{3, 2, 1}});
-  // It compares this with its own version, and skips the keys that it does not know.
-  Announcement ours = *first;
-  ours.features = FeatureSet::All();
-  CHECK(Encode(ours).starts_with("protocol=3\n"));
+TEST_CASE("versions: a node from before 0.2.0 is refused, and the reason names the way") {
+  for (const char* lines : {"", "protocol-min=3\nfeatures=1\n", "calls=2\nfeatures=2\n"}) {
+    const auto old = DecodeAnnouncement(std::string(kFirstAnnouncement) + lines);
+    REQUIRE(old.has_value());
+    for (const FeatureSet adopted : {FeatureSet(), FeatureSet::All()})
+      CHECK(WhyIncompatible(*old, adopted).value_or("").find("to 0.2.0 first") !=
+            std::string::npos);
+  }
+}
+
+TEST_CASE("versions: a node of 0.2.0 is accepted, unless it lacks an adopted feature") {
+  const auto peer =
+      DecodeAnnouncement(std::string(kFirstAnnouncement) +
+                         "protocol-min=3\ncalls=3\nfeatures=3\nfeature-names=calls\n");
+  REQUIRE(peer.has_value());
+  CHECK(peer->leads == std::vector<Leadership>{{3, 2, 1}});
+  CHECK_FALSE(WhyIncompatible(*peer, {}).has_value());
+  CHECK_FALSE(WhyIncompatible(*peer, {Feature::kCalls}).has_value());
+  CHECK(WhyIncompatible(*peer, {Feature::kSlots}).value_or("").find("(slots)") !=
+        std::string::npos);
+}
+
+TEST_CASE("versions: an announcement has the lines by which 0.2.0 knows a current peer") {
+  const std::string text = Encode(Announcement());
+  CHECK(text.starts_with("protocol=3\n"));
+  for (const char* line : {"\nprotocol-min=3\n", "\ncalls=3\n", "\nabsent=\n"})
+    CHECK(text.find(line) != std::string::npos);
 }
 
 TEST_CASE("versions: without new features the registry is one that the previous release reads") {
