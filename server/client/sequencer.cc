@@ -290,8 +290,7 @@ bool Sequencer::MayPipeline(const WaitingCall& script) const {
     return !each.alone && each.to.has_keys && !each.to.spans && IsUndoableScript(each.command) &&
            each.command.bytes <= CommandRun::kUnitBytesMax;
   };
-  if (waiting_.empty() || waiting_.front().run || !context_.coordinator.peers_are_current())
-    return false;
+  if (waiting_.empty() || waiting_.front().run) return false;
   const WaitingCall& next = waiting_.front().call;
   return may_share(script) && may_share(next) && next.to.partition == script.to.partition &&
          next.command.caller == script.command.caller;

@@ -273,7 +273,6 @@ void Shard::SetTopology(TopologyPtr topology) {
     if (state().partitions() != partitions) replicas_.ApplySettings();
   }
   channels_.OnTopology(*before);
-  coordinator_.set_peers_are_current(state().topology->PeersAreCurrent());
   coordinator_.workspace_options() = WorkspaceOptionsOf(state(), loop_.access_clock());
 }
 

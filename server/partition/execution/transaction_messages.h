@@ -1,8 +1,8 @@
 // The messages between the coordinator of a transaction and its participants
 // (docs/internals/transactions.md). `Fields` defines their wire format; see field_codec.h.
 //
-// An extended message continues with its `Extension`. That needs call format 3: version 0.1.0
-// refuses such a request, and gets no such reply.
+// An extended message continues with its `Extension`. A coordinator of 0.2.0 may lock without
+// it, and then gets no extended reply.
 #pragma once
 
 #include <compare>

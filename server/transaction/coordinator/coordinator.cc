@@ -30,7 +30,7 @@ void Coordinator::Serve(const RunPtr& run) {
   // A read without locks may have to run again, which would repeat its notifications.
   const bool has_effects =
       run->writes() || (context_.env.notifies_misses && context_.env.notifies_misses());
-  const bool needs_locks = !may_batch || has_effects || !context_.env.peers_are_current;
+  const bool needs_locks = !may_batch || has_effects;
   needs_locks ? combiner_.Add(run) : batcher_.Add(run);
 }
 

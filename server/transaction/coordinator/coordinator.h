@@ -44,8 +44,6 @@ class Coordinator {
   bool idle() const { return context_.sender.idle() && batcher_.idle() && waits_.empty(); }
 
   CommandBatcher& batcher() { return batcher_; }
-  bool peers_are_current() const { return context_.env.peers_are_current; }
-  void set_peers_are_current(bool current) { context_.env.peers_are_current = current; }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }
   const TransactionCounts& counts() const { return context_.counts; }
   const std::map<uint64_t, std::shared_ptr<SpanningWait>>& waits() const { return waits_; }

@@ -38,8 +38,6 @@ struct CoordinatorEnvironment {
   CommandBatchTransport& batches;
   uint32_t shard = 0;
   WorkspaceOptions workspace = {};
-  // No node is known to lack call format 3. One that does refuses it, which only costs time.
-  bool peers_are_current = true;
   // Optional. Whether this node leads the partition, so that a step there needs no message.
   std::function<bool(uint32_t partition)> leads = nullptr;
   // Optional. Calls Coordinator::Tick after a time that may be shorter than its usual interval.

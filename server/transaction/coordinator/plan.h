@@ -39,8 +39,6 @@ class Plan {
 
   virtual ~Plan() = default;
 
-  // Called before each attempt. Returns whether its steps are extended; see StepRequest.
-  virtual bool Extend(bool /*possible*/) { return false; }
   // Whether it may take many rounds of locks, and work as large as kExtendedBytesMax.
   virtual bool is_unbounded() const { return false; }
   // Starts an attempt. The caller sets Claim::writes.

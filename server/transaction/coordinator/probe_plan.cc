@@ -67,8 +67,6 @@ class ProbePlan final : public Plan {
         if_empty_(std::move(if_empty)),
         env_(env) {}
 
-  bool Extend(bool possible) override { return possible; }
-
   ByPartition<LockRequest> Begin() override {
     ByPartition<LockRequest> locks;
     for (size_t i = 0; i < command_.keys.size(); ++i)

@@ -171,14 +171,12 @@ commands::GroupReader ReaderOf(const Original& command) {
   return reader;
 }
 
-// Version 0.1.0 answers no for a "reader", so the "group" is asked about too.
 OneKeyCommands ProbeGroups(const Original& command) {
   const commands::GroupReader reader = ReaderOf(command);
   const std::string group(reader.group);
   OneKeyCommands probes;
   for (size_t i = 0; i < command.keys.size(); ++i) {
     probes.push_back({i, {"xpending", command.key(i), group, "-", "+", "1"}});
-    probes.push_back(ProbeReady(command, i, "group", group));
     probes.push_back(ProbeReady(command, i, "reader", reader.Encode()));
   }
   return probes;
@@ -187,11 +185,10 @@ OneKeyCommands ProbeGroups(const Original& command) {
 Rewritten RewriteGroups(Original& command, Found found) {
   Rewritten reads;
   for (size_t i = 0; i < command.keys.size(); ++i) {
-    const Found probed = found.subspan(3 * i, 3);
+    const Found probed = found.subspan(2 * i, 2);
     if (probed[0].starts_with('-')) return {.commands = {ReadOfStream(command, i)}};  // Its error.
     const bool reads_history = command.args[IdIndexOf(command, i)] != ">";
-    if (reads_history || probed[1] == kYes || probed[2] == kYes)
-      reads.commands.push_back(ReadOfStream(command, i));
+    if (reads_history || probed[1] == kYes) reads.commands.push_back(ReadOfStream(command, i));
   }
   return reads;
 }

@@ -93,7 +93,6 @@ void SpanningTransaction::Attempt() {
   effort_ms_ = 0;
   shares_.clear();
   if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
-  extended_ = plan_->Extend(may_extend_ && context_.env.peers_are_current);
   ByPartition<LockRequest> locks = plan_->Begin();
   for (const PartitionCall::Step& step : client_.call->steps) {
     const std::optional<uint64_t> token = WatchTokenOf(step);
@@ -112,8 +111,8 @@ void SpanningTransaction::Attempt() {
 void SpanningTransaction::KeepLocksForPrepare(ByPartition<LockRequest>& locks) {
   const CoordinatorEnvironment& env = context_.env;
   unlocked_.clear();
-  if (attempts_ > 1 || !env.peers_are_current || now_ms() < context_.careful_until_ms ||
-      locks.size() < 2 || !plan_->only_writes())
+  if (attempts_ > 1 || now_ms() < context_.careful_until_ms || locks.size() < 2 ||
+      !plan_->only_writes())
     return;
   const auto led = std::ranges::find_if(
       locks, [&env](const auto& each) { return env.leads && env.leads(each.first); });
@@ -350,7 +349,7 @@ PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest reques
   request.ticket = shares_[partition].ticket;
   const bool locks = request.kind == Kind::kLock || request.kind == Kind::kLockAndPrepare;
   const bool tracks = client_.call->caller.tracker && !request.work.tracked.empty();
-  request.extended = (extended_ && (locks || tracks)) || request.decider_epoch != 0;
+  request.extended = locks || tracks || request.decider_epoch != 0;
   return CallOf(request);
 }
 
@@ -374,7 +373,7 @@ uint64_t SpanningTransaction::LockTtlMs() const {
 }
 
 std::string_view SpanningTransaction::WhyTooLarge(const ByPartition<PartitionCall>& calls) const {
-  const bool is_large = extended_ && plan_->is_unbounded();
+  const bool is_large = plan_->is_unbounded();
   const bool fits = std::ranges::all_of(calls, [is_large](const auto& each) {
     return each.second.bytes() <= (is_large ? kExtendedBytesMax : kTransactionBytesMax);
   });
@@ -399,10 +398,7 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
   bool all_ok = true;
   for (const auto& [partition, reply] : replies) {
     all_ok = all_ok && reply.ok();
-    const bool is_too_new =
-        reply.failure == Outcome::Status::kUnsupported && (extended_ || !unlocked_.empty());
-    may_extend_ = may_extend_ && !is_too_new;
-    if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure) && !is_too_new) {
+    if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure)) {
       Fail(Outcome::Of(reply.failure, reply.error), FailedAlike(replies, reply.error));
       return false;
     }

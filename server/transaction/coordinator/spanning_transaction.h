@@ -109,14 +109,12 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const uint64_t began_slow_ms_;
   int attempts_ = 0;
   uint64_t lock_ttl_ms_;
-  bool may_extend_ = true;  // No participant has refused an extension.
-  bool ended_ = false;      // It has answered, or its plan has regrouped.
+  bool ended_ = false;  // It has answered, or its plan has regrouped.
 
   // The current attempt.
   TransactionId id_;
   uint64_t attempt_began_ms_ = 0;
   uint64_t effort_ms_ = 0;  // The time of its scripts, and an estimate for the bytes it moves.
-  bool extended_ = false;
   ByPartition<Share> shares_;
   Replies granted_;                    // While the locks are renewed.
   ByPartition<LockRequest> unlocked_;  // These lock and prepare in one step.

@@ -31,10 +31,9 @@ class SplitPlan final : public Plan {
              SplitStep(steps_.emplace_back(SplitCommand{.step = &step, .reply = step.reply}));
     });
     const auto fits = [](const auto& each) { return each.second.bytes() < kTransactionBytesMax; };
-    return is_split && (!env_.peers_are_current || std::ranges::all_of(work_, fits));
+    return is_split && std::ranges::all_of(work_, fits);
   }
 
-  bool Extend(bool possible) override { return possible; }
   ByPartition<LockRequest> Begin() override { return locks_; }
   Next OnLocked(ByPartition<StepReply> /*granted*/) override { return {.work = work_}; }
 

@@ -77,7 +77,7 @@ ByPartition<LockRequest> CombinedPlan::Begin() {
   });
   const CommandRun& first = *runs_[0];
   const bool is_one_unit = runs_.size() == 1 && first.round_units() == 1;
-  if (context_.probes && !is_one_unit) AddProbes(locks);
+  if (!is_one_unit) AddProbes(locks);
 
   granted_.clear();
   later_locks_.clear();

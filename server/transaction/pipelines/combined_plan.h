@@ -16,7 +16,6 @@ namespace server {
 class CombinedPlan final : public Plan {
  public:
   struct Context {
-    bool probes = false;  // The participants know kReplySize and kAwaitedKeys.
     // Partitions that last had no leader. They are locked first, so that the keys of the others
     // stay free during the wait.
     std::set<uint32_t>& down;
@@ -33,7 +32,6 @@ class CombinedPlan final : public Plan {
   void End(const Outcome& outcome);
 
   // Plan
-  bool Extend(bool possible) override { return possible; }
   ByPartition<LockRequest> Begin() override;
   bool only_writes() const override { return only_writes_; }
   Next OnLocked(ByPartition<StepReply> granted) override;

@@ -12,8 +12,8 @@ constexpr int kFreeRestarts = 4;
 
 }  // namespace
 
-KeyFetcher::KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs, bool extended)
-    : env_(env), needs_(needs), copies_{.has_operations = extended} {
+KeyFetcher::KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs)
+    : env_(env), needs_(needs) {
   Request(needs);
 }
 
@@ -44,7 +44,7 @@ void KeyFetcher::RequestCopy(const KeyName& name, bool whole) {
   if (copy->second) replaced_bytes_ = std::max(replaced_bytes_, copy->second->memory_bytes);
   copy->second.reset();
   replaced_ = replaced_ || !is_new;
-  if (whole && copies_.has_operations) cursors_[name] = 0;
+  if (whole) cursors_[name] = 0;
 }
 
 void KeyFetcher::Replace(const KeyName& name) {

@@ -15,7 +15,7 @@ namespace server {
 class KeyFetcher {
  public:
   // `needs` collects the keys of all attempts. The first requests are for those that it has.
-  KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs, bool extended);
+  KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs);
 
   void Want(const CopyNeeds& more);
   // Asks for trials of the pending operations, or for copies where those are cheaper or `copies`.

@@ -99,10 +99,9 @@ Way PartialKeyspace::Provide(const Command& command, std::span<const std::string
   if (has_stub && command.handler == commands::Type &&
       keyspace_.database(database).Find(keyspace_.Hash(args[1]))->type() ==
           storage::Type::kFamily) {
-    if (copies_.has_operations) return Way::kOperation;
-    Provide(database, args[1], /*needs_value=*/true);
+    return Way::kOperation;
   }
-  const Way way = copies_.has_operations ? WayOf(command, args) : Way::kHere;
+  const Way way = WayOf(command, args);
   if (way == Way::kHere) ProvideValues(command, args, database);
   if (way == Way::kHere || !has_stub) return Way::kHere;
   bool uses_stub = false;
@@ -161,7 +160,7 @@ void PartialKeyspace::LoadNames(int database) {
 PartialKeyspace::State PartialKeyspace::Insert(int database, const KeyCopy& copy) {
   storage::Database& into = keyspace_.database(database);
   const storage::HashedKey key = keyspace_.Hash(copy.key);
-  const uint64_t seed = copies_.has_operations ? copy.hash_seed : keyspace_.hash_seed();
+  const uint64_t seed = copy.hash_seed;
   const storage::Note note = storage::Note::Decode(copy.note).value_or(storage::Note());
   State state = State::kMissing;
   keyspace_.set_observer(nullptr);

@@ -34,7 +34,6 @@ struct Copies {
   std::map<KeyName, std::optional<KeyCopy>> keys = {};  // Nullopt: the key is absent.
   std::set<int> listed = {};
   bool locks_all = false;
-  bool has_operations = false;  // Otherwise a value is copied for any command that uses it.
 };
 
 // How a command can run if a value that it uses is large.

@@ -65,7 +65,6 @@ class WorkspacePlan final : public Plan {
     }
   }
 
-  bool Extend(bool possible) override { return extended_ = possible; }
   bool is_unbounded() const override { return true; }
 
   // A later attempt starts with all keys that the earlier ones have found.
@@ -75,7 +74,7 @@ class WorkspacePlan final : public Plan {
     conditions_ = {};
     conditions_.seed = seed_;
     pace_ = {};
-    return fetcher_.emplace(env_, needs_, extended_).TakeRequests();
+    return fetcher_.emplace(env_, needs_).TakeRequests();
   }
 
   Next OnLocked(ByPartition<StepReply> granted) override {
@@ -174,7 +173,6 @@ class WorkspacePlan final : public Plan {
   const CoordinatorEnvironment& env_;
   const uint64_t seed_;
   CopyNeeds needs_;
-  bool extended_ = false;
   // The current attempt.
   std::optional<KeyFetcher> fetcher_;
   RunConditions conditions_;

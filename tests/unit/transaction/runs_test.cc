@@ -333,8 +333,7 @@ TEST_CASE("runs: a partition that was down is locked before the others") {
 
 TEST_CASE("runs: a silent partition does not hold up the clients that do not use it") {
   Served served;
-  served.coordinator.set_peers_are_current(false);
-  const auto& stuck = served.Start({"incr a", "incr b"});
+  const auto& stuck = served.Start({"strlen a", "incr b"});
   const auto& bystander = served.Start({"incr c", "incr c"}, Order::kAtomic);
   served.Grant(0, Expected::kLock);
   served.Pass(200);

@@ -89,7 +89,6 @@ class TwoPartitions final : public CommandServices {
   std::array<HostFixture, 3> hosts = {Leader(2), Leader(2), Leader(1)};
   Cost cost;
   std::function<void()> before_round = [] {};
-  bool refuses_extensions = false;  // As 0.1.0 does.
   // What the coordinator has counted.
   KeyCounts lookups;
   std::map<std::string_view, size_t> commands;
@@ -119,10 +118,6 @@ class TwoPartitions final : public CommandServices {
       before_round();
     }
     for (auto& [partition, step] : std::exchange(steps_, {})) {
-      if (refuses_extensions && StepRequestOf(*step.call)->extended) {
-        step.answer(Outcome::Of(Outcome::Status::kUnsupported));
-        continue;
-      }
       cost.bytes += step.bytes;
       step.answer = [this, answer = step.answer](const Outcome& outcome) {
         cost.bytes += outcome.reply.size();

@@ -74,16 +74,13 @@ TEST_CASE("workspace: commands on large values act as on a single server") {
       {"lpop {a}list", "swapdb 0 1", "rpush {a}list x", "swapdb 0 1", "lpop {a}list", "dbsize"},
       {"lpop {a}list", "flushall", "rpush {a}list x", "dbsize"},
   };
-  for (const bool is_released : {false, true}) {
-    for (Words commands : transactions) {
-      CAPTURE(commands[0]);
-      CAPTURE(commands[1]);
-      TwoPartitions cluster;
-      AddLargeValues(cluster);
-      cluster.refuses_extensions = is_released;
-      commands.emplace_back("renamenx a b");  // It rules out the other plans.
-      cluster.Compare(CallWith(commands));
-    }
+  for (Words commands : transactions) {
+    CAPTURE(commands[0]);
+    CAPTURE(commands[1]);
+    TwoPartitions cluster;
+    AddLargeValues(cluster);
+    commands.emplace_back("renamenx a b");  // It rules out the other plans.
+    cluster.Compare(CallWith(commands));
   }
 }
 
