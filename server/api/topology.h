@@ -31,11 +31,10 @@ struct ClusterNode {
   int redis_cluster_port = 0;  // Likewise.
   bool forwards = false;       // Its clients' commands.
   std::string zone;
-  uint32_t call_format = 1;  // See kCallFormat.
   bool connected = false;
   bool suspected = false;  // This node has not heard from it for too long.
   Unfit unfit = Unfit::kNo;
-  uint64_t memory_level = 0;  // Its size limit per partition; 0 without maxmemory.
+  uint64_t memory_level = 0;  // See memory_level.h; 0 without maxmemory.
   int64_t heard_ms = 0;       // Unix time of its last message; 0: never.
   bool operator==(const ClusterNode&) const = default;
 
@@ -78,11 +77,6 @@ struct Topology {
       if (node.id == id) return &node;
     }
     return nullptr;
-  }
-  // No connected node runs 0.1.0.
-  bool PeersAreCurrent() const {
-    return std::ranges::none_of(
-        nodes, [](const ClusterNode& node) { return node.connected && node.call_format < 3; });
   }
 };
 

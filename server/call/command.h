@@ -75,7 +75,6 @@ enum Flag : Flags {
   kReadsClock = 1ull << 48,       // A script that is run again must get the same reply.
   kReturnsValues = 1ull << 49,    // A write whose reply may hold values or elements of its keys.
   kRelayed = 1ull << 50,          // Another node may run it here for its client; see RelayApi.
-  kNewWrite = 1ull << 51,         // 0.1.0 could not run it as a leader.
   kNamesDatabase = 1ull << 52,    // An argument may name another database for its key.
   kOwnEffect = 1ull << 53,        // It is in the log, but means nothing to a Redis replica.
   kMayGrow = 1ull << 54,          // Keys are evicted before it, but only its handler may refuse it.

@@ -24,9 +24,9 @@ struct Upkeep;
 // Commands that create a family's definitions, such as FT.CREATE. The second word is the name.
 using DefiningCommands = std::vector<std::vector<std::string>>;
 
-// The flags that all rows of a family start from. Version 0.1.0 and Redis 7.0 know none of them.
-inline constexpr Flags kFamilyRead = kRead | kNewWrite;
-inline constexpr Flags kFamilyWrite = kWrite | kNewWrite | kNewerEffect;
+// The flags that all rows of a family start from. Redis 7.0 knows none of them.
+inline constexpr Flags kFamilyRead = kRead;
+inline constexpr Flags kFamilyWrite = kWrite | kNewerEffect;
 
 struct Family {
   std::string_view category;  // For ACL rules. It is also the `group` of the rows.

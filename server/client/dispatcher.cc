@@ -140,8 +140,7 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = AccessRefusal(context_.services, session_, command, args);
     if (!error.empty()) return Reject(&command, error);
   }
-  if (!state_.features.Has(command.needs) ||
-      (command.Has(kNewWrite) && !state_.topology->PeersAreCurrent())) [[unlikely]]
+  if (!state_.features.Has(command.needs)) [[unlikely]]
     return Reject(&command, kNotUpgradedError);
   if (session_.subscriptions.any() && session_.resp_version == 2 && !command.Has(kAllowSubscribed))
       [[unlikely]]

@@ -120,7 +120,6 @@ std::string_view WhyNoSwap(const Topology& topology) {
   for (uint32_t id = 0; id < topology.map.partitions(); ++id) {
     const ClusterNode* leader = topology.Find(topology.partitions[id].leader);
     if (leader == nullptr || !leader->connected) return kClusterDownError;
-    if (leader->call_format < 2) return "ERR SWAPDB is not possible until all nodes are upgraded";
   }
   return {};
 }

@@ -69,11 +69,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 
   void OnReply(size_t i, const Outcome& outcome) {
     ClientWrites::Write& write = writes_[i];
-    ReplicaCount found = ParseReplicaCount(outcome.reply);
-    // An older node cannot count, but a write that it has acknowledged is on a majority.
-    const PartitionPlacement* placement = services_.state.PlacementOf(write.partition);
-    if (outcome.status == Outcome::Status::kUnsupported && placement != nullptr)
-      found.replicas = static_cast<int64_t>(placement->replicas.size() / 2);
+    const ReplicaCount found = ParseReplicaCount(outcome.reply);
     // A fixed index keeps the later writes of other clients from prolonging the wait.
     if (found.index != 0) write.index = found.index;
     replicas_[i] = found.replicas;

@@ -312,12 +312,8 @@ void Cluster::SetUnfit(Unfit unfit) {
 
 void Cluster::SetMemory(const MemoryShares& memory) {
   if (announcer_.SetMemory(memory)) announce_soon_ = true;
-  const bool has_old_peer = std::ranges::any_of(nodes_.entries(), [](const auto& named) {
-    return named.second.node.connected && named.second.node.call_format < 3;
-  });
-  const uint64_t level = has_old_peer ? MemoryLevel(memory) : memory.budget;
   const uint64_t rounded =
-      memory.budget == 0 ? 0 : RoundedMemoryLevel(level, nodes_.self().memory_level);
+      memory.budget == 0 ? 0 : RoundedMemoryLevel(memory.budget, nodes_.self().memory_level);
   if (nodes_.SetMemoryLevel(rounded)) topology_changed_ = true;
 }
 

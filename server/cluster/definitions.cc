@@ -33,11 +33,6 @@ std::optional<std::string_view> BulkOf(std::string_view reply) {
   return reply.substr(line + 2, reply.size() - line - 4);
 }
 
-// Whether the control group's leader runs a version without definitions. Then none exist.
-bool IsOlder(std::string_view reply) {
-  return reply.starts_with('-') && reply.substr(1).starts_with(kUnknownCallError);
-}
-
 commands::DefinitionRows RowsOf(const DefinitionSet& definitions) {
   commands::DefinitionRows rows{.revision = definitions.revision, .rows = {}};
   for (const auto& [name, definition] : definitions.all) {
@@ -170,7 +165,7 @@ void Definitions::OnRead(const std::string& reply) {
     Take(std::move(*next));
   } else if (reply.starts_with(':')) {
     return Restore();
-  } else if (reply != kNothingNewer && !IsOlder(reply)) {
+  } else if (reply != kNothingNewer) {
     return;  // The control group is unavailable.
   }
   confirmed_ = true;

@@ -20,7 +20,7 @@ enum class PeerFrame : uint8_t {
   kPart = 8,      // A piece of a large frame: see send_queue.h.
   kCall = 9,      // A client's command for a partition that the receiver leads: see forwarder.h.
   kCallReply = 10,
-  kAnnouncementAgain = 11,  // Repeats the last announcement. Needs Feature::kCalls.
+  kAnnouncementAgain = 11,  // Repeats the last announcement.
   kCallEnd = 13,            // Ends a blocking call: see Forwarder::Events.
   kPublish = 12,            // A Pub/Sub message for the receiver's subscribers.
   kRelay = 14,              // See relay.h.

@@ -22,9 +22,8 @@ struct RelayMessage {
     kInvalidate = 3,     // The receiver's client `number` must drop its copy of the key `name`.
     kInvalidateAll = 4,  // All its clients must drop all copies.
     kClientGone = 5,     // The sender's tracking client `number` has disconnected.
-    kSetting = 6,        // CONFIG SET `name` `value`, to or from 0.1.0.
+    // 6 is reserved: 0.2.0 takes it for CONFIG SET.
     kHandOver = 7,       // The receiver is to hand over the leadership of term `number`.
-    // 0.1.0 ignores the rest.
     kPrefixes = 8,       // The sender's client `number` has BCAST on for the prefixes in `value`.
     kRedirected = 9,     // The receiver's client `number` gets the invalidation of client `name`.
     kListenerGone = 10,  // The receiver's client `number` redirects to a client that has left.

@@ -9,8 +9,6 @@
 //   http.lease  key note with-value none-match lease-ms wait-ms early-ms takes-stale
 //   http.store  <the arguments of http.put> token stale-ms [cache-tag ...]
 //
-// Version 0.1 knows only the first three, and http.get only without the word `tags`.
-//
 // `note` is a string key in the same slot that stores the content type: the value's tag (32 bytes),
 // a space, and the type. The tag keeps the type from applying to a value that another client writes
 // to `key` later. No type is stored if `note` equals `key` or the type is empty.
@@ -56,12 +54,12 @@ inline constexpr Command kHttpCommands[] = {
     // Replies with the state as CACHE.GET does, the token or nil, and the reply of http.get. Replies
     // nil if there is neither a value nor a token. No lease is taken if the value is left out
     // because of its size, since the caller asks again.
-    {"http.lease", 9, kCacheWrite | kMayGrow | kBlocking | kInternal | Verb::kLeaseKey, {1, 2, 1},
+    {"http.lease", 9, kWrite | kMayGrow | kBlocking | kInternal | Verb::kLeaseKey, {1, 2, 1},
      HttpLease,
      nullptr, "generic", "", "Internal: reads or leases a key for an HTTP request", {},
      Feature::kNone, "cache.get"},
     // Replies as http.put does. The status is -3 if the token is neither empty nor valid.
-    {"http.store", -10, kCacheWrite | kGrows | kInternal, {1, 2, 1}, HttpStore, nullptr,
+    {"http.store", -10, kWrite | kGrows | kInternal, {1, 2, 1}, HttpStore, nullptr,
      "generic", "", "Internal: stores a key with cache options for an HTTP request", {},
      Feature::kNone, "cache.set"},
 };

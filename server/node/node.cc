@@ -200,10 +200,6 @@ void Node::OnFatal(const std::string& what) {
   shards_.On(0, [this, what](Shard&) { shutdown_.Abort(what); });
 }
 
-bool Node::AdoptSetting(const std::string& name, const std::string& value) {
-  return live_config_.Set({{name, value}}).has_value();
-}
-
 NodeSummary Node::Summary() const {
   return {.id = storage_.node_id(),
           .config_file = start_.config_file,

@@ -40,7 +40,6 @@ class Node final : ShardOwner, NodeStatus {
   void OnFatal(const std::string& what) override;
   void OnTick(uint64_t monotonic_ms) override;
   bool idle() const override;
-  bool AdoptSetting(const std::string& name, const std::string& value) override;
 
   // NodeStatus
   NodeSummary Summary() const override;

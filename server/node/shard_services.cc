@@ -54,10 +54,8 @@ void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
       const auto set = node_.config.Set(pairs);
       return reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
     }
-    node_.definitions.shared_settings().Set(pairs, [=, this](const std::string& error) {
-      if (!error.empty()) return reply(commands::ErrorReply(error));
-      node_.shards.relay()->ShareWithOldNodes(pairs);
-      reply(commands::OkReply());
+    node_.definitions.shared_settings().Set(pairs, [reply](const std::string& error) {
+      reply(error.empty() ? commands::OkReply() : commands::ErrorReply(error));
     });
   });
 }

@@ -44,7 +44,7 @@ void AccessHints::Send(Shard& shard) {
     payload += hints;
     for (const raft::Progress& follower : host->core().followers()) {
       const ClusterNode* node = shard.state().topology->Find(NodeOf(follower.id));
-      if (node != nullptr && node->connected && node->call_format >= 3)
+      if (node != nullptr && node->connected)
         shard.peers().Send(node->id, PeerFrame::kAccessHints, payload);
     }
   }

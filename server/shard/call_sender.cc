@@ -31,11 +31,6 @@ bool IsWorthReceipt(const PartitionCall& call) {
          (command != nullptr && (command->flags & kBlocking) != 0);
 }
 
-bool TakesClient(const Topology& topology, raft::NodeId to) {
-  const ClusterNode* node = topology.Find(to);
-  return node != nullptr && node->call_format >= 3;
-}
-
 }  // namespace
 
 CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
@@ -55,7 +50,7 @@ bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
   // Only a node with a replica sees receipts.
   const PartitionHost* host = hosts_.FindStarted(partition);
   const bool gets_receipts =
-      host != nullptr && WantsReceipts(*command.call) && TakesOrigin(leader, partition);
+      host != nullptr && WantsReceipts(*command.call) && partition != kControlGroup;
   forwarder_.Forward(partition, leader, std::move(command), loop_.state().time.slow_ms(),
                      static_cast<uint64_t>(settings.cluster_election_wait),
                      gets_receipts ? host->core().term() : 0);
@@ -69,19 +64,13 @@ bool CallSender::WantsReceipts(const PartitionCall& call) const {
   return loop_.state().transactions() && IsWorthReceipt(call);
 }
 
-bool CallSender::TakesOrigin(raft::NodeId to, uint32_t partition) const {
-  if (partition == kControlGroup) return false;
-  const ClusterNode* node = loop_.state().topology->Find(to);
-  return node != nullptr && node->call_format >= 2;
-}
-
 bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
                       const PartitionCall& call, raft::Term term) {
   std::optional<CallOrigin> origin;
   const bool needs_origin = WantsReceipts(call) || call.caller.tracks || !call.caller.touches;
-  if (needs_origin && TakesOrigin(to, partition)) {
+  if (needs_origin && partition != kControlGroup) {
     origin = OriginOf(call, term, loop_.monotonic_ms());
-  } else if (call.caller.client != 0 && TakesClient(*loop_.state().topology, to)) {
+  } else if (call.caller.client != 0) {
     // A command that waits for a lock holds up the later ones of its own client only. The leader
     // also names the client in its RemoteCounts.
     origin = {.client = call.caller.client, .only_client = true};

@@ -36,7 +36,6 @@ class CallSender {
 
  private:
   bool WantsReceipts(const PartitionCall& call) const;
-  bool TakesOrigin(raft::NodeId to, uint32_t partition) const;
   bool Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
             const PartitionCall& call, raft::Term term);
 

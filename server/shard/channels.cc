@@ -19,7 +19,6 @@ namespace {
 constexpr std::string_view kRolesChangedChannel = "__Booksleeve_MasterChanged";
 
 // In place of a ChannelKind: a keyspace notification for the clients whose commands are forwarded.
-// 0.1.0 ignores it.
 constexpr uint8_t kForwardedNotification = 3;
 
 // Between nodes: kind u8 | length of the channel u32 | channel | message
@@ -125,10 +124,9 @@ void Channels::PublishEvent(std::string_view channel, std::string_view message) 
   }
   const Topology& topology = *loop_.state().topology;
   for (const ClusterNode& node : topology.nodes) {
-    const bool is_old = node.call_format < 3;
-    if (node.id == topology.self || !(is_old ? settings.one_redis() : node.forwards)) continue;
-    const auto kind = is_old ? static_cast<uint8_t>(ChannelKind::kPlain) : kForwardedNotification;
-    peers_.Send(node.id, PeerFrame::kPublish, PublishFrame(kind, channel, message));
+    if (node.id == topology.self || !node.forwards) continue;
+    peers_.Send(node.id, PeerFrame::kPublish,
+                PublishFrame(kForwardedNotification, channel, message));
   }
   PublishOnNode(ChannelKind::kPlain, channel, message);
 }

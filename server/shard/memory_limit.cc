@@ -67,7 +67,7 @@ void MemoryLimit::Share() {
 bool MemoryLimit::UsesPlan() const {
   const ShardState& state = loop_.state();
   return limited_ && state.clustered() && state.partition_map.groups() > 1 &&
-         !state.settings->replicaof && state.topology->PeersAreCurrent();
+         !state.settings->replicaof;
 }
 
 uint64_t MemoryLimit::FixedLimitOf(const PartitionHost& host) const {
@@ -77,10 +77,8 @@ uint64_t MemoryLimit::FixedLimitOf(const PartitionHost& host) const {
   uint64_t least = budget == 0 ? UINT64_MAX : budget;
   if (!state.clustered() || !host.partition().started()) return least;
   const Topology& topology = *state.topology;
-  const bool peers_are_current = topology.PeersAreCurrent();
   // The levels in the topology lag behind a change of maxmemory.
   const auto level_of = [&](const ClusterNode& node) -> uint64_t {
-    if (!peers_are_current) return node.memory_level;
     const auto peer = loop_.shared().memory_board.Peer(node.id);
     const uint64_t announced = peer ? peer->budget : 0;
     const uint64_t its = node.id == topology.self ? budget : announced;

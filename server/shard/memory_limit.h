@@ -2,8 +2,7 @@
 // commands have not evicted (docs/internals/memory.md).
 //
 // Several partitions share a budget by a plan (cluster/memory/memory_plan.h). A single partition
-// has a fixed limit, and so has each partition while a peer runs 0.1.0
-// (cluster/memory/memory_level.h).
+// has a fixed limit (cluster/memory/memory_level.h).
 #pragma once
 
 #include <atomic>

@@ -50,8 +50,6 @@ class ShardOwner {
   // True if a tick every 100 ms is enough. Any event can end that, so ask after each iteration. It
   // takes constant time.
   virtual bool idle() const = 0;
-  // Applies another node's CONFIG SET. Returns false if the value is refused.
-  virtual bool AdoptSetting(const std::string& name, const std::string& value) = 0;
 };
 
 struct NodeEvents {

@@ -5,9 +5,7 @@
 #include "base/little_endian.h"
 #include "base/parse_number.h"
 #include "server/commands/session/client_view.h"
-#include "server/platform/config/setting_table.h"
 #include "server/platform/logging/logging.h"
-#include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -21,9 +19,8 @@ constexpr std::string_view kChannelKindCodes = "cps";  // In the order of Channe
 
 }  // namespace
 
-NodeRelay::NodeRelay(Shard& home, ShardOwner& node)
+NodeRelay::NodeRelay(Shard& home)
     : home_(home),
-      node_(node),
       relay_(RandomBits(), {.send =
                                 [&home](raft::NodeId to, std::string_view frame) {
                                   home.peers().Send(to, PeerFrame::kRelay, frame);
@@ -107,11 +104,10 @@ void NodeRelay::UpdatePeers() {
   answering_.clear();
   for (const ClusterNode& node : topology.nodes) {
     if (node.id == topology.self || !node.connected) continue;
-    const bool answers = node.call_format >= 3 && !node.suspected;
-    if (answers) healthy_.push_back(node.id);
+    if (!node.suspected) healthy_.push_back(node.id);
     if (!node.forwards && !home_.settings().forwards()) continue;
     peers.push_back(node.id);
-    if (answers) answering_.push_back(node.id);
+    if (!node.suspected) answering_.push_back(node.id);
   }
   relay_.SetPeers(peers);
   commands_.Check(answering_);
@@ -228,8 +224,6 @@ void NodeRelay::OnMessage(raft::NodeId from, const RelayMessage& message) {
                                                  message.number);
       }
       return;
-    case RelayKind::kSetting:
-      return ApplySetting(message.name, message.value);
     case RelayKind::kQuestion:
       return commands_.OnQuestion(from, message);
     case RelayKind::kAnswer:
@@ -281,22 +275,6 @@ void NodeRelay::ShowToMonitors(std::string line) {
     for (const raft::NodeId node : monitoring_)
       relay_.Send(node, {RelayKind::kMonitorLine, 0, {}, line});
   });
-}
-
-void NodeRelay::ShareWithOldNodes(const std::vector<std::pair<std::string, std::string>>& pairs) {
-  for (const ClusterNode& node : home_.state().topology->nodes) {
-    for (const auto& [name, value] : pairs) {
-      if (node.call_format < 3 && IsSharedSetting(name))
-        relay_.Send(node.id, {RelayKind::kSetting, 0, name, ValueForOldNodes(name, value)});
-    }
-  }
-}
-
-void NodeRelay::ApplySetting(std::string_view name, std::string_view value) {
-  if (!IsSharedSetting(name)) return;
-  if (!node_.AdoptSetting(std::string(name), std::string(value))) {
-    logging::Warn("CONFIG SET {} was accepted by another node, and is refused here", name);
-  }
 }
 
 }  // namespace server

@@ -17,11 +17,9 @@
 
 namespace server {
 
-class ShardOwner;
-
 class NodeRelay final : public RelayApi {
  public:
-  NodeRelay(Shard& home, ShardOwner& node);
+  explicit NodeRelay(Shard& home);
 
   // Any thread.
   void Ask(uint32_t shard, Question question, Done done) override;
@@ -36,8 +34,6 @@ class NodeRelay final : public RelayApi {
   void Tick();
   bool Flush() { return relay_.Flush(); }
   Relay& streams() { return relay_; }
-  // Sends settings to the peers that run 0.1.0, after CONFIG SET has accepted them here.
-  void ShareWithOldNodes(const std::vector<std::pair<std::string, std::string>>& pairs);
 
  private:
   void OnHome(std::function<void()> work);
@@ -52,17 +48,15 @@ class NodeRelay final : public RelayApi {
   void OnPause(const RelayMessage& message);
   void ShareMonitors();
   void SetMonitored(raft::NodeId node, bool monitors);
-  void ApplySetting(std::string_view name, std::string_view value);
   bool Hears(raft::NodeId leader) const;
   void CheckLeaders();
 
   Shard& home_;
-  ShardOwner& node_;
   Relay relay_;
   RoleKeeper roles_;
   RelayedCommands commands_;
   RelayedCommands lone_commands_;        // Those with Question::to_all_nodes.
-  std::vector<raft::NodeId> healthy_;    // The peers that are healthy, and know relayed commands.
+  std::vector<raft::NodeId> healthy_;    // The peers that are connected and not suspected.
   std::vector<raft::NodeId> answering_;  // Those of them that have a stream.
   std::vector<std::pair<raft::NodeId, raft::Term>> leaders_;  // The last of each partition.
   std::set<raft::NodeId> monitoring_;                         // The peers with MONITOR clients.

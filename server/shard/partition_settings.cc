@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/ascii.h"
 #include "server/api/healing_status.h"
 #include "server/platform/config/notify_events.h"
 
@@ -113,13 +112,6 @@ storage::AccessClock::Kind AccessKindOf(const Settings& settings) {
   const Order order = EvictionOf(settings).order;
   if (order == Order::kFrequency) return Kind::kFrequency;
   return order == Order::kDensity ? Kind::kDensity : Kind::kRecency;
-}
-
-std::string_view ValueForOldNodes(std::string_view setting, std::string_view value) {
-  if (!base::EqualsIgnoreCase(setting, "maxmemory-policy")) return value;
-  const auto is = [value](std::string_view name) { return base::EqualsIgnoreCase(value, name); };
-  if (is("allkeys-lhd") || is("allkeys-lrm")) return "allkeys-lru";
-  return is("volatile-lhd") || is("volatile-lrm") ? "volatile-lru" : value;
 }
 
 storage::SyncMode SyncModeOf(const Settings& settings) {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "server/api/shard_state.h"
 #include "server/partition/host/partition_host.h"
@@ -14,8 +13,6 @@ namespace server {
 PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions);
 storage::EvictionPolicy EvictionOf(const Settings& settings);
 storage::AccessClock::Kind AccessKindOf(const Settings& settings);
-// Replaces the eviction policies that 0.1.0 lacks with LRU.
-std::string_view ValueForOldNodes(std::string_view setting, std::string_view value);
 storage::SyncMode SyncModeOf(const Settings& settings);
 // The classes of KeyEvent that notify-keyspace-events publishes.
 uint16_t EventClassesOf(const Settings& settings);

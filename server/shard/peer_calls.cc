@@ -69,8 +69,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   call->caller.any_slot = call->caller.remote = true;
   // The lookups of the control group are no hits or misses.
   const ClusterNode* sender = loop_.state().topology->Find(from);
-  if (sender != nullptr && sender->call_format >= 3 && partition != kControlGroup)
-    call->caller.counted_by = from;
+  if (sender != nullptr && partition != kControlGroup) call->caller.counted_by = from;
   call->receipt = {header.sender, header.id};
   if (call->origin) AdoptOrigin(from, *call);
   Deferred command = DeferredOf(std::move(*call), /*slot=*/0);

@@ -53,9 +53,7 @@ ShardAddress ShardExchange::Locate(uint32_t partition, bool local) const {
 bool ShardExchange::Send(ShardAddress to, BatchPart part, std::string& bytes) {
   if (to.remote()) {
     if (part == BatchPart::kResults) counts_.Flush(to.node);
-    const ClusterNode* node = loop_.state().topology->Find(to.node);
-    const bool knows_batches = node != nullptr && node->call_format >= 3;
-    return (knows_batches || part == BatchPart::kResults) && peers_.SendBatch(to.node, part, bytes);
+    return peers_.SendBatch(to.node, part, bytes);
   }
   if (to.shard >= loop_.group().size()) return false;
   if (spare_.empty()) spare_.push_back(std::make_unique<Parcel>());

@@ -31,7 +31,7 @@ void ShardGroup::Create(const Options& options, const NodeEvents& node) {
   }
   for (; state.index < state.shards; ++state.index)
     shards_.push_back(std::make_unique<Shard>(*this, state, node));
-  if (settings.cluster_enabled) relay_ = std::make_unique<NodeRelay>(*shards_[0], node.owner);
+  if (settings.cluster_enabled) relay_ = std::make_unique<NodeRelay>(*shards_[0]);
   for (const auto& shard : shards_) {
     shard->services().relay = relay_.get();
     if (settings.one_redis()) shard->services().roles = &relay_->roles();

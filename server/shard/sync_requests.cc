@@ -59,7 +59,7 @@ void SyncRequests::Ask(raft::NodeId node, uint32_t partition, raft::Index index,
     });
   }
   const ClusterNode* peer = topology.Find(node);
-  if (peer == nullptr || !peer->connected || peer->call_format < 3) return;
+  if (peer == nullptr || !peer->connected) return;
   // An answer to an earlier process must match no request.
   const uint64_t id = last_id_ = last_id_ == 0 ? RandomBits() : last_id_ + 1;
   unanswered_[id] = std::move(done);

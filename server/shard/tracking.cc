@@ -58,8 +58,7 @@ void Tracking::OnChange(const KeyNotification& change, bool is_leader) {
 // If not, a BCAST client is told when this node's replica has the change. A client that reads from
 // followers would otherwise read the old value again, and keep it.
 bool Tracking::HearsFromLeaders(const Tracker& reader) const {
-  return reader.covers_cluster && !reader.state->reads_followers &&
-         loop_.state().topology->PeersAreCurrent();
+  return reader.covers_cluster && !reader.state->reads_followers;
 }
 
 void Tracking::InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key,

@@ -1,5 +1,5 @@
 // A forwarded call and its outcome as bytes. This is the only code that knows that encoding, which
-// nodes of 0.1.0 share.
+// nodes of 0.2.0 share.
 #pragma once
 
 #include <optional>

@@ -42,7 +42,6 @@ bool Announcer::SetMemory(const MemoryShares& memory) {
 void Announcer::DescribeSelf() {
   const ClusterNode& self = nodes_.self();
   announcement_.features = events_.features;
-  announcement_.call_format = self.call_format;
   announcement_.forwards = settings_.forwards();
   announcement_.node = self.name;
   announcement_.port = self.port;

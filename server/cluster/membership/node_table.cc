@@ -37,7 +37,6 @@ NodeTable::NodeTable(const Settings& settings, const std::string& name,
   self_.host = settings.cluster_announce_ip;
   self_.hostname = settings.cluster_announce_hostname;
   self_.zone = settings.node_zone;
-  self_.call_format = kCallFormat;
   self_.connected = true;
 }
 
@@ -116,7 +115,6 @@ NodeTable::Update NodeTable::OnAnnouncement(const Announcement& announcement, in
   if (node.host.empty()) node.host = from;
   node.hostname = announcement.hostname;
   node.zone = announcement.zone;
-  node.call_format = announcement.call_format;
   node.unfit = announcement.unfit;
   node.memory_level = announcement.memory_level;
   return node != before ? Update::kTopology : Update::kAnnouncementOnly;

@@ -1,18 +1,10 @@
-// How a node's budget is shared while a peer runs 0.1.0, which does not know memory_plan.h.
-//
-// Each node announces its memory level: the largest partition size that it allows. A leader keeps
-// its partition within the lowest level of its replicas' nodes. Without such a peer, a node's level
-// is its whole budget.
+// A node's memory level is its budget, rounded down so that it changes rarely. A cluster's only
+// partition stays within the lowest level of its replicas' nodes. For several, see memory_plan.h.
 #pragma once
 
 #include <cstdint>
 
-#include "server/cluster/memory/memory_shares.h"
-
 namespace server {
-
-// The highest level at which the node's replicas fit its budget.
-uint64_t MemoryLevel(const MemoryShares& memory);
 
 // Returns the level to announce. It stays at `before` while that is close enough, because every
 // change is sent to all nodes.

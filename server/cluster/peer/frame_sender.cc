@@ -169,8 +169,7 @@ bool FrameSender::SendBatch(raft::NodeId to, BatchPart part, std::string_view by
 // Small requests are bulk frames too, so that all arrive in order.
 bool FrameSender::SendRequest(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
   PeerLink* const link = links_.OrderedLinkTo(to);
-  if (!TakesBulk(link) || !link->features().Has(Feature::kCalls) || !health_.Admit(to))
-    return false;
+  if (!TakesBulk(link) || !health_.Admit(to)) return false;
   QueueBulk(*link, header, encode);
   link->carries_ordered = true;
   return true;

@@ -107,7 +107,6 @@ void PeerLink::OnAnnouncement(std::string_view text) {
   if (verdict == Verdict::kNotNeeded) return Break(Retry::kRarely);
   if (verdict == Verdict::kRefuse) return Break(Retry::kLongestBackoff);
   node_ = last_node_ = *NodeIdOf(peer->node);
-  features_ = peer->features;
   schedule_.OnUp();
   context_.flush_needed = true;
 }
@@ -126,7 +125,7 @@ void PeerLink::QueueAnnouncement() {
   const uint64_t version = context_.identity.announcement_version();
   const bool unchanged = std::exchange(announced_version_, version) == version;
   std::string& out = Queue().urgent();
-  if (unchanged && features_.Has(Feature::kCalls)) {
+  if (unchanged) {
     raft::AppendFrame({.kind = static_cast<uint8_t>(PeerFrame::kAnnouncementAgain)}, "", out);
   } else {
     out += context_.identity.announcement_frame();

@@ -58,7 +58,6 @@ class PeerLink final : public Socket::User {
   bool up() const { return node_ != raft::kNobody; }
   raft::NodeId node() const { return node_; }            // kNobody while the link is down.
   raft::NodeId last_node() const { return last_node_; }  // kNobody if it has never been up.
-  FeatureSet features() const { return features_; }      // The peer's, while the link is up.
   bool tried() const { return schedule_.tried(); }  // A dial has failed or the link has broken.
   // See Peers::idle.
   bool idle() const {
@@ -144,7 +143,6 @@ class PeerLink final : public Socket::User {
   Handshake handshake_;
   raft::NodeId node_ = raft::kNobody;
   raft::NodeId last_node_ = raft::kNobody;
-  FeatureSet features_;
   AckWatch ack_watch_;
 
   uint64_t announced_version_ = 0;  // The last one sent on this connection.

@@ -18,23 +18,22 @@ void ApplyHide(Call& call);      // cache.hide key note
 void ApplyTagFence(Call& call);  // cache.fence tag
 void ApplyMoved(Call& call);  // cache.moved key note: it has come from or gone to another partition
 
-inline constexpr Flags kCacheWrite = kWrite | kNewWrite;
 inline constexpr Flags kCacheEffect = kWrite | kInternal | kOwnEffect;
 
 // clang-format off
 inline constexpr Command kCacheCommands[] = {
-    {"cache.get", -2, kCacheWrite | kMayGrow | kBlocking | kNoScript | Verb::kLeaseKey, {1, 1, 1},
+    {"cache.get", -2, kWrite | kMayGrow | kBlocking | kNoScript | Verb::kLeaseKey, {1, 1, 1},
      CacheGet, nullptr,
      "string", "", "Returns a value, or a lease to compute it, or waits for its holder"},
-    {"cache.set", -3, kCacheWrite | kGrows | kNoScript, {1, 1, 1}, CacheSet, nullptr,
+    {"cache.set", -3, kWrite | kGrows | kNoScript, {1, 1, 1}, CacheSet, nullptr,
      "string", "", "Stores a value with its tags, unless its lease was overtaken"},
-    {"cache.renew", 4, kCacheWrite | kFast | kNoScript, {1, 1, 1}, CacheRenew, nullptr,
+    {"cache.renew", 4, kWrite | kFast | kNoScript, {1, 1, 1}, CacheRenew, nullptr,
      "string", "", "Extends or releases a lease"},
-    {"cache.tag", -3, kCacheWrite | kGrows | kFast, {1, 1, 1}, CacheTag, nullptr,
+    {"cache.tag", -3, kWrite | kGrows | kFast, {1, 1, 1}, CacheTag, nullptr,
      "generic", "", "Adds tags to a key"},
-    {"cache.tags", 2, kRead | kNewWrite | kFast | kNoTouch, {1, 1, 1}, CacheTags, nullptr,
+    {"cache.tags", 2, kRead | kFast | kNoTouch, {1, 1, 1}, CacheTags, nullptr,
      "generic", "", "Returns the tags of a key"},
-    {"cache.invalidate", -2, kCacheWrite | kAllKeys | kNoMulti | kNoScript, {}, nullptr,
+    {"cache.invalidate", -2, kWrite | kAllKeys | kNoMulti | kNoScript, {}, nullptr,
      CacheInvalidate, "generic", "", "Deletes the keys of a tag, or marks them stale"},
 
     {"cache.note", 3, kCacheEffect | Verb::kNoteKey, {1, 1, 1}, ApplyNote, nullptr,

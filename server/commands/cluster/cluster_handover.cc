@@ -88,8 +88,6 @@ void ClusterHandOver(SessionCall& call) {
   if (const std::string error = ParseHandOverOptions(call, question); !error.empty())
     return call.reply.Error("ERR " + error);
   if (!node->connected || node->suspected) return call.reply.Error("ERR The node does not answer");
-  // A node of 0.1.0 would hand the partitions back at once.
-  if (!topology.PeersAreCurrent()) return call.reply.Error(kNotUpgradedError);
   std::vector<uint32_t> led;
   for (uint32_t id = 0; id < topology.partitions.size(); ++id) {
     const bool is_meant = question.partitions.empty() || question.partitions.front() == id;

@@ -84,7 +84,7 @@ ClusterKeyReport JoinNodes(const Topology& topology, const NodeKeyReports& parts
     const auto part = parts.find(node.id);
     if (part == parts.end() || !takes_part(part->second.tracking))
       report.missing_nodes.push_back(node.name);
-    if (part == parts.end() && (!node.connected || node.call_format >= 3)) ++report.silent_nodes;
+    if (part == parts.end()) ++report.silent_nodes;
   }
   report.is_complete = topology.formed && report.missing_nodes.empty() &&
                        report.sum.partitions == static_cast<double>(topology.partitions.size());

@@ -22,10 +22,10 @@ struct ReportRequest {
 struct ClusterKeyReport {
   KeyReport sum;
   size_t nodes = 1;  // The members of the cluster.
-  // The names of those that `sum` lacks. They did not answer in time, run 0.1.0, or have no part in
-  // the HOTKEYS session.
+  // The names of those that `sum` lacks. They did not answer in time, or have no part in the
+  // HOTKEYS session.
   std::vector<std::string> missing_nodes;
-  size_t silent_nodes = 0;  // Those of them that did not answer, and are not known to run 0.1.0.
+  size_t silent_nodes = 0;  // Those of them that did not answer.
   bool is_complete = true;  // No node is missing, and each partition had one leader.
 };
 

@@ -25,8 +25,6 @@ NodeRow RowOf(const ClusterNode& node, const ClusterFacts& cluster, NodeFacts* f
     row.facts = std::move(*facts);
   } else if (!node.connected) {
     row.health = Health::kDown;
-  } else if (node.call_format < 3 && !node.suspected) {
-    row.version = "0.1.0";
   } else {
     row.health = Health::kSilent;
   }

@@ -97,8 +97,6 @@ void WaitAof(SessionCall& call) {
     return call.reply.Error(
         "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
   }
-  if (call.node.state.clustered() && !call.node.topology()->PeersAreCurrent())
-    return call.reply.Error(kNotUpgradedError);
   call.session.Wait(
       call,
       {.replicas = replicas, .timeout_ms = *timeout_ms, .on_disk = true, .on_leader = *local == 1});

@@ -94,7 +94,7 @@ struct FloatKind {
   }
 };
 
-// Logs a SET, which replicas of 0.1 know. `deadline_ms` is the one that the options ask for.
+// Logs a SET, which Redis replicas know. `deadline_ms` is the one that the options ask for.
 void StoreIncremented(Call& call, const storage::Item* old, const std::string& text,
                       const IncrementOptions& options, int64_t deadline_ms,
                       std::string_view event) {

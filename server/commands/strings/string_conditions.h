@@ -38,7 +38,7 @@ void Digest(Call& call);
 inline constexpr Command kStringConditionCommands[] = {
     {"delex", -2, kWrite | kFast, {1, 1, 1}, DelEx, nullptr,
      "string", "8.4.0", "Deletes a key, optionally depending on its string or its digest"},
-    {"delifeq", 3, kWrite | kNewWrite | kFast, {1, 1, 1}, DelIfEq, nullptr,
+    {"delifeq", 3, kWrite | kFast, {1, 1, 1}, DelIfEq, nullptr,
      "string", "9.0.0", "Deletes a key if it holds the given string"},
     {"digest", 2, kRead | kFast, {1, 1, 1}, Digest, nullptr,
      "string", "8.4.0", "Hashes a string with XXH3"},

@@ -77,7 +77,7 @@ inline constexpr Command kStringCommands[] = {
      "string", "1.0.0", "Subtracts from an integer"},
     {"incrbyfloat", 3, kWrite | kGrows | kFast, {1, 1, 1}, IncrByFloat, nullptr,
      "string", "2.6.0", "Adds to a floating-point number"},
-    {"increx", -2, kWrite | kNewWrite | kGrows | kFast, {1, 1, 1}, IncrEx, nullptr,
+    {"increx", -2, kWrite | kGrows | kFast, {1, 1, 1}, IncrEx, nullptr,
      "string", "8.8.0", "Adds to a number within bounds, and changes its expiry"},
     {"getrange", 4, kRead, {1, 1, 1}, GetRange, nullptr,
      "string", "2.4.0", "Reads the bytes of a string between two offsets"},

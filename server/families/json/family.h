@@ -57,7 +57,7 @@ inline constexpr Command kCommands[] = {
      "json", "8.0.0", "Keeps only a range of arrays"},
     {"json.clear", -2, kFamilyWrite, {1, 1, 1}, Clear, nullptr,
      "json", "8.0.0", "Empties containers and sets numbers to 0"},
-    {"json.debug", -2, kNewWrite, {}, nullptr, nullptr,
+    {"json.debug", -2, 0, {}, nullptr, nullptr,
      "json", "8.0.0", "Inspects how a document is stored", kDebugSubcommands},
     {"json.del", -2, kFamilyWrite, {1, 1, 1}, Del, nullptr,
      "json", "8.0.0", "Deletes values, or the whole key"},

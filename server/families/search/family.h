@@ -29,7 +29,7 @@ bool KeepUp(const Upkeep& upkeep);
 
 // These take several event loop iterations, for which a transaction or script cannot wait.
 inline constexpr Flags kQueries = kFamilyRead | kNoMulti | kNoScript;
-inline constexpr Flags kDefines = kWrite | kNewWrite | kNoMulti | kNoScript;
+inline constexpr Flags kDefines = kWrite | kNoMulti | kNoScript;
 
 // clang-format off
 inline constexpr Command kCursorCommands[] = {
@@ -60,12 +60,12 @@ inline constexpr Command kCommands[] = {
      "search", "8.0.0", "Finds the keys that match a query"},
     {"ft.aggregate", -3, kQueries | Verb::kQuery, {}, nullptr, Aggregate,
      "search", "8.0.0", "Groups, computes and sorts the results of a query"},
-    {"ft.cursor", -2, kNewWrite, {}, nullptr, nullptr,
+    {"ft.cursor", -2, 0, {}, nullptr, nullptr,
      "search", "8.0.0", "Pages through the rows of FT.AGGREGATE", kCursorCommands},
 
     {"ft.step", 2, kFamilyRead | kAllKeys | kInternal | Verb::kQueryStep, {}, RunStep, nullptr,
      "search", "", "Internal: one step of a query in one partition"},
-    {"ft.deletion-step", 2, kWrite | kNewWrite | kAllKeys | kInternal, {}, RunDeletionStep, nullptr,
+    {"ft.deletion-step", 2, kWrite | kAllKeys | kInternal, {}, RunDeletionStep, nullptr,
      "search", "", "Internal: deletes some keys of an index in one partition"},
 };
 // clang-format on

@@ -56,7 +56,7 @@ struct KeyRequest {
   std::string match = {};             // Entity tags in the command's format.
   std::string none_match = {};
   bool whole = false;       // GET only. Fetches the value whatever its size.
-  bool lists_tags = false;  // GET only. A leader of version 0.1 would refuse this.
+  bool lists_tags = false;  // GET only.
   bool waits = false;       // GET only. The first command never waits, and a later one may.
   CacheOptions cache = {};
 };

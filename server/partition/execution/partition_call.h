@@ -33,7 +33,7 @@ struct CallOrigin {
   bool touches = true;
   bool tracks = false;       // CLIENT TRACKING covers this call.
   bool no_loop = false;      // See TrackingClient.
-  bool only_client = false;  // The rest is left out. Needs call format 3.
+  bool only_client = false;  // The rest is left out.
   bool operator==(const CallOrigin&) const = default;
 };
 
@@ -49,7 +49,7 @@ struct PartitionCall {
   std::vector<Step> steps;   // One, unless it is a transaction. See WatchStep() for conditions.
   bool transaction = false;  // All steps run atomically, and their replies form one array.
   // With `transaction`: the steps are scripts of a pipeline instead. The leader runs one or more of
-  // them, in order, and the array has their replies. Needs call format 3.
+  // them, in order, and the array has their replies.
   bool pipeline = false;
   bool may_span = false;  // Its scripts may use undeclared keys of any partition; see Savepoint.
   Caller caller;          // Other nodes learn most of it through `origin` only.
@@ -84,8 +84,7 @@ PartitionCall PeerCallOf(const Command& command, std::string message);
 // and `reply` is the result of the original WATCH step. If the key has changed since, the
 // transaction does not run and returns a null array.
 PartitionCall::Step WatchStep(int database, std::string key, std::string reply);
-// Outside of a transaction, this `reply` promises that the sender will end the watch. 0.1.0 ignores
-// it.
+// Outside of a transaction, this `reply` promises that the sender will end the watch.
 inline constexpr std::string_view kOwnedWatch = "+";
 
 // Parses the result of a WatchStep. Returns the invalid token 0 for any other reply.
@@ -104,7 +103,7 @@ PartitionCall BarrierCall();
 void UseResolvedArguments(Deferred& command);
 
 // Propagates SCRIPT LOAD to another node, or SCRIPT FLUSH if there is no source. The call addresses
-// the node and must not be passed to Run. Older versions answer kUnknownCallError.
+// the node and must not be passed to Run.
 PartitionCall ScriptCall(std::optional<std::string_view> source);
 bool IsScriptCall(const PartitionCall& call);
 

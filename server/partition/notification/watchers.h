@@ -42,7 +42,7 @@ class WatchersByKey {
 
 // A token identifies a watch until EXEC or the client's node ends it.
 //
-// Nobody may ever end the watches of 0.1.0, of MIGRATE, or of a node whose link has broken. Only
+// Nobody may ever end the watches of MIGRATE, or of a node whose link has broken. Only
 // these are limited: the oldest are dropped, and their EXEC fails as it does after a failover.
 class WatchersByToken {
  public:

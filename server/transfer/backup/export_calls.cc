@@ -62,8 +62,6 @@ void ExportCalls::Send(uint64_t id) {
   const bool is_doubtful = peer == nullptr || !peer->connected || peer->suspected;
   if (silent_ms > (is_doubtful ? uint64_t{kExportResendMs} / 2 : kExportSilenceMsMax))
     return fail("does not answer");
-  if (!is_doubtful && peer->call_format < 3)
-    return fail("runs version 0.1: finish the upgrade first");
   SendExportFrame(home_, call.node, id, call.request);
   SendAfter(kExportResendMs, id);
 }

@@ -31,12 +31,12 @@ FullSync::~FullSync() {
 }
 
 // This node's replica of the only partition shows one moment too. A backup still prefers the
-// leader's, which is never stale, unless that may run version 0.1.
+// leader's, which is never stale.
 bool FullSync::NeedsLeaders() const {
   const ShardState& state = worker_.loop().state();
   if (stream_ != nullptr && !state.settings->one_redis()) return false;
   const bool has_everything = state.partitions() == 1 && worker_.hosts().Find(0) != nullptr;
-  return !has_everything || (stream_ == nullptr && state.topology->PeersAreCurrent());
+  return !has_everything || stream_ == nullptr;
 }
 
 void FullSync::OpenOwnCheckpoints() {
@@ -114,8 +114,7 @@ void FullSync::RetryOrFail(const std::string& error) {
   constexpr uint64_t kPersistMs = 20'000;
   constexpr int64_t kPauseMs = 100;
   ShardLoop& loop = worker_.loop();
-  if (!snapshot_ || !loop.state().topology->PeersAreCurrent() ||
-      (++failures_ >= kFailuresMin && loop.monotonic_ms() - began_ms_ > kPersistMs))
+  if (!snapshot_ || (++failures_ >= kFailuresMin && loop.monotonic_ms() - began_ms_ > kPersistMs))
     return Fail(error);
   logging::Info("a snapshot of the cluster starts again: {}", error);
   result_.file = nullptr;

@@ -17,7 +17,6 @@ TEST_CASE("families: each type is found by its name, and each row is in its fami
     for (const Command& row : family->commands) {
       CAPTURE(row.name);
       CHECK(row.group == family->category);
-      CHECK(row.Has(kNewWrite));
     }
   }
 }

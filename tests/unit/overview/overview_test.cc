@@ -24,7 +24,6 @@ struct Trio {
       node.host = std::string(1, static_cast<char>('a' + id - 1));
       node.port = 1;
       node.connected = true;
-      node.call_format = 3;
       reports[id].version = "0.2.0";
       reports[id].replicas.push_back({0, true, true, 10'000, 10, 500});
     }
@@ -77,11 +76,15 @@ TEST_CASE("overview: a dead node comes before its effects, and a lost majority b
   CHECK(trio.codes() == "no-majority no-leader node-down");
 }
 
-TEST_CASE("overview: a peer without a report is silent, unless it runs 0.1.0") {
+TEST_CASE("overview: a peer without a report is silent") {
   Trio trio;
   trio.reports.erase(2);
   CHECK(trio.codes() == "node-silent under-replicated");
-  trio.topology.nodes[1].call_format = 1;
+}
+
+TEST_CASE("overview: nodes of two versions are a finding") {
+  Trio trio;
+  trio.reports[2].version = "0.3.0";
   CHECK(trio.codes() == "mixed-versions");
 }
 
