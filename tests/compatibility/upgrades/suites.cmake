@@ -7,6 +7,8 @@ endforeach()
 
 # These are skipped without RELEASED_SERVER: see tests/drivers/build-released.
 loom_test(upgrade.mixed 600 ${python} tests/system/replicated/test_upgrade.py ${server})
+set(chain ${python} tests/system/replicated/test_upgrade_chain.py ${server})
+loom_test(upgrade.chain 600 ${chain} FromData)
 
 # The leader dies while each version has the majority.
 set(upgrade tests/drivers/crash-test --preset ${preset} --built --upgrade --rounds 5 --in-order --faults upgrade-node,kill-leader)
@@ -14,6 +16,6 @@ loom_test(upgrade.cluster 300 ${upgrade})
 loom_test(upgrade.standalone 300 ${upgrade} --standalone)
 loom_test(upgrade.transactions 300 ${upgrade} --transactions)
 
-loom_test(nightly.upgrade_from_0_1_0 7200 sh -c "old=$(tests/drivers/build-released d67bffc) && RELEASED_SERVER=$old \
-          ctest --test-dir ${CMAKE_CURRENT_BINARY_DIR} --output-on-failure -R '^(upgrade|replicated.(eviction|growing|settings))'")
-loom_test(nightly.upgrade_to_transactions 3600 ${python} tests/system/replicated/test_spanning_upgrade.py ${server})
+list(JOIN chain " " chain_line)
+loom_test(nightly.upgrade_from_0_1_0 7200 sh -c "old=$(tests/drivers/build-released d67bffc) && last=$(tests/drivers/build-released) && \
+          OLDEST_SERVER=$old RELEASED_SERVER=$last ${chain_line} FromProcesses")

@@ -65,7 +65,7 @@ class Replicated(server.Fleet):
 
 
 class LoomCache(Replicated):
-    """With `shows_cluster`, `cluster_ports` show Redis Cluster. With the defaults, `program` may be release 0.1.0."""
+    """With `shows_cluster`, `cluster_ports` show Redis Cluster."""
 
     def __init__(self, program: str, arguments: Sequence[str] = (), partitions: int = 1,
                  shows_cluster: bool = False) -> None:

@@ -1,15 +1,20 @@
-"""The earlier server that RELEASED_SERVER names: the last release, or 0.1.0 in the nightly run."""
+"""The servers of earlier releases. tests/drivers/build-released builds them."""
 
 import os
-import subprocess
-from typing import TypeVar
+from typing import Any
 
-Case = TypeVar("Case")
+from fixture import server
 
-RELEASED = os.environ.get("RELEASED_SERVER", "")
-IS_0_1_0 = bool(RELEASED) and b"0.1.0" in subprocess.check_output([RELEASED, "--version"])
+RELEASED = os.environ.get("RELEASED_SERVER", "")  # The last release.
+OLDEST = os.environ.get("OLDEST_SERVER", "")  # 0.1.0
 
 
-def only_with_0_1_0(case: Case) -> Case | None:
-    """For a test of something that all later releases have."""
-    return case if IS_0_1_0 else None
+def restart_as(node: server.Server, program: str) -> None:
+    node.stop()
+    node.command[0] = program
+    node.start().wait_ready()
+
+
+def replace(fleet: Any, node: server.Server, program: str) -> None:
+    restart_as(node, program)
+    fleet.wait_complete()

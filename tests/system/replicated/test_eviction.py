@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, pipeline, replicated, resp, server
 from loomtools import forwarding
-from released import RELEASED, only_with_0_1_0
+from released import RELEASED
 
 MB = 1 << 20
 LIMIT = 8 * MB
@@ -39,9 +39,9 @@ def data_bytes(node: server.Server) -> int:
 
 
 class Eviction(ThreeNodes):
-    def start_cache(self, policy: str, partitions: int, *arguments: str, program: str = "") -> resp.Connection:
+    def start_cache(self, policy: str, partitions: int, *arguments: str) -> resp.Connection:
         settings = [*STEADY, *CACHE, "--maxmemory-policy", policy, *arguments]
-        self.fleet = self.enterContext(replicated.LoomCache(program or sys.argv[1], settings, partitions))
+        self.fleet = self.enterContext(replicated.LoomCache(sys.argv[1], settings, partitions))
         return self.connect(self.fleet.servers[0])
 
     def upgrade_first(self) -> server.Server:
@@ -163,16 +163,6 @@ class Eviction(ThreeNodes):
         each(self.connect(self.upgrade_first()), "SET", names("key", 8000), VALUE)
         self.wait_within_limit()
         self.eventually(lambda: min(map(data_bytes, self.fleet.servers)) > LIMIT // 2, True)
-
-    @only_with_0_1_0
-    def test_nodes_of_0_1_0_use_lru_in_place_of_a_newer_policy(self) -> None:
-        self.start_cache("noeviction", 1, *ELECTING, program=RELEASED)
-        new = self.upgrade_first()
-
-        def policy_of_old_node() -> str:
-            new.answers("CONFIG", "SET", "maxmemory-policy", "volatile-lhd")
-            return info(self.fleet.servers[1])["maxmemory_policy"]
-        self.eventually(policy_of_old_node, "volatile-lru")
 
 
 if __name__ == "__main__":

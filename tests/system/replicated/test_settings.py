@@ -6,7 +6,6 @@ import tempfile
 
 from fixture import ELECTING, ThreeNodes, main, resp, server
 from loomtools.ports import free_ports
-from released import RELEASED, only_with_0_1_0
 
 POLICY = "maxmemory-policy"
 
@@ -20,20 +19,20 @@ def value_on(node: server.Server, name: str) -> str:
 
 
 class SharedSettings(ThreeNodes):
-    def form(self, *files: str, view: str = "cluster-view one-redis\npartitions 2", program: str = "") -> None:
+    def form(self, *files: str, view: str = "cluster-view one-redis\npartitions 2") -> None:
         """Starts a node for each file."""
         self.view = view
         self.first_port = free_ports(8)
         self.nodes: list[server.Server] = []
         self.fleet = self.enterContext(server.Fleet(self.nodes, tempfile.mkdtemp(prefix="loomcache-settings-")))
         for text in files:
-            self.add(text, program).start()
+            self.add(text).start()
         self.wait_formed()
 
-    def add(self, text: str, program: str = "") -> server.Server:
+    def add(self, text: str) -> server.Server:
         port = self.first_port + len(self.nodes)
         seeds = ",".join(f"127.0.0.1:{self.first_port + i + 10000}" for i in range(3))
-        node = server.Server(f"node {port}", program or sys.argv[1], port, f"{self.fleet.directory}/{port}",
+        node = server.Server(f"node {port}", sys.argv[1], port, f"{self.fleet.directory}/{port}",
                              ["--seeds", seeds, *ELECTING])
         node.command.insert(1, str(file_of(node)))
         self.write(node, text)
@@ -148,22 +147,6 @@ class SharedSettings(ThreeNodes):
         limited.call("AUTH", "limited", "any")
         self.refused("NOPERM", limited, "CONFIG", "SETLOCAL", "hz", 50)
         self.refused("NOPERM", limited, "CONFIG", "UNSET", "hz")
-
-    @only_with_0_1_0
-    def test_released_nodes_keep_the_values_until_they_are_upgraded(self) -> None:
-        self.form("", "", "", view="cluster-standalone yes", program=RELEASED)
-        first, second, _ = self.nodes
-        first.command[0] = sys.argv[1]
-        self.restart(first)
-        self.wait_formed()
-        self.eventually(lambda: second.answers("CONFIG", "SET", "hz", 20) and value_on(first, "hz"), "20")
-        self.eventually(lambda: first.answers("CONFIG", "SET", "hz", 30, "timeout", 900) and value_on(second, "hz"),
-                        "30")
-        self.expect("timeout", "900", "0", "0")
-        second.command[0] = sys.argv[1]
-        self.restart(second)
-        self.expect("timeout", "900", "900", "0")
-        self.expect("hz", "30", "30", "30")
 
 
 if __name__ == "__main__":

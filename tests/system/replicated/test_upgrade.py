@@ -5,12 +5,11 @@ tests/drivers/crash-test --upgrade checks the same upgrade under load.
 
 import os
 import sys
-from typing import Any
 
 from fixture import AWAITING_LEADERS, ELECTING, ThreeNodes, main, pipeline, replicated, resp, server
 from loomtools import forwarding
 from loomtools.crash.campaign import why_replicas_differ
-from released import IS_0_1_0, RELEASED, only_with_0_1_0
+from released import RELEASED, replace
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 TIMEOUTS = (*ELECTING, *AWAITING_LEADERS)
@@ -20,7 +19,7 @@ WRITES = ("INCR {}string", "HINCRBYFLOAT {}hash f 0.5", "HSETEX {}hash EX 9000 F
           "XADD {}stream * a b", "XADD {}jobs 1-* a b", "XNACK {}jobs g FAIL IDS 1 1-0 FORCE",
           "XCLAIM {}jobs g c 0 1-0", "PFADD {}hll a", "COPY {}hash {}copy REPLACE", "RENAME {}copy {}renamed",
           "EXPIRE {}string 9000", "EVAL \"return redis.call('incr', KEYS[1])\" 1 {}script")
-NEWER_WRITES = () if IS_0_1_0 else (
+NEWER_WRITES = (
     "JSON.SET {}json $ [1]", "JSON.NUMINCRBY {}json $[0] 2", "BF.ADD {}bloom a", "VADD {}vectors VALUES 2 1 0 a",
     "MSET {}one 1 {}two 2", "CACHE.TAG {}one old", "RENAME {}one {}three", "CACHE.INVALIDATE old")
 
@@ -30,31 +29,16 @@ def write_commands(node: server.Server) -> dict[bytes, int]:
     return {row[0]: abs(row[1]) for row in node.call("COMMAND") if "write" in row[2]}
 
 
-def replace(fleet: Any, node: server.Server, program: str) -> None:
-    node.stop()
-    node.command[0] = program
-    node.start().wait_ready()
-    fleet.wait_complete()
-
-
 class Upgrade(ThreeNodes):
     def write_through_all(self, fleet: server.Fleet, partitions: int) -> None:
         for node in fleet.servers:
             client = self.connect(node)
             for prefix in "abcd":
                 pipeline(client, *(command.replace("{}", prefix) for command in WRITES + NEWER_WRITES))
-            if not IS_0_1_0:
-                self.eventually(lambda: "node-silent" in str(client.call("OVERVIEW", "STATUS")), False)
+            self.eventually(lambda: "node-silent" in str(client.call("OVERVIEW", "STATUS")), False)
             self.assertEqual(client.call("FCALL", "kept", 0), 7)
             self.assertEqual(client.call("AUTH", "kept", "secret"), "OK")
         self.assertIsNone(why_replicas_differ(fleet, partitions))
-
-    def use_first(self, node: server.Server, *command: str) -> None:
-        if IS_0_1_0:  # Its clusters have yet to adopt the command's feature.
-            self.refused("^TRYAGAIN", node, *command)
-            self.eventually(lambda: node.answers(*command) is not None, True)
-        else:
-            node.call(*command)
 
     def upgrade(self, fleet: server.Fleet, partitions: int) -> None:
         first, second, third = fleet.servers
@@ -84,33 +68,12 @@ class Upgrade(ThreeNodes):
         replace(fleet, first, RELEASED)  # It stays open until a client uses what the release cannot read.
         replace(fleet, first, sys.argv[1])
         add = ("XADD", "astream", "IDMP", "p", "m", "*", "a", "b")
-        self.use_first(third, *add)
+        third.call(*add)
         self.assertEqual(first.call(*add), second.call(*add))
-        self.use_first(third, "CACHE.TAG", "astring", "t")
+        third.call("CACHE.TAG", "astring", "t")
         self.assertEqual(first.call("CACHE.INVALIDATE", "t"), 1)
-        self.use_first(third, "BF.ADD", "filter", "x")
+        third.call("BF.ADD", "filter", "x")
         self.assertEqual(first.call("BF.EXISTS", "filter", "x"), 1)
-
-    @only_with_0_1_0
-    def test_high_databases_wait_for_the_last_node(self) -> None:
-        fleet = self.enterContext(replicated.LoomCache(RELEASED, TIMEOUTS))
-        first, second, third = fleet.servers
-        for node in first, second:
-            node.command += ["--databases", "1024"]
-            replace(fleet, node, sys.argv[1])
-        client = self.connect(first)
-        client.call("SET", "key", "value")
-        self.refused("once all nodes run", client, "SELECT", 128)
-        for command in ("MOVE", "key", 128), ("COPY", "key", "key", "DB", 128), ("SWAPDB", 0, 128):
-            self.refused("out of range", client, *command)
-        # The leader runs the script, and may be of either version.
-        self.refused("once all nodes run|out of range", client, "EVAL", "redis.call('select', 128)", 0)
-        self.assertIsNone(why_replicas_differ(fleet, 1))
-
-        third.command += ["--databases", "1024"]
-        replace(fleet, third, sys.argv[1])
-        self.eventually(lambda: all(node.answers("SELECT", 128) for node in fleet.servers), True)
-        self.assertEqual(pipeline(client, "MOVE key 128", "SELECT 128", "GET key"), [1, "OK", b"value"])
 
     def test_all_nodes_go_back_at_once_with_a_large_value(self) -> None:
         fleet = self.enterContext(replicated.LoomCache(RELEASED, TIMEOUTS))
