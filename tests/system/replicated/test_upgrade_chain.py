@@ -52,7 +52,9 @@ class FromData(Chain):
                 os.rename(f"{cluster.directory}/cluster-killed-{number}", node.directory)
         self.enterContext(cluster)
         self.roll(cluster, sys.argv[1], cluster.servers)
-        self.assertEqual(check.state_of_cluster([check.Client(cluster.ports[0])]),
+        client = check.Client(cluster.ports[0])
+        self.enterContext(client.socket)
+        self.assertEqual(check.state_of_cluster([client]),
                          json.loads((DATA / "d67bffc/expected.json").read_text())["cluster"])
         self.adopt_features(cluster)
 
