@@ -51,7 +51,6 @@ struct ShardStats {
   Counter keyspace_hits;
   Counter keyspace_misses;
   Counter forwarded_hits;    // The share of keyspace_hits that other nodes have reported.
-  Counter expiry_ns;         // Time spent in active expiry.
   Counter expiry_cut_short;  // Expiry cycles that ran out of time.
   Counter moved;             // Replies that sent a client elsewhere.
   Counter log_writes;
@@ -97,7 +96,6 @@ struct ShardStats {
                              &keyspace_hits,
                              &keyspace_misses,
                              &forwarded_hits,
-                             &expiry_ns,
                              &expiry_cut_short,
                              &moved,
                              &log_writes,

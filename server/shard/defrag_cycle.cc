@@ -1,15 +1,18 @@
 #include "server/shard/defrag_cycle.h"
 
-#include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "server/platform/io/process_memory.h"
 
 namespace server {
 
+DefragCycle::DefragCycle(ShardLoop& loop, HostTable& hosts, ShardMemory& gauges)
+    : loop_(loop), hosts_(hosts), gauges_(gauges) {
+  loop.background().SetStep(BackgroundTask::kDefrag, std::bind_front(&DefragCycle::Step, this));
+}
+
 void DefragCycle::Tick() {
-  constexpr uint64_t kPauseNsMax = 10'000'000;
-  constexpr uint64_t kSliceNsMax = 20'000'000;
   const NodeMemory& node = loop_.shared().memory;
   const uint64_t pass = node.defrag_pass;
   const uint64_t effort = node.defrag_effort;
@@ -19,16 +22,13 @@ void DefragCycle::Tick() {
     walk_ = {};
     for (const auto& host : hosts_.all()) remaining_.push_back(host->id());
   }
-  if (running()) {
-    const uint64_t now_ns = ReadMonotonicNs();
-    const uint64_t pause_ns = std::min(now_ns - paused_ns_, kPauseNsMax);
-    RunSlice(now_ns + std::min(pause_ns * effort / (100 - effort), kSliceNsMax));
-    paused_ns_ = ReadMonotonicNs();
-  }
-  if (!running()) gauges_.defrag_pass_done.Set(pass_);
+  if (!running()) return gauges_.defrag_pass_done.Set(pass_);
+  loop_.background().SetPercent(BackgroundTask::kDefrag, effort);
+  loop_.background().Wake(BackgroundTask::kDefrag);
 }
 
-void DefragCycle::RunSlice(uint64_t deadline_ns) {
+bool DefragCycle::Step(uint64_t deadline_ns) {
+  if (!running()) return false;  // The pass was cancelled.
   const SparseSlabs slabs;
   const auto is_sparse = [&slabs](const void* allocation) { return slabs.Contain(allocation); };
   storage::Mover mover(is_sparse);
@@ -43,6 +43,8 @@ void DefragCycle::RunSlice(uint64_t deadline_ns) {
   gauges_.defrag_misses.Add(counts.misses);
   gauges_.defrag_key_hits.Add(counts.key_hits);
   gauges_.defrag_key_misses.Add(counts.key_misses);
+  if (!running()) gauges_.defrag_pass_done.Set(pass_);
+  return running();
 }
 
 }  // namespace server

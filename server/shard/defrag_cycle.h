@@ -1,4 +1,4 @@
-// Runs a shard's part of the passes that DefragSchedule starts, one slice in each tick.
+// Runs a shard's part of the passes that DefragSchedule starts.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +12,13 @@ namespace server {
 
 class DefragCycle {
  public:
-  DefragCycle(ShardLoop& loop, HostTable& hosts, ShardMemory& gauges)
-      : loop_(loop), hosts_(hosts), gauges_(gauges) {}
+  DefragCycle(ShardLoop& loop, HostTable& hosts, ShardMemory& gauges);
 
   void Tick();
   bool running() const { return !remaining_.empty(); }
 
  private:
-  void RunSlice(uint64_t deadline_ns);
+  bool Step(uint64_t deadline_ns);
 
   ShardLoop& loop_;
   HostTable& hosts_;
@@ -27,7 +26,6 @@ class DefragCycle {
   uint64_t pass_ = 0;
   std::vector<uint32_t> remaining_;  // Partitions. The walk is in the last.
   storage::Defragmenter walk_;
-  uint64_t paused_ns_ = 0;  // The end of the last slice.
 };
 
 }  // namespace server

@@ -12,7 +12,6 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kExpireBudgetNs = 2'000'000;  // It also bounds what one iteration logs.
 constexpr size_t kExpireSampleKeys = 64;
 constexpr double kStaleSampleWeight = 0.05;  // As for expired_stale_perc in Redis.
 
@@ -36,46 +35,62 @@ std::string SlotsOf(const DigestMarker& marker, const std::vector<uint32_t>& ran
 
 }  // namespace
 
-void ExpiryCycle::Tick() {
-  const uint64_t cycle = loop_.monotonic_ms() * static_cast<uint64_t>(loop_.settings().hz) / 1000;
-  const bool due = std::exchange(last_cycle_, cycle) != cycle || behind_;
-  behind_ = false;
-  if (due && loop_.shared().expires_actively.load(std::memory_order_relaxed)) RunCycle();
+ExpiryCycle::ExpiryCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {
+  loop.background().SetStep(BackgroundTask::kExpiry, std::bind_front(&ExpiryCycle::Step, this));
 }
 
-// Each cycle starts behind the partition in which the last one ran out of time.
-void ExpiryCycle::RunCycle() {
-  const uint64_t began_ns = ReadMonotonicNs();
-  uint64_t sampled = 0;
-  uint64_t expired = 0;
-  has_deadlines_ = false;
-  const auto& all = hosts_.all();
-  for (size_t i = 0; i < all.size() && !behind_; ++i) {
-    PartitionHost& host = *all[next_host_++ % all.size()];
-    Partition& partition = host.partition();
-    if (!partition.started() || !partition.expiry().MayExpire()) continue;
-    const uint64_t before = partition.state().key_counts().expired;
-    behind_ = has_deadlines_ = true;
-    while (behind_ && ReadMonotonicNs() - began_ns < kExpireBudgetNs) {
-      sampled += SampledKeys(partition.keyspace());
-      behind_ = partition.expiry().ExpireSome(kExpireSampleKeys);
-    }
-    expired += partition.state().key_counts().expired - before;
-    hosts_.Activate(host);
-  }
-  loop_.stats().expiry_ns.Add(ReadMonotonicNs() - began_ns);
+void ExpiryCycle::Tick() {
+  const uint64_t cycle = loop_.monotonic_ms() * static_cast<uint64_t>(loop_.settings().hz) / 1000;
+  behind_ = !remaining_.empty();
   if (behind_) loop_.stats().expiry_cut_short.Add();
-  const double share =
-      static_cast<double>(expired) / static_cast<double>(std::max({sampled, expired, uint64_t{1}}));
+  const bool due = std::exchange(last_cycle_, cycle) != cycle || behind_;
+  if (due && loop_.shared().expires_actively.load(std::memory_order_relaxed)) StartCycle();
+}
+
+// The partitions that the last cycle has not finished stay at the front.
+void ExpiryCycle::StartCycle() {
+  const double share = static_cast<double>(expired_) /
+                       static_cast<double>(std::max({sampled_, expired_, uint64_t{1}}));
   stale_share_ += kStaleSampleWeight * (share - stale_share_);
+  sampled_ = expired_ = 0;
+  const std::set<uint32_t> unfinished(remaining_.begin(), remaining_.end());
+  for (const auto& host : hosts_.all()) {
+    Partition& partition = host->partition();
+    if (partition.started() && partition.expiry().MayExpire() && !unfinished.contains(host->id()))
+      remaining_.push_back(host->id());
+  }
+  has_deadlines_ = !remaining_.empty();
+  if (has_deadlines_) loop_.background().Wake(BackgroundTask::kExpiry);
+}
+
+bool ExpiryCycle::Step(uint64_t deadline_ns) {
+  if (!loop_.shared().expires_actively.load(std::memory_order_relaxed)) remaining_.clear();
+  for (bool has_time = true; has_time && !remaining_.empty();) {
+    PartitionHost* host = hosts_.FindStarted(remaining_.front());
+    remaining_.pop_front();
+    if (host == nullptr || !host->partition().expiry().MayExpire()) continue;
+    Partition& partition = host->partition();
+    const uint64_t before = partition.state().key_counts().expired;
+    bool has_more = true;
+    while (has_more && has_time) {
+      sampled_ += SampledKeys(partition.keyspace());
+      has_more = partition.expiry().ExpireSome(kExpireSampleKeys);
+      has_time = ReadMonotonicNs() < deadline_ns;
+    }
+    expired_ += partition.state().key_counts().expired - before;
+    hosts_.Activate(*host);
+    if (has_more) remaining_.push_back(host->id());
+  }
+  return !remaining_.empty();
 }
 
 Maintenance::Maintenance(ShardLoop& loop, HostTable& hosts, ShardOwner& node)
-    : loop_(loop),
-      hosts_(hosts),
-      expiry_(loop, hosts),
-      memory_(loop, hosts, node),
-      pace_(loop.events(), [this] { Advance(); }) {}
+    : loop_(loop), hosts_(hosts), expiry_(loop, hosts), memory_(loop, hosts, node) {
+  BackgroundScheduler& background = loop.background();
+  background.SetStep(BackgroundTask::kCheckpoints,
+                     [this](uint64_t) { return AdvanceCheckpoints(); });
+  background.SetStep(BackgroundTask::kDigests, [this](uint64_t) { return AdvanceDigests(); });
+}
 
 void Maintenance::Verify(uint32_t partition, OnVerified done) {
   ShardGroup& group = loop_.group();
@@ -112,16 +127,6 @@ void Maintenance::PublishMemory() {
   gauges_.data_bytes.Set(data_bytes);
   gauges_.log_bytes.Set(log_bytes);
   gauges_.copying.Set(copying);
-}
-
-void Maintenance::StartPacing() {
-  if (!std::exchange(pacing_, true)) pace_.Every(1);
-}
-
-void Maintenance::Advance() {
-  const bool checkpoints_run = AdvanceCheckpoints();
-  pacing_ = AdvanceDigests() || checkpoints_run;
-  if (!pacing_) pace_.Stop();
 }
 
 void Maintenance::CheckpointAll(OnCheckpointed done) {

@@ -20,11 +20,10 @@
 
 namespace server {
 
-// Looks for expired keys `hz` times a second. While it finds many, it continues in every tick with
-// a fifth of a core; Redis's slow cycle takes up to a quarter.
+// Looks for expired keys `hz` times a second, and continues in a partition while it finds many.
 class ExpiryCycle {
  public:
-  ExpiryCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {}
+  ExpiryCycle(ShardLoop& loop, HostTable& hosts);
 
   void Tick();
   bool behind() const { return behind_; }
@@ -34,14 +33,17 @@ class ExpiryCycle {
   double stale_share() const { return stale_share_; }
 
  private:
-  void RunCycle();
+  void StartCycle();
+  bool Step(uint64_t deadline_ns);
 
   ShardLoop& loop_;
   HostTable& hosts_;
   uint64_t last_cycle_ = 0;
-  bool behind_ = false;  // The last cycle ran out of time.
+  bool behind_ = false;  // The last tick has found a cycle unfinished.
   bool has_deadlines_ = false;
-  size_t next_host_ = 0;
+  std::deque<uint32_t> remaining_;  // Partitions.
+  uint64_t sampled_ = 0;            // Keys since the cycle began.
+  uint64_t expired_ = 0;
   double stale_share_ = 0;
 };
 
@@ -69,8 +71,6 @@ class Maintenance final : public MaintenanceApi {
   void OnClosed(uint32_t partition);
   // verify-interval. Starts at most one pass. The first passes are spread over the first interval.
   void VerifyIfDue();
-  // Advances checkpoints and digests every millisecond until none is left.
-  void StartPacing();
 
   void PublishMemory();  // Updates the sizes in gauges().
 
@@ -92,8 +92,7 @@ class Maintenance final : public MaintenanceApi {
     CheckpointErrors errors;
   };
 
-  void Advance();
-  // Each works for a small slice between commands. They return false if nothing is running.
+  // The steps of two background tasks. They return false if nothing is running.
   bool AdvanceCheckpoints();
   bool AdvanceDigests();
 
@@ -113,8 +112,6 @@ class Maintenance final : public MaintenanceApi {
   UpkeepCycle upkeep_{loop_, hosts_};
   CheckpointRound round_;
   std::vector<std::unique_ptr<MigrationClient>> migrations_;
-  Timer pace_;
-  bool pacing_ = false;
 };
 
 }  // namespace server

@@ -49,8 +49,8 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
 // Checkpoints and digests begin only in iterations that flush their partition.
 void ReplicaDispatch::OnFlushed(PartitionHost& host) {
   StoreMovedKeys(host);
-  if (host.checkpoints().running() || host.verifier().digesting())
-    shard_.maintenance().StartPacing();
+  if (host.checkpoints().running()) loop_.background().Wake(BackgroundTask::kCheckpoints);
+  if (host.verifier().digesting()) loop_.background().Wake(BackgroundTask::kDigests);
   if (HasLargeBacklog(host.state())) shard_.peers().ReportBusy();
 }
 
@@ -119,6 +119,10 @@ void ReplicaDispatch::OnOverdue(PartitionHost& host, const Overdue& transaction)
 
 void ReplicaDispatch::SubmitTo(PartitionHost& /*host*/, uint32_t partition, Deferred command) {
   shard_.coordinator().Submit(partition, std::move(command));
+}
+
+void ReplicaDispatch::ScheduleMoveStep(const std::function<void()>& step) {
+  loop_.background().Add(BackgroundTask::kMoves, step);
 }
 
 void ReplicaDispatch::OnSlotsMoved(PartitionHost& /*host*/, discovery::SlotEpoch epoch) {

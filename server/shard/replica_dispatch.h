@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -35,6 +36,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   int64_t CountReceivers(ChannelKind kind, std::string_view channel) override;
   void OnOverdue(PartitionHost& host, const Overdue& transaction) override;
   void SubmitTo(PartitionHost& host, uint32_t partition, Deferred command) override;
+  void ScheduleMoveStep(const std::function<void()>& step) override;
   void OnSlotsMoved(PartitionHost& host, discovery::SlotEpoch epoch) override;
   void OnNotifications(PartitionHost& host, const std::vector<KeyNotification>& all) override;
   scripting::Engine* scripts() override;

@@ -10,13 +10,25 @@
 #include "server/shard/shard.h"
 
 namespace server {
+namespace {
+
+// The steps of long work let other commands go first. Each of them may safely be repeated.
+std::optional<BackgroundTask> BackgroundTaskOf(const Command* command) {
+  if (command == nullptr || !command->Has(kInternal)) return std::nullopt;
+  if (command->verb() == Verb::kQueryStep) return BackgroundTask::kQueries;
+  if (command == &commands::kSweepTag) return BackgroundTask::kTags;
+  if (command == &commands::kSlotChunk) return BackgroundTask::kMoves;
+  return std::nullopt;
+}
+
+}  // namespace
 
 void Router::Submit(uint32_t partition, Deferred command) {
   const uint32_t owner = loop_.group().IndexOf(partition);
   if (owner != loop_.index()) return PostTo(loop_.group()[owner], partition, std::move(command));
-  if (command.command == nullptr || command.command->verb() != Verb::kQueryStep)
-    return SubmitNow(partition, std::move(command));
-  loop_.AddStep([this, partition, command = std::move(command)]() mutable {
+  const std::optional<BackgroundTask> task = BackgroundTaskOf(command.command);
+  if (!task) return SubmitNow(partition, std::move(command));
+  loop_.background().Add(*task, [this, partition, command = std::move(command)]() mutable {
     SubmitNow(partition, std::move(command));
   });
 }

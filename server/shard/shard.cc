@@ -128,7 +128,7 @@ bool Shard::RunForBorrower() {
   replicas_.Flush();
   tracking_.EndIteration();
   return has_messages || hosts_.has_work() || clients_.has_work() || loop_.has_deferred() ||
-         loop_.has_steps();
+         loop_.background().woken();
 }
 
 // Each step may open gates for the next. Returns true if work is left for another iteration.
@@ -154,9 +154,9 @@ bool Shard::EndIteration() {
   peers_.Flush();
   exchange_.Exchange();
   if (schedule_.resting() && !IsIdle()) KeepAwake();
-  if (loop_.has_steps()) {
-    loop_.RunSteps();
-    return true;  // The next iteration sends what they have produced.
+  if (loop_.background().has_work() && loop_.RunBackground()) {
+    replicas_.Flush();  // Otherwise each search for expired keys would end a rest.
+    return true;        // The next iteration sends what the slice has produced.
   }
   return hosts_.has_work() || clients_.has_work() || loop_.has_deferred() ||
          coordinator_.has_work() || exchange_.has_work();
@@ -279,6 +279,7 @@ void Shard::SetTopology(TopologyPtr topology) {
 void Shard::ResetStats() {
   health_.PublishStats();
   command_stats_.Reset();
+  loop_.background().ResetUsage();
   ShardMemory& gauges = maintenance_.gauges();
   for (Counter* counter : {&gauges.defrag_hits, &gauges.defrag_misses, &gauges.defrag_key_hits,
                            &gauges.defrag_key_misses}) {

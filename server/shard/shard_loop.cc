@@ -48,11 +48,14 @@ void ShardLoop::RunDeferred() {
   for (const auto& task : std::exchange(deferred_, {})) task();
 }
 
-void ShardLoop::RunSteps() {
-  steps_.RunSlice([this] {
+bool ShardLoop::RunBackground() {
+  const bool has_run = background_.RunSlice([this] {
     UpdateTime();
     return state_.monotonic_ns;
   });
+  if (const auto due_ns = background_.due_ns(); due_ns && !has_run)
+    background_timer_.After((*due_ns - state_.monotonic_ns + 999'999) / 1'000'000);
+  return has_run;
 }
 
 void ShardLoop::After(int64_t delay_ms, std::function<void()> task) {

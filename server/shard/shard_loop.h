@@ -15,8 +15,8 @@
 #include "server/platform/io/timer.h"
 #include "server/platform/io/tls_context.h"
 #include "server/platform/io/worker.h"
+#include "server/shard/background_scheduler.h"
 #include "server/shard/shard_group.h"
-#include "server/shard/step_queue.h"
 #include "storage/keyspace/access_clock.h"
 #include "storage/keyspace/hit_density.h"
 
@@ -71,10 +71,9 @@ class ShardLoop final : public Scheduler {
   void RunDeferred();
   bool has_deferred() const { return !deferred_.empty(); }
 
-  // Steps run after the replies that are ready have been sent.
-  void AddStep(std::function<void()> step) { steps_.Add(std::move(step)); }
-  void RunSteps();
-  bool has_steps() const { return !steps_.empty(); }
+  BackgroundScheduler& background() { return background_; }
+  // Runs a slice of background work. If none is due, it returns false, and the loop wakes in time.
+  bool RunBackground();
 
   ShardState& state() { return state_; }
   const Settings& settings() const { return *state_.settings; }
@@ -106,9 +105,10 @@ class ShardLoop final : public Scheduler {
   ShardExecutor executor_;
   DnsResolver resolver_;
   std::vector<std::function<void()>> deferred_;
-  StepQueue steps_;
   std::multimap<uint64_t, std::function<void()>> delayed_;  // By monotonic milliseconds.
   Timer delay_timer_;
+  Timer background_timer_{events_, [] {}};  // It only causes an iteration.
+  BackgroundScheduler background_;
 };
 
 }  // namespace server

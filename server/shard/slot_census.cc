@@ -28,6 +28,13 @@ std::vector<HeavySlot> HeaviestSlots(const std::vector<uint64_t>& item_bytes,
 
 }  // namespace
 
+SlotCensus::SlotCensus(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {
+  loop.background().SetStep(BackgroundTask::kCensus, [this](uint64_t) {
+    Advance();
+    return walk_.has_value() || !due_.empty();
+  });
+}
+
 void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
   const Topology& topology = *loop_.state().topology;
   const bool is_limited = std::ranges::any_of(
@@ -53,7 +60,7 @@ void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
     if (is_due && !(walk_ && walk_->partition == id))
       due_.insert(measure.lacks_census ? due_.end() : due_.begin(), id);
   }
-  if (!due_.empty()) pace_.Every(1);
+  if (!due_.empty()) loop_.background().Wake(BackgroundTask::kCensus);
 }
 
 void SlotCensus::Advance() {
@@ -62,7 +69,7 @@ void SlotCensus::Advance() {
   constexpr uint64_t kPausePerWalk = 30;  // For the whole shard.
   const uint64_t now_ms = loop_.monotonic_ms();
   if (!walk_) {
-    if (due_.empty()) return pace_.Stop();
+    if (due_.empty()) return;
     walk_ = Walk{due_.back(), loop_.state().partition_map.SlotsOf(due_.back()), now_ms, KeyWalk(),
                  std::vector<uint64_t>(discovery::kSlots)};
     due_.pop_back();

@@ -11,15 +11,13 @@
 #include "server/cluster/placement/measures.h"
 #include "server/partition/host/host_table.h"
 #include "server/partition/host/slot_moves/key_walk.h"
-#include "server/platform/io/timer.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {
 
 class SlotCensus {
  public:
-  SlotCensus(ShardLoop& loop, HostTable& hosts)
-      : loop_(loop), hosts_(hosts), pace_(loop.events(), [this] { Advance(); }) {}
+  SlotCensus(ShardLoop& loop, HostTable& hosts);
 
   // Adds what it knows to the measures, and starts to find out the rest.
   void Complete(std::vector<PartitionMeasure>& measures);
@@ -45,7 +43,6 @@ class SlotCensus {
   std::map<uint32_t, Result> results_;  // By partition.
   std::vector<uint32_t> due_;           // The partitions to walk, the most urgent last.
   std::optional<Walk> walk_;
-  Timer pace_;
 };
 
 }  // namespace server

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <utility>
 
 #include "server/api/upkeep.h"
@@ -29,25 +30,25 @@ bool IsWorkOfLoading(const PartitionHost& host, uint64_t now_ms) {
 
 }  // namespace
 
+UpkeepCycle::UpkeepCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {
+  loop.background().SetStep(BackgroundTask::kIndexing, std::bind_front(&UpkeepCycle::Step, this));
+}
+
 void UpkeepCycle::Tick(Services& services) {
   services_ = &services;
-  if (!running_) RunSlice();
+  if (!hosts_.all().empty()) loop_.background().Wake(BackgroundTask::kIndexing);
 }
 
 // Visits the replicas round-robin until none has work left, or the time is up.
-void UpkeepCycle::RunSlice() {
-  constexpr uint64_t kSliceNs = 700'000;
-  if (running_) loop_.UpdateTime();
-  const uint64_t deadline_ns = ReadMonotonicNs() + kSliceNs;
+bool UpkeepCycle::Step(uint64_t deadline_ns) {
   const DefinitionsPtr definitions = loop_.state().counters.definitions.Get();
   const auto& all = hosts_.all();
-  running_ = false;
-  for (size_t finished = 0; finished < all.size() && !running_;) {
+  for (size_t finished = 0; finished < all.size();) {
     const bool has_more = Work(*all[next_host_++ % all.size()], *definitions);
     finished = has_more ? 0 : finished + 1;
-    running_ = has_more && ReadMonotonicNs() >= deadline_ns;
+    if (has_more && ReadMonotonicNs() >= deadline_ns) return true;
   }
-  if (running_) next_slice_.After(1);
+  return false;
 }
 
 bool UpkeepCycle::Work(PartitionHost& host, const DefinitionSet& definitions) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 
 #include "server/api/services.h"
 #include "server/partition/host/host_table.h"
@@ -11,21 +12,18 @@ namespace server {
 
 class UpkeepCycle {
  public:
-  UpkeepCycle(ShardLoop& loop, HostTable& hosts)
-      : loop_(loop), hosts_(hosts), next_slice_(loop.events(), [this] { RunSlice(); }) {}
+  UpkeepCycle(ShardLoop& loop, HostTable& hosts);
 
-  // Starts a series of slices, unless one is running. `services` must outlive this.
+  // Has the families look for work. `services` must outlive this.
   void Tick(Services& services);
 
  private:
-  void RunSlice();
+  bool Step(uint64_t deadline_ns);
   bool Work(PartitionHost& host, const DefinitionSet& definitions);
 
   ShardLoop& loop_;
   HostTable& hosts_;
   Services* services_ = nullptr;
-  Timer next_slice_;
-  bool running_ = false;
   size_t next_host_ = 0;
 };
 

@@ -166,6 +166,25 @@ void AddEventLoops(const InfoParts& parts, InfoSection& section) {
               sampled.cpu_micros_per_second / std::max<uint64_t>(sampled.iterations_per_second, 1));
 }
 
+BackgroundUsage BackgroundUsageOf(const InfoParts& parts) {
+  BackgroundUsage all;
+  for (const ShardInfo& shard : parts.shards) {
+    for (size_t i = 0; i < all.task_ns.size(); ++i) all.task_ns[i] += shard.background.task_ns[i];
+    all.slices += shard.background.slices;
+    all.longest_slice_ns = std::max(all.longest_slice_ns, shard.background.longest_slice_ns);
+  }
+  return all;
+}
+
+void AddBackground(const BackgroundUsage& usage, InfoSection& section) {
+  for (size_t i = 0; i < usage.task_ns.size(); ++i) {
+    const std::string name(kBackgroundPolicies[i].name);
+    section.Add("background_" + name + "_usec", usage.task_ns[i] / 1000);
+  }
+  section.Add("background_slices", usage.slices);
+  section.Add("background_longest_slice_usec", usage.longest_slice_ns / 1000);
+}
+
 void AddDenials(const NodeCounters& counters, InfoSection& section) {
   using acl::Denied;
   for (const auto& [name, reason] : {std::pair{"auth", Denied::kAuth},
@@ -305,6 +324,7 @@ std::string PersistenceSection(const InfoParts& parts) {
 std::string StatsSection(const InfoParts& parts) {
   const SharedState& shared = parts.caller.group().shared();
   const StatsSampler::Values& sampled = parts.home.sampled;
+  const BackgroundUsage background = BackgroundUsageOf(parts);
   InfoSection section("Stats");
   section.Add("total_connections_received", parts.Sum(&ShardInfo::connections_received));
   section.Add("total_commands_processed", parts.Sum(&ShardInfo::commands));
@@ -327,7 +347,8 @@ std::string StatsSection(const InfoParts& parts) {
   section.Add("expired_stale_perc",
               Percent(parts.Sum(&ShardInfo::stale_keys), parts.Sum(&ShardInfo::expiring_keys)));
   section.Add("expired_time_cap_reached_count", parts.Sum(&ShardInfo::expiry_cut_short));
-  section.Add("expire_cycle_cpu_milliseconds", parts.Sum(&ShardInfo::expiry_ms));
+  section.Add("expire_cycle_cpu_milliseconds",
+              background.ns_of(BackgroundTask::kExpiry) / 1'000'000);
   section.Add("evicted_keys", parts.Sum(&ShardInfo::evicted_keys));
   section.Add("evicted_clients", parts.Sum(&ShardInfo::evicted_clients));
   section.Add("total_eviction_exceeded_time", sampled.over_memory_total_ms);
@@ -352,6 +373,7 @@ std::string StatsSection(const InfoParts& parts) {
   AddDenials(shared.counters, section);
   section.Add("keyspace_forwarded_hits", parts.Sum(&ShardInfo::forwarded_hits));
   section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
+  AddBackground(background, section);
   return section.text();
 }
 

@@ -46,7 +46,6 @@ void CopyCounters(const ShardStats& stats, ShardInfo& info) {
   info.closed_for_output = stats.closed_for_output.get();
   info.iterations = stats.iterations.get();
   info.cpu_micros = stats.cpu_micros.get();
-  info.expiry_ms = stats.expiry_ns.get() / 1'000'000;
 }
 
 void CountClient(const Session& session, ShardInfo& info) {
@@ -176,6 +175,7 @@ ShardInfo InfoOf(Shard& shard, bool led_keys_only) {
     CountPartition(*host, shard.state(), led_keys_only, info);
   info.stale_keys = static_cast<uint64_t>(shard.maintenance().expiry().stale_share() *
                                           static_cast<double>(info.expiring_keys));
+  info.background = shard.loop().background().usage();
   info.transactions = TransactionStatusOf(shard);
   for (const auto& [id, wait] : shard.coordinator().waits()) {
     info.blocked_clients += wait->blocked() ? 1 : 0;

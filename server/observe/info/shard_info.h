@@ -11,6 +11,7 @@
 #include "server/api/memory_report.h"
 #include "server/commands/observing/observations.h"
 #include "server/observe/info/stats_sampler.h"
+#include "server/shard/background_scheduler.h"
 #include "server/transaction/coordinator/spanning_transaction.h"
 #include "server/transaction/participant/participant.h"
 
@@ -56,7 +57,6 @@ struct ShardInfo {
   uint64_t verify_ranges = 0;
   uint64_t verify_mismatches = 0;
   uint64_t verify_silent = 0;
-  uint64_t expiry_ms = 0;
   uint64_t expired_fields = 0;
   uint64_t closed_for_input = 0;
   uint64_t closed_for_output = 0;
@@ -107,6 +107,7 @@ struct ShardInfo {
   std::vector<CommandStat> command_stats;
   ErrorCounts error_counts;
   TransactionStatus transactions;
+  BackgroundUsage background;
 };
 
 ShardInfo InfoOf(Shard& shard, bool led_keys_only);  // Call it on the shard's thread.

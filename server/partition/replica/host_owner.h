@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -41,6 +42,8 @@ class HostOwner : public CommandServices {
   // Takes a command to the leader of another partition, and answers it in a later iteration. Only
   // the source of a move of slots needs this.
   virtual void SubmitTo(PartitionHost& /*host*/, uint32_t /*partition*/, Deferred /*command*/) {}
+  // Runs a step that walks keys for a move of slots, when the owner has time for background work.
+  virtual void ScheduleMoveStep(const std::function<void()>& step) { step(); }
   // The move of this epoch is decided. All nodes must complete it in their maps, and the
   // partition admits no command until its own node has. The owner must not do so from within this
   // call.

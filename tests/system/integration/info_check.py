@@ -179,6 +179,39 @@ def check_newer_values(binary: str) -> None:
     print("newer values agree with what was done")
 
 
+def check_background(binary: str, threads: str) -> None:
+    """Each kind of background work counts under its own name."""
+    with started(binary, "--save", "", "--threads", threads) as port, Connection(port) as client:
+        def number(name: str) -> int:
+            return int(info(client)[name])
+
+        def counted() -> set[str]:
+            """Indexing is left out, because it looks for work in every tick."""
+            tasks = "expiry defrag checkpoints digests census queries tags moves".split()
+            return {task for task in tasks if number(f"background_{task}_usec") > 0}
+
+        for i in range(200):
+            client.call("HSET", f"doc:{i}", "n", i)
+            client.call("CACHE.TAG", f"doc:{i}", "t")
+        assert not counted()
+        client.call("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC")
+        wait("no index is built", lambda: client.call("FT.SEARCH", "i", "*", "NOCONTENT")[0] == 200)
+        assert counted() == {"queries"} and number("background_indexing_usec") > 0
+        client.call("SAVE")
+        assert counted() == {"queries", "checkpoints"}
+        assert client.call("CACHE.INVALIDATE", "t") == 200
+        assert counted() == {"queries", "checkpoints", "tags"}
+        for i in range(200):
+            client.call("SET", i, "v", "PX", 10)
+        wait("no key expires", lambda: number("expired_keys") == 200)
+        assert counted() == {"queries", "checkpoints", "tags", "expiry"}
+        assert number("expire_cycle_cpu_milliseconds") == number("background_expiry_usec") // 1000
+        assert number("background_slices") >= 4 and number("background_longest_slice_usec") > 0
+        client.call("CONFIG", "RESETSTAT")
+        wait("statistics are not reset", lambda: not counted())
+    print(f"threads {threads}: background work is counted by task")
+
+
 def check_waitaof(binary: str) -> None:
     """Only a replica with a log counts."""
     with started(binary, "--appendonly", "yes", "--appendfsync", "no") as port, Connection(port) as client:
@@ -232,6 +265,8 @@ def main() -> int:
             check_fields(binary, appendonly)
     check_values(binary)
     check_newer_values(binary)
+    for threads in ("1", "2"):
+        check_background(binary, threads)
     check_waitaof(binary)
     check_http_users(binary)
     return 0

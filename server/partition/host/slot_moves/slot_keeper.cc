@@ -24,7 +24,7 @@ void SlotKeeper::Reset() {
   announced_ = 0;
 }
 
-void SlotKeeper::Continue() {
+void SlotKeeper::Advance(bool may_walk) {
   if (idle()) return;
   const raft::Term term = state().serving() ? state().term() : 0;
   if (std::exchange(term_, term) != term) Reset();
@@ -43,12 +43,24 @@ void SlotKeeper::Continue() {
         {SlotEdit::Kind::kRecord,
          {.epoch = record.epoch, .foreign = record.foreign, .attempt = record.attempt}});
   }
-  if (record.arriving == 0 && (!record.foreign.empty() || record.adopting)) return Purge();
-  if (leaves && record.arriving == 0) Send(*move);
+  if (record.arriving == 0 && (!record.foreign.empty() || record.adopting))
+    return may_walk ? Purge() : ScheduleWalk();
+  if (leaves && record.arriving == 0) Send(*move, may_walk);
 }
 
-void SlotKeeper::Send(const discovery::SlotMove& move) {
+// The replica may change before the step runs, so the step decides again what to do.
+void SlotKeeper::ScheduleWalk() {
+  if (std::exchange(walk_scheduled_, true)) return;
+  env_.status.owner().ScheduleMoveStep(lifetime_.Guard([this] {
+    walk_scheduled_ = false;
+    Advance(/*may_walk=*/true);
+    env_.status.RequestFlush();
+  }));
+}
+
+void SlotKeeper::Send(const discovery::SlotMove& move, bool may_walk) {
   if (!sender_) sender_ = std::make_unique<SlotSender>(env_, move, targets_attempt_, options_);
+  if (!may_walk && sender_->WalksNext()) return ScheduleWalk();
   sender_->Continue();
   if (state().in_step()) return;
   DropSender();

@@ -17,8 +17,8 @@ class SlotKeeper {
   SlotKeeper(const SlotSender::Environment& env, const SlotCopier::Options& options)
       : env_(env), options_(options) {}
 
-  // Does one slice of work. Call it before each flush.
-  void Continue();
+  // Takes the next step, or schedules it if it walks keys. Call it before each flush.
+  void Continue() { Advance(/*may_walk=*/false); }
 
   // The replica takes part in no move, and has no foreign keys.
   bool idle() const;
@@ -27,11 +27,13 @@ class SlotKeeper {
   bool vacant() const;
 
  private:
+  void Advance(bool may_walk);
+  void ScheduleWalk();
   void Reset();
   void CatchUp();
   void Announce();
   void Purge();
-  void Send(const discovery::SlotMove& move);
+  void Send(const discovery::SlotMove& move, bool may_walk);
   void DropSender();
   void AfterCommit(const std::function<void()>& then);
   const PartitionState& state() const { return env_.partition.state(); }
@@ -44,6 +46,7 @@ class SlotKeeper {
   KeyWalk purge_;
   uint64_t swaps_seen_ = 0;  // Keyspace::swaps at its last slice.
   bool awaits_commit_ = false;
+  bool walk_scheduled_ = false;
   discovery::SlotEpoch announced_ = 0;
   base::Lifetime lifetime_;
 };

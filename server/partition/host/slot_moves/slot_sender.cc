@@ -47,6 +47,11 @@ void SlotSender::Pause(uint64_t duration_ms) {
   paused_until_ms_ = env_.partition.monotonic_ms() + duration_ms;
 }
 
+bool SlotSender::WalksNext() const {
+  return !awaits_ && env_.partition.monotonic_ms() >= paused_until_ms_ && !unsent_ &&
+         chunks_ != 0 && !copier_.has_walked();
+}
+
 void SlotSender::Continue() {
   if (awaits_ || env_.partition.monotonic_ms() < paused_until_ms_) return;
   if (!is_proven_) return ProveLeadership();

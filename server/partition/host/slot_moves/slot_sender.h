@@ -31,6 +31,7 @@ class SlotSender {
   // Takes the next step, unless it waits for a reply. The partition must be able to propose, in the
   // term in which the attempt began.
   void Continue();
+  bool WalksNext() const;  // Whether Continue would now walk keys.
 
   discovery::SlotEpoch epoch() const { return move_.epoch; }
   // The attempt is over, and a new one must begin.
