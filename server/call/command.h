@@ -134,7 +134,7 @@ enum class Verb : uint8_t {
   kNoteKey,   // An effect, of which a replica gets the tags; see tags_message.h.
 
   kQuery,      // It works after its handler has returned, so it is timed until its reply.
-  kQueryStep,  // An internal read that lets other commands go first; see StepQueue.
+  kQueryStep,  // An internal read that runs as background work.
 };
 
 // The verb takes the highest bits, so that a row can say `kWrite | kFast | Verb::kSetMove`.

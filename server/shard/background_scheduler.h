@@ -18,6 +18,7 @@ namespace server {
 
 enum class BackgroundTask {
   kExpiry,
+  kEviction,
   kDefrag,
   kCheckpoints,
   kDigests,
@@ -42,7 +43,8 @@ struct BackgroundPolicy {
 // In the order of BackgroundTask.
 inline constexpr auto kBackgroundPolicies = std::to_array<BackgroundPolicy>({
     {"expiry", BackgroundPolicy::kShare, 20},  // Redis's slow cycle takes up to 25.
-    {"defrag", BackgroundPolicy::kShare, 1},   // DefragSchedule chooses the share.
+    {"eviction", BackgroundPolicy::kShare, 20},
+    {"defrag", BackgroundPolicy::kShare, 1},  // DefragSchedule chooses the share.
     {"checkpoints", BackgroundPolicy::kEveryMs, 30},
     {"digests", BackgroundPolicy::kEveryMs, 5},
     {"census", BackgroundPolicy::kEveryMs, 10},

@@ -11,7 +11,6 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kEvictionPerTickNs = 2'000'000;  // In a tick of 10 ms.
 constexpr uint64_t kEvictionPerCommandNs = 500'000;
 
 // True if one command has taken the partition far beyond its limit.
@@ -21,6 +20,12 @@ bool IsFarOver(const Partition& partition, uint64_t limit, const PartitionPlan& 
 }
 
 }  // namespace
+
+MemoryLimit::MemoryLimit(ShardLoop& loop, HostTable& hosts, ShardOwner& node)
+    : loop_(loop), hosts_(hosts), node_(node) {
+  loop.background().SetStep(BackgroundTask::kEviction,
+                            [this](uint64_t) { return Evict(BackgroundScheduler::kStepNs); });
+}
 
 void MemoryLimit::OnOpened(PartitionHost& host) {
   AccountOf(host) = {};
@@ -35,7 +40,7 @@ void MemoryLimit::Tick() {
   const uint64_t interval_ms = tight_ ? loop_.state().partitions() / 16 : 100;
   const bool is_due = loop_.monotonic_ms() - shared_ms_ >= std::min<uint64_t>(interval_ms, 100);
   if (is_due || (limited_ && !loop_.state().clustered())) Share();
-  Evict(kEvictionPerTickNs);
+  if (Evict(/*duration_ns=*/0)) loop_.background().Wake(BackgroundTask::kEviction);
 }
 
 void MemoryLimit::Share() {
@@ -244,12 +249,16 @@ void MemoryLimit::WakeOtherShards() {
   }
 }
 
-void MemoryLimit::Evict(uint64_t duration_ns) {
-  if (loop_.state().pause.active()) return;
-  if (!limited_) return loop_.stats().over_memory.Set(0);
+bool MemoryLimit::Evict(uint64_t duration_ns) {
+  if (loop_.state().pause.active()) return false;
+  if (!limited_) {
+    loop_.stats().over_memory.Set(0);
+    return false;
+  }
   const uint64_t deadline_ns = ReadMonotonicNs() + duration_ns;
   const bool uses_plan = UsesPlan();
   bool still_over = false;
+  bool is_unfinished = false;
   for (const auto& host : hosts_.all()) {
     Partition& partition = host->partition();
     if (!HasSlots(*host) || !partition.serving() || partition.execution().running() != nullptr)
@@ -262,9 +271,11 @@ void MemoryLimit::Evict(uint64_t duration_ns) {
     while (has_work() && ReadMonotonicNs() < deadline_ns &&
            (uses_plan ? eviction.CutSome() : eviction.EvictSome())) {
     }
+    is_unfinished = is_unfinished || has_work();
     still_over = still_over || has_work() || AccountOf(*host).plan.room < 0;
   }
   loop_.stats().over_memory.Set(still_over ? 1 : 0);
+  return is_unfinished && ReadMonotonicNs() >= deadline_ns;
 }
 
 }  // namespace server

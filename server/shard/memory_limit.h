@@ -17,8 +17,7 @@ namespace server {
 
 class MemoryLimit {
  public:
-  MemoryLimit(ShardLoop& loop, HostTable& hosts, ShardOwner& node)
-      : loop_(loop), hosts_(hosts), node_(node) {}
+  MemoryLimit(ShardLoop& loop, HostTable& hosts, ShardOwner& node);
 
   void OnOpened(PartitionHost& host);
   // Updates the partitions' limits, and the node's report to its peers.
@@ -48,7 +47,8 @@ class MemoryLimit {
   void WakeOtherShards();
   void Apply(const PartitionPlan& plan, PartitionHost& host, bool has_asked);
   void OnLimitReached(PartitionHost& host);
-  void Evict(uint64_t duration_ns);
+  // Returns true if the time has run out before the work.
+  bool Evict(uint64_t duration_ns);
 
   ShardLoop& loop_;
   HostTable& hosts_;

@@ -23,9 +23,11 @@ struct ScheduledShard {
   }
 
   void StartAll() {
-    for (const auto task : {kExpiry, kDefrag, kCheckpoints, kIndexing, kQueries, kTags, kMoves})
+    for (const auto task :
+         {kExpiry, kEviction, kDefrag, kCheckpoints, kIndexing, kQueries, kTags, kMoves})
       Start(task);
     for (const auto task : {kDigests, kCensus}) Start(task, kStepNs / 8);
+    scheduler.SetPercent(kEviction, 1);  // Together, the paced tasks then want 80 percent.
     scheduler.SetPercent(kDefrag, 25);
   }
 
