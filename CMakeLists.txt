@@ -39,8 +39,9 @@ include(tools/cmake/targets.cmake)
 
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
 # first: otherwise one core finishes them while the others are idle.
-loom_library(loom_commands FOLDERS server/commands PRECOMPILE server/call/call.h LINK loom_api loom_http loom_sampling)
-loom_library(loom_families FOLDERS server/families
+loom_library(loom_commands FOLDERS server/commands CUT_BEFORE hashes observing session sorted_sets strings
+             PRECOMPILE server/call/call.h LINK loom_api loom_http loom_sampling)
+loom_library(loom_families FOLDERS server/families CUT_BEFORE aggregation indexes queries bloom
              LINK loom_commands simdjson::simdjson PkgConfig::RE2 PkgConfig::UTF8PROC
                   PkgConfig::XXHASH ${STEMMER_LIBRARY})
 loom_library(loom_shard FOLDERS server/shard PRECOMPILE server/client/session_context.h LINK loom_client loom_peer)
@@ -103,7 +104,7 @@ endif()
 loom_share_headers(HEADERS server/partition/execution/partition.h server/call/call.h
                    TARGETS loom_commands loom_shard loom_node loom_transfer loom_observe loom_partition loom_replica
                            loom_client loom_transaction loom_cluster loom_redis loom_peer loom_host
-                           loom_participant loom_forwarding loom_api)
+                           loom_participant loom_forwarding loom_api loom_families loom_main)
 add_executable(loomcache)
 target_link_libraries(loomcache PRIVATE loom_main)
 

@@ -29,6 +29,7 @@ endif()
 #   SOURCES pattern...  relative to the calling folder
 #   FOLDERS folder...   all sources in them and in their subfolders
 #   EXCLUDE regex       sources to leave out
+#   CUT_BEFORE name...  subfolders that begin another translation unit of a release
 #   LINK library...
 #   PRECOMPILE header   a header that most sources include, relative to the repository
 #   UNOPTIMISED         for code that takes longer to optimise than to run
@@ -43,7 +44,7 @@ function(loom_program name)
 endfunction()
 
 function(loom_configure_target name)
-  cmake_parse_arguments(ARG "UNOPTIMISED" "EXCLUDE;PRECOMPILE" "SOURCES;FOLDERS;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "UNOPTIMISED" "EXCLUDE;PRECOMPILE" "SOURCES;FOLDERS;CUT_BEFORE;LINK" ${ARGN})
   set(sources "")
   if(ARG_SOURCES)
     file(GLOB sources CONFIGURE_DEPENDS ${ARG_SOURCES})
@@ -61,7 +62,7 @@ function(loom_configure_target name)
     target_compile_options(${name} PRIVATE -O0)
   endif()
   if(LOOM_UNITY)
-    loom_group_sources(${name} ${sources})
+    loom_group_sources(${name} "${ARG_CUT_BEFORE}" ${sources})
   endif()
   if(ARG_PRECOMPILE AND CMAKE_BUILD_TYPE STREQUAL Debug)
     target_precompile_headers(${name} PRIVATE ${PROJECT_SOURCE_DIR}/${ARG_PRECOMPILE})
@@ -87,15 +88,21 @@ function(loom_share_headers)
 endfunction()
 
 # Most compile time goes into headers and their templates, so sources share translation units. A
-# release has one unit for each target. A debug build cuts these into batches,
-# which are quick to recompile after an edit.
-function(loom_group_sources target)
+# release has one unit for each target, or a few for the largest. A debug build cuts
+# these into batches, which are quick to recompile after an edit.
+function(loom_group_sources target cuts)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
   set(batch_size 8)
   set(index 0)
+  set(piece first)
   foreach(source IN LISTS ARGN)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE path)
-    set(group all)
+    cmake_path(GET source PARENT_PATH folder)
+    cmake_path(GET folder FILENAME folder)
+    if(folder IN_LIST cuts)
+      set(piece ${folder})
+    endif()
+    set(group ${piece})
     if(CMAKE_BUILD_TYPE STREQUAL Debug AND path MATCHES "^(server|tests/unit)/families/([a-z]+)")
       set(group ${CMAKE_MATCH_2})
     elseif(CMAKE_BUILD_TYPE STREQUAL Debug)
