@@ -274,7 +274,8 @@ bool MemoryLimit::Evict(uint64_t duration_ns) {
     is_unfinished = is_unfinished || has_work();
     still_over = still_over || has_work() || AccountOf(*host).plan.room < 0;
   }
-  loop_.stats().over_memory.Set(still_over ? 1 : 0);
+  // A full cache has some work in most ticks. That counts as an excess only if a step has left it.
+  if (duration_ns != 0 || !is_unfinished) loop_.stats().over_memory.Set(still_over ? 1 : 0);
   return is_unfinished && ReadMonotonicNs() >= deadline_ns;
 }
 

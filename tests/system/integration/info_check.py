@@ -212,6 +212,21 @@ def check_background(binary: str, threads: str) -> None:
     print(f"threads {threads}: background work is counted by task")
 
 
+def check_full_cache(binary: str) -> None:
+    """A cache that evicts as fast as it is written to does not count as being over its limit."""
+    with started(binary, "--save", "", "--maxmemory", "2mb", "--maxmemory-policy", "allkeys-lru") as port:
+        with Connection(port) as client:
+            for i in range(300):
+                client.call("SET", i, "x" * 10_000)
+            excesses = []
+            for i in range(300, 500):
+                client.call("SET", i, "x" * 10_000)
+                client.call("BLPOP", "absent", 0.003)  # Lets ticks happen between the writes.
+                excesses.append(info(client)["current_eviction_exceeded_time"] != "0")
+            assert int(info(client)["evicted_keys"]) > 200 and sum(excesses) < len(excesses) / 2, excesses
+    print("a full cache is not over its limit")
+
+
 def check_waitaof(binary: str) -> None:
     """Only a replica with a log counts."""
     with started(binary, "--appendonly", "yes", "--appendfsync", "no") as port, Connection(port) as client:
@@ -267,6 +282,7 @@ def main() -> int:
     check_newer_values(binary)
     for threads in ("1", "2"):
         check_background(binary, threads)
+    check_full_cache(binary)
     check_waitaof(binary)
     check_http_users(binary)
     return 0
