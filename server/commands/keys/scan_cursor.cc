@@ -59,7 +59,7 @@ uint64_t RangeScan::Salted(uint64_t cursor) const {
 RangeScan RangeScan::From(const discovery::PartitionMap& map, uint16_t slot, uint64_t position) {
   const auto& ranges = map.SlotsOf(map.PartitionOf(slot)).ranges();
   const auto range = std::ranges::lower_bound(ranges, slot, {}, &discovery::SlotSet::Range::last);
-  // Only a leader of 0.1.0 returns no check, and no slot moves while it is a member.
+  // A cursor that a client has got from 0.1.0 has no check. It holds until a slot moves.
   const bool holds = (position & kCursorIsChecked) != 0 || map.version() == 0;
   return {{slot, range->last}, holds ? position : 0};
 }
