@@ -11,6 +11,7 @@
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
+#include "server/call/replies_ok.h"
 #include "server/call/ticks.h"
 #include "server/partition/execution/command_batch.h"
 #include "server/partition/execution/errors.h"
@@ -196,6 +197,12 @@ void Track(Partition& partition, const LockHolder& holder, const Work& work, boo
   }
 }
 
+bool OnlyRepliesOk(const Work& work) {
+  return std::ranges::all_of(work.commands, [](const StoredCommand& command) {
+    return RepliesOk(*command.row(), command.views());
+  });
+}
+
 }  // namespace
 
 StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
@@ -260,9 +267,8 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       resp::Writer writer(reply, work.resp_version);
       const uint64_t began = ReadTicks();
       partition.Execute(request, writer);
-      // The client of such an MSET may have been told OK already.
-      assert(work.commands.size() > 1 || !request.command->Has(kBlindWrite) ||
-             args.size() % 2 == 0 || reply == commands::OkReply());
+      // The client of such work may have been told OK already.
+      assert(reply == "+OK\r\n" || !RepliesOk(*request.command, args) || !OnlyRepliesOk(work));
       services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);
       const size_t total = reply_bytes + reply.size();
       if (PassesMemoryStep(reply_bytes, total) && !services.HasMemory(kBufferCopies * total))

@@ -4,11 +4,11 @@
 #include <map>
 #include <utility>
 
-#include "base/ascii.h"
 #include "base/parse_number.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
+#include "server/call/replies_ok.h"
 
 namespace server {
 namespace {
@@ -18,18 +18,6 @@ constexpr std::string_view kIsAwaited = "+yes\r\n";
 bool MayServeBlocked(const Command& command) { return command.Has(kGrows); }
 bool MayTakeAway(const Command& command) {
   return command.Has(kWrite) && (!command.Has(kGrows) || command.verb() == Verb::kListMove);
-}
-
-// Whether the command replies OK whatever its keys hold. Its client then need not wait until the
-// transaction has finished everywhere.
-bool RepliesOk(const Command& command, std::span<const std::string_view> args) {
-  if (command.Has(kBlindWrite)) return args.size() % 2 == 1;
-  if (command.verb() != Verb::kSetString) return false;
-  if (args.size() != 5) return args.size() == 3;
-  const bool has_ttl =
-      base::EqualsIgnoreCase(args[3], "ex") || base::EqualsIgnoreCase(args[3], "px");
-  const std::optional<int64_t> ttl = commands::ParseInteger(args[4]);
-  return has_ttl && ttl && *ttl > 0 && *ttl <= INT32_MAX;
 }
 
 size_t MeasuredBytes(const ByPartition<StepReply>& granted) {

@@ -1,0 +1,27 @@
+// Recognises the writes whose reply is known before they run.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "base/ascii.h"
+#include "server/call/command.h"
+#include "server/call/numbers.h"
+
+namespace server {
+
+// Whether the command replies OK whatever its keys hold. Its client then need not wait until the
+// transaction has finished everywhere.
+inline bool RepliesOk(const Command& command, std::span<const std::string_view> args) {
+  if (command.Has(kBlindWrite)) return args.size() % 2 == 1;
+  if (command.verb() != Verb::kSetString) return false;
+  if (args.size() != 5) return args.size() == 3;
+  const bool has_ttl =
+      base::EqualsIgnoreCase(args[3], "ex") || base::EqualsIgnoreCase(args[3], "px");
+  const std::optional<int64_t> ttl = commands::ParseInteger(args[4]);
+  return has_ttl && ttl && *ttl > 0 && *ttl <= INT32_MAX;
+}
+
+}  // namespace server
