@@ -44,7 +44,10 @@ Result<Source> Source::Open(const client::Url& url) {
   const Result<Info> info = source.AskInfo(url.address, "default");
   if (!info) return tl::unexpected(info.error());
   source.is_loomcache_ = info->contains("loomcache_version");
-  source.has_tags_ = source.is_loomcache_ && !Field(*info, "loomcache_version").starts_with("0.1.");
+  const std::string version = Field(*info, "loomcache_version");
+  source.has_tags_ = source.is_loomcache_ && !version.starts_with("0.1.");
+  if (version.starts_with("0.2."))
+    Warn("the old server runs 0.2.0, so tags that clients add during the copy may be missing");
   source.is_one_redis_ = source.is_loomcache_ && AskSetting(source.connections_.at(url.address),
                                                             "cluster-standalone") == "yes";
   source.is_cluster_ = Field(*info, "cluster_enabled") == "1";
@@ -276,8 +279,8 @@ Result<Values> Source::ReadValues(const Address& master, std::span<const Key> ke
     const auto own = std::span(*answers).subspan(1 + at * questions.size(), questions.size());
     Reply& payload = own[0];
     const Reply& expiry = own[1];
-    if (const auto error = std::ranges::find_if(own, &Reply::is_error); error != own.end()) {
-      values.errors[keys[at]] = error->text;
+    if (payload.is_error() || expiry.is_error()) {
+      values.errors[keys[at]] = payload.is_error() ? payload.text : expiry.text;
     } else if (payload.is_null() || expiry.integer == -2) {
       values.commands.push_back(OnKey(keys[at], "del"));
     } else {
@@ -285,6 +288,9 @@ Result<Values> Source::ReadValues(const Address& master, std::span<const Key> ke
           expiry.integer == -1 ? 0 : std::min(expiry.integer, INT64_MAX - base_ms) + base_ms;
       values.commands.push_back(Restore(keys[at], std::move(payload.text), deadline_ms));
       if (!has_tags_) continue;
+      has_tags_ = !own[2].is_error();
+      if (!has_tags_)
+        Warn("keys may be copied without their tags, because the old server says " + own[2].text);
       for (const Reply& tag : own[2].elements) values.commands.back().tags.push_back(tag.text);
     }
   }

@@ -121,6 +121,8 @@ class FromLoomCache(Copying):
         for node in new, scanned:
             self.assertEqual(run(node, "CACHE.TAGS before", "CACHE.TAGS overwritten", "CACHE.TAGS after"),
                              [[b"t"], [], [b"t", b"u"]])
+        run(old, "ACL SETUSER default -cache.tags")
+        self.assertRegex(self.copy(old, self.loomcache(), "--scan").ends(), "without their tags.* NOPERM")
 
     def test_a_cluster_whose_leaders_change(self) -> None:
         old, new = self.loomcache_cluster(FORWARDING), self.redis()
