@@ -17,7 +17,7 @@ namespace {
 constexpr uint16_t kFounders = 3;
 constexpr uint16_t kPorts = 10;  // A node may use several over time.
 constexpr int kPartitions = 6;
-constexpr std::chrono::milliseconds kWritePause(10);
+constexpr std::chrono::milliseconds kWritePause(1);
 
 // Empty if there is no such line.
 std::string FieldOf(const std::string& text, const std::string& name) {

@@ -57,7 +57,11 @@ inline void CheckNoStaleReads(Cluster& cluster, uint16_t leader, const std::func
   for (const auto& [key, reader] : readers) REQUIRE(overwrite(key));
   resume();
 
-  for (auto& [key, reader] : readers) CHECK(reader.ReadReply() != "$3\r\nold\r\n");
+  for (auto& [key, reader] : readers) {
+    const std::string reply = reader.ReadReply();
+    CAPTURE(reply);
+    CHECK((reply == "$3\r\nnew\r\n" || reply.starts_with('-')));
+  }
   REQUIRE(cluster.WaitOk());
   for (const auto& [key, reader] : readers) CHECK(cluster.Call({"GET", key}) == "new");
 }
