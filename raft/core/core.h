@@ -40,10 +40,6 @@ class Core {
     uint64_t heartbeat_interval_ms = 50;
     // In a new group this member campaigns immediately, so that the preferred node leads first.
     bool campaigns_first = false;
-    // How long a confirmed round lets a leader answer reads, counted from when it was sent. 0 means
-    // 0.9 times the election timeout. It must be equal on all nodes, because a voter that suspects
-    // the leader waits only 10/9 of it.
-    uint64_t lease_ms = 0;
     size_t append_bytes_max = 1 << 20;
     size_t inflight_bytes_max = 4 << 20;  // For each follower.
     // A lower limit, which twice the uncommitted bytes are added to. A follower that is far behind

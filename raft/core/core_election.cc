@@ -11,9 +11,9 @@ bool Core::MayCampaign() const {
   return may_lead_ && configuration().IsVoter(options_.id);
 }
 
-uint64_t Core::ReadLeaseMs() const {
-  return options_.lease_ms != 0 ? options_.lease_ms : options_.election_timeout_ms * 9 / 10;
-}
+// How long a confirmed round lets a leader answer reads, counted from when it was sent. It must be
+// equal on all nodes, because a voter that suspects the leader waits only 10/9 of it.
+uint64_t Core::ReadLeaseMs() const { return options_.election_timeout_ms * 9 / 10; }
 
 // True while a leader that we answered may hold a lease that depends on us. This counts from when
 // we last heard any leader, because a newer term does not end an older term's lease.
