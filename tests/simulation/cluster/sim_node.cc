@@ -117,7 +117,7 @@ void SimNode::EndProcess(bool machine_too) {
   world_.OnProcessEnded(*this, machine_too);
 }
 
-// As server/node/node_shutdown.cc does it, but for a fixed time.
+// As server/node/orderly_shutdown.cc does it, but for a fixed time.
 void SimNode::Shutdown() {
   if (!running_ || paused()) return;
   Note("shuts down");

@@ -96,7 +96,7 @@ void SimNode::StartCluster() {
   cluster_->Tick(clock_.monotonic_ms(), clock_.wall_ms());
 }
 
-// As server/node/node_health.cc does it, with production's defaults.
+// As server/node/peer_liveness.cc does it, with production's defaults.
 void SimNode::StartWatch() {
   server::Settings settings;
   settings.election_timeout_ms = static_cast<int64_t>(world_.plan().election_timeout_ms);
