@@ -37,6 +37,13 @@ UpkeepCycle::UpkeepCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts
 void UpkeepCycle::Tick(Services& services) {
   services_ = &services;
   if (!hosts_.all().empty()) loop_.background().Wake(BackgroundTask::kIndexing);
+  // This tick judges the node's fitness before any step runs, so a new follower's work must be
+  // known.
+  for (const auto& host : hosts_.all()) {
+    if (!host->indexing.pending && IsWorkOfLoading(*host, loop_.monotonic_ms()) &&
+        host->partition().started() && !host->state().IsLeader())
+      Work(*host, *loop_.state().counters.definitions.Get());
+  }
 }
 
 // Visits the replicas round-robin until none has work left, or the time is up.
