@@ -87,6 +87,7 @@ int main(int argc, char** argv) {
     return 1;
   }
   server::HideSecrets(argc, argv);
+  server::logging::SetFormat();
   server::Growth growth;
   server::Config::ClusterSource cluster{.recall =
                                             std::bind_front(&server::Growth::Recall, &growth)};

@@ -209,7 +209,8 @@ std::vector<Setting> LoggingRows() {
       {"loglevel", When::kAnyTime, "notice", Enum<&Settings::loglevel>(kLogLevels),
        "Least important messages to log. `verbose` equals `notice`."},
       {"logfile", When::kAtStart, "", TextKind{&Settings::logfile},
-       "File for messages, instead of standard output. It may be moved or truncated at any time."},
+       "File for messages, instead of standard output. It may be moved or truncated at any time. A "
+       "new node opens it only after `cluster-join` has admitted the node."},
       {"syslog-enabled", When::kAtStart, "no", BoolKind{&Settings::syslog_enabled},
        "Send messages to syslog as well."},
       {"syslog-ident", When::kAtStart, "redis", TextKind{&Settings::syslog_ident},

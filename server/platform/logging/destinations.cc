@@ -21,6 +21,8 @@ constexpr int kSyslogFacilities[] = {LOG_USER,   LOG_LOCAL0, LOG_LOCAL1, LOG_LOC
 
 }  // namespace
 
+void SetFormat() { spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e %P %l %v"); }
+
 bool OpenDestinations(const Settings& settings) {
   std::vector<spdlog::sink_ptr> sinks;
   if (settings.logfile.empty()) {
@@ -42,7 +44,7 @@ bool OpenDestinations(const Settings& settings) {
   }
   spdlog::set_default_logger(
       std::make_shared<spdlog::logger>("loomcache", sinks.begin(), sinks.end()));
-  spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%e %P %l %v");
+  SetFormat();
   spdlog::flush_on(spdlog::level::info);
   return true;
 }
