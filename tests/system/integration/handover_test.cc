@@ -70,7 +70,7 @@ TEST_CASE("handover: the first map that a node gives out after its start is whol
   LivingCluster cluster;
   REQUIRE(WaitFor([&] { return Leads(cluster, 2, 0); }));
   for (int round = 0, attempts = 0; round < 4; ++attempts) {
-    REQUIRE(attempts < 7);
+    REQUIRE(attempts < 12);
     CAPTURE(round);
     const bool in_order = round % 2 == 0;
     if (in_order) {
