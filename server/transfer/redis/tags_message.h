@@ -1,5 +1,5 @@
 // Carries a key's tags in the replication stream. All replicas get the same bytes, so the tags are
-// the argument of a PING, which Redis and every other reader ignore:
+// the argument of a PING, which Redis ignores:
 //   "loomcache-tags" | key | tag ...    (the key and each tag behind its size as a varint)
 #pragma once
 
