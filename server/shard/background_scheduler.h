@@ -43,7 +43,7 @@ struct BackgroundPolicy {
 // In the order of BackgroundTask.
 inline constexpr auto kBackgroundPolicies = std::to_array<BackgroundPolicy>({
     {"expiry", BackgroundPolicy::kShare, 20},  // Redis's slow cycle takes up to 25.
-    {"eviction", BackgroundPolicy::kShare, 20},
+    {"eviction", BackgroundPolicy::kShare, 30},
     {"defrag", BackgroundPolicy::kShare, 1},  // DefragSchedule chooses the share.
     {"checkpoints", BackgroundPolicy::kEveryMs, 30},
     {"digests", BackgroundPolicy::kEveryMs, 5},
