@@ -17,6 +17,7 @@ enum class Code {
 struct Error {
   Code code;
   std::string what;  // For a person: the file, the offset, the system's own message.
+  int number = 0;    // The errno, if a Disk or a File reports a failed system call.
 };
 
 // tl::expected is not [[nodiscard]], and an ignored storage error is a lost write.

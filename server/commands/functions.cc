@@ -1,10 +1,10 @@
 #include "server/commands/functions.h"
 
-#include <chrono>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "server/api/services.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
@@ -261,8 +261,7 @@ void FunctionStats(SessionCall& call) {
   if (!running) {
     reply.Null();
   } else {
-    const auto now = std::chrono::steady_clock::now().time_since_epoch();
-    const int64_t now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+    const auto now_ms = static_cast<int64_t>(base::ReadAwakeMs());
     reply.Map(3);
     reply.Bulk("name");
     reply.Bulk(running->name);

@@ -1,17 +1,16 @@
 #include "server/node/growth.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <optional>
 #include <utility>
 
+#include "base/system_random.h"
 #include "server/cluster/placement/controller.h"
 #include "server/node/instance_directory.h"
 #include "server/node/join_request.h"
-#include "server/node/private_files.h"
 #include "server/platform/config/growth_mode.h"
-#include "server/platform/io/system_random.h"
 #include "server/platform/logging/logging.h"
+#include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
 
 namespace server {
@@ -25,9 +24,8 @@ std::string WhyNotGrow(const Settings& settings, const std::string& directory,
                        const storage::NodeMeta* meta) {
   const bool is_first = IsFirstNode(settings);
   const std::vector<std::string> files = FilesOfRedis(settings);
-  std::error_code ignored;
   if ((meta == nullptr && !files.empty()) ||
-      std::filesystem::exists(directory + "/importing", ignored)) {
+      storage::SystemDisk().Exists(directory + "/importing")) {
     return "Redis's data in " + settings.dir +
            " is not loaded yet, and only a single server loads it: " +
            (is_first ? "start once without 'cluster-allow-join'" : "join with an empty 'dir'");
@@ -97,7 +95,7 @@ bool Growth::Save(const std::string& directory) const {
   lasting.settings = terms_.settings;
   lasting.key = terms_.key;
   lasting.plain_key = terms_.plain_key;
-  CreatePrivate(TermsPath(directory));
+  storage::SystemDisk().MakePrivate(TermsPath(directory), storage::Disk::IfAbsent::kCreate);
   const storage::Status status = storage::WriteSmallFile(TermsPath(directory), Encode(lasting));
   if (!status) logging::Error("{}", status.error().what);
   return status.has_value();
@@ -113,7 +111,7 @@ std::string RandomName() {
   static constexpr char kDigits[] = "0123456789abcdef";
   std::string name;
   for (int i = 0; i < 5; ++i) {
-    uint64_t bits = RandomBits();
+    uint64_t bits = base::RandomBits();
     for (int digit = 0; digit < 8; ++digit, bits >>= 4) name += kDigits[bits & 15];
   }
   return name;

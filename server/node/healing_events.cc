@@ -1,12 +1,12 @@
 #include "server/node/healing_events.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <set>
 
 #include "server/shard/data_budget.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -20,9 +20,8 @@ NodeRoom MeasureRoom(const Settings& settings, const ShardGroup& shards) {
   if (const uint64_t budget = DataBudget(shards, settings); budget != 0 && !evicts)
     room.spare_bytes = budget - std::min(budget, room.stored_bytes);
   // A checkpoint needs its space a second time while it is replaced.
-  std::error_code error;
-  const std::filesystem::space_info disk = std::filesystem::space(settings.dir, error);
-  room.spare_bytes = std::min<uint64_t>(room.spare_bytes, error ? 0 : disk.available / 2);
+  const auto space = storage::SystemDisk().Space(settings.dir);
+  room.spare_bytes = std::min<uint64_t>(room.spare_bytes, space ? space->available_bytes / 2 : 0);
   return room;
 }
 

@@ -1,15 +1,11 @@
 #include "server/node/instance_directory.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-#include <unistd.h>
-
 #include <filesystem>
-#include <fstream>
 #include <string_view>
-#include <system_error>
 
 #include "server/platform/config/growth_mode.h"
+#include "storage/disk/file.h"
+#include "storage/disk/small_file.h"
 
 namespace server {
 namespace {
@@ -28,25 +24,19 @@ std::string NameOf(const Settings& settings) {
   return differs ? nodes : std::string(kDefaultName);
 }
 
-bool Exists(const std::string& path) {
-  std::error_code ignored;
-  return std::filesystem::exists(path, ignored);
-}
+bool Exists(const std::string& path) { return storage::SystemDisk().Exists(path); }
 
 std::string OwnerOf(const std::string& directory) {
-  std::ifstream file(directory + "/instance");
-  std::string name;
-  std::getline(file, name);
-  return name;
+  const std::string text = storage::ReadSmallFile(directory + "/instance");
+  return text.substr(0, text.find('\n'));
 }
 
 // Tests the lock that storage::DataDirectory takes.
 bool IsInUse(const std::string& directory) {
-  const int lock = open((directory + "/LOCK").c_str(), O_RDWR | O_CLOEXEC);
-  if (lock < 0) return false;
-  const bool is_free = flock(lock, LOCK_EX | LOCK_NB) == 0;
-  close(lock);
-  return !is_free;
+  const std::string path = directory + "/LOCK";
+  if (!Exists(path)) return false;
+  const auto lock = storage::SystemDisk().Lock(path);
+  return !lock && lock.error().code == storage::Code::kInvalid;
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/parse_number.h"
 #include "discovery/static_seeds.h"
 #include "resp/writer.h"
@@ -21,7 +22,7 @@
 namespace server {
 namespace {
 
-constexpr std::chrono::seconds kJoinTimeout(60);
+constexpr uint64_t kJoinTimeoutMs = 60'000;
 constexpr std::chrono::milliseconds kJoinRetryDelay(250);
 constexpr uint64_t kJoinAttemptMs = 5000;
 constexpr size_t kJoinReplyBytesMax = 1 << 20;
@@ -149,7 +150,7 @@ tl::expected<JoinTerms, std::string> AskToJoin(const Settings& settings) {
     tls = TlsContext::Make(WithFileNamesResolved(settings), error);
     if (!tls) return tl::unexpected("cannot set up TLS: " + error);
   }
-  const auto deadline = std::chrono::steady_clock::now() + kJoinTimeout;
+  const uint64_t deadline_ms = base::ReadAwakeMs() + kJoinTimeoutMs;
   std::set<std::string> logged;
   for (size_t attempt = 0;; ++attempt) {
     const size_t count = settings.cluster_join.size();
@@ -163,7 +164,7 @@ tl::expected<JoinTerms, std::string> AskToJoin(const Settings& settings) {
       return terms;
     }
     const std::string why = "cannot join through " + name + ": " + answer.text;
-    if (answer.kind == JoinAnswer::Kind::kRefused || std::chrono::steady_clock::now() > deadline)
+    if (answer.kind == JoinAnswer::Kind::kRefused || base::ReadAwakeMs() > deadline_ms)
       return tl::unexpected(why);
     if (logged.insert(why).second) logging::Warn("{}; trying again", why);
     std::this_thread::sleep_for(kJoinRetryDelay);

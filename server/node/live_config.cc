@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <ctime>
 #include <memory>
 #include <string_view>
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/clock.h"
 #include "resp/writer.h"
 #include "server/call/replies.h"
 #include "server/http/server/http_server.h"
@@ -82,9 +82,9 @@ bool Certificates::Load(std::string& error) {
   if (!loaded) return false;
   fingerprint_ = std::move(fingerprint);
   expires_s_ = loaded->expires_s();
-  if (loaded->expires_s() < std::time(nullptr) + kWarnBeforeS) {
+  if (loaded->expires_s() < base::ReadUnixSeconds() + kWarnBeforeS) {
     logging::Warn("a TLS certificate of this node ends in {} hours",
-                  (loaded->expires_s() - std::time(nullptr)) / 3600);
+                  (loaded->expires_s() - base::ReadUnixSeconds()) / 3600);
   }
   shards_.OnAll([loaded](Shard& shard) { shard.loop().SetTls(loaded); });
   return true;

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/system_random.h"
 #include "server/cluster/membership/registry.h"
 #include "server/partition/host/partition_host.h"
-#include "server/platform/io/system_random.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/partition_settings.h"
 
@@ -100,7 +100,7 @@ storage::Status ConvertLog(const Settings& settings, raft::NodeId self, storage:
     }
     logging::Info("partition {} moves its log into a checkpoint (appendonly no)", partition);
     options.partition.id = partition;
-    options.partition.hash_seed = RandomBits();
+    options.partition.hash_seed = base::RandomBits();
     options.recovered = recovered;
     storage::Status status = OfflineReplica(options, log, store).Conclude();
     if (status) {

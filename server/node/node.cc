@@ -4,11 +4,12 @@
 #include <functional>
 #include <utility>
 
+#include "base/clock.h"
+#include "base/system_random.h"
 #include "server/http/server/http_server.h"
 #include "server/platform/io/process_signals.h"
 #include "server/platform/io/service_manager.h"
 #include "server/platform/io/signal_watch.h"
-#include "server/platform/io/system_random.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
@@ -32,7 +33,7 @@ Node::Node(Config config)
            .on_changed = [this] { membership_.OnDefinitionsChanged(); },
            .on_functions_changed = [this] { replication_->OnFunctionsChanged(); },
            .is_member = [this](std::string_view node) { return membership_.IsMember(node); }}),
-      replicas_(settings_, shards_, storage_, RandomBits()),
+      replicas_(settings_, shards_, storage_, base::RandomBits()),
       membership_(settings_, shards_, storage_, replicas_, definitions_, shutdown_),
       rebalancing_(settings_, shards_, membership_),
       replica_reports_(shards_, membership_, replicas_, shutdown_),
@@ -204,7 +205,7 @@ NodeSummary Node::Summary() const {
   return {.id = storage_.node_id(),
           .config_file = start_.config_file,
           .started_s = start_.time_s,
-          .uptime_s = std::time(nullptr) - start_.time_s,
+          .uptime_s = base::ReadUnixSeconds() - start_.time_s,
           .certificate_expires_s = certificates_.expires_s(),
           .saves = saves_.status(),
           .registry = membership_.registry_status()};

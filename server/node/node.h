@@ -6,12 +6,12 @@
 #pragma once
 
 #include <cstdint>
-#include <ctime>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "server/node/memory_watch.h"
 #include "server/node/shard_reports.h"
 #include "server/node/shard_services.h"
@@ -64,7 +64,7 @@ class Node final : ShardOwner, NodeStatus {
     std::string config_file;  // A copy that any thread may read.
     int64_t time_s;
   };
-  const Start start_{config_.file(), std::time(nullptr)};
+  const Start start_{config_.file(), base::ReadUnixSeconds()};
   Takeover takeover_;
   NodeStorage storage_;
   Certificates certificates_;

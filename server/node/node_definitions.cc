@@ -7,13 +7,13 @@
 #include "raft/frame.h"
 #include "server/commands/functions.h"
 #include "server/commands/setting_definitions.h"
-#include "server/node/private_files.h"
 #include "server/node/shared_passwords.h"
 #include "server/partition/host/host_table.h"
 #include "server/platform/config/growth_mode.h"
 #include "server/platform/logging/logging.h"
 #include "server/scripting/engine.h"
 #include "server/shard/shard.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -161,7 +161,7 @@ void NodeDefinitions::SaveCopy(const std::string& copy) {
   raft::AppendFrame({}, copy, bytes);  // The frame adds a checksum.
   const std::string path = storage_.path() + "/documents";
   const auto save = [&]() -> storage::Status {
-    CreatePrivate(path + ".tmp");
+    storage::SystemDisk().MakePrivate(path + ".tmp", storage::Disk::IfAbsent::kCreate);
     auto file = storage_.disk().CreatePreallocated(path + ".tmp", bytes.size());
     if (!file) return tl::unexpected(file.error());
     if (storage::Status status = (*file)->WriteAt(0, bytes); !status) return status;

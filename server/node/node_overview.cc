@@ -1,7 +1,5 @@
 #include "server/node/node_overview.h"
 
-#include <sys/statvfs.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -11,6 +9,7 @@
 #include "server/shard/data_budget.h"
 #include "server/shard/leadership.h"
 #include "server/shard/shard.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -202,10 +201,11 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.data_limit_bytes = DataBudget(shards, settings);
   facts.evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
   const bool uses_disk = settings.appendonly || !settings.save.empty();
-  if (struct statvfs disk = {}; uses_disk && statvfs(settings.dir.c_str(), &disk) == 0) {
-    facts.disk_free_bytes = disk.f_bavail * disk.f_frsize;
+  if (uses_disk) {
+    const auto space = storage::SystemDisk().Space(settings.dir).value_or(storage::DiskSpace());
+    facts.disk_free_bytes = space.available_bytes;
     // As in df, the blocks that are reserved for root do not count.
-    facts.disk_bytes = (disk.f_blocks - disk.f_bfree + disk.f_bavail) * disk.f_frsize;
+    facts.disk_bytes = space.capacity_bytes - space.free_bytes + space.available_bytes;
   }
   facts.clients = static_cast<uint64_t>(shards.shared().clients.count());
   facts.clients_max = static_cast<uint64_t>(shards.shared().clients.count_max());

@@ -1,7 +1,5 @@
 #include "server/node/node_storage.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -16,6 +14,7 @@
 #include "server/shard/shard.h"
 #include "server/transfer/backup/rdb_worker.h"
 #include "storage/checkpoint/unwritable_store.h"
+#include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
 #include "storage/disk/volatile_disk.h"
 #include "storage/wal/open_log.h"
@@ -47,7 +46,8 @@ bool NodeStorage::Open() {
   const std::string dir = InstanceDirectory(settings_);
   if (MayOnlyRead(settings_)) {
     logging::Warn("{} cannot be written: SAVE and BGSAVE will fail", dir);
-    disk_ = storage::MakeVolatileDisk();
+    overlay_ = storage::MakeVolatileDisk();
+    disk_ = overlay_.get();
   }
   const uint32_t logs = settings_.cluster_enabled ? static_cast<uint32_t>(settings_.threads) : 1;
   auto opened = storage::DataDirectory::Open(*disk_, {.path = dir,
@@ -90,7 +90,7 @@ void NodeStorage::LogOtherData(const std::string& dir) const {
   if (dir != settings_.dir) {
     logging::Info("this instance has its data in {}", dir);
     // Redis with an append-only file would find its data whatever `dbfilename` is.
-    const bool are_others = access((settings_.dir + "/node.meta").c_str(), F_OK) == 0;
+    const bool are_others = storage::SystemDisk().Exists(settings_.dir + "/node.meta");
     if (are_others && directory_->is_new()) {
       logging::Warn("it has none yet: what is in {} belongs to an instance with another dbfilename",
                     settings_.dir);
@@ -110,7 +110,7 @@ bool NodeStorage::OpenStore() {
   // In a cluster, a damaged store is replaced. Replicas whose logs are not complete detect that,
   // and their peers restore them. A single server has no other copy, so its store stays.
   const bool has_peers = !directory_->meta().replicas.empty();
-  const auto open = [&]() -> storage::Result<storage::CheckpointStore::Opened> {
+  const auto open_store = [&]() -> storage::Result<storage::CheckpointStore::Opened> {
     if (MayOnlyRead(settings_)) {
       auto store = storage::OpenUnwritableStore(directory, "the data directory cannot be written");
       if (!store) return tl::unexpected(store.error());
@@ -121,10 +121,10 @@ bool NodeStorage::OpenStore() {
     if (!store) return tl::unexpected(store.error());
     return storage::CheckpointStore::Opened{.store = std::move(*store), .replaced = {}};
   };
-  auto opened = open();
+  auto opened = open_store();
   if (!opened && opened.error().code == storage::Code::kNoSpace) {
     directory_->ReleaseReserve();
-    opened = open();
+    opened = open_store();
   }
   directory_->KeepReserve();
   if (!opened) {
@@ -272,7 +272,7 @@ storage::SharedLog::Options NodeStorage::LogOptions(uint32_t index) const {
 
 bool NodeStorage::OpenLog(uint32_t index) {
   const storage::NodeMeta& meta = directory_->meta();
-  const ShardLog::Options options{.disk = disk_.get(), .log = LogOptions(index)};
+  const ShardLog::Options options{.disk = disk_, .log = LogOptions(index)};
   uint64_t shown = 0;
   const auto show = [&](uint64_t done, uint64_t total) {
     const uint64_t percent = total == 0 ? 100 : done * 100 / total;

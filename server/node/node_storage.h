@@ -13,6 +13,7 @@
 #include "server/shard/shard_group.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/disk/data_directory.h"
+#include "storage/disk/file.h"
 #include "storage/wal/shared_log.h"
 
 namespace server {
@@ -72,7 +73,8 @@ class NodeStorage {
 
   const Settings& settings_;
   ShardGroup& shards_;
-  std::unique_ptr<storage::Disk> disk_ = storage::MakePosixDisk();
+  std::unique_ptr<storage::Disk> overlay_;  // Set if the directory cannot be written.
+  storage::Disk* disk_ = &storage::SystemDisk();
   std::unique_ptr<storage::DataDirectory> directory_;
   std::unique_ptr<storage::CheckpointStore> store_;
   std::string node_id_;

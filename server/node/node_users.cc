@@ -1,11 +1,8 @@
 #include "server/node/node_users.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
 #include <cstring>
 
 #include "server/call/access.h"
@@ -14,6 +11,7 @@
 #include "server/platform/acl/sha256.h"
 #include "server/platform/config/text_file.h"
 #include "server/platform/logging/logging.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -51,22 +49,27 @@ bool HasPassword(const acl::User& user, const std::string& hash) {
 }
 
 std::string ReadFile(const std::string& path, std::string& text) {
-  auto read = ReadTextFile(path);
-  if (!read) return "Error loading ACLs, opening file '" + path + "': " + read.error();
+  const std::string failure = "Error loading ACLs, opening file '" + path + "': ";
+  const auto bytes = storage::SystemDisk().ReadAll(path);
+  if (!bytes) return failure + std::strerror(bytes.error().number);
+  auto read = DecodeText(*bytes);
+  if (!read) return failure + read.error();
   text = std::move(*read);
   return {};
 }
 
 // Replaces the file atomically.
-bool ReplaceFile(const std::string& path, std::string_view text) {
+storage::Status ReplaceFile(const std::string& path, std::string_view text) {
   const std::string temporary = path + ".tmp-" + std::to_string(getpid());
-  const int fd = open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return false;
-  const bool written =
-      write(fd, text.data(), text.size()) == static_cast<ssize_t>(text.size()) && fsync(fd) == 0;
-  const bool good = close(fd) == 0 && written && std::rename(temporary.c_str(), path.c_str()) == 0;
-  if (!good) (void)std::remove(temporary.c_str());
-  return good;
+  storage::Disk& disk = storage::SystemDisk();
+  disk.MakePrivate(temporary, storage::Disk::IfAbsent::kCreate);
+  const auto file = disk.CreatePreallocated(temporary, 0);
+  storage::Status status =
+      file ? (*file)->WriteAt(0, text) : storage::Status(tl::unexpected(file.error()));
+  if (status) status = (*file)->SyncData();
+  if (status) status = disk.Rename(temporary, path);
+  if (!status) (void)disk.Remove(temporary);
+  return status;
 }
 
 }  // namespace
@@ -292,8 +295,10 @@ void NodeUsers::Load(UsersApi::Answer answer) {
 }
 
 std::string NodeUsers::Save() const {
-  if (ReplaceFile(file_, acl::WriteUsers(*all_))) return {};
-  logging::Warn("the ACL file {} cannot be written: {}", file_, std::strerror(errno));
+  const storage::Status status = ReplaceFile(file_, acl::WriteUsers(*all_));
+  if (status) return {};
+  logging::Warn("the ACL file {} cannot be written: {}", file_,
+                std::strerror(status.error().number));
   return "ERR There was an error trying to save the ACLs. Please check the server logs for more "
          "information";
 }

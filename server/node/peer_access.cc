@@ -8,11 +8,11 @@
 
 #include "server/call/access.h"
 #include "server/cluster/peer/link_proof.h"
-#include "server/node/private_files.h"
 #include "server/node/shared_passwords.h"
 #include "server/platform/acl/sha256.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -44,7 +44,7 @@ std::set<std::string> AdmittingHashes(const acl::Users& users, const DefinitionS
 void PeerAccess::Start(const JoinTerms& terms, bool has_cluster, const std::string& directory) {
   // The control group's log and checkpoints hold the definitions too.
   for (const char* name : {"/joined", "/documents", "/wal", "/checkpoints"})
-    MakePrivate(directory + name);
+    storage::SystemDisk().MakePrivate(directory + name, storage::Disk::IfAbsent::kSkip);
   if (settings_.discovery != DiscoveryKind::kDns) plain_key_ = terms.plain_key;
   key_ = terms.key;
   starts_protected_ = !has_cluster || !key_.empty();

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/system_random.h"
 #include "discovery/dns_strategy.h"
 #include "discovery/pod_name.h"
 #include "discovery/static_seeds.h"
-#include "server/platform/io/system_random.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
@@ -27,7 +27,7 @@ bool PeerAddresses::Start(raft::NodeId self) {
                                                 .namespace_name = settings_.pod_namespace,
                                                 .domain = settings_.discovery_dns_domain});
     options.fallback_port = static_cast<uint16_t>(settings_.cluster_port);
-    options.seed = RandomBits();
+    options.seed = base::RandomBits();
     logging::Info("discovery by DNS service={} hostname={}", options.service,
                   settings_.cluster_announce_hostname);
     discovery_ = std::make_unique<discovery::DnsStrategy>(options, shards_[0].loop().resolver());

@@ -1,11 +1,12 @@
 #include "server/node/saves.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <set>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/platform/logging/logging.h"
+#include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
 
 namespace server {
@@ -25,20 +26,20 @@ std::string RecordPathOf(const DumpLocation& location) {
 }
 
 storage::Status KeepOtherDump(const std::string& path) {
-  std::error_code error;
-  if (!std::filesystem::is_regular_file(path, error)) return {};
-  const auto file = storage::MakePosixDisk()->Open(path);
+  storage::Disk& disk = storage::SystemDisk();
+  const auto facts = disk.Describe(path);
+  if (!facts || facts->kind != storage::PathFacts::Kind::kRegular) return {};
+  const auto file = disk.Open(path);
   const std::string stem = path + (file && IsOwnRdb(**file) ? ".old" : ".redis");
   std::string kept = stem;
-  for (int number = 2; std::filesystem::exists(kept, error); ++number) {
-    if (std::filesystem::equivalent(path, kept, error)) return {};
+  for (int number = 2; const auto other = disk.Describe(kept); ++number) {
+    if (other->identity == facts->identity) return {};
     kept = stem + std::to_string(number);
   }
   logging::Info("the RDB file that was here is kept as {}; remove it when it is no longer needed",
                 kept);
   // With a link, `path` exists at all times. Some file systems have no links.
-  std::filesystem::create_hard_link(path, kept, error);
-  return error ? storage::MakePosixDisk()->Rename(path, kept) : storage::Status();
+  return disk.Link(path, kept) ? storage::Status() : disk.Rename(path, kept);
 }
 
 constexpr uint64_t kSaveAgainMs = 5000;  // Redis's CONFIG_BGSAVE_RETRY_DELAY.
@@ -57,7 +58,7 @@ bool WritesFile(RdbSave mode, Saves::Cause cause, bool clustered) {
 }  // namespace
 
 bool IsLastDump(const DumpLocation& location) {
-  const auto file = storage::MakePosixDisk()->Open(location.path);
+  const auto file = storage::SystemDisk().Open(location.path);
   return file && storage::ReadSmallFile(RecordPathOf(location)).find(FingerprintOf(**file)) !=
                      std::string::npos;
 }
@@ -81,7 +82,7 @@ storage::Result<uint64_t> WriteDump(CheckpointReaders checkpoints, const ExportO
 
 void Saves::Start(size_t caller, Cause cause, const Done& done) {
   if (running_.exchange(true)) return done(kAlreadyRunning);
-  began_s_ = std::time(nullptr);
+  began_s_ = base::ReadUnixSeconds();
   shards_.On(0, [this, caller, cause, done](Shard&) {
     Run(cause, [this, caller, done](const std::string& error) {
       shards_.On(caller, [done, error](Shard&) { done(error); });
@@ -195,7 +196,7 @@ void Saves::WriteFile(const ChoosePartitions& choose, const Done& done) {
 }
 
 void Saves::OnEnded(bool ok, bool counts) {
-  const int64_t now_s = std::time(nullptr);
+  const int64_t now_s = base::ReadUnixSeconds();
   const uint64_t now_ms = shards_[0].monotonic_ms();
   const int64_t took_s = std::max<int64_t>(now_s - began_s_.exchange(0), 0);
   if (counts) last_took_s_ = took_s;

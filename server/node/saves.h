@@ -5,12 +5,12 @@
 
 #include <atomic>
 #include <cstdint>
-#include <ctime>
 #include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "server/observe/info/node_status.h"
 #include "server/platform/config/settings.h"
 #include "server/transfer/backup/checkpoint_set.h"
@@ -76,7 +76,8 @@ class Saves {
   std::atomic<uint64_t> total_keys_ = 0;  // 0 unless the file is being written.
   std::atomic<bool> running_ = false;
   std::atomic<int64_t> began_s_ = 0;
-  std::atomic<int64_t> last_s_ = std::time(nullptr);  // As in Redis, the start counts as a save.
+  std::atomic<int64_t> last_s_ =
+      base::ReadUnixSeconds();  // As in Redis, the start counts as a save.
   std::atomic<int64_t> last_took_s_ = -1;
   std::atomic<uint64_t> count_ = 0;
   std::atomic<bool> file_failed_ = false;

@@ -10,6 +10,7 @@
 #include "server/platform/io/event_loop.h"
 #include "server/platform/io/listener.h"
 #include "server/platform/io/tls_context.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -53,8 +54,7 @@ Settings WithFileNamesResolved(Settings settings) {
         &settings.tls_ca_cert_file, &settings.tls_ca_cert_dir}) {
     if (name->empty()) continue;
     const std::filesystem::path joined = std::filesystem::path(settings.dir) / *name;
-    std::error_code ignored;
-    *name = std::filesystem::exists(settings.dir, ignored) ? joined : joined.lexically_normal();
+    *name = storage::SystemDisk().Exists(settings.dir) ? joined : joined.lexically_normal();
   }
   return settings;
 }
@@ -65,7 +65,7 @@ bool KeepsData(const Settings& settings) {
 
 bool MayOnlyRead(const Settings& settings) {
   return !KeepsData(settings) &&
-         access(settings.dir.empty() ? "." : settings.dir.c_str(), W_OK) != 0;
+         !storage::SystemDisk().IsWritable(settings.dir.empty() ? "." : settings.dir);
 }
 
 std::string ApplyRenames(const Settings& settings, CommandNames& names) {

@@ -1,40 +1,44 @@
 #include "server/node/takeover.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
-#include <filesystem>
+#include <cerrno>
 #include <optional>
 
 #include "server/node/instance_directory.h"
 #include "server/node/saves.h"
 #include "server/node/start_check.h"
 #include "server/platform/logging/logging.h"
+#include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
 
 namespace server {
 namespace {
 
+constexpr int64_t kUnknownFileTime = INT64_MIN;
+
+// The file `imported` records nanoseconds from the start of 2174, the epoch of libstdc++'s files.
+int64_t FileTimeOf(const storage::Result<storage::PathFacts>& facts) {
+  constexpr int64_t kEpochNs = 6'437'664'000'000'000'000;
+  return facts ? facts->modified_ns - kEpochNs : kUnknownFileTime;
+}
+
 // For a directory, returns the time of its newest file. Returns nullopt if there is no file.
-std::optional<std::filesystem::file_time_type> ModifiedAt(const std::string& path) {
-  std::error_code error;
-  std::optional<std::filesystem::file_time_type> newest;
-  if (!std::filesystem::is_directory(path, error)) {
-    newest = std::filesystem::last_write_time(path, error);
-    // An unreadable file counts as present, so that loading it reports the cause.
-    return error && error != std::errc::permission_denied ? std::nullopt : newest;
-  }
-  for (std::filesystem::directory_iterator each(path, error), end; each != end;
-       each.increment(error))
-    newest = std::max(newest, std::optional(each->last_write_time(error)));
+std::optional<int64_t> ModifiedAt(const std::string& path) {
+  const storage::Disk& disk = storage::SystemDisk();
+  const auto facts = disk.Describe(path);
+  // An unreadable file counts as present, so that loading it reports the cause.
+  if (!facts && facts.error().number != EACCES) return std::nullopt;
+  if (!facts || facts->kind != storage::PathFacts::Kind::kDirectory) return FileTimeOf(facts);
+  const auto names = disk.List(path);
+  if (!names || names->empty()) return std::nullopt;
+  int64_t newest = kUnknownFileTime;
+  for (const std::string& name : *names)
+    newest = std::max(newest, FileTimeOf(disk.Describe(path + "/" + name)));
   return newest;
 }
 
-// Unlike the time of modification, this changes when a file is moved or copied here.
-std::pair<int64_t, int64_t> InodeChangedAt(const std::string& path) {
-  struct stat status = {};
-  (void)stat(path.c_str(), &status);
-  return {status.st_ctim.tv_sec, status.st_ctim.tv_nsec};
+int64_t InodeChangedAt(const std::string& path) {
+  return storage::SystemDisk().Describe(path).value_or(storage::PathFacts()).changed_ns;
 }
 
 bool IsPresent(const std::string& path) { return ModifiedAt(path).has_value(); }
@@ -58,10 +62,10 @@ bool Takeover::Plan() {
 
   storage::Status status;
   if (!path_.empty()) {
-    status = disk_->MakeDirectory(directory_);
+    status = disk_.MakeDirectory(directory_);
     if (status) status = storage::WriteSmallFile(marker(), path_ + "\n");
   } else if (IsPresent(marker())) {
-    status = disk_->Remove(marker());
+    status = disk_.Remove(marker());
   }
   if (!status) logging::Error("{}", status.error().what);
   return status.has_value();
@@ -70,7 +74,7 @@ bool Takeover::Plan() {
 bool Takeover::PlanImport() {
   const std::string& path = settings_.import_file;
   const auto modified = ModifiedAt(path);
-  if (modified) identity_ = fmt::format("{} {}", modified->time_since_epoch().count(), path);
+  if (modified) identity_ = fmt::format("{} {}", *modified, path);
   const std::string imported = storage::ReadSmallFile(directory_ + "/imported");
   // The file may have been removed since, or replaced by a save.
   const bool same = !modified || imported == identity_ || IsLastDump({path, directory_});
@@ -148,7 +152,7 @@ void Takeover::OnLoaded(NodeCounters& counters, const std::string& error) {
   storage::Status status;
   if (!MayOnlyRead(settings_)) {
     if (!identity_.empty()) status = storage::WriteSmallFile(directory_ + "/imported", identity_);
-    if (status && first_start_) status = disk_->Remove(marker());
+    if (status && first_start_) status = disk_.Remove(marker());
   }
   if (!status) return on_fatal_(status.error().what);
   --counters.partitions_loading;

@@ -13,6 +13,7 @@
 
 #include "server/platform/config/settings.h"
 #include "server/transfer/psync/data_loader.h"
+#include "storage/disk/file.h"
 
 namespace server {
 
@@ -38,7 +39,7 @@ class Takeover {
 
   const Settings& settings_;
   const OnFatal on_fatal_;
-  const std::unique_ptr<storage::Disk> disk_ = storage::MakePosixDisk();
+  storage::Disk& disk_ = storage::SystemDisk();
   std::string directory_;
   bool first_start_ = false;
   std::string path_;      // Empty if there is nothing to load.

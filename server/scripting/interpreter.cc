@@ -3,6 +3,7 @@
 #include <cassert>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/random.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
@@ -179,8 +180,7 @@ tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Loa
     error += lua_tostring(lua, -1);
   } else {
     registered_ = &registered;
-    load_ends_.reset();
-    load_ends_ = std::chrono::steady_clock::now() + limit;
+    load_ends_ms_ = base::ReadAwakeMs() + static_cast<uint64_t>(limit.count());
     lua_sethook(lua, OnHook, LUA_MASKCOUNT, kInstructionsPerHook);
     state_->memory.set_limited(true);
     const int failed = lua_pcall(lua, 0, 0, 0);
@@ -198,7 +198,7 @@ tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Loa
 }
 
 void Interpreter::CheckLoading(lua_State* lua) const {
-  if (!load_ends_ || std::chrono::steady_clock::now() < *load_ends_) return;
+  if (!load_ends_ms_ || base::ReadAwakeMs() <= *load_ends_ms_) return;
   End(lua, "ERR FUNCTION LOAD timeout");
 }
 

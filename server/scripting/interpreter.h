@@ -81,7 +81,7 @@ class Interpreter {
   std::unique_ptr<State> state_;
   scripting::Run* run_ = nullptr;
   std::vector<Registered>* registered_ = nullptr;
-  std::optional<std::chrono::steady_clock::time_point> load_ends_;
+  std::optional<uint64_t> load_ends_ms_;
   bool takes_long_ = false;  // Host::OnProgress was called.
   int runs_ = 0;
   std::vector<std::string_view> args_;

@@ -1,8 +1,8 @@
 #include "server/scripting/long_scripts.h"
 
-#include <chrono>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/call/call.h"
 
 namespace server::scripting {
@@ -79,8 +79,7 @@ std::optional<LongScripts::Shown> LongScripts::Find(Kind kind) const {
 
 std::optional<Kind> LongScripts::Over(int64_t threshold_ms) const {
   if (threshold_ms == 0) return std::nullopt;
-  const auto now = std::chrono::steady_clock::now().time_since_epoch();
-  const int64_t now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
+  const auto now_ms = static_cast<int64_t>(base::ReadAwakeMs());
   const std::lock_guard lock(mutex_);
   for (const auto& [thread, entry] : entries_) {
     if (now_ms - static_cast<int64_t>(entry.shown.since_ms) >= threshold_ms) {

@@ -1,7 +1,6 @@
 #include "server/scripting/sandbox.h"
 
 #include <cassert>
-#include <ctime>
 
 #include "server/scripting/compile.h"
 #include "server/scripting/guards.h"
@@ -11,6 +10,8 @@
 
 extern "C" {
 #include <lua-bitop.h>
+
+#include "base/clock.h"
 }
 
 namespace server::scripting {
@@ -31,7 +32,7 @@ void OpenAs(lua_State* lua, const char* name, lua_CFunction library) {
 }
 
 int ProcessorSeconds(lua_State* lua) {
-  lua_pushnumber(lua, static_cast<lua_Number>(std::clock()) / CLOCKS_PER_SEC);
+  lua_pushnumber(lua, static_cast<lua_Number>(base::ReadProcessCpuMicros()) / 1'000'000);
   return 1;
 }
 

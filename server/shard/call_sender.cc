@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/system_random.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/forwarding/call_codec.h"
-#include "server/platform/io/system_random.h"
 
 namespace server {
 namespace {
@@ -37,7 +37,7 @@ CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, Partitio
     : loop_(loop),
       hosts_(hosts),
       peers_(peers),
-      forwarder_(RandomBits(), static_cast<uint16_t>(loop.index()),
+      forwarder_(base::RandomBits(), static_cast<uint16_t>(loop.index()),
                  {.send = std::bind_front(&CallSender::Send, this),
                   .end = std::bind_front(&Peers::SendCallEnd, &peers),
                   .again = std::bind_front(&PartitionsApi::Submit, &router)}) {}

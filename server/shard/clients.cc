@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "base/clock.h"
 #include "resp/split_args.h"
 #include "server/call/client_id.h"
 #include "server/commands/observing/secrets.h"
@@ -218,7 +219,7 @@ void Clients::ForEachSession(Visitor visit, std::function<void(std::string)> don
 void Clients::ShowToMonitors(const Command& command, Args args, int database,
                              std::string_view source) {
   if ((command.flags & kAdmin) != 0 || IsInternal(command)) return;
-  const int64_t micros = ReadUnixMicros();
+  const int64_t micros = base::ReadUnixMicros();
   std::string line =
       fmt::format("+{}.{:06} [{} {}]", micros / 1'000'000, micros % 1'000'000, database, source);
   for (const std::string_view arg : commands::HideSecrets(command, args)) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "server/call/memory_steps.h"
 #include "server/platform/io/spare_memory.h"
 #include "server/shard/connection.h"
@@ -81,7 +82,7 @@ class Clients final : public SessionOwner, public ClientsApi {
     return found != nullptr ? found->SendNow(parts) : 0;
   }
   void RefreshTime() override { loop_.UpdateTime(); }
-  uint64_t ReadNs() override { return ReadMonotonicNs(); }
+  uint64_t ReadNs() override { return base::ReadMonotonicNs(); }
 
   ShardLoop& loop_;
   const SessionContext& context_;

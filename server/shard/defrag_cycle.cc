@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/platform/io/process_memory.h"
 
 namespace server {
@@ -37,7 +38,7 @@ bool DefragCycle::Step(uint64_t deadline_ns) {
     if (host != nullptr && walk_.Step(host->keyspace(), mover)) continue;
     remaining_.pop_back();
     walk_ = {};
-  } while (running() && ReadMonotonicNs() < deadline_ns);
+  } while (running() && base::ReadMonotonicNs() < deadline_ns);
   const storage::Mover::Counts& counts = mover.counts();
   gauges_.defrag_hits.Add(counts.hits);
   gauges_.defrag_misses.Add(counts.misses);

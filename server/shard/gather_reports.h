@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -38,9 +39,9 @@ void GatherReports(Shard& caller, const std::function<Part(Shard&)>& report,
     });
   }
   // A shard that hangs, or has stopped, must not take this one with it.
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  const uint64_t deadline_ms = base::ReadAwakeMs() + 5000;
   while (all->missing > 0) {
-    if (std::chrono::steady_clock::now() > deadline) return;
+    if (base::ReadAwakeMs() > deadline_ms) return;
     own.RunWithin(std::chrono::milliseconds(1));
   }
   done(std::move(all->parts));

@@ -5,7 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/platform/io/system_random.h"
+#include "base/clock.h"
+#include "base/system_random.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
@@ -75,7 +76,7 @@ bool ExpiryCycle::Step(uint64_t deadline_ns) {
     while (has_more && has_time) {
       sampled_ += SampledKeys(partition.keyspace());
       has_more = partition.expiry().ExpireSome(kExpireSampleKeys);
-      has_time = ReadMonotonicNs() < deadline_ns;
+      has_time = base::ReadMonotonicNs() < deadline_ns;
     }
     expired_ += partition.state().key_counts().expired - before;
     hosts_.Activate(*host);
@@ -214,7 +215,7 @@ void Maintenance::VerifyHere(uint32_t partition, const OnVerified& done) {
 }
 
 void Maintenance::StartPass(PartitionHost& host, int tries, const OnVerified& done) {
-  DigestMarker marker = {.id = RandomBits(), .asker = host.replica_id()};
+  DigestMarker marker = {.id = base::RandomBits(), .asker = host.replica_id()};
   const discovery::SlotSet& slots = loop_.state().partition_map.SlotsOf(host.id());
   marker.first_slot = slots.empty() ? uint16_t{0} : slots.ranges().front().first;
   marker.last_slot = slots.empty() ? uint16_t{discovery::kSlots - 1} : slots.ranges().back().last;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/cluster/memory/memory_level.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
@@ -255,7 +256,7 @@ bool MemoryLimit::Evict(uint64_t duration_ns) {
     loop_.stats().over_memory.Set(0);
     return false;
   }
-  const uint64_t deadline_ns = ReadMonotonicNs() + duration_ns;
+  const uint64_t deadline_ns = base::ReadMonotonicNs() + duration_ns;
   const bool uses_plan = UsesPlan();
   bool still_over = false;
   bool is_unfinished = false;
@@ -268,7 +269,7 @@ bool MemoryLimit::Evict(uint64_t duration_ns) {
       return uses_plan ? eviction.allowance().cut != 0 : eviction.over_memory();
     };
     if (has_work()) hosts_.Activate(*host);
-    while (has_work() && ReadMonotonicNs() < deadline_ns &&
+    while (has_work() && base::ReadMonotonicNs() < deadline_ns &&
            (uses_plan ? eviction.CutSome() : eviction.EvictSome())) {
     }
     is_unfinished = is_unfinished || has_work();
@@ -276,7 +277,7 @@ bool MemoryLimit::Evict(uint64_t duration_ns) {
   }
   // A full cache has some work in most ticks. That counts as an excess only if a step has left it.
   if (duration_ns != 0 || !is_unfinished) loop_.stats().over_memory.Set(still_over ? 1 : 0);
-  return is_unfinished && ReadMonotonicNs() >= deadline_ns;
+  return is_unfinished && base::ReadMonotonicNs() >= deadline_ns;
 }
 
 }  // namespace server

@@ -4,6 +4,7 @@
 
 #include "base/little_endian.h"
 #include "base/parse_number.h"
+#include "base/system_random.h"
 #include "server/commands/session/client_view.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
@@ -21,13 +22,13 @@ constexpr std::string_view kChannelKindCodes = "cps";  // In the order of Channe
 
 NodeRelay::NodeRelay(Shard& home)
     : home_(home),
-      relay_(RandomBits(), {.send =
-                                [&home](raft::NodeId to, std::string_view frame) {
-                                  home.peers().Send(to, PeerFrame::kRelay, frame);
-                                },
-                            .started = std::bind_front(&NodeRelay::OnStarted, this),
-                            .received = std::bind_front(&NodeRelay::OnMessage, this),
-                            .reset = std::bind_front(&NodeRelay::OnReset, this)}),
+      relay_(base::RandomBits(), {.send =
+                                      [&home](raft::NodeId to, std::string_view frame) {
+                                        home.peers().Send(to, PeerFrame::kRelay, frame);
+                                      },
+                                  .started = std::bind_front(&NodeRelay::OnStarted, this),
+                                  .received = std::bind_front(&NodeRelay::OnMessage, this),
+                                  .reset = std::bind_front(&NodeRelay::OnReset, this)}),
       roles_(home, relay_),
       commands_(home.services(), std::bind_front(&Relay::Send, &relay_)),
       lone_commands_(home.services(), std::bind_front(&NodeRelay::SendAlone, this)) {

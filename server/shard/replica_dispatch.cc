@@ -1,8 +1,8 @@
 #include "server/shard/replica_dispatch.h"
 
-#include <filesystem>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/call/replies.h"
 #include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/refusals.h"
@@ -10,6 +10,7 @@
 #include "server/platform/logging/logging.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/shard.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -92,7 +93,7 @@ void ReplicaDispatch::FailReplies(const GateError& error) {
 }
 
 void ReplicaDispatch::OnReady(const std::vector<uint64_t>& waiters) {
-  const uint64_t now_ns = ReadMonotonicNs();
+  const uint64_t now_ns = base::ReadMonotonicNs();
   for (const uint64_t waiter : waiters) {
     if (ClientSession* session = shard_.clients().Find(waiter)) session->OnGateOpened(now_ns);
   }
@@ -231,9 +232,8 @@ bool ReplicaDispatch::TakeMoveBytes(size_t bytes) {
 
 // A fifth of the disk is reserved for checkpoints, which need space before they free any.
 bool ReplicaDispatch::DiskIsShort() const {
-  std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(loop_.settings().dir, error);
-  return shard_.log().full() || error || space.available < space.capacity / 5;
+  const auto space = storage::SystemDisk().Space(loop_.settings().dir);
+  return shard_.log().full() || !space || space->available_bytes < space->capacity_bytes / 5;
 }
 
 void ReplicaDispatch::SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -95,7 +96,7 @@ bool ScriptHost::RunInSession(const Command& command, Args args, int& database,
 bool ScriptHost::OnProgress(const scripting::Run& run) {
   constexpr uint64_t kServeEveryMs = 5;
   interrupts_.RunPending();
-  const uint64_t now_ms = ReadMonotonicNs() / 1'000'000;
+  const uint64_t now_ms = base::ReadMonotonicNs() / 1'000'000;
   const auto threshold_ms = static_cast<uint64_t>(loop_.settings().busy_reply_threshold);
   if (began_ms_ == 0) {
     began_ms_ = now_ms;
@@ -128,7 +129,8 @@ void ScriptHost::OnEnded() {
   if (!report_) return;
   // This travels ahead of the script's reply, so that its client's next command does not get BUSY.
   report_->ended = true;
-  loop_.state().counters.scripts.Update(raft::kNobody, *report_, ReadMonotonicNs() / 1'000'000);
+  loop_.state().counters.scripts.Update(raft::kNobody, *report_,
+                                        base::ReadMonotonicNs() / 1'000'000);
   const std::string payload = '\0' + BusyScripts::Encode(*std::exchange(report_, std::nullopt));
   for (const ClusterNode& node : loop_.state().topology->nodes) {
     if (node.id != loop_.state().topology->self) peers_.Send(node.id, PeerFrame::kBusy, payload);

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "base/system_random.h"
 #include "server/cluster/peer/stand_in.h"
-#include "server/platform/io/system_random.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/partition_settings.h"
@@ -62,7 +62,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
       peer_calls_(loop_, hosts_, peers_, router_, tracking_, counts_),
       exchange_(loop_, hosts_, peers_, router_, command_stats_.timer(), counts_, coordinator_),
       coordinator_(
-          RandomBits(),
+          base::RandomBits(),
           {.time = loop_.state().time,
            .map = loop_.state().partition_map,
            .services = replica_dispatch_,

@@ -16,13 +16,13 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/system_random.h"
 #include "server/call/client_address.h"
 #include "server/call/client_id.h"
 #include "server/client/shard_stats.h"
 #include "server/cluster/peer/busy_marks.h"
 #include "server/cluster/peer/peer_pulses.h"
 #include "server/partition/replica/node_limits.h"
-#include "server/platform/io/system_random.h"
 #include "server/platform/io/worker.h"
 #include "server/shard/memory_board.h"
 #include "server/shard/node_events.h"
@@ -72,7 +72,7 @@ class ClientRegistry {
   mutable std::mutex mutex_;
   uint64_t added_ = 0;
   // Clients of other nodes outlive a restart of this one, and may still redirect to its old ids.
-  const uint64_t offset_ = RandomBits() >> (64 - kClientCounterBits + 1);
+  const uint64_t offset_ = base::RandomBits() >> (64 - kClientCounterBits + 1);
   std::unordered_map<uint64_t, ClientAddress> addresses_;
 };
 

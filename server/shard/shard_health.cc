@@ -1,22 +1,13 @@
 #include "server/shard/shard_health.h"
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
 
 namespace server {
-namespace {
-
-uint64_t ReadThreadMicros() {
-  timespec used{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-  return static_cast<uint64_t>(used.tv_sec * 1'000'000 + used.tv_nsec / 1000);
-}
-
-}  // namespace
 
 ShardHealth::ShardHealth(ShardLoop& loop, HostTable& hosts, ShardLog& log)
     : loop_(loop), hosts_(hosts), log_(log) {
@@ -71,7 +62,7 @@ void ShardHealth::PublishStats() {
     stats.keyspace_misses.Add(counts.misses);
   }
   WatchLogGrowth(log_bytes);
-  stats.cpu_micros.Set(ReadThreadMicros());
+  stats.cpu_micros.Set(base::ReadThreadCpuMicros());
   stats.keyspace_bytes.Set(bytes);
   stats.entries_to_apply.Set(to_apply);
   stats.keys_changed.Set(changes);

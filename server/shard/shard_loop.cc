@@ -1,5 +1,6 @@
 #include "server/shard/shard_loop.h"
 
+#include "base/clock.h"
 #include "server/shard/partition_settings.h"
 
 namespace server {
@@ -25,8 +26,8 @@ void ShardLoop::SetSettings(std::shared_ptr<const Settings> settings) {
 
 void ShardLoop::UpdateTime() {
   const uint64_t before_ms = monotonic_ms();
-  state_.time.wall_ms = ReadUnixMicros() / 1000;
-  state_.monotonic_ns = ReadMonotonicNs();
+  state_.time.wall_ms = base::ReadUnixMicros() / 1000;
+  state_.monotonic_ns = base::ReadMonotonicNs();
   state_.time.monotonic_ms = state_.monotonic_ns / 1'000'000;
   const bool busy = shared().busy.busy(monotonic_ms());
   state_.time.excused_ms = monotonic_ms() - slow_clock_.Advance(state_.monotonic_ns, busy);

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "server/partition/replica/executor.h"
-#include "server/platform/io/clock.h"
 #include "server/platform/io/dns_resolver.h"
 #include "server/platform/io/mailbox.h"
 #include "server/platform/io/timer.h"
@@ -29,9 +29,9 @@ class ShardExecutor final : public Executor {
 
   void Run(std::function<void()> work, std::function<void()> done) override {
     worker_.Submit([this, work = std::move(work), done = std::move(done)]() mutable {
-      const uint64_t began_ns = ReadMonotonicNs();
+      const uint64_t began_ns = base::ReadMonotonicNs();
       work();
-      const uint64_t took_ns = ReadMonotonicNs() - began_ns;
+      const uint64_t took_ns = base::ReadMonotonicNs() - began_ns;
       work = nullptr;  // Frees its captures before the shard continues.
       home_.Post([this, took_ns, done = std::move(done)] {
         last_job_ns_ = took_ns;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
-#include "server/platform/io/system_random.h"
+#include "base/system_random.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -61,7 +61,7 @@ void SyncRequests::Ask(raft::NodeId node, uint32_t partition, raft::Index index,
   const ClusterNode* peer = topology.Find(node);
   if (peer == nullptr || !peer->connected) return;
   // An answer to an earlier process must match no request.
-  const uint64_t id = last_id_ = last_id_ == 0 ? RandomBits() : last_id_ + 1;
+  const uint64_t id = last_id_ = last_id_ == 0 ? base::RandomBits() : last_id_ + 1;
   unanswered_[id] = std::move(done);
   shard_.loop().After(kTimeoutMs, [this, id] { unanswered_.erase(id); });
   SendSyncFrame(shard_, node, {0, shard_.index(), id, partition, index});

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/system_random.h"
 #include "server/cluster/forwarding/remote_trackers.h"
 #include "server/cluster/relay.h"
 #include "server/partition/notification/tracked_keys.h"
-#include "server/platform/io/system_random.h"
 #include "server/shard/clients.h"
 
 namespace server {
@@ -63,7 +63,7 @@ class Tracking final : public TrackingApi {
 
   ShardLoop& loop_;
   Clients& clients_;
-  TrackedKeys keys_{RandomBits()};
+  TrackedKeys keys_{base::RandomBits()};
   RemoteTrackers remote_{keys_};
   // BCAST clients get one message for each prefix at the end of the iteration.
   std::map<std::pair<TrackerPtr, std::string>, std::set<std::string>> broadcasts_;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "base/clock.h"
 #include "server/api/upkeep.h"
 #include "server/call/family.h"
 
@@ -53,7 +54,7 @@ bool UpkeepCycle::Step(uint64_t deadline_ns) {
   for (size_t finished = 0; finished < all.size();) {
     const bool has_more = Work(*all[next_host_++ % all.size()], *definitions);
     finished = has_more ? 0 : finished + 1;
-    if (has_more && ReadMonotonicNs() >= deadline_ns) return true;
+    if (has_more && base::ReadMonotonicNs() >= deadline_ns) return true;
   }
   return false;
 }

@@ -177,11 +177,11 @@ Status Empty(Disk& disk, const std::string& directory) {
 
 Result<std::unique_ptr<CheckpointStore>> CheckpointStore::Open(const std::string& directory,
                                                                const Options& options) {
-  const std::unique_ptr<Disk> disk = MakePosixDisk();
+  Disk& disk = SystemDisk();
   // Next to the database, so that files can be moved into it.
   const std::string staging = directory + "/staging";
-  if (Status status = disk->MakeDirectory(staging); !status) return tl::unexpected(status.error());
-  if (Status status = Empty(*disk, staging); !status) return tl::unexpected(status.error());
+  if (Status status = disk.MakeDirectory(staging); !status) return tl::unexpected(status.error());
+  if (Status status = Empty(disk, staging); !status) return tl::unexpected(status.error());
 
   Result<std::unique_ptr<CheckpointDatabase>> database = CheckpointDatabase::Open(directory);
   if (!database) return tl::unexpected(database.error());
@@ -205,8 +205,8 @@ Result<CheckpointStore::Opened> CheckpointStore::OpenOrReplace(const std::string
     const std::string aside = directory + ".damaged";
     std::error_code error;
     std::filesystem::remove_all(aside, error);
-    const std::unique_ptr<Disk> disk = MakePosixDisk();
-    if (Status status = disk->Rename(directory, aside); !status) {
+    Disk& disk = SystemDisk();
+    if (Status status = disk.Rename(directory, aside); !status) {
       return tl::unexpected(status.error());
     }
     store = Open(directory, options);

@@ -1,10 +1,10 @@
 #include "storage/checkpoint/chunked_rows.h"
 
 #include <algorithm>
-#include <random>
 #include <utility>
 #include <vector>
 
+#include "base/system_random.h"
 #include "storage/checkpoint/checkpoint_store_codec.h"
 
 namespace storage {
@@ -18,11 +18,6 @@ std::string AddressOf(const CheckpointRow& row) {
   std::string address;
   EncodeRowKey(address, row.database, row.hash, {});
   return address;
-}
-
-uint64_t NewChunkSeed() {
-  std::random_device device;
-  return uint64_t{device()} << 32 | device();
 }
 
 Result<ChunkList> DecodeStoredList(std::string_view bytes, const std::string& what) {
@@ -71,9 +66,9 @@ Result<bool> ChunkedRowWriter::Put(const CheckpointRow& row) {
   if (has_owner && (base_ == nullptr || lists_.contains(address)))
     return tl::unexpected(Error{Code::kInvalid, "a checkpoint has the same row twice"});
 
-  Result<ChunkList> list = has_owner
-                               ? ReadList(address)
-                               : Result<ChunkList>(ChunkList{std::string(row.key), NewChunkSeed()});
+  Result<ChunkList> list =
+      has_owner ? ReadList(address)
+                : Result<ChunkList>(ChunkList{std::string(row.key), base::RandomBits()});
   if (!list) return tl::unexpected(list.error());
   const ChunkChanges changes =
       is_large ? UpdateChunkList(*list, row.value) : ChunkChanges{list->Numbers(), {}};

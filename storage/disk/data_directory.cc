@@ -1,22 +1,16 @@
 #include "storage/disk/data_directory.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-#include <sys/random.h>
-#include <unistd.h>
 #include <xxhash.h>
 
 #include <algorithm>
 #include <array>
 #include <cassert>
-#include <cerrno>
 #include <charconv>
 #include <cstdio>
-#include <cstring>
-#include <fstream>
 #include <optional>
 
 #include "base/parse_number.h"
+#include "base/system_random.h"
 
 namespace storage {
 namespace {
@@ -85,12 +79,10 @@ std::optional<std::set<uint32_t>> SplitNumbers(const std::optional<std::string>&
   return numbers;
 }
 
-Result<std::string> DrawNodeId() {
-  std::array<char, kNodeIdDigits / 2> bytes;
-  if (getrandom(bytes.data(), bytes.size(), 0) != static_cast<ssize_t>(bytes.size())) {
-    return tl::unexpected(Error{Code::kIo, std::string("getrandom: ") + std::strerror(errno)});
-  }
-  return ToHex({bytes.data(), bytes.size()});
+std::string DrawNodeId() {
+  std::string bytes(kNodeIdDigits / 2, '\0');
+  for (char& byte : bytes) byte = static_cast<char>(base::RandomBits());
+  return ToHex(bytes);
 }
 
 // Takes `name=value\n` off the front.
@@ -234,13 +226,6 @@ Result<NodeMeta> DecodeNodeMeta(std::string_view text) {
   return meta;
 }
 
-std::string CurrentBootId() {
-  std::ifstream file("/proc/sys/kernel/random/boot_id");
-  std::string id;
-  std::getline(file, id);
-  return id;  // Empty if unavailable. Every start then counts as a new boot.
-}
-
 Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(Disk& disk, const Options& options) {
   std::unique_ptr<DataDirectory> directory(new DataDirectory(disk, options.path));
   if (Status status = disk.MakeDirectory(options.path); !status) {
@@ -252,10 +237,6 @@ Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(Disk& disk, const Opt
   return directory;
 }
 
-DataDirectory::~DataDirectory() {
-  if (lock_ >= 0) close(lock_);  // Releases the lock. The file stays: removing it would race.
-}
-
 std::string DataDirectory::WalDirectory(uint32_t log) const {
   char name[32];
   std::snprintf(name, sizeof(name), "/wal/shard-%03u", log);
@@ -263,34 +244,26 @@ std::string DataDirectory::WalDirectory(uint32_t log) const {
 }
 
 Status DataDirectory::Lock() {
-  const std::string path = path_ + "/LOCK";
-  lock_ = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
-  if (lock_ < 0) {
-    const int error = errno;
-    // A process that cannot write to the directory needs no lock. One that can (the lock file may
-    // belong to another user) must not run alongside the server that holds the lock.
-    if (access(path_.c_str(), W_OK) != 0) return {};
-    return tl::unexpected(Error{Code::kIo, "open " + path + ": " + std::strerror(error)});
+  Result<std::unique_ptr<File>> lock = disk_.Lock(path_ + "/LOCK");
+  if (lock) {
+    lock_ = std::move(*lock);
+    return {};
   }
-  if (flock(lock_, LOCK_EX | LOCK_NB) == 0) return {};
-  if (errno == EWOULDBLOCK) {
+  if (lock.error().code == Code::kInvalid) {
     return Invalid("the data directory " + path_ + " is in use by another process");
   }
-  return tl::unexpected(Error{Code::kIo, "lock " + path + ": " + std::strerror(errno)});
+  // A process that cannot write to the directory needs no lock. One that can (the lock file may
+  // belong to another user) must not run alongside the server that holds the lock.
+  if (!disk_.IsWritable(path_)) return {};
+  return tl::unexpected(lock.error());
 }
 
 Status DataDirectory::Load(const Options& options) {
   const std::string path = path_ + "/node.meta";
-  const Result<std::unique_ptr<File>> file = disk_.Open(path);
+  const Result<std::string> text = disk_.ReadAll(path);
   NodeMeta meta;
-  if (file) {
-    const Result<uint64_t> size = (*file)->Size();
-    if (!size) return tl::unexpected(size.error());
-    std::string text(*size, '\0');
-    const Result<size_t> read = (*file)->ReadAt(0, text.data(), text.size());
-    if (!read) return tl::unexpected(read.error());
-    text.resize(*read);
-    Result<NodeMeta> decoded = DecodeNodeMeta(text);
+  if (text) {
+    Result<NodeMeta> decoded = DecodeNodeMeta(*text);
     if (!decoded) {
       return tl::unexpected(Error{decoded.error().code, path + " " + decoded.error().what});
     }
@@ -300,17 +273,15 @@ Status DataDirectory::Load(const Options& options) {
     if (meta.keeps == Keeps::kNothing || (meta.keeps == Keeps::kLater && power_lost)) {
       meta.may_have_lost = true;
     }
-  } else if (file.error().code == Code::kNotFound) {
+  } else if (text.error().code == Code::kNotFound) {
     // A node that lost its id must not start as a new node: its logs belong to the old id.
     const Result<std::vector<std::string>> wal = disk_.List(path_ + "/wal");
     if (wal && !wal->empty()) return Invalid(path + " is missing, but there are logs in " + path_);
-    Result<std::string> node_id = DrawNodeId();
-    if (!node_id) return tl::unexpected(node_id.error());
-    meta.node_id = std::move(*node_id);
+    meta.node_id = DrawNodeId();
     meta.logs = options.logs;
     is_new_ = true;
   } else {
-    return tl::unexpected(file.error());
+    return tl::unexpected(text.error());
   }
   meta_.node_id = meta.node_id;
   meta_.logs = meta.logs;

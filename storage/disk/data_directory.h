@@ -76,7 +76,6 @@ class DataDirectory {
   // Creates missing files. Returns kInvalid with a readable message if the directory is in use by
   // another process, is not a LoomCache directory, or has a newer version.
   static Result<std::unique_ptr<DataDirectory>> Open(Disk& disk, const Options& options);
-  ~DataDirectory();
   DataDirectory(const DataDirectory&) = delete;
   DataDirectory& operator=(const DataDirectory&) = delete;
 
@@ -113,12 +112,10 @@ class DataDirectory {
 
   Disk& disk_;
   std::string path_;
-  int lock_ = -1;
+  std::unique_ptr<File> lock_;  // The file is never removed, because that would race.
   bool is_new_ = false;
   NodeMeta meta_;
 };
-
-std::string CurrentBootId();
 
 // Convert node.meta to and from text, for DataDirectory and inspection tools.
 std::string EncodeNodeMeta(const NodeMeta& meta);

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "storage/result.h"
@@ -22,6 +23,22 @@ class File {
   virtual Result<size_t> ReadAt(uint64_t offset, char* out,
                                 size_t size) const = 0;  // Short only at the end.
   virtual Result<uint64_t> Size() const = 0;
+  virtual void DropCache() {}  // A hint to drop the synced bytes from the page cache.
+};
+
+struct PathFacts {
+  enum class Kind { kRegular, kDirectory, kOther };
+  Kind kind = Kind::kOther;
+  bool writable = false;    // By this process.
+  int64_t modified_ns = 0;  // Unix time.
+  int64_t changed_ns = 0;   // Also advances when the file is moved or copied here.
+  std::pair<uint64_t, uint64_t> identity = {};  // Device and inode. Hard links share them.
+};
+
+struct DiskSpace {
+  uint64_t capacity_bytes = 0;
+  uint64_t free_bytes = 0;
+  uint64_t available_bytes = 0;  // Free, and not reserved for root.
 };
 
 class Disk {
@@ -43,8 +60,44 @@ class Disk {
   virtual Status MakeDirectory(const std::string& path) = 0;  // With parents; fine if it is there.
   virtual Result<std::vector<std::string>> List(
       const std::string& directory) const = 0;  // Names, sorted.
+
+  // Needs only the permission to read. The system's disk also reads pipes.
+  virtual Result<std::string> ReadAll(const std::string& path) {
+    const Result<std::unique_ptr<File>> file = Open(path);
+    if (!file) return tl::unexpected(file.error());
+    const Result<uint64_t> size = (*file)->Size();
+    if (!size) return tl::unexpected(size.error());
+    std::string bytes(*size, '\0');
+    const Result<size_t> count = (*file)->ReadAt(0, bytes.data(), bytes.size());
+    if (!count) return tl::unexpected(count.error());
+    bytes.resize(*count);
+    return bytes;
+  }
+  // Follows symbolic links.
+  virtual Result<PathFacts> Describe(const std::string& path) const = 0;
+  bool Exists(const std::string& path) const { return Describe(path).has_value(); }
+  bool IsWritable(const std::string& path) const {
+    return Describe(path).value_or(PathFacts()).writable;
+  }
+  // Measures the file system that holds `path`.
+  virtual Result<DiskSpace> Space(const std::string& path) const = 0;
+
+  // Creates the file if needed, and locks it until the result is destroyed. Returns kInvalid if it
+  // is locked already.
+  virtual Result<std::unique_ptr<File>> Lock(const std::string& path) = 0;
+  // Makes a hard link. Some file systems have none. Does not sync.
+  virtual Status Link(const std::string& from, const std::string& to) = 0;
+  virtual Status Truncate(const std::string& path, uint64_t size) = 0;  // Does not sync.
+  // Keeps a file or a directory from the machine's other users, if the file system has permissions.
+  // Use kCreate before writing a secret, so that the file is never readable by others.
+  enum class IfAbsent { kSkip, kCreate };
+  virtual void MakePrivate(const std::string& path, IfAbsent if_absent) = 0;
 };
 
-std::unique_ptr<Disk> MakePosixDisk();
+// The machine's file systems. Any thread may use it.
+Disk& SystemDisk();
+
+// Identifies this boot of the machine. Empty if unavailable: every start then counts as a new boot.
+std::string CurrentBootId();
 
 }  // namespace storage

@@ -1,8 +1,10 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,7 +20,7 @@ tl::unexpected<Error> Failed(const std::string& what, const std::string& path, i
   Code code = Code::kIo;
   if (error == ENOSPC || error == EDQUOT) code = Code::kNoSpace;
   if (error == ENOENT) code = Code::kNotFound;
-  return tl::unexpected(Error{code, what + " " + path + ": " + std::strerror(error)});
+  return tl::unexpected(Error{code, what + " " + path + ": " + std::strerror(error), error});
 }
 
 int Retry(const auto& call) {
@@ -70,6 +72,8 @@ class PosixFile : public File {
     if (fstat(descriptor_, &status) < 0) return Failed("stat", path_, errno);
     return static_cast<uint64_t>(status.st_size);
   }
+
+  void DropCache() override { (void)posix_fadvise(descriptor_, 0, 0, POSIX_FADV_DONTNEED); }
 
   Status Allocate(uint64_t size, bool writes_zeros) {
     if (size == 0) return {};
@@ -152,6 +156,11 @@ Result<std::unique_ptr<File>> CreateAllocated(const std::string& path, uint64_t 
   return file;
 }
 
+// Clamps the time to the years 1906 to 2255, so that arithmetic on it does not overflow.
+int64_t NanosecondsOf(const timespec& at) {
+  return std::clamp<int64_t>(at.tv_sec, -2'000'000'000, 9'000'000'000) * 1'000'000'000 + at.tv_nsec;
+}
+
 class PosixDisk : public Disk {
  public:
   Result<std::unique_ptr<File>> CreatePreallocated(const std::string& path,
@@ -209,10 +218,85 @@ class PosixDisk : public Disk {
     std::sort(names.begin(), names.end());
     return names;
   }
+
+  Result<std::string> ReadAll(const std::string& path) override {
+    const int descriptor = Retry([&] { return open(path.c_str(), O_RDONLY | O_CLOEXEC); });
+    if (descriptor < 0) return Failed("open", path, errno);
+    const PosixFile closes(descriptor, path);
+    std::string bytes;
+    while (true) {
+      char piece[4096];
+      const int count =
+          Retry([&] { return static_cast<int>(read(descriptor, piece, sizeof piece)); });
+      if (count < 0) return Failed("read", path, errno);
+      if (count == 0) return bytes;
+      bytes.append(piece, static_cast<size_t>(count));
+    }
+  }
+
+  Result<PathFacts> Describe(const std::string& path) const override {
+    struct stat status;
+    if (stat(path.c_str(), &status) < 0) return Failed("stat", path, errno);
+    PathFacts facts{.writable = access(path.c_str(), W_OK) == 0,
+                    .modified_ns = NanosecondsOf(status.st_mtim),
+                    .changed_ns = NanosecondsOf(status.st_ctim),
+                    .identity = {status.st_dev, status.st_ino}};
+    if (S_ISREG(status.st_mode)) facts.kind = PathFacts::Kind::kRegular;
+    if (S_ISDIR(status.st_mode)) facts.kind = PathFacts::Kind::kDirectory;
+    return facts;
+  }
+
+  Result<DiskSpace> Space(const std::string& path) const override {
+    struct statvfs status;
+    if (statvfs(path.c_str(), &status) < 0) return Failed("statvfs", path, errno);
+    return DiskSpace{.capacity_bytes = status.f_blocks * status.f_frsize,
+                     .free_bytes = status.f_bfree * status.f_frsize,
+                     .available_bytes = status.f_bavail * status.f_frsize};
+  }
+
+  Result<std::unique_ptr<File>> Lock(const std::string& path) override {
+    const int descriptor =
+        Retry([&] { return open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644); });
+    if (descriptor < 0) return Failed("open", path, errno);
+    auto file = std::make_unique<PosixFile>(descriptor, path);
+    if (flock(descriptor, LOCK_EX | LOCK_NB) == 0) return file;
+    if (errno != EWOULDBLOCK) return Failed("lock", path, errno);
+    return tl::unexpected(Error{Code::kInvalid, path + " is locked", EWOULDBLOCK});
+  }
+
+  Status Link(const std::string& from, const std::string& to) override {
+    if (link(from.c_str(), to.c_str()) < 0) return Failed("link to", to, errno);
+    return {};
+  }
+
+  Status Truncate(const std::string& path, uint64_t size) override {
+    if (truncate(path.c_str(), static_cast<off_t>(size)) < 0)
+      return Failed("truncate", path, errno);
+    return {};
+  }
+
+  void MakePrivate(const std::string& path, IfAbsent if_absent) override {
+    if (if_absent == IfAbsent::kCreate) {
+      const int descriptor =
+          Retry([&] { return open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600); });
+      if (descriptor >= 0) close(descriptor);
+    }
+    struct stat status;
+    if (stat(path.c_str(), &status) == 0) (void)chmod(path.c_str(), status.st_mode & 07700U);
+  }
 };
 
 }  // namespace
 
-std::unique_ptr<Disk> MakePosixDisk() { return std::make_unique<PosixDisk>(); }
+// Never destroyed, because a thread may still use it while the process exits.
+Disk& SystemDisk() {
+  static Disk& disk = *new PosixDisk;
+  return disk;
+}
+
+std::string CurrentBootId() {
+  const std::string text = SystemDisk().ReadAll("/proc/sys/kernel/random/boot_id").value_or("");
+  return text.substr(0, text.find('\n'));
+}
 
 }  // namespace storage

@@ -1,19 +1,16 @@
 #include "storage/disk/small_file.h"
 
-#include <fstream>
-
 #include "storage/disk/file.h"
 
 namespace storage {
 
 std::string ReadSmallFile(const std::string& path) {
-  std::string text;
-  std::getline(std::ifstream(path), text, '\0');
-  return text;
+  const std::string text = SystemDisk().ReadAll(path).value_or("");
+  return text.substr(0, text.find('\0'));  // An interrupted write leaves zeros.
 }
 
 Status WriteSmallFile(const std::string& path, const std::string& text) {
-  const auto file = MakePosixDisk()->CreatePreallocated(path, text.size());
+  const auto file = SystemDisk().CreatePreallocated(path, text.size());
   if (!file) return tl::unexpected(file.error());
   if (Status status = (*file)->WriteAt(0, text); !status) return status;
   return (*file)->SyncData();

@@ -25,10 +25,10 @@ class TemporaryFile final : public File {
   Result<uint64_t> Size() const override { return file_ ? file_->Size() : Result<uint64_t>(0); }
 
   // Replaces `path` atomically, and syncs its directory. Sync the file first.
-  Status RenameTo(const std::string& path) { return disk_->Rename(path_, path); }
+  Status RenameTo(const std::string& path) { return disk_.Rename(path_, path); }
 
  private:
-  const std::unique_ptr<Disk> disk_ = MakePosixDisk();
+  Disk& disk_ = SystemDisk();
   const std::string path_;
   const uint64_t spare_bytes_;
   std::unique_ptr<File> file_;

@@ -45,14 +45,9 @@ class VolatileDisk : public Disk {
     if (const auto found = files_.find(path); found != files_.end()) {
       return std::make_unique<MemoryFile>(found->second);
     }
-    Result<std::unique_ptr<File>> real = real_->Open(path);
+    Result<std::string> real = real_.ReadAll(path);
     if (!real) return tl::unexpected(real.error());
-    const Result<uint64_t> size = (*real)->Size();
-    if (!size) return tl::unexpected(size.error());
-    auto bytes = std::make_shared<std::string>(*size, '\0');
-    const Result<size_t> read = (*real)->ReadAt(0, bytes->data(), bytes->size());
-    if (!read) return tl::unexpected(read.error());
-    bytes->resize(*read);
+    auto bytes = std::make_shared<std::string>(std::move(*real));
     files_[path] = bytes;
     return std::make_unique<MemoryFile>(std::move(bytes));
   }
@@ -74,11 +69,34 @@ class VolatileDisk : public Disk {
   Status MakeDirectory(const std::string& /*path*/) override { return {}; }
 
   Result<std::vector<std::string>> List(const std::string& directory) const override {
-    return real_->List(directory);
+    return real_.List(directory);
   }
 
+  Result<PathFacts> Describe(const std::string& path) const override {
+    if (!files_.contains(path)) return real_.Describe(path);
+    return PathFacts{.kind = PathFacts::Kind::kRegular, .writable = true};
+  }
+
+  Result<DiskSpace> Space(const std::string& path) const override { return real_.Space(path); }
+
+  Result<std::unique_ptr<File>> Lock(const std::string& path) override { return real_.Lock(path); }
+
+  Status Link(const std::string& from, const std::string& to) override {
+    if (const auto file = Open(from); !file) return tl::unexpected(file.error());
+    files_[to] = files_.at(from);
+    return {};
+  }
+
+  Status Truncate(const std::string& path, uint64_t size) override {
+    if (const auto file = Open(path); !file) return tl::unexpected(file.error());
+    files_.at(path)->resize(size);
+    return {};
+  }
+
+  void MakePrivate(const std::string& /*path*/, IfAbsent /*if_absent*/) override {}
+
  private:
-  const std::unique_ptr<Disk> real_ = MakePosixDisk();
+  Disk& real_ = SystemDisk();
   std::map<std::string, Bytes> files_;
 };
 

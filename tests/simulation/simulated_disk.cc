@@ -2,7 +2,7 @@
 #include "tests/simulation/simulated_disk.h"
 
 #include <algorithm>
-#include <cstring>
+#include <cerrno>
 #include <optional>
 
 namespace sim {
@@ -17,7 +17,12 @@ constexpr uint64_t kMillion = 1'000'000;
 
 Status Failed(Code code, std::string_view operation, const std::string& path) {
   const char* why = code == Code::kNoSpace ? ": no space left (simulated)" : ": EIO (simulated)";
-  return tl::unexpected(Error{code, std::string(operation) + " " + path + why});
+  return tl::unexpected(Error{code, std::string(operation) + " " + path + why,
+                              code == Code::kNoSpace ? ENOSPC : EIO});
+}
+
+tl::unexpected<Error> NoSuchPath(const std::string& path) {
+  return tl::unexpected(Error{Code::kNotFound, path + " is not there", ENOENT});
 }
 
 }  // namespace
@@ -69,7 +74,9 @@ bool SimulatedDisk::Happens(uint64_t& next, uint32_t ppm) {
 }
 
 void SimulatedDisk::Store(Content& content, uint64_t offset, std::string_view bytes) {
-  Overwrite(content.live, offset, bytes);
+  content.live.Write(offset, bytes);
+  content.modified = ++changes_;
+  counts_.bytes_written += bytes.size();
   content.unsynced.emplace_back(offset, bytes);
   std::erase_if(content.unreadable,
                 [&](const Extent& bad) {  // The drive remaps the sector.
@@ -110,7 +117,7 @@ void SimulatedDisk::Settle(Content& content, bool all) {
       dropped = true;
       continue;
     }
-    Overwrite(content.platter, offset, bytes);
+    content.platter.Write(offset, bytes);
     newest.push_back({offset, offset + bytes.size()});
     if (content.written.end == 0) content.written = newest.back();
     content.written.begin = std::min(content.written.begin, offset);
@@ -147,7 +154,7 @@ Result<size_t> SimulatedDisk::Read(const Content& content, const std::string& pa
     ++counts_.read_errors;
     return tl::unexpected(Failed(Code::kIo, "read", path).error());
   }
-  std::memcpy(out, content.live.data() + offset, count);
+  content.live.Read(offset, out, count);
   uint64_t none = 0;
   if (count > 0 && Happens(none, faults_.read_flip_ppm)) {
     ++counts_.reads_flipped;
@@ -171,9 +178,11 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::CreatePreallocated(const s
     return tl::unexpected(Failed(Code::kIo, "create", path).error());
   }
   auto content = std::make_shared<Content>();
-  content->live.assign(power_goes ? random_.Below(size + 1) : size, '\0');
+  content->live.Resize(power_goes ? random_.Below(size + 1) : size);
   content->platter = content->live;
+  content->inode = content->modified = ++changes_;
   files_[path] = content;
+  AddParents(path);
   if (power_goes) return tl::unexpected(Failed(Code::kIo, "create", path).error());
   return std::make_unique<SimulatedFile>(*this, path, content);
 }
@@ -181,7 +190,7 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::CreatePreallocated(const s
 Result<std::unique_ptr<storage::File>> SimulatedDisk::Open(const std::string& path) {
   if (Status status = Check("open", path); !status) return tl::unexpected(status.error());
   const auto found = files_.find(path);
-  if (found == files_.end()) return tl::unexpected(Error{Code::kNotFound, path + " is not there"});
+  if (found == files_.end()) return NoSuchPath(path);
   return std::make_unique<SimulatedFile>(*this, path, found->second);
 }
 
@@ -190,7 +199,7 @@ Status SimulatedDisk::Remove(const std::string& path) {
   if (!fate) return tl::unexpected(fate.error());
   const bool power_goes = *fate == Fate::kPowerGoes;
   if (power_goes && random_.Percent(50)) return Failed(Code::kIo, "remove", path);
-  if (files_.erase(path) == 0) return tl::unexpected(Error{Code::kNotFound, path});
+  if (files_.erase(path) == 0) return NoSuchPath(path);
   return power_goes ? Failed(Code::kIo, "remove", path) : Status();
 }
 
@@ -199,30 +208,102 @@ Status SimulatedDisk::Rename(const std::string& from, const std::string& to) {
   if (!fate) return tl::unexpected(fate.error());
   const bool power_goes = *fate == Fate::kPowerGoes;
   if (power_goes && random_.Percent(50)) return Failed(Code::kIo, "rename", to);
-  const auto found = files_.find(from);
-  if (found == files_.end()) return tl::unexpected(Error{Code::kNotFound, from});
-  files_[to] = found->second;
-  files_.erase(from);
+  if (const auto file = files_.extract(from)) {
+    files_[to] = file.mapped();
+  } else if (Status status = RenameDirectory(from, to); !status) {
+    return status;
+  }
+  AddParents(to);
   return power_goes ? Failed(Code::kIo, "rename", to) : Status();
 }
 
-Status SimulatedDisk::MakeDirectory(const std::string&) { return {}; }
+// As rename(2), replaces only an empty directory.
+Status SimulatedDisk::RenameDirectory(const std::string& from, const std::string& to) {
+  if (!directories_.contains(from)) return NoSuchPath(from);
+  if (files_.contains(to) || !NamesIn(to).empty())
+    return tl::unexpected(Error{Code::kIo, to + " is not an empty directory", ENOTEMPTY});
+  const auto renamed = [&](const std::string& path) {
+    return path == from || path.starts_with(from + "/") ? to + path.substr(from.size()) : path;
+  };
+  for (const auto& [path, content] : std::exchange(files_, {})) files_[renamed(path)] = content;
+  for (const std::string& path : std::exchange(directories_, {}))
+    directories_.insert(renamed(path));
+  return {};
+}
+
+void SimulatedDisk::AddParents(const std::string& path) {
+  for (size_t end = path.find('/', 1); end != std::string::npos; end = path.find('/', end + 1))
+    directories_.insert(path.substr(0, end));
+}
+
+Status SimulatedDisk::MakeDirectory(const std::string& path) {
+  if (power_is_off_) return Failed(Code::kIo, "make directory", path);
+  AddParents(path + "/");
+  return {};
+}
 
 Result<std::vector<std::string>> SimulatedDisk::List(const std::string& directory) const {
   if (Status status = Check("list", directory); !status) return tl::unexpected(status.error());
+  return NamesIn(directory);
+}
+
+std::vector<std::string> SimulatedDisk::NamesIn(const std::string& directory) const {
   std::vector<std::string> names;
   const std::string prefix = directory + "/";
-  for (const auto& [path, content] : files_) {
-    if (!path.starts_with(prefix)) continue;
-    const std::string name = path.substr(prefix.size());
-    if (name.find('/') == std::string::npos) names.push_back(name);
-  }
+  const auto add = [&](const std::string& path) {
+    if (path != prefix && path.starts_with(prefix) && path.rfind('/') == directory.size())
+      names.push_back(path.substr(prefix.size()));
+  };
+  for (const auto& [path, content] : files_) add(path);
+  for (const std::string& path : directories_) add(path);
+  std::sort(names.begin(), names.end());
   return names;
 }
 
-void Overwrite(std::string& target, uint64_t offset, std::string_view bytes) {
-  if (target.size() < offset + bytes.size()) target.resize(offset + bytes.size());
-  std::copy(bytes.begin(), bytes.end(), target.begin() + static_cast<std::ptrdiff_t>(offset));
+Result<storage::PathFacts> SimulatedDisk::Describe(const std::string& path) const {
+  using storage::PathFacts;
+  if (directories_.contains(path))
+    return PathFacts{.kind = PathFacts::Kind::kDirectory, .writable = true};
+  const auto found = files_.find(path);
+  if (found == files_.end()) return NoSuchPath(path);
+  const auto modified = static_cast<int64_t>(found->second->modified);
+  return PathFacts{.kind = PathFacts::Kind::kRegular,
+                   .writable = true,
+                   .modified_ns = modified,
+                   .changed_ns = modified,
+                   .identity = {0, found->second->inode}};
+}
+
+Result<storage::DiskSpace> SimulatedDisk::Space(const std::string&) const {
+  constexpr uint64_t kCapacityBytes = uint64_t{1} << 40;
+  const uint64_t free_bytes = faults_.no_space_to_create ? 0 : kCapacityBytes;
+  return storage::DiskSpace{kCapacityBytes, free_bytes, free_bytes};
+}
+
+Result<std::unique_ptr<storage::File>> SimulatedDisk::Lock(const std::string& path) {
+  return std::make_unique<SimulatedFile>(*this, path, std::make_shared<Content>());
+}
+
+Status SimulatedDisk::Link(const std::string& from, const std::string& to) {
+  if (Status status = Check("link", to); !status) return status;
+  if (!files_.contains(from)) return NoSuchPath(from);
+  if (Exists(to)) return tl::unexpected(Error{Code::kIo, to + " exists", EEXIST});
+  files_[to] = files_.at(from);
+  AddParents(to);
+  return {};
+}
+
+Status SimulatedDisk::Truncate(const std::string& path, uint64_t size) {
+  if (Status status = Check("truncate", path); !status) return status;
+  if (!files_.contains(path)) return NoSuchPath(path);
+  Content& content = *files_.at(path);
+  content.live.Resize(size);
+  content.platter.Resize(size);
+  std::erase_if(content.unsynced, [&](const auto& write) { return write.first >= size; });
+  for (auto& [offset, bytes] : content.unsynced)
+    bytes.resize(std::min(bytes.size(), size - offset));
+  content.modified = ++changes_;
+  return {};
 }
 
 }  // namespace sim

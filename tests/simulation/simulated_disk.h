@@ -1,6 +1,8 @@
 // An in-memory disk with the storage faults of docs/internals/faults.md. Each file has its visible
 // contents (the page cache), its durable contents, and the writes pending between the two.
 // Names (creations, renames, removals) are durable at once, as the Disk interface promises.
+// Creating a file also makes its directories, and a missing directory lists as empty. Paths are
+// compared as they are spelled. The times of files count changes, so only their order has meaning.
 //
 // A simulator uses one disk per node. All randomness comes from the disk's own seed:
 //   disk.faults().sync_errors = 1;        // The next sync fails.
@@ -20,12 +22,14 @@
 #include <memory>
 #include <optional>
 #include <random>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "storage/disk/file.h"
 #include "tests/simulation/random.h"
+#include "tests/simulation/simulated_disk_bytes.h"
 #include "tests/simulation/simulated_disk_faults.h"
 
 namespace sim {
@@ -41,6 +45,14 @@ class SimulatedDisk : public storage::Disk {
   storage::Status Rename(const std::string& from, const std::string& to) override;
   storage::Status MakeDirectory(const std::string& path) override;
   storage::Result<std::vector<std::string>> List(const std::string& directory) const override;
+  storage::Result<storage::PathFacts> Describe(const std::string& path) const override;
+  // A terabyte, all of it free. None is free while faults().no_space_to_create is set.
+  storage::Result<storage::DiskSpace> Space(const std::string& path) const override;
+  // Always succeeds, and leaves no file.
+  storage::Result<std::unique_ptr<storage::File>> Lock(const std::string& path) override;
+  storage::Status Link(const std::string& from, const std::string& to) override;
+  storage::Status Truncate(const std::string& path, uint64_t size) override;
+  void MakePrivate(const std::string&, IfAbsent) override {}  // There are no other users.
 
   // The faults to inject, and the counts of injected faults.
   DiskFaults& faults() { return faults_; }
@@ -70,8 +82,8 @@ class SimulatedDisk : public storage::Disk {
   std::optional<std::string> TruncateFile(const std::string& part = "");  // Somewhere inside.
 
   // The bytes of a file, to be damaged by hand. Changes count as synced.
-  std::string Bytes(const std::string& path) const { return files_.at(path)->live; }
-  void SetBytes(const std::string& path, std::string bytes);
+  std::string Bytes(const std::string& path) const;
+  void SetBytes(const std::string& path, const std::string& bytes);
   std::vector<std::string> Paths() const;
 
   // Injects an error, given the operation ("write", "sync", "create", "read", "rename", "remove")
@@ -87,12 +99,14 @@ class SimulatedDisk : public storage::Disk {
     uint64_t end = 0;
   };
   struct Content {
-    std::string live;     // The contents that readers see.
-    std::string platter;  // The durable contents.
+    SparseBytes live;     // The contents that readers see.
+    SparseBytes platter;  // The durable contents.
     std::vector<std::pair<uint64_t, std::string>> unsynced;
     std::vector<Extent> newest;  // The extents of the last non-empty sync.
     Extent written;              // Covers all data that was ever synced.
     std::vector<Extent> unreadable;
+    uint64_t inode = 0;
+    uint64_t modified = 0;  // The value of changes_ at the last write.
   };
   // The outcome of a modifying operation.
   enum class Fate { kFine, kPowerGoes };
@@ -106,6 +120,9 @@ class SimulatedDisk : public storage::Disk {
   storage::Result<size_t> Read(const Content& content, const std::string& path, uint64_t offset,
                                char* out, size_t size);
   void Store(Content& content, uint64_t offset, std::string_view bytes);
+  void AddParents(const std::string& path);
+  std::vector<std::string> NamesIn(const std::string& directory) const;
+  storage::Status RenameDirectory(const std::string& from, const std::string& to);
   void Settle(Content& content, bool all);
   void CrashFile(Content& content, Random& random);
 
@@ -114,6 +131,8 @@ class SimulatedDisk : public storage::Disk {
   std::optional<uint64_t> ChooseByte(const Content& content, bool newest_too);
 
   Files files_;
+  std::set<std::string> directories_ = {".", "/"};
+  uint64_t changes_ = 0;
   Fault fault_;
   Random random_;
   DiskFaults faults_;
@@ -121,8 +140,5 @@ class SimulatedDisk : public storage::Disk {
   uint64_t power_lasts_ = 0;  // Changes until power fails. 0: never.
   bool power_is_off_ = false;
 };
-
-// Writes into the contents of a file, which grow as needed.
-void Overwrite(std::string& target, uint64_t offset, std::string_view bytes);
 
 }  // namespace sim

@@ -31,7 +31,7 @@ void SimulatedDisk::CrashFile(Content& content, Random& random) {
       const uint64_t next = at + count;
       if (random.Percent(kept_percent)) {
         if (tears && random.Percent(25)) count = random.Below(count + 1);
-        Overwrite(content.platter, offset + at, std::string_view(bytes).substr(at, count));
+        content.platter.Write(offset + at, std::string_view(bytes).substr(at, count));
         kept += count;
       }
       at = next;
@@ -45,15 +45,16 @@ void SimulatedDisk::CrashFile(Content& content, Random& random) {
 
 void SimulatedDisk::Crash() {
   Random random(random_.Next());
+  std::map<uint64_t, std::shared_ptr<Content>> by_inode;  // Hard links share their contents.
   for (auto& [path, content] : files_) {
-    CrashFile(*content, random);
-    auto fresh = std::make_shared<Content>();
-    fresh->live = content->platter;
-    fresh->platter = std::move(content->platter);
-    fresh->newest = std::move(content->newest);
-    fresh->written = content->written;
-    fresh->unreadable = std::move(content->unreadable);
-    content = std::move(fresh);  // Files that are still open keep the detached contents.
+    std::shared_ptr<Content>& fresh = by_inode[content->inode];
+    if (!fresh) {
+      CrashFile(*content, random);
+      fresh = std::make_shared<Content>(std::exchange(*content, {}));
+      content->live = std::exchange(fresh->live, fresh->platter);
+      fresh->unsynced.clear();
+    }
+    content = fresh;  // Files that are still open keep the detached contents.
   }
   ++counts_.power_losses;
   fault_ = nullptr;
@@ -70,7 +71,7 @@ void SimulatedDisk::Crash(std::mt19937_64& random) {
 void SimulatedDisk::DropCaches() {
   for (auto& [path, content] : files_) {
     content->live = content->platter;
-    for (const auto& [offset, bytes] : content->unsynced) Overwrite(content->live, offset, bytes);
+    for (const auto& [offset, bytes] : content->unsynced) content->live.Write(offset, bytes);
   }
 }
 
@@ -109,8 +110,11 @@ std::optional<std::string> SimulatedDisk::FlipBit(const std::string& part, bool 
   const std::optional<uint64_t> at = ChooseByte(content, newest_too);
   if (!at) return std::nullopt;
   const int bit = 1 << random_.Below(8);
-  content.platter[*at] = static_cast<char>(content.platter[*at] ^ bit);
-  if (*at < content.live.size()) content.live[*at] = content.platter[*at];
+  char byte = 0;
+  content.platter.Read(*at, &byte, 1);
+  byte = static_cast<char>(byte ^ bit);
+  content.platter.Write(*at, {&byte, 1});
+  if (*at < content.live.size()) content.live.Write(*at, {&byte, 1});
   ++counts_.bits_flipped;
   return found->first;
 }
@@ -142,20 +146,29 @@ std::optional<std::string> SimulatedDisk::LoseFile(const std::string& part) {
 }
 
 std::optional<std::string> SimulatedDisk::TruncateFile(const std::string& part) {
-  const auto found = Choose(part, [](const Content& content) { return !content.platter.empty(); });
+  const auto found =
+      Choose(part, [](const Content& content) { return content.platter.size() > 0; });
   if (found == files_.end()) return std::nullopt;
   Content& content = *found->second;
-  content.platter.resize(random_.Below(content.platter.size()));
+  content.platter.Resize(random_.Below(content.platter.size()));
   content.live = content.platter;
   content.unsynced.clear();
   ++counts_.files_truncated;
   return found->first;
 }
 
-void SimulatedDisk::SetBytes(const std::string& path, std::string bytes) {
+std::string SimulatedDisk::Bytes(const std::string& path) const {
+  const SparseBytes& live = files_.at(path)->live;
+  std::string bytes(live.size(), '\0');
+  live.Read(0, bytes.data(), bytes.size());
+  return bytes;
+}
+
+void SimulatedDisk::SetBytes(const std::string& path, const std::string& bytes) {
   Content& content = *files_.at(path);
-  content.live = bytes;
-  content.platter = std::move(bytes);
+  content.live = {};
+  content.live.Write(0, bytes);
+  content.platter = content.live;
   content.unsynced.clear();
   content.unreadable.clear();
 }

@@ -32,8 +32,9 @@ struct DiskFaults {
 
 // Counts injected faults by kind. The counts add up across disks and restarts.
 struct DiskFaultCounts {
-  uint64_t writes = 0;  // These two are work, not faults.
+  uint64_t writes = 0;  // These three are work, not faults.
   uint64_t syncs = 0;
+  uint64_t bytes_written = 0;
 
   uint64_t power_losses = 0;      // Calls of Crash.
   uint64_t cut_changes = 0;       // Power went in the middle of a change.
@@ -73,6 +74,7 @@ struct DiskFaultCounts {
   DiskFaultCounts& operator+=(const DiskFaultCounts& other) {
     writes += other.writes;
     syncs += other.syncs;
+    bytes_written += other.bytes_written;
     power_losses += other.power_losses;
     cut_changes += other.cut_changes;
     writes_lost += other.writes_lost;

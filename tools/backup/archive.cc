@@ -51,7 +51,7 @@ std::string Archive::PathOf(std::string_view name) const {
 
 Status Archive::MakeFolder() const {
   if (IsRemote(folder_)) return {};  // rclone creates it with the first file.
-  const storage::Status made = storage::MakePosixDisk()->MakeDirectory(folder_);
+  const storage::Status made = storage::SystemDisk().MakeDirectory(folder_);
   return made ? Status() : Fail(made.error().what);
 }
 
@@ -87,7 +87,7 @@ Result<std::vector<std::string>> Archive::List(std::string_view series) const {
   Result<std::vector<std::string>> names;
   if (IsRemote(folder_)) {
     names = ListRemote();
-  } else if (auto listed = storage::MakePosixDisk()->List(folder_)) {
+  } else if (auto listed = storage::SystemDisk().List(folder_)) {
     names = std::move(*listed);
   } else {
     return Fail(listed.error().what);

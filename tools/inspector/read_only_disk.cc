@@ -24,7 +24,7 @@ tl::unexpected<Error> Refused(const std::string& path) {
 
 tl::unexpected<Error> Failed(const std::string& path, int error) {
   const Code code = error == ENOENT ? Code::kNotFound : Code::kIo;
-  return tl::unexpected(Error{code, path + ": " + std::strerror(error)});
+  return tl::unexpected(Error{code, path + ": " + std::strerror(error), error});
 }
 
 class ReadOnlyFile : public storage::File {
@@ -74,6 +74,19 @@ class ReadOnlyDisk : public storage::Disk {
   Status Remove(const std::string& path) override { return Refused(path); }
   Status Rename(const std::string& from, const std::string&) override { return Refused(from); }
   Status MakeDirectory(const std::string& path) override { return Refused(path); }
+  Result<std::unique_ptr<storage::File>> Lock(const std::string& path) override {
+    return Refused(path);
+  }
+  Status Link(const std::string& from, const std::string&) override { return Refused(from); }
+  Status Truncate(const std::string& path, uint64_t) override { return Refused(path); }
+  void MakePrivate(const std::string&, IfAbsent) override {}
+
+  Result<storage::PathFacts> Describe(const std::string& path) const override {
+    return storage::SystemDisk().Describe(path);
+  }
+  Result<storage::DiskSpace> Space(const std::string& path) const override {
+    return storage::SystemDisk().Space(path);
+  }
 
   Result<std::vector<std::string>> List(const std::string& directory) const override {
     std::error_code error;

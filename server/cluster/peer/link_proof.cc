@@ -1,8 +1,8 @@
 #include "server/cluster/peer/link_proof.h"
 
 #include "base/little_endian.h"
+#include "base/system_random.h"
 #include "server/platform/acl/sha256.h"
-#include "server/platform/io/system_random.h"
 
 namespace server {
 namespace {
@@ -13,7 +13,7 @@ constexpr std::string_view kChallengeKey = "challenge=";
 
 std::string NewNonce() {
   std::string bytes;
-  for (int i = 0; i < 4; ++i) base::PutInteger(RandomBits(), bytes);
+  for (int i = 0; i < 4; ++i) base::PutInteger(base::RandomBits(), bytes);
   return acl::Sha256(bytes);
 }
 

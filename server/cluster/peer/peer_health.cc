@@ -1,6 +1,6 @@
 #include "server/cluster/peer/peer_health.h"
 
-#include "server/platform/io/system_random.h"
+#include "base/system_random.h"
 
 namespace server {
 
@@ -8,7 +8,7 @@ PeerHealth::Health& PeerHealth::HealthOf(raft::NodeId node) {
   const auto found = health_.find(node);
   if (found != health_.end()) return found->second;
   discovery::CircuitBreaker::Options options;
-  options.seed = RandomBits();
+  options.seed = base::RandomBits();
   return health_.try_emplace(node, Health{discovery::CircuitBreaker(options)}).first->second;
 }
 

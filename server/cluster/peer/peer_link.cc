@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "base/little_endian.h"
+#include "base/system_random.h"
 #include "server/cluster/membership/registry.h"
-#include "server/platform/io/system_random.h"
 
 namespace server {
 namespace {
@@ -21,7 +21,7 @@ PeerLink::PeerLink(const Context& context, discovery::Endpoint endpoint, std::st
       endpoint_(std::move(endpoint)),
       source_(std::move(source)),
       dialler_(context.loop, context.resolver),
-      schedule_(RandomBits()) {}
+      schedule_(base::RandomBits()) {}
 
 void PeerLink::Tick(uint64_t monotonic_ms) {
   schedule_.Tick(monotonic_ms);

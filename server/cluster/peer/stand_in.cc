@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/platform/io/clock.h"
+#include "base/clock.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -102,12 +102,13 @@ void StandIn::OnLinkFailed(PeerLink&, bool /*port_closed*/) {
 }
 
 void StandIn::OnKillScript(uint64_t serial) {
-  const auto script = scripts_.reports.Find({raft::kNobody, serial}, ReadMonotonicNs() / 1'000'000);
+  const auto script =
+      scripts_.reports.Find({raft::kNobody, serial}, base::ReadMonotonicNs() / 1'000'000);
   if (script && !script->ended) scripts_.kill(script->kind);
 }
 
 void StandIn::TendLinks() {
-  const uint64_t now_ns = ReadMonotonicNs();
+  const uint64_t now_ns = base::ReadMonotonicNs();
   const uint64_t now_ms = now_ns / 1'000'000;
   const uint64_t slow_ms = slow_clock_.Advance(now_ns, marks_.busy(now_ms));
   bool all_up = true;
@@ -135,7 +136,7 @@ std::vector<StallWatch::Sample> StandIn::SampleShards(uint64_t now_ms) const {
 
 void StandIn::OnLate() {
   using State = StallWatch::State;
-  const uint64_t now_ms = ReadMonotonicNs() / 1'000'000;
+  const uint64_t now_ms = base::ReadMonotonicNs() / 1'000'000;
   if (now_ms - judged_ms_ < options_.period_ms * 3 / 4) return;  // Several shards are late.
   judged_ms_ = now_ms;
   const StallWatch::Verdict verdict = stalls_.Judge(SampleShards(now_ms), now_ms);

@@ -1,11 +1,11 @@
 #include "server/commands/session/session_acl.h"
 
 #include <algorithm>
-#include <random>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/system_random.h"
 #include "server/api/node_apis.h"
 #include "server/api/services.h"
 #include "server/call/access.h"
@@ -176,10 +176,9 @@ void AclGenPass(SessionCall& call) {
         "number up to " +
         std::to_string(kPasswordBitsMax));
   }
-  std::random_device random;
   std::string password;
   for (int64_t digit = 0; digit < (*bits + 3) / 4; ++digit) {
-    password += "0123456789abcdef"[random() & 15];
+    password += "0123456789abcdef"[base::RandomBits() & 15];
   }
   call.reply.Bulk(password);
 }

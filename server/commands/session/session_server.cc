@@ -1,12 +1,12 @@
 #include "server/commands/session/session_server.h"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -65,8 +65,7 @@ std::optional<size_t> FindDependentPartition(const Topology& topology) {
 
 // Reads the clock, because the shard's time has only milliseconds.
 void Time(SessionCall& call) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const int64_t us = std::chrono::duration_cast<std::chrono::microseconds>(now).count();
+  const int64_t us = base::ReadUnixMicros();
   call.reply.Array(2);
   call.reply.Bulk(us / 1'000'000);
   call.reply.Bulk(us % 1'000'000);

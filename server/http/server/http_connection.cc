@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <cassert>
-#include <ctime>
 #include <utility>
 
+#include "base/clock.h"
 #include "resp/writer.h"
 #include "server/shard/client_ports.h"
 
@@ -127,7 +127,7 @@ std::optional<http::Response> HttpConnection::Refuse(const http::Request& head) 
   return events_.refuse(*this, head);
 }
 
-int64_t HttpConnection::UnixTime() { return std::time(nullptr); }
+int64_t HttpConnection::UnixTime() { return base::ReadUnixSeconds(); }
 
 void HttpConnection::OnRequest(http::Request request) {
   events_.on_request(*this, std::move(request), [self = self_](const http::Response& response) {

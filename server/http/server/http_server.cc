@@ -1,8 +1,8 @@
 #include "server/http/server/http_server.h"
 
 #include <algorithm>
-#include <ctime>
 
+#include "base/clock.h"
 #include "server/http/console/files.h"
 #include "server/http/protocol/json_writer.h"
 #include "server/platform/config/version.h"
@@ -103,8 +103,8 @@ void HttpServer::Accept(Stream stream) {
   auto session = home_.settings().http_tls ? home_.tls()->AcceptClient() : nullptr;
   if (!EvictIfFull()) {
     if (session) return;  // A TLS client cannot get a response before its handshake.
-    const std::string text = http::FormatResponse(Refusal(503, "too many clients"),
-                                                  {.close = true, .unix_s = std::time(nullptr)});
+    const std::string text = http::FormatResponse(
+        Refusal(503, "too many clients"), {.close = true, .unix_s = base::ReadUnixSeconds()});
     return SendAndForget(stream, text);
   }
   SetNoDelay(stream);

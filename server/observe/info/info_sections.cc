@@ -8,10 +8,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstring>
-#include <ctime>
 #include <filesystem>
 #include <span>
 
+#include "base/clock.h"
 #include "server/call/replies.h"
 #include "server/commands/modules.h"
 #include "server/observe/info/info_parts.h"
@@ -200,7 +200,7 @@ void AddDenials(const NodeCounters& counters, InfoSection& section) {
 
 std::string ServerSection(const InfoParts& parts) {
   const Settings& settings = parts.caller.settings();
-  const int64_t now_s = std::time(nullptr);
+  const int64_t now_s = base::ReadUnixSeconds();
   static const std::string kBuildId = BuildId();
   std::error_code ignored;
   utsname system{};
@@ -257,7 +257,7 @@ std::string ClientsSection(const InfoParts& parts) {
 }
 
 std::string PersistenceSection(const InfoParts& parts) {
-  const int64_t now_s = std::time(nullptr);
+  const int64_t now_s = base::ReadUnixSeconds();
   const SaveStatus& saves = parts.node.saves;
   const bool loading = parts.caller.state().loading();
   InfoSection section("Persistence");

@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/random.h"
 #include "discovery/slots.h"
 #include "server/call/key_positions.h"
@@ -50,7 +51,7 @@ CostTracker::CostTracker(const TrackingOptions& options, bool counts_process, in
       counts_process_(counts_process),
       began_ms_(now_ms),
       began_ticks_(ReadTicks()),
-      began_(std::chrono::steady_clock::now()),
+      began_ns_(base::ReadAwakeNs()),
       by_cpu_(kTrackedNames),
       by_net_(kTrackedNames),
       random_(began_ticks_) {
@@ -107,10 +108,9 @@ TrackingResult CostTracker::Result(int64_t now_ms) {
   TrackingResult result = result_;
   result.by_cpu = by_cpu_.tallies();
   result.by_net = by_net_.tallies();
-  const std::chrono::duration<double, std::micro> passed =
-      std::chrono::steady_clock::now() - began_;
+  const double passed_micros = static_cast<double>(base::ReadAwakeNs() - began_ns_) / 1000;
   const double micros_per_tick =
-      passed.count() / static_cast<double>(std::max<uint64_t>(ReadTicks() - began_ticks_, 1));
+      passed_micros / static_cast<double>(std::max<uint64_t>(ReadTicks() - began_ticks_, 1));
   for (TrackingResult::Cost* cost : {&result.all, &result.selected, &result.sampled})
     cost->micros *= micros_per_tick;
   for (Tally& tally : result.by_cpu) tally.rank *= micros_per_tick;

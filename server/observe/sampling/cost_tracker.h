@@ -1,7 +1,6 @@
 // One shard's part of a HOTKEYS session: the keys whose commands take the most time and traffic.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <string_view>
 
@@ -34,7 +33,7 @@ class CostTracker {
   const bool counts_process_;
   const int64_t began_ms_;
   const uint64_t began_ticks_;
-  const std::chrono::steady_clock::time_point began_;
+  const uint64_t began_ns_;
   TopNames by_cpu_;
   TopNames by_net_;
   uint64_t random_;

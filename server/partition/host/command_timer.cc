@@ -1,8 +1,8 @@
 #include "server/partition/host/command_timer.h"
 
 #include <algorithm>
-#include <ctime>
 
+#include "base/clock.h"
 #include "server/call/ticks.h"
 
 namespace server {
@@ -11,15 +11,9 @@ namespace {
 constexpr uint64_t kNsPerTickMax = 4;  // No such counter is slower than 250 MHz.
 constexpr int64_t kNeverFastMicros = 1000;
 
-uint64_t ReadNs() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return static_cast<uint64_t>(now.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(now.tv_nsec);
-}
-
 }  // namespace
 
-CommandTimer::CommandTimer() : began_ticks_(ReadTicks()), began_ns_(ReadNs()) {}
+CommandTimer::CommandTimer() : began_ticks_(ReadTicks()), began_ns_(base::ReadAwakeNs()) {}
 
 void CommandTimer::SetSettings(const Settings& settings) {
   int64_t micros = INT64_MAX;
@@ -36,7 +30,7 @@ void CommandTimer::SetSettings(const Settings& settings) {
 
 double CommandTimer::NsPerTick() const {
   const auto passed = static_cast<double>(std::max<uint64_t>(ReadTicks() - began_ticks_, 1));
-  return static_cast<double>(ReadNs() - began_ns_) / passed;
+  return static_cast<double>(base::ReadAwakeNs() - began_ns_) / passed;
 }
 
 uint64_t CommandTimer::NsOf(uint64_t ticks) const {

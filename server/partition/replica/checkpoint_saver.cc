@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cassert>
-#include <chrono>
 
+#include "base/clock.h"
 #include "server/partition/execution/partition.h"
 
 namespace server {
@@ -27,7 +27,7 @@ struct CheckpointSaver::Running {
   bool full = false;
   bool finishing = false;
   bool aborted = false;
-  std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
+  uint64_t started_ns = base::ReadAwakeNs();
 };
 
 CheckpointSaver::CheckpointSaver(Partition& partition, storage::CheckpointStore& store,
@@ -124,10 +124,7 @@ void CheckpointSaver::FinishAndIngest() {
         result.last = run->info.snapshot.last;
         result.keys = run->info.keys;
         result.bytes = run->bytes;
-        result.duration_ms =
-            static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(
-                                      std::chrono::steady_clock::now() - run->started)
-                                      .count());
+        result.duration_ms = (base::ReadAwakeNs() - run->started_ns) / 1'000'000;
         End(std::move(result));
       });
 }

@@ -14,7 +14,7 @@
 #include <functional>
 #include <optional>
 
-#include "server/platform/io/system_random.h"
+#include "base/system_random.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -266,7 +266,7 @@ bool Listener::Listen(int backlog, std::string& error) {
   int result = uv_listen(server_.get(), backlog, OnConnection);
   // Linux may refuse both of two processes that call listen() at the same moment.
   for (int retries = 0; result == UV_EADDRINUSE && retries < 3; ++retries) {
-    usleep(static_cast<useconds_t>(RandomBits() % 10'000));
+    usleep(static_cast<useconds_t>(base::RandomBits() % 10'000));
     result = uv_listen(server_.get(), backlog, OnConnection);
   }
   if (result == 0 && server_->type == UV_TCP) result = LetOthersShare(*server_);

@@ -6,17 +6,15 @@
 #include <fstream>
 #include <string>
 
+#include "base/clock.h"
+
 namespace server {
 
 ThreadProbe::ThreadProbe() : thread_id_(gettid()) {
   (void)pthread_getcpuclockid(pthread_self(), &clock_);  // Fails only for a thread that has ended.
 }
 
-uint64_t ThreadProbe::ReadCpuNs() const {
-  timespec used{};
-  (void)clock_gettime(clock_, &used);
-  return static_cast<uint64_t>(used.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(used.tv_nsec);
-}
+uint64_t ThreadProbe::ReadCpuNs() const { return base::ReadClockNs(clock_); }
 
 // The file begins "id (name) state", and the name may contain anything. See proc(5).
 bool ThreadProbe::IsRunnable() const {

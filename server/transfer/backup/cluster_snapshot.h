@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "base/system_random.h"
 #include "server/transfer/backup/checkpoint_set.h"
 #include "server/transfer/backup/export_calls.h"
 
@@ -48,7 +49,7 @@ class ClusterSnapshot {
   ExportCalls& calls_;
   const Options options_;
   OnCheckpointSet done_;  // Null once it has run.
-  const uint64_t id_ = RandomBits();
+  const uint64_t id_ = base::RandomBits();
   const Rank rank_{home_.state().time.wall_ms, {id_, 0}};
   CheckpointSet set_;
   std::map<raft::NodeId, std::vector<ExportedPart>> leaders_;

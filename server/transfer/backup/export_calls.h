@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/lifetime.h"
+#include "base/system_random.h"
 #include "server/shard/shard.h"
 #include "server/transfer/backup/export_messages.h"
 
@@ -41,7 +42,7 @@ class ExportCalls {
   Shard& home_;
   const Serve serve_;
   std::map<uint64_t, Call> calls_;
-  uint64_t last_id_ = RandomBits();  // A reply to an earlier process must match no call.
+  uint64_t last_id_ = base::RandomBits();  // A reply to an earlier process must match no call.
   base::Lifetime lifetime_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "server/platform/logging/logging.h"
 #include "server/transfer/redis/defining_commands.h"
+#include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
 
 namespace server {
@@ -55,14 +56,14 @@ RdbWorker::RdbWorker(Shard& home, storage::CheckpointStore& store, std::string d
       executor_(loop_.shared().rdb_worker, loop_.mailbox()) {}
 
 bool RdbWorker::RemoveLeftovers() {
-  const auto disk = storage::MakePosixDisk();
+  storage::Disk& disk = storage::SystemDisk();
   const std::string store_marker = directory_ + kStoreMarker;
   const std::string mark =
       IsVolatileCache(loop_.settings()) ? storage::ReadSmallFile(store_marker) : "";
-  for (const std::string& name : disk->List(directory_).value_or(std::vector<std::string>())) {
+  for (const std::string& name : disk.List(directory_).value_or(std::vector<std::string>())) {
     const std::string path = directory_ + "/" + name;
     const bool is_needed = path == disposable_marker() || (path == store_marker && !mark.empty());
-    if (name.starts_with(kTemporaryPrefix) && !is_needed) (void)disk->Remove(path);
+    if (name.starts_with(kTemporaryPrefix) && !is_needed) (void)disk.Remove(path);
   }
   std::vector<storage::PartitionId> partitions = store_.Partitions();
   // A cluster's control group has a log that depends on its checkpoint.
@@ -73,11 +74,11 @@ bool RdbWorker::RemoveLeftovers() {
         "this store is now a cache: its next start as a cache will drop the data on disk");
     disposable_ = true;
     MarkOnceLoaded(home_, store_marker);
-  } else if (mark == kStoreLoaded || disk->Open(disposable_marker())) {
+  } else if (mark == kStoreLoaded || disk.Open(disposable_marker())) {
     for (const storage::PartitionId partition : partitions) {
       if (status) status = store_.DropPartition(partition);
     }
-    if (status) status = disk->Remove(mark == kStoreLoaded ? store_marker : disposable_marker());
+    if (status) status = disk.Remove(mark == kStoreLoaded ? store_marker : disposable_marker());
   } else {
     saved_ = !partitions.empty();
   }
@@ -108,7 +109,7 @@ std::string RdbWorker::disposable_marker() const {
 void RdbWorker::Save(const Maintenance::OnCheckpointed& done) {
   if (disposable_) {
     for (const std::string& marker : {disposable_marker(), directory_ + kStoreMarker}) {
-      const storage::Status removed = storage::MakePosixDisk()->Remove(marker);
+      const storage::Status removed = storage::SystemDisk().Remove(marker);
       if (!removed && removed.error().code != storage::Code::kNotFound)
         return loop_.Defer(
             [done, removed] { done({.failed = removed.error().what, .aborted = ""}); });

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "server/platform/io/system_random.h"
+#include "base/system_random.h"
 #include "server/transfer/psync/feed_source.h"
 #include "server/transfer/redis/encode_command.h"
 
@@ -75,7 +75,8 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
       hosts_(home.hosts()),
       log_(home.log()),
       slots_(std::move(slots)),
-      id_(fmt::format("{:016x}{:016x}{:08x}", RandomBits(), RandomBits(), RandomBits() >> 32)),
+      id_(fmt::format("{:016x}{:016x}{:08x}", base::RandomBits(), base::RandomBits(),
+                      base::RandomBits() >> 32)),
       previous_(std::move(previous)),
       events_(std::move(events)),
       backlog_(previous_ ? previous_->offset : 0, *this, loop_.state().command_names),

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "base/system_random.h"
 #include "server/shard/shard.h"
 #include "server/transfer/psync/message_feed.h"
 #include "server/transfer/psync/remote_feeds.h"
@@ -91,7 +92,7 @@ class ChangeStream final : private RetainedLogs {
   ShardLog& log_;
   const discovery::SlotSet slots_;
   const std::string id_;
-  const uint64_t reader_ = RandomBits();  // Its name in the feeds of partitions.
+  const uint64_t reader_ = base::RandomBits();  // Its name in the feeds of partitions.
   const std::optional<MasterPosition> previous_;
   const Events events_;
   Backlog backlog_;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
-#include "server/platform/io/system_random.h"
+#include "base/system_random.h"
 #include "server/platform/logging/logging.h"
 #include "server/transfer/psync/definition_edits.h"
 #include "storage/checkpoint/full_checkpoint.h"
@@ -36,7 +36,7 @@ void DataLoader::Load() {
   checkpoints().set_suspended(true);
   snapshot_.last = checkpoints().newest();
   snapshot_.configuration = state.core().configuration();
-  const LoadOptions options{.hash_seed = RandomBits(),
+  const LoadOptions options{.hash_seed = base::RandomBits(),
                             .thresholds = state.thresholds(),
                             .access_clock = loop_.access_clock(),
                             .databases = state.options().databases,

@@ -4,13 +4,13 @@
 #include <array>
 #include <bit>
 #include <cassert>
-#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
 #include <thread>
 
+#include "base/clock.h"
 #include "server/call/replies.h"
 #include "server/platform/config/version.h"
 #include "server/transfer/redis/rdb_format.h"
@@ -164,11 +164,11 @@ class RdbExport {
     constexpr uint64_t kYieldBytes = 8 << 10;
     if (size() - yielded_at_ < kYieldBytes) return;
     yielded_at_ = size();
-    const auto before = std::chrono::steady_clock::now();
-    if (before < next_yield_) return;
+    const uint64_t before = base::ReadAwakeNs();
+    if (before < next_yield_ns_) return;
     std::this_thread::yield();
     // On a saturated machine each yield costs a whole time slice, and the export must still end.
-    next_yield_ = before + 4 * (std::chrono::steady_clock::now() - before);
+    next_yield_ns_ = before + 4 * (base::ReadAwakeNs() - before);
   }
 
   void AppendAux(std::string_view name, std::string_view value) {
@@ -282,7 +282,7 @@ class RdbExport {
   uint16_t version_ = storage::rdb::kVersion;
   int database_ = -1;
   uint64_t yielded_at_ = 0;
-  std::chrono::steady_clock::time_point next_yield_;
+  uint64_t next_yield_ns_ = 0;
   std::map<int, DatabaseSizeHint> hints_;
   std::array<uint32_t, 33> uncompressed_in_a_row_ = {};  // By the bit width of the size.
 };

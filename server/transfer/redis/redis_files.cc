@@ -1,10 +1,11 @@
 #include "server/transfer/redis/redis_files.h"
 
+#include <cstring>
 #include <filesystem>
-#include <system_error>
 
 #include "server/transfer/redis/aof_manifest.h"
 #include "server/transfer/redis/load_errors.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -18,15 +19,16 @@ tl::unexpected<storage::Error> BadRedisPath(const std::string& name, const std::
 }
 
 storage::Result<RedisFile> OpenRedisFile(const std::string& path, const std::string& name) {
-  std::error_code error;
-  const bool is_regular = std::filesystem::is_regular_file(path, error);
-  if (error == std::errc::no_such_file_or_directory) {
-    return BadRedisPath(name, error.message() + "; correct the name, or restore the file",
-                        storage::Code::kNotFound);
+  const auto facts = storage::SystemDisk().Describe(path);
+  if (!facts) {
+    std::string why = std::strerror(facts.error().number);
+    if (facts.error().code == storage::Code::kNotFound)
+      why += "; correct the name, or restore the file";
+    return BadRedisPath(name, why, facts.error().code);
   }
-  if (error) return BadRedisPath(name, error.message(), storage::Code::kIo);
-  if (!is_regular) return BadRedisPath(name, "it is not a regular file; copy the data into one");
-  auto file = storage::MakePosixDisk()->Open(path);
+  if (facts->kind != storage::PathFacts::Kind::kRegular)
+    return BadRedisPath(name, "it is not a regular file; copy the data into one");
+  auto file = storage::SystemDisk().Open(path);
   if (!file) return tl::unexpected(file.error());
   return RedisFile{.name = name, .file = std::move(*file)};
 }
@@ -40,7 +42,7 @@ storage::Result<std::string> ReadFileStart(const storage::File& file, size_t siz
 }
 
 storage::Result<std::string> FindManifest(const std::string& directory) {
-  auto names = storage::MakePosixDisk()->List(directory);
+  auto names = storage::SystemDisk().List(directory);
   if (!names) return tl::unexpected(names.error());
   // Redis writes a new manifest under a temporary name, which a crash can leave behind.
   std::erase_if(*names, [](const std::string& name) {
@@ -72,9 +74,9 @@ storage::Result<std::vector<RedisFile>> OpenListedFiles(const RedisFile& manifes
 }  // namespace
 
 storage::Result<std::vector<RedisFile>> OpenRedisFiles(const std::string& path) {
-  std::error_code ignored;  // OpenRedisFile reports it.
+  const auto facts = storage::SystemDisk().Describe(path);  // OpenRedisFile reports an error.
   const storage::Result<std::string> found =
-      std::filesystem::is_directory(path, ignored) ? FindManifest(path) : path;
+      facts && facts->kind == storage::PathFacts::Kind::kDirectory ? FindManifest(path) : path;
   if (!found) return tl::unexpected(found.error());
   auto file = OpenRedisFile(*found, *found);
   if (!file) return tl::unexpected(file.error());

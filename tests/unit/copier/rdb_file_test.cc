@@ -18,7 +18,7 @@ TEST_CASE("copier: the payloads of real servers' files restore what the server l
       return storage::Status();
     };
     const RdbSummary summary =
-        ReadRdb(*storage::MakePosixDisk()->Open(path).value(), {.key = restore}).value();
+        ReadRdb(*storage::SystemDisk().Open(path).value(), {.key = restore}).value();
     const server::RedisData loaded = server::Loaded(server::LoadPath(path));
     CHECK(summary.keys == loaded.keyspace->size());
     CHECK(server::DigestOf(server::Loaded(server::LoadAof(commands))) == server::DigestOf(loaded));
@@ -39,7 +39,7 @@ TEST_CASE("copier: a value larger than the buffer keeps its bytes, tags and dead
     return storage::Status();
   };
   const RdbSummary summary =
-      ReadRdb(*storage::MakePosixDisk()->Open(path).value(), {.key = keep}).value();
+      ReadRdb(*storage::SystemDisk().Open(path).value(), {.key = keep}).value();
   CHECK(summary.slots == "0");
   CHECK(summary.size == bytes.size());
   CHECK(found.tags == client::Words{"t"});
@@ -47,7 +47,7 @@ TEST_CASE("copier: a value larger than the buffer keeps its bytes, tags and dead
   CHECK(found.payload.starts_with('\0' + value));
 
   std::ofstream(path) << bytes.substr(0, 5000);
-  CHECK(ReadRdb(*storage::MakePosixDisk()->Open(path).value()).error().what.find("truncated") !=
+  CHECK(ReadRdb(*storage::SystemDisk().Open(path).value()).error().what.find("truncated") !=
         std::string::npos);
 }
 

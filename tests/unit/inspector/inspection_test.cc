@@ -71,7 +71,7 @@ class Fixture {
   }
 
   void Start() {
-    auto directory = DataDirectory::Open(*disk_, {.path = path_, .logs = 1, .boot_id = "b"});
+    auto directory = DataDirectory::Open(disk_, {.path = path_, .logs = 1, .boot_id = "b"});
     REQUIRE(directory);
     directory_ = std::move(*directory);
   }
@@ -80,7 +80,7 @@ class Fixture {
     options.directory = directory_->WalDirectory(0);
     options.segment_bytes = 64 << 10;
     options.node_id = directory_->meta().node_id;
-    auto log = SharedLog::Open(*disk_, options, nullptr);
+    auto log = SharedLog::Open(disk_, options, nullptr);
     REQUIRE(log);
     return std::move(*log);
   }
@@ -130,7 +130,7 @@ class Fixture {
   }
 
   std::string path_;
-  std::unique_ptr<storage::Disk> disk_ = storage::MakePosixDisk();
+  storage::Disk& disk_ = storage::SystemDisk();
   std::unique_ptr<DataDirectory> directory_;
 };
 

@@ -21,11 +21,11 @@ using storage::NodeMeta;
 struct DirectoryFixture {
   TemporaryDirectory temporary;
   std::string path = temporary.path() + "/some/data";
-  std::unique_ptr<storage::Disk> disk = storage::MakePosixDisk();
+  storage::Disk& disk = storage::SystemDisk();
 
   auto Open(const std::string& boot_id = "boot-1", uint32_t logs = 4,
             storage::Keeps keeps = storage::Keeps::kLater) {
-    return DataDirectory::Open(*disk,
+    return DataDirectory::Open(disk,
                                {.path = path, .logs = logs, .boot_id = boot_id, .keeps = keeps});
   }
   void WriteMeta(const std::string& text) {

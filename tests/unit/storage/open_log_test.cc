@@ -24,7 +24,7 @@ class OpenLogFixture {
   // Simulates a process start.
   void Start() {
     directory_.reset();
-    auto directory = DataDirectory::Open(*disk_, {.path = path_, .logs = 2, .boot_id = "b"});
+    auto directory = DataDirectory::Open(disk_, {.path = path_, .logs = 2, .boot_id = "b"});
     REQUIRE(directory);
     directory_ = std::move(*directory);
   }
@@ -34,7 +34,7 @@ class OpenLogFixture {
     options.segment_bytes = 64 << 10;
     options.node_id = directory_->meta().node_id;
     options.shard = number;
-    auto log = storage::OpenLog(*directory_, *disk_, number, options, nullptr);
+    auto log = storage::OpenLog(*directory_, disk_, number, options, nullptr);
     if (!log) FAIL(log.error().what);
     return std::move(*log);
   }
@@ -46,7 +46,7 @@ class OpenLogFixture {
   }
 
   std::string path_;
-  std::unique_ptr<storage::Disk> disk_ = storage::MakePosixDisk();
+  storage::Disk& disk_ = storage::SystemDisk();
   std::unique_ptr<DataDirectory> directory_;
 };
 

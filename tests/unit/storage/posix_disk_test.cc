@@ -67,8 +67,8 @@ class DiskFixture {
   DiskFixture()
       : directory_(std::filesystem::temp_directory_path() /
                    ("loom-posix-disk-" + std::to_string(getpid()))) {
-    REQUIRE(disk_->MakeDirectory(directory_));
-    auto file = disk_->CreatePreallocated(directory_ + "/file", 1 << 16);
+    REQUIRE(disk_.MakeDirectory(directory_));
+    auto file = disk_.CreatePreallocated(directory_ + "/file", 1 << 16);
     REQUIRE(file);
     file_ = std::move(*file);
     calls = &calls_;
@@ -88,7 +88,7 @@ class DiskFixture {
 
   Calls calls_;
   std::string directory_;
-  std::unique_ptr<storage::Disk> disk_ = storage::MakePosixDisk();
+  storage::Disk& disk_ = storage::SystemDisk();
   std::unique_ptr<storage::File> file_;
 };
 
@@ -171,7 +171,7 @@ TEST_CASE_FIXTURE(DiskFixture, "posix disk: zeros are written in small pieces, w
     ++syncs;
     return 0;
   };
-  REQUIRE(disk_->CreatePreallocated(directory_ + "/large", kBytes));
+  REQUIRE(disk_.CreatePreallocated(directory_ + "/large", kBytes));
   CHECK(written == kBytes);
   CHECK(largest <= 16 << 10);
   CHECK(syncs == 3);
@@ -186,7 +186,7 @@ TEST_CASE_FIXTURE(DiskFixture, "posix disk: an unwritten file has its space and 
     return static_cast<ssize_t>(count);
   };
   const std::string path = directory_ + "/file";
-  auto file = disk_->CreateUnwritten(path, kBytes);
+  auto file = disk_.CreateUnwritten(path, kBytes);
   REQUIRE(file);
   file_ = std::move(*file);
   CHECK(writes == 0);
@@ -203,8 +203,8 @@ TEST_CASE_FIXTURE(DiskFixture, "posix disk: a file that finds no space is not le
     errno = ENOSPC;
     return -1;
   };
-  const auto file = disk_->CreatePreallocated(directory_ + "/large", 4 << 20);
+  const auto file = disk_.CreatePreallocated(directory_ + "/large", 4 << 20);
   REQUIRE_FALSE(file);
   CHECK(file.error().code == Code::kNoSpace);
-  CHECK(*disk_->List(directory_) == std::vector<std::string>{"file"});
+  CHECK(disk_.List(directory_) == std::vector<std::string>{"file"});
 }

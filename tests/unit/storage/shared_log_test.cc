@@ -799,13 +799,13 @@ TEST_CASE("shared log: an entry damaged on disk is not given out") {
 TEST_CASE("shared log: a worker writes to real files while the shard appends and reads") {
   const std::string directory =
       std::filesystem::temp_directory_path() / ("loom-log-" + std::to_string(getpid()));
-  const std::unique_ptr<storage::Disk> disk = storage::MakePosixDisk();
+  storage::Disk& disk = storage::SystemDisk();
   SharedLog::Options options = kOptions;
   options.directory = directory + "/wal/shard-000";
   options.segment_bytes = 64 << 10;
   raft::Index last = 0;
   {
-    auto opened = SharedLog::Open(*disk, options, nullptr);
+    auto opened = SharedLog::Open(disk, options, nullptr);
     REQUIRE(opened);
     SharedLog& log = **opened;
     for (int turn = 0; turn < 60; ++turn) {
@@ -824,13 +824,13 @@ TEST_CASE("shared log: a worker writes to real files while the shard appends and
       worker.join();
       if (job) REQUIRE(log.Complete(std::move(job)));
       if (prepare) REQUIRE(log.CompletePrepare(std::move(prepare)));
-      for (const std::string& path : log.TakeObsoleteSegments()) REQUIRE(disk->Remove(path));
+      for (const std::string& path : log.TakeObsoleteSegments()) REQUIRE(disk.Remove(path));
     }
     REQUIRE(Write(log));
   }
-  auto log = SharedLog::Open(*disk, options, nullptr);
+  auto log = SharedLog::Open(disk, options, nullptr);
   REQUIRE(log);
   CHECK((*log)->Last(0).index == last);
-  CHECK(disk->List(options.directory)->size() <= 3);
+  CHECK(disk.List(options.directory)->size() <= 3);
   std::filesystem::remove_all(directory);
 }

@@ -178,3 +178,29 @@ TEST_CASE("simulated disk: damage hits what was synced, and spares the newest wr
   CHECK(disk.Paths().empty());
   CHECK_FALSE(disk.LoseFile());
 }
+
+TEST_CASE("simulated disk: a directory moves with its contents, and replaces only an empty one") {
+  SimulatedDisk disk;
+  Create(disk, "wal/a/1");
+  Create(disk, "wal/ab/1");
+  REQUIRE(disk.MakeDirectory("wal/a/sub"));
+  CHECK_FALSE(disk.Rename("wal/a", "wal/ab"));
+  REQUIRE(disk.MakeDirectory("wal/b"));
+  REQUIRE(disk.Rename("wal/a", "wal/b"));
+  CHECK(*disk.List("wal") == std::vector<std::string>{"ab", "b"});
+  CHECK(*disk.List("wal/b") == std::vector<std::string>{"1", "sub"});
+  CHECK_FALSE(disk.Exists("wal/a"));
+}
+
+TEST_CASE("simulated disk: a huge file holds only its writes, which links share across a crash") {
+  SimulatedDisk disk;
+  const auto file = disk.CreatePreallocated("a", uint64_t{1} << 39).value();
+  REQUIRE(file->WriteAt(kBytes - 2, "abcd"));
+  REQUIRE(file->SyncData());
+  CHECK(disk.counts().bytes_written == 4);
+  REQUIRE(disk.Link("a", "b"));
+  disk.Crash();
+  REQUIRE(disk.Truncate("a", kBytes + 1));
+  REQUIRE(disk.Truncate("a", kBytes + 2));
+  CHECK(*disk.ReadAll("b") == std::string(kBytes - 2, '\0') + "abc" + '\0');
+}

@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-namespace server {
+namespace base {
 
 inline uint64_t RandomBits() {
   uint64_t bits = 0;
@@ -14,4 +14,4 @@ inline uint64_t RandomBits() {
   return bits;
 }
 
-}  // namespace server
+}  // namespace base
