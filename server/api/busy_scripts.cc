@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 
 namespace server {
 
@@ -27,12 +27,8 @@ void BusyScripts::Update(raft::NodeId node, const Report& report, uint64_t now_m
 
 // serial u64 | is a function u8 | over_threshold u8 | written u8 | killed u8 | ended u8
 std::string BusyScripts::Encode(const Report& report) {
-  std::string out;
-  base::PutInteger(report.serial, out);
-  for (const bool flag : {report.kind == scripting::Kind::kFunction, report.over_threshold,
-                          report.written, report.killed, report.ended})
-    out.push_back(static_cast<char>(flag));
-  return out;
+  return base::EncodeFields(report.serial, report.kind == scripting::Kind::kFunction,
+                            report.over_threshold, report.written, report.killed, report.ended);
 }
 
 std::string BusyScripts::EncodeOwn() const {

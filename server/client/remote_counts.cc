@@ -3,24 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 
 namespace server {
 namespace {
 
 enum class Record : uint8_t { kRow, kError, kSlow, kBlocked };
 
-struct RowNumbers {
-  uint64_t ns;
-  uint64_t nested;
-  uint64_t nested_ns;
-  uint64_t failed;
-  uint64_t rejected;
-};
-
-void PutCountsText(std::string_view text, std::string& out) {
-  base::PutInteger(static_cast<uint32_t>(text.size()), out);
-  out += text;
+auto NumbersOfRow(auto& row) {
+  return std::tie(row.ns, row.nested, row.nested_ns, row.failed, row.rejected);
 }
 
 std::string_view TakeCountsText(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
@@ -37,11 +28,10 @@ const Command* TakeCommand(base::Reader& in) {
 void TakeRecord(base::Reader& in, RemoteCounts& counts) {
   switch (in.Take<Record>()) {
     case Record::kRow: {
-      const Command* command = TakeCommand(in);
-      const auto row = in.Take<RowNumbers>();
-      if (command == nullptr) return;
-      return counts.rows.push_back(
-          {command, row.ns, row.nested, row.nested_ns, row.failed, row.rejected});
+      RemoteCounts::Row row{.command = TakeCommand(in)};
+      base::TakeFields(in, NumbersOfRow(row));
+      if (row.command != nullptr) counts.rows.push_back(row);
+      return;
     }
     case Record::kError: {
       const std::string code(TakeCountsText(in));
@@ -88,31 +78,18 @@ void RemoteCounts::Clear() {
 //   2 u8 | command text | client u64 | ns u64 | arguments u8 | each a text
 //   3 u8 | blocked client u64 | has_timeout u8
 void Encode(const RemoteCounts& counts, std::string& out) {
-  base::PutInteger(counts.hits, out);
-  base::PutInteger(counts.misses, out);
-  for (const RemoteCounts::Row& row : counts.rows) {
-    base::PutInteger(Record::kRow, out);
-    PutCountsText(row.command->name, out);
-    base::PutInteger(RowNumbers{row.ns, row.nested, row.nested_ns, row.failed, row.rejected}, out);
-  }
-  for (const auto& [code, count] : counts.errors) {
-    base::PutInteger(Record::kError, out);
-    PutCountsText(code, out);
-    base::PutInteger(count, out);
-  }
+  const auto put = [&out](const auto&... each) { (base::PutFields(each, out), ...); };
+  put(counts.hits, counts.misses);
+  for (const RemoteCounts::Row& row : counts.rows)
+    put(Record::kRow, row.command->name, NumbersOfRow(row));
+  for (const auto& [code, count] : counts.errors) put(Record::kError, code, count);
   for (const RemoteCounts::Slow& slow : counts.slow) {
-    base::PutInteger(Record::kSlow, out);
-    PutCountsText(slow.command->name, out);
-    base::PutInteger(slow.client, out);
-    base::PutInteger(slow.ns, out);
-    base::PutInteger(static_cast<uint8_t>(slow.args.size()), out);
-    for (const std::string& arg : slow.args) PutCountsText(arg, out);
+    put(Record::kSlow, slow.command->name, slow.client, slow.ns,
+        static_cast<uint8_t>(slow.args.size()));
+    for (const std::string& arg : slow.args) put(arg);
   }
-  for (const RemoteCounts::Blocked& blocked : counts.blocked) {
-    base::PutInteger(Record::kBlocked, out);
-    base::PutInteger(blocked.client, out);
-    out.push_back(static_cast<char>(blocked.has_timeout));
-  }
+  for (const RemoteCounts::Blocked& blocked : counts.blocked)
+    put(Record::kBlocked, blocked.client, blocked.has_timeout);
 }
 
 bool Decode(std::string_view bytes, RemoteCounts& counts) {

@@ -3,17 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 
 namespace server {
+
+constexpr uint64_t kNoStream = 0;  // Streams are numbered from 1.
 
 // Each text: length u32, bytes
 std::string JoinRelayTexts(std::span<const std::string> texts) {
   std::string out;
-  for (const std::string& text : texts) {
-    base::PutInteger(static_cast<uint32_t>(text.size()), out);
-    out += text;
-  }
+  for (const std::string& text : texts) base::PutFields(text, out);
   return out;
 }
 
@@ -25,6 +24,21 @@ std::vector<std::string> SplitRelayTexts(std::string_view bytes) {
     texts.emplace_back(text);
   }
   return texts;
+}
+
+// kNoStream u64 | kind u8 | number u64 | name: length u32, bytes | value
+std::string EncodeLoneFrame(const RelayMessage& message) {
+  return base::EncodeFields(kNoStream, message.kind, message.number, message.name)
+      .append(message.value);
+}
+
+std::optional<RelayMessage> DecodeLoneFrame(std::string_view frame) {
+  base::Reader in(frame);
+  if (in.Take<uint64_t>() != kNoStream) return std::nullopt;
+  RelayMessage message{};
+  base::TakeFields(in, std::tie(message.kind, message.number, message.name));
+  message.value = in.TakeBytes(in.rest());
+  return in.ok() ? std::optional(message) : std::nullopt;
 }
 
 Relay::Relay(uint64_t seed, Events events) : events_(std::move(events)), last_stream_(seed >> 1) {}
@@ -53,13 +67,7 @@ void Relay::Restart(raft::NodeId to) {
 void Relay::Send(raft::NodeId to, const RelayMessage& message) {
   const auto peer = peers_.find(to);
   if (peer == peers_.end()) return;
-  std::string& out = peer->second.queued;
-  out.push_back(static_cast<char>(message.kind));
-  base::PutInteger(message.number, out);
-  for (const std::string_view text : {message.name, message.value}) {
-    base::PutInteger(static_cast<uint32_t>(text.size()), out);
-    out += text;
-  }
+  base::PutFields(message, peer->second.queued);
   has_queued_ = true;
 }
 
@@ -73,10 +81,9 @@ bool Relay::Flush() {
   if (!std::exchange(has_queued_, false)) return false;
   for (auto& [node, peer] : peers_) {
     if (peer.queued.empty()) continue;
-    std::string frame;
-    base::PutInteger(peer.outgoing.stream, frame);
-    base::PutInteger(peer.outgoing.sequence++, frame);
-    base::PutInteger<uint64_t>(peer.in_sync ? 0 : peer.expected.stream, frame);
+    const uint64_t to_restart = peer.in_sync ? 0 : peer.expected.stream;
+    std::string frame =
+        base::EncodeFields(peer.outgoing.stream, peer.outgoing.sequence++, to_restart);
     frame += std::exchange(peer.queued, {});
     events_.send(node, frame);
   }
@@ -87,7 +94,7 @@ void Relay::OnFrame(raft::NodeId from, std::string_view frame, uint64_t now_ms) 
   base::Reader in(frame);
   const Cursor cursor{.stream = in.Take<uint64_t>(), .sequence = in.Take<uint64_t>()};
   const auto to_restart = in.Take<uint64_t>();
-  if (!in.ok()) return;
+  if (!in.ok() || cursor.stream == kNoStream) return;
   // A peer's first frame may arrive before SetPeers names it.
   Peer& peer = peers_[from];
   if (peer.outgoing.stream == 0 || peer.outgoing.stream == to_restart) Restart(from);
@@ -101,10 +108,8 @@ void Relay::OnFrame(raft::NodeId from, std::string_view frame, uint64_t now_ms) 
   peer.expected = {cursor.stream, cursor.sequence + 1};
   peer.heard_ms = now_ms;
   while (peer.in_sync && !in.AtEnd()) {
-    const RelayMessage message{.kind = static_cast<RelayMessage::Kind>(in.Take<uint8_t>()),
-                               .number = in.Take<uint64_t>(),
-                               .name = in.TakeBytes(in.Take<uint32_t>()),
-                               .value = in.TakeBytes(in.Take<uint32_t>())};
+    RelayMessage message{};
+    base::TakeFields(in, message);
     in.ok() ? events_.received(from, message) : Reset(from, peer);
   }
 }

@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "raft/core/types.h"
@@ -38,11 +40,18 @@ struct RelayMessage {
   uint64_t number = 0;
   std::string_view name = {};
   std::string_view value = {};
+
+  static auto Fields(auto& self) { return std::tie(self.kind, self.number, self.name, self.value); }
 };
 
 // Several texts in one field of a message. Malformed bytes end the list.
 std::string JoinRelayTexts(std::span<const std::string> texts);
 std::vector<std::string> SplitRelayTexts(std::string_view bytes);
+
+// A frame with one message outside of the streams, which only some nodes have. Decoding returns
+// nothing for any other frame.
+std::string EncodeLoneFrame(const RelayMessage& message);
+std::optional<RelayMessage> DecodeLoneFrame(std::string_view frame);
 
 class Relay {
  public:

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/commands/overview/packing.h"
 #include "server/platform/config/version.h"
 #include "server/platform/io/process_memory.h"
 #include "server/shard/data_budget.h"
@@ -179,7 +178,7 @@ void NodeOverview::ReportStatus(const std::function<void(std::string)>& done) {
           overview::NodeFacts facts = ProcessFacts();
           facts.why_unready = why_unready;
           for (const overview::NodeFacts& part : parts) AddShardFacts(part, facts);
-          done(overview::Pack(std::move(facts)));
+          done(overview::Pack(facts));
         });
   });
 }

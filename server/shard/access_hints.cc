@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
 
@@ -39,9 +39,7 @@ void AccessHints::Send(Shard& shard) {
     const std::string hints = host->keyspace().access().TakeHints(has_followers ? bytes_max : 0);
     if (hints.empty() || !has_followers) continue;
     credit_bytes_ -= std::min(credit_bytes_, hints.size());
-    std::string payload;
-    base::PutInteger(uint32_t{host->id()}, payload);
-    payload += hints;
+    const std::string payload = base::EncodeFields(uint32_t{host->id()}) + hints;
     for (const raft::Progress& follower : host->core().followers()) {
       const ClusterNode* node = shard.state().topology->Find(NodeOf(follower.id));
       if (node != nullptr && node->connected)

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "server/client/pushes.h"
 #include "server/commands/roles/sentinel_events.h"
 #include "server/platform/config/glob.h"
@@ -23,9 +23,7 @@ constexpr uint8_t kForwardedNotification = 3;
 
 // Between nodes: kind u8 | length of the channel u32 | channel | message
 std::string PublishFrame(uint8_t kind, std::string_view channel, std::string_view message) {
-  std::string payload(1, static_cast<char>(kind));
-  base::PutInteger(static_cast<uint32_t>(channel.size()), payload);
-  payload += channel;
+  std::string payload = base::EncodeFields(kind, channel);
   payload += message;
   return payload;
 }

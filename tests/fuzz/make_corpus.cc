@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "base/little_endian.h"
 #include "raft/codec.h"
 #include "server/cluster/membership/announcement.h"
@@ -15,7 +16,6 @@
 #include "server/cluster/peer/heartbeat_rows.h"
 #include "server/cluster/peer_frame.h"
 #include "server/partition/execution/effect_batch.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "server/partition/replica/snapshot_rows.h"
 #include "storage/keyspace/value_codec.h"
@@ -82,8 +82,8 @@ void SaveMessages() {
   const server::StepRequest request{.lock = {.claim = {{"a"}}, .copies = {{1, "a", true}}},
                                     .work = {{{2, {"incr", "a"}}}}};
   const server::StepReply reply{.copies = {{1, "a"}}, .replies = {":1\r\n"}};
-  SavePeer("steps", Frame(PeerFrame::kCall, server::EncodeFields(request)) +
-                        Frame(PeerFrame::kCallReply, server::EncodeFields(reply)));
+  SavePeer("steps", Frame(PeerFrame::kCall, base::EncodeFields(request)) +
+                        Frame(PeerFrame::kCallReply, base::EncodeFields(reply)));
 }
 
 void SaveHeartbeats() {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "base/little_endian.h"
 #include "raft/codec.h"
 #include "raft/frame.h"
@@ -15,7 +16,6 @@
 #include "server/cluster/peer/heartbeat_rows.h"
 #include "server/cluster/peer/send_queue.h"
 #include "server/cluster/peer_frame.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "server/partition/replica/snapshot_rows.h"
 #include "storage/keyspace/value_codec.h"
@@ -37,8 +37,8 @@ void CheckText(const std::optional<Document>& document,
 
 template <typename Message>
 void CheckFields(std::string_view bytes) {
-  const std::optional<Message> message = server::DecodeFields<Message>(bytes);
-  if (message) Require(server::EncodeFields(*message) == bytes);
+  const std::optional<Message> message = base::DecodeFields<Message>(bytes);
+  if (message) Require(base::EncodeFields(*message) == bytes);
 }
 
 void CheckRow(const storage::CheckpointRow& row) {

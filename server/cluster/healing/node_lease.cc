@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "server/partition/replica/node_limits.h"
 
 namespace server {
@@ -71,19 +71,13 @@ void NodeLease::Ask(raft::NodeId voter) {
 // PeerFrame::kLease, little-endian:
 //   kind u8 | asked u64 | answered u64 | revision u64
 void NodeLease::Send(raft::NodeId to, const Message& message) {
-  std::string payload;
-  base::PutInteger(static_cast<uint8_t>(message.kind), payload);
-  for (const uint64_t number : {message.asked_ms, message.answered_ms, message.revision})
-    base::PutInteger(number, payload);
-  events_.send(to, PeerFrame::kLease, payload);
+  events_.send(to, PeerFrame::kLease, base::EncodeFields(message));
 }
 
 void NodeLease::OnFrame(raft::NodeId from, std::string_view payload) {
   base::Reader in(payload);
-  const Message message{.kind = static_cast<Kind>(in.Take<uint8_t>()),
-                        .asked_ms = in.Take<uint64_t>(),
-                        .answered_ms = in.Take<uint64_t>(),
-                        .revision = in.Take<uint64_t>()};
+  Message message;
+  base::TakeFields(in, message);
   if (!in.ok() || now_ms_ == 0) return;
   if (message.kind == Kind::kAsk) return Answer(from, message);
   if (message.asked_ms > now_ms_) return;  // It answers a process from before a reboot.

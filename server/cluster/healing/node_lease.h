@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "server/cluster/cluster_events.h"
@@ -37,6 +38,10 @@ class NodeLease {
     uint64_t asked_ms = 0;     // On the holder's clock.
     uint64_t answered_ms = 0;  // On the voter's clock. A request repeats that of the last answer.
     uint64_t revision = 0;     // The sender's.
+
+    static auto Fields(auto& self) {
+      return std::tie(self.kind, self.asked_ms, self.answered_ms, self.revision);
+    }
   };
   struct Voter {
     uint64_t answered_ms = 0;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "server/api/rerouting.h"
 #include "server/api/services.h"
 #include "server/api/session.h"
@@ -17,7 +18,6 @@
 #include "server/commands/cache/sweep.h"
 #include "server/commands/cache/tags.h"
 #include "server/commands/session/session_call.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server::commands {
@@ -26,7 +26,7 @@ namespace {
 std::optional<SweepReply> SweepReplyIn(std::string_view bulk) {
   const size_t begin = bulk.find('\n') + 1;
   if (!bulk.starts_with('$') || bulk.size() < begin + 2) return std::nullopt;
-  return DecodeFields<SweepReply>(bulk.substr(begin, bulk.size() - begin - 2));
+  return base::DecodeFields<SweepReply>(bulk.substr(begin, bulk.size() - begin - 2));
 }
 
 // A key that is renamed or copied during a sweep may go to where the sweep has been. So if any
@@ -70,8 +70,8 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
   }
 
   void Send(const Step& step) {
-    PartitionCall call =
-        PeerCallOf(kSweepTag, EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
+    PartitionCall call = PeerCallOf(
+        kSweepTag, base::EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
     call.steps.front().database = database_;
     SetCaller(call, caller_, /*may_span=*/false);
     call.caller.slot_epoch = map_.EpochOf(step.partition);

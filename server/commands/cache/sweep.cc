@@ -4,12 +4,12 @@
 #include <optional>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "server/call/errors.h"
 #include "server/call/notes.h"
 #include "server/call/peer_commands.h"
 #include "server/commands/cache/tags.h"
 #include "server/commands/http_keys.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/platform/acl/user.h"
 #include "storage/keyspace/note_index.h"
 
@@ -57,18 +57,18 @@ uint64_t InvalidateKeys(Call& call, const std::vector<std::string>& keys, int64_
 
 void SweepTag(Call& call) {
   constexpr size_t kStepBytesMax = 256 << 10;
-  const std::optional<SweepRequest> request = DecodeFields<SweepRequest>(call.args[1]);
+  const std::optional<SweepRequest> request = base::DecodeFields<SweepRequest>(call.args[1]);
   if (!request || request->stale_ms < 0 || request->stale_ms > kCacheTimeMsMax)
     return call.reply.Error(kSyntaxError);
   call.ReadsWholeKeyspace();
   SweepReply reply;
-  if (!call.db().has_notes()) return call.reply.Bulk(EncodeFields(reply));
+  if (!call.db().has_notes()) return call.reply.Bulk(base::EncodeFields(reply));
 
   storage::NoteIndex& notes = call.db().notes();
   reply.next.index_id = notes.id();
   reply.last_move = notes.last_move();
   reply.last_move_of_tag = notes.LastMoveOf(request->tag);
-  if (request->keys_max == 0) return call.reply.Bulk(EncodeFields(reply));
+  if (request->keys_max == 0) return call.reply.Bulk(base::EncodeFields(reply));
   const uint64_t position = request->cursor.index_id == notes.id() ? request->cursor.position : 0;
   if (position == 0 && notes.lease_count() > 0) {
     notes.FenceTag(request->tag);
@@ -86,7 +86,7 @@ void SweepTag(Call& call) {
         return ++seen < request->keys_max && bytes < kStepBytesMax;
       });
   reply.keys = InvalidateKeys(call, keys, request->stale_ms);
-  call.reply.Bulk(EncodeFields(reply));
+  call.reply.Bulk(base::EncodeFields(reply));
 }
 
 }  // namespace server::commands

@@ -7,7 +7,6 @@
 
 #include "server/commands/observing/observations.h"
 #include "server/commands/overview/overview.h"
-#include "server/commands/overview/packing.h"
 #include "server/commands/session/client_description.h"
 
 namespace server {
@@ -31,7 +30,7 @@ void ListSlowCommands(Services& services, uint64_t count, const OnAnswer& done) 
         for (const auto& part : *parts) all.insert(all.end(), part.begin(), part.end());
         std::ranges::sort(all, std::ranges::greater(), &SlowCommand::id);
         if (all.size() > count) all.resize(count);
-        done(Pack(std::move(all)));
+        done(Pack(all));
       });
 }
 

@@ -18,14 +18,17 @@ struct SlowCommand {
   std::string client;
   std::string client_name;
 
-  void Members(auto& io) { io(id, time_s, duration_us, args, client, client_name); }
+  static auto Fields(auto& self) {
+    return std::tie(self.id, self.time_s, self.duration_us, self.args, self.client,
+                    self.client_name);
+  }
 };
 
 struct ClientLines {
   uint64_t total = 0;
   std::string lines;  // As in CLIENT LIST, for at most as many clients as were asked for.
 
-  void Members(auto& io) { io(total, lines); }
+  static auto Fields(auto& self) { return std::tie(self.total, self.lines); }
 };
 
 using Answers = std::map<raft::NodeId, std::string>;  // Packed.

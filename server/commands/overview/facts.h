@@ -1,4 +1,4 @@
-// What one node knows for OVERVIEW, as plain values. See packing.h for `Members`.
+// What one node knows for OVERVIEW, as plain values.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,18 @@
 #include <string_view>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "raft/core/types.h"
 #include "server/api/healing_status.h"
 
 namespace server::overview {
+
+std::string Pack(const auto& value) { return base::EncodeFields<base::Varints>(value); }
+
+template <typename Value>
+std::optional<Value> Unpack(std::string_view bytes) {
+  return base::DecodeKnownFields<Value, base::Varints>(bytes);
+}
 
 struct ReplicaFacts {
   uint64_t partition = 0;
@@ -22,7 +30,9 @@ struct ReplicaFacts {
   uint64_t keys = 0;
   uint64_t bytes = 0;
 
-  void Members(auto& io) { io(partition, loaded, voter, applied, keys, bytes); }
+  static auto Fields(auto& self) {
+    return std::tie(self.partition, self.loaded, self.voter, self.applied, self.keys, self.bytes);
+  }
 };
 
 // Work that a node has yet to finish. See ProgressWatch.
@@ -34,7 +44,7 @@ struct PendingTask {
   uint64_t progress = 0;  // Any number that changes when the work advances.
   uint64_t idle_ms = 0;   // How long `progress` has stayed the same.
 
-  void Members(auto& io) { io(kind, partition, idle_ms); }
+  static auto Fields(auto& self) { return std::tie(self.kind, self.partition, self.idle_ms); }
 };
 
 inline constexpr std::string_view kTaskWords[] = {"replication", "checkpoint", "control-election",
@@ -68,12 +78,14 @@ struct NodeFacts {
   std::string why_unready;  // Empty if /readyz passes.
   std::vector<PendingTask> tasks;
 
-  void Members(auto& io) {
-    io(version, http_port, uptime_s, loading, stopping, memory_bytes, data_bytes, data_limit_bytes,
-       evicts, disk_free_bytes, disk_bytes, clients, clients_max, commands_per_second, log_failing,
-       save_failing, replicas_differ, master_link_down, oldest_lock_ms, certificate_expires_s,
-       replicas);
-    if (io.has_more()) io(memory_limit_bytes, why_unready, tasks);
+  static auto Fields(auto& self) {
+    return std::tie(self.version, self.http_port, self.uptime_s, self.loading, self.stopping,
+                    self.memory_bytes, self.data_bytes, self.data_limit_bytes, self.evicts,
+                    self.disk_free_bytes, self.disk_bytes, self.clients, self.clients_max,
+                    self.commands_per_second, self.log_failing, self.save_failing,
+                    self.replicas_differ, self.master_link_down, self.oldest_lock_ms,
+                    self.certificate_expires_s, self.replicas, base::kMayEnd,
+                    self.memory_limit_bytes, self.why_unready, self.tasks);
   }
 };
 
@@ -84,7 +96,7 @@ struct Backup {
   uint64_t time_ms = 0;
   uint64_t bytes = 0;
 
-  void Members(auto& io) { io(time_ms, bytes); }
+  static auto Fields(auto& self) { return std::tie(self.time_ms, self.bytes); }
 };
 
 // The shared definition that OVERVIEW ACKNOWLEDGE sets to a packed ClusterFacts::newest_loss.
@@ -139,9 +151,10 @@ struct Sample {
   uint64_t clients = 0;
   std::vector<uint64_t> latencies;  // The counts of a Histogram; missing buckets are 0.
 
-  void Members(auto& io) {
-    io(time_ms, nodes, commands, hits, misses, evictions, memory_bytes, data_bytes,
-       data_limit_bytes, clients, latencies);
+  static auto Fields(auto& self) {
+    return std::tie(self.time_ms, self.nodes, self.commands, self.hits, self.misses, self.evictions,
+                    self.memory_bytes, self.data_bytes, self.data_limit_bytes, self.clients,
+                    self.latencies);
   }
 };
 
@@ -154,14 +167,16 @@ struct Event {
   std::string text;
   std::string node;  // A name, or empty.
 
-  void Members(auto& io) { io(time_ms, kind, warning, text, node); }
+  static auto Fields(auto& self) {
+    return std::tie(self.time_ms, self.kind, self.warning, self.text, self.node);
+  }
 };
 
 struct NodeEventList {
   uint64_t started_ms = 0;
   std::vector<Event> events;  // Newest first.
 
-  void Members(auto& io) { io(started_ms, events); }
+  static auto Fields(auto& self) { return std::tie(self.started_ms, self.events); }
 };
 
 }  // namespace server::overview

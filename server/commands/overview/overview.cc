@@ -10,7 +10,6 @@
 #include "server/commands/docs/command_doc.h"
 #include "server/commands/overview/ask_nodes.h"
 #include "server/commands/overview/map_reply.h"
-#include "server/commands/overview/packing.h"
 #include "server/commands/overview/status_reply.h"
 #include "server/commands/overview/timeline.h"
 #include "server/commands/overview/wording.h"

@@ -23,7 +23,9 @@ struct Question {
   uint64_t node = raft::kNobody;
   std::vector<uint64_t> partitions = {};
 
-  void Members(auto& io) { io(topic, number, node, partitions); }
+  static auto Fields(auto& self) {
+    return std::tie(self.topic, self.number, self.node, self.partitions);
+  }
 };
 
 // The overview's part of /metrics.

@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/api/services.h"
 #include "server/commands/session/session_call.h"
-#include "server/partition/execution/field_codec.h"
 
 namespace server::search {
 
@@ -37,7 +37,7 @@ std::string NoSuchIndex(std::string_view name) {
 }
 
 queries::Result<SchemaPtr> SchemaOf(std::string_view bytes) {
-  const auto words = DecodeFields<std::vector<std::string>>(bytes);
+  const auto words = base::DecodeFields<std::vector<std::string>>(bytes);
   if (!words) return tl::unexpected<std::string>("ERR The definition of the index is malformed");
   queries::Result<queries::Schema> schema =
       queries::ParseSchema(std::vector<std::string_view>(words->begin(), words->end()));

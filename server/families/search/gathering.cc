@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/api/rerouting.h"
 #include "server/commands/session/session_call.h"
-#include "server/partition/execution/field_codec.h"
 
 namespace server::search {
 namespace {
@@ -17,7 +17,7 @@ constexpr int kTriesMax = 3;  // Each waits for an election.
 std::optional<StepReply> StepReplyIn(std::string_view bulk) {
   const size_t begin = bulk.find('\n') + 1;
   if (!bulk.starts_with('$') || bulk.size() < begin + 2) return std::nullopt;
-  return DecodeFields<StepReply>(bulk.substr(begin, bulk.size() - begin - 2));
+  return base::DecodeFields<StepReply>(bulk.substr(begin, bulk.size() - begin - 2));
 }
 
 void AddCounts(const queries::TextCounts& part, queries::TextCounts& sum) {
@@ -71,7 +71,7 @@ class Rounds : public std::enable_shared_from_this<Rounds> {
     StepRequest& request = gathering_.request;
     request.cursor = progress.cursor;
     const Command& row = *FindCommand(task_ == Task::kDelete ? "ft.deletion-step" : "ft.step");
-    PartitionCall call = PeerCallOf(row, EncodeFields(request));
+    PartitionCall call = PeerCallOf(row, base::EncodeFields(request));
     SetCaller(call, gathering_.caller, /*may_span=*/false);
     call.caller.slot_epoch = map_.EpochOf(progress.partition);
     Deferred command = DeferredOf(std::move(call), /*slot=*/0);

@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/commands/session/session_call.h"
@@ -10,7 +11,6 @@
 #include "server/families/search/queries/description.h"
 #include "server/families/search/whole_index.h"
 #include "server/partition/execution/errors.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/platform/acl/user.h"
 
 namespace server::search {
@@ -67,7 +67,7 @@ DefinitionChanges PutNew(const DefinitionSet& present, std::string entry, std::s
 }
 
 queries::Result<std::string> EncodeSchema(const std::vector<std::string>& words) {
-  std::string bytes = EncodeFields(words);
+  std::string bytes = base::EncodeFields(words);
   if (bytes.size() > kDefinitionBytesMax)
     return tl::unexpected<std::string>("ERR The definition of an index is limited to 256 KiB");
   const queries::Result<SchemaPtr> schema = SchemaOf(bytes);
@@ -167,7 +167,7 @@ DefiningCommands ExportCatalog(const DefinitionSet& all, bool for_replica) {
       continue;
     }
     std::vector<std::string> command = {"FT.CREATE", entry.substr(kIndexPrefix.size())};
-    if (const auto words = DecodeFields<std::vector<std::string>>(all.Find(entry)->bytes))
+    if (const auto words = base::DecodeFields<std::vector<std::string>>(all.Find(entry)->bytes))
       command.insert(command.end(), words->begin(), words->end());
     commands.push_back(std::move(command));
   }
@@ -213,7 +213,7 @@ void Alter(SessionCall& call) {
                      added = std::vector<std::string>(call.args.begin() + 4, call.args.end())](
                         const DefinitionSet& present) -> DefinitionChanges {
     const std::optional<IndexDefinition> index = FindIndex(present, name);
-    auto words = DecodeFields<std::vector<std::string>>(index ? index->bytes : "");
+    auto words = base::DecodeFields<std::vector<std::string>>(index ? index->bytes : "");
     if (!index || !words) return tl::unexpected(std::string(kUnknownIndex));
     if (!rights.Allow(index->bytes, acl::kWrites))
       return tl::unexpected(std::string(kForeignIndex));

@@ -4,11 +4,11 @@
 #include <cassert>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/families/search/family.h"
 #include "server/families/search/replica_indexes.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/platform/acl/user.h"
 
 namespace server::search {
@@ -148,7 +148,7 @@ queries::Result<StepReply> StepRun::Run() {
 }
 
 void RunRequest(Call& call, bool deletes) {
-  const std::optional<StepRequest> request = DecodeFields<StepRequest>(call.args[1]);
+  const std::optional<StepRequest> request = base::DecodeFields<StepRequest>(call.args[1]);
   if (!request || request->task > Task::kDelete || (request->task == Task::kDelete) != deletes ||
       call.database() != 0 || call.runner() == nullptr)
     return call.reply.Error(commands::kSyntaxError);
@@ -161,7 +161,7 @@ void RunRequest(Call& call, bool deletes) {
   const queries::Result<StepReply> reply =
       StepRun(call, *request, FindCommand(request->command), **index).Run();
   indexes.AccountMemory();
-  reply ? call.reply.Bulk(EncodeFields(*reply)) : call.reply.Error(reply.error());
+  reply ? call.reply.Bulk(base::EncodeFields(*reply)) : call.reply.Error(reply.error());
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 
 namespace server {
 namespace {
@@ -75,81 +75,15 @@ void AddTracking(TrackingResult& sum, const TrackingResult& other) {
   AddRows(sum.by_net, other.by_net);
 }
 
-// Little-endian. A string or list begins with its size u32, and an optional with a flag u8.
-class ReportWriter {
- public:
-  template <typename Number>
-  void Field(Number number) {
-    base::PutInteger(number, out);
-  }
-  void Field(const std::string& text) {
-    Field(static_cast<uint32_t>(text.size()));
-    out += text;
-  }
-  template <typename Row>
-  void Size(const std::vector<Row>& rows) {
-    Field(static_cast<uint32_t>(rows.size()));
-  }
-  void Presence(const std::optional<TrackingResult>& tracking) { Field(tracking.has_value()); }
-
-  std::string out;
-};
-
-class ReportReader {
- public:
-  explicit ReportReader(std::string_view bytes) : in(bytes) {}
-
-  template <typename Number>
-  void Field(Number& number) {
-    number = in.Take<Number>();
-  }
-  void Field(bool& flag) { flag = in.TakeBool(); }
-  void Field(double& number) {
-    constexpr double kFigureMax = 1e18;  // It must fit a reply's integer.
+// Refuses a figure that does not fit a reply's integer.
+struct CheckedFigures : base::FixedWidth {
+  using FixedWidth::Take;
+  static void Take(base::Reader& in, double& number) {
+    constexpr double kFigureMax = 1e18;
     number = in.Take<double>();
     if (std::isnan(number) || number < 0 || number > kFigureMax) in.Fail();
   }
-  void Field(std::string& text) { text = in.TakeBytes(in.Take<uint32_t>()); }
-  template <typename Row>
-  void Size(std::vector<Row>& rows) {
-    const auto size = in.Take<uint32_t>();
-    size > in.rest() ? in.Fail() : rows.resize(size);
-  }
-  void Presence(std::optional<TrackingResult>& tracking) {
-    if (in.TakeBool()) tracking.emplace();
-  }
-
-  base::Reader in;
 };
-
-// The format: the fields in this order, after kReportFormat u8.
-template <typename Report, typename Codec>
-void VisitReportFields(Report& report, Codec& codec) {
-  const auto fields = [&codec](auto&... each) { (codec.Field(each), ...); };
-  const auto tallies = [&](auto& rows) {
-    codec.Size(rows);
-    for (auto& row : rows) {
-      fields(row.name, row.database, row.is_cut);
-      for (const auto figure : kTallyFigures) fields(row.*figure);
-    }
-  };
-  fields(report.misses.lookups, report.misses.misses, report.misses.sampled, report.misses.bytes);
-  for (auto& misses : report.misses.misses_at) fields(misses);
-  fields(report.requests, report.partitions, report.keys, report.sampled_keys);
-  for (auto* rows : {&report.hot, &report.large, &report.prefixes}) tallies(*rows);
-  codec.Presence(report.tracking);
-  if (!report.tracking) return;
-  auto& tracking = *report.tracking;
-  auto& options = tracking.options;
-  fields(options.start_ms, options.by_cpu, options.by_net, options.count, options.duration_ms,
-         options.sample_ratio);
-  codec.Size(options.slots);
-  for (auto& slot : options.slots) fields(slot);
-  fields(tracking.active, tracking.elapsed_ms, tracking.user_ms, tracking.system_ms);
-  for (auto* cost : {&tracking.all, &tracking.selected, &tracking.sampled})
-    fields(cost->micros, cost->bytes);
-  for (auto* rows : {&tracking.by_cpu, &tracking.by_net}) tallies(*rows);
-}
 
 }  // namespace
 
@@ -175,20 +109,11 @@ void KeyReport::Add(const KeyReport& other) {
     AddTracking(*tracking, *other.tracking);
 }
 
-std::string KeyReport::Encode() const {
-  ReportWriter writer;
-  writer.Field(kReportFormat);
-  VisitReportFields(*this, writer);
-  return std::move(writer.out);
-}
+std::string KeyReport::Encode() const { return base::EncodeFields(kReportFormat, *this); }
 
 std::optional<KeyReport> KeyReport::Decode(std::string_view bytes) {
-  ReportReader reader(bytes);
-  if (reader.in.Take<uint8_t>() != kReportFormat) return std::nullopt;
-  KeyReport report;
-  VisitReportFields(report, reader);
-  if (!reader.in.AtEnd()) return std::nullopt;
-  return report;
+  if (!bytes.starts_with(char{kReportFormat})) return std::nullopt;
+  return base::DecodeKnownFields<KeyReport, CheckedFigures>(bytes.substr(1));
 }
 
 }  // namespace server

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 namespace server {
@@ -34,6 +35,10 @@ struct MissEstimate {
   std::array<double, kSizeFactors.size()> misses_at = {};
 
   bool has_curve() const { return sampled > 0 && lookups > 0; }
+
+  static auto Fields(auto& self) {
+    return std::tie(self.lookups, self.misses, self.sampled, self.bytes, self.misses_at);
+  }
 };
 
 // The estimates for one key or prefix.
@@ -49,6 +54,11 @@ struct Tally {
   double misses = 0;
   double keys = 0;
   double bytes = 0;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.name, self.database, self.is_cut, self.rank, self.per_second, self.hits,
+                    self.misses, self.keys, self.bytes);
+  }
 };
 
 // The arguments of HOTKEYS START.
@@ -60,12 +70,19 @@ struct TrackingOptions {
   int64_t duration_ms = 0;  // 0: until it is stopped.
   uint32_t sample_ratio = 1;
   std::vector<uint16_t> slots = {};  // In ascending order. Empty: all.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.start_ms, self.by_cpu, self.by_net, self.count, self.duration_ms,
+                    self.sample_ratio, self.slots);
+  }
 };
 
 struct TrackingResult {
   struct Cost {
     double micros = 0;
     double bytes = 0;
+
+    static auto Fields(auto& self) { return std::tie(self.micros, self.bytes); }
   };
 
   TrackingOptions options;
@@ -78,6 +95,11 @@ struct TrackingResult {
   double system_ms = 0;
   std::vector<Tally> by_cpu = {};
   std::vector<Tally> by_net = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.options, self.active, self.elapsed_ms, self.user_ms, self.system_ms,
+                    self.all, self.selected, self.sampled, self.by_cpu, self.by_net);
+  }
 };
 
 struct KeyReport {
@@ -98,6 +120,11 @@ struct KeyReport {
 
   std::string Encode() const;
   static std::optional<KeyReport> Decode(std::string_view bytes);
+
+  static auto Fields(auto& self) {
+    return std::tie(self.misses, self.requests, self.partitions, self.keys, self.sampled_keys,
+                    self.hot, self.large, self.prefixes, self.tracking);
+  }
 };
 
 }  // namespace server

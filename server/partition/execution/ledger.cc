@@ -3,30 +3,30 @@
 #include <cassert>
 #include <utility>
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 
 namespace server {
 namespace {
 
 template <typename T>
 T DecodeStored(std::string_view bytes) {
-  std::optional<T> value = DecodeFields<T>(bytes);
+  std::optional<T> value = base::DecodeFields<T>(bytes);
   assert(value && "a record in the ledger does not parse");  // It has passed the checksums.
   return std::move(*value);
 }
 
 // A decider_epoch other than 0 follows the fields. That needs Feature::kSlots.
 std::string EncodeRecord(const LedgerRecord& record) {
-  std::string bytes = EncodeFields(record);
-  if (record.decider_epoch != 0) PutFields(record.decider_epoch, bytes);
+  std::string bytes = base::EncodeFields(record);
+  if (record.decider_epoch != 0) base::PutFields(record.decider_epoch, bytes);
   return bytes;
 }
 
 LedgerRecord DecodeRecord(std::string_view bytes) {
   base::Reader in(bytes);
   LedgerRecord record;
-  TakeFields(in, record);
-  if (!in.AtEnd()) TakeFields(in, record.decider_epoch);
+  base::TakeFields(in, record);
+  if (!in.AtEnd()) base::TakeFields(in, record.decider_epoch);
   assert(in.AtEnd() && "a record in the ledger does not parse");
   return record;
 }
@@ -36,7 +36,7 @@ LedgerRecord DecodeRecord(std::string_view bytes) {
 std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
   const storage::Keyspace& keyspace = state_.keyspace();
   const storage::Item* item =
-      keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(EncodeFields(id)));
+      keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(base::EncodeFields(id)));
   if (item == nullptr) return std::nullopt;
   return DecodeRecord(item->string());
 }
@@ -56,7 +56,7 @@ void Ledger::Put(const TransactionId& id, const LedgerRecord& record) {
 void Ledger::Erase(const TransactionId& id) { Log(id, ""); }
 
 void Ledger::Log(const TransactionId& id, std::string_view record) {
-  const std::string key = EncodeFields(id);
+  const std::string key = base::EncodeFields(id);
   const std::string_view marker[] = {kLedgerMarker, key, record};
   entry_.Add(kMarkerDatabase, marker);
   ApplyLedgerMarker(marker, state_.keyspace());

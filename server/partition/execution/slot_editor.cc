@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "storage/keyspace/value_codec.h"
 
@@ -19,14 +19,14 @@ storage::KeyTally TallyOf(const storage::Item* item) {
 }  // namespace
 
 bool SlotEditor::Log(const SlotEdit& edit) {
-  const std::string encoded = EncodeFields(edit);
+  const std::string encoded = base::EncodeFields(edit);
   const std::string_view marker[] = {kSlotsMarker, encoded};
   entry_.Add(kMarkerDatabase, marker);
   return Run(edit, entry_.index());
 }
 
 void SlotEditor::Apply(std::span<const std::string_view> marker, raft::Index index) {
-  const std::optional<SlotEdit> edit = DecodeFields<SlotEdit>(marker.back());
+  const std::optional<SlotEdit> edit = base::DecodeFields<SlotEdit>(marker.back());
   assert(edit && "a marker of slots does not parse");
   (void)Run(*edit, index);
 }
@@ -45,7 +45,7 @@ void SlotEditor::SetRecord(const SlotEdit& edit, raft::Index index) {
   storage::Database& ledger = keyspace.database(storage::kLedgerDatabase);
   const SlotRecord& record = edit.record;
   const bool is_new_epoch = record.epoch != state_.slot_record().epoch;
-  ledger.PutString(keyspace.Hash(kSlotRecordKey), EncodeFields(record));
+  ledger.PutString(keyspace.Hash(kSlotRecordKey), base::EncodeFields(record));
   if (record.arriving == 0) ledger.Delete(keyspace.Hash(kSlotPiecesKey));
   state_.set_slot_record(record);
   MarkForeign();

@@ -3,7 +3,7 @@
 #include <cassert>
 #include <utility>
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 
 namespace server {
 
@@ -26,7 +26,7 @@ SlotRecord SlotRecord::Of(const storage::Keyspace& keyspace) {
   const storage::Item* item =
       keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotRecordKey));
   if (item == nullptr) return {};
-  std::optional<SlotRecord> record = DecodeFields<SlotRecord>(item->string());
+  std::optional<SlotRecord> record = base::DecodeFields<SlotRecord>(item->string());
   assert(record && "the record of slots does not parse");
   return std::move(*record);
 }

@@ -1,5 +1,5 @@
 // What a partition's log says about its slots (docs/internals/slots.md). `Fields` defines the
-// formats; see field_codec.h. They need Feature::kSlots.
+// formats; see base/field_codec.h. They need Feature::kSlots.
 #pragma once
 
 #include <cstdint>

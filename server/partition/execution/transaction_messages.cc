@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "resp/writer.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/errors.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server {
@@ -58,21 +58,22 @@ bool IsValid(const StepReply& reply) {
          });
 }
 
+auto ExtensionOfCopy(auto& copy) {
+  return std::tie(copy.size, copy.memory_bytes, copy.hash_seed, copy.note, copy.is_fenced);
+}
+
 template <typename Message>
 void PutMessage(const Message& message, std::string& out) {
-  PutFields(message, out);
-  if (!message.extended) return;
-  std::apply([&](const auto&... each) { (PutFields(each, out), ...); },
-             Message::Extension(message));
+  base::PutFields(message, out);
+  if (message.extended) base::PutFields(Message::Extension(message), out);
 }
 
 template <typename Message>
 Message TakeMessage(base::Reader& in) {
   Message message;
-  TakeFields(in, message);
+  base::TakeFields(in, message);
   message.extended = !in.AtEnd();
-  if (message.extended)
-    std::apply([&](auto&... each) { (TakeFields(in, each), ...); }, Message::Extension(message));
+  if (message.extended) base::TakeFields(in, Message::Extension(message));
   return message;
 }
 
@@ -148,13 +149,7 @@ std::string EncodeStepReply(const StepReply& reply) {
   std::string out = "+";
   PutMessage(reply, out);
   if (!reply.extended) return out;
-  for (const KeyCopy& copy : reply.copies) {
-    PutFields(copy.size, out);
-    PutFields(copy.memory_bytes, out);
-    PutFields(copy.hash_seed, out);
-    PutFields(copy.note, out);
-    PutFields(copy.is_fenced, out);
-  }
+  for (const KeyCopy& copy : reply.copies) base::PutFields(ExtensionOfCopy(copy), out);
   return out;
 }
 
@@ -164,12 +159,7 @@ StepReply DecodeStepReply(const Outcome& outcome) {
     base::Reader in(reply.substr(1));
     auto decoded = TakeMessage<StepReply>(in);
     for (KeyCopy& copy : decoded.copies) {
-      if (!decoded.extended) break;
-      TakeFields(in, copy.size);
-      TakeFields(in, copy.memory_bytes);
-      TakeFields(in, copy.hash_seed);
-      TakeFields(in, copy.note);
-      TakeFields(in, copy.is_fenced);
+      if (decoded.extended) base::TakeFields(in, ExtensionOfCopy(copy));
     }
     if (in.AtEnd() && IsValid(decoded)) return decoded;
   }

@@ -1,5 +1,5 @@
 // The messages between the coordinator of a transaction and its participants
-// (docs/internals/transactions.md). `Fields` defines their wire format; see field_codec.h.
+// (docs/internals/transactions.md). `Fields` defines their wire format; see base/field_codec.h.
 //
 // An extended message continues with its `Extension`. A coordinator of 0.2.0 may lock without
 // it, and then gets no extended reply.

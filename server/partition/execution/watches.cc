@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 #include "server/partition/execution/receipts.h"
 
 namespace server {
@@ -81,7 +81,7 @@ void Watches::LogHandover(raft::NodeId successor, OpenEntry& entry) const {
     if (bytes <= kBytesMax) watches.push_back({database, std::string(key), state.token});
   });
   if (bytes == 0) return;
-  const std::string encoded = EncodeFields(handover);
+  const std::string encoded = base::EncodeFields(handover);
   const std::string_view effect[] = {"exists", kWatchHandoverKey, encoded};
   entry.Add(/*database=*/0, effect);
 }
@@ -90,7 +90,7 @@ void Watches::LogHandover(raft::NodeId successor, OpenEntry& entry) const {
 // no change, even if the transfer fails and the old leader goes on writing.
 bool Watches::ApplyHandover(std::span<const std::string_view> effect, raft::Term term) {
   if (!IsReceipt(effect) || effect[1] != kWatchHandoverKey) return false;
-  const std::optional<WatchHandover> handover = DecodeFields<WatchHandover>(effect[2]);
+  const std::optional<WatchHandover> handover = base::DecodeFields<WatchHandover>(effect[2]);
   if (!handover || handover->successor != state_.core().id()) return true;
   handover_term_ = term;
   if (!IsTakingOver()) return true;

@@ -4,9 +4,9 @@
 #include <string>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/errors.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
@@ -141,7 +141,8 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
 
 void DeferredCommands::RunChunk(Deferred command) {
   std::optional<SlotChunk> chunk;
-  if (!command.call->transaction) chunk = DecodeFields<SlotChunk>(command.call->steps[0].args[1]);
+  if (!command.call->transaction)
+    chunk = base::DecodeFields<SlotChunk>(command.call->steps[0].args[1]);
   if (!chunk || !partition_.CanPropose())
     return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
   Outcome outcome;

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 
 namespace server {
 namespace {
@@ -18,7 +18,7 @@ void SendExportFrame(Shard& home, raft::NodeId to, uint64_t id, const Message& m
   std::string payload;
   base::PutInteger(uint8_t{std::is_same_v<Message, ExportReply>}, payload);
   base::PutInteger(id, payload);
-  PutFields(message, payload);
+  base::PutFields(message, payload);
   home.peers().Send(to, PeerFrame::kExport, payload);
 }
 
@@ -73,13 +73,13 @@ void ExportCalls::OnFrame(raft::NodeId from, std::string_view payload) {
   const std::string_view message = in.TakeBytes(in.rest());
   if (!in.ok()) return;
   if (!is_reply) {
-    if (const auto request = DecodeFields<ExportRequest>(message))
+    if (const auto request = base::DecodeFields<ExportRequest>(message))
       SendExportFrame(home_, from, id, serve_(*request));
     return;
   }
   const auto call = calls_.find(id);
   if (call == calls_.end() || call->second.node != from) return;
-  if (auto reply = DecodeFields<ExportReply>(message)) OnReply(id, std::move(*reply));
+  if (auto reply = base::DecodeFields<ExportReply>(message)) OnReply(id, std::move(*reply));
 }
 
 void ExportCalls::OnReply(uint64_t id, ExportReply reply) {

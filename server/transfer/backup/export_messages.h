@@ -1,6 +1,6 @@
 // What a node asks of the others to make an RDB file or a stream of the whole cluster
 // (docs/internals/psync.md). `Fields` defines the payloads of PeerFrame::kExport; see
-// field_codec.h.
+// base/field_codec.h.
 //
 // Every request may be lost or repeated. A source answers at once, with kPending if it has work to
 // do, and is then asked again.

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "server/partition/execution/effect_batch.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/slot_record.h"
 
 namespace server {
@@ -22,7 +22,7 @@ std::vector<SlotEdit> EpochChangesIn(const raft::Entry& entry, discovery::SlotEp
   resp::Parser::Command effect;
   for (int database = 0; reader.Next(database, effect);) {
     if (database != kMarkerDatabase || effect.args[0] != kSlotsMarker) continue;
-    std::optional<SlotEdit> edit = DecodeFields<SlotEdit>(effect.args.back());
+    std::optional<SlotEdit> edit = base::DecodeFields<SlotEdit>(effect.args.back());
     assert(edit && "a marker of slots does not parse");
     if (edit->kind == SlotEdit::Kind::kKeys || edit->record.epoch <= epoch) continue;
     epoch = edit->record.epoch;

@@ -1,6 +1,6 @@
 #include "server/transfer/redis/own_rows.h"
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/value_codec.h"
 
@@ -16,7 +16,7 @@ storage::Result<std::unique_ptr<OwnRows>> OwnRows::Of(
   if (!bytes) return std::make_unique<OwnRows>(std::move(checkpoint), SlotRecord());
   const auto item = storage::DecodeValue(kSlotRecordKey, *bytes, seed);
   if (!item) return tl::unexpected(item.error());
-  std::optional<SlotRecord> record = DecodeFields<SlotRecord>((*item)->string());
+  std::optional<SlotRecord> record = base::DecodeFields<SlotRecord>((*item)->string());
   if (!record) {
     return tl::unexpected(
         storage::Error{storage::Code::kCorrupt, "a checkpoint's record of slots does not parse"});

@@ -1,10 +1,10 @@
 // The faults of Nemesis that aim at the steps of transactions and of moves.
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/partition/execution/errors.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/host/slot_moves/slot_messages.h"
 #include "tests/simulation/cluster/nemesis.h"
@@ -52,7 +52,7 @@ bool Nemesis::OnStep(SimNode& coordinator, uint32_t partition, server::Deferred&
 }
 
 bool Nemesis::OnChunk(SimNode& source, uint32_t target, server::Deferred& step) {
-  const auto chunk = server::DecodeFields<server::SlotChunk>(step.call->steps[0].args[1]);
+  const auto chunk = base::DecodeFields<server::SlotChunk>(step.call->steps[0].args[1]);
   const bool is_ambushed = chunk->is_last
                                ? ambushed_move_ == MoveStep::kLastChunk
                                : ambushed_move_ == MoveStep::kChunk && random_.Percent(30);

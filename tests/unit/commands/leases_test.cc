@@ -1,6 +1,6 @@
 // Leases and tags on one partition, across changes of its leader.
+#include "base/field_codec.h"
 #include "server/commands/cache/sweep.h"
-#include "server/partition/execution/field_codec.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
@@ -38,9 +38,9 @@ class TakingTurns {
     return Run(words) == "+OK\r\n";
   }
   commands::SweepReply Sweep(const commands::SweepRequest& request) {
-    const std::string reply = Run({"cache.sweep", EncodeFields(request)});
+    const std::string reply = Run({"cache.sweep", base::EncodeFields(request)});
     std::string_view rest = reply;
-    return DecodeFields<commands::SweepReply>(TakeBulk(rest)).value();
+    return base::DecodeFields<commands::SweepReply>(TakeBulk(rest)).value();
   }
   uint64_t Invalidate(const std::string& tag, int64_t stale_ms = 0) {
     return Sweep({tag, stale_ms, 1000}).keys;
@@ -288,7 +288,7 @@ TEST_CASE("leases: nothing is logged before the cluster has adopted the feature"
   const Words calls[] = {
       {"cache.get", "none"}, {"cache.set", "k", "w", "tags", "1", "t"}, {"cache.tag", "k", "t"}};
   for (const Words& words : calls) CHECK(leader.Lead(words).starts_with("-TRYAGAIN"));
-  leader.Lead({"cache.sweep", EncodeFields(commands::SweepRequest{"t", 0, 9})});
+  leader.Lead({"cache.sweep", base::EncodeFields(commands::SweepRequest{"t", 0, 9})});
   CHECK(leader.log.Take().empty());
   CHECK(leader.log.wanted == FeatureSet{Feature::kCache});
 }

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "server/families/search/replica_indexes.h"
-#include "server/partition/execution/field_codec.h"
 #include "tests/unit/families/sketch_harness.h"
 
 namespace server::index_tests {
@@ -37,7 +37,7 @@ class Table {
  public:
   explicit Table(const std::string& definition)
       : index(*search::ReplicaIndexes::Of(replica.keyspace)
-                   .Open({"i", 1, EncodeFields(sketch_tests::SplitWords(definition))}, 0)
+                   .Open({"i", 1, base::EncodeFields(sketch_tests::SplitWords(definition))}, 0)
                    .value()) {}
 
   queries::Result<indexes::Found> Step(const queries::Selection& selection,
@@ -332,7 +332,7 @@ TEST_CASE("indexes: a replica notices that the client's node knows an outdated a
   Replica replica(kSeed);
   DefinitionSet definitions;
   definitions.revision = 5;
-  definitions.all[search::IndexEntry("new")] = {EncodeFields(Words{"SCHEMA", "t", "TAG"}), 1};
+  definitions.all[search::IndexEntry("new")] = {base::EncodeFields(Words{"SCHEMA", "t", "TAG"}), 1};
   definitions.all[search::AliasEntry("alias")] = {"new", 5};
   const auto& indexes = *search::ReplicaIndexes::Follow(replica.keyspace, definitions, 0);
   CHECK(indexes.HasMoved({"alias", 4}, "old"));
@@ -372,7 +372,8 @@ TEST_CASE("indexes: a replica notices that a query has used an outdated alias") 
   Replica replica(kSeed);
   DefinitionSet definitions;
   definitions.revision = 7;
-  definitions.all[search::IndexEntry("new")].bytes = EncodeFields(Words{"SCHEMA", "t", "TAG"});
+  definitions.all[search::IndexEntry("new")].bytes =
+      base::EncodeFields(Words{"SCHEMA", "t", "TAG"});
   definitions.all[search::AliasEntry("alias")].bytes = "new";
   const auto& indexes = *search::ReplicaIndexes::Follow(replica.keyspace, definitions, 0);
   CHECK(indexes.HasMoved({"alias", 6}, "old"));

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
+#include "base/field_codec.h"
 #include "server/partition/execution/effect_batch.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/slot_record.h"
 #include "server/transfer/redis/encode_command.h"
 #include "server/transfer/redis/stream_cut.h"
@@ -30,7 +30,7 @@ struct MergedLogs final : RetainedLogs {
   void Write(uint32_t partition, const char* value) { Add(partition, 0, Set(value)); }
   void Mark(uint32_t partition, SlotEdit::Kind kind, discovery::SlotEpoch epoch) {
     const SlotEdit edit{kind, {.epoch = epoch, .foreign = "0-99"}};
-    Add(partition, kMarkerDatabase, EncodeCommand({kSlotsMarker, EncodeFields(edit)}));
+    Add(partition, kMarkerDatabase, EncodeCommand({kSlotsMarker, base::EncodeFields(edit)}));
   }
   std::string From(int64_t offset) {
     std::string bytes;

@@ -3,7 +3,6 @@
 #include <memory>
 #include <string>
 
-#include "server/commands/overview/packing.h"
 #include "server/commands/overview/progress_watch.h"
 #include "server/commands/overview/status.h"
 #include "server/commands/overview/timeline.h"

@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/value_codec.h"
@@ -29,7 +29,7 @@ struct MoveTarget : HostFixture {
     std::string reply;
     ReceiveChunk(host->partition(), std::move(chunk), reply);
     for (int slice = 0; slice < 3; ++slice) Acknowledge();
-    return DecodeFields<SlotChunkReply>(reply.substr(1)).value().status;
+    return base::DecodeFields<SlotChunkReply>(reply.substr(1)).value().status;
   }
   const discovery::SlotSet slots{discovery::kSlots / 2, discovery::kSlots - 1};
   discovery::SlotEpoch move = 0;

@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
+#include "base/field_codec.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/forwarding/call_codec.h"
-#include "server/partition/execution/field_codec.h"
 #include "tests/simulation/random.h"
 #include "tests/unit/transaction/calls.h"
 
@@ -44,24 +44,24 @@ TEST_CASE("steps: a request survives the way to another node") {
   REQUIRE(request);
   CHECK(request->rank == FullRequest().rank);
   CHECK(request->lock.claim.keys == FullRequest().lock.claim.keys);
-  CHECK(EncodeFields(*request) == EncodeFields(FullRequest()));
+  CHECK(base::EncodeFields(*request) == base::EncodeFields(FullRequest()));
 }
 
 TEST_CASE("steps: a request that is cut or too long is refused") {
-  const std::string bytes = EncodeFields(FullRequest());
+  const std::string bytes = base::EncodeFields(FullRequest());
   for (size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(Received(bytes.substr(0, size)));
   CHECK_FALSE(Received(bytes + '\0'));
-  CHECK_FALSE(DecodeFields<Claim>("\xff\xff\xff\xff"));  // Four billion keys, and no bytes.
+  CHECK_FALSE(base::DecodeFields<Claim>("\xff\xff\xff\xff"));  // Four billion keys, and no bytes.
 }
 
 TEST_CASE("steps: damaged bytes are refused or mean exactly what they say") {
   for (const uint64_t seed : sim::Seeds(3000)) {
     CAPTURE(seed);
     sim::Random random(seed);
-    std::string bytes = EncodeFields(FullRequest());
+    std::string bytes = base::EncodeFields(FullRequest());
     bytes[random.Below(bytes.size())] = static_cast<char>(random.Next());
     const std::optional<StepRequest> request = Received(bytes);
-    CHECK((!request || EncodeFields(*request) == bytes));
+    CHECK((!request || base::EncodeFields(*request) == bytes));
   }
 }
 

@@ -1,5 +1,5 @@
 // What a query asks of each partition, and what it gets back. These travel between nodes, in the
-// encoding of field_codec.h.
+// encoding of base/field_codec.h.
 #pragma once
 
 #include <cstdint>

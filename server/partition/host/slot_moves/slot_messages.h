@@ -1,5 +1,5 @@
 // The messages from the source of a move of slots to its target, and the replies. `Fields` defines
-// their wire format; see field_codec.h. They need Feature::kSlots.
+// their wire format; see base/field_codec.h. They need Feature::kSlots.
 #pragma once
 
 #include <cstdint>

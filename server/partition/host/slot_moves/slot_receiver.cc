@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "server/partition/execution/field_codec.h"
+#include "base/field_codec.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
@@ -57,7 +57,7 @@ Gate ReceiveChunk(Partition& partition, SlotChunk chunk, std::string& reply) {
   const ChunkStatus status = Store(partition, std::move(chunk));
   const SlotRecord& record = partition.state().slot_record();
   reply = "+";
-  PutFields(SlotChunkReply{status, record.attempt, record.tallies}, reply);
+  base::PutFields(SlotChunkReply{status, record.attempt, record.tallies}, reply);
   return {.index = partition.entry().last_write()};
 }
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "base/random.h"
 #include "server/call/peer_commands.h"
-#include "server/partition/execution/field_codec.h"
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/partition_call.h"
 #include "storage/disk/failpoint.h"
@@ -76,8 +76,8 @@ void SlotSender::Continue() {
   }
   is_last_ = chunk.is_last = ticket_ != 0 && copier_.backlog() == 0;
   if (is_last_) chunk.watches = env_.partition.watches().ListOwned(move_.slots);
-  unsent_ =
-      std::make_shared<const PartitionCall>(PeerCallOf(commands::kSlotChunk, EncodeFields(chunk)));
+  unsent_ = std::make_shared<const PartitionCall>(
+      PeerCallOf(commands::kSlotChunk, base::EncodeFields(chunk)));
   SendChunk();
 }
 
@@ -104,7 +104,7 @@ void SlotSender::SendChunk() {
 void SlotSender::OnReply(const Outcome& outcome) {
   std::optional<SlotChunkReply> reply;
   if (outcome.status == Outcome::Status::kReplied && !outcome.reply.empty())
-    reply = DecodeFields<SlotChunkReply>(std::string_view(outcome.reply).substr(1));
+    reply = base::DecodeFields<SlotChunkReply>(std::string_view(outcome.reply).substr(1));
   if (!reply || reply->status == SlotChunkReply::Status::kNotYet) {
     Unlock();
     return Pause(kRepeatChunkMs);
