@@ -32,7 +32,7 @@ enum class PeerFrame : uint8_t {
   kBatchResults = 19,
   kKillScript = 20,   // serial u64. It answers a kBusy frame on the same connection.
   kCounts = 21,       // See remote_counts.cc. It needs call format 3, like the next.
-  kLogSync = 22,      // See sync_requests.cc.
+  kLogSync = 22,      // See sync_requests.h.
   kAccessHints = 23,  // See access_hints.cc. It needs call format 3.
   kLease = 24,        // See node_lease.cc. It needs Feature::kHealing.
   kExport = 25,       // See export_messages.h. It needs call format 3.

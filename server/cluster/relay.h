@@ -29,12 +29,12 @@ struct RelayMessage {
     kPrefixes = 8,       // The sender's client `number` has BCAST on for the prefixes in `value`.
     kRedirected = 9,     // The receiver's client `number` gets the invalidation of client `name`.
     kListenerGone = 10,  // The receiver's client `number` redirects to a client that has left.
-    kQuestion = 11,      // See RelayedCommands for these two.
-    kAnswer = 12,
-    kMonitors = 13,     // The sender has MONITOR clients, unless `number` is 0.
-    kMonitorLine = 14,  // `value` is for those clients.
-    kPause = 15,        // The pause with the stamp `number` and the mode `name` lasts `value` ms.
-    kUnpause = 16,      // The pauses with a stamp below `number` have ended.
+    kQuestion = 11,      // Request `number`: run the command in `value` for the client `name` u64.
+    kAnswer = 12,        // `value` is the reply to request `number`.
+    kMonitors = 13,      // The sender has MONITOR clients, unless `number` is 0.
+    kMonitorLine = 14,   // `value` is for those clients.
+    kPause = 15,         // The pause with the stamp `number` and the mode `name` lasts `value` ms.
+    kUnpause = 16,       // The pauses with a stamp below `number` have ended.
   };
   Kind kind;
   uint64_t number = 0;

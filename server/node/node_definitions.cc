@@ -25,6 +25,7 @@ constexpr uint64_t kConfirmTimeoutMs = 1000;
 
 void NodeDefinitions::Start() {
   Shard& home = shards_[0];
+  confirmations_.emplace(home.loop(), home.state().time, /*seed=*/0, AskLimits{kConfirmTimeoutMs});
   Definitions::Events events;
   events.run = [&home](PartitionCall call, std::function<void(std::string reply)> answer) {
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
@@ -71,7 +72,6 @@ void NodeDefinitions::Tick(uint64_t now_ms, const Registry* registry) {
   HostTable& hosts = shards_[0].hosts();
   definitions_->Tick(now_ms, settings_.cluster_enabled && LeadsControlGroup(hosts),
                      ControlIndex(hosts));
-  confirmations_.Tick(now_ms);
   if (registry == nullptr || !known()) return;
   // All pods have the same configuration, which stays the source of their users.
   if (IsFirstNode(settings_) && settings_.discovery != DiscoveryKind::kDns)
@@ -100,20 +100,21 @@ void NodeDefinitions::Change(DefinitionEdit edit, Definitions::Done done) {
   });
 }
 
-void NodeDefinitions::AwaitPeers(std::function<void()> done) {
+void NodeDefinitions::AwaitPeers(const std::function<void()>& done) {
   Shard& home = shards_[0];
   std::vector<raft::NodeId> peers;
   for (const ClusterNode& node : home.state().topology->nodes) {
     if (node.id != storage_.self() && node.connected && !node.suspected) peers.push_back(node.id);
   }
-  confirmations_.Await(revision(), std::move(peers), home.monotonic_ms() + kConfirmTimeoutMs,
-                       std::move(done));
+  // Nothing is sent, because the peers announce their revisions anyway.
+  const auto lags = [this, wanted = revision()](auto node) { return announced_[node] < wanted; };
+  confirmations_->Ask({.nodes = peers, .awaits = lags, .done = [done](auto) { done(); }});
 }
 
 void NodeDefinitions::OnAnnounced(raft::NodeId node, uint64_t revision) {
   announced_[node] = revision;
   definitions_->OnAnnounced(revision);
-  confirmations_.OnConfirmed(node, revision);
+  confirmations_->Recheck();
 }
 
 // Builds the set of libraries that all shards run. Unchanged libraries are reused.

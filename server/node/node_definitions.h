@@ -6,15 +6,16 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "server/cluster/asker.h"
 #include "server/cluster/definitions.h"
 #include "server/cluster/membership/registry.h"
 #include "server/node/node_storage.h"
 #include "server/node/node_users.h"
 #include "server/node/shared_settings.h"
-#include "server/shard/confirmations.h"
 
 namespace server {
 
@@ -50,7 +51,7 @@ class NodeDefinitions {
   bool idle() const { return known() && changes_pending_ == 0; }
 
  private:
-  void AwaitPeers(std::function<void()> done);
+  void AwaitPeers(const std::function<void()>& done);
   void OnNewEpoch(const Registry& registry);
   void LoadFunctions(const DefinitionsPtr& all);
   std::string ReadCopy() const;
@@ -63,7 +64,7 @@ class NodeDefinitions {
   SharedSettings shared_settings_;
   const Events events_;
   std::unique_ptr<Definitions> definitions_;
-  Confirmations confirmations_;
+  std::optional<Asker<>> confirmations_;
   std::map<raft::NodeId, uint64_t> announced_;  // The latest, by member.
   uint64_t epoch_ = 0;                          // Of the registry.
   size_t changes_pending_ = 0;

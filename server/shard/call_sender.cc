@@ -40,7 +40,8 @@ CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, Partitio
       forwarder_(base::RandomBits(), static_cast<uint16_t>(loop.index()),
                  {.send = std::bind_front(&CallSender::Send, this),
                   .end = std::bind_front(&Peers::SendCallEnd, &peers),
-                  .again = std::bind_front(&PartitionsApi::Submit, &router)}) {}
+                  .again = std::bind_front(&PartitionsApi::Submit, &router)}),
+      shared_scripts_(loop, loop.state().time, base::RandomBits(), {.timeout_ms = 1000}) {}
 
 // A call from another node is not passed on. That node looks for the leader itself.
 bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
@@ -84,28 +85,27 @@ bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& hea
 }
 
 void CallSender::ShareScript(std::optional<std::string_view> source, std::function<void()> done) {
-  constexpr uint64_t kTimeoutMs = 1000;
   const Topology& topology = *loop_.state().topology;
   if (!topology.cluster_enabled || !loop_.settings().forwards()) return done();
-  const PartitionCall call = ScriptCall(source);
-  CallHeader header{.shard = static_cast<uint16_t>(loop_.index()),
-                    .attempt = kScriptAttempt,
-                    .id = ++last_shared_};
-  std::vector<raft::NodeId> receivers;
+  std::vector<raft::NodeId> others;
   for (const ClusterNode& node : topology.nodes) {
-    if (node.id == topology.self) continue;
-    header.sender = node.id;  // The reply echoes it, which identifies the node.
-    if (peers_.SendCall(node.id, kControlGroup, header, call)) receivers.push_back(node.id);
+    if (node.id != topology.self) others.push_back(node.id);
   }
-  shared_scripts_.Await(header.id, std::move(receivers), loop_.monotonic_ms() + kTimeoutMs,
-                        std::move(done));
+  const PartitionCall call = ScriptCall(source);  // It is sent once, within Ask.
+  const auto send = [this, &call](const AskAttempt& to) {
+    // The reply echoes the header, whose sender so identifies the node.
+    const CallHeader header{to.node, static_cast<uint16_t>(loop_.index()), kScriptAttempt, to.id};
+    return peers_.SendCall(to.node, kControlGroup, header, call);
+  };
+  shared_scripts_.Ask({.nodes = std::move(others),
+                       .send = send,
+                       .done = [done = std::move(done)](auto) { done(); }});
 }
 
 void CallSender::OnReply(uint32_t partition, std::string_view payload) {
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
-  if (header.attempt == kScriptAttempt)
-    return shared_scripts_.OnConfirmed(header.sender, header.id);
+  if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
   // The leader has flushed its scripts, or refused a call that may have carried a source.
   Outcome outcome = DecodeOutcome(payload);
   if (outcome.status == Outcome::Status::kNotLeader ||
@@ -115,7 +115,7 @@ void CallSender::OnReply(uint32_t partition, std::string_view payload) {
 }
 
 void CallSender::ForgetScriptsOf(raft::NodeId node) {
-  shared_scripts_.OnGone(node);
+  shared_scripts_.Recheck(/*lost=*/node);
   sent_scripts_.erase(node);
 }
 
@@ -127,7 +127,6 @@ void CallSender::Tick() {
   forwarder_.PinSlowScripts(loop_.monotonic_ms(),
                             static_cast<uint64_t>(loop_.settings().cluster_busy_timeout));
   forwarder_.Tick(loop_.state().time.slow_ms());
-  shared_scripts_.Tick(loop_.monotonic_ms());
 }
 
 }  // namespace server

@@ -8,10 +8,10 @@
 #include <optional>
 #include <string_view>
 
+#include "server/cluster/asker.h"
 #include "server/cluster/forwarding/forwarder.h"
 #include "server/cluster/peer/peers.h"
 #include "server/partition/host/host_table.h"
-#include "server/shard/confirmations.h"
 #include "server/shard/sent_scripts.h"
 #include "server/shard/shard_loop.h"
 
@@ -44,8 +44,7 @@ class CallSender {
   Peers& peers_;
   Forwarder forwarder_;
   std::map<raft::NodeId, SentScripts> sent_scripts_;
-  Confirmations shared_scripts_;
-  uint64_t last_shared_ = 0;
+  Asker<> shared_scripts_;
 };
 
 }  // namespace server

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "base/parse_number.h"
 #include "base/system_random.h"
 #include "server/commands/session/client_view.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/relayed_commands.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -15,7 +16,6 @@ namespace {
 using RelayKind = RelayMessage::Kind;
 
 constexpr uint64_t kOffsetEveryMs = Relay::kSilenceMsMax / 4;
-constexpr uint64_t kNoStream = 0;                      // Relay numbers its streams from 1.
 constexpr std::string_view kChannelKindCodes = "cps";  // In the order of ChannelKind.
 
 }  // namespace
@@ -30,8 +30,8 @@ NodeRelay::NodeRelay(Shard& home)
                                   .received = std::bind_front(&NodeRelay::OnMessage, this),
                                   .reset = std::bind_front(&NodeRelay::OnReset, this)}),
       roles_(home, relay_),
-      commands_(home.services(), std::bind_front(&Relay::Send, &relay_)),
-      lone_commands_(home.services(), std::bind_front(&NodeRelay::SendAlone, this)) {
+      asker_(home.loop(), home.state().time, base::RandomBits(),
+             {.timeout_ms = 2000, .slow_clock = true}) {
   home.channels().subscribers().set_on_change([this](ChannelKind kind, std::string_view name) {
     OnHome(
         [this, kind, own = std::string(name)] { relay_.Broadcast(SubscribersMessage(kind, own)); });
@@ -44,44 +44,43 @@ void NodeRelay::OnHome(std::function<void()> work) {
 
 void NodeRelay::OnFrame(raft::NodeId from, std::string_view frame) {
   OnHome([this, from, own = std::string(frame)] {
-    if (base::Reader(own).Take<uint64_t>() == kNoStream) return OnLoneFrame(from, own);
-    relay_.OnFrame(from, own, home_.state().time.slow_ms());
+    const std::optional<RelayMessage> lone = DecodeLoneFrame(own);
+    if (!lone) return relay_.OnFrame(from, own, home_.state().time.slow_ms());
+    if (lone->kind == RelayKind::kQuestion) OnQuestion(from, *lone, /*alone=*/true);
+    if (lone->kind == RelayKind::kAnswer) OnMessage(from, *lone);
   });
 }
 
-// A question or answer outside of the streams, which only some nodes have. Little-endian:
-//   kNoStream u64 | kind u8 | number u64 | name: length u32, bytes | value
-void NodeRelay::SendAlone(raft::NodeId to, const RelayMessage& message) {
-  std::string frame;
-  base::PutInteger(kNoStream, frame);
-  base::PutInteger(static_cast<uint8_t>(message.kind), frame);
-  base::PutInteger(message.number, frame);
-  base::PutInteger(static_cast<uint32_t>(message.name.size()), frame);
-  frame.append(message.name).append(message.value);
-  home_.peers().Send(to, PeerFrame::kRelay, frame);
+void NodeRelay::Send(raft::NodeId to, const RelayMessage& message, bool alone) {
+  if (!alone) return relay_.Send(to, message);
+  home_.peers().Send(to, PeerFrame::kRelay, EncodeLoneFrame(message));
 }
 
-void NodeRelay::OnLoneFrame(raft::NodeId from, std::string_view frame) {
-  base::Reader in(frame);
-  in.TakeBytes(sizeof kNoStream);
-  const RelayMessage message{.kind = static_cast<RelayKind>(in.Take<uint8_t>()),
-                             .number = in.Take<uint64_t>(),
-                             .name = in.TakeBytes(in.Take<uint32_t>()),
-                             .value = in.TakeBytes(in.rest())};
-  if (!in.ok()) return;
-  if (message.kind == RelayKind::kQuestion) lone_commands_.OnQuestion(from, message);
-  if (message.kind == RelayKind::kAnswer) lone_commands_.OnAnswer(from, message);
+void NodeRelay::OnQuestion(raft::NodeId from, const RelayMessage& message, bool alone) {
+  const auto answer = [this, from, id = message.number, alone](const std::string& reply) {
+    Send(from, {RelayKind::kAnswer, id, {}, reply}, alone);
+  };
+  RunRelayedCommand(home_.services(), message, answer);
 }
 
 void NodeRelay::Ask(uint32_t shard, Question question, Done done) {
   OnHome([this, shard, question = std::move(question), done = std::move(done)] {
     ShareMonitors();
     UpdatePeers();  // The node may just have begun to forward.
-    const auto answer = [this, shard, done](std::vector<std::string> replies) {
+    const auto send = [this, client = base::EncodeFields(question.client),
+                       args = JoinRelayTexts(question.args),
+                       alone = question.to_all_nodes](const AskAttempt& to) {
+      Send(to.node, {RelayKind::kQuestion, to.id, client, args}, alone);
+      return true;
+    };
+    const std::vector<raft::NodeId>* nodes = question.to_all_nodes ? &healthy_ : &answering_;
+    const auto is_reachable = [nodes](auto node) { return std::ranges::count(*nodes, node) != 0; };
+    const auto answer = [this, shard, done](Asker<std::string>::Replies by_node) {
+      std::vector<std::string> replies;
+      for (auto& [node, reply] : by_node) replies.push_back(std::move(reply));
       home_.group().On(shard, [done, replies = std::move(replies)](Shard&) { done(replies); });
     };
-    if (question.to_all_nodes) return lone_commands_.Ask(healthy_, question, answer);
-    commands_.Ask(answering_, question, answer);
+    asker_.Ask({.nodes = *nodes, .send = send, .awaits = is_reachable, .done = answer});
   });
 }
 
@@ -111,8 +110,7 @@ void NodeRelay::UpdatePeers() {
     if (!node.suspected) answering_.push_back(node.id);
   }
   relay_.SetPeers(peers);
-  commands_.Check(answering_);
-  lone_commands_.Check(healthy_);
+  asker_.Recheck();
 }
 
 void NodeRelay::Tick() {
@@ -226,9 +224,9 @@ void NodeRelay::OnMessage(raft::NodeId from, const RelayMessage& message) {
       }
       return;
     case RelayKind::kQuestion:
-      return commands_.OnQuestion(from, message);
+      return OnQuestion(from, message, /*alone=*/false);
     case RelayKind::kAnswer:
-      return commands_.OnAnswer(from, message);
+      return asker_.OnReply(from, message.number, std::string(message.value));
     case RelayKind::kPause:
     case RelayKind::kUnpause:
       return OnPause(message);

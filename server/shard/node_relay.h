@@ -10,9 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/node_apis.h"
 #include "server/call/subscriptions.h"
+#include "server/cluster/asker.h"
 #include "server/cluster/relay.h"
-#include "server/shard/relayed_commands.h"
 #include "server/shard/role_keeper.h"
 
 namespace server {
@@ -38,8 +39,9 @@ class NodeRelay final : public RelayApi {
  private:
   void OnHome(std::function<void()> work);
   void UpdatePeers();
-  void SendAlone(raft::NodeId to, const RelayMessage& message);
-  void OnLoneFrame(raft::NodeId from, std::string_view frame);
+  // `alone`: outside of the streams, for Question::to_all_nodes.
+  void Send(raft::NodeId to, const RelayMessage& message, bool alone);
+  void OnQuestion(raft::NodeId from, const RelayMessage& message, bool alone);
   void OnStarted(raft::NodeId to);
   void OnMessage(raft::NodeId from, const RelayMessage& message);
   void OnReset(raft::NodeId from);
@@ -54,8 +56,7 @@ class NodeRelay final : public RelayApi {
   Shard& home_;
   Relay relay_;
   RoleKeeper roles_;
-  RelayedCommands commands_;
-  RelayedCommands lone_commands_;        // Those with Question::to_all_nodes.
+  Asker<std::string> asker_;
   std::vector<raft::NodeId> healthy_;    // The peers that are connected and not suspected.
   std::vector<raft::NodeId> answering_;  // Those of them that have a stream.
   std::vector<std::pair<raft::NodeId, raft::Term>> leaders_;  // The last of each partition.

@@ -1,28 +1,16 @@
 #include "server/shard/sync_requests.h"
 
-#include <string>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "base/system_random.h"
 #include "server/shard/shard.h"
 
 namespace server {
 namespace {
 
-// The payload of PeerFrame::kLogSync, little-endian. The answer repeats the request.
-struct [[gnu::packed]] SyncFrame {
-  uint8_t is_answer;
-  uint32_t shard;  // The one that asks.
-  uint64_t id;
-  uint32_t partition;
-  raft::Index index;
-};
-
 void SendSyncFrame(Shard& shard, raft::NodeId to, const SyncFrame& frame) {
-  std::string payload;
-  base::PutInteger(frame, payload);
-  shard.peers().Send(to, PeerFrame::kLogSync, payload);
+  shard.peers().Send(to, PeerFrame::kLogSync, base::EncodeFields(frame));
 }
 
 // Entries reach the log at the end of the iteration. Until then it may hold those of an earlier
@@ -49,9 +37,11 @@ void SyncEntry(ShardGroup& group, uint32_t partition, raft::Index index,
 
 }  // namespace
 
+SyncRequests::SyncRequests(Shard& shard)
+    : shard_(shard), asker_(shard.loop(), shard.state().time, base::RandomBits(), {.timeout_ms = 2000}) {}
+
 void SyncRequests::Ask(raft::NodeId node, uint32_t partition, raft::Index index,
                        std::function<void()> done) {
-  constexpr int64_t kTimeoutMs = 2000;
   const Topology& topology = *shard_.state().topology;
   if (node == topology.self) {
     return SyncEntry(shard_.group(), partition, index, [home = shard_.index(), done](Shard& owner) {
@@ -60,25 +50,26 @@ void SyncRequests::Ask(raft::NodeId node, uint32_t partition, raft::Index index,
   }
   const ClusterNode* peer = topology.Find(node);
   if (peer == nullptr || !peer->connected) return;
-  // An answer to an earlier process must match no request.
-  const uint64_t id = last_id_ = last_id_ == 0 ? base::RandomBits() : last_id_ + 1;
-  unanswered_[id] = std::move(done);
-  shard_.loop().After(kTimeoutMs, [this, id] { unanswered_.erase(id); });
-  SendSyncFrame(shard_, node, {0, shard_.index(), id, partition, index});
+  const auto send = [this, partition, index](const AskAttempt& to) {
+    SendSyncFrame(shard_, to.node, {false, shard_.index(), to.id, partition, index});
+    return true;
+  };
+  auto finish = [done = std::move(done)](const Asker<>::Replies& replies) {
+    if (!replies.empty()) done();
+  };
+  asker_.Ask({.nodes = {node}, .send = send, .done = std::move(finish)});
 }
 
 void SyncRequests::OnFrame(raft::NodeId from, std::string_view payload) {
-  base::Reader in(payload);
-  auto frame = in.Take<SyncFrame>();
-  if (!in.AtEnd() || frame.partition >= shard_.state().partition_map.groups()) return;
-  if (frame.is_answer == 0) {
-    frame.is_answer = 1;
-    return SyncEntry(shard_.group(), frame.partition, frame.index,
-                     [from, frame](Shard& owner) { SendSyncFrame(owner, from, frame); });
+  std::optional<SyncFrame> frame = base::DecodeKnownFields<SyncFrame>(payload);
+  if (!frame || frame->partition >= shard_.state().partition_map.groups()) return;
+  if (!std::exchange(frame->is_answer, true)) {
+    return SyncEntry(shard_.group(), frame->partition, frame->index,
+                     [from, answer = *frame](Shard& owner) { SendSyncFrame(owner, from, answer); });
   }
-  if (frame.shard >= shard_.group().size()) return;
-  shard_.group().On(frame.shard, [id = uint64_t{frame.id}](Shard& asker) {
-    if (const auto entry = asker.sync_requests().unanswered_.extract(id)) entry.mapped()();
+  if (frame->shard >= shard_.group().size()) return;
+  shard_.group().On(frame->shard, [from, id = frame->id](Shard& origin) {
+    origin.sync_requests().asker_.OnReply(from, id);
   });
 }
 

@@ -3,18 +3,31 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <string_view>
+#include <tuple>
 
-#include "raft/core/types.h"
+#include "server/cluster/asker.h"
 
 namespace server {
 
 class Shard;
 
+// The payload of PeerFrame::kLogSync. The answer repeats the request.
+struct SyncFrame {
+  bool is_answer = false;
+  uint32_t shard = 0;  // The one that asks.
+  uint64_t id = 0;
+  uint32_t partition = 0;
+  raft::Index index = 0;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.is_answer, self.shard, self.id, self.partition, self.index);
+  }
+};
+
 class SyncRequests {
  public:
-  explicit SyncRequests(Shard& shard) : shard_(shard) {}
+  explicit SyncRequests(Shard& shard);
 
   // See PersistenceApi::ConfirmSync.
   void Ask(raft::NodeId node, uint32_t partition, raft::Index index, std::function<void()> done);
@@ -22,8 +35,7 @@ class SyncRequests {
 
  private:
   Shard& shard_;
-  std::map<uint64_t, std::function<void()>> unanswered_;
-  uint64_t last_id_ = 0;
+  Asker<> asker_;
 };
 
 }  // namespace server

@@ -4,7 +4,8 @@
 #include <map>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
+#include "server/api/ask_peers.h"
 #include "server/call/replies.h"
 #include "server/commands/observing/key_reports.h"
 #include "server/commands/observing/observations.h"
@@ -17,11 +18,10 @@ using SampleAction = ReportRequest::Action;
 using NodeKeyReports = std::map<raft::NodeId, KeyReport>;
 
 // cache.sample <topic u8 | action u8> <a KeyReport with the options>
-RelayApi::Question QuestionFor(const ReportRequest& request) {
+std::vector<std::string> QuestionFor(const ReportRequest& request) {
   KeyReport carrier;
   carrier.tracking = TrackingResult{.options = request.options};
-  const std::string what = {static_cast<char>(request.topic), static_cast<char>(request.action)};
-  return {.args = {"cache.sample", what, carrier.Encode()}, .to_all_nodes = true};
+  return {"cache.sample", base::EncodeFields(request.topic, request.action), carrier.Encode()};
 }
 
 std::optional<ReportRequest> ParseReportRequest(std::span<const std::string_view> args) {
@@ -33,24 +33,6 @@ std::optional<ReportRequest> ParseReportRequest(std::span<const std::string_view
       !carrier || !carrier->tracking || carrier->tracking->options.sample_ratio == 0)
     return std::nullopt;
   return ReportRequest{topic, action, carrier->tracking->options};
-}
-
-// The answer is a bulk string:  node u64 | KeyReport
-std::string SampleAnswerOf(raft::NodeId node, const KeyReport& report) {
-  std::string payload;
-  base::PutInteger(node, payload);
-  std::string reply;
-  resp::Writer(reply, 2).Bulk(payload + report.Encode());
-  return reply;
-}
-
-void AddSampleAnswer(std::string_view reply, NodeKeyReports& parts) {
-  if (!reply.starts_with('$') || !reply.ends_with("\r\n")) return;
-  reply.remove_suffix(2);
-  base::Reader in(reply.substr(reply.find('\n') + 1));
-  const auto node = in.Take<raft::NodeId>();
-  std::optional<KeyReport> report = KeyReport::Decode(in.TakeBytes(in.rest()));
-  if (report) parts.emplace(node, std::move(*report));
 }
 
 void GatherFromShards(Services& services, const ReportRequest& request,
@@ -97,12 +79,13 @@ void GatherKeyReport(Services& services, const ReportRequest& request,
                      std::function<void(ClusterKeyReport)> done) {
   GatherFromShards(services, request, [&services, request, done = std::move(done)](KeyReport own) {
     if (services.relay == nullptr) return done({std::move(own), 1, {}});
-    services.relay->Ask(services.state.index, QuestionFor(request),
-                        [&services, own, done](const std::vector<std::string>& replies) {
-                          NodeKeyReports parts = {{services.topology()->self, own}};
-                          for (const std::string& reply : replies) AddSampleAnswer(reply, parts);
-                          done(JoinNodes(*services.topology(), parts));
-                        });
+    AskPeers(services, QuestionFor(request), [&services, own, done](const NodeAnswers& answers) {
+      NodeKeyReports parts = {{services.topology()->self, own}};
+      for (const auto& [node, bytes] : answers) {
+        if (auto report = KeyReport::Decode(bytes)) parts.emplace(node, std::move(*report));
+      }
+      done(JoinNodes(*services.topology(), parts));
+    });
   });
 }
 
@@ -128,7 +111,7 @@ void commands::AnswerReportRequest(SessionCall& call) {
   if (!request) return call.reply.Error(kNotUpgradedError);
   GatherFromShards(call.node, *request,
                    [answer = call.session.Defer(), self = call.node.topology()->self](
-                       const KeyReport& report) { answer(SampleAnswerOf(self, report)); });
+                       const KeyReport& report) { answer(PeerAnswerOf(self, report.Encode())); });
 }
 
 }  // namespace server

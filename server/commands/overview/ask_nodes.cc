@@ -56,46 +56,29 @@ void AnswerHere(Services& services, const Question& question, const OnAnswer& do
   services.overviews->AnswerOverview(question, done);
 }
 
-void AddPeerAnswer(std::string_view reply, Answers& answers) {
-  if (!reply.starts_with('$') || !reply.ends_with("\r\n")) return;
-  reply.remove_suffix(2);
-  base::Reader in(reply.substr(reply.find('\n') + 1));
-  const auto node = in.Take<raft::NodeId>();
-  if (in.ok()) answers.emplace(node, in.TakeBytes(in.rest()));
-}
-
 }  // namespace
 
 void AskNodes(Services& services, const Question& question, std::function<void(Answers)> done) {
   AnswerHere(services, question, [&services, question, done = std::move(done)](std::string own) {
-    const Answers here = {{services.topology()->self, std::move(own)}};
-    if (services.relay == nullptr) return done(here);
-    services.relay->Ask(services.state.index,
-                        {.args = {"overview.node", Pack(question)}, .to_all_nodes = true},
-                        [here, done](const std::vector<std::string>& replies) {
-                          Answers answers = here;
-                          for (const std::string& reply : replies) AddPeerAnswer(reply, answers);
-                          done(std::move(answers));
-                        });
+    const auto add_own = [self = services.topology()->self, own = std::move(own),
+                          done](Answers all) {
+      all[self] = own;
+      done(std::move(all));
+    };
+    AskPeers(services, {"overview.node", Pack(question)}, add_own);
   });
 }
 
 }  // namespace overview
 
-// The argument is a packed Question. The reply is a bulk string:  node u64 | packed answer
+// The argument is a packed Question.
 void commands::OverviewOfNode(SessionCall& call) {
   using overview::Question;
   const std::optional<Question> question = overview::Unpack<Question>(call.args[1]);
   if (!question || question->topic > Question::kHandOver || call.node.overviews == nullptr)
     return call.reply.Error(kNotUpgradedError);
-  const auto reply = [answer = call.session.Defer(),
-                      self = call.node.topology()->self](const std::string& packed) {
-    std::string payload;
-    base::PutInteger(self, payload);
-    std::string bulk;
-    resp::Writer(bulk, 2).Bulk(payload + packed);
-    answer(std::move(bulk));
-  };
+  const auto reply = [answer = call.session.Defer(), self = call.node.topology()->self](
+                         const std::string& packed) { answer(PeerAnswerOf(self, packed)); };
   overview::AnswerHere(call.node, *question, reply);
 }
 

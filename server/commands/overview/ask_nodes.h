@@ -2,10 +2,10 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <string>
 #include <vector>
 
+#include "server/api/ask_peers.h"
 #include "server/commands/overview/overview_api.h"
 
 namespace server::overview {
@@ -31,7 +31,7 @@ struct ClientLines {
   static auto Fields(auto& self) { return std::tie(self.total, self.lines); }
 };
 
-using Answers = std::map<raft::NodeId, std::string>;  // Packed.
+using Answers = NodeAnswers;  // Packed.
 
 // `done` runs on the calling shard. A peer that is silent for two seconds is left out.
 // services.overviews must not be null.

@@ -1,6 +1,6 @@
 // Indexes and their aliases among the cluster's definitions:
-//   search/index/<name>   the arguments of FT.CREATE after the name, in the form of
-//   base/field_codec.h search/alias/<name>   the name of an index
+//   search/index/<name>   the arguments of FT.CREATE after the name, in the form of field_codec.h
+//   search/alias/<name>   the name of an index
 #pragma once
 
 #include <cstdint>

@@ -95,7 +95,7 @@ void ClusterSnapshot::AskLeaders(ExportRequest::Kind kind, Next next) {
       }
       if (--missing_ == 0) (this->*next)();
     };
-    calls_.Ask(node, {kind, id_, parts, rank_.first}, lifetime_.Guard(on_reply));
+    calls_.Ask(node, {kind, id_, parts, rank_.first}, on_reply, lifetime_.token());
   }
 }
 

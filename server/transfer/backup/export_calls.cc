@@ -9,61 +9,53 @@
 namespace server {
 namespace {
 
-constexpr int64_t kExportResendMs = 1000;
-constexpr uint64_t kExportSilenceMsMax = 15'000;
-
-// The payload, little-endian:  is_reply u8 | call u64 | request or reply
-template <typename Message>
-void SendExportFrame(Shard& home, raft::NodeId to, uint64_t id, const Message& message) {
-  std::string payload;
-  base::PutInteger(uint8_t{std::is_same_v<Message, ExportReply>}, payload);
-  base::PutInteger(id, payload);
-  base::PutFields(message, payload);
-  home.peers().Send(to, PeerFrame::kExport, payload);
-}
+constexpr AskLimits kExportLimits{.timeout_ms = 15'000, .slow_clock = true, .resend_ms = 1000};
 
 // Clients wait during a cut, and the file waits for rows.
-int64_t PollMs(ExportRequest::Kind kind) {
+uint64_t PollMs(ExportRequest::Kind kind) {
   return kind == ExportRequest::Kind::kCut || kind == ExportRequest::Kind::kRows ? 1 : 20;
 }
 
 }  // namespace
 
-ExportCalls::ExportCalls(Shard& home, Serve serve) : home_(home), serve_(std::move(serve)) {
+ExportCalls::ExportCalls(Shard& home, Serve serve)
+    : home_(home),
+      serve_(std::move(serve)),
+      asker_(home.loop(), home.state().time, base::RandomBits(), kExportLimits) {
   home.group().export_inbox() = std::bind_front(&ExportCalls::OnFrame, this);
 }
 
 ExportCalls::~ExportCalls() { home_.group().export_inbox() = nullptr; }
 
-void ExportCalls::Ask(raft::NodeId node, ExportRequest request, Done done) {
-  const uint64_t id = ++last_id_;
-  calls_.emplace(id, Call{node, std::move(request), std::move(done), home_.state().time.slow_ms()});
-  home_.loop().Defer(lifetime_.Guard([this, id] { Send(id); }));
-}
-
-// It replaces the call's earlier timer.
-void ExportCalls::SendAfter(int64_t delay_ms, uint64_t id) {
-  home_.loop().After(delay_ms, lifetime_.Guard([this, id, sends = ++calls_.at(id).sends] {
-    const auto call = calls_.find(id);
-    if (call != calls_.end() && call->second.sends == sends) Send(id);
-  }));
-}
-
-void ExportCalls::Send(uint64_t id) {
-  const Call& call = calls_.at(id);
-  const Topology& topology = *home_.state().topology;
-  if (call.node == topology.self) return OnReply(id, serve_(call.request));
-  const auto fail = [&](std::string_view why) {
-    OnReply(id, ExportReply::Failed(fmt::format("node {} {}", NameOf(topology, call.node), why)));
+void ExportCalls::Ask(raft::NodeId node, ExportRequest request, Done done,
+                      std::optional<base::Lifetime::Token> owner) {
+  auto finish = [this, node, done = std::move(done)](Asker<ExportReply>::Replies replies) {
+    if (!replies.empty()) return done(std::move(replies.at(node)));
+    const Topology& topology = *home_.state().topology;
+    done(ExportReply::Failed(fmt::format("node {} does not answer", NameOf(topology, node))));
   };
-  const ClusterNode* peer = topology.Find(call.node);
-  const uint64_t silent_ms = home_.state().time.slow_ms() - call.heard_ms;
+  const uint64_t poll_ms = PollMs(request.kind);
+  Asker<ExportReply>::Request ask{
+      .nodes = {node},
+      .send = std::bind_front(&ExportCalls::Send, this, std::move(request)),
+      .done = std::move(finish),
+      .owner = std::move(owner),
+      .poll_ms = poll_ms};
+  home_.loop().Defer(lifetime_.Guard([this, ask = std::move(ask)] { asker_.Ask(ask); }));
+}
+
+bool ExportCalls::Send(const ExportRequest& request, const AskAttempt& to) {
+  const Topology& topology = *home_.state().topology;
+  if (to.node == topology.self) {
+    OnReply(to.node, to.id, serve_(request));
+    return true;
+  }
+  const ClusterNode* peer = topology.Find(to.node);
   // One late heartbeat must not end a long transfer.
   const bool is_doubtful = peer == nullptr || !peer->connected || peer->suspected;
-  if (silent_ms > (is_doubtful ? uint64_t{kExportResendMs} / 2 : kExportSilenceMsMax))
-    return fail("does not answer");
-  SendExportFrame(home_, call.node, id, call.request);
-  SendAfter(kExportResendMs, id);
+  if (is_doubtful && to.silent_ms > kExportLimits.resend_ms / 2) return false;
+  home_.peers().Send(to.node, PeerFrame::kExport, EncodeExportFrame(to.id, request));
+  return true;
 }
 
 void ExportCalls::OnFrame(raft::NodeId from, std::string_view payload) {
@@ -72,22 +64,17 @@ void ExportCalls::OnFrame(raft::NodeId from, std::string_view payload) {
   const auto id = in.Take<uint64_t>();
   const std::string_view message = in.TakeBytes(in.rest());
   if (!in.ok()) return;
-  if (!is_reply) {
-    if (const auto request = base::DecodeFields<ExportRequest>(message))
-      SendExportFrame(home_, from, id, serve_(*request));
-    return;
+  if (is_reply) {
+    if (auto reply = base::DecodeKnownFields<ExportReply>(message))
+      OnReply(from, id, std::move(*reply));
+  } else if (const auto request = base::DecodeKnownFields<ExportRequest>(message)) {
+    home_.peers().Send(from, PeerFrame::kExport, EncodeExportFrame(id, serve_(*request)));
   }
-  const auto call = calls_.find(id);
-  if (call == calls_.end() || call->second.node != from) return;
-  if (auto reply = base::DecodeFields<ExportReply>(message)) OnReply(id, std::move(*reply));
 }
 
-void ExportCalls::OnReply(uint64_t id, ExportReply reply) {
-  if (reply.status != ExportReply::Status::kPending)
-    return calls_.extract(id).mapped().done(std::move(reply));
-  Call& call = calls_.at(id);
-  call.heard_ms = home_.state().time.slow_ms();
-  SendAfter(PollMs(call.request.kind), id);
+void ExportCalls::OnReply(raft::NodeId from, uint64_t id, ExportReply reply) {
+  if (reply.status == ExportReply::Status::kPending) return asker_.OnNotYet(from, id);
+  asker_.OnReply(from, id, std::move(reply));
 }
 
 }  // namespace server

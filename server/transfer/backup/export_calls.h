@@ -3,11 +3,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
+#include <optional>
 #include <string_view>
 
 #include "base/lifetime.h"
-#include "base/system_random.h"
+#include "server/cluster/asker.h"
 #include "server/shard/shard.h"
 #include "server/transfer/backup/export_messages.h"
 
@@ -22,27 +22,18 @@ class ExportCalls {
   ~ExportCalls();
 
   // Repeats the request until the reply is final, or the node is taken for dead. `node` may be this
-  // one. `done` runs in a later event loop iteration.
-  void Ask(raft::NodeId node, ExportRequest request, Done done);
+  // one. `done` runs in a later event loop iteration. The end of `owner` cancels the request.
+  void Ask(raft::NodeId node, ExportRequest request, Done done,
+           std::optional<base::Lifetime::Token> owner = std::nullopt);
 
  private:
-  struct Call {
-    raft::NodeId node;
-    ExportRequest request;
-    Done done;
-    uint64_t heard_ms;  // By the slow clock.
-    uint64_t sends = 0;
-  };
-
-  void SendAfter(int64_t delay_ms, uint64_t id);
-  void Send(uint64_t id);
+  bool Send(const ExportRequest& request, const AskAttempt& to);
   void OnFrame(raft::NodeId from, std::string_view payload);
-  void OnReply(uint64_t id, ExportReply reply);
+  void OnReply(raft::NodeId from, uint64_t id, ExportReply reply);
 
   Shard& home_;
   const Serve serve_;
-  std::map<uint64_t, Call> calls_;
-  uint64_t last_id_ = base::RandomBits();  // A reply to an earlier process must match no call.
+  Asker<ExportReply> asker_;
   base::Lifetime lifetime_;
 };
 

@@ -11,6 +11,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "discovery/partition_map.h"
 #include "raft/core/types.h"
 #include "server/partition/execution/transaction_messages.h"
@@ -77,6 +78,12 @@ struct ExportReply {
   bool ok() const { return status == Status::kOk; }
   static auto Fields(auto& self) { return std::tie(self.status, self.bytes, self.parts); }
 };
+
+// The payload:  is_reply u8 | id u64 | request or reply
+template <typename Message>
+std::string EncodeExportFrame(uint64_t id, const Message& message) {
+  return base::EncodeFields(std::is_same_v<Message, ExportReply>, id, message);
+}
 
 // A source drops a snapshot or a feed that no request has named for this long.
 inline constexpr uint64_t kExportKeptMs = 20'000;

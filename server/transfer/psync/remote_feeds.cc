@@ -38,7 +38,7 @@ void RemoteFeeds::Poll() {
   for (auto& [node, parts] : questions) {
     asked_.insert(node);
     calls_.Ask(node, {ExportRequest::Kind::kEntries, reader_, std::move(parts)},
-               lifetime_.Guard(std::bind_front(&RemoteFeeds::OnReply, this, node)));
+               std::bind_front(&RemoteFeeds::OnReply, this, node), lifetime_.token());
   }
   if (!feeds_.empty()) PollSoon();
 }
