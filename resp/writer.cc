@@ -46,6 +46,7 @@ void Writer::Simple(std::string_view text) {
 
 void Writer::Error(std::string_view text) {
   while (text.ends_with('\r') || text.ends_with('\n')) text.remove_suffix(1);
+  error_at_ = out_->size();
   out_->push_back('-');
   for (const char c : text) out_->push_back(c == '\r' || c == '\n' ? ' ' : c);
   out_->append("\r\n", 2);

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "resp/reply_type.h"
+
 namespace resp {
 
 class Writer {
@@ -33,7 +35,16 @@ class Writer {
   void Bool(bool value);      // :1/:0 in RESP2.
   void Verbatim(std::string_view bytes,
                 std::string_view format);  // Bulk in RESP2. format has 3 letters.
-  void Raw(std::string_view reply) { out_->append(reply); }
+  void Raw(std::string_view reply) {
+    if (IsError(reply)) error_at_ = out_->size();
+    out_->append(reply);
+  }
+
+  // The status of the last command, whose reply starts at `begin`: its error reply, or nothing if
+  // it has succeeded. An error inside an array is no failure.
+  std::string_view FailureAt(size_t begin) const {
+    return error_at_ == begin ? std::string_view(*out_).substr(begin) : std::string_view();
+  }
 
   // Lets StoredBulk leave a large value where it is. It then writes only the header and sets
   // `value`, and the caller completes the reply before any key changes.
@@ -49,6 +60,7 @@ class Writer {
   std::string* out_;
   int version_;
   std::string_view* borrowed_ = nullptr;
+  size_t error_at_ = SIZE_MAX;  // Where the last error starts.
 };
 
 }  // namespace resp

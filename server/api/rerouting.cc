@@ -2,15 +2,12 @@
 
 #include <utility>
 
-#include "server/partition/execution/next_map.h"
-
 namespace server {
 
-void AwaitNextMap(Services& services, uint64_t version, std::function<void(bool changed)> done) {
-  const auto soon = [&services](std::function<void()> task) {
-    services.scheduler.After(1, std::move(task));
-  };
-  AwaitNextMap(services.state.partition_map, version, soon, std::move(done));
+RunSoon SoonOn(Scheduler& scheduler) { return std::bind_front(&Scheduler::After, &scheduler, 1); }
+
+void AwaitNextMap(Services& services, uint64_t version, Rerouting then) {
+  AwaitNextMap(services.state.partition_map, version, SoonOn(services.scheduler), std::move(then));
 }
 
 void UntilRouted(Services& services, const std::function<void(OnOutcome)>& attempt,
@@ -18,9 +15,8 @@ void UntilRouted(Services& services, const std::function<void(OnOutcome)>& attem
   const uint64_t version = services.state.partition_map.version();
   attempt([&services, attempt, answer, version](Outcome outcome) {
     if (outcome.status != Outcome::Status::kMisrouted) return answer(std::move(outcome));
-    AwaitNextMap(services, version, [&services, attempt, answer](bool changed) {
-      changed ? UntilRouted(services, attempt, answer) : answer(Outcome::WithoutMap());
-    });
+    AwaitNextMap(services, version,
+                 {[=, &services] { UntilRouted(services, attempt, answer); }, answer});
   });
 }
 

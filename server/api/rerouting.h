@@ -5,12 +5,14 @@
 #include <functional>
 
 #include "server/api/services.h"
+#include "server/partition/execution/next_map.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server {
 
 // See next_map.h.
-void AwaitNextMap(Services& services, uint64_t version, std::function<void(bool changed)> done);
+RunSoon SoonOn(Scheduler& scheduler);
+void AwaitNextMap(Services& services, uint64_t version, Rerouting then);
 
 // Runs `attempt` at once, and again under the next map for as long as its outcome is kMisrouted.
 // Later commands of the client may overtake a repetition, unless the caller holds them.

@@ -19,6 +19,7 @@
 #include "server/call/subscriptions.h"
 #include "server/call/tracker.h"
 #include "server/call/watch_state.h"
+#include "server/partition/execution/outcome.h"
 #include "server/platform/config/settings.h"
 
 namespace server {
@@ -53,7 +54,8 @@ struct QueuedCommand {
 
 // The reply of the leader that watches a key for this client. EXEC waits for it.
 struct RemoteWatch {
-  std::string reply;  // Empty until it arrives. An error means that the key is not watched.
+  std::string reply;    // Empty until it arrives.
+  bool failed = false;  // The key is not watched.
   std::function<void()> on_reply;
   std::function<void(std::string_view reply)> end_at_leader;
 
@@ -183,6 +185,8 @@ class Session {
   // Postpones the running command's reply. Call the result once, on this thread, with the complete
   // reply. Replies keep their order, and the session may be gone by then.
   virtual std::function<void(std::string reply)> Defer() = 0;
+  // The same for a handler that passes on the outcome of a partition.
+  virtual OnOutcome DeferOutcome() { return ReplyTo(Defer()); }
 
   virtual void Exec(SessionCall& call) = 0;
   virtual void Watch(SessionCall& call) = 0;

@@ -73,6 +73,7 @@ class ClientSession final : public Session {
   // Session
   void Push(std::string_view message) override { replies_.Push(message); }
   Replies::Answer Defer() override { return dispatcher_.session_commands().Defer(); }
+  OnOutcome DeferOutcome() override { return dispatcher_.session_commands().DeferOutcome(); }
   void Exec(SessionCall& call) override;
   void Watch(SessionCall& call) override;
   void Wait(SessionCall& call, const WaitGoal& goal) override;

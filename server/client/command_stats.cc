@@ -105,8 +105,8 @@ void CommandStats::Log(LogKind kind, std::vector<std::string> args, uint64_t val
   log.resize(std::min(log.size(), EntriesMaxOf(kind, *state_.settings)));
 }
 
-void CommandStats::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {
-  const bool failed = reply.starts_with('-');
+void CommandStats::OnNested(const Command& command, uint64_t ticks, std::string_view error) {
+  const bool failed = !error.empty();
   if (remote_ != nullptr) {
     RemoteCounts::Row& row = remote_->Of(command);
     ++row.nested;
@@ -117,8 +117,8 @@ void CommandStats::OnNested(const Command& command, uint64_t ticks, std::string_
     Of(command).times.Add(RoughNsOf(ticks));
     if (failed) ++Of(command).failed;
   }
-  if (failed && !RepeatsError(command, reply, std::exchange(nested_error_, {})))
-    CountNestedError(reply);
+  if (failed && !RepeatsError(command, error, std::exchange(nested_error_, {})))
+    CountNestedError(error);
 }
 
 void CommandStats::OnNestedRejected(const Command* command, std::string_view error) {

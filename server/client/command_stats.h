@@ -38,8 +38,8 @@ class CommandStats {
   void AddTime(const Command& command, uint64_t ticks) {
     Of(command).times.AddToSum(RoughNsOf(ticks));
   }
-  // A command of a transaction or script has run.
-  void OnNested(const Command& command, uint64_t ticks, std::string_view reply);
+  // A command of a transaction or script has run. `error` is its reply if it has failed.
+  void OnNested(const Command& command, uint64_t ticks, std::string_view error);
   // A script's command was refused. `command` is null if it is unknown.
   void OnNestedRejected(const Command* command, std::string_view error);
 

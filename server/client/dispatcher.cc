@@ -286,7 +286,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
     session_.tracking.caching.reset();
   // Replies counts the failures that arrive later. A large value that has partly left already has
   // its rest at `begin`.
-  if (outcome == DispatchOutcome::kRan && out.size() > begin && out[begin] == '-' &&
+  if (outcome == DispatchOutcome::kRan && out.size() > begin && resp::IsError({&out[begin], 1}) &&
       session_.info.sent_bytes == sent_before) [[unlikely]]
     replies_.CountFailure(command, std::string_view(out).substr(begin));
   return outcome;

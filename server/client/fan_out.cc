@@ -5,12 +5,10 @@
 #include <optional>
 #include <random>
 
-#include "server/api/rerouting.h"
+#include "server/api/scatter.h"
 #include "server/call/numbers.h"
-#include "server/call/replies.h"
 #include "server/call/ticks.h"
 #include "server/commands/keys/scan_cursor.h"
-#include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/transaction/coordinator/key_split.h"
 #include "server/transaction/coordinator/merge_replies.h"
@@ -18,48 +16,58 @@
 namespace server {
 namespace {
 
-struct CommandPart {
-  uint32_t partition = 0;
-  Deferred command;  // RunParts sets its answer.
+// How a command runs under the current map.
+struct CommandParts {
+  std::vector<uint32_t> partitions = {};
+  std::vector<PartitionCall> calls = {};  // One for each partition. Empty: all get the client's.
+  uint16_t slot = 0;                      // For MOVED.
+  std::function<std::string(std::vector<std::string>& replies)> join = {};  // Null: MergeReplies.
 };
 
-// `join` gets the replies in the order of the parts.
-void RunParts(Services& services, std::vector<CommandPart> parts, const OnOutcome& answer,
-              std::function<std::string(std::vector<std::string> replies)> join) {
-  struct Gathering {
-    std::vector<std::string> replies;
-    size_t missing;
-    OnOutcome answer;
-    std::function<std::string(std::vector<std::string>)> join;
-    bool is_misrouted = false;
-  };
-  const auto all = std::make_shared<Gathering>(
-      Gathering{std::vector<std::string>(parts.size()), parts.size(), answer, std::move(join)});
-  for (size_t i = 0; i < parts.size(); ++i) {
-    parts[i].command.answer = [all, i](Outcome outcome) {
-      all->is_misrouted = all->is_misrouted || outcome.status == Outcome::Status::kMisrouted;
-      all->replies[i] = std::move(outcome.reply);
-      if (--all->missing > 0) return;
-      all->answer(all->is_misrouted ? Outcome::Misrouted()
-                                    : Outcome::Recognize(all->join(std::move(all->replies))));
-    };
-    SubmitByMap(services, parts[i].partition, std::move(parts[i].command));
+class CommandScatter final : public Scatter<> {
+ public:
+  using Split = CommandParts (*)(const Services&, const PartitionCall&);
+  CommandScatter(Services& services, PartitionCall call, Split split)
+      : Scatter(services), services_(services), call_(std::move(call)), split_(split) {}
+
+ private:
+  std::vector<uint32_t> Begin() override {
+    parts_ = split_(services_, call_);
+    replies_.assign(parts_.partitions.size(), {});
+    failures_.clear();
+    return std::move(parts_.partitions);
   }
-}
+  Deferred Ask(const Step& step) override {
+    Deferred part =
+        parts_.calls.empty() ? Wrap(step, call_) : Wrap(step, std::move(parts_.calls[step.index]));
+    part.slot = parts_.slot;
+    if (part.command->verb() == Verb::kSwapDatabases) part.caller.forwards = true;
+    return part;
+  }
+  Next Take(const Step& step, std::string reply) override {
+    replies_[step.index] = std::move(reply);
+    return std::nullopt;
+  }
+  void OnFailure(Outcome error) override { failures_.push_back(std::move(error)); }
+  void EndRound() override {
+    const Command& command = *call_.steps.front().command;
+    if (!failures_.empty()) return Answer(MergeFailures(command, failures_, replies_.size()));
+    Answer(Outcome::Replied(parts_.join ? parts_.join(replies_) : MergeReplies(command, replies_)));
+  }
+
+  const Services& services_;
+  const PartitionCall call_;
+  const Split split_;
+  CommandParts parts_;
+  std::vector<std::string> replies_;
+  std::vector<Outcome> failures_;
+};
 
 // A node that forwards answers for the whole cluster.
 bool IsAsked(const Services& services, const Caller& caller, uint32_t partition) {
   return services.state.PlacementOf(partition) != nullptr &&
          !services.state.partition_map.SlotsOf(partition).empty() &&
          (services.state.Leads(partition) || caller.IsForwarded(services.settings().forwards()));
-}
-
-std::vector<uint32_t> AskedPartitions(const Services& services, const Caller& caller) {
-  std::vector<uint32_t> asked;
-  for (uint32_t id = 0; id < services.state.partitions(); ++id) {
-    if (IsAsked(services, caller, id)) asked.push_back(id);
-  }
-  return asked;
 }
 
 // Skips the slots of other leaders.
@@ -87,15 +95,17 @@ void MultiplyScanCount(std::vector<std::string>& args, int64_t factor) {
     args.insert(args.end(), {"count", std::to_string(count * std::min(factor, kFactorMax))});
 }
 
-void Scan(Services& services, PartitionCall call, const OnOutcome& answer) {
+CommandParts SplitScan(const Services& services, const PartitionCall& call) {
   using commands::RangeScan;
-  std::vector<std::string>& args = call.steps.front().args;
+  std::vector<PartitionCall> calls(1, call);
+  std::vector<std::string>& args = calls[0].steps.front().args;
   const discovery::PartitionMap& map = services.state.partition_map;
   const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
   RangeScan range = RangeScan::At(map, cursor.value_or(0));
   const std::optional<uint16_t> first = NextAskedSlot(services, call.caller, range.slots().first);
   if (cursor && !first)
-    return answer(Outcome::Replied(commands::ScanReply("0", commands::CountedBulks(2))));
+    return {
+        .join = [](const auto&) { return commands::ScanReply("0", commands::CountedBulks(2)); }};
   // Any partition can refuse a malformed cursor.
   if (first && first != range.slots().first) range = RangeScan::From(map, *first, 0);
   const uint32_t partition = map.PartitionOf(range.slots().first);
@@ -103,40 +113,24 @@ void Scan(Services& services, PartitionCall call, const OnOutcome& answer) {
   MultiplyScanCount(args, map.SlotsOf(partition).size() / range.slots().size());
   const std::optional<uint16_t> next =
       NextAskedSlot(services, call.caller, range.slots().last + 1U);
-  RunParts(services, {{partition, DeferredOf(std::move(call), range.slots().first)}}, answer,
-           [range, next](const std::vector<std::string>& replies) {
-             commands::CountedBulks keys(2);
-             const std::optional<uint64_t> position = range.Accept(replies[0], keys);
-             if (!position) return replies[0];
-             const std::optional<uint16_t> slot = *position != 0 ? range.slots().first : next;
-             return commands::ScanReply(
-                 std::to_string(slot ? RangeScan::CursorOf(*slot, *position) : 0), keys);
-           });
+  const auto join = [range, next](const std::vector<std::string>& replies) {
+    commands::CountedBulks keys(2);
+    const std::optional<uint64_t> position = range.Accept(replies[0], keys);
+    if (!position) return replies[0];
+    const std::optional<uint16_t> slot = *position != 0 ? range.slots().first : next;
+    return commands::ScanReply(std::to_string(slot ? RangeScan::CursorOf(*slot, *position) : 0),
+                               keys);
+  };
+  return {{partition}, std::move(calls), range.slots().first, join};
 }
 
 // Repeating a partial swap cannot complete it, so it starts only if every leader can take part.
-std::string_view WhyNoSwap(const Topology& topology) {
-  if (!topology.formed) return kClusterDownError;
-  for (uint32_t id = 0; id < topology.map.partitions(); ++id) {
+bool MaySwap(const Topology& topology) {
+  for (uint32_t id = 0; topology.formed && id < topology.map.partitions(); ++id) {
     const ClusterNode* leader = topology.Find(topology.partitions[id].leader);
-    if (leader == nullptr || !leader->connected) return kClusterDownError;
+    if (leader == nullptr || !leader->connected) return false;
   }
-  return {};
-}
-
-void SwapDatabases(Services& services, const PartitionCall& call, const OnOutcome& answer) {
-  const std::string_view why = WhyNoSwap(*services.topology());
-  if (!why.empty()) return answer(Outcome::Recognize(commands::ErrorReply(why)));
-  Deferred swap = DeferredOf(call, /*slot=*/0);
-  swap.caller.forwards = true;
-  std::vector<CommandPart> parts;
-  for (uint32_t partition = 0; partition < services.state.partitions(); ++partition) {
-    parts.push_back({partition, swap});
-  }
-  RunParts(services, std::move(parts), answer,
-           [command = swap.command](const std::vector<std::string>& replies) {
-             return MergeReplies(*command, replies);
-           });
+  return topology.formed;
 }
 
 // A node without keys answers as an empty one.
@@ -147,44 +141,47 @@ std::string ReplyWithoutKeys(const Command& command, int resp_version) {
   return "+OK\r\n";
 }
 
-}  // namespace
-
-void RunKeyByKey(Services& services, const PartitionCall& call, const OnOutcome& answer) {
+CommandParts SplitByKey(const Services& services, const PartitionCall& call) {
   const PartitionCall::Step& step = call.steps.front();
   const std::vector<std::string_view> args = step.views();
-  std::vector<CommandPart> parts;
+  CommandParts parts;
   std::vector<std::vector<size_t>> positions;
   for (KeyPart& part : SplitKeys(*step.command, args, services.state.partition_map)) {
-    PartitionCall its = CallOf(*step.command, part.args, step.database, call.caller.resp_version);
-    SetCaller(its, call.caller, /*may_span=*/false);
-    parts.push_back({part.partition, DeferredOf(std::move(its), /*slot=*/0)});
+    parts.partitions.push_back(part.partition);
+    parts.calls.push_back(CallOf(*step.command, part.args, step.database, /*resp_version=*/2));
+    SetCaller(parts.calls.back(), call.caller, /*may_span=*/false);
     positions.push_back(std::move(part.positions));
   }
-  RunParts(services, std::move(parts), answer,
-           [command = step.command, positions = std::move(positions)](const auto& replies) {
-             return JoinReplies(*command, positions, replies);
-           });
+  parts.join = std::bind_front(JoinReplies, std::cref(*step.command), std::move(positions));
+  return parts;
+}
+
+CommandParts SplitKeyspace(const Services& services, const PartitionCall& call) {
+  const Command& command = *call.steps.front().command;
+  if (command.verb() == Verb::kScanKeys) return SplitScan(services, call);
+  CommandParts parts;
+  for (uint32_t id = 0; id < services.state.partitions(); ++id) {
+    if (command.verb() == Verb::kSwapDatabases || IsAsked(services, call.caller, id))
+      parts.partitions.push_back(id);
+  }
+  if (command.verb() == Verb::kPickKey)  // The first reply with a key wins.
+    std::ranges::shuffle(parts.partitions,
+                         std::mt19937_64(services.state.monotonic_ns ^ ReadTicks()));
+  if (parts.partitions.empty())
+    parts.join = [&](const auto&) { return ReplyWithoutKeys(command, call.caller.resp_version); };
+  return parts;
+}
+
+}  // namespace
+
+void RunKeyByKey(Services& services, PartitionCall call, const OnOutcome& answer) {
+  std::make_shared<CommandScatter>(services, std::move(call), SplitByKey)->Run(answer);
 }
 
 void FanOut(Services& services, PartitionCall call, const OnOutcome& answer) {
-  const Command& command = *call.steps.front().command;
-  if (command.verb() == Verb::kScanKeys) return Scan(services, std::move(call), answer);
-  if (command.verb() == Verb::kSwapDatabases) return SwapDatabases(services, call, answer);
-  const std::vector<uint32_t> asked = AskedPartitions(services, call.caller);
-  if (asked.empty())
-    return answer(Outcome::Replied(ReplyWithoutKeys(command, call.caller.resp_version)));
-  std::vector<CommandPart> parts;
-  for (const uint32_t partition : asked) {
-    parts.push_back({partition, DeferredOf(call, /*slot=*/0)});
-  }
-  RunParts(services, std::move(parts), answer,
-           [&command,
-            seed = services.state.monotonic_ns ^ ReadTicks()](std::vector<std::string> replies) {
-             // The first reply with a key wins, so RANDOMKEY shuffles them.
-             if (command.verb() == Verb::kPickKey)
-               std::ranges::shuffle(replies, std::mt19937_64(seed));
-             return MergeReplies(command, replies);
-           });
+  if (call.steps.front().command->verb() == Verb::kSwapDatabases && !MaySwap(*services.topology()))
+    return answer(Outcome::Of(Outcome::Status::kNoLeader));
+  std::make_shared<CommandScatter>(services, std::move(call), SplitKeyspace)->Run(answer);
 }
 
 }  // namespace server

@@ -1,12 +1,6 @@
 // Commands that run on several partitions.
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <span>
-#include <string>
-#include <vector>
-
 #include "server/api/services.h"
 #include "server/partition/execution/partition_call.h"
 
@@ -14,10 +8,9 @@ namespace server {
 
 // Runs DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL or FLUSHDB on each partition that this node leads,
 // as Redis Cluster does, or on all if it forwards. SWAPDB always runs on all. `call` has one step.
-// If any part is misrouted, so is the whole.
 void FanOut(Services& services, PartitionCall call, const OnOutcome& answer);
 
 // Runs a kEachKey command in each of its partitions, not atomically. `call` has one step.
-void RunKeyByKey(Services& services, const PartitionCall& call, const OnOutcome& answer);
+void RunKeyByKey(Services& services, PartitionCall call, const OnOutcome& answer);
 
 }  // namespace server

@@ -127,7 +127,7 @@ bool KeyCommands::TryTransaction(const Command& exec, const Destination& to,
   std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
   const Gate gate = RunPlainly(call, host->partition(), out);
-  if (out[begin] == '-') [[unlikely]]
+  if (resp::IsError({&out[begin], 1})) [[unlikely]]
     out.replace(begin, out.size(), ExecAbortReply({Outcome::Status::kRefused, out.substr(begin)}));
   Finish(*host, gate);
   return true;
@@ -315,18 +315,17 @@ void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command)
   Deferred attempt = command;
   const uint64_t version = state_.partition_map.version();
   attempt.answer = status_.lifetime().Guard([this, to, command, version](Outcome outcome) {
-    if (outcome.status == Outcome::Status::kMisrouted) {
-      return AwaitNextMap(context_.services, version,
-                          status_.lifetime().Guard([this, to, command](bool changed) {
-                            changed ? SubmitBlocking(to, command)
-                                    : replies_.OnUnblocked(*command.call, Outcome::WithoutMap());
-                          }));
-    }
-    if (!command.caller.any_slot || outcome.status != Outcome::Status::kRoleChanged)
+    const bool is_misrouted = outcome.status == Outcome::Status::kMisrouted;
+    if (!is_misrouted &&
+        (!command.caller.any_slot || outcome.status != Outcome::Status::kRoleChanged))
       return replies_.OnUnblocked(*command.call, std::move(outcome));
+    const auto again = status_.lifetime().Guard([=, this] { SubmitBlocking(to, command); });
     // The command waits at the next leader, once the partition has finished changing its role.
-    context_.services.scheduler.Defer(
-        status_.lifetime().Guard([this, to, command] { SubmitBlocking(to, command); }));
+    if (!is_misrouted) return context_.services.scheduler.Defer(again);
+    const auto fail = [=, this](const Outcome& error) {
+      replies_.OnUnblocked(*command.call, error);
+    };
+    AwaitNextMap(context_.services, version, {again, status_.lifetime().Guard(fail)});
   });
   Submit(to, std::move(attempt));
 }
@@ -351,11 +350,7 @@ DispatchOutcome KeyCommands::RunByKey(const Command& command, Args args) {
     for (const KeyPart& part : SplitKeys(command, args, state_.partition_map))
       NoteSubmitted(command, part.partition);
   }
-  const auto attempt = [&services = context_.services,
-                        call = CallFor(command, args, /*partition=*/0)](const OnOutcome& answer) {
-    RunKeyByKey(services, call, answer);
-  };
-  UntilRouted(context_.services, attempt, replies_.Defer(command));
+  RunKeyByKey(context_.services, CallFor(command, args, /*partition=*/0), replies_.Defer(command));
   return DispatchOutcome::kSubmitted;
 }
 
@@ -371,9 +366,7 @@ DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args arg
   call.caller.redirects = session_.origin.redis_cluster ||
                           (command.verb() == Verb::kCountKeys && session_.expects.own_keys);
   const OnOutcome answer = replies_.Defer(command, std::make_shared<const PartitionCall>(call));
-  const auto attempt = [&services = context_.services, call = std::move(call)](
-                           const OnOutcome& done) { FanOut(services, call, done); };
-  UntilRouted(context_.services, attempt, answer);
+  FanOut(context_.services, std::move(call), answer);
   // A repetition must not follow the client's later commands.
   if (state_.features.Has(Feature::kSlots) && replies_.awaited() > 0) status_.Add(Hold::kDrain);
   return DispatchOutcome::kSubmitted;

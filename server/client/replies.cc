@@ -96,7 +96,7 @@ size_t Replies::TakeFrom(CommandRun& run) {
         return Abandon();
       }
       reply = error.reply;
-    } else if (reply.starts_with('-')) [[unlikely]] {  // Its own error, which is only counted.
+    } else if (resp::IsError(reply)) [[unlikely]] {  // Its own error, which is only counted.
       CountFailure(*unit.command, reply);
     }
     if (context_.stats.IsLargeReply(reply.size())) [[unlikely]]

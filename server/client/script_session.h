@@ -30,8 +30,7 @@ class ScriptSession final : public Session {
     command.session(call);
     if (const std::shared_ptr<std::string> answer = std::exchange(answer_, nullptr))
       answer->empty() ? reply.Error(kNoAnswerError) : reply.Raw(*answer);
-    context_.stats.OnNested(command, ReadTicks() - began,
-                            std::string_view(reply.out()).substr(begin));
+    context_.stats.OnNested(command, ReadTicks() - began, reply.FailureAt(begin));
     selected = database;
     return true;
   }

@@ -157,10 +157,11 @@ void Sequencer::Send(WaitingCall call) {
 // The call must count in sent_.
 void Sequencer::OnMisrouted(uint64_t number, WaitingCall call) {
   if (misrouted_.empty()) {
-    AwaitNextMap(context_.services, sent_version_, status_.lifetime().Guard([this](bool changed) {
-      lacks_map_ = !changed && !misrouted_.empty();
+    const auto resume = status_.lifetime().Guard([this](std::optional<Outcome> error = {}) {
+      map_error_ = error && !misrouted_.empty() ? std::make_unique<Outcome>(*error) : nullptr;
       status_.Activate();
-    }));
+    });
+    AwaitNextMap(context_.services, sent_version_, {resume, resume});
   }
   misrouted_.emplace(number, std::move(call));
   status_.Activate();
@@ -168,11 +169,11 @@ void Sequencer::OnMisrouted(uint64_t number, WaitingCall call) {
 
 void Sequencer::ResendMisrouted() {
   if (exclusive_ > 0) return;  // A later script may come back too, and must stay behind them.
-  if (misrouted_.size() < sent_ || (map().version() == sent_version_ && !lacks_map_)) return;
+  if (misrouted_.size() < sent_ || (map().version() == sent_version_ && !map_error_)) return;
   auto calls = std::exchange(misrouted_, {});
   sent_ = 0;
-  if (std::exchange(lacks_map_, false)) {
-    for (const auto& [number, call] : calls) call.command.answer(Outcome::WithoutMap());
+  if (const std::unique_ptr<Outcome> error = std::move(map_error_)) {
+    for (const auto& [number, call] : calls) call.command.answer(*error);
   } else {
     for (auto last = calls.rbegin(); last != calls.rend(); ++last) PutBack(std::move(last->second));
   }

@@ -98,7 +98,7 @@ class Sequencer {
   uint64_t sent_version_ = 0;  // Of the map that has routed them.
   uint64_t last_sent_ = 0;
   std::map<uint64_t, WaitingCall> misrouted_;  // In the order in which they were sent.
-  bool lacks_map_ = false;                     // The next map has not come in time.
+  std::unique_ptr<Outcome> map_error_;         // The next map has not come in time.
 };
 
 }  // namespace server

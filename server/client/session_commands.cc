@@ -36,7 +36,7 @@ void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answ
   SessionCall call{*queued.command, args, reply, session_, context_.services};
   queued_answer_ = [done, &stats = context_.stats, command = queued.command,
                     began = ReadTicks()](std::string answer) {
-    stats.OnNested(*command, ReadTicks() - began, answer);
+    stats.OnNested(*command, ReadTicks() - began, resp::FailureOf(answer));
     done(std::move(answer));
   };
   session_.multi.executing = true;
@@ -55,10 +55,10 @@ std::function<void()> SessionCommands::TimeQuery(const Command& command, Args ar
       };
 }
 
-Replies::Answer SessionCommands::Defer() {
-  if (queued_answer_) return std::exchange(queued_answer_, nullptr);
+OnOutcome SessionCommands::DeferOutcome() {
+  if (queued_answer_) return ReplyTo(std::exchange(queued_answer_, nullptr));
   if (!status_.Require(unanswered_ != nullptr, "a command deferred its reply twice"))
-    return [](const std::string&) {};
+    return [](const Outcome&) {};
   const Command& command = *std::exchange(unanswered_, nullptr);
   OnOutcome answer = replies_.Defer(command);
   if (stop_timer_) {
@@ -69,8 +69,12 @@ Replies::Answer SessionCommands::Defer() {
       answer(std::move(outcome));
     };
   }
-  // The handler may pass on the error of a partition that it has asked.
-  return [answer = std::move(answer)](std::string reply) {
+  return answer;
+}
+
+// The node's services report the errors of the control group as text.
+Replies::Answer SessionCommands::Defer() {
+  return [answer = DeferOutcome()](std::string reply) {
     answer(Outcome::Recognize(std::move(reply)));
   };
 }

@@ -18,6 +18,7 @@ class SessionCommands {
   void RunQueued(const QueuedCommand& queued, const Replies::Answer& done);
   // Implements Session::Defer for the command that is running.
   Replies::Answer Defer();
+  OnOutcome DeferOutcome();
 
   // The running command has completed or reserved its reply by other means.
   void OnAnswered() { unanswered_ = nullptr; }

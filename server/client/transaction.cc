@@ -24,6 +24,9 @@ namespace {
 // Stands for a session command in the partition's array. SUBSCRIBE may have no reply or several.
 constexpr std::string_view kPlaceholder = ":0\r\n";
 
+// The reply is null if a watched key has changed.
+bool HasRun(const Outcome& outcome) { return !outcome.is_error() && !resp::IsNull(outcome.reply); }
+
 // It may outlive its session, so it checks `alive_` before it uses a reference to that.
 class Transaction final : public TransactionSession,
                           public std::enable_shared_from_this<Transaction> {
@@ -51,7 +54,7 @@ class Transaction final : public TransactionSession,
   void RunOnPartition();
   void OnReply(Outcome outcome);
   void EndWith(std::string_view array);
-  void End(std::string reply);
+  void End(std::string reply, Outcome::Status status = Outcome::Status::kReplied);
 
   const SessionContext& context_;
   const base::Lifetime::Token alive_;
@@ -72,7 +75,7 @@ class Transaction final : public TransactionSession,
   size_t missing_ = 0;      // Outstanding replies: first to WATCH, later to interleaved commands.
   std::vector<std::optional<std::string>> replies_;  // To the session commands, by step.
   std::optional<std::string> array_;  // The partition's reply, while others are outstanding.
-  Replies::Answer answer_;
+  OnOutcome answer_;
 };
 
 Transaction::Transaction(const SessionContext& context, SessionStatus& status,
@@ -100,7 +103,7 @@ void Transaction::Begin(std::string_view error, resp::Writer& reply) {
     return error.empty() ? reply.NullArray() : reply.Error(error);
   }
 
-  answer_ = session_.Defer();
+  answer_ = session_.DeferOutcome();
   for (const WatchedKey& key : watched_) {
     if (!key.state || !key.state->reply.empty()) continue;
     ++missing_;
@@ -125,7 +128,7 @@ void Transaction::EndWatches() {
 void Transaction::OnKeysWatched() {
   if (!alive_) return EndWatches();
   for (const WatchedKey& key : watched_) {
-    if (!key.state || !key.state->reply.starts_with('-')) continue;
+    if (!key.state || !key.state->failed) continue;
     EndWatches();
     return End(commands::ErrorReply(commands::kExecAbortError));
   }
@@ -163,7 +166,7 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
     return Gate{};
   };
   check.answer = [self = shared_from_this(), proceed = std::move(proceed)](Outcome outcome) {
-    outcome.reply == commands::OkReply() ? proceed() : self->OnReply(std::move(outcome));
+    HasRun(outcome) ? proceed() : self->OnReply(std::move(outcome));
   };
   SubmitToSlot(context_.services, check);
 }
@@ -292,14 +295,13 @@ void Transaction::Complete(Request& request) const {
 
 void Transaction::OnReply(Outcome outcome) {
   std::string& reply = outcome.reply;
-  const bool refused = outcome.is_error();
-  const bool has_run = !refused && reply != "*-1\r\n" && reply != "_\r\n";
+  const bool has_run = HasRun(outcome);
   if (!has_run) EndWatches();
   if (!alive_) return;
   if (!has_run) {
     // Without session commands the session was not held, and a later SELECT may have run.
     if (!plan_.interleaved() && plan_.uses_session()) session_.database = database_before_;
-    return End(refused ? ExecAbortReply(outcome) : std::move(reply));
+    return End(outcome.is_error() ? ExecAbortReply(outcome) : std::move(reply), outcome.status);
   }
   if (!plan_.uses_session()) return End(std::move(reply));
   array_ = std::move(reply);
@@ -323,9 +325,9 @@ void Transaction::EndWith(std::string_view array) {
   End(std::move(reply));
 }
 
-void Transaction::End(std::string reply) {
+void Transaction::End(std::string reply, Outcome::Status status) {
   if (alive_ && holds_) status_.Release(Hold::kTransaction);
-  answer_(std::move(reply));
+  answer_({status, std::move(reply)});
 }
 
 // The user's rights may have changed since the commands were queued.

@@ -19,13 +19,15 @@ namespace {
 // changed, because a second attempt to watch it could follow the client's read.
 struct WatchReply {
   size_t missing = 0;
-  std::string error;
-  std::function<void(std::string)> answer;
+  std::optional<Outcome> error;
+  OnOutcome answer;
 
+  static bool Fails(const Outcome& outcome) {
+    return outcome.is_error() && outcome.status != Outcome::Status::kMisrouted;
+  }
   void OnReply(const Outcome& outcome) {
-    if (error.empty() && outcome.is_error() && outcome.status != Outcome::Status::kMisrouted)
-      error = outcome.reply;
-    if (--missing == 0) answer(error.empty() ? "+OK\r\n" : std::move(error));
+    if (!error && Fails(outcome)) error = outcome;
+    if (--missing == 0) answer(error.value_or(Outcome::Replied("+OK\r\n")));
   }
 };
 
@@ -60,6 +62,7 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
   deferred.answer = [result, state = key.state](Outcome outcome) {
     result->OnReply(outcome);
+    state->failed = WatchReply::Fails(outcome);
     // No watch has the token 0.
     state->reply =
         outcome.status == Outcome::Status::kMisrouted ? ":0\r\n" : std::move(outcome.reply);
@@ -77,15 +80,15 @@ void WatchKeys(SessionCall& call, SessionStatus& status, Coordinator& coordinato
   if (!on_leader && !session.multi.watch) session.multi.watch = std::make_shared<WatchState>();
   auto result = std::make_shared<WatchReply>();
   result->missing = call.args.size() - 1;
-  result->answer = session.Defer();
+  result->answer = session.DeferOutcome();
   // While slots move, later commands wait, so that a key can be watched at its next owner.
   const bool follows_moves = !state.partition_map.moves().empty();
   if (follows_moves) {
     status.Add(Hold::kTransaction);
     result->answer =
-        status.lifetime().Guard([&status, answer = std::move(result->answer)](std::string reply) {
+        status.lifetime().Guard([&status, answer = std::move(result->answer)](Outcome outcome) {
           status.Release(Hold::kTransaction);
-          answer(std::move(reply));
+          answer(std::move(outcome));
         });
   }
 

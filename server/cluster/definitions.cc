@@ -26,13 +26,6 @@ PartitionCall CallFor(std::span<const std::string_view> args) {
   return CallOf(*FindCommand(args[0]), args, /*database=*/0, /*resp_version=*/2);
 }
 
-// Returns the payload of a bulk reply, or nullopt for any other reply.
-std::optional<std::string_view> BulkOf(std::string_view reply) {
-  const size_t line = reply.find("\r\n");
-  if (!reply.starts_with('$') || reply.size() < line + 4) return std::nullopt;
-  return reply.substr(line + 2, reply.size() - line - 4);
-}
-
 commands::DefinitionRows RowsOf(const DefinitionSet& definitions) {
   commands::DefinitionRows rows{.revision = definitions.revision, .rows = {}};
   for (const auto& [name, definition] : definitions.all) {
@@ -152,7 +145,7 @@ void Definitions::Read() {
 }
 
 void Definitions::OnRead(const std::string& reply) {
-  if (const auto bulk = BulkOf(reply)) {
+  if (const auto bulk = resp::BulkOf(reply)) {
     auto rows = commands::DecodeDefinitions(*bulk);
     if (!rows || rows->revision <= all_->revision) return;
     const uint64_t newest = rows->revision;

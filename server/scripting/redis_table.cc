@@ -4,6 +4,7 @@
 #include <span>
 
 #include "resp/double_text.h"
+#include "resp/reply_type.h"
 #include "server/call/access.h"
 #include "server/call/call.h"
 #include "server/call/replies.h"
@@ -86,7 +87,7 @@ bool CallCommand(lua_State* lua) {
     return true;
   }
   PushReply(lua, reply);
-  const bool failed = reply[0] == '-';
+  const bool failed = resp::IsError(reply);
   constexpr size_t kKeptBytesMax = 1 << 20;
   if (reply.capacity() > kKeptBytesMax) std::string().swap(reply);
   return failed;

@@ -164,8 +164,8 @@ void ReplicaDispatch::OnLookups(uint64_t hits, uint64_t misses) {
   loop_.stats().keyspace_misses.Add(misses);
 }
 
-void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {
-  shard_.command_stats().OnNested(command, ticks, reply);
+void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::string_view error) {
+  shard_.command_stats().OnNested(command, ticks, error);
 }
 
 std::string ReplicaDispatch::MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const {

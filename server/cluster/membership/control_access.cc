@@ -20,12 +20,8 @@ Gate Run(Partition& partition, std::span<const std::string_view> words, bool sta
 
 // The text of a bulk reply; empty for a null one. Nullopt for an error.
 std::optional<std::string> TextOf(const std::string& reply) {
-  if (reply == "$-1\r\n" || reply == "_\r\n") return std::string();
-  const size_t line = reply.find("\r\n");
-  if (!reply.starts_with('$') || line == std::string::npos || reply.size() < line + 4) {
-    return std::nullopt;
-  }
-  return reply.substr(line + 2, reply.size() - line - 4);
+  if (resp::IsNull(reply)) return std::string();
+  return std::optional<std::string>(resp::BulkOf(reply));
 }
 
 }  // namespace

@@ -1,14 +1,12 @@
 // CACHE.INVALIDATE: sweeps all partitions in steps, from the client's node.
 #include <algorithm>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/field_codec.h"
-#include "server/api/rerouting.h"
+#include "server/api/scatter.h"
 #include "server/api/services.h"
 #include "server/api/session.h"
 #include "server/call/errors.h"
@@ -23,88 +21,49 @@
 namespace server::commands {
 namespace {
 
-std::optional<SweepReply> SweepReplyIn(std::string_view bulk) {
-  const size_t begin = bulk.find('\n') + 1;
-  if (!bulk.starts_with('$') || bulk.size() < begin + 2) return std::nullopt;
-  return base::DecodeFields<SweepReply>(bulk.substr(begin, bulk.size() - begin - 2));
-}
-
 // A key that is renamed or copied during a sweep may go to where the sweep has been. So if any
 // partition knows of a move with the tag, all are asked afterwards whether one has happened since
 // their first step, and are then swept again. It all goes on if the client disconnects.
-class Invalidation : public std::enable_shared_from_this<Invalidation> {
+class Invalidation final : public Scatter<SweepReply, SweepCursor> {
  public:
   Invalidation(SessionCall& call, int64_t stale_ms)
-      : node_(call.node),
+      : Scatter(call.node, {.timeout_ms = INT64_MAX, .tries_max = 3, .pause_ms = 1}),
         tag_(call.args[1]),
         stale_ms_(stale_ms),
         database_(call.session.database),
-        caller_{.forwards = true, .rights = call.session.login.rights},
-        answer_(call.session.Defer()) {}
-
-  void Sweep() {
-    ++sweeps_;
-    map_ = node_.state.partition_map;
-    first_replies_.assign(map_.partitions(), {});
-    StartRound(std::max(kKeysAtOnce / node_.state.partitions(), kStepKeysMin));
-  }
+        caller_{.forwards = true, .rights = call.session.login.rights} {}
 
  private:
   static constexpr uint32_t kKeysAtOnce = 512;  // In all partitions.
   static constexpr uint32_t kStepKeysMin = 16;
-  static constexpr int64_t kPauseMs = 1;  // Between steps, for the other clients.
-  static constexpr int kTriesMax = 3;     // Each waits for an election.
   static constexpr int kSweepsMax = 32;
 
-  struct Step {
-    uint32_t partition = 0;
-    SweepCursor cursor = {};
-    int tries = 1;
-  };
-
-  void StartRound(uint32_t keys_max) {
-    keys_max_ = keys_max;
+  std::vector<uint32_t> Begin() override {
+    ++sweeps_;
+    first_replies_.assign(map().partitions(), {});
+    keys_max_ = std::max(kKeysAtOnce / map().partitions(), kStepKeysMin);
     saw_moves_ = false;
-    unfinished_ = first_replies_.size();
-    for (uint32_t partition = 0; partition < first_replies_.size(); ++partition) Send({partition});
+    error_.reset();
+    return AllPartitions();
   }
 
-  void Send(const Step& step) {
-    PartitionCall call = PeerCallOf(
-        kSweepTag, base::EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
+  Deferred Ask(const Step& step) override {
+    PartitionCall call =
+        PeerCallOf(kSweepTag, base::EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
     call.steps.front().database = database_;
     SetCaller(call, caller_, /*may_span=*/false);
-    call.caller.slot_epoch = map_.EpochOf(step.partition);
-    Deferred command = DeferredOf(std::move(call), /*slot=*/0);
-    command.answer = [self = shared_from_this(), step](const Outcome& outcome) {
-      self->OnOutcome(step, outcome);
-    };
-    node_.partitions.Submit(step.partition, std::move(command));
+    return Wrap(step, std::move(call));
   }
 
-  void SendSoon(const Step& step) {
-    node_.scheduler.After(kPauseMs, [self = shared_from_this(), step] { self->Send(step); });
+  Next Take(const Step& step, SweepReply reply) override {
+    keys_ += reply.keys;
+    if (MayHaveMoved(step, reply)) saw_moves_ = true;
+    return reply.next.position != 0 ? Next(reply.next) : std::nullopt;
   }
 
-  void OnOutcome(const Step& step, const Outcome& outcome) {
-    const std::optional<SweepReply> reply = SweepReplyIn(outcome.reply);
-    const bool is_final =
-        outcome.status == Outcome::Status::kReplied || outcome.status == Outcome::Status::kRefused;
-    if (reply) {
-      keys_ += reply->keys;
-      if (MayHaveMoved(step, *reply)) saw_moves_ = true;
-      if (reply->next.position != 0) return SendSoon({step.partition, reply->next});
-    } else if (outcome.status == Outcome::Status::kMisrouted) {
-      is_misrouted_ = true;
-    } else if (!is_final && step.tries < kTriesMax) {
-      return SendSoon({step.partition, step.cursor, step.tries + 1});
-    } else {
-      error_ =
-          is_final && outcome.is_error()
-              ? outcome.reply
-              : ErrorReply("TRYAGAIN The invalidation is incomplete: a partition did not answer");
-    }
-    if (--unfinished_ == 0) EndRound();
+  // The other partitions are still swept to their end.
+  void OnFailure(Outcome error) override {
+    error_ = error.is_final() ? error : Incomplete("a partition did not answer");
   }
 
   bool MayHaveMoved(const Step& step, const SweepReply& reply) {
@@ -115,34 +74,28 @@ class Invalidation : public std::enable_shared_from_this<Invalidation> {
     return reply.last_move_of_tag != 0;
   }
 
-  void EndRound() {
-    if (!error_.empty()) return answer_(error_);
-    if (std::exchange(is_misrouted_, false)) {
-      return AwaitNextMap(node_, map_.version(), [self = shared_from_this()](bool changed) {
-        changed ? self->Sweep() : self->answer_(Outcome::WithoutMap().reply);
-      });
-    }
-    if (!saw_moves_) return answer_(":" + std::to_string(keys_) + "\r\n");
-    if (keys_max_ != 0) return StartRound(/*keys_max=*/0);
-    if (sweeps_ < kSweepsMax) return Sweep();
-    answer_(ErrorReply("TRYAGAIN The invalidation is incomplete: its keys keep being renamed"));
+  void EndRound() override {
+    if (error_) return Answer(*error_);
+    if (!saw_moves_) return Answer(Outcome::Replied(":" + std::to_string(keys_) + "\r\n"));
+    saw_moves_ = false;
+    if (std::exchange(keys_max_, 0) != 0) return StartRound();
+    sweeps_ < kSweepsMax ? Start() : Answer(Incomplete("its keys keep being renamed"));
   }
 
-  Services& node_;
+  static Outcome Incomplete(const std::string& why) {
+    return Outcome::Replied(ErrorReply("TRYAGAIN The invalidation is incomplete: " + why));
+  }
+
   const std::string tag_;
   const int64_t stale_ms_;
   const int database_;
   const Caller caller_;
-  discovery::PartitionMap map_;  // When the last sweep began.
-  bool is_misrouted_ = false;
   std::vector<SweepReply> first_replies_;  // Of the last sweep, by partition.
-  const std::function<void(std::string)> answer_;
-  uint32_t keys_max_ = 0;  // 0: this round only asks for moves.
-  size_t unfinished_ = 0;
+  uint32_t keys_max_ = 0;                  // 0: this round only asks for moves.
   int sweeps_ = 0;
   bool saw_moves_ = false;
   uint64_t keys_ = 0;
-  std::string error_;
+  std::optional<Outcome> error_;
 };
 
 }  // namespace
@@ -156,7 +109,7 @@ void CacheInvalidate(SessionCall& call) {
   } else if (call.args.size() != 2) {
     return call.reply.Error(kSyntaxError);
   }
-  if (stale_ms) std::make_shared<Invalidation>(call, *stale_ms)->Sweep();
+  if (stale_ms) std::make_shared<Invalidation>(call, *stale_ms)->Run(call.session.DeferOutcome());
 }
 
 }  // namespace server::commands

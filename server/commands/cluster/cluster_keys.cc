@@ -110,7 +110,7 @@ void RunOnPartition(SessionCall& call, const Command& row, uint16_t slot,
     copy.answer = std::move(answer);
     SubmitByMap(node, partition, std::move(copy));
   };
-  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
+  UntilRouted(call.node, attempt, call.session.DeferOutcome());
 }
 
 bool IsSlot(int64_t slot) { return slot >= 0 && slot < discovery::kSlots; }
@@ -157,7 +157,7 @@ void ClusterFlushSlot(SessionCall& call) {
   if (call.args.size() > 3 && !has_mode) return call.reply.Error(kSyntaxError);
   const std::string_view args[] = {"slot.flush", call.args[2]};
   Deferred deferred = DeferredOf(OwnCallOf(call, args), *slot);
-  deferred.answer = ReplyTo(call.session.Defer());
+  deferred.answer = call.session.DeferOutcome();
   server::SubmitToSlot(call.node, deferred);
 }
 

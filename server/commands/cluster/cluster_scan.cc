@@ -112,7 +112,7 @@ void ClusterScan(SessionCall& call) {
     };
     SubmitByMap(node, map.PartitionOf(slot), std::move(deferred));
   };
-  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
+  UntilRouted(call.node, attempt, call.session.DeferOutcome());
 }
 
 }  // namespace server::commands

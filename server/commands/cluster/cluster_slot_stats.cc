@@ -9,7 +9,7 @@
 
 #include "base/ascii.h"
 #include "discovery/slots.h"
-#include "server/api/rerouting.h"
+#include "server/api/scatter.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
@@ -84,14 +84,6 @@ std::string SlotStatsReply(const SlotStatsQuery& query, std::vector<uint16_t> sl
   return out;
 }
 
-// Each partition's thread writes the counts of its own slots only: all have the epochs of one map.
-struct SlotCounting {
-  std::vector<int64_t> counts = std::vector<int64_t>(discovery::kSlots);
-  std::vector<uint16_t> slots;
-  size_t missing = 0;
-  std::optional<Outcome> failure;
-};
-
 constexpr Command kCountSlots = {"cluster|slot-stats", 1, kRead, {}, nullptr, nullptr, "", "", ""};
 
 Gate CountKeysBySlot(Partition& partition, std::vector<int64_t>& counts) {
@@ -106,38 +98,46 @@ Gate CountKeysBySlot(Partition& partition, std::vector<int64_t>& counts) {
 }
 
 // As with COUNTKEYSINSLOT, a node reports the slots that it leads.
-void CountLedSlots(Services& node, const SlotStatsQuery& query, int resp_version,
-                   const OnOutcome& answer) {
-  const discovery::PartitionMap& map = node.state.partition_map;
-  const auto counting = std::make_shared<SlotCounting>();
-  std::set<uint32_t> partitions;
-  for (uint16_t slot = query.first; slot <= query.last; ++slot) {
-    if (!node.state.Leads(map.PartitionOf(slot))) continue;
-    counting->slots.push_back(slot);
-    partitions.insert(map.PartitionOf(slot));
+class SlotCounting final : public Scatter<> {
+ public:
+  SlotCounting(SessionCall& call, const SlotStatsQuery& query)
+      : Scatter(call.node),
+        state_(call.node.state),
+        query_(query),
+        version_(call.reply.version()) {}
+
+ private:
+  std::vector<uint32_t> Begin() override {
+    counts_ = std::make_shared<std::vector<int64_t>>(discovery::kSlots);
+    slots_.clear();
+    std::set<uint32_t> partitions;
+    for (uint16_t slot = query_.first; slot <= query_.last; ++slot) {
+      if (!state_.Leads(map().PartitionOf(slot))) continue;
+      slots_.push_back(slot);
+      partitions.insert(map().PartitionOf(slot));
+    }
+    return {partitions.begin(), partitions.end()};
   }
-  if (partitions.empty()) return answer(Outcome::Replied("*0\r\n"));
-  counting->missing = partitions.size();
-  const auto on_counted = [counting, query, resp_version, answer](const Outcome& outcome) {
-    if (outcome.status != Outcome::Status::kReplied || outcome.is_error())
-      counting->failure = outcome;
-    if (--counting->missing > 0) return;
-    if (counting->failure) return answer(*counting->failure);
-    answer(Outcome::Replied(
-        SlotStatsReply(query, std::move(counting->slots), counting->counts, resp_version)));
-  };
-  for (const uint32_t partition : partitions) {
-    Deferred deferred;
-    deferred.command = &kCountSlots;
-    deferred.caller.stale = true;  // Leadership may have just moved.
-    deferred.slot = map.FirstSlot(partition);
-    deferred.run = [counting](Partition& on, std::string&) {
-      return CountKeysBySlot(on, counting->counts);
-    };
-    deferred.answer = on_counted;
-    SubmitByMap(node, partition, std::move(deferred));
+  Deferred Ask(const Step& step) override {
+    Deferred count;
+    count.command = &kCountSlots;
+    count.caller.stale = true;  // Leadership may have just moved.
+    count.slot = map().FirstSlot(step.partition);
+    count.run = [all = counts_](Partition& on, std::string&) { return CountKeysBySlot(on, *all); };
+    return count;
   }
-}
+  Next Take(const Step&, std::string) override { return std::nullopt; }
+  void EndRound() override {
+    Answer(Outcome::Replied(SlotStatsReply(query_, std::move(slots_), *counts_, version_)));
+  }
+
+  const ShardState& state_;
+  const SlotStatsQuery query_;
+  const int version_;
+  std::vector<uint16_t> slots_;
+  // Each partition's thread writes only the counts of its own slots.
+  std::shared_ptr<std::vector<int64_t>> counts_;
+};
 
 }  // namespace
 
@@ -150,12 +150,7 @@ void ClusterSlotStats(SessionCall& call) {
     error = ParseSlotsRange(call.args.subspan(3), query);
   if (EqualsIgnoreCase(call.args[2], "orderby")) error = ParseOrderBy(call.args.subspan(3), query);
   if (!error.empty()) return call.reply.Error(error);
-
-  const auto attempt = [&node = call.node, query,
-                        version = call.reply.version()](const OnOutcome& answer) {
-    CountLedSlots(node, query, version, answer);
-  };
-  UntilRouted(call.node, attempt, ReplyTo(call.session.Defer()));
+  std::make_shared<SlotCounting>(call, query)->Run(call.session.DeferOutcome());
 }
 
 }  // namespace server::commands

@@ -1,7 +1,6 @@
 #include "server/commands/keys/debug_digest.h"
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -9,7 +8,7 @@
 
 #include "base/little_endian.h"
 #include "discovery/partition_map.h"
-#include "server/api/rerouting.h"
+#include "server/api/scatter.h"
 #include "server/call/call.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
@@ -134,85 +133,65 @@ Deferred OnPartition(const Command& command, std::vector<std::string> args, int 
   return deferred;
 }
 
-// The replies of several partitions, in request order.
-struct Gathering {
-  std::vector<std::string> replies;
-  size_t missing = 0;
-  std::function<void(const std::vector<std::string>&)> done;
-};
+class DigestOfAllKeys final : public Scatter<> {
+ public:
+  DigestOfAllKeys(Services& node, bool one_redis)
+      : Scatter(node, {.pause_ms = 20}), state_(node.state), one_redis_(one_redis) {}
 
-std::function<void(std::string)> Expect(const std::shared_ptr<Gathering>& gathering, size_t at) {
-  return [gathering, at](std::string reply) {
-    gathering->replies[at] = std::move(reply);
-    if (--gathering->missing == 0) gathering->done(gathering->replies);
-  };
-}
+ private:
+  std::vector<uint32_t> Begin() override {
+    sums_.clear();
+    if (!state_.clustered()) return {0};
+    const Topology& topology = *state_.topology;
+    std::vector<uint32_t> partitions;
+    for (uint32_t id = 0; id < topology.partitions.size(); ++id) {
+      const bool follows = std::ranges::count(topology.partitions[id].replicas, topology.self) != 0;
+      if (map().SlotsOf(id).empty()) continue;
+      if (state_.Leads(id) || (follows && one_redis_)) partitions.push_back(id);
+    }
+    return partitions;
+  }
 
-std::string Join(const std::vector<std::string>& replies) {
-  constexpr size_t kRowBytes = sizeof(uint16_t) + sizeof(Sha1Digest);
-  std::map<uint32_t, Sha1Digest> sums;
-  for (const std::string& reply : replies) {
-    if (!reply.starts_with('$')) return reply;  // An error.
-    std::string_view rest = std::string_view(reply).substr(reply.find("\r\n") + 2);
+  Deferred Ask(const Step&) override {
+    Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
+    deferred.caller.stale = one_redis_;  // As on a replica of Redis.
+    return deferred;
+  }
+
+  Next Take(const Step&, std::string reply) override {
+    constexpr size_t kRowBytes = sizeof(uint16_t) + sizeof(Sha1Digest);
+    std::string_view rest = resp::BulkOf(reply).value_or("");
     for (; rest.size() >= kRowBytes; rest.remove_prefix(kRowBytes)) {
       const auto index = base::GetInteger<uint16_t>(rest.data());
       Sha1Digest sum;
       std::copy_n(rest.begin() + sizeof index, sum.size(), sum.begin());
-      Xor(sums[index], sum);
+      Xor(sums_[index], sum);
     }
+    return std::nullopt;
   }
+
+  // A follower serves no reads while it catches up with a move or rebuilds its keys.
+  void OnFailure(Outcome error) override {
+    if (restarts()) return;
+    const bool waits = one_redis_ && error.status == Outcome::Status::kNotLeader;
+    waits&& restarts_left_-- > 0 ? Restart() : Answer(std::move(error));
+  }
+
   // computeDatasetDigest.
-  Sha1Digest whole = {};
-  for (const auto& [index, sum] : sums) {
-    MixIn(whole, index);
-    Xor(whole, sum);
+  void EndRound() override {
+    Sha1Digest whole = {};
+    for (const auto& [index, sum] : sums_) {
+      MixIn(whole, index);
+      Xor(whole, sum);
+    }
+    Answer(Outcome::Replied("+" + HexOf(whole) + "\r\n"));
   }
-  return "+" + HexOf(whole) + "\r\n";
-}
 
-void DigestPartitions(Services& node, bool one_redis, const OnOutcome& answer) {
-  const Topology& topology = *node.topology();
-  std::vector<uint32_t> partitions;
-  if (!topology.cluster_enabled) partitions.push_back(0);
-  for (uint32_t id = 0; topology.cluster_enabled && id < topology.partitions.size(); ++id) {
-    const PartitionPlacement& placement = topology.partitions[id];
-    const bool follows = std::ranges::count(placement.replicas, topology.self) != 0;
-    if (topology.map.SlotsOf(id).empty()) continue;
-    if (placement.leader == topology.self || (follows && one_redis)) partitions.push_back(id);
-  }
-  if (partitions.empty()) return answer(Outcome::Replied(Join({})));
-  const auto is_misrouted = std::make_shared<bool>();
-  auto gathering = std::make_shared<Gathering>();
-  gathering->replies.resize(partitions.size());
-  gathering->missing = partitions.size();
-  gathering->done = [answer, is_misrouted](const std::vector<std::string>& replies) {
-    answer(*is_misrouted ? Outcome::Misrouted() : Outcome::Recognize(Join(replies)));
-  };
-  for (size_t i = 0; i < partitions.size(); ++i) {
-    Deferred deferred = OnPartition(kDigestKeys, {"debug"}, 0);
-    deferred.caller.stale = one_redis;  // As on a replica of Redis.
-    deferred.answer = [is_misrouted, keep = Expect(gathering, i)](Outcome outcome) {
-      if (outcome.status == Outcome::Status::kMisrouted) *is_misrouted = true;
-      keep(std::move(outcome.reply));
-    };
-    SubmitByMap(node, partitions[i], std::move(deferred));
-  }
-}
-
-// A follower serves no reads while it catches up with a move or rebuilds its keys.
-void DigestWhenReadable(Services& node, bool one_redis, const OnOutcome& answer,
-                        int tries_left = 250) {
-  constexpr int64_t kPauseMs = 20;
-  UntilRouted(
-      node, [&node, one_redis](const OnOutcome& done) { DigestPartitions(node, one_redis, done); },
-      [&node, one_redis, answer, tries_left](Outcome outcome) {
-        if (!one_redis || outcome.status != Outcome::Status::kNotLeader || tries_left == 0)
-          return answer(std::move(outcome));
-        node.scheduler.After(kPauseMs, [&node, answer, tries_left] {
-          DigestWhenReadable(node, /*one_redis=*/true, answer, tries_left - 1);
-        });
-      });
-}
+  const ShardState& state_;
+  const bool one_redis_;
+  int restarts_left_ = 250;
+  std::map<uint32_t, Sha1Digest> sums_;  // By database.
+};
 
 }  // namespace
 
@@ -226,7 +205,8 @@ void DigestValue(Call& call) {
 }
 
 void DebugDigest(SessionCall& call) {
-  DigestWhenReadable(call.node, call.sees_one_redis(), ReplyTo(call.session.Defer()));
+  std::make_shared<DigestOfAllKeys>(call.node, call.sees_one_redis())
+      ->Run(call.session.DeferOutcome());
 }
 
 void DebugDigestValue(SessionCall& call) {
@@ -236,27 +216,26 @@ void DebugDigestValue(SessionCall& call) {
   if (topology.cluster_enabled && !topology.formed) {
     return call.reply.Error("CLUSTERDOWN Hash slot not served");
   }
-  auto gathering = std::make_shared<Gathering>();
-  gathering->replies.resize(keys.size());
-  gathering->missing = keys.size();
-  gathering->done = [answer = call.session.Defer()](const std::vector<std::string>& replies) {
-    std::string reply = "*" + std::to_string(replies.size()) + "\r\n";
-    for (const std::string& one : replies) reply += one;
-    answer(std::move(reply));
-  };
+  const auto replies = std::make_shared<std::map<size_t, std::string>>();
+  const auto answer = call.session.Defer();
   for (size_t i = 0; i < keys.size(); ++i) {
-    AskKey(call, kDigestValue, keys[i], Expect(gathering, i));
+    AskKey(call, kDigestValue, keys[i], [=, count = keys.size()](Outcome outcome) {
+      replies->emplace(i, std::move(outcome.reply));
+      if (replies->size() < count) return;
+      std::string all = "*" + std::to_string(count) + "\r\n";
+      for (const auto& [position, reply] : *replies) all += reply;
+      answer(std::move(all));
+    });
   }
 }
 
-void AskKey(SessionCall& call, const Command& command, std::string_view key,
-            std::function<void(std::string)> answer) {
+void AskKey(SessionCall& call, const Command& command, std::string_view key, OnOutcome answer) {
   Deferred deferred = OnPartition(command, {"debug", std::string(key)}, call.session.database);
   if (call.covers_cluster()) {
     const std::string_view args[] = {command.name, key};
     deferred = DeferredOf(CallOf(command, args, call.session.database, 2), /*slot=*/0);
   }
-  deferred.answer = ReplyTo(std::move(answer));
+  deferred.answer = std::move(answer);
   deferred.slot = discovery::SlotOf(key);
   server::SubmitToSlot(call.node, deferred);
 }

@@ -4,9 +4,6 @@
 // They block the thread until they finish, as in Redis. Use CLUSTER VERIFY under load.
 #pragma once
 
-#include <functional>
-#include <string>
-
 #include "server/call/command.h"
 #include "server/commands/session/session_call.h"
 
@@ -16,7 +13,6 @@ void DebugDigest(SessionCall& call);
 void DebugDigestValue(SessionCall& call);
 
 // Runs the internal `command` on the key's partition, with the key as its first argument.
-void AskKey(SessionCall& call, const Command& command, std::string_view key,
-            std::function<void(std::string reply)> answer);
+void AskKey(SessionCall& call, const Command& command, std::string_view key, OnOutcome answer);
 
 }  // namespace server::commands

@@ -106,20 +106,20 @@ class Migration : public std::enable_shared_from_this<Migration> {
         database_(call.session.database),
         encrypted_(call.session.origin.encrypted),
         redirects_(call.session.origin.redis_cluster),
-        answer_(call.session.Defer()) {
+        answer_(call.session.DeferOutcome()) {
     for (std::string& name : options_.keys) keys_.push_back({.name = std::move(name)});
   }
 
   void Start() {
-    if (keys_.empty()) return answer_("+NOKEY\r\n");
+    if (keys_.empty()) return answer_(Outcome::Replied("+NOKEY\r\n"));
     if (options_.copy) return ReadKeys();
     ForEachKey(
-        [this](Key& key, std::function<void(std::string)> done) {
+        [this](Key& key, OnOutcome done) {
           PartitionCall call;
           call.steps.push_back(WatchStep(database_, key.name, {}));
-          Ask(std::move(call), [&key, done = std::move(done)](std::string reply) {
-            key.watch = reply;
-            done(std::move(reply));
+          Ask(std::move(call), [&key, done = std::move(done)](Outcome outcome) {
+            key.watch = outcome.reply;
+            done(std::move(outcome));
           });
         },
         &Migration::ReadKeys);
@@ -134,12 +134,12 @@ class Migration : public std::enable_shared_from_this<Migration> {
     bool changed = false;  // Modified in transit.
   };
 
-  void Ask(PartitionCall call, std::function<void(std::string)> answer) {
+  void Ask(PartitionCall call, OnOutcome answer) {
     const uint16_t slot = discovery::SlotOf(call.steps.front().args[1]);
     Deferred deferred = DeferredOf(std::move(call), slot);
     deferred.caller.encrypted = encrypted_;
     deferred.caller.redirects = redirects_;
-    deferred.answer = ReplyTo(std::move(answer));
+    deferred.answer = std::move(answer);
     server::SubmitToSlot(node_, deferred);
   }
 
@@ -148,16 +148,16 @@ class Migration : public std::enable_shared_from_this<Migration> {
   void ForEachKey(AskOne ask_one, void (Migration::*next)()) {
     struct Round {
       size_t missing;
-      std::string error;
+      std::optional<Outcome> error;
     };
     // This function holds one count, because a reply may arrive at once and `next` changes keys_.
     const auto round = std::make_shared<Round>(Round{keys_.size() + 1, {}});
     const auto arrived = [self = shared_from_this(), round, next] {
       if (--round->missing > 0) return;
-      round->error.empty() ? ((*self).*next)() : self->answer_(round->error);
+      round->error ? self->answer_(*round->error) : ((*self).*next)();
     };
-    const auto done = [round, arrived](const std::string& reply) {
-      if (reply.starts_with('-') && round->error.empty()) round->error = reply;
+    const auto done = [round, arrived](const Outcome& outcome) {
+      if (outcome.is_error() && !round->error) round->error = outcome;
       arrived();
     };
     for (Key& key : keys_) ask_one(key, done);
@@ -167,14 +167,14 @@ class Migration : public std::enable_shared_from_this<Migration> {
   // Reads each key in a transaction, so that its value and TTL are consistent.
   void ReadKeys() {
     ForEachKey(
-        [this](Key& key, std::function<void(std::string)> done) {
+        [this](Key& key, OnOutcome done) {
           PartitionCall call;
           call.transaction = true;
           for (const char* command : {"pttl", "dump"})
             call.steps.push_back({FindCommand(command), {command, key.name}, database_, {}});
-          Ask(std::move(call), [&key, done = std::move(done)](std::string reply) {
-            key.value = reply;
-            done(std::move(reply));
+          Ask(std::move(call), [&key, done = std::move(done)](Outcome outcome) {
+            key.value = outcome.reply;
+            done(std::move(outcome));
           });
         },
         &Migration::Send);
@@ -202,14 +202,14 @@ class Migration : public std::enable_shared_from_this<Migration> {
       call.commands.push_back(Encoded(restore));
     }
     std::erase_if(keys_, [](const Key& key) { return !key.sent; });
-    if (keys_.empty()) return answer_(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n");
+    if (keys_.empty()) return answer_(Outcome::Replied(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n"));
     node_.maintenance.CallForeign(
         std::move(call),
         [self = shared_from_this()](ForeignOutcome outcome) { self->OnSent(std::move(outcome)); });
   }
 
   void OnSent(ForeignOutcome outcome) {
-    outcome_ = ErrorOf(outcome);
+    outcome_ = Outcome::Replied(ErrorOf(outcome));
     // Delete only the keys that the target has confirmed.
     size_t at = 0;
     std::erase_if(keys_, [&](const Key&) {
@@ -219,14 +219,14 @@ class Migration : public std::enable_shared_from_this<Migration> {
     });
     if (options_.copy || keys_.empty()) return answer_(outcome_);
     ForEachKey(
-        [this](Key& key, std::function<void(std::string)> done) {
+        [this](Key& key, OnOutcome done) {
           PartitionCall call;
           call.transaction = true;
           call.steps.push_back(WatchStep(database_, key.name, key.watch));
           call.steps.push_back({FindCommand("del"), {"del", key.name}, database_, {}});
-          Ask(std::move(call), [&key, done = std::move(done)](std::string reply) {
-            key.changed = reply.starts_with("*-1");
-            done(std::move(reply));
+          Ask(std::move(call), [&key, done = std::move(done)](Outcome outcome) {
+            key.changed = resp::IsNull(outcome.reply);
+            done(std::move(outcome));
           });
         },
         &Migration::OnDeleted);
@@ -234,9 +234,10 @@ class Migration : public std::enable_shared_from_this<Migration> {
 
   void OnDeleted() {
     std::erase_if(keys_, [](const Key& key) { return !key.changed; });
-    if (keys_.empty() || outcome_ != OkReply()) return answer_(outcome_);
+    if (keys_.empty() || outcome_.is_error()) return answer_(outcome_);
     if (++tries_ < kTriesMax) return Start();
-    answer_(ErrorReply("ERR A key changed each time it was sent, and is on both servers now"));
+    answer_(Outcome::Replied(
+        ErrorReply("ERR A key changed each time it was sent, and is on both servers now")));
   }
 
   static std::string ErrorOf(const ForeignOutcome& outcome) {
@@ -263,9 +264,9 @@ class Migration : public std::enable_shared_from_this<Migration> {
   const int database_;
   const bool encrypted_;
   const bool redirects_;
-  const std::function<void(std::string)> answer_;
+  const OnOutcome answer_;
   std::vector<Key> keys_;
-  std::string outcome_;  // The reply to send after the deletions.
+  Outcome outcome_;  // The reply to send after the deletions.
   int tries_ = 0;
 };
 

@@ -128,7 +128,7 @@ void Debug(SessionCall& call) {
   if (EqualsIgnoreCase(name, "digest-value")) return DebugDigestValue(call);
   if (EqualsIgnoreCase(name, "error") && count == 3) return call.reply.Error(call.args[2]);
   if (EqualsIgnoreCase(name, "object") && count == 3) {
-    return AskKey(call, kDescribeObject, call.args[2], call.session.Defer());
+    return AskKey(call, kDescribeObject, call.args[2], call.session.DeferOutcome());
   }
   if (EqualsIgnoreCase(name, "set-active-expire") && count == 3) return SetActiveExpire(call);
   if (EqualsIgnoreCase(name, "protocol") && count == 3) return Protocol(call);

@@ -40,7 +40,7 @@ struct Gathering {
   std::function<void()> sequel;  // If set, a success runs it instead of Finish and `answer`.
 };
 
-// Sets the command, the alias, the caller, the client and the answer, and defers the reply.
+// Sets the command, the alias, the caller and the client. The reply goes to the session.
 void Gather(SessionCall& call, Gathering gathering);
 void Gather(Services& services, Gathering gathering);
 

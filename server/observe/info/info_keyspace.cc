@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
-#include "server/api/rerouting.h"
+#include "server/api/scatter.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/membership/text_lines.h"
 #include "server/observe/info/info_parts.h"
@@ -49,79 +49,66 @@ bool IsWorthAsking(const ShardState& state, uint32_t partition) {
   return leader != nullptr && leader->connected && !leader->suspected;
 }
 
-struct LeaderQuestions {
-  void Finish() {
-    if (done) std::exchange(done, nullptr)();
-  }
-
-  std::weak_ptr<InfoParts> parts;
-  std::set<uint32_t> unanswered;
-  std::set<uint32_t> without_counts;  // Of this node, or only outdated ones.
-  std::function<void()> done;         // Null once it was called.
-};
-
 // Asks all leaders under one map, so that each key counts once.
-void AskForDatabases(Shard& shard, const std::shared_ptr<LeaderQuestions>& questions,
-                     const OnOutcome& answer) {
-  const std::shared_ptr<InfoParts> parts = questions->parts.lock();
-  if (!parts || !questions->done) return;
-  const discovery::PartitionMap& map = shard.state().partition_map;
-  std::map<uint32_t, std::string>& known = shard.health().remote_databases();
-  const auto is_empty = [&map](const auto& each) { return map.SlotsOf(each.first).empty(); };
-  std::erase_if(known, is_empty);
-  std::erase_if(parts->databases, is_empty);
-  for (uint32_t partition = 0; partition < map.partitions(); ++partition) {
-    if (map.SlotsOf(partition).empty()) continue;
-    if (parts->databases.try_emplace(partition, known[partition]).second ||
-        map.MoveOf(partition) != nullptr)
-      questions->without_counts.insert(partition);
-    if (IsWorthAsking(shard.state(), partition) && !shard.scripts().runs_session_command())
-      questions->unanswered.insert(partition);
-  }
-  if (questions->unanswered.empty()) return answer({});
+class LeaderQuestions final : public Scatter<> {
+ public:
+  explicit LeaderQuestions(const std::shared_ptr<InfoParts>& parts)
+      : Scatter(parts->caller.services(), {.timeout_ms = 1000}),
+        shard_(parts->caller),
+        parts_(parts) {}
 
-  const auto last = std::make_shared<Outcome>();
-  const std::string_view args[] = {commands::kDatabasesInfo.name};
-  for (const uint32_t partition : std::set(questions->unanswered)) {
-    Deferred question = DeferredOf(CallOf(commands::kDatabasesInfo, args, 0, 2), /*slot=*/0);
-    question.answer = [&known, questions, partition, last, answer](const Outcome& outcome) {
-      if (outcome.reply.starts_with('$')) {
-        known[partition] = outcome.reply.substr(outcome.reply.find('\n') + 1);
-        if (const auto own = questions->parts.lock()) own->databases[partition] = known[partition];
-      }
-      if (outcome.status == Outcome::Status::kMisrouted) *last = outcome;
-      questions->unanswered.erase(partition);
-      if (questions->unanswered.empty()) answer(*last);
-    };
-    SubmitByMap(shard.services(), partition, std::move(question));
+  void EndIfOwnCountsServe() {
+    const bool has_moved = restarts() || version_ != shard_.state().partition_map.version();
+    if (!has_moved && needed_.empty()) Answer({});
   }
-}
+
+ private:
+  std::vector<uint32_t> Begin() override {
+    const std::shared_ptr<InfoParts> parts = parts_.lock();
+    const auto is_empty = [this](const auto& each) { return map().SlotsOf(each.first).empty(); };
+    std::erase_if(known_, is_empty);
+    std::erase_if(parts->databases, is_empty);
+    std::vector<uint32_t> asked;
+    for (uint32_t id = 0; id < map().partitions(); ++id) {
+      if (map().SlotsOf(id).empty()) continue;
+      const bool lacks_counts = parts->databases.try_emplace(id, known_[id]).second;
+      if (!IsWorthAsking(shard_.state(), id) || shard_.scripts().runs_session_command()) continue;
+      asked.push_back(id);
+      if (lacks_counts || map().MoveOf(id) != nullptr) needed_.insert(id);
+    }
+    return asked;
+  }
+  Deferred Ask(const Step& step) override {
+    return Wrap(step, CallOf(commands::kDatabasesInfo, {&commands::kDatabasesInfo.name, 1}, 0, 2));
+  }
+  Next Take(const Step& step, std::string reply) override {
+    needed_.erase(step.partition);
+    known_[step.partition] = resp::BulkOf(reply).value_or("");
+    if (const auto parts = parts_.lock()) parts->databases[step.partition] = known_[step.partition];
+    return std::nullopt;
+  }
+  void OnFailure(Outcome) override {}
+  void EndRound() override { Answer({}); }
+  bool IsCancelled() const override { return parts_.expired(); }
+
+  Shard& shard_;
+  const std::weak_ptr<InfoParts> parts_;
+  const uint64_t version_ = map().version();
+  std::map<uint32_t, std::string>& known_ = shard_.health().remote_databases();
+  std::set<uint32_t> needed_;  // Unanswered partitions for which this node lacks current counts.
+};
 
 }  // namespace
 
 // A follower's own counts lack the client's last writes. They serve if the leader is slow to
 // answer, because INFO must work during an election. Without a replica, the last answer serves.
 void AskLeadersForDatabases(const std::shared_ptr<InfoParts>& parts, std::function<void()> done) {
-  constexpr int64_t kTimeoutMs = 100;
-  constexpr int64_t kTimeoutWithoutCountsMs = 1000;
-  Shard& shard = parts->caller;
-  const auto questions = std::make_shared<LeaderQuestions>();
-  questions->parts = parts;
-  questions->done = std::move(done);
-  const uint64_t version = shard.state().partition_map.version();
-  UntilRouted(
-      shard.services(),
-      [&shard, questions](const OnOutcome& answer) { AskForDatabases(shard, questions, answer); },
-      [questions](const Outcome&) { questions->Finish(); });
-  if (!questions->done) return;
-  shard.loop().After(kTimeoutMs, [&shard, questions, version] {
-    const auto has_counts = [&](uint32_t id) { return !questions->without_counts.contains(id); };
-    // Without an open question, it waits for the next map.
-    if (version == shard.state().partition_map.version() && !questions->unanswered.empty() &&
-        std::ranges::all_of(questions->unanswered, has_counts))
-      return questions->Finish();
-    shard.loop().After(kTimeoutWithoutCountsMs - kTimeoutMs, [questions] { questions->Finish(); });
-  });
+  constexpr int64_t kTimeoutWithCountsMs = 100;
+  const auto questions = std::make_shared<LeaderQuestions>(parts);
+  ShardLoop& loop = parts->caller.loop();
+  questions->Run([done = std::move(done)](const Outcome&) { done(); });
+  if (!questions->ended())
+    loop.After(kTimeoutWithCountsMs, [questions] { questions->EndIfOwnCountsServe(); });
 }
 
 std::string KeyspaceSection(const InfoParts& parts) {

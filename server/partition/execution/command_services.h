@@ -34,9 +34,9 @@ class CommandServices {
   // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.
   // With `is_nested`, OnNested reports it too.
   virtual void OnRan(const Request& /*request*/, uint64_t /*ticks*/, bool /*is_nested*/) {}
-  // A command of a transaction or script has run and returned `reply`.
+  // A command of a transaction or script has run. `error` is its reply if it has failed.
   virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
-                        std::string_view /*reply*/) {}
+                        std::string_view /*error*/) {}
   // A transaction that this shard has coordinated has looked up keys. Its participants count none.
   virtual void OnLookups(uint64_t /*hits*/, uint64_t /*misses*/) {}
 

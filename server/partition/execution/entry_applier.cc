@@ -130,7 +130,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
             {.keyspace = state_.keyspace(), .now_ms = now_ms, .database = database});
   command->handler(call);
   storage::CountChanges(state_.keyspace(), 1);
-  if (reply_.starts_with('-')) [[unlikely]]
+  if (!writer.FailureAt(0).empty()) [[unlikely]]
     owner_.OnEffectFailed(std::string(command->name) + ": " + reply_);
 }
 

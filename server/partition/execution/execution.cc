@@ -220,13 +220,13 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   command.handler(call);
   AfterHandler(command.flags);
   running_ = outer;
-  OnNested(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
+  OnNested(command, ReadTicks() - began, reply.FailureAt(begin));
   if (request.caller.tracker != nullptr) notifier_.TrackReads(request);
 }
 
-void Execution::OnNested(const Command& command, uint64_t ticks, std::string_view reply) {
-  savepoint_ != nullptr ? savepoint_->ran().Add(command, ticks, reply)
-                        : services_.OnNested(command, ticks, reply);
+void Execution::OnNested(const Command& command, uint64_t ticks, std::string_view error) {
+  savepoint_ != nullptr ? savepoint_->ran().Add(command, ticks, error)
+                        : services_.OnNested(command, ticks, error);
 }
 
 int64_t Execution::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {

@@ -53,7 +53,7 @@ class Execution final : private CommandRunner, private EffectLog {
   }
   CommandServices& services() { return services_; }
   // Counts a command of a transaction or script, once it is certain to take effect.
-  void OnNested(const Command& command, uint64_t ticks, std::string_view reply);
+  void OnNested(const Command& command, uint64_t ticks, std::string_view error);
   Savepoint* savepoint() const { return savepoint_; }  // Null unless the commands may be undone.
   void set_savepoint(Savepoint* savepoint);
   // Returns the slot of a script's first key if another partition holds it. The script has then

@@ -14,8 +14,7 @@ namespace server {
 class HeldCounts {
  public:
   // Runs of one command with the same outcome share an element, so a long script needs few.
-  void Add(const Command& command, uint64_t ticks, std::string_view reply) {
-    std::string_view error = reply.starts_with('-') ? reply : std::string_view();
+  void Add(const Command& command, uint64_t ticks, std::string_view error) {
     if (ran_.size() >= kDistinctErrorsMax) error = error.substr(0, error.find(' ') + 1);
     auto same = std::ranges::find_if(
         ran_, [&](const Ran& each) { return each.command == &command && each.error == error; });

@@ -2,13 +2,17 @@
 
 #include <utility>
 
+#include "server/partition/execution/errors.h"
+
 namespace server {
 
 void AwaitNextMap(const discovery::PartitionMap& map, uint64_t version, const RunSoon& soon,
-                  std::function<void(bool changed)> done, int checks_left) {
-  soon([&map, version, soon, done = std::move(done), checks_left]() mutable {
-    if (map.version() != version || checks_left == 0) return done(map.version() != version);
-    AwaitNextMap(map, version, soon, std::move(done), checks_left - 1);
+                  Rerouting then, int checks_left) {
+  soon([&map, version, soon, then = std::move(then), checks_left]() mutable {
+    if (map.version() != version) return then.again();
+    if (checks_left == 0)
+      return then.fail(Outcome::Of(Outcome::Status::kNotExecuted, kSlotsMovedError));
+    AwaitNextMap(map, version, soon, std::move(then), checks_left - 1);
   });
 }
 

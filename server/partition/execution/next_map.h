@@ -5,15 +5,21 @@
 #include <functional>
 
 #include "discovery/partition_map.h"
+#include "server/partition/execution/outcome.h"
 
 namespace server {
 
 // Runs the task a millisecond later.
 using RunSoon = std::function<void(std::function<void()> task)>;
 
-// Calls `done` with true once the map has another version, and with false after some seconds. It
-// never calls it at once. The map must outlive the tasks of `soon`.
+struct Rerouting {
+  std::function<void()> again;  // Routes the command under the new map.
+  OnOutcome fail;               // Gets the client's error if no map comes within some seconds.
+};
+
+// Waits until the map has another version. It never continues at once. The map must outlive the
+// tasks of `soon`.
 void AwaitNextMap(const discovery::PartitionMap& map, uint64_t version, const RunSoon& soon,
-                  std::function<void(bool changed)> done, int checks_left = 5000);
+                  Rerouting then, int checks_left = 5000);
 
 }  // namespace server

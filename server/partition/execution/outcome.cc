@@ -43,8 +43,6 @@ Outcome Outcome::Of(Status status, std::string_view error) {
 
 Outcome Outcome::Misrouted() { return Of(Status::kMisrouted, kSlotsMovedError); }
 
-Outcome Outcome::WithoutMap() { return Of(Status::kNotExecuted, kSlotsMovedError); }
-
 Outcome Outcome::Recognize(std::string reply) {
   Outcome outcome = Replied(std::move(reply));
   if (!outcome.is_error()) return outcome;

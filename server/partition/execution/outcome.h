@@ -9,6 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "resp/reply_type.h"
+
 namespace server {
 
 // A reply for another node must fit a frame of 1 GiB, together with the rest of its batch.
@@ -41,12 +43,14 @@ struct Outcome {
   static Outcome Replied(std::string reply) { return {Status::kReplied, std::move(reply)}; }
   static Outcome Of(Status status);  // With the usual error for it.
   static Outcome Of(Status status, std::string_view error);
+  static Outcome Refused(std::string_view error) { return Of(Status::kRefused, error); }
   static Outcome Misrouted();
-  static Outcome WithoutMap();  // It was misrouted, and the next map has not come.
   // Classifies a reply that has passed as bytes, by the errors that Of writes.
   static Outcome Recognize(std::string reply);
 
-  bool is_error() const { return reply.starts_with('-'); }
+  bool is_error() const { return resp::IsError(reply); }
+  // Whether a repetition would end the same way, even under another leader.
+  bool is_final() const { return status == Status::kReplied || status == Status::kRefused; }
 
   Status status = Status::kReplied;
   std::string reply = {};

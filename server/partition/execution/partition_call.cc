@@ -59,8 +59,7 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const bool is_nested = call.transaction && !call.pipeline;
   if (!waits) services.OnRan(request, ticks, is_nested);
   if (is_nested) {
-    partition.execution().OnNested(*step.command, ticks,
-                                   std::string_view(writer.out()).substr(begin));
+    partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
     services.LimitReplies(writer, begin);
   }
   return gate;

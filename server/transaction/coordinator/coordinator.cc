@@ -49,9 +49,7 @@ void Coordinator::Start(SpanningCall call) {
   const uint64_t version = env.map.version();
   call.answer = [this, call, version](Outcome outcome) {
     if (outcome.status != Outcome::Status::kMisrouted) return call.answer(std::move(outcome));
-    context_.sender.AwaitNextMap(version, [this, call](bool changed) {
-      changed ? Start(call) : call.answer(Outcome::WithoutMap());
-    });
+    context_.sender.AwaitNextMap(version, {[this, call] { Start(call); }, call.answer});
   };
   const TransactionId seed = context_.NextId();
   std::shared_ptr<Plan> plan = MakeProbePlan(*call.call, env);

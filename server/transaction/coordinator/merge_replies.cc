@@ -3,10 +3,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "base/parse_number.h"
-#include "server/call/errors.h"
-#include "server/call/replies.h"
 #include "server/partition/execution/errors.h"
 
 namespace server {
@@ -18,22 +17,21 @@ std::string_view HeadOf(std::string_view reply) {
   return end == std::string_view::npos ? std::string_view() : reply.substr(1, end - 1);
 }
 
-bool IsError(const std::string& reply) { return reply.starts_with('-'); }
-
-std::string MergeErrors(const Command& command, std::span<const std::string> replies) {
-  const bool all = std::ranges::all_of(replies, IsError);
-  if ((command.flags & kWrite) == 0 || all) {
-    const auto uncertain = std::ranges::find_if(
-        replies, [](const std::string& reply) { return reply.starts_with("-UNCERTAIN"); });
-    return uncertain != replies.end() ? *uncertain : *std::ranges::find_if(replies, IsError);
-  }
-  return commands::ErrorReply(kPartlyExecutedError);
-}
-
 }  // namespace
 
+Outcome MergeFailures(const Command& command, std::span<const Outcome> failures, size_t parts) {
+  if (command.Has(kWrite) && failures.size() < parts)
+    return Outcome::Of(Outcome::Status::kUnknown, kPartlyExecutedError);
+  const auto unknown = std::ranges::find(failures, Outcome::Status::kUnknown, &Outcome::status);
+  return unknown != failures.end() ? *unknown : failures.front();
+}
+
 std::string MergeReplies(const Command& command, std::span<const std::string> replies) {
-  if (std::ranges::any_of(replies, IsError)) return MergeErrors(command, replies);
+  std::vector<Outcome> failures;
+  for (const std::string& reply : replies) {
+    if (resp::IsError(reply)) failures.push_back(Outcome::Replied(reply));
+  }
+  if (!failures.empty()) return MergeFailures(command, failures, replies.size()).reply;
   int64_t sum = 0;
   size_t elements = 0;
   std::string joined;
@@ -48,10 +46,7 @@ std::string MergeReplies(const Command& command, std::span<const std::string> re
       elements += base::ParseNumber<size_t>(head).value_or(0);
       joined += std::string_view(reply).substr(head.size() + 3);
     }
-    const auto is_null = [](const std::string& of) {
-      return of.starts_with("$-1") || of.starts_with("_");
-    };
-    if (value == nullptr || is_null(*value)) value = &reply;
+    if (value == nullptr || resp::IsNull(*value)) value = &reply;
   }
   if (kind == ':') return ":" + std::to_string(sum) + "\r\n";
   if (kind == '*' || kind == '~') return kind + std::to_string(elements) + "\r\n" + joined;

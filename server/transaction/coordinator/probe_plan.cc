@@ -20,6 +20,7 @@ namespace {
 struct EmptyRun {
   std::string reply;
   BlockRequest block;
+  bool failed = false;
 };
 
 EmptyRun RunOnEmptyKeys(const Original& command, const CoordinatorEnvironment& env) {
@@ -33,6 +34,7 @@ EmptyRun RunOnEmptyKeys(const Original& command, const CoordinatorEnvironment& e
         args, writer, environment,
         {.keyspace = keyspace, .now_ms = env.time.wall_ms, .database = 0, .block = &result.block});
     each.row()->handler(call);
+    result.failed = !writer.FailureAt(0).empty();
     return result;
   };
   if (const size_t group = GroupIndexOf(command); group != 0) {
@@ -154,7 +156,7 @@ std::unique_ptr<Plan> MakeProbePlan(const PartitionCall& call, const Coordinator
   if (command.keys.empty()) return nullptr;
   EmptyRun if_empty = RunOnEmptyKeys(command, env);
   // The values may decide which of several errors the client gets.
-  if (if_empty.reply.starts_with('-')) return nullptr;
+  if (if_empty.failed) return nullptr;
   return std::make_unique<ProbePlan>(*rule, std::move(command), step.database, std::move(if_empty),
                                      env);
 }

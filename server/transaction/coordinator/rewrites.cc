@@ -186,7 +186,7 @@ Rewritten RewriteGroups(Original& command, Found found) {
   Rewritten reads;
   for (size_t i = 0; i < command.keys.size(); ++i) {
     const Found probed = found.subspan(2 * i, 2);
-    if (probed[0].starts_with('-')) return {.commands = {ReadOfStream(command, i)}};  // Its error.
+    if (resp::IsError(probed[0])) return {.commands = {ReadOfStream(command, i)}};  // Its error.
     const bool reads_history = command.args[IdIndexOf(command, i)] != ">";
     if (reads_history || probed[1] == kYes) reads.commands.push_back(ReadOfStream(command, i));
   }

@@ -32,9 +32,10 @@ void SpanningWait::Run() {
 
 void SpanningWait::OnReply(Outcome outcome) {
   if (outcome.status == Outcome::Status::kMisrouted && has_blocked_) {
-    return context_.sender.AwaitNextMap(map_version_, [self = shared_from_this()](bool changed) {
-      changed ? self->OnWoken(/*failed=*/false) : self->Answer(Outcome::WithoutMap());
-    });
+    const auto self = shared_from_this();
+    return context_.sender.AwaitNextMap(map_version_,
+                                        {[self] { self->OnWoken(/*failed=*/false); },
+                                         std::bind_front(&SpanningWait::Answer, self)});
   }
   const std::optional<Awaited> awaited = outcome.is_error() ? std::nullopt : plan_->Block();
   if (!awaited) return Answer(std::move(outcome));

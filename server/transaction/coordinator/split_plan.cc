@@ -61,7 +61,7 @@ class SplitPlan final : public Plan {
     for (const SplitCommand& each : steps_) {
       const std::string reply = Join(each, replies);
       if (each.step->command != nullptr)
-        env_.services.OnNested(*each.step->command, /*ticks=*/0, reply);
+        env_.services.OnNested(*each.step->command, /*ticks=*/0, resp::FailureOf(reply));
       out += reply;
     }
     return out;

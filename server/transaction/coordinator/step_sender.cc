@@ -2,8 +2,6 @@
 
 #include <cassert>
 
-#include "server/partition/execution/next_map.h"
-
 namespace server {
 namespace {
 
@@ -96,12 +94,12 @@ void StepSender::After(uint64_t delay_ms, Task task) {
   timers_.emplace(env_.time.monotonic_ms + delay_ms, std::move(task));
 }
 
-void StepSender::AwaitNextMap(uint64_t version, std::function<void(bool changed)> done) {
+void StepSender::AwaitNextMap(uint64_t version, Rerouting then) {
   const auto soon = [this](Task task) {
     After(1, std::move(task));
     if (env_.tick_after) env_.tick_after(1);
   };
-  server::AwaitNextMap(env_.map, version, soon, std::move(done));
+  server::AwaitNextMap(env_.map, version, soon, std::move(then));
 }
 
 // Steps on this shard answer at once. A few passes save iterations, and the limit lets others run.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "server/partition/execution/next_map.h"
 #include "server/transaction/coordinator/plan.h"
 
 namespace server {
@@ -46,7 +47,7 @@ class StepSender {
 
   void Post(Task task) { tasks_.push_back(std::move(task)); }
   void After(uint64_t delay_ms, Task task);
-  void AwaitNextMap(uint64_t version, std::function<void(bool changed)> done);  // See next_map.h.
+  void AwaitNextMap(uint64_t version, Rerouting then);
 
   void Flush();
   void Tick();

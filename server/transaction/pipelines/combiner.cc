@@ -100,9 +100,8 @@ void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
   const auto answer = [this, plan, number, version](const Outcome& outcome) {
     OnAnswered(number);
     if (outcome.status != Outcome::Status::kMisrouted) return plan->End(outcome);
-    context_.sender.AwaitNextMap(version, [plan](bool changed) {
-      plan->End(changed ? Outcome::Misrouted() : Outcome::WithoutMap());
-    });
+    context_.sender.AwaitNextMap(version, {[plan] { plan->End(Outcome::Misrouted()); },
+                                           [plan](const Outcome& error) { plan->End(error); }});
   };
   std::make_shared<SpanningTransaction>(context_, SpanningCall{plan->Describe(), answer}, plan,
                                         version)

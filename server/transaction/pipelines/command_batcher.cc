@@ -95,10 +95,12 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
 void CommandBatcher::OnCallsAnswered(const RunPtr& run) {
   const auto is_open = [](const RunPiece& piece) { return piece.state == RunPiece::State::kOpen; };
   if (std::ranges::none_of(run->pieces(), is_open)) return run->EndRound(CommandRun::Way::kBatches);
-  context_.sender.AwaitNextMap(run->map_version(), [run, is_open](bool changed) {
-    if (!changed) run->FailWhere(is_open, Outcome::WithoutMap());
-    run->EndRound(CommandRun::Way::kBatches);
-  });
+  const auto again = [run] { run->EndRound(CommandRun::Way::kBatches); };
+  const auto fail = [=](const Outcome& error) {
+    run->FailWhere(is_open, error);
+    again();
+  };
+  context_.sender.AwaitNextMap(run->map_version(), {again, fail});
 }
 
 // All pieces of a run for one partition share a batch, which keeps their order.

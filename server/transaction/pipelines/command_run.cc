@@ -233,7 +233,7 @@ void CommandRun::Answer(Unit& unit, std::span<const Piece> pieces) {
     AppendJoined(its);
     if (unit.is_transaction())
       env_.services.OnNested(CommandOf(its[0]), /*ticks=*/0,
-                             std::string_view(reply_bytes_).substr(begin));
+                             resp::FailureOf(std::string_view(reply_bytes_).substr(begin)));
   }
   unit.reply_size = reply_bytes_.size() - unit.reply_begin;
 }
@@ -246,7 +246,8 @@ void CommandRun::AppendJoined(std::span<const Piece> pieces) {
   const auto odd = std::ranges::find_if(pieces, differs);
   resp::Writer writer(reply_bytes_, 2);
   if (pieces.size() == 1 || odd != pieces.end() || (kind != '*' && kind != ':')) {
-    const Piece& chosen = odd != pieces.end() && kind != '-' ? *odd : pieces[0];  // An error wins.
+    const Piece& chosen =
+        odd == pieces.end() || resp::IsError(ReplyOf(pieces[0])) ? pieces[0] : *odd;
     reply_bytes_.append(reply_bytes_, chosen.reply_begin, chosen.reply_size);
   } else if (kind == '*') {
     writer.Array(pieces.size());

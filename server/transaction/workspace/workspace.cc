@@ -81,7 +81,7 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
   const size_t begin = reply.out().size();
   const uint64_t began = ReadTicks();
   RunCommand({command, args, database, reply});
-  ran_.Add(command, ReadTicks() - began, std::string_view(reply.out()).substr(begin));
+  ran_.Add(command, ReadTicks() - began, reply.FailureAt(begin));
 }
 
 void Workspace::RunCommand(const Nested& nested) {
@@ -160,7 +160,7 @@ void Workspace::Operate(const Nested& nested) {
   } while (Await());
   if (result == nullptr) return Guess(nested, name);
 
-  nested.reply.out() += result->reply;
+  nested.reply.Raw(result->reply);
   keys_.OnOperated(nested.database, key, *result);
   if (lacks()) return;
   counts_.hits += nested.is_probe ? 0 : result->hits;
@@ -176,7 +176,7 @@ void Workspace::Operate(const Nested& nested) {
 // A loop goes on if it gets the same reply again, so one run finds all of its operations.
 void Workspace::Guess(const Nested& nested, const KeyName& name) {
   if (const std::string* similar = operations_.FindSimilarReply(name)) {
-    nested.reply.out() += *similar;
+    nested.reply.Raw(*similar);
     return;
   }
   if (!guessed_) guessed_.emplace(env_.workspace.hash_seed);
@@ -212,7 +212,7 @@ bool Workspace::RunRewritten(const Nested& nested) {
       replies[partition].push_back(run(command, work.resp_version, /*is_probe=*/false));
   }
   const std::string reply = plan->Reply(std::move(replies));
-  nested.reply.out() += reply;
+  nested.reply.Raw(reply);
   if (reply.empty()) is_move ? nested.reply.Null() : nested.reply.NullArray();  // It would block.
   return true;
 }

@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "server/api/scatter.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/transfer/backup/remote_rows.h"
 #include "server/transfer/psync/message_feed.h"
@@ -99,23 +100,42 @@ void ClusterSnapshot::AskLeaders(ExportRequest::Kind kind, Next next) {
   }
 }
 
-void ClusterSnapshot::SendSteps(StepRequest::Kind kind, Next next) {
-  const std::vector<uint32_t> partitions = OwnersOf(discovery::SlotSet::All(), set_.map);
-  missing_ = partitions.size();
-  for (const uint32_t partition : partitions) {
-    const auto on_reply = [this, kind, next, partition](const Outcome& outcome) {
-      if (!done_) return;
-      const StepReply reply = DecodeStepReply(outcome);
-      if (!reply.ok())
-        return Fail(fmt::format("partition {} has changed its leader or slots", partition));
-      if (kind == StepRequest::Kind::kLock) tickets_[partition] = reply.ticket;
-      if (--missing_ == 0) (this->*next)();
-    };
-    SendStep(partition, kind, lifetime_.Guard(on_reply));
+// The steps pass through the coordinator, as the release of the locks does, to keep their order.
+class ClusterSnapshot::Steps final : PartitionsApi, public Scatter<> {
+ public:
+  Steps(ClusterSnapshot& owner, StepRequest::Kind kind)
+      : Scatter({owner.set_.map, owner.home_.state().time, owner.home_.loop(), *this},
+                {.follows_map = false}),
+        owner_(owner),
+        kind_(kind) {}
+
+ private:
+  void Submit(uint32_t partition, Deferred step) override {
+    step.answer = owner_.lifetime_.Guard(std::move(step.answer));
+    owner_.home_.coordinator().Submit(partition, std::move(step));
   }
+  std::vector<uint32_t> Begin() override { return OwnersOf(discovery::SlotSet::All(), map()); }
+  Deferred Ask(const Step& step) override { return owner_.StepFor(step.partition, kind_); }
+  Scatter::Next Take(const Step& step, std::string bytes) override {
+    const StepReply reply = DecodeStepReply(Outcome::Replied(std::move(bytes)));
+    if (owner_.tickets_.contains(step.partition)) owner_.tickets_[step.partition] = reply.ticket;
+    if (!reply.ok()) Answer(Outcome::Of(Outcome::Status::kNotExecuted));
+    return std::nullopt;
+  }
+  void EndRound() override { Answer({}); }
+
+  ClusterSnapshot& owner_;
+  const StepRequest::Kind kind_;
+};
+
+void ClusterSnapshot::SendSteps(StepRequest::Kind kind, Next next) {
+  std::make_shared<Steps>(*this, kind)->Run([this, next](const Outcome& outcome) {
+    if (outcome.is_error()) return Fail("a partition has changed its leader or slots");
+    if (done_) (this->*next)();
+  });
 }
 
-void ClusterSnapshot::SendStep(uint32_t partition, StepRequest::Kind kind, OnOutcome done) {
+Deferred ClusterSnapshot::StepFor(uint32_t partition, StepRequest::Kind kind) {
   PartitionCall call = CallOf(StepRequest{.kind = kind,
                                           .id = rank_.first,
                                           .ticket = tickets_[partition],
@@ -124,13 +144,13 @@ void ClusterSnapshot::SendStep(uint32_t partition, StepRequest::Kind kind, OnOut
                                           .lock = {.claim = {.all = true}}});
   call.caller.slot_epoch = set_.map.EpochOf(partition);
   Deferred step = DeferredOf(std::move(call), /*slot=*/0);
-  step.answer = std::move(done);
-  home_.coordinator().Submit(partition, std::move(step));
+  step.answer = [](const Outcome&) {};
+  return step;
 }
 
 void ClusterSnapshot::ReleaseLocks() {
   for (const auto& [partition, ticket] : tickets_)
-    SendStep(partition, StepRequest::Kind::kAbort, [](const Outcome&) {});
+    home_.coordinator().Submit(partition, StepFor(partition, StepRequest::Kind::kAbort));
   tickets_.clear();
 }
 

@@ -29,6 +29,7 @@ class ClusterSnapshot {
   ~ClusterSnapshot();
 
  private:
+  class Steps;
   using Next = void (ClusterSnapshot::*)();
 
   void Prepare();
@@ -41,7 +42,7 @@ class ClusterSnapshot {
   // Both continue with `next` once all have succeeded.
   void AskLeaders(ExportRequest::Kind kind, Next next);
   void SendSteps(StepRequest::Kind kind, Next next);
-  void SendStep(uint32_t partition, StepRequest::Kind kind, OnOutcome done);
+  Deferred StepFor(uint32_t partition, StepRequest::Kind kind);
   void ReleaseLocks();
   void Fail(const std::string& error);
 

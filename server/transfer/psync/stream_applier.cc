@@ -125,10 +125,11 @@ std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partit
                                           .database = step.database,
                                           .first_key = {}},
                                          writer);
-  command_stats_.OnNested(command, ReadTicks() - began, reply_);
+  const std::string_view failure = writer.FailureAt(0);
+  command_stats_.OnNested(command, ReadTicks() - began, failure);
   // Masters before Redis 7 may send whole scripts, even those that failed after a write.
   const bool is_script = (command.flags & kMayWrite) != 0;
-  if (!reply_.starts_with(is_script ? "-NOSCRIPT" : "-")) return {};
+  if (failure.empty() || (is_script && ErrorCodeOf(failure) != "NOSCRIPT")) return {};
   std::string error = std::string(command.name) + " failed with ";
   resp::AppendQuoted(reply_.substr(1, std::min<size_t>(reply_.size() - 3, 200)), error);
   return error;

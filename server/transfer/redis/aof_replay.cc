@@ -195,7 +195,7 @@ std::string AofReplay::CallHandler(const Command& command) {
              .may_expire = true});
   command.handler(call);
   data_.keyspace->TakeGarbage();
-  if (!reply_.starts_with('-')) return {};
+  if (writer.FailureAt(0).empty()) return {};
   return FailsWith(std::string_view(reply_).substr(1, reply_.find('\r') - 1));
 }
 

@@ -1,5 +1,5 @@
 """The structure of the C++ sources: which folder includes which, how large the classes are, and
-who may ask for a command's name."""
+who may ask for a command's name or read a reply."""
 
 import functools
 import re
@@ -55,6 +55,11 @@ MEMBERS_MAX = 27
 FUNCTIONS_MAX = 44
 # The handlers may ask for a command's name, and settings have names too. The rest of server/ is the engine.
 NOT_ENGINE = ("server/commands/", "server/families/", "server/platform/config/")
+# Replies arrive here as bytes: from another process, or as the text of the control group's errors.
+REPLY_EDGES = ("server/http/", "server/node/join_request.cc", "server/transfer/redis/master_handshake.cc",
+               "server/partition/execution/outcome.", "server/cluster/forwarding/call_codec.cc",
+               "server/shard/call_sender.cc", "server/commands/session/session_client_list.cc",
+               "server/client/session_commands.cc")
 
 
 def folder_of(path: str) -> str | None:
@@ -152,3 +157,12 @@ def decides_by_name(line: str, words: set[str]) -> bool:
     of_row = r"(command|row)(\(\))?(\.|->)(name|group)"
     return (not words.isdisjoint(compared) or
             re.search(rf'{of_row}\.(starts|ends)_with\("|(find|count)\(\w+, {of_row}\)', code) is not None)
+
+
+def decides_by_reply(line: str) -> bool:
+    """Whether the line compares a reply with the bytes of an error or of OK. Assertions may."""
+    code = line.partition("//")[0].partition("assert(")[0]
+    compares = r"(?:(?:starts_with|find)\(| [!=]= )"
+    reply = r"\b(?:\w*repl(?:y|ies)|out|answer)_?(?:\[\w+\]|\.front\(\))*\.?"
+    literal = r'(?:"-[A-Z]{3}|"\+OK|(?:commands::)?(?:Ok|Error)Reply\()'
+    return re.search(rf"""{compares}{literal}|{reply}{compares}['"]-|Outcome::Recognize""", code) is not None

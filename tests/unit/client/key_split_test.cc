@@ -4,6 +4,7 @@
 
 #include "discovery/slots.h"
 #include "server/partition/execution/errors.h"
+#include "server/transaction/coordinator/merge_replies.h"
 
 namespace server {
 namespace {
@@ -52,7 +53,10 @@ TEST_CASE("key split: what was done in part is not called undone") {
   CHECK(Join({"DEL", "a", "b"}, {":1\r\n", "-CLUSTERDOWN x\r\n"}) == partly);
   CHECK(Join({"DEL", "a", "b"}, {"-CLUSTERDOWN x\r\n", "-CLUSTERDOWN x\r\n"}) ==
         "-CLUSTERDOWN x\r\n");
-  CHECK(Join({"DEL", "a", "b"}, {"-CLUSTERDOWN x\r\n", "-UNCERTAIN x\r\n"}) == "-UNCERTAIN x\r\n");
+  const Outcome failures[] = {Outcome::Of(Outcome::Status::kNoLeader),
+                              Outcome::Of(Outcome::Status::kUnknown)};
+  CHECK(MergeFailures(*FindCommand("del"), failures, 2).reply == failures[1].reply);
+  CHECK(MergeFailures(*FindCommand("del"), {failures, 1}, 2).status == Outcome::Status::kUnknown);
   CHECK(Join({"MGET", "a", "b"}, {"*1\r\n$-1\r\n", "-CLUSTERDOWN x\r\n"}) == "-CLUSTERDOWN x\r\n");
 }
 

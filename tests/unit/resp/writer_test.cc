@@ -121,6 +121,21 @@ TEST_CASE("resp: doubles are printed as Redis prints them, and read back unchang
   }
 }
 
+TEST_CASE("resp: a command fails only if its whole reply is an error") {
+  std::string out;
+  resp::Writer writer(out, 2);
+  writer.Array(1);
+  writer.Error("ERR inner");
+  CHECK(writer.FailureAt(0).empty());
+  size_t begin = out.size();
+  writer.Error("ERR own");
+  CHECK(std::string(writer.FailureAt(begin)) == "-ERR own\r\n");
+  begin = out.size();
+  CHECK(writer.FailureAt(begin).empty());
+  writer.Raw("-ERR copied\r\n");
+  CHECK(std::string(writer.FailureAt(begin)) == "-ERR copied\r\n");
+}
+
 TEST_CASE("resp: a quoted argument reads back as it was") {
   std::string bytes;
   for (int c = 0; c < 256; ++c) bytes.push_back(static_cast<char>(c));
