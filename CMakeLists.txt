@@ -53,7 +53,7 @@ loom_library(loom_partition FOLDERS server/partition/execution PRECOMPILE server
 loom_library(loom_replica FOLDERS server/partition/replica LINK loom_partition)
 loom_library(loom_client FOLDERS server/client LINK loom_transaction loom_host loom_forwarding)
 loom_library(loom_transaction FOLDERS server/transaction EXCLUDE "/transaction/participant/" LINK loom_commands)
-loom_library(loom_storage FOLDERS storage EXCLUDE "/failpoints_o(n|ff).cc$"
+loom_library(loom_storage FOLDERS storage EXCLUDE "/failpoints_o(n|ff).cc$" REPLACEABLE posix_disk
              PRECOMPILE storage/keyspace/keyspace.h
              LINK loom_raft_core loom_failpoints RocksDB::rocksdb-shared PkgConfig::XXHASH
                   ${LZF_LIBRARY} tl::expected)
@@ -68,10 +68,10 @@ loom_library(loom_notification FOLDERS server/partition/notification LINK loom_c
 loom_library(loom_sampling FOLDERS server/observe/sampling LINK loom_call)
 loom_library(loom_scripting FOLDERS server/scripting LINK loom_call)
 target_link_libraries(loom_scripting PRIVATE loom_lua)
-loom_library(loom_io FOLDERS server/platform/io
+loom_library(loom_io FOLDERS server/platform/io REPLACEABLE dns_resolver process_memory spare_memory thread_probe
              LINK loom_logging PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL Threads::Threads)
 target_link_libraries(loom_io PRIVATE PkgConfig::URING)
-loom_library(loom_call FOLDERS server/call LINK loom_acl loom_storage)
+loom_library(loom_call FOLDERS server/call REPLACEABLE ticks LINK loom_acl loom_storage)
 # Log entries name commands and checkpoints name types. FindCommand and FindFamilyType are therefore
 # declared low down, and defined with the families.
 target_link_libraries(loom_storage INTERFACE loom_families)

@@ -25,13 +25,13 @@ loom_library(loom_linearizability SOURCES simulation/linearizability/*.cc EXCLUD
 loom_program(check-history SOURCES simulation/linearizability/main.cc LINK loom_linearizability)
 
 # Client sessions without I/O, and the driver of their fuzzer.
-loom_library(loom_session_simulation SOURCES simulation/session/*.cc LINK loom_client)
+loom_library(loom_session_simulation SOURCES simulation/session/*.cc simulation/workloads/wire.cc LINK loom_client)
 
-# Whole clusters; tests/drivers/simulator runs them.
-loom_library(loom_cluster_simulation SOURCES simulation/cluster/*.cc
-             LINK loom_simulated loom_session_simulation loom_cluster loom_linearizability)
+# Whole nodes on simulated machines; tests/drivers/simulate runs them.
+include(simulation/simulation.cmake)
 
 loom_unit_test(simulation LINK loom_cluster_simulation loom_simulator)
+loom_test_program(scenarios SOURCES simulation/scenarios/*.cc LINK loom_cluster_simulation)
 loom_unit_test(linearizability LINK loom_linearizability)
 loom_unit_test(base)
 loom_unit_test(resp LINK loom_resp)

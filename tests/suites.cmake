@@ -126,20 +126,11 @@ include(${CMAKE_CURRENT_LIST_DIR}/fuzz/replay.cmake)
 loom_test(nightly.fuzz 7200 tests/drivers/fuzz --seconds 150)
 
 loom_test(simulation.large_cluster 300 large_cluster)
-loom_test(simulation.fresh_seeds 600 simulator --moves 0 --pipeline-order --seeds $<IF:$<CONFIG:Debug>,30,300> --jobs 2)
-loom_test(simulation.moves 600 simulator --moves 100 --transactions 50 --pipeline-order --first 1
-          --seeds $<IF:$<CONFIG:Debug>,4,30> --jobs 2)
-# A new group loses its founder, and a node's lost replica votes beside its successor.
-foreach(seed 1459767235000324 1459767235000020)
-  loom_test(simulation.seed_${seed} 600 simulator --moves 100 --transactions 50 --pipeline-order --seed ${seed})
-endforeach()
-# A slow checkpoint fails, and a replica without a log needs a snapshot of many chunks.
-foreach(seed 2160528325000629 2160528325001442)
-  loom_test(simulation.seed_${seed} 600 simulator --moves 0 --pipeline-order --seed ${seed})
-endforeach()
-loom_test(nightly.simulation_moves 3600 simulator --moves 100 --transactions 50 --pipeline-order --minutes 10 --jobs 2)
-loom_test(nightly.simulation 3600 simulator --pipeline-order --minutes 10 --jobs 2)
-loom_test(nightly.simulation_transactions 3600 simulator --transactions 100 --pipeline-order --minutes 10 --jobs 2)
+loom_test(simulation.scenarios 600 scenarios)
+loom_test(simulation.fresh_seeds 600 simulator --seeds $<IF:$<CONFIG:Debug>,10,100> --jobs 2)
+loom_test(nightly.simulation 3600 simulator --minutes 20 --jobs 2)
+loom_test(nightly.simulation_twice 3600 simulator --twice --minutes 2 --jobs 2)
+loom_test(nightly.simulation_moves 3600 simulator --with moves,transactions --minutes 8 --jobs 2)
 loom_test(differential.vector_sets 300 ${python} tests/compatibility/families/test_vector_sets.py ${server})
 foreach(folder system/admin system/backup system/console system/interop system/overview deployment/k8s
                compatibility/libraries)

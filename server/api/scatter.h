@@ -12,8 +12,8 @@
 #include <variant>
 #include <vector>
 
-#include "server/api/rerouting.h"
 #include "base/field_codec.h"
+#include "server/api/rerouting.h"
 
 namespace server {
 

@@ -261,7 +261,7 @@ void FunctionStats(SessionCall& call) {
   if (!running) {
     reply.Null();
   } else {
-    const auto now_ms = static_cast<int64_t>(base::ReadAwakeMs());
+    const auto now_ms = static_cast<int64_t>(base::ReadMonotonicNs() / 1'000'000);
     reply.Map(3);
     reply.Bulk("name");
     reply.Bulk(running->name);

@@ -16,7 +16,7 @@
 
 namespace server {
 
-Node::Node(Config config)
+Node::Node(Config config, Instruments* instruments)
     : config_(std::move(config)),
       takeover_(settings_, std::bind_front(&Node::OnFatal, this)),
       storage_(settings_, shards_),
@@ -37,7 +37,9 @@ Node::Node(Config config)
       membership_(settings_, shards_, storage_, replicas_, definitions_, shutdown_),
       rebalancing_(settings_, shards_, membership_),
       replica_reports_(shards_, membership_, replicas_, shutdown_),
-      peer_reports_(shards_, membership_) {}
+      peer_reports_(shards_, membership_) {
+  shards_.shared().instruments = instruments;
+}
 
 Node::~Node() { StopParts(); }  // A failed start has not done it.
 

@@ -24,7 +24,7 @@ class HttpServer;
 
 class Node final : ShardOwner, NodeStatus {
  public:
-  explicit Node(Config config);
+  explicit Node(Config config, Instruments* instruments = nullptr);
   ~Node() override;
 
   // Opens the data directory and binds the ports. Logs the cause if it returns false.

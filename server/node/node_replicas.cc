@@ -26,6 +26,7 @@ bool NodeReplicas::MakeKeeper() {
 
 void NodeReplicas::SetRegistry(const Registry& registry) {
   partitions_ = static_cast<uint32_t>(registry.placements.size());
+  if (Instruments* instruments = shards_.shared().instruments) instruments->OnRegistry(registry);
   keeper_->SetRegistry(registry);
 }
 
@@ -81,6 +82,7 @@ void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
                               .logged = settings_.appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
   options.recreated = recreated;
+  if (Instruments* instruments = shards_.shared().instruments) instruments->Adjust(options);
   shards_.On(shards_.IndexOf(partition),
              [files, options](Shard& owner) { owner.replicas().Open(options, files); });
 }

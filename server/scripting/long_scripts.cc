@@ -79,7 +79,7 @@ std::optional<LongScripts::Shown> LongScripts::Find(Kind kind) const {
 
 std::optional<Kind> LongScripts::Over(int64_t threshold_ms) const {
   if (threshold_ms == 0) return std::nullopt;
-  const auto now_ms = static_cast<int64_t>(base::ReadAwakeMs());
+  const auto now_ms = static_cast<int64_t>(base::ReadMonotonicNs() / 1'000'000);
   const std::lock_guard lock(mutex_);
   for (const auto& [thread, entry] : entries_) {
     if (now_ms - static_cast<int64_t>(entry.shown.since_ms) >= threshold_ms) {

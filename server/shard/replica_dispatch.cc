@@ -126,7 +126,8 @@ void ReplicaDispatch::ScheduleMoveStep(const std::function<void()>& step) {
   loop_.background().Add(BackgroundTask::kMoves, step);
 }
 
-void ReplicaDispatch::OnSlotsMoved(PartitionHost& /*host*/, discovery::SlotEpoch epoch) {
+void ReplicaDispatch::OnSlotsMoved(PartitionHost& host, discovery::SlotEpoch epoch) {
+  if (loop_.instruments()) loop_.instruments()->OnSlotsMoved(host, epoch);
   loop_.Defer([this, epoch] { node_.OnSlotsMoved(epoch); });
 }
 

@@ -111,6 +111,8 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
   ApplySettings(host);
   ticks_.Add(host);
   owner_.OnOpened(host);
+  if (loop_.instruments())
+    loop_.instruments()->OnOpened(loop_.group()[loop_.index()], host, options);
   host.Load();
 }
 
@@ -121,6 +123,7 @@ void Replicas::Remove(uint32_t partition) {
     // The next leader has a later term.
     node_.OnLeader(partition, raft::kNobody, host->partition().term() + 1);
   }
+  if (loop_.instruments()) loop_.instruments()->OnClosing(*host);
   std::vector<Deferred> waiting = host->Close();
   owner_.OnClosing(*host);
   if (host->state().needs_node_lease()) InvalidateTrackedKeys();
@@ -135,6 +138,7 @@ void Replicas::Remove(uint32_t partition) {
 }
 
 void Replicas::Retire(PartitionHost& host, const std::string& reason) {
+  if (loop_.instruments()) loop_.instruments()->OnLost(host, reason);
   // Without a log, only the checkpoint is left. With one, only a restart shows what is left.
   node_.OnLost(host.id(), reason, host.logged() ? kUnknownPosition : host.checkpoints().newest());
   retiring_.push_back({host.id(), loop_.monotonic_ms() + kRetireTimeoutMs});
@@ -172,6 +176,7 @@ void Replicas::ApplySettings(PartitionHost& host) {
   const Settings& settings = loop_.settings();
   PartitionHost::Live live = LiveOptionsOf(settings, loop_.state().partitions());
   live.reads_by_round = live.reads_by_round || !peers_.leases_hold();
+  if (loop_.instruments()) loop_.instruments()->Adjust(live);
   host.SetLive(live);
   ApplyNodeLease(host);
   loop_.shared().limits.Resize(LogMemoryOf(settings));
@@ -214,6 +219,7 @@ void Replicas::FlushHost(PartitionHost& host) {
     log_.writer().SyncNow([] {});
   if (auto garbage = host.keyspace().TakeGarbage())
     loop_.shared().lazy_free.Free(std::move(garbage));
+  if (loop_.instruments()) loop_.instruments()->OnFlushed(host);
   ticks_.OnFlushed(host);
   owner_.OnFlushed(host);
 }

@@ -32,6 +32,12 @@ void WatchMemory(Shard& shard, const TickSchedule& schedule, bool walks) {
   if (schedule.Every(1000)) PublishBuffers(shard);
 }
 
+WorkspaceOptions WorkspaceOptionsOf(ShardLoop& loop) {
+  WorkspaceOptions options = WorkspaceOptionsOf(loop.state(), loop.access_clock());
+  if (loop.instruments()) loop.instruments()->Adjust(options);
+  return options;
+}
+
 }  // namespace
 
 Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
@@ -69,7 +75,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
            .submit = std::bind_front(&Shard::SubmitStep, this),
            .batches = exchange_,
            .shard = loop_.index(),
-           .workspace = WorkspaceOptionsOf(loop_.state(), loop_.access_clock()),
+           .workspace = WorkspaceOptionsOf(loop_),
            .leads = [this](uint32_t partition) { return loop_.state().Leads(partition); },
            .tick_after =
                [this](uint64_t delay_ms) {
@@ -207,6 +213,7 @@ void Shard::OnTick() {
 // A script may have run for long since the clock was read; see Partition::Admit.
 void Shard::SubmitStep(uint32_t partition, Deferred step) {
   loop_.UpdateTime();
+  if (loop_.instruments() && !loop_.instruments()->OnStep(*this, partition, step)) return;
   router_.Submit(partition, std::move(step));
 }
 
@@ -257,7 +264,7 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
   loop_.SetSettings(std::move(settings));
   log_.writer().SetMode(SyncModeOf(loop_.settings()));
   command_stats_.OnSettings();
-  coordinator_.workspace_options() = WorkspaceOptionsOf(state(), loop_.access_clock());
+  coordinator_.workspace_options() = WorkspaceOptionsOf(loop_);
   replicas_.ApplySettings();
   maintenance_.memory().Share();
 }
@@ -273,7 +280,7 @@ void Shard::SetTopology(TopologyPtr topology) {
     if (state().partitions() != partitions) replicas_.ApplySettings();
   }
   channels_.OnTopology(*before);
-  coordinator_.workspace_options() = WorkspaceOptionsOf(state(), loop_.access_clock());
+  coordinator_.workspace_options() = WorkspaceOptionsOf(loop_);
 }
 
 void Shard::ResetStats() {

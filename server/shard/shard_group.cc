@@ -8,6 +8,16 @@
 #include "server/shard/shard.h"
 
 namespace server {
+namespace {
+
+void RunShard(Shard& shard) {
+  Instruments* const instruments = shard.loop().instruments();
+  if (instruments != nullptr) instruments->OnStarted(shard);
+  shard.Run();
+  if (instruments != nullptr) instruments->OnStopped(shard);
+}
+
+}  // namespace
 
 ShardGroup::ShardGroup() = default;
 ShardGroup::~ShardGroup() = default;
@@ -48,14 +58,14 @@ void ShardGroup::Run(const std::function<void()>& on_started) {
   for (size_t i = 1; i < size(); ++i) {
     others.emplace_back([this, i] {
       running_.wait(false);
-      shards_[i]->Run();
+      RunShard(*shards_[i]);
     });
     threads_.push_back(others.back().get_id());
   }
   running_ = true;  // From here on, only its own thread touches a shard.
   running_.notify_all();
   on_started();
-  shards_[0]->Run();
+  RunShard(*shards_[0]);
   for (std::thread& thread : others) thread.join();
   running_ = false;
 }

@@ -100,11 +100,13 @@ class LazyFree {
   Worker worker_{"free", /*background=*/true};
 };
 
+class Instruments;
 class NodeRelay;
 class StandIn;
 
 // Every member is thread-safe, or is constant once the shards exist.
 struct SharedState {
+  Instruments* instruments = nullptr;
   CommandNames command_names;
   NodeCounters counters;
   ClientRegistry clients;

@@ -16,6 +16,7 @@
 #include "server/platform/io/tls_context.h"
 #include "server/platform/io/worker.h"
 #include "server/shard/background_scheduler.h"
+#include "server/shard/instruments.h"
 #include "server/shard/shard_group.h"
 #include "storage/keyspace/access_clock.h"
 #include "storage/keyspace/hit_density.h"
@@ -84,6 +85,7 @@ class ShardLoop final : public Scheduler {
   storage::HitDensity& hit_density() { return hit_density_; }
   ShardGroup& group() { return group_; }
   SharedState& shared() { return group_.shared(); }
+  Instruments* instruments() { return shared().instruments; }  // Null outside the simulator.
   EventLoop& events() { return events_; }
   Mailbox& mailbox() { return mailbox_; }
   Executor& executor() { return executor_; }  // The node's checkpoint thread.

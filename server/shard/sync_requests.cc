@@ -38,7 +38,8 @@ void SyncEntry(ShardGroup& group, uint32_t partition, raft::Index index,
 }  // namespace
 
 SyncRequests::SyncRequests(Shard& shard)
-    : shard_(shard), asker_(shard.loop(), shard.state().time, base::RandomBits(), {.timeout_ms = 2000}) {}
+    : shard_(shard),
+      asker_(shard.loop(), shard.state().time, base::RandomBits(), {.timeout_ms = 2000}) {}
 
 void SyncRequests::Ask(raft::NodeId node, uint32_t partition, raft::Index index,
                        std::function<void()> done) {

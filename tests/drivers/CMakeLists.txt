@@ -16,4 +16,4 @@ loom_program(floor_server SOURCES ../bench/floor/main.cc LINK PkgConfig::UV)
 
 # The whole-cluster simulator; the cluster itself is in tests/simulation/cluster.
 loom_library(loom_simulator SOURCES ../simulation/simulator/options.cc LINK loom_cluster_simulation)
-loom_program(simulator SOURCES ../simulation/simulator/main.cc ../simulation/simulator/report.cc LINK loom_simulator)
+loom_program(simulator SOURCES ../simulation/simulator/main.cc LINK loom_simulator)

@@ -10,13 +10,21 @@
 #include <vector>
 
 #include "storage/checkpoint/checkpoint_store.h"
+#include "storage/keyspace/database_numbers.h"
 
 namespace sim {
 
 class MemoryStore final : public storage::CheckpointStore {
  public:
-  using Key = std::tuple<int, uint64_t, std::string>;  // Database, hash, key: the stored order.
-  using Rows = std::map<Key, std::string>;
+  using Key = std::tuple<int, uint64_t, std::string>;  // Database, hash, key.
+  struct StoredOrder {
+    bool operator()(const Key& one, const Key& other) const {
+      if (std::get<0>(one) == std::get<0>(other)) return one < other;
+      return storage::StoredNumberOf(std::get<0>(one)) <
+             storage::StoredNumberOf(std::get<0>(other));
+    }
+  };
+  using Rows = std::map<Key, std::string, StoredOrder>;
   struct Image {
     storage::CheckpointInfo info;
     Rows rows;
@@ -30,6 +38,7 @@ class MemoryStore final : public storage::CheckpointStore {
     return found == images_.end() ? nullptr : &found->second;
   }
   size_t ingested() const { return ingested_; }
+  uint64_t bytes_written() const { return bytes_written_; }
   size_t open_writers() const { return open_writers_; }
 
   storage::Result<std::optional<storage::CheckpointInfo>> Info(
@@ -81,6 +90,7 @@ class MemoryStore final : public storage::CheckpointStore {
       if (auto status = store_.Check("put"); !status) return status;
       image_.rows[{row.database, row.hash, std::string(row.key)}] = row.value;
       bytes_ += row.key.size() + row.value.size();
+      store_.bytes_written_ += row.key.size() + row.value.size();
       return {};
     }
     storage::Status Delete(int database, uint64_t hash, std::string_view key) override {
@@ -93,6 +103,7 @@ class MemoryStore final : public storage::CheckpointStore {
       return {};
     }
     uint64_t bytes() const override { return bytes_; }
+    storage::Status WritePart(Fill fill) override { return fill(*this); }
     storage::Status Finish(const storage::CheckpointInfo& info) override {
       if (auto status = store_.Check("finish"); !status) return status;
       image_.info = info;
@@ -117,6 +128,11 @@ class MemoryStore final : public storage::CheckpointStore {
     Reader(MemoryStore& store, Image image)
         : store_(store), image_(std::move(image)), next_(image_.rows.begin()) {}
     const storage::CheckpointInfo& info() const override { return image_.info; }
+    storage::Result<std::optional<std::string>> Find(int database, uint64_t hash,
+                                                     std::string_view key) override {
+      const auto found = image_.rows.find({database, hash, std::string(key)});
+      return found == image_.rows.end() ? std::nullopt : std::optional(found->second);
+    }
     storage::Result<std::optional<storage::CheckpointRow>> Next() override {
       if (auto status = store_.Check("read"); !status) return tl::unexpected(status.error());
       if (next_ == image_.rows.end()) return std::optional<storage::CheckpointRow>();
@@ -139,6 +155,7 @@ class MemoryStore final : public storage::CheckpointStore {
 
   std::map<storage::PartitionId, Image> images_;
   size_t ingested_ = 0;
+  uint64_t bytes_written_ = 0;
   size_t open_writers_ = 0;
 };
 

@@ -30,6 +30,7 @@ endif()
 #   FOLDERS folder...   all sources in them and in their subfolders
 #   EXCLUDE regex       sources to leave out
 #   CUT_BEFORE name...  subfolders that begin another translation unit of a release
+#   REPLACEABLE name... sources in a unit of their own, which a program does not link if it defines their functions
 #   LINK library...
 #   PRECOMPILE header   a header that most sources include, relative to the repository
 #   UNOPTIMISED         for code that takes longer to optimise than to run
@@ -44,7 +45,7 @@ function(loom_program name)
 endfunction()
 
 function(loom_configure_target name)
-  cmake_parse_arguments(ARG "UNOPTIMISED" "EXCLUDE;PRECOMPILE" "SOURCES;FOLDERS;CUT_BEFORE;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "UNOPTIMISED" "EXCLUDE;PRECOMPILE" "SOURCES;FOLDERS;CUT_BEFORE;REPLACEABLE;LINK" ${ARGN})
   set(sources "")
   if(ARG_SOURCES)
     file(GLOB sources CONFIGURE_DEPENDS ${ARG_SOURCES})
@@ -63,6 +64,9 @@ function(loom_configure_target name)
   endif()
   if(LOOM_UNITY)
     loom_group_sources(${name} "${ARG_CUT_BEFORE}" ${sources})
+    list(JOIN ARG_REPLACEABLE "|" names)
+    list(FILTER sources INCLUDE REGEX "/(${names})\\.cc$")
+    set_property(SOURCE ${sources} PROPERTY UNITY_GROUP replaceable)
   endif()
   if(ARG_PRECOMPILE AND CMAKE_BUILD_TYPE STREQUAL Debug)
     target_precompile_headers(${name} PRIVATE ${PROJECT_SOURCE_DIR}/${ARG_PRECOMPILE})

@@ -48,8 +48,8 @@ class Invalidation final : public Scatter<SweepReply, SweepCursor> {
   }
 
   Deferred Ask(const Step& step) override {
-    PartitionCall call =
-        PeerCallOf(kSweepTag, base::EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
+    PartitionCall call = PeerCallOf(
+        kSweepTag, base::EncodeFields(SweepRequest{tag_, stale_ms_, keys_max_, step.cursor}));
     call.steps.front().database = database_;
     SetCaller(call, caller_, /*may_span=*/false);
     return Wrap(step, std::move(call));

@@ -22,7 +22,7 @@ std::string PositionText(raft::Term term, raft::Index index) {
 
 }  // namespace
 
-std::string Invariants::AfterFlush(SimNode& node, SimReplica& replica) {
+std::string Invariants::AfterFlush(NodeMachine& node, WatchedReplica& replica) {
   const raft::Core& core = replica.host->core();
   const bool leads_anew = core.role() == raft::Role::kLeader && replica.led_term != core.term();
   if (!leads_anew && core.commit() == replica.checked_commit &&
@@ -40,7 +40,7 @@ std::string Invariants::AfterFlush(SimNode& node, SimReplica& replica) {
 }
 
 // After a restart, a voter must either have all the state that it stored or stay out of the group.
-std::string Invariants::CheckMemory(Group& group, SimNode& node, SimReplica& replica) {
+std::string Invariants::CheckMemory(Group& group, NodeMachine& node, WatchedReplica& replica) {
   const raft::Core& core = replica.host->core();
   const raft::Log& log = core.log();
   Stored& stored = group.stored[core.id()];
@@ -54,11 +54,11 @@ std::string Invariants::CheckMemory(Group& group, SimNode& node, SimReplica& rep
 }
 
 // Election safety (§5.2) and leader completeness (§5.4).
-std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& replica) {
+std::string Invariants::CheckLeader(Group& group, NodeMachine& node, WatchedReplica& replica) {
   const raft::Core& core = replica.host->core();
   if (core.role() != raft::Role::kLeader || replica.led_term == core.term()) return "";
   replica.led_term = core.term();
-  ++elections_;
+  world_.Count("raft: elections");
   const auto [found, first] =
       group.leaders.try_emplace(core.term(), Leader{node.seat(), node.incarnation()});
   const Leader& known = found->second;
@@ -87,7 +87,7 @@ std::string Invariants::CheckLeader(Group& group, SimNode& node, SimReplica& rep
 }
 
 // Without a log on disk, a replica may release an entry in the flush that commits it.
-std::optional<raft::Term> Invariants::TermAt(const Group& group, const SimReplica& replica,
+std::optional<raft::Term> Invariants::TermAt(const Group& group, const WatchedReplica& replica,
                                              raft::Index index) {
   const raft::Log& log = replica.host->core().log();
   const std::optional<raft::Term> term = log.TermAt(index);
@@ -98,7 +98,7 @@ std::optional<raft::Term> Invariants::TermAt(const Group& group, const SimReplic
 }
 
 // Log matching (§5.3): an index and a term identify one entry and its predecessor.
-std::string Invariants::CheckLog(Group& group, SimReplica& replica) {
+std::string Invariants::CheckLog(Group& group, WatchedReplica& replica) {
   const raft::Core& core = replica.host->core();
   const raft::Log& log = core.log();
   const raft::Index last = log.last().index;
@@ -139,7 +139,7 @@ std::string Invariants::CheckEntry(Group& group, const raft::Core& core, raft::I
 }
 
 // State machine safety (§5.4.3): one entry is committed at each index, for ever.
-std::string Invariants::CheckCommit(Group& group, SimReplica& replica) {
+std::string Invariants::CheckCommit(Group& group, WatchedReplica& replica) {
   const raft::Core& core = replica.host->core();
   const raft::Index commit = core.commit();
   if (commit < replica.checked_commit) return "its commit index went back";
@@ -149,7 +149,7 @@ std::string Invariants::CheckCommit(Group& group, SimReplica& replica) {
     if (index > group.committed.size()) {
       if (index != group.committed.size() + 1) return "a commit left out an entry";
       group.committed.push_back({*term, core.term()});
-      ++committed_;
+      world_.Count("raft: entries committed");
     } else if (group.committed[index - 1].term != *term) {
       return "two entries were committed at " + std::to_string(index) + ": of term " +
              std::to_string(group.committed[index - 1].term) + " and of term " +
@@ -160,7 +160,7 @@ std::string Invariants::CheckCommit(Group& group, SimReplica& replica) {
   return "";
 }
 
-std::string Invariants::CheckState(SimNode& node, const SimReplica& replica) {
+std::string Invariants::CheckState(NodeMachine& node, const WatchedReplica& replica) {
   server::Partition& partition = replica.host->partition();
   if (!partition.started() || partition.state().replica().rebuilding()) return "";
   // In the middle of an iteration, only the core may know of a truncation.
@@ -172,9 +172,9 @@ std::string Invariants::CheckState(SimNode& node, const SimReplica& replica) {
   Group& group = groups_[replica.group];
   const storage::KeyspaceDigest digest = storage::Digest(partition.keyspace());
   const auto [found, first] = group.states.try_emplace(executed, State{digest, node.seat()});
-  if (group.states.size() > 64) group.states.erase(group.states.begin());
+  if (first && group.states.size() > 64) group.states.erase(group.states.begin());
   if (first) return "";
-  ++states_compared_;
+  world_.Count("raft: states compared");
   if (found->second.digest == digest) return "";
   return "partition " + std::to_string(replica.host->id()) + ": nodes " +
          std::to_string(found->second.node) + " and " + std::to_string(node.seat()) +

@@ -9,21 +9,19 @@
 #include <vector>
 
 #include "storage/keyspace/digest.h"
-#include "tests/simulation/cluster/sim_node.h"
+#include "tests/simulation/cluster/node_machine.h"
 
 namespace sim {
 
 class Invariants {
  public:
+  explicit Invariants(World& world) : world_(world) {}
+
   // Returns the violation, or an empty string.
-  std::string AfterFlush(SimNode& node, SimReplica& replica);
+  std::string AfterFlush(NodeMachine& node, WatchedReplica& replica);
   // State machine safety: replicas that ran the same committed entries hold the same data. The
   // check scans all keys, so it runs only occasionally.
-  std::string CheckState(SimNode& node, const SimReplica& replica);
-
-  uint64_t elections() const { return elections_; }
-  uint64_t committed() const { return committed_; }
-  uint64_t states_compared() const { return states_compared_; }
+  std::string CheckState(NodeMachine& node, const WatchedReplica& replica);
 
  private:
   struct Leader {
@@ -55,18 +53,16 @@ class Invariants {
     std::map<raft::Index, State> states;
   };
 
-  static std::optional<raft::Term> TermAt(const Group& group, const SimReplica& replica,
+  static std::optional<raft::Term> TermAt(const Group& group, const WatchedReplica& replica,
                                           raft::Index index);
-  std::string CheckMemory(Group& group, SimNode& node, SimReplica& replica);
-  std::string CheckLeader(Group& group, SimNode& node, SimReplica& replica);
-  std::string CheckLog(Group& group, SimReplica& replica);
+  std::string CheckMemory(Group& group, NodeMachine& node, WatchedReplica& replica);
+  std::string CheckLeader(Group& group, NodeMachine& node, WatchedReplica& replica);
+  std::string CheckLog(Group& group, WatchedReplica& replica);
   std::string CheckEntry(Group& group, const raft::Core& core, raft::Index index);
-  std::string CheckCommit(Group& group, SimReplica& replica);
+  std::string CheckCommit(Group& group, WatchedReplica& replica);
 
+  World& world_;
   std::map<GroupId, Group> groups_;
-  uint64_t elections_ = 0;
-  uint64_t committed_ = 0;
-  uint64_t states_compared_ = 0;
 };
 
 }  // namespace sim

@@ -8,25 +8,25 @@
 namespace sim {
 namespace {
 
-const raft::Replica& RaftOf(const SimNode& node, uint32_t partition) {
+const raft::Replica& RaftOf(const NodeMachine& node, uint32_t partition) {
   return node.replica(partition)->host->replica();
 }
 
-bool Runs(const SimNode& node, uint32_t partition) {
-  const SimReplica* replica = node.replica(partition);
+bool Runs(const NodeMachine& node, uint32_t partition) {
+  const WatchedReplica* replica = node.replica(partition);
   return replica != nullptr && !node.paused() && replica->host->partition().started();
 }
 
 // The member with the most complete log can win with the members' votes alone.
-bool CanElect(uint32_t partition, const std::vector<const SimNode*>& members) {
-  const auto core = [&](const SimNode* member) -> const raft::Core& {
+bool CanElect(uint32_t partition, const std::vector<const NodeMachine*>& members) {
+  const auto core = [&](const NodeMachine* member) -> const raft::Core& {
     return RaftOf(*member, partition).core();
   };
-  const SimNode* const best = *std::ranges::max_element(
-      members, {}, [&](const SimNode* member) { return core(member).last(); });
+  const NodeMachine* const best = *std::ranges::max_element(
+      members, {}, [&](const NodeMachine* member) { return core(member).last(); });
   return raft::IsQuorum(core(best).configuration(), [&](raft::NodeId voter) {
-    return std::ranges::any_of(members,
-                               [&](const SimNode* member) { return core(member).id() == voter; });
+    return std::ranges::any_of(
+        members, [&](const NodeMachine* member) { return core(member).id() == voter; });
   });
 }
 
@@ -42,9 +42,9 @@ std::string Liveness::Check(Time now) {
 }
 
 // A leader exists that a majority answers. It may still have to apply its log, or to send a
-// snapshot, before it serves: SimCluster::Recover checks that it does.
+// snapshot, before it serves: the end of a run checks that it does.
 bool Liveness::IsLed(uint32_t partition) const {
-  return std::ranges::any_of(nodes_, [&](const std::unique_ptr<SimNode>& node) {
+  return std::ranges::any_of(nodes_, [&](const std::unique_ptr<NodeMachine>& node) {
     if (!Runs(*node, partition)) return false;
     const raft::Core& core = RaftOf(*node, partition).core();
     return core.role() == raft::Role::kLeader &&
@@ -55,7 +55,7 @@ bool Liveness::IsLed(uint32_t partition) const {
 
 Liveness::Members Liveness::Voters(uint32_t partition) const {
   Members voters;
-  for (const std::unique_ptr<SimNode>& node : nodes_) {
+  for (const std::unique_ptr<NodeMachine>& node : nodes_) {
     if (!Runs(*node, partition)) continue;
     const raft::Core& core = RaftOf(*node, partition).core();
     if (core.configuration().IsVoter(core.id())) voters.push_back(node.get());
@@ -63,16 +63,16 @@ Liveness::Members Liveness::Voters(uint32_t partition) const {
   return voters;
 }
 
-bool Liveness::Hears(const SimNode& to, const SimNode& from) const {
+bool Liveness::Hears(const NodeMachine& to, const NodeMachine& from) const {
   return !network_.IsCut(from.seat(), to.seat()) && !network_.IsHeldUp(from.seat(), to.seat());
 }
 
 // All members hear each other, and no other voter reaches only some of them: it could win votes
 // there, or call for elections, again and again.
 bool Liveness::IsUndisturbed(const Members& members, const Members& voters) const {
-  return std::ranges::all_of(voters, [&](const SimNode* voter) {
+  return std::ranges::all_of(voters, [&](const NodeMachine* voter) {
     const bool is_member = std::ranges::find(members, voter) != members.end();
-    return std::ranges::all_of(members, [&](const SimNode* member) {
+    return std::ranges::all_of(members, [&](const NodeMachine* member) {
       if (member == voter) return true;
       if (is_member) return Hears(*member, *voter) && Hears(*voter, *member);
       return network_.IsCut(voter->seat(), member->seat()) &&
@@ -86,8 +86,9 @@ std::string Liveness::CheckGroup(uint32_t partition, Time now) {
   const std::map<uint64_t, Wait> before = std::exchange(waits, {});
   if (network_.quality() != plan_.network || IsLed(partition)) return "";
   const Members voters = Voters(partition);
-  const bool is_able = std::ranges::none_of(voters, [&](const SimNode* voter) {
-    return voter->has_disk_fault() || RaftOf(*voter, partition).rebuilding();
+  const bool is_able = std::ranges::none_of(voters, [&](const NodeMachine* voter) {
+    return voter->has_disk_fault() || voter->faults.cpu_delay_max > 0 ||
+           RaftOf(*voter, partition).rebuilding();
   });
   if (!is_able) return "";
   for (uint64_t chosen = 1; chosen < uint64_t{1} << voters.size(); ++chosen) {
@@ -109,7 +110,7 @@ std::string Liveness::CheckGroup(uint32_t partition, Time now) {
     if (now - wait.began <= Limit()) continue;
     std::string text = "partition " + std::to_string(partition) + " has had no leader for " +
                        std::to_string((now - wait.began) / kMillisecond) + " ms, though nodes";
-    for (const SimNode* member : members) text += " " + std::to_string(member->seat());
+    for (const NodeMachine* member : members) text += " " + std::to_string(member->seat());
     return text + " are a majority and hear each other";
   }
   return "";
@@ -120,7 +121,7 @@ std::string Liveness::CheckGroup(uint32_t partition, Time now) {
 // split vote takes up to 0.6 more: the limit has room for several.
 Time Liveness::Limit() const {
   const auto timeout = static_cast<Time>(plan_.election_timeout_ms) * kMillisecond;
-  return 5 * timeout + 10 * plan_.disk_max + 10 * plan_.network.delay_max;
+  return 5 * timeout + 10 * plan_.hardware.sync_max + 10 * plan_.network.delay_max;
 }
 
 }  // namespace sim

@@ -7,43 +7,28 @@
 #include <optional>
 #include <vector>
 
-#include "tests/simulation/cluster/fault_kind.h"
-#include "tests/simulation/cluster/network.h"
-#include "tests/simulation/cluster/sim_node.h"
+#include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/workloads/wire.h"
 
 namespace sim {
 
-class Nemesis {
+class Nemesis final : private NodeObserver {
  public:
-  struct Environment {
-    EventQueue& queue;
-    Journal& journal;
-    const Plan& plan;
-    Network& network;
-    std::vector<std::unique_ptr<SimNode>>& nodes;
-    // Describes a replica that has not returned and caught up, or returns an empty string.
-    std::function<std::string()> missing_replica;
-    std::function<void(const std::string& what)> violation;
-  };
-
-  Nemesis(const Environment& environment, uint64_t seed)
-      : environment_(environment), random_(seed) {}
+  // From now on it restarts each process that ends. The cluster must not run after its destruction.
+  explicit Nemesis(SimCluster& cluster) : cluster_(cluster) { cluster.Observe(*this); }
 
   void Start();
   void Stop();  // Restores all processes, links and disks.
 
-  // Schedules the restart of a process that has ended for any reason.
-  void OnProcessEnded(SimNode& node, bool machine_too);
-
-  // See SimServer::Options::on_step.
-  bool OnStep(SimNode& coordinator, uint32_t partition, server::Deferred& step);
-
-  // The node is about to announce that the partition has decided a move.
-  void OnSlotsMoved(SimNode& node, uint32_t partition);
-
-  const FaultCounts& counts() const { return counts_; }
-
  private:
+  // NodeObserver
+  void OnEnded(NodeMachine& node) override;
+  bool OnStep(const Step& step) override;
+  void OnSlotsMoved(NodeMachine& node, const server::PartitionHost& source,
+                    discovery::SlotEpoch epoch) override;
+
+  void Count(Fault fault) { cluster_.Count("faults: " + std::string(NameOf(fault))); }
+  void Command(NodeMachine& node, const Words& command);
   void Next();
   void Strike(Fault fault);
   bool StrikeNetwork(Fault fault);
@@ -54,11 +39,14 @@ class Nemesis {
   // nemesis_steps.cc
   void NextStepFault();
   void AimAtSteps(Fault fault);
-  bool Ambush(SimNode& coordinator, uint32_t partition, server::Deferred& step);
-  bool OnChunk(SimNode& source, uint32_t target, server::Deferred& step);
-  void Fell(SimNode& node, uint32_t partition);
-  bool Disturb(SimNode& coordinator, uint32_t partition, server::Deferred& step);
-  void PassLater(SimNode& node, std::function<void()> work, Time delay);
+  bool Ambush(const Step& step);
+  bool OnChunk(const Step& step);
+  void Fell(NodeMachine& node, uint32_t partition);
+  bool Disturb(const Step& step);
+  // Returns a function that runs work on the step's shard after a delay, unless the process has
+  // ended by then.
+  using Pass = std::function<void(Time delay, const std::function<void()>& work)>;
+  Pass PassFor(const Step& step);
   // nemesis_rolling.cc
   void AwaitReplicas(Time deadline);
   void StrikeOneNode();
@@ -72,31 +60,28 @@ class Nemesis {
   void Creep(Seat id, uint32_t partition);
   void HealLater(Time delay);
   // Suspends further faults, so that the current one can take effect.
-  void LeaveAlone(Time time) { undisturbed_until_ = environment_.queue.now() + time; }
+  void LeaveAlone(Time time) { undisturbed_until_ = cluster_.now() + time; }
   Time ElectionTimeouts(uint64_t count) const {
-    return static_cast<Time>(count * environment_.plan.election_timeout_ms) * kMillisecond;
+    return static_cast<Time>(count * plan_.election_timeout_ms) * kMillisecond;
   }
   bool MayCut() const;  // This run may cut links.
-  void Flap(SimNode& node, int times);
-  void BreakLinks(SimNode& node);
-  void StartLater(SimNode& node, Time delay);
+  void Flap(NodeMachine& node, int times);
   void Damage(Fault fault);
-  SimNode& DamagedNode();
+  NodeMachine& DamagedNode();
 
-  SimNode& AnyNode() { return *environment_.nodes[random_.Below(environment_.nodes.size())]; }
+  NodeMachine& AnyNode() { return *cluster_.nodes()[random_.Below(cluster_.nodes().size())]; }
   uint32_t AnyPartition();
-  SimNode* AnyLeader(uint32_t& partition);
-  SimNode* LeaderOf(uint32_t partition);
+  NodeMachine* AnyLeader(uint32_t& partition);
   Time Duration(Time max);  // Mostly short.
   void Later(Time delay, EventQueue::Work work);
-  void Note(const std::string& what) { environment_.journal.Note(Journal::kWorld, what); }
+  void Note(const std::string& what) { cluster_.journal.Note(Journal::kWorld, what); }
   void Calm();
 
   static constexpr Time kReturnsWithin = 30 * kSecond;  // From the end of a rolling fault.
 
-  const Environment environment_;
-  Random random_;
-  FaultCounts counts_{};
+  SimCluster& cluster_;
+  const Plan& plan_ = cluster_.plan;
+  Random random_{cluster_.random.Next()};
   bool stopped_ = false;
   uint64_t quality_changes_ = 0;
   Time undisturbed_until_ = 0;

@@ -5,22 +5,22 @@ namespace sim {
 
 // Clients keep writing meanwhile, so a replica must also return under load.
 void Nemesis::AwaitReplicas(Time deadline) {
-  const std::string missing = environment_.missing_replica();
+  const std::string missing = cluster_.WhatDiffers(/*under_load=*/true);
   if (missing.empty()) return Later(Duration(kSecond), [this] { StrikeOneNode(); });
-  if (environment_.queue.now() >= deadline) {
-    return environment_.violation("a replica does not return: " + missing);
+  if (cluster_.now() >= deadline) {
+    return cluster_.Violation("a replica does not return: " + missing);
   }
   Later(100 * kMillisecond, [this, deadline] { AwaitReplicas(deadline); });
 }
 
 void Nemesis::StrikeOneNode() {
-  if (!environment_.missing_replica().empty()) {
-    return AwaitReplicas(environment_.queue.now() + kReturnsWithin);
+  if (!cluster_.WhatDiffers(/*under_load=*/true).empty()) {
+    return AwaitReplicas(cluster_.now() + kReturnsWithin);
   }
-  ++counts_[static_cast<size_t>(Fault::kRolling)];
-  SimNode& node = AnyNode();
+  Count(Fault::kRolling);
+  NodeMachine& node = AnyNode();
   const Time duration = kSecond + Duration(2 * kSecond);
-  switch (random_.Below(6)) {
+  switch (plan_.Has("planned") ? 5 : random_.Below(6)) {
     case 0:
       node.Pause(duration);
       break;
@@ -36,8 +36,7 @@ void Nemesis::StrikeOneNode() {
       node.Shutdown();
   }
   // A deposed leader finds out only after the fault that it has lost its replica.
-  Later(duration + ElectionTimeouts(1),
-        [this] { AwaitReplicas(environment_.queue.now() + kReturnsWithin); });
+  Later(duration + ElectionTimeouts(1), [this] { AwaitReplicas(cluster_.now() + kReturnsWithin); });
 }
 
 }  // namespace sim

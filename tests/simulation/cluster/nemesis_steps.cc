@@ -25,7 +25,7 @@ constexpr StepKind kAmbushedSteps[] = {
 
 void Nemesis::NextStepFault() {
   const Fault fault = random_.Percent(70) ? Fault::kCrashAtStep : Fault::kLostSteps;
-  if (environment_.plan.faults.Has(fault)) Strike(fault);
+  if (plan_.faults.Has(fault)) Strike(fault);
   Later(Duration(4 * kSecond), [this] { NextStepFault(); });
 }
 
@@ -33,38 +33,38 @@ void Nemesis::NextStepFault() {
 void Nemesis::AimAtSteps(Fault fault) {
   if (fault == Fault::kCrashAtStep)
     ambushed_ = kAmbushedSteps[random_.Below(std::size(kAmbushedSteps))];
-  if (fault == Fault::kCrashAtStep && environment_.plan.moves_slots)
+  if (fault == Fault::kCrashAtStep && plan_.Has("moves"))
     ambushed_move_ = static_cast<MoveStep>(random_.Below(4));
   if (fault != Fault::kLostSteps) return;
   lost_steps_percent_ = random_.Between(2, 30);
   Later(Duration(6 * kSecond), [this] { lost_steps_percent_ = 0; });
 }
 
-bool Nemesis::OnStep(SimNode& coordinator, uint32_t partition, server::Deferred& step) {
+bool Nemesis::OnStep(const Step& step) {
   if (stopped_) return true;
-  if (step.command == &server::commands::kSlotChunk) return OnChunk(coordinator, partition, step);
-  if (!server::commands::IsTransactionStep(*step.command)) return true;
-  if (ambushed_ && server::StepRequestOf(*step.call)->kind == *ambushed_) {
+  if (step.command.command == &server::commands::kSlotChunk) return OnChunk(step);
+  if (!server::commands::IsTransactionStep(*step.command.command)) return true;
+  if (ambushed_ && server::StepRequestOf(*step.command.call)->kind == *ambushed_) {
     ambushed_.reset();
-    return Ambush(coordinator, partition, step);
+    return Ambush(step);
   }
-  return !random_.Percent(lost_steps_percent_) || Disturb(coordinator, partition, step);
+  return !random_.Percent(lost_steps_percent_) || Disturb(step);
 }
 
-bool Nemesis::OnChunk(SimNode& source, uint32_t target, server::Deferred& step) {
-  const auto chunk = base::DecodeFields<server::SlotChunk>(step.call->steps[0].args[1]);
+bool Nemesis::OnChunk(const Step& step) {
+  const auto chunk = base::DecodeFields<server::SlotChunk>(step.command.call->steps[0].args[1]);
   const bool is_ambushed = chunk->is_last
                                ? ambushed_move_ == MoveStep::kLastChunk
                                : ambushed_move_ == MoveStep::kChunk && random_.Percent(30);
-  if (!is_ambushed) return !random_.Percent(lost_steps_percent_) || Disturb(source, target, step);
+  if (!is_ambushed) return !random_.Percent(lost_steps_percent_) || Disturb(step);
   ambushed_move_ = MoveStep::kNone;
-  const discovery::SlotMove* move = source.map().MoveOf(target);
-  if (!chunk->is_last || move == nullptr || random_.Percent(50))
-    return Ambush(source, target, step);
+  const discovery::SlotMove* move = step.node.registry()->map.MoveOf(step.partition);
+  if (!chunk->is_last || move == nullptr || random_.Percent(50)) return Ambush(step);
   // The source fails while it logs the decision.
-  ++counts_[static_cast<size_t>(Fault::kCrashAtStep)];
-  step.answer = [this, &source, from = move->from, answer = step.answer](server::Outcome outcome) {
-    Later(Duration(environment_.plan.disk_max), [this, &source, from] {
+  Count(Fault::kCrashAtStep);
+  step.command.answer = [this, &source = step.node, from = move->from,
+                         answer = step.command.answer](server::Outcome outcome) {
+    Later(Duration(plan_.hardware.sync_max), [this, &source, from] {
       if (source.running()) Fell(source, from);
     });
     answer(std::move(outcome));
@@ -72,52 +72,54 @@ bool Nemesis::OnChunk(SimNode& source, uint32_t target, server::Deferred& step) 
   return true;
 }
 
-void Nemesis::OnSlotsMoved(SimNode& node, uint32_t partition) {
+// The node is about to announce that the partition has decided a move.
+void Nemesis::OnSlotsMoved(NodeMachine& node, const server::PartitionHost& source,
+                           discovery::SlotEpoch /*epoch*/) {
   if (stopped_ || ambushed_move_ != MoveStep::kDecision) return;
   ambushed_move_ = MoveStep::kNone;
-  ++counts_[static_cast<size_t>(Fault::kCrashAtStep)];
-  Later(random_.Percent(50) ? 0 : Duration(30 * kMillisecond), [this, &node, partition] {
-    if (node.running()) Fell(node, partition);
-  });
+  Count(Fault::kCrashAtStep);
+  Later(random_.Percent(50) ? 0 : Duration(30 * kMillisecond),
+        [this, &node, partition = source.id()] {
+          if (node.running()) Fell(node, partition);
+        });
 }
 
 // Strikes before the step leaves, while it is under way, or when its reply arrives.
-bool Nemesis::Ambush(SimNode& coordinator, uint32_t partition, server::Deferred& step) {
-  ++counts_[static_cast<size_t>(Fault::kCrashAtStep)];
+bool Nemesis::Ambush(const Step& step) {
+  Count(Fault::kCrashAtStep);
   const bool at_coordinator = random_.Percent(40);
   // Another participant's new leader asks for the decision while the commit is still under way.
   std::vector<uint32_t> others;
-  if (server::commands::IsTransactionStep(*step.command))
-    others = server::StepRequestOf(*step.call)->prepared;
-  const uint32_t target = !others.empty() && random_.Percent(50) ? others.back() : partition;
-  const auto strike = [this, &coordinator, target, at_coordinator] {
-    SimNode* victim = at_coordinator ? &coordinator : LeaderOf(target);
+  if (server::commands::IsTransactionStep(*step.command.command))
+    others = server::StepRequestOf(*step.command.call)->prepared;
+  const uint32_t target = !others.empty() && random_.Percent(50) ? others.back() : step.partition;
+  const auto strike = [this, &coordinator = step.node, target, at_coordinator] {
+    NodeMachine* victim = at_coordinator ? &coordinator : cluster_.LeaderOf(target);
     if (victim != nullptr && victim->running()) Fell(*victim, target);
   };
   const uint64_t moment = random_.Below(3);
   if (moment == 0) {
     Later(0, strike);
-    PassLater(
-        coordinator, [partition, step, &coordinator] { coordinator.Submit(partition, step); },
-        random_.Percent(50) ? 1 : static_cast<Time>(random_.Below(600 * kMillisecond)));
+    PassFor(step)(random_.Percent(50) ? 1 : static_cast<Time>(random_.Below(600 * kMillisecond)),
+                  std::bind_front(&NodeMachine::Submit, &step.node, step.shard, step.partition,
+                                  step.command));
     return false;
   }
   if (moment == 1) {
-    const auto round_trip = environment_.plan.disk_max + 2 * environment_.plan.network.delay_max;
+    const auto round_trip = plan_.hardware.sync_max + 2 * plan_.network.delay_max;
     Later(static_cast<Time>(random_.Below(static_cast<uint64_t>(round_trip))), strike);
     return true;
   }
-  step.answer = [this, &coordinator, strike, answer = step.answer](const server::Outcome& outcome) {
+  step.command.answer = [this, pass = PassFor(step), strike,
+                         answer = step.command.answer](const server::Outcome& outcome) {
     Later(0, strike);
-    PassLater(
-        coordinator, [answer, outcome] { answer(outcome); }, /*delay=*/1);
+    pass(/*delay=*/1, [answer, outcome] { answer(outcome); });
   };
   return true;
 }
 
-void Nemesis::Fell(SimNode& node, uint32_t partition) {
-  environment_.journal.Note(node.seat(),
-                            "is struck at a step for partition " + std::to_string(partition));
+void Nemesis::Fell(NodeMachine& node, uint32_t partition) {
+  node.Note("is struck at a step for partition " + std::to_string(partition));
   const uint64_t kind = random_.Below(10);
   if (kind == 0) {
     node.Pause(Duration(4 * kSecond));
@@ -125,13 +127,13 @@ void Nemesis::Fell(SimNode& node, uint32_t partition) {
     Isolate(node.seat());
     HealLater(Duration(4 * kSecond));
   } else if (kind == 3 || kind == 6) {
-    for (const auto& each : environment_.nodes) node.TransferLeadership(partition, each->self());
+    for (const auto& each : cluster_.nodes()) node.TransferLeadership(partition, each->self());
   } else if (kind == 4) {
-    for (const auto& each : environment_.nodes) each->StartCheckpoint(partition);
+    for (const auto& each : cluster_.nodes()) each->StartCheckpoint(partition);
     Later(Duration(200 * kMillisecond), [this] {
-      for (const auto& each : environment_.nodes) each->Kill();
+      for (const auto& each : cluster_.nodes()) each->Kill();
     });
-  } else if (kind == 5 && environment_.plan.sync_mode == storage::SyncMode::kAlways) {
+  } else if (kind == 5 && plan_.synced) {
     node.LosePower();
   } else {
     node.Kill();
@@ -140,33 +142,33 @@ void Nemesis::Fell(SimNode& node, uint32_t partition) {
 
 // Loses the step or its reply, delays the step beyond its timeout, or repeats it. A late copy comes
 // from any node, so it may outlive its coordinator.
-bool Nemesis::Disturb(SimNode& coordinator, uint32_t partition, server::Deferred& step) {
-  ++counts_[static_cast<size_t>(Fault::kLostSteps)];
-  const auto time_out = [this, &coordinator, answer = step.answer](const server::Outcome&) {
-    PassLater(
-        coordinator, [answer] { answer(server::Outcome::Of(server::Outcome::Status::kUnknown)); },
-        Duration(random_.Percent(80) ? 10 * kMillisecond : 2 * kSecond));
+bool Nemesis::Disturb(const Step& step) {
+  Count(Fault::kLostSteps);
+  const auto time_out = [this, pass = PassFor(step),
+                         answer = step.command.answer](const server::Outcome&) {
+    pass(Duration(random_.Percent(80) ? 10 * kMillisecond : 2 * kSecond),
+         [answer] { answer(server::Outcome::Of(server::Outcome::Status::kUnknown)); });
   };
   if (random_.Percent(60)) {
-    server::Deferred copy = step;
+    server::Deferred copy = step.command;
     copy.answer = [](const server::Outcome&) {};
-    SimNode& sender = AnyNode();
-    PassLater(
-        sender, [&sender, partition, copy] { sender.Submit(partition, copy); },
-        Duration(random_.Percent(60) ? 30 * kMillisecond : 3 * kSecond));
+    cluster_.After(
+        Duration(random_.Percent(60) ? 30 * kMillisecond : 3 * kSecond),
+        std::bind_front(&NodeMachine::Submit, &AnyNode(), step.shard, step.partition, copy));
   }
   const uint64_t fate = random_.Below(3);
   if (fate == 0) time_out({});
-  if (fate == 1) step.answer = time_out;
+  if (fate == 1) step.command.answer = time_out;
   return fate != 0;
 }
 
-// Runs `work` on the node, unless its process has ended by then.
-void Nemesis::PassLater(SimNode& node, std::function<void()> work, Time delay) {
-  environment_.queue.At(environment_.queue.now() + delay,
-                        [&node, incarnation = node.incarnation(), work = std::move(work)] {
-                          if (node.incarnation() == incarnation) node.OnClientEvent(work);
-                        });
+Nemesis::Pass Nemesis::PassFor(const Step& step) {
+  return
+      [this, &node = step.node, shard = step.shard](Time delay, const std::function<void()>& work) {
+        cluster_.After(delay, [=, &node, incarnation = node.incarnation()] {
+          if (node.incarnation() == incarnation) node.Post(shard, work);
+        });
+      };
 }
 
 }  // namespace sim

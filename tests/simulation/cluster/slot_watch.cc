@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/partition/host/host_table.h"
+
 namespace sim {
 namespace {
 
-std::string NameOfReplica(const SimNode& node, uint32_t partition) {
+std::string NameOfReplica(const NodeMachine& node, uint32_t partition) {
   return "partition " + std::to_string(partition) + " on node " + std::to_string(node.seat());
 }
 
@@ -33,14 +35,14 @@ std::string DescribeRecord(const server::PartitionState& state) {
 }  // namespace
 
 // A deposed leader may not know it yet, but it can neither read nor commit.
-bool SlotWatch::ServesSlots(const SimReplica& replica) const {
+bool SlotWatch::ServesSlots(const WatchedReplica& replica) const {
   const server::PartitionState& state = replica.host->state();
   if (!server::HasSlots(*replica.host) || !state.serving() || !state.in_step()) return false;
   const auto newest = newest_terms_.find(replica.group);
   return newest != newest_terms_.end() && newest->second == state.term();
 }
 
-std::string SlotWatch::AfterFlush(const SimNode& node, SimReplica& replica) {
+std::string SlotWatch::AfterFlush(const NodeMachine& node, WatchedReplica& replica) {
   const server::PartitionState& state = replica.host->state();
   if (!server::HasSlots(*replica.host) || !state.serving()) return "";
   raft::Term& newest = newest_terms_[replica.group];
@@ -52,7 +54,8 @@ std::string SlotWatch::AfterFlush(const SimNode& node, SimReplica& replica) {
   return FindSecondOwner(node, replica);
 }
 
-std::string SlotWatch::FindSecondOwner(const SimNode& node, const SimReplica& replica) const {
+std::string SlotWatch::FindSecondOwner(const NodeMachine& node,
+                                       const WatchedReplica& replica) const {
   const uint32_t partition = replica.host->id();
   const discovery::SlotSet& own = replica.host->state().map().SlotsOf(partition);
   for (const auto& other_node : nodes_) {
@@ -68,10 +71,10 @@ std::string SlotWatch::FindSecondOwner(const SimNode& node, const SimReplica& re
   return "";
 }
 
-void SlotWatch::NoteArrivals(SimReplica& replica) {
+void SlotWatch::NoteArrivals(WatchedReplica& replica) {
   const server::SlotRecord& record = replica.host->state().slot_record();
   if (record.arriving == 0) return;
-  counts_.attempts += attempts_.insert(record.attempt).second ? 1 : 0;
+  world_.Count("moves: attempts", attempts_.insert(record.attempt).second ? 1 : 0);
   const std::pair chunk(record.attempt, record.chunks);
   if (!record.complete || std::exchange(replica.checked_chunk, chunk) == chunk) return;
   arrivals_[record.arriving].push_back(
@@ -87,10 +90,10 @@ std::string SlotWatch::OnDecided(const server::PartitionHost& source, discovery:
   if (move == nullptr || move->epoch != epoch || move->from != source.id())
     return name + " is reported by partition " + std::to_string(source.id()) + ", not its source";
   const storage::KeyspaceDigest left = DigestOfSlots(source.state().keyspace(), move->slots);
-  ++counts_.decided;
-  counts_.splits += map.SlotsOf(move->to).empty() ? 1 : 0;
-  counts_.merges += map.SlotsOf(move->from) == move->slots ? 1 : 0;
-  counts_.keys += left.keys;
+  world_.Count("moves: decided");
+  world_.Count("moves: splits", map.SlotsOf(move->to).empty() ? 1 : 0);
+  world_.Count("moves: merges", map.SlotsOf(move->from) == move->slots ? 1 : 0);
+  world_.Count("moves: keys", left.keys);
   const std::vector<storage::KeyspaceDigest> arrived = std::exchange(arrivals_[epoch], {});
   if (std::ranges::find(arrived, left) != arrived.end()) return "";
   return "a lost change: " + name + " takes " + std::to_string(left.keys) +
@@ -100,7 +103,7 @@ std::string SlotWatch::OnDecided(const server::PartitionHost& source, discovery:
                           : " has " + std::to_string(arrived.back().keys) + " that differ");
 }
 
-std::string SlotWatch::CheckKeys(const SimReplica& replica) {
+std::string SlotWatch::CheckKeys(const WatchedReplica& replica) {
   const server::PartitionState& state = replica.host->state();
   if (!server::HasSlots(*replica.host) || !replica.host->partition().started() ||
       state.replica().rebuilding())

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "tests/simulation/session/sim_connection.h"
-#include "tests/simulation/session/wire.h"
+#include "tests/simulation/workloads/wire.h"
 
 namespace sim {
 

@@ -1,178 +1,163 @@
-// Runs the whole-cluster simulator over seeds: see tests/drivers/simulate.
-#include <sys/mman.h>
+// Runs seeds, each in a process of its own: see tests/drivers/simulate.
+#include <fmt/core.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <atomic>
 #include <chrono>
 #include <cinttypes>
 #include <csignal>
 #include <cstdio>
-#include <cstdlib>
-#include <cstring>
 #include <random>
-#include <string>
 
-#include "server/platform/logging/logging.h"
-#include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/cluster/run.h"
 #include "tests/simulation/simulator/options.h"
-#include "tests/simulation/simulator/report.h"
 
 namespace {
 
 using simulator::Options;
-using simulator::Totals;
-using Clock = std::chrono::steady_clock;
 
 constexpr size_t kFailedMax = 64;
+constexpr rlim_t kCpuSecondsMax = 600;  // For one seed, in any build.
 
-// What the workers share.
-struct Board {
-  std::atomic<uint64_t> next;
-  std::atomic<uint64_t> failed;
-  uint64_t failed_seeds[kFailedMax];
-  struct Worker {
-    uint64_t seed;  // Under way; 0: none.
-    Totals totals;
-  } workers[simulator::kJobsMax];
-};
+// A signal handler has no other way to the run.
+const sim::SimCluster* running_cluster = nullptr;
 
-int Usage(const std::string& what) {
-  std::fprintf(stderr, "simulator: %s\n%s", what.c_str(), simulator::kUsage);
-  return 2;
+void PrintViolation(const sim::SimCluster& cluster, const std::string& what) {
+  fmt::print("{}{}\nVIOLATION, seed {}, {}\n", cluster.journal.Text(), TextOf(cluster.plan),
+             cluster.plan.seed, what);
+  std::fflush(stdout);
 }
 
-// A signal handler has no other way to what it shall print: an assertion of the product failed.
-const sim::SimCluster* running_cluster = nullptr;
-uint64_t running_seed = 0;
-
-void OnAbort(int signal) {
+void OnFatalSignal(int signal) {
   std::signal(signal, SIG_DFL);
-  if (running_cluster != nullptr) std::printf("%s\n", running_cluster->Describe().c_str());
-  std::printf("VIOLATION, seed %" PRIu64 ", an assertion failed\n", running_seed);
-  std::fflush(stdout);
+  PrintViolation(*running_cluster,
+                 signal == SIGXCPU ? "it does not end" : "an assertion failed, or worse");
   std::raise(signal);
 }
 
-sim::RunResult RunOne(uint64_t seed, const Options& options) {
-  const auto run = [&](bool verbose) {
-    sim::SimCluster cluster(sim::Draw(seed, options.limits));
-    cluster.set_verbose(verbose);
-    running_seed = seed;
-    running_cluster = &cluster;
-    sim::RunResult result = cluster.Run();
-    running_cluster = nullptr;
-    return result;
+// Writes the tally to `results`, as lines of "s|p number name".
+[[noreturn]] void RunSeed(const sim::Plan& plan, const Options& options, std::FILE* results) {
+  const rlimit cpu = {kCpuSecondsMax, RLIM_INFINITY};
+  setrlimit(RLIMIT_CPU, &cpu);
+  sim::SimCluster cluster(plan);
+  running_cluster = &cluster;
+  for (const int signal : {SIGABRT, SIGSEGV, SIGXCPU}) std::signal(signal, OnFatalSignal);
+  cluster.journal.set_verbose(options.verbose);
+  Run(cluster);
+  if (!cluster.violation().empty()) {
+    PrintViolation(cluster, cluster.violation());
+    std::exit(1);
+  }
+  // The second run has other addresses, on which no decision may depend.
+  if (options.twice) {
+    sim::SimCluster again(plan);
+    again.journal.set_verbose(options.verbose);
+    Run(again);
+    if (again.journal.hash() != cluster.journal.hash()) {
+      PrintViolation(again, "the seed does not reproduce its run");
+      std::exit(1);
+    }
+  }
+  if (options.seed) fmt::print("{}\ntrace {:016x}\n", TextOf(plan), cluster.journal.hash());
+  for (const auto& [name, sum] : cluster.tally.sums) fmt::print(results, "s {} {}\n", sum, name);
+  for (const auto& [name, peak] : cluster.tally.peaks) fmt::print(results, "p {} {}\n", peak, name);
+  std::exit(0);
+}
+
+sim::Tally ReadTally(std::FILE* results) {
+  sim::Tally tally;
+  std::rewind(results);
+  char kind = 0;
+  uint64_t number = 0;
+  char name[200];
+  while (std::fscanf(results, " %c %" SCNu64 " %199[^\n]", &kind, &number, name) == 3)
+    (kind == 's' ? tally.sums : tally.peaks)[name] = number;
+  return tally;
+}
+
+void PrintTally(const sim::Tally& tally) {
+  std::map<std::string, std::string> lines;
+  for (const auto* numbers : {&tally.sums, &tally.peaks}) {
+    for (const auto& [name, number] : *numbers) {
+      if (number == 0) continue;
+      const size_t colon = name.find(": ");
+      std::string& line = lines[name.substr(0, colon)];
+      line +=
+          fmt::format("{}{}{} {}", line.empty() ? "" : ", ",
+                      numbers == &tally.peaks ? "at most " : "", number, name.substr(colon + 2));
+    }
+  }
+  for (const auto& [title, line] : lines) fmt::print("{:<14} {}\n", title, line);
+}
+
+int Refuse(const std::string& why) {
+  fmt::print(stderr, "simulator: {}\n", why);
+  return 2;
+}
+
+int RunSeeds(const Options& options) {
+  using Clock = std::chrono::steady_clock;
+  const auto until = Clock::now() + std::chrono::duration<double>(options.seconds);
+  std::map<pid_t, std::pair<uint64_t, std::FILE*>> running;
+  std::vector<uint64_t> failed;
+  sim::Tally total;
+  uint64_t begun = 0;
+  const auto wants_more = [&] {
+    return begun == 0 ||
+           (begun < options.seeds_max && Clock::now() < until && failed.size() < kFailedMax);
   };
-  sim::RunResult result = run(options.verbose);
-  if (options.twice && run(false).hash != result.hash) {
-    result.violation = "the seed does not reproduce its run";
-  }
-  return result;
-}
-
-void Work(const Options& options, Board& board, Board::Worker& own, Clock::time_point until) {
-  std::signal(SIGABRT, OnAbort);
-  std::signal(SIGSEGV, OnAbort);
-  while (Clock::now() < until) {
-    const uint64_t number = board.next.fetch_add(1);
-    if (number >= options.seeds_max) return;
-    own.seed = options.first + number;
-    const sim::RunResult result = RunOne(own.seed, options);
-    own.totals.Add(result);
-    if (!result.violation.empty()) {
-      simulator::Print(result);
+  fmt::print("seeds from {}\n", options.first);
+  while (true) {
+    while (running.size() < options.jobs && wants_more()) {
+      const std::optional<sim::Plan> plan = Draw(options.first + begun++, options.limits);
+      if (!plan) return Refuse("no run fits these options");
       std::fflush(stdout);
-      board.failed_seeds[board.failed.fetch_add(1) % kFailedMax] = own.seed;
+      std::FILE* const results = std::tmpfile();
+      const pid_t child = results == nullptr ? -1 : fork();
+      if (child < 0) return Refuse("cannot start a process");
+      if (child == 0) RunSeed(*plan, options, results);
+      running[child] = {plan->seed, results};
     }
-    own.seed = 0;
-  }
-}
-
-pid_t StartWorker(const Options& options, Board& board, size_t job, Clock::time_point until) {
-  std::fflush(stdout);
-  const pid_t child = fork();
-  if (child != 0) return child;
-  Work(options, board, board.workers[job], until);
-  std::fflush(stdout);
-  _exit(0);
-}
-
-int RunMany(const Options& options) {
-  void* memory =
-      mmap(nullptr, sizeof(Board), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  if (memory == MAP_FAILED) return Usage("no memory to share");
-  Board& board = *new (memory) Board();
-  const auto began = Clock::now();
-  const auto until = began + std::chrono::microseconds(static_cast<int64_t>(options.seconds * 1e6));
-  std::printf("seeds from %" PRIu64 "\n", options.first);
-  std::vector<pid_t> workers;
-  for (size_t job = 0; job < options.jobs; ++job) {
-    workers.push_back(StartWorker(options, board, job, until));
-  }
-  for (size_t running = workers.size(); running > 0;) {
+    if (running.empty()) break;
     int status = 0;
-    const pid_t ended = wait(&status);
-    const auto found = std::find(workers.begin(), workers.end(), ended);
-    if (found == workers.end()) break;
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 0) {
-      --running;
-      continue;
-    }
-    // An assertion or worse; its seed is known, and the others go on.
-    const auto job = static_cast<size_t>(found - workers.begin());
-    board.failed_seeds[board.failed.fetch_add(1) % kFailedMax] = board.workers[job].seed;
-    if (board.failed.load() >= kFailedMax) break;
-    *found = StartWorker(options, board, job, until);
+    const auto ended = running.extract(wait(&status));
+    if (ended.empty()) continue;
+    const auto [seed, results] = ended.mapped();
+    if (status != 0) failed.push_back(seed);
+    total += ReadTally(results);
+    std::fclose(results);
   }
-  Totals totals;
-  for (size_t job = 0; job < options.jobs; ++job) totals += board.workers[job].totals;
-  const std::chrono::duration<double> took = Clock::now() - began;
+
   rusage used{};
   getrusage(RUSAGE_CHILDREN, &used);
-  const double cpu_seconds =
-      static_cast<double>(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
-      static_cast<double>(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
-  simulator::Print(totals, took.count(), cpu_seconds);
-  const uint64_t failed = board.failed.load();
-  std::printf("violations           %" PRIu64 "\n", failed);
-  for (uint64_t i = 0; i < std::min<uint64_t>(failed, kFailedMax); ++i) {
-    std::printf("  seed %" PRIu64 "\n", board.failed_seeds[i]);
-  }
-  if (failed == 0 && totals.runs == 0) {
-    std::fprintf(stderr, "simulator: no seed was run to its end\n");
-    return 2;
-  }
+  PrintTally(total);
+  fmt::print("seeds          {} in {} s of a core\nviolations     {}\n", begun,
+             used.ru_utime.tv_sec + used.ru_stime.tv_sec, failed.size());
+  for (const uint64_t seed : failed) fmt::print("  seed {}\n", seed);
+  if (!failed.empty()) return 1;
   // Faults may keep a few seeds from moving any slot.
-  constexpr uint64_t kSeedsWithoutMovesMax = 5;
-  if (failed == 0 && totals.moves.runs > kSeedsWithoutMovesMax && totals.moves.decided == 0) {
-    std::fprintf(stderr, "simulator: no slot has moved\n");
-    return 2;
-  }
-  return failed == 0 ? 0 : 1;
+  if (total.sums["runs with: moves"] > 10 && total.sums["moves: decided"] == 0)
+    return Refuse("no slot has moved");
+  return 0;
 }
 
 }  // namespace
 
 int main(int count, char** words) {
-  server::logging::SetLevel(server::logging::Level::kOff);  // What nodes do stands in the journal.
   std::string error;
-  auto parsed =
+  auto options =
       simulator::ParseOptions({words + 1, words + count}, std::getenv("LOOM_SEED"), error);
-  if (!parsed) return Usage(error);
-  if (parsed->help) {
-    std::printf("%s", simulator::kUsage);
+  if (!options) return Refuse(error + "\n" + simulator::Usage());
+  if (options->help) {
+    fmt::print("{}", simulator::Usage());
     return 0;
   }
-  Options options = *parsed;
-  if (options.seed) {
-    options.first = *options.seed;
-    options.seeds_max = 1;
-    options.seconds = 1e9;
-    options.jobs = 1;
-  } else if (options.first == 0) {
-    options.first = std::random_device()() * uint64_t{1'000'000} + 1;
+  if (options->seed) {
+    options->first = *options->seed;
+    options->seeds_max = 1;
+  } else if (options->first == 0) {
+    options->first = std::random_device()() * uint64_t{1'000'000} + 1;
   }
-  return RunMany(options);
+  return RunSeeds(*options);
 }

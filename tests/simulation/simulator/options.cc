@@ -2,6 +2,8 @@
 
 #include <charconv>
 
+#include "tests/simulation/workloads/workloads.h"
+
 namespace simulator {
 namespace {
 
@@ -36,6 +38,20 @@ bool Faults(std::string_view names, sim::PlanLimits& limits) {
   return faults.has_value();
 }
 
+std::set<std::string_view> TraitNames() {
+  std::set<std::string_view> names;
+  for (const sim::Trait& trait : sim::kTraits) names.insert(trait.name);
+  for (const sim::Workload* workload : sim::kWorkloads) names.insert(workload->name);
+  return names;
+}
+
+bool Traits(std::string_view names, bool wanted, sim::PlanLimits& limits) {
+  const std::string_view name = names.substr(0, names.find(','));
+  limits.traits[std::string(name)] = wanted;
+  return TraitNames().contains(name) &&
+         (name == names || Traits(names.substr(name.size() + 1), wanted, limits));
+}
+
 // False if there is no such option that takes a value; `ok` says whether the value will do.
 bool TakeValue(std::string_view word, std::string_view value, Options& options, bool& ok) {
   if (word == "--seed") {
@@ -58,10 +74,8 @@ bool TakeValue(std::string_view word, std::string_view value, Options& options, 
     ok = Nodes(value, options.limits);
   } else if (word == "--fault") {
     ok = Faults(value, options.limits);
-  } else if (word == "--transactions") {
-    ok = Number<uint64_t>(value, 0, 100, options.limits.transactions_percent);
-  } else if (word == "--moves") {
-    ok = Number<uint64_t>(value, 0, 100, options.limits.moves_percent);
+  } else if (word == "--with" || word == "--without") {
+    ok = Traits(value, word == "--with", options.limits);
   } else if (word == "--duration") {
     int64_t seconds = 0;
     ok = Number<int64_t>(value, 1, int64_t{1} << 30, seconds);
@@ -74,14 +88,18 @@ bool TakeValue(std::string_view word, std::string_view value, Options& options, 
 
 }  // namespace
 
-const char* const kUsage =
-    "usage: simulator [--seed S | --minutes N | --seconds N] [--seeds COUNT]\n"
-    "  [--first S] [--jobs J] [--nodes N | MIN-MAX] [--fault KIND,... | none] [--quiet]\n"
-    "  [--duration SECONDS] [--transactions PERCENT] [--twice] [--verbose] [--leaders]\n"
-    "  [--pipeline-order] [--moves PERCENT]\n"
-    "--moves is the share of runs in which partitions split and merge\n"
-    "--leaders also reports a majority that hears each other and elects no leader\n"
-    "--pipeline-order adds pipelines across partitions to the runs with transactions\n";
+std::string Usage() {
+  std::string text =
+      "usage: simulator [--seed S | --minutes N | --seconds N | --seeds COUNT] [--first S]\n"
+      "  [--jobs J] [--nodes N | MIN-MAX] [--fault KIND,... | none] [--with TRAIT,...]\n"
+      "  [--without TRAIT,...] [--duration SECONDS] [--twice] [--verbose] [--leaders]\n"
+      "--twice runs each seed again, and compares the traces\n"
+      "--leaders also reports a majority that hears each other and elects no leader\ntraits:";
+  for (const std::string_view name : TraitNames()) text.append(" ").append(name);
+  text += "\nfaults:";
+  for (const std::string_view name : sim::kFaultNames) text.append(" ").append(name);
+  return text + "\n";
+}
 
 std::optional<Options> ParseOptions(const std::vector<std::string_view>& words,
                                     const char* environment_seed, std::string& error) {
@@ -91,12 +109,8 @@ std::optional<Options> ParseOptions(const std::vector<std::string_view>& words,
     bool ok = true;
     if (word == "--help" || word == "-h") {
       options.help = true;
-    } else if (word == "--quiet") {
-      options.limits.quiet = true;
     } else if (word == "--leaders") {
       options.limits.checks_leaders = true;
-    } else if (word == "--pipeline-order") {
-      options.limits.checks_order = true;
     } else if (word == "--verbose") {
       options.verbose = true;
     } else if (word == "--twice") {

@@ -7,12 +7,12 @@
 #include <string_view>
 #include <vector>
 
-#include "tests/simulation/cluster/plan.h"
+#include "tests/simulation/cluster/draw.h"
 
 namespace simulator {
 
 inline constexpr size_t kJobsMax = 64;
-extern const char* const kUsage;
+std::string Usage();
 
 struct Options {
   std::optional<uint64_t> seed;  // This one alone.

@@ -1,5 +1,5 @@
 // A session on a single server. Client ids count from 1.
-#include "tests/simulation/session/wire.h"
+#include "tests/simulation/workloads/wire.h"
 #include "tests/unit/client/session_fixture.h"
 
 TEST_CASE("session: input may be cut at any byte") {

@@ -5,7 +5,7 @@
 
 #include "tests/simulation/random.h"
 #include "tests/simulation/session/session_fuzzer.h"
-#include "tests/simulation/session/wire.h"
+#include "tests/simulation/workloads/wire.h"
 
 namespace {
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "tests/simulation/cluster/queue_checker.h"
 #include "tests/simulation/linearizability/chain_checker.h"
+#include "tests/simulation/workloads/queue_checker.h"
 
 namespace {
 

@@ -45,7 +45,9 @@ TEST_CASE("simulator options: numbers are taken whole, and a campaign of nothing
                                                               {"--first", "x"},
                                                               {"--what"},
                                                               {"word"},
-                                                              {"--minutes", "--quiet"}};
+                                                              {"--with", "cache,no-such"},
+                                                              {"--with", ""},
+                                                              {"--minutes", "--twice"}};
   for (const auto& words : refused) {
     CAPTURE(std::string(words.front()));
     CAPTURE(words.size() > 1 ? std::string(words[1]) : "");
@@ -56,9 +58,9 @@ TEST_CASE("simulator options: numbers are taken whole, and a campaign of nothing
 }
 
 TEST_CASE("simulator options: what is asked for is what runs") {
-  const auto options =
-      Parse({"--minutes", "0.5", "--jobs", "2", "--nodes", "3-5", "--fault", "none", "--first", "7",
-             "--duration", "9", "--quiet", "--twice", "--leaders", "--pipeline-order"});
+  const auto options = Parse({"--minutes", "0.5", "--jobs", "2", "--nodes", "3-5", "--fault",
+                              "none", "--first", "7", "--duration", "9", "--twice", "--leaders",
+                              "--with", "cache,moves", "--without", "dns"});
   REQUIRE(options);
   CHECK(options->seconds == 30);
   CHECK(options->jobs == 2);
@@ -66,10 +68,10 @@ TEST_CASE("simulator options: what is asked for is what runs") {
   CHECK(options->limits.nodes_max == 5);
   CHECK(options->first == 7);
   CHECK(options->limits.duration == 9 * sim::kSecond);
-  CHECK(options->limits.quiet);
   CHECK(options->twice);
   CHECK(options->limits.checks_leaders);
-  CHECK(options->limits.checks_order);
+  CHECK(options->limits.traits ==
+        std::map<std::string, bool>{{"cache", true}, {"moves", true}, {"dns", false}});
   CHECK_FALSE(options->seed);
   CHECK(Parse({"--seed", "18446744073709551615"})->seed == UINT64_MAX);
   CHECK(Parse({"--seed", "1"}, "2")->seed == 2);
