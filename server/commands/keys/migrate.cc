@@ -224,9 +224,9 @@ class Migration : public std::enable_shared_from_this<Migration> {
           call.transaction = true;
           call.steps.push_back(WatchStep(database_, key.name, key.watch));
           call.steps.push_back({FindCommand("del"), {"del", key.name}, database_, {}});
-          Ask(std::move(call), [&key, done = std::move(done)](Outcome outcome) {
-            key.changed = resp::IsNull(outcome.reply);
-            done(std::move(outcome));
+          Ask(std::move(call), [&key, done = std::move(done)](Outcome deleted) {
+            key.changed = resp::IsNull(deleted.reply);
+            done(std::move(deleted));
           });
         },
         &Migration::OnDeleted);
