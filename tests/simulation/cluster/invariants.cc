@@ -5,6 +5,9 @@
 namespace sim {
 namespace {
 
+// The term of an entry that an only voter without a log has released at once.
+constexpr raft::Term kUnseen = 0;
+
 uint64_t HashOf(std::string_view bytes) {  // FNV-1a.
   uint64_t hash = 0xcbf29ce484222325u;
   for (const char byte : bytes) hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3u;
@@ -74,7 +77,7 @@ std::string Invariants::CheckLeader(Group& group, NodeMachine& node, WatchedRepl
   }
   for (raft::Index index = group.committed.size(); index > 0; --index) {
     const Committed& entry = group.committed[index - 1];
-    if (entry.committed_in >= core.term()) continue;
+    if (entry.committed_in >= core.term() || entry.term == kUnseen) continue;
     const std::optional<raft::Term> own = core.log().TermAt(index);
     // This entry and all earlier ones are compacted.
     if (!own && index <= core.last().index) break;
@@ -94,7 +97,7 @@ std::optional<raft::Term> Invariants::TermAt(const Group& group, const WatchedRe
   if (term || replica.host->logged()) return term;
   if (index <= group.committed.size()) return group.committed[index - 1].term;
   const raft::Index offset = index - replica.terms_after - 1;
-  return offset < replica.terms.size() ? std::optional(replica.terms[offset]) : std::nullopt;
+  return offset < replica.terms.size() ? replica.terms[offset] : kUnseen;
 }
 
 // Log matching (§5.3): an index and a term identify one entry and its predecessor.
@@ -150,10 +153,10 @@ std::string Invariants::CheckCommit(Group& group, WatchedReplica& replica) {
       if (index != group.committed.size() + 1) return "a commit left out an entry";
       group.committed.push_back({*term, core.term()});
       world_.Count("raft: entries committed");
-    } else if (group.committed[index - 1].term != *term) {
+    } else if (const raft::Term known = group.committed[index - 1].term;
+               known != *term && known != kUnseen) {
       return "two entries were committed at " + std::to_string(index) + ": of term " +
-             std::to_string(group.committed[index - 1].term) + " and of term " +
-             std::to_string(*term);
+             std::to_string(known) + " and of term " + std::to_string(*term);
     }
   }
   replica.checked_commit = commit;

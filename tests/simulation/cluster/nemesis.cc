@@ -221,6 +221,8 @@ NodeMachine& Nemesis::DamagedNode() {
 
 void Nemesis::Damage(Fault fault) {
   NodeMachine& node = DamagedNode();
+  // Before it is a member, a node refuses a damaged log, which may be a single server's.
+  if (!node.registry()) return;
   if (random_.Percent(70)) node.Kill();  // Otherwise the running process finds the damage.
   std::optional<std::string> path;
   if (fault == Fault::kBitFlip) path = node.disk().FlipBit("/wal/");

@@ -117,7 +117,7 @@ void NodeMachine::OnLogged(bool is_error, const std::string& line) {
   log_ += line + "\n";
   Note(is_error ? "ERROR " + line : line);
   const bool is_sound = !disk_damaged && stage_.plan.keeps_data && stage_.plan.logged;
-  if (is_error && is_sound && line.starts_with("partition ") && !has_disk_fault())
+  if (is_error && is_sound && line.starts_with("partition ") && !line.ends_with("(simulated)"))
     stage_.Violation("on a sound disk: " + line, seat());
 }
 

@@ -143,7 +143,8 @@ std::string SlotWatch::WhatMoves(const discovery::PartitionMap& map) const {
   }
   for (const auto& node : nodes_) {
     for (const auto& [id, replica] : node->replicas()) {
-      if (ServesSlots(replica))
+      const server::PartitionState& state = replica.host->state();
+      if (server::HasSlots(*replica.host) && state.serving() && state.in_step())
         unserved = unserved.Without(replica.host->state().map().SlotsOf(id));
       if (!server::HasSlots(*replica.host)) continue;
       if (id >= map.groups()) {

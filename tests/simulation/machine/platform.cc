@@ -103,7 +103,8 @@ void DnsResolver::OnTimer() {
   for (const auto& [name, question] : std::exchange(addresses_, {})) {
     std::vector<std::string> found;
     for (const auto& [host, address] : hosts) {
-      if (host == name || host.ends_with("." + name)) found.push_back(address.host());
+      if (host == name || host + "." == name || host.ends_with("." + name))
+        found.push_back(address.host());
     }
     for (const auto& waiter : question.waiters) waiter.done(AnswerWith(found));
   }
