@@ -18,7 +18,7 @@ namespace {
 using simulator::Options;
 
 constexpr size_t kFailedMax = 64;
-constexpr rlim_t kCpuSecondsMax = 600;  // For one seed, in any build.
+constexpr rlim_t kCpuSecondsMax = 300;  // For one seed, in any build.
 
 // A signal handler has no other way to the run.
 const sim::SimCluster* running_cluster = nullptr;
@@ -30,10 +30,9 @@ void PrintViolation(const sim::SimCluster& cluster, const std::string& what) {
 }
 
 void OnFatalSignal(int signal) {
-  std::signal(signal, SIG_DFL);
   PrintViolation(*running_cluster,
                  signal == SIGXCPU ? "it does not end" : "an assertion failed, or worse");
-  std::raise(signal);
+  _exit(1);
 }
 
 // Writes the tally to `results`, as lines of "s|p number name".
