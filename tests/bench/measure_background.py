@@ -7,15 +7,14 @@ Each program runs twice: with only the measuring client, and beside a client tha
 
 import argparse
 import multiprocessing
-import pathlib
-import tempfile
 import time
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import islice
 from typing import Any
 
-from measure_vectors import fixture, free_ports, resp, server, show
+from loomtools import interop, resp
+from measure_vectors import show
 
 WORK_SECONDS_MAX = 15
 SETTINGS = ['save ""', "hz 10", "activedefrag no", "active-defrag-ignore-bytes 1", "active-defrag-threshold-lower 1",
@@ -31,7 +30,7 @@ def load(port: int, commands: Iterable[Sequence[Any]]) -> None:
                 client.read()
 
 
-def fill(node: fixture.Node, count: int) -> None:
+def fill(node: interop.Node, count: int) -> None:
     """Leaves expired keys, tagged keys, hashes, and holes between them."""
     value = "x" * 100
     node.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
@@ -63,7 +62,7 @@ def probe(port: int, stop: Any, results: Any) -> None:
     results.put(sorted(waits))
 
 
-def run_work(node: fixture.Node, count: int) -> dict[str, str]:
+def run_work(node: interop.Node, count: int) -> dict[str, str]:
     """Starts all work at once, and returns the duration of each kind."""
     def timed(command: str, is_done: Callable[[], bool]) -> str:
         start = time.monotonic()
@@ -92,10 +91,8 @@ def run_work(node: fixture.Node, count: int) -> dict[str, str]:
 
 
 def measure(program: str, count: int, busy: bool) -> dict[str, str]:
-    with server.Fleet([], tempfile.mkdtemp(prefix="loomcache-background-")) as fleet:
-        node = fixture.Node(str(pathlib.Path(program).absolute()), free_ports(1), fleet.directory, *SETTINGS)
-        fleet.servers.append(node)
-        node.start().wait_ready()
+    with interop.Nodes(program, *SETTINGS) as fleet:
+        [node] = fleet.servers
         fill(node, count)
         stop = multiprocessing.Event()
         results: Any = multiprocessing.Queue()

@@ -6,11 +6,9 @@
 import pathlib
 import random
 import sys
-import tempfile
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "harness"))
-from loomtools import resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import resp, server
+from loomtools.deployment import Deployment
 
 RANDOM = random.Random(31)
 FIELDS = 2_000_000
@@ -33,10 +31,8 @@ def save(node: server.Server, client: resp.Connection, label: str) -> None:
 
 
 def main() -> None:
-    directory = tempfile.mkdtemp(prefix="loomcache-chunks-")
-    node = server.Server("loomcache", sys.argv[1], free_ports(1), directory, ["--save", "", "--rdb-save", "no"])
-    with server.Fleet([node], directory):
-        node.start().wait_ready()
+    with Deployment(sys.argv[1], ["--save", "", "--rdb-save", "no"]) as fleet:
+        [node] = fleet.servers
         with resp.Connection(node.port, timeout=120) as client:
             for first in range(0, FIELDS, BATCH):
                 set_fields(client, list(range(first, first + BATCH)))

@@ -4,16 +4,13 @@
 """
 
 import json
-import pathlib
 import random
 import sys
-import tempfile
 from collections.abc import Sequence
 from typing import Any
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "harness"))
-from loomtools import resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import resp, server
+from loomtools.deployment import Deployment
 
 RANDOM = random.Random(31)
 BATCH = 500
@@ -88,10 +85,8 @@ def measure_changes(node: server.Server) -> None:
 
 
 def main() -> None:
-    directory = tempfile.mkdtemp(prefix="loomcache-json-")
-    node = server.Server("loomcache", sys.argv[1], free_ports(1), directory, ["--appendonly", "no", "--save", ""])
-    with server.Fleet([node], directory):
-        node.start().wait_ready()
+    with Deployment(sys.argv[1], ["--appendonly", "no", "--save", ""]) as fleet:
+        [node] = fleet.servers
         measure_memory(node)
         measure_changes(node)
 

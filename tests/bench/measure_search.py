@@ -4,17 +4,16 @@
 """
 
 import argparse
-import pathlib
 import random
-import tempfile
 import time
 from itertools import islice
 from typing import Any
 
-from measure_vectors import DIMENSIONS, QUERIES, SEED, fixture, free_ports, get_p99, make_vectors, run, server, show
+from loomtools import interop
+from measure_vectors import DIMENSIONS, QUERIES, SEED, get_p99, make_vectors, run, show
 
 
-def await_index(node: fixture.Node) -> None:
+def await_index(node: interop.Node) -> None:
     """The server is idle once every vector is in the graph."""
     while True:
         before = node.cpu_seconds()
@@ -27,7 +26,7 @@ def knn(query: bytes, prefilter: str, options: str) -> list[Any]:
     return ["FT.SEARCH", "i", f"({prefilter})=>[KNN 10 @v $v {options}]", "NOCONTENT", "PARAMS", 2, "v", query]
 
 
-def report_queries(node: fixture.Node, queries: list[bytes]) -> None:
+def report_queries(node: interop.Node, queries: list[bytes]) -> None:
     for prefilter in "*", "@t:{t7}":
         exact = [knn(query, prefilter, "HYBRID_POLICY ADHOC_BF") for query in queries]
         truths, cpu = run([node], exact)
@@ -50,10 +49,8 @@ def main() -> None:
     vectors = make_vectors()
     queries = list(islice(vectors, QUERIES // 5))
     generator = random.Random(SEED)
-    with server.Fleet([], tempfile.mkdtemp(prefix="loomcache-search-")) as fleet:
-        node = fixture.Node(str(pathlib.Path(options.program).absolute()), free_ports(1), fleet.directory, 'save ""')
-        fleet.servers.append(node)
-        node.start().wait_ready()
+    with interop.Nodes(options.program, 'save ""') as fleet:
+        [node] = fleet.servers
         run([node], (["HSET", i, "v", next(vectors), "t", f"t{i % 100}", "n", i, "x",
                       " ".join(f"w{generator.randrange(10_000)}" for _ in range(20))] for i in range(options.count)))
         used, cpu = int(node.info()["used_memory"]), node.cpu_seconds()

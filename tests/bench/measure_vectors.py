@@ -9,19 +9,15 @@ import argparse
 import array
 import collections
 import concurrent.futures
+import contextlib
 import pathlib
 import random
-import sys
-import tempfile
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "system/interop"))
-import fixture  # noqa: E402
-from loomtools import resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import interop, resp
 
 DIMENSIONS = 768
 FREEDOM = 48
@@ -30,7 +26,7 @@ QUERIES = 500
 PIPELINE = 100
 SEED = 31
 
-Replies = dict[fixture.Node, list[Any]]
+Replies = dict[interop.Node, list[Any]]
 
 
 def make_vectors() -> Iterator[bytes]:
@@ -49,7 +45,7 @@ def make_vectors() -> Iterator[bytes]:
         yield array.array("f", array.array("i", signed.to_bytes(4 * DIMENSIONS, "little"))).tobytes()
 
 
-def run(nodes: list[fixture.Node], commands: Iterable[Sequence[Any]]) -> tuple[Replies, list[str]]:
+def run(nodes: list[interop.Node], commands: Iterable[Sequence[Any]]) -> tuple[Replies, list[str]]:
     """Returns each server's replies, and the CPU time of all its threads for one command."""
     before = [node.cpu_seconds() for node in nodes]
     replies: Replies = collections.defaultdict(list)
@@ -67,7 +63,7 @@ def show(label: str, cells: Iterable[object]) -> None:
     print(f"{label:<44}", *(f"{cell:>20}" for cell in cells), flush=True)
 
 
-def get_p99(node: fixture.Node, searches: list[list[Any]]) -> str:
+def get_p99(node: interop.Node, searches: list[list[Any]]) -> str:
     """One client sends the searches back to back, and another a GET every millisecond."""
     def search() -> None:
         with resp.Connection(node.port) as searcher:
@@ -86,7 +82,7 @@ def get_p99(node: fixture.Node, searches: list[list[Any]]) -> str:
     return f"{sorted(seconds)[len(seconds) * 99 // 100] * 1000:.2f} ms"
 
 
-def report_queries(nodes: list[fixture.Node], queries: list[bytes], efforts: list[int]) -> None:
+def report_queries(nodes: list[interop.Node], queries: list[bytes], efforts: list[int]) -> None:
     searches: list[list[Any]] = [["VSIM", "k", "FP32", query] for query in queries]
     truths, cpu = run(nodes, [[*search, "TRUTH", "NOTHREAD"] for search in searches])
     show("VSIM TRUTH NOTHREAD", cpu)
@@ -107,13 +103,9 @@ def main() -> None:
     options = parser.parse_args()
     vectors = make_vectors()
     queries = list(islice(vectors, QUERIES))
-    with server.Fleet([], tempfile.mkdtemp(prefix="loomcache-vectors-")) as fleet:
-        nodes = [fixture.Node(str(pathlib.Path(program).absolute()), free_ports(1),
-                              tempfile.mkdtemp(dir=fleet.directory), 'save ""', "hz 10")
+    with contextlib.ExitStack() as stack:
+        nodes = [stack.enter_context(interop.Nodes(program, 'save ""', "hz 10")).servers[0]
                  for program in options.programs]
-        for node in nodes:
-            fleet.servers.append(node)
-            node.start().wait_ready()
         empty = [(int(node.info()["used_memory"]), node.rss_bytes()) for node in nodes]
         show(f"{options.count} vectors, seed {SEED}", (pathlib.Path(program).name for program in options.programs))
         for done in range(1 + options.rounds):

@@ -23,14 +23,10 @@ class Connection(resp.Connection):
         self.file = self.socket.makefile("rb", buffering=1)  # So that select sees all that is unread.
         self.pushes: list[list[Any]] = []
 
-    def read(self) -> Any:
-        kind = self.file.peek(1)[:1]
-        if kind not in (b"%", b">", b"_"):
-            return super().read()
-        count = self.file.readline()[1:].strip()
-        if kind == b"_":
-            return None
-        return [self.read() for _ in range(int(count) * (2 if kind == b"%" else 1))]
+    def read_or_error(self) -> Any:
+        def convert(kind: bytes, content: Any) -> Any:
+            return None if kind == b"_" else content if kind in b"%>" else resp.value_of(kind, content)
+        return resp.read_reply(self.file, convert)
 
     def reply(self) -> Any:
         while self.file.peek(1)[:1] == b">":
@@ -42,14 +38,11 @@ class Connection(resp.Connection):
 
     def pipeline(self, *commands: tuple[object, ...]) -> list[Any]:
         """Errors are returned as replies."""
-        self.socket.sendall(b"".join(map(resp.encode, commands)))
+        self.send_all(commands)
         return [self.reply() for _ in commands]
 
     def call(self, *arguments: object) -> Any:
-        [reply] = self.pipeline(arguments)
-        if isinstance(reply, resp.ReplyError):
-            raise reply
-        return reply
+        return resp.checked(self.pipeline(arguments)[0])
 
     def take_pushes(self) -> list[list[Any]]:
         while select.select([self.socket], [], [], 0)[0]:

@@ -11,6 +11,8 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
+from loomtools.wait import poll
+
 PORTS, ALL_PORTS, CLUSTER_PORTS = ([int(port) for port in os.environ[name].split()]
                                    for name in ("PORTS", "ALL_PORTS", "CLUSTER_PORTS"))
 WAIT_SECONDS = 20
@@ -32,10 +34,7 @@ def repeating(errors: Errors, call: Callable[[], T]) -> T:
 
 def awaiting(expected: T, read: Callable[[], T]) -> T:
     """Reads until the value is as expected, or for WAIT_SECONDS. Returns the last value."""
-    deadline = time.monotonic() + WAIT_SECONDS
-    while (value := read()) != expected and time.monotonic() < deadline:
-        time.sleep(0.005)
-    return value
+    return poll(read, lambda value: value == expected, WAIT_SECONDS, pause_max=0.005)
 
 
 def caching_round(number: int, write: Callable[[dict[str, str]], object], count_hits: Callable[[list[str]], int],

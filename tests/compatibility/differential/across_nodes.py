@@ -8,12 +8,12 @@ import collections
 import contextlib
 import dataclasses
 import re
-import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from calls import Calls, Step
 from findings import Difference, Findings
+from loomtools.wait import poll
 from replies import same
 from servers import Pair, Server
 from wire import Connection, parse_all
@@ -30,10 +30,7 @@ ROUND_TRIP = [["CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "unused"], ["CLIEN
 
 def eventually(wanted: Any, observe: Callable[[], Any], is_futile: Callable[[], bool]) -> Any:
     """Repeats the observation until it is as wanted, or waiting is futile or over. Returns the last one."""
-    deadline = time.monotonic() + WAIT_S
-    while (seen := observe()) != wanted and not is_futile() and time.monotonic() < deadline:
-        time.sleep(0.005)
-    return seen
+    return poll(observe, lambda seen: seen == wanted or is_futile(), WAIT_S, pause_max=0.005)
 
 
 class Listener:

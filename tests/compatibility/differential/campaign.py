@@ -13,12 +13,13 @@ from data import Data
 from databases import Databases
 from findings import Findings
 from forwarded import MessagesByKey, SessionsWithoutPushes, SpanningCalls, WaitingOnAnyNode
+from loomtools import forwarding, resp
+from loomtools.deployment import STEADY, Deployment
 from messages import Messages
 from moving import Moving
 from old_payloads import OldPayloads
 from payloads import Payloads
-from servers import Pair, Server, ThreeNodes, forwarding, replicated, running
-from loomtools import resp
+from servers import Pair, Server, running
 from sessions import Sessions
 from syntax import read_commands
 from waiting import Waiting
@@ -83,13 +84,13 @@ class Campaign:
             *lines])
 
 
-def three_nodes(options: argparse.Namespace) -> replicated.LoomCache | forwarding.Cluster | None:
+def three_nodes(options: argparse.Namespace) -> Deployment | None:
     if options.one_redis:
-        settings = ["--cluster-view", "one-redis", "--save", "", "--threads", "2", *forwarding.STEADY]
-        return replicated.LoomCache(options.binary, settings, options.one_redis)
+        settings = ["--save", "", "--threads", "2", *STEADY]
+        return Deployment.with_sentinel(options.binary, settings, options.one_redis)
     if options.standalone:
-        return replicated.LoomCache(options.binary, ["--save", "", *forwarding.STEADY])
-    return forwarding.Cluster(options.binary, [*forwarding.FOR_TESTS, *forwarding.STEADY]) if options.forward else None
+        return Deployment.with_sentinel(options.binary, ["--cluster-standalone", "yes", "--save", "", *STEADY])
+    return Deployment.partitioned(options.binary, [*forwarding.FOR_TESTS, *STEADY]) if options.forward else None
 
 
 def compare(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:
@@ -109,7 +110,7 @@ def compare(servers: list[Server], options: argparse.Namespace, spanning: bool =
 
 def between(options):
     """Compares two servers that are already running."""
-    return compare([Server(None, options.port_a), Server(None, options.port_b)], options)
+    return compare([Server(options.port_a), Server(options.port_b)], options)
 
 
 def main(options: argparse.Namespace) -> int:
@@ -125,4 +126,4 @@ def main(options: argparse.Namespace) -> int:
                 accepted.include(section)
         Connection(theirs.port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
         with fleet:
-            return compare([theirs, ThreeNodes(fleet)], options, spanning)
+            return compare([theirs, Server(*fleet.ports, fleet=fleet)], options, spanning)

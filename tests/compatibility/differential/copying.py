@@ -8,13 +8,10 @@ Exits with 1 unless all servers end up with the same data.
 
 import argparse
 import contextlib
-import os
-import pathlib
 import random
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 
 import accepted
@@ -22,13 +19,11 @@ from calls import Calls
 from cluster import Cluster
 from contents import differing
 from copying_fixture import tool_beside
+from loomtools.reference import is_comparable, series
 from replies import show
-from servers import Pair, Server, free_port
+from servers import Pair, running
 from syntax import read_commands
 from wire import Connection
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools.reference import is_comparable, series  # noqa: E402
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 KEYS = 3000
@@ -57,21 +52,13 @@ def check(copying):
         raise SystemExit("the copy failed")
 
 
-def run(options, folder, stack):
-    def start(name, binary):
-        os.mkdir(f"{folder}/{name}")
-        server = Server(binary, free_port(), f"{folder}/{name}")
-        stack.callback(server.stop)
-        return server
-
+def run(options, stack):
     def copy(old, new, *words, **more):
         urls = [f"redis://127.0.0.1:{port}" for port in (old, new)]
         return subprocess.Popen([tool_beside(options.binary), *urls, *words], **more)
 
-    first, ours, last = start("first", "redis-server"), start("ours", options.binary), start("last", "redis-server")
-    os.mkdir(f"{folder}/cluster")
-    cluster = Cluster(options.binary, f"{folder}/cluster")
-    stack.callback(cluster.stop)
+    first, ours, last = map(stack.enter_context, map(running, ("redis-server", options.binary, "redis-server")))
+    cluster = stack.enter_context(Cluster(options.binary))
 
     client = Connection(first.port)
     client.exchange([["SET", f"many:{n}", str(n)] for n in range(KEYS)])
@@ -92,10 +79,10 @@ def run(options, folder, stack):
         if database > 0:
             pair.exchange([["FLUSHDB"]])
     cluster.wait_ready()
-    check(copy(ours.port, cluster.base, *options.mode))
+    check(copy(ours.port, cluster.first_port, *options.mode))
     # Leaders may still move in a new cluster. The tool then asks to be restarted.
     attempts = 5
-    while copy(cluster.base, last.port, "--replace", *options.mode).wait(timeout=60) != 0:
+    while copy(cluster.first_port, last.port, "--replace", *options.mode).wait(timeout=60) != 0:
         attempts -= 1
         if attempts == 0:
             raise SystemExit("the copy failed")
@@ -110,10 +97,11 @@ def main():
     options = parser.parse_args()
     if not is_comparable():
         return SKIPPED
-    accepted.allow_for(series("redis-server")[1:])
+    if version := series("redis-server"):
+        accepted.allow_for(version[1:])
     print(f"seed {options.seed}", flush=True)
-    with tempfile.TemporaryDirectory(prefix="loomcache-copying-") as folder, contextlib.ExitStack() as stack:
-        found = run(options, folder, stack)
+    with contextlib.ExitStack() as stack:
+        found = run(options, stack)
     if found:
         key, theirs, ours = found
         print(f"{key} is another\n  first: {show(theirs)}\n  copy:  {show(ours)}")

@@ -8,16 +8,14 @@ Exits with 1 if something was not copied that should have been.
 
 import argparse
 import contextlib
-import os
 import re
 import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 
 from copying_fixture import tool_beside
-from servers import Server, free_port
+from servers import running
 from wire import Connection
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
@@ -30,13 +28,9 @@ UNFOLLOWED = "does not tell of changes"
 class Case:
     """A source server with these options, and a target server."""
 
-    def __init__(self, binary: str, folder: str, stack: contextlib.ExitStack, *options: str) -> None:
-        self.tool, self.ports = tool_beside(binary), []
-        for name, program, more in (("old", "redis-server", options), ("new", binary, ())):
-            os.mkdir(f"{folder}/{name}")
-            server = Server(program, free_port(), f"{folder}/{name}", *more)
-            stack.callback(server.stop)
-            self.ports.append(server.port)
+    def __init__(self, binary: str, stack: contextlib.ExitStack, *options: str) -> None:
+        self.tool = tool_beside(binary)
+        self.ports = [stack.enter_context(each).port for each in (running("redis-server", *options), running(binary))]
         self.old, self.new = (Connection(port) for port in self.ports)
         self.old.ask("SET", "before", "1")
 
@@ -89,8 +83,8 @@ def main() -> int:
         return SKIPPED
     failed = False
     for check, words in CASES:
-        with tempfile.TemporaryDirectory(prefix="loomcache-copying-") as folder, contextlib.ExitStack() as stack:
-            for fault in check(Case(options.binary, folder, stack, *words)):
+        with contextlib.ExitStack() as stack:
+            for fault in check(Case(options.binary, stack, *words)):
                 print(f"{check.__name__}, {' '.join(words)}: {fault}")
                 failed = True
     return failed

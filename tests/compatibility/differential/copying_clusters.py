@@ -5,9 +5,10 @@ import random
 import sys
 from unittest import mock
 
-from copying_fixture import (FORWARDING, PEERS, SEED, Copying, Server, fill, info, main, owners, run, run_in_cluster,
-                             server, slot_of, wait)
+from copying_fixture import FORWARDING, PEERS, SEED, Copying, fill, main, owners, run, run_in_cluster, slot_of, wait
 from copying_live import fragile_writes, syncs
+from loomtools import server
+from loomtools.server import Server
 
 COUNTERS = [f"INCR n{n}" for n in range(300)]
 ONE_REDIS = "--cluster-standalone yes"
@@ -17,7 +18,7 @@ def leader(nodes: list[Server]) -> Server:
     found: list[Server] = []
 
     def is_found() -> bool:
-        found.extend(node for node in nodes if info(node)["role"] == "master")
+        found.extend(node for node in nodes if node.info()["role"] == "master")
         return bool(found)
     wait(is_found, "a leader")
     return found[0]
@@ -43,7 +44,7 @@ class Clusters(Copying):
         tool.finish()
         self.assert_same(old, new)
         # Repairs keep up with a busy queue, and transactions across partitions would not.
-        self.assertEqual([info(node)["transactions_committed"] for node in new], ["0"] * 3)
+        self.assertEqual([node.info()["transactions_committed"] for node in new], ["0"] * 3)
 
     def follow_through_failover(self, new: list[Server]) -> None:
         old, chance = self.redis(), random.Random(SEED)
@@ -73,7 +74,7 @@ class Clusters(Copying):
             with self.subTest(program):
                 (first, second, third, spare), new = self.redis_cluster(1, program), self.loomcache()
                 spare.call("CLUSTER", "REPLICATE", first.call("CLUSTER", "MYID"))
-                wait(lambda: info(spare)["master_link_status"] == "up", "the replica")
+                wait(lambda: spare.info()["master_link_status"] == "up", "the replica")
                 run_in_cluster(first, COUNTERS)
                 tool = self.follow(first, new)
                 second.call("FLUSHALL")

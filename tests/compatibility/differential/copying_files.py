@@ -4,9 +4,9 @@ import os
 import pathlib
 import struct
 
-from copying_fixture import FORWARDING, LIBRARY, PEERS, Copying, fill, info, main, major, run, server, wait
+from copying_fixture import FORWARDING, LIBRARY, PEERS, Copying, fill, main, major, run, wait
+from loomtools import resp, server
 from old_payloads import crc64
-from wire import encode
 
 
 def rdb(records: bytes) -> bytes:
@@ -15,7 +15,7 @@ def rdb(records: bytes) -> bytes:
 
 
 def aof(*commands: str) -> bytes:
-    return b"".join(encode(command.split()) for command in commands)
+    return b"".join(resp.encode(command.split(), "latin-1") for command in commands)
 
 
 class Files(Copying):
@@ -77,7 +77,7 @@ class Files(Copying):
                     "MOVE a 2", "SET b 1", "FLUSHDB", "SELECT 0", "RPUSH list x",
                     "XADD stream700 MAXLEN ~ 9 LIMIT 200 * limit 1", "SET timer 1 PX 200")
                 old.answers("FUNCTION", "LOAD", LIBRARY.format("second", 2))
-                wait(lambda: info(old)["aof_rewrite_in_progress"] == "0" and not old.call("GET", "timer"), "rewrite")
+                wait(lambda: old.info()["aof_rewrite_in_progress"] == "0" and not old.call("GET", "timer"), "rewrite")
                 path = f"{old.directory}/{'appendonlydir' if major(old) >= 7 else 'appendonly.aof'}"
                 new = self.loomcache()
                 for options in (), ("--replace",):
@@ -95,7 +95,7 @@ class Files(Copying):
         old, new = self.redis("--appendonly yes --appendfsync no"), self.loomcache_cluster()
         fill(old)
         run(old, "BGREWRITEAOF", "MSET a 1 b 2 c 3 d 4", "DEL c d", "MULTI", "INCR a", "INCR b", "EXEC")
-        wait(lambda: info(old)["aof_rewrite_in_progress"] == "0", "rewrite")
+        wait(lambda: old.info()["aof_rewrite_in_progress"] == "0", "rewrite")
         self.copy(f"{old.directory}/appendonlydir/appendonly.aof.manifest", new[0]).ends()
         self.assert_same(old, new)
         output = self.copy(self.file(aof("SET a 1", "RENAME a b")), new[0], "--replace").ends(1)

@@ -14,10 +14,10 @@ import unittest
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import own_network, resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
-from loomtools.server import Server  # noqa: E402
+from loomtools import own_network, resp
+from loomtools.deployment import ELECTING, Deployment
+from loomtools.server import Server
+from loomtools.wait import wait_until
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 SEED = int(os.environ.get("SEED", random.randrange(1 << 30)))
@@ -25,9 +25,7 @@ PEERS = ["redis-server", *filter(None, os.environ.get("REDIS_PEERS", "").split("
 WAIT_S = 90
 READ = {"string": ["GET"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"], "hash": ["HGETALL"],
         "zset": ["ZRANGE", "0", "-1", "WITHSCORES"], "stream": ["XRANGE", "-", "+"], "none": ["GET"]}
-FORWARDING = "--cluster-enabled yes --partitions 6 --cluster-forward yes"
-# A busy machine stalls a node for longer than the default timeouts. These still replace a killed leader soon.
-ELECTING = "--election-timeout-ms 2000 --phi-acceptable-pause-ms 1500"
+FORWARDING = "--partitions 6 --cluster-forward yes"
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return {1} end)"
 
 
@@ -42,22 +40,17 @@ def slot_of(name: bytes) -> int:
 
 
 def wait(condition: Any, what: str) -> None:
-    server.wait_until(condition, WAIT_S, what)
-
-
-def info(node: Server) -> dict[str, str]:
-    return resp.info(node.port)
+    wait_until(condition, WAIT_S, what)
 
 
 def major(node: Server) -> int:
-    fields = info(node)
+    fields = node.info()
     return int(fields.get("valkey_version", fields["redis_version"]).partition(".")[0])
 
 
 def pipeline(client: resp.Connection, commands: Sequence[Any]) -> list[Any]:
     """A command is a list, or a string of words."""
-    client.socket.sendall(b"".join(resp.encode(each.split() if isinstance(each, str) else each) for each in commands))
-    return [client.read() for _ in commands]
+    return client.call_all([each.split() if isinstance(each, str) else each for each in commands])
 
 
 def run(node: Server, *commands: Any) -> list[Any]:
@@ -90,7 +83,7 @@ def contents(nodes: Sequence[Server], exact: bool = True) -> dict[tuple[str, byt
     """Returns each key's value and deadline. Without `exact`, only whether it has one: Redis 6 lacks PEXPIRETIME."""
     found = {}
     for node in nodes:
-        for database in [name[2:] for name in info(node) if name[:2] == "db" and name[2:].isdigit()]:
+        for database in [name[2:] for name in node.info() if name[:2] == "db" and name[2:].isdigit()]:
             with resp.Connection(node.port) as client:
                 keys = pipeline(client, [f"SELECT {database}", "KEYS *"])[1]
                 kinds = pipeline(client, [["TYPE", key] for key in keys])
@@ -176,26 +169,26 @@ class Copying(unittest.TestCase):
     def folder(self) -> pathlib.Path:
         return pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="loomcache-copying-")))
 
-    def start(self, program: str, arguments: str, port: int = 0) -> Server:
-        node = Server(program, program, port or free_ports(1), str(self.folder()),
-                      ["--bind", "127.0.0.1", "--save", "", *arguments.split()])
-        self.addCleanup(node.kill)
-        return node.start()
+    def deploy(self, program: str, arguments: str, **options: Any) -> list[Server]:
+        fleet = Deployment(program, ["--bind", "127.0.0.1", "--save", "", *arguments.split()], **options)
+        for node in self.enterContext(fleet).servers:
+            self.addCleanup(node.kill)  # A graceful stop would wait for replicas.
+        return list(fleet.servers)
 
     def redis(self, arguments: str = "", program: str = PEERS[0]) -> Server:
-        return self.start(program, f"--repl-diskless-sync-delay 0 {arguments}").wait_ready()
+        return self.deploy(program, f"--repl-diskless-sync-delay 0 {arguments}")[0]
+
+    def start_sentinel(self, *settings: str) -> Server:
+        [sentinel] = self.deploy(PEERS[0], "--sentinel", until="created")
+        sentinel.configure(*settings)
+        return sentinel.start()
 
     def loomcache(self, arguments: str = "") -> Server:
-        return self.start(sys.argv[1], arguments).wait_ready()
+        return self.deploy(sys.argv[1], arguments)[0]
 
-    def loomcache_cluster(self, arguments: str = "--cluster-enabled yes --partitions 6",
-                          program: str = "") -> list[Server]:
-        base = free_ports(3)
-        seeds = ",".join(f"127.0.0.1:{base + n + 10000}" for n in range(3))
-        settings = f"--seeds {seeds} --bootstrap-expect 3 {ELECTING} {arguments}"
-        nodes = [self.start(program or sys.argv[1], settings, base + n) for n in range(3)]
-        wait(lambda: all(node.cluster_is_ok() for node in nodes), "the cluster forms")
-        return nodes
+    def loomcache_cluster(self, arguments: str = "--partitions 6", program: str = "") -> list[Server]:
+        settings = " ".join([*ELECTING, arguments])
+        return self.deploy(program or sys.argv[1], settings, view="redis-cluster", until="healed")
 
     def redis_cluster(self, spares: int = 0, program: str = PEERS[0]) -> list[Server]:
         """Returns three masters, then nodes without slots."""

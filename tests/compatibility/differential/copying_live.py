@@ -3,11 +3,11 @@
 import random
 import subprocess
 
-from copying_fixture import (FORWARDING, LIBRARY, PEERS, SEED, Copying, Server, contents, fill, info, main, major, run,
-                             wait)
+from copying_fixture import FORWARDING, LIBRARY, PEERS, SEED, Copying, contents, fill, main, major, run, wait
 from copying_proxy import CuttingProxy
 from loomtools import families
 from loomtools.ports import free_ports
+from loomtools.server import Server
 
 
 def fragile_writes(chance: random.Random, count: int) -> list[str]:
@@ -20,7 +20,7 @@ def fragile_writes(chance: random.Random, count: int) -> list[str]:
 
 
 def syncs(node: Server) -> tuple[int, int]:
-    return int(info(node)["sync_full"]), int(info(node)["sync_partial_ok"])
+    return int(node.info()["sync_full"]), int(node.info()["sync_partial_ok"])
 
 
 class Live(Copying):
@@ -37,7 +37,7 @@ class Live(Copying):
                     fill(old)
                 self.write_variety(old)
                 self.assertEqual(run(old, "INCR last", "WAIT 1 0")[1], 1)
-                self.assertIn(f"{old.port}={info(old)['master_repl_offset']}\n", tool.finish())
+                self.assertIn(f"{old.port}={old.info()['master_repl_offset']}\n", tool.finish())
                 self.assertEqual(syncs(old), (1, 0))
                 self.assert_same(old, new)
                 self.assert_same_extras(old, new)
@@ -111,16 +111,12 @@ class Live(Copying):
     def test_sentinel_promotes_the_real_replica_and_the_tool_follows_it(self) -> None:
         old, new = self.redis("--repl-ping-replica-period 999"), self.loomcache()
         replica = self.redis(f"--replicaof 127.0.0.1 {old.port}")
-        wait(lambda: info(replica)["master_link_status"] == "up", "the replica")
+        wait(lambda: replica.info()["master_link_status"] == "up", "the replica")
         tool = self.follow(old, new)
         run(old, "SELECT 3", "INCR a", "WAIT 2 0")
-        settings = self.folder() / "sentinel.conf"
-        settings.write_text(f"bind 127.0.0.1\nsentinel monitor m 127.0.0.1 {old.port} 1\n")
-        sentinel = Server("sentinel", PEERS[0], free_ports(1), str(settings.parent), ["--sentinel"])
-        sentinel.command.insert(1, str(settings))
-        self.addCleanup(sentinel.start().kill)
+        sentinel = self.start_sentinel(f"sentinel monitor m 127.0.0.1 {old.port} 1")
         wait(lambda: len(sentinel.answers("SENTINEL", "REPLICAS", "m") or []) == 2, "Sentinel lists both")
-        self.assertIn(",port=0,", info(old)["slave1"])
+        self.assertIn(",port=0,", old.info()["slave1"])
         old.kill()
         wait(lambda: sentinel.answers("SENTINEL", "FAILOVER", "m"), "a candidate")
         # The promotion disconnects all clients.
@@ -146,7 +142,7 @@ class Live(Copying):
     def test_a_replica_as_the_source(self) -> None:
         old, new = self.redis(), self.loomcache()
         replica = self.redis(f"--replicaof 127.0.0.1 {old.port}")
-        wait(lambda: info(replica)["master_link_status"] == "up", "the replica")
+        wait(lambda: replica.info()["master_link_status"] == "up", "the replica")
         run(old, "SELECT 3", "INCR a", "WAIT 1 0")
         tool = self.follow(replica, new)
         run(old, "SELECT 3", "INCR a", "WAIT 1 0")  # The stream does not repeat the SELECT.

@@ -12,7 +12,9 @@ import random
 import threading
 import time
 
-from copying_fixture import SEED, Copying, Server, differences, main, owners, resp, run_in_cluster, slot_of, wait
+from copying_fixture import SEED, Copying, differences, main, owners, run_in_cluster, slot_of, wait
+from loomtools import resp
+from loomtools.server import Server
 
 KEYS = int(os.environ.get("KEYS", 10_000))
 WRITING_S = float(os.environ.get("WRITING_S", 3))
@@ -44,7 +46,7 @@ def write(nodes: list[Server], stop: threading.Event) -> tuple[float, float]:
 
 class Migration(Copying):
     def test_no_key_differs(self) -> None:
-        old, new = self.redis_cluster(), self.loomcache_cluster("--cluster-enabled yes")
+        old, new = self.redis_cluster(), self.loomcache_cluster("")
         run_in_cluster(old[0], [f"SET key:{n} {n:0100}{' EX 9000' * (n % 2)}" for n in range(KEYS)])
         stop = threading.Event()
         writer = self.enterContext(concurrent.futures.ThreadPoolExecutor()).submit(write, old, stop)

@@ -4,7 +4,8 @@ import pathlib
 import re
 import subprocess
 
-from copying_fixture import PEERS, Copying, Server, fill, free_ports, info, main, run, url, wait
+from copying_fixture import Copying, fill, main, run, url, wait
+from loomtools.server import Server
 
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs/migrate"
 REMOVE = "SENTINEL REMOVE"
@@ -19,7 +20,7 @@ def commands_in(text: str) -> list[str]:
 
 
 def log_of(node: Server) -> str:
-    return pathlib.Path(node.directory, "log").read_text()
+    return node.log()
 
 
 def role(node: Server) -> bytes | None:
@@ -40,14 +41,10 @@ class UnderSentinel(Copying):
         self.spare = self.redis(f"--replicaof 127.0.0.1 {self.old.port}")
         fill(self.old)
         self.sentinels = [self.sentinel() for _ in range(sentinels)]
-        wait(lambda: watchers(self.spare) == sentinels and info(self.spare)["master_link_status"] == "up", "a replica")
+        wait(lambda: watchers(self.spare) == sentinels and self.spare.info()["master_link_status"] == "up", "a replica")
 
     def sentinel(self) -> Server:
-        settings = self.folder() / "sentinel.conf"
-        settings.write_text("bind 127.0.0.1\n")
-        sentinel = Server("sentinel", PEERS[0], free_ports(1), str(settings.parent), ["--sentinel"])
-        sentinel.command.insert(1, str(settings))
-        self.addCleanup(sentinel.start().kill)
+        sentinel = self.start_sentinel()
         # Keep ping-period. A candidate's INFO must be newer than five such periods, but a replica without a master is
         # asked only once a second. Without tilt-trigger, a stall of two seconds would suspend all failovers.
         run(sentinel.wait_ready(), "SENTINEL DEBUG info-period 100 publish-period 100 tilt-trigger 600000",
@@ -63,10 +60,10 @@ class UnderSentinel(Copying):
             words = command.replace("-h sentinel -p 26379", f"-p {sentinel.port}").split()
             self.assertEqual(subprocess.check_output(words, text=True), "OK\n", line)
         if "master_link_status:up" in comment:
-            wait(lambda: info(new)["master_link_status"] == "up", comment)
+            wait(lambda: new.info()["master_link_status"] == "up", comment)
             wait(lambda: watchers(new) == len(self.sentinels), "Sentinel finds the new replica")
         if "master_repl_offset" in comment:
-            wait(lambda: info(old)["master_repl_offset"] == info(new)["master_repl_offset"], comment)
+            wait(lambda: old.info()["master_repl_offset"] == new.info()["master_repl_offset"], comment)
 
     def assert_unwatched(self) -> None:
         """A Sentinel without a master and without links has nothing to fail over."""

@@ -8,11 +8,10 @@ import textwrap
 from collections.abc import Iterable, Iterator
 
 import accepted
+from loomtools import reference
 from servers import running
 from syntax import is_left_out
 from wire import Connection
-
-from loomtools import reference  # `servers` has put it on the path.
 
 FILE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/commands.md"
 

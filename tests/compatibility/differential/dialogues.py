@@ -6,13 +6,10 @@ import pathlib
 import re
 import shlex
 import sys
-import tempfile
 
-from servers import Server, free_port
+from loomtools import reference
+from servers import running
 from wire import Connection, Lost, parse_all
-
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import reference  # noqa: E402
 
 FILE = pathlib.Path(__file__).with_name("dialogues.txt")
 SKIPPED = 77
@@ -64,13 +61,13 @@ class Dialogue:
         calls = [words] if words else []
         try:
             if words and (words[0] == "multi" or name in self.queueing):
-                client.send(calls)
+                client.send_all(calls)
                 self.queueing.add(name)
                 if words[0] in ("exec", "discard"):
                     self.queueing.remove(name)
                 return self.show(read_reply(client), wanted)
             if how == ">":
-                client.send([*calls, ["PING", "=end="]])
+                client.send_all([*calls, ["PING", "=end="]])
                 return ""
             heard = client.read_until("=end=") if how == "<" else client.exchange(calls)
         except Lost as lost:
@@ -129,12 +126,8 @@ def main() -> int:
             continue
         heard = []
         for binary, *arguments in ((options.reference, "--enable-debug-command", "yes"), (options.binary, *more)):
-            with tempfile.TemporaryDirectory(prefix="loomcache-dialogue-") as folder:
-                server = Server(binary, free_port(), folder, *arguments)
-                try:
-                    heard.append(hold(server.port, lines))
-                finally:
-                    server.stop()
+            with running(binary, *arguments) as server:
+                heard.append(hold(server.port, lines))
         for line, theirs, ours in zip(lines, *heard):
             if options.show:
                 print(f"{title[:20]:20} {line}\n        {theirs}")

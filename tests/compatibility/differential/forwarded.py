@@ -10,9 +10,10 @@ from typing import Any
 
 from calls import Calls, Step
 from findings import Difference
+from loomtools import forwarding
 from messages import MARK, Messages, as_deleted, is_untimely, without_kind
 from replies import name_of, same
-from servers import Server, forwarding
+from servers import Server
 from sessions import Sessions
 from waiting import Waiting
 from wire import Connection, Lost, parse_all
@@ -169,7 +170,7 @@ def play(server: Server, steps: list[Step], expected: list[set[int]] | None) -> 
                 if step.about:
                     connection = connect(port, step.about[0])
                     waiters.append(Waiter(at, port, connection, connection.ask("CLIENT", "ID")[1].decode()))
-                    connection.send([step.words])
+                    connection.send_all([step.words])
                 else:
                     said[at] = parse_all(nodes[port].exchange(step.wires()))
                 served.append(settle(list(nodes.values()), waiters, expected[at] if expected else None))

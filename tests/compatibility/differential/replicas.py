@@ -17,7 +17,6 @@ The seed is printed; it replays the calls, though not their timing. Exits with 1
 import argparse
 import random
 import sys
-import tempfile
 import time
 
 from calls import Calls
@@ -50,7 +49,7 @@ class Sender:
 
     def send(self, tag, calls):
         """Sends the calls in one pipeline and returns how many were executed. Refused calls are not retried."""
-        port = self.leader_of.get(tag, self.cluster.base)
+        port = self.leader_of.get(tag, self.cluster.first_port)
         try:
             if port not in self.clients:
                 self.clients[port] = Connection(port)
@@ -58,7 +57,7 @@ class Sender:
             replies = parse_all(client.exchange(calls))
         except (OSError, Lost):
             self.clients.pop(port, None)
-            self.leader_of[tag] = self.cluster.base + random.randrange(NODES)
+            self.leader_of[tag] = self.cluster.first_port + random.randrange(NODES)
             return 0
         for reply in replies:
             if is_error(reply) and reply[1].startswith(b"MOVED"):
@@ -138,7 +137,7 @@ def disturb(cluster, sender, calls):
         for i in range(NODES):
             cluster.client(i).ask("BGSAVE")
     for i in victims:
-        cluster.kill(i)
+        cluster.servers[i].kill()
     if kind != "all":
         for _ in range(20):
             tag = calls.random.randrange(TAGS)
@@ -152,7 +151,7 @@ def disturb(cluster, sender, calls):
             cluster.client(i).ask("BGSAVE")
         time.sleep(1)
     for i in victims:
-        cluster.start(i)
+        cluster.servers[i].start()
     return kind
 
 
@@ -167,12 +166,11 @@ def main():
     print(f"seed {options.seed}", flush=True)
     sent = done = rounds = compared = 0
     kinds = {}
-    with tempfile.TemporaryDirectory(prefix="loomcache-replicas-") as folder:
-        cluster = Cluster(options.binary, folder, options.first)
+    with Cluster(options.binary, options.first) as cluster:
         try:
             cluster.wait_ready()
             sender = Sender(cluster)
-            calls = Batches(options.seed, read_commands(Connection(cluster.base, 3)))
+            calls = Batches(options.seed, read_commands(Connection(cluster.first_port, 3)))
             deadline = time.monotonic() + options.seconds
             while (rounds < options.rounds if options.rounds else time.monotonic() < deadline):
                 for _ in range(100):
@@ -190,11 +188,10 @@ def main():
                     print(f"after round {rounds} ({kind}):", *wrong, sep="\n")
                     show_differences(cluster)
                     return 1
-            snapshots = sum(cluster.output(i).count("receives a snapshot") for i in range(NODES))
+            snapshots = sum(node.log().count("receives a snapshot") for node in cluster.servers)
         finally:
-            if options.first and 0 not in cluster.killed:
-                cluster.kill(0)  # The shutdown of an earlier release is not under test.
-            cluster.stop()
+            if options.first:
+                cluster.servers[0].kill()  # The shutdown of an earlier release is not under test.
     print(f"rounds {rounds} {kinds}, calls {sent}, done {done}, snapshots {snapshots},"
           f" partitions compared {compared}, differing 0")
     return 0

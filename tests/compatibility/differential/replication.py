@@ -14,15 +14,15 @@ import random
 import re
 import shutil
 import signal
-import tempfile
 import time
 from collections.abc import Callable
 from typing import Any
 
 from loomtools import dataset, resp, server
+from loomtools.deployment import Deployment
 from loomtools.link import Link
-from loomtools.ports import free_ports
 from loomtools.reference import series
+from loomtools.wait import wait_until
 from replication_traffic import Traffic
 from replies import Reference, allow_for
 from syntax import read_commands
@@ -54,7 +54,7 @@ class Checker:
         self.catch_up()
         self.check_errors()
         self.check_data()
-        server.wait_until(self.positions_are_equal, 30, "equal replication ids and offsets")
+        wait_until(self.positions_are_equal, 30, "equal replication ids and offsets")
         self.count_synchronisations(allows_full)
         for node in (self.master, self.replica):
             node.call("CONFIG", "RESETSTAT")
@@ -68,7 +68,7 @@ class Checker:
         def has_marker() -> bool:
             self.replica.check_ended()
             return bool(self.replica.answers("GET", MARKER) == b"%d" % self.markers)
-        server.wait_until(has_marker, 60, "the replica catches up")
+        wait_until(has_marker, 60, "the replica catches up")
 
     def positions_are_equal(self) -> bool:
         master, replica = resp.info(self.master.port), resp.info(self.replica.port)
@@ -78,7 +78,7 @@ class Checker:
         errors = [f"{name}:{value}" for name, value in resp.info(self.replica.port).items()
                   if name.startswith("errorstat_") and name != "errorstat_LOADING"]
         for node in (self.master, self.replica):
-            errors += APPLY_ERROR.findall(pathlib.Path(node.directory, "log").read_text(errors="replace"))
+            errors += APPLY_ERROR.findall(node.log())
         if errors:
             raise Failure("\n".join(["replicated commands failed:", *errors]))
 
@@ -86,7 +86,7 @@ class Checker:
         with resp.Connection(node.port) as client:
             found = dataset.read(client, self.deliveries)
         # Since 7.2 Redis digests scores in another form. The values themselves are still compared.
-        return found if Reference.version < (7, 2) else {name: found[name] for name in found.keys() - {dataset.DIGEST}}
+        return found if Reference.version < (7, 2) else {name: found[name] for key in found.keys() - {dataset.DIGEST}}
 
     def check_data(self) -> None:
         """Repeats the comparison a few times, because keys may expire between the two reads."""
@@ -95,8 +95,8 @@ class Checker:
             found = dataset.differences(master, replica)
             if not found:
                 return
-            for name in found.keys() & master.keys() & replica.keys():
-                self.drop_if_only_zeros_differ(name, master[name], replica[name])
+            for key in found.keys() & master.keys() & replica.keys():
+                self.drop_if_only_zeros_differ(key, master[key], replica[key])
             time.sleep(0.05)
             self.catch_up()
         lines = ["master != replica"]
@@ -247,13 +247,11 @@ def main(options: argparse.Namespace) -> int:
     print(f"seed {options.seed}", flush=True)
     if version := series(options.reference):
         allow_for(version[1:])
-    port = free_ports(2)
-    with Link(port) as link, server.Fleet([], tempfile.mkdtemp(prefix="loomcache-diff-")) as fleet:
-        for role in ("master", "replica"):
+    with Deployment(options.reference, SETTINGS, nodes=0, spare=2) as fleet, Link(fleet.first_port) as link:
+        for number, role in enumerate(("master", "replica")):
             more = ["--replicaof", "127.0.0.1", str(link.port)] if role == "replica" else []
-            program = options.binary if role == options.replication else options.reference
-            node = server.Server(role, program, port + len(fleet.servers), f"{fleet.directory}/{role}", SETTINGS + more)
-            fleet.servers.append(node)
+            node = fleet.make(number, *more, program=options.binary if role == options.replication else "")
+            node.name = role
             node.start().wait_ready()
         master, replica = fleet.servers
         campaign = Campaign(options, master, replica, link)

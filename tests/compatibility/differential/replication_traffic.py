@@ -64,7 +64,7 @@ class Traffic:
                 wires = [words for step in steps for words in step.wires()]
                 self.history += steps
                 self.sent += len(wires)
-                client.send([*wires, ["PING", "=end="]])
+                client.send_all([*wires, ["PING", "=end="]])
                 stack.callback(client.read_until, "=end=")
             yield
 

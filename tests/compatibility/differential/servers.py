@@ -2,86 +2,36 @@
 
 import contextlib
 import itertools
-import pathlib
-import subprocess
-import sys
-import tempfile
 import time
 from collections.abc import Iterator
 
+from loomtools.deployment import Deployment
 from wire import Connection, Lost, parse_all
-
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import forwarding, process, replicated  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
-
-
-def free_port():
-    return free_ports(1)
 
 
 class Server:
-    """Starts a server process, or uses the server already on the port if there is no binary."""
+    """A server, or a cluster that acts as one. Each new connection goes to the next node."""
 
-    def __init__(self, binary, port, folder=None, *more):
-        self.port, self.process = port, None
-        self.ports = [port]  # Of all nodes. Each has statistics of its own.
-        self.is_one_redis = True  # Then each node reports the keys and the clients of all.
-        self.output = pathlib.Path(folder or "/tmp") / "output"
-        self.words = [binary, "--port", str(port), "--dir", str(folder), "--appendonly", "no", "--save", "",
-                      *more]
-        if binary:
-            self.start()
-
-    def start(self):
-        with open(self.output, "ab") as output:
-            self.process = subprocess.Popen(self.words, stdout=output, stderr=output)
-        deadline = time.monotonic() + 30
-        while time.monotonic() < deadline and self.process.poll() is None:
-            with contextlib.suppress(OSError, Lost):
-                if Connection(self.port, timeout=1).ask("PING") == (b"+", b"PONG"):
-                    return
-            time.sleep(0.05)
-        self.process.kill()
-        self.process.wait()
-        raise SystemExit(f"{self.words[0]} does not answer: {self.output.read_text()[-1000:]}")
+    def __init__(self, *ports: int, fleet: Deployment | None = None) -> None:
+        self.port, self.ports, self.turns, self.fleet = ports[0], ports, itertools.cycle(ports), fleet
+        self.is_one_redis = not fleet or fleet.view != "forwarding"  # Each node reports the keys and clients of all.
 
     def next_port(self) -> int:
-        return self.port
+        return next(self.turns)
 
-    def revive(self):
-        """Restarts the process and returns True if it had exited."""
-        if self.process is None or self.process.poll() is None:
+    def revive(self) -> bool:
+        """Restarts a single server and returns True if it had exited."""
+        if not self.fleet or len(self.ports) > 1 or (node := self.fleet.servers[0]).is_running():
             return False
-        self.start()
+        node.process = None  # The caller reports its end.
+        node.start().wait_ready()
         return True
-
-    def stop(self):
-        if self.process is not None:
-            process.stop(self.process, self.words[0])
 
 
 @contextlib.contextmanager
 def running(program: str, *arguments: str, port: int | None = None) -> Iterator[Server]:
-    """A server in a temporary folder."""
-    with tempfile.TemporaryDirectory(prefix="loomcache-diff-") as folder:
-        server = Server(program, port or free_port(), folder, *arguments)
-        try:
-            yield server
-        finally:
-            server.stop()
-
-
-class ThreeNodes(Server):
-    """A cluster that acts as one server. Each new connection goes to the next node."""
-
-    def __init__(self, fleet: replicated.Replicated | forwarding.Cluster) -> None:
-        super().__init__(None, fleet.ports[0])
-        self.ports, self.turns = fleet.ports, itertools.cycle(fleet.ports)
-        self.is_one_redis = not isinstance(fleet, forwarding.Cluster)
-
-    def next_port(self) -> int:
-        return next(self.turns)
+    with Deployment(program, ["--appendonly", "no", "--save", "", *arguments], port=port) as fleet:
+        yield Server(*fleet.ports, fleet=fleet)
 
 
 class Pair:
@@ -107,7 +57,7 @@ class Pair:
         """Like exchange, with different calls for each server."""
         connections, began = self.both(protocol), time.monotonic()
         for connection, calls in zip(connections, calls_of_each):
-            connection.send([*calls, ["PING", "=end="]])
+            connection.send_all([*calls, ["PING", "=end="]])
         data = []
         for server, connection in zip(self.servers, connections):
             try:

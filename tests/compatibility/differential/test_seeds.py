@@ -3,11 +3,10 @@
 import contextlib
 import shutil
 import sys
-import tempfile
 import unittest
 
 from calls import Calls
-from servers import Server, free_port
+from servers import running
 from syntax import read_commands
 from wire import Connection
 
@@ -16,8 +15,7 @@ SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 
 class Seeds(unittest.TestCase):
     def calls_from_a_new_redis(self) -> list[str]:
-        server = Server("redis-server", free_port(), self.enterContext(tempfile.TemporaryDirectory()))
-        self.addCleanup(server.stop)
+        server = self.enterContext(running("redis-server"))
         with contextlib.closing(Connection(server.port, 3)) as connection:
             return [step.text() for step in Calls(1, read_commands(connection)).batch(500)]
 

@@ -121,14 +121,14 @@ class Waiting:
                     waiter = Connection(port, step.about[0])
                     number = waiter.ask("CLIENT", "ID")[1].decode()
                     # The PONG shows that the server has also read the command after it.
-                    waiter.send([["PING", "=before="], step.words])
+                    waiter.send_all([["PING", "=before="], step.words])
                     waiter.read_until("=before=")
                     waiters.append((at, waiter, number))
                 else:
                     said[at] = parse_all(driver.exchange(step.wires()))
             for at, waiter, number in waiters:
                 step = steps[at]
-                waiter.send([["PING", "=end="]])
+                waiter.send_all([["PING", "=end="]])
                 driver.ask("CLIENT", "UNBLOCK", number, "TIMEOUT" if len(step.words) % 2 else "ERROR")
                 try:
                     said[at] = parse_all(waiter.read_until("=end="))

@@ -1,20 +1,16 @@
 """Compares vector sets with those of Redis 8.8, and exchanges DUMP payloads with it in both directions."""
 
-import pathlib
 import random
 import re
 import shlex
-import socket
 import subprocess
 import sys
 from typing import Any
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "system/interop"))
-import fixture  # noqa: E402
-from loomtools import resp  # noqa: E402
+from loomtools import case, interop, resp
 
 SKIPPED = 77
-REFERENCES = [peer for peer in fixture.PEERS[1:]
+REFERENCES = [peer for peer in interop.PEERS[1:]
               if " v=8.8." in subprocess.check_output([peer, "--version"], text=True)]
 
 COMMANDS = """
@@ -57,14 +53,14 @@ def rounded(reply: bytes) -> bytes:
                   lambda found: b"%s%.4f" % (found[1][:1], float(found[2])), reply)
 
 
-def wire_reply(node: fixture.Node, protocol: int, command: list[str]) -> list[bytes]:
-    """Returns the lines of the reply, because the tests' client does not know RESP3."""
-    with socket.create_connection(("127.0.0.1", node.port), timeout=fixture.WAIT_SECONDS) as client:
-        client.sendall(b"".join(map(resp.encode, [["HELLO", protocol], ["ECHO", "begin"], command, ["QUIT"]])))
-        return rounded(client.makefile("rb").read().partition(b"begin\r\n")[2]).split(b"\r\n")
+def wire_reply(node: interop.Node, protocol: int, command: list[str]) -> list[bytes]:
+    """Returns the lines of the reply as they were sent."""
+    with resp.Connection(node.port, timeout=interop.WAIT_SECONDS) as client:
+        client.send_all([("HELLO", protocol), ("ECHO", "begin"), command, ("QUIT",)])
+        return rounded(client.file.read().partition(b"begin\r\n")[2]).split(b"\r\n")
 
 
-class VectorSets(fixture.Case):
+class VectorSets(interop.Case):
     def test_replies_are_those_of_redis(self) -> None:
         nodes = self.loomcache(), self.redis(peer=REFERENCES[0])
         commands = list(map(shlex.split, split(COMMANDS)))
@@ -106,4 +102,4 @@ if __name__ == "__main__":
     if not REFERENCES:
         print("skipped: REDIS_PEERS names no Redis 8.8")
         sys.exit(SKIPPED)
-    fixture.main()
+    case.main()

@@ -13,16 +13,14 @@ import select
 import shutil
 import subprocess
 import sys
-import tempfile
 import unittest
 
-FOLDER = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(FOLDER.parents[1] / "harness"))
-from loomtools import forwarding, own_network, replicated, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import case, server
+from loomtools.deployment import ELECTING, STEADY, Deployment
+from loomtools.wait import wait_until
 
+FOLDER = pathlib.Path(__file__).resolve().parent
 WAIT_SECONDS = 120
-ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
 # The minor versions are fixed, so that a new release does not change the result of a test.
 PYTHON_PACKAGES = ("python=3.12", "redisvl=0.16", "redis-py=7.1")
 PYTHON_PREFIX = pathlib.Path(server.ROOT, "build", "applications", "redisvl")
@@ -96,34 +94,31 @@ class Libraries(unittest.TestCase):
         self.finish(step)
 
     def test_on_one_server_that_is_killed_and_restarted(self) -> None:
-        directory = tempfile.mkdtemp(prefix="loomcache-libraries-")
-        node = server.Server("loomcache", sys.argv[1], free_ports(1), directory)
-        self.enterContext(server.Fleet([node], directory))
-        self.play(0, node.start().wait_ready())
+        [node] = self.enterContext(Deployment(sys.argv[1])).servers
+        self.play(0, node)
         self.play(1, node)
         node.kill()
         self.play(2, node.start().wait_ready())
         self.play("drop", node)
 
     def test_on_three_nodes_whose_leader_is_killed_during_a_round(self) -> None:
-        fleet = self.enterContext(replicated.LoomCache(sys.argv[1], [*forwarding.STEADY, *ELECTING], partitions=16))
+        fleet = self.enterContext(Deployment.with_sentinel(sys.argv[1], [*STEADY, *ELECTING], partitions=16))
         leader, others = fleet.master(), fleet.replicas()
         self.play(0, leader)
         self.assertTrue(self.programs, "all libraries have failed")
 
         keys = leader.call("DBSIZE")
         self.begin(1, *others)
-        server.wait_until(lambda: leader.call("DBSIZE") > keys, WAIT_SECONDS, "the round writes")
+        wait_until(lambda: leader.call("DBSIZE") > keys, WAIT_SECONDS, "the round writes")
         leader.kill()
         self.finish(1)
 
         leader.start().wait_ready()
-        fleet.wait_complete()
+        fleet.wait_for("complete")
         self.play(2, leader)
         self.play("drop", *others)
 
 
 if __name__ == "__main__":
     install()
-    own_network.enter()
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
+    case.main()

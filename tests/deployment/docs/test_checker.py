@@ -1,13 +1,11 @@
 """The manual's checker names each kind of mistake, and accepts its correction."""
 
-import sys
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests" / "harness"))
-from loomtools.docs import Manual  # noqa: E402
+from loomtools.docs import Manual
 
+ROOT = Path(__file__).resolve().parents[3]
 # A text with a gap, what is right there, and what is wrong.
 CASES = [
     ("[a](docs/reference/{}.md)", "limits", "limitz"),

@@ -3,15 +3,14 @@
 import os
 import re
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
 
+from loomtools import process
+from loomtools.ports import free_ports
+
 ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests" / "harness"))
-from loomtools import process  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
 
 
 class Readme(unittest.TestCase):

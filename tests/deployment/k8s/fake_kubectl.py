@@ -12,7 +12,8 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
+
+from loomtools.wait import wait_until
 
 STATE = os.environ["LOOM_FAKE_CLUSTER"]
 BUS_OFFSET = 10000  # As free_ports reserves it.
@@ -96,11 +97,7 @@ def stop(number, how=signal.SIGTERM):
 
 
 def await_that(condition, what):
-    until = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
-        if time.monotonic() > until:
-            sys.exit(f"fake kubectl: timed out waiting for {what}")
-        time.sleep(0.05)
+    wait_until(condition, PATIENCE_SECONDS, what)
 
 
 def answers(number):

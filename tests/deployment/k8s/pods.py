@@ -5,15 +5,13 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 
 import image
-
-sys.path.insert(0, os.path.join(image.ROOT, "tests", "harness"))
-from loomtools.ports import free_ports  # noqa: E402
-from loomtools.resp import Connection, ReplyError  # noqa: E402
+from loomtools.ports import free_ports
+from loomtools.resp import Connection, ReplyError
+from loomtools.wait import wait_until
 
 KUBECTL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "fake_kubectl.py")
 PASSWORD = "a-password"
@@ -120,8 +118,4 @@ class Pods:
         return {row[2][1] - self.port for row in self.call(0, "CLUSTER", "SLOTS")}
 
     def await_that(self, condition, what):
-        until = time.monotonic() + PATIENCE_SECONDS
-        while not condition():
-            if time.monotonic() > until:
-                raise AssertionError(f"timed out: {what}")
-            time.sleep(0.05)
+        wait_until(condition, PATIENCE_SECONDS, what)

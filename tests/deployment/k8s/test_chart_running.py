@@ -17,14 +17,12 @@ import image
 import rules
 import test_server
 from helm import Thing
+from loomtools import own_network
+from loomtools.ports import free_ports
+from loomtools.resp import Connection, ReplyError
+from loomtools.wait import wait_until
 from test_chart import TLS, upgraded_from
 from test_server import PASSWORD, Certificates, Dns, Pod
-
-sys.path.insert(0, os.path.join(image.ROOT, "tests", "harness"))
-from loomtools import own_network  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
-from loomtools.resp import Connection, ReplyError  # noqa: E402
-from loomtools.server import wait_until  # noqa: E402
 
 ADMIN = ""
 # Gives a program the cluster's names, in a mount namespace of its own.

@@ -21,18 +21,17 @@ import tempfile
 import time
 import unittest
 from pathlib import Path
+from typing import Any
 
 import dashboard
 import image
 import render
 import rules
+from loomtools import own_network, process
+from loomtools.ports import free_ports
+from loomtools.resp import Connection, ReplyError
+from loomtools.wait import poll, wait_until
 from test_manifests import FOLDERS
-
-sys.path.insert(0, os.path.join(image.ROOT, "tests", "harness"))
-from loomtools import own_network, process  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
-from loomtools.resp import Connection, ReplyError  # noqa: E402
-from loomtools.server import wait_until  # noqa: E402
 
 BINARY = ""
 PATIENCE_SECONDS = 60
@@ -158,11 +157,8 @@ class Pod:
                 time.sleep(0.05)
 
     def await_status(self, path, status):
-        until = time.monotonic() + PATIENCE_SECONDS
-        while (answer := self.get(path))[0] != status:
-            if time.monotonic() > until:
-                raise AssertionError(f"{path} answers {answer}, not {status}:\n{self.text()}")
-            time.sleep(0.05)
+        answer: tuple[Any, Any] = poll(lambda: self.get(path), lambda seen: seen[0] == status, PATIENCE_SECONDS)
+        assert answer[0] == status, f"{path} answers {answer}, not {status}:\n{self.text()}"
         return answer
 
     def connect(self):

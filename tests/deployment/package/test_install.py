@@ -9,10 +9,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests" / "harness"))
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools.ports import free_ports
 
+ROOT = Path(__file__).resolve().parents[3]
 BUILD = Path(sys.argv.pop(1)).resolve()
 
 

@@ -1,1 +1,1 @@
-"""Shared modules of the scripts in tests/drivers/. Standard library only."""
+"""The harness of all Python tests and drivers. Standard library only. A folder finds it by a symbolic link."""

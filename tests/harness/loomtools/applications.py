@@ -52,7 +52,7 @@ def running(file: str, *arguments: object, env: dict[str, str] | None = None,
     """Adds `env` to the environment. Kills the program and its children at the end."""
     interpreter = NEWER_PYTHON if file.startswith(NEWER_PYTHON_FILES) else INTERPRETERS[pathlib.Path(file).suffix]
     command = [str(each) for each in (interpreter, FOLDER / file, *arguments)]
-    env = {**os.environ, "PYTHONPATH": f"{ROOT}/tests/harness", **(env or {})}
+    env = {**os.environ, **(env or {})}
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True, env=env, **options) as process:
         try:
             yield process

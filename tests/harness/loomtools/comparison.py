@@ -20,7 +20,9 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from . import applications, forwarding, replicated, server
+from . import applications, forwarding, real_redis, server
+from .deployment import Deployment
+from .wait import wait_until
 
 FILES = {**dict.fromkeys(("node-redis-caching", "socket.io", "bullmq-workers", "ioredis-cluster"), "node_rounds.mjs"),
          **dict.fromkeys(("redis-py-caching", "redis-py-cluster"), "redis_py_rounds.py"),
@@ -68,8 +70,8 @@ class Run:
     def wait_for_round(self) -> bool:
         """Returns False if the program has ended instead."""
         count = len(self.results())
-        server.wait_until(lambda: self.process.poll() is not None or len(self.results()) > count, ROUND_SECONDS_MAX,
-                          "the next round")
+        wait_until(lambda: self.process.poll() is not None or len(self.results()) > count, ROUND_SECONDS_MAX,
+                   "the next round")
         return self.process.poll() is None
 
     def go_on(self) -> None:
@@ -89,19 +91,18 @@ def environment_for(used: list[int], ports: list[int], cluster_ports: list[int],
 
 
 @contextlib.contextmanager
-def killed(fleet: replicated.LoomCache, victim: server.Server) -> Iterator[None]:
+def killed(fleet: Deployment, victim: server.Server) -> Iterator[None]:
     """The block runs once the other nodes lead all partitions. After it, the victim leads its share again."""
     def is_replaced(node: server.Server) -> bool:
         return node.cluster_is_ok() and all(port != victim.port for _, _, port in forwarding.leaders(node.port))
     victim.kill()
-    server.wait_until(lambda: all(is_replaced(node) for node in fleet.servers if node is not victim), 120,
-                      "new leaders")
+    wait_until(lambda: all(is_replaced(node) for node in fleet.servers if node is not victim), 120, "new leaders")
     yield
     victim.start()
-    fleet.wait_complete()
+    fleet.wait_for("complete")
 
 
-def drive(run: Run, fleet: replicated.LoomCache, nodes: list[server.Server], scenario: Scenario) -> None:
+def drive(run: Run, fleet: Deployment, nodes: list[server.Server], scenario: Scenario) -> None:
     run.go_on()
     quiet_until = time.monotonic() + QUIET_SECONDS
     while time.monotonic() < quiet_until:
@@ -117,7 +118,7 @@ def drive(run: Run, fleet: replicated.LoomCache, nodes: list[server.Server], sce
 
 def results_on_redis(name: str, program: str, rounds: int, keys: int) -> list[str]:
     with contextlib.ExitStack() as stack:
-        redis = stack.enter_context(server.redis(tempfile.mkdtemp(prefix="loomcache-application-"), program=program))
+        redis = stack.enter_context(real_redis.single(program=program))
         port = redis.servers[0].port
         run = Run(stack, name, environment_for([port] * 3, [port], [], keys), rounds)
         with contextlib.suppress(TimeoutError):
@@ -128,10 +129,11 @@ def results_on_redis(name: str, program: str, rounds: int, keys: int) -> list[st
     return results
 
 
-def compare(name: str, fleet: replicated.LoomCache, scenario: Scenario, redis: str, keys: int) -> tuple[str, str]:
+def compare(name: str, fleet: Deployment, scenario: Scenario, redis: str, keys: int) -> tuple[str, str]:
     """Returns the last result on Redis, and the outcome, which starts with FAILED if it is wrong."""
     nodes = [fleet.master(), *fleet.replicas()]
-    environment = environment_for([nodes[number].port for number in scenario.used], fleet.ports, fleet.cluster_ports,
+    environment = environment_for([nodes[number].port for number in scenario.used], fleet.ports,
+                                  fleet.ports_of("redis-cluster"),
                                   keys)
     with contextlib.ExitStack() as stack:
         run = Run(stack, name, environment, sys.maxsize)

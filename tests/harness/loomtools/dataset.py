@@ -23,7 +23,7 @@ def pipeline(client: resp.Connection, commands: Sequence[Sequence[object]]) -> l
     replies = []
     for first in range(0, len(commands), BATCH):
         batch = commands[first:first + BATCH]
-        client.socket.sendall(b"".join(map(resp.encode, batch)))
+        client.send_all(batch)
         replies += [client.read_or_error() for _ in batch]
     return replies
 

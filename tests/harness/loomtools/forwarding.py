@@ -1,22 +1,18 @@
-"""Three nodes with several partitions and cluster-forward, which clients use like one Redis."""
+"""The partitions of a cluster: which one holds a key, and which node leads it."""
 
 import binascii
 import collections
 import itertools
-import tempfile
 from collections.abc import Sequence
 from typing import Any
 
-from . import resp, server
-from .ports import free_ports
+from . import resp
+from .wait import wait_until
 
 NODES = 3
 PARTITIONS = 16
 SLOTS = 16384
 FOR_TESTS = ("--threads", "2", "--cluster-share-notifications", "yes", "--cluster-election-wait", "10000")
-# An overloaded machine stalls a node for longer than the default timeouts. That must not move the leader that a test
-# has looked up, or make a command give up.
-STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
 
 
 def slot_of(key: str) -> int:
@@ -39,11 +35,6 @@ def leaders(port: int) -> list[tuple[int, int, int]]:
     members = [line.split() for line in resp.call_once(port, "CLUSTER", "MEMBERS").decode().splitlines()]
     return sorted((int(slots.split("-")[0]), int(slots.split("-")[-1]), int(member[1].split("@")[0].split(":")[-1]))
                   for member in members for slots in member[8:])
-
-
-def leader_of(fleet: server.Fleet, key: str) -> server.Server:
-    return fleet.by_port(next(port for first, last, port in leaders(fleet.servers[0].port)
-                              if first <= slot_of(key) <= last))
 
 
 def _field(reply: list[Any], name: bytes) -> Any:
@@ -77,48 +68,9 @@ def wait_balanced(ports: Sequence[int], master_stays: bool = False) -> None:
             led[min(led, key=led.__getitem__)] += share
         return (all(view == views[0] for view in views) and led.total() == SLOTS
                 and max(led.values()) - min(led.values()) <= share and all(map(_has_preferred_leaders, ports)))
-    server.wait_until(is_balanced, 120, "each node leads its share of the partitions")
+    wait_until(is_balanced, 120, "each node leads its share of the partitions")
 
 
 def wait_for_transactions(ports: Sequence[int]) -> None:
-    server.wait_until(lambda: all(resp.info(port).get("transactions_enabled") != "0" for port in ports), 120,
-                      "transactions across partitions start")
-
-
-class Cluster(server.Fleet):
-    """Starts when it is entered. HTTP ports follow `ports`."""
-
-    def __init__(self, program: str, arguments: Sequence[str] = (), forwards: bool = True) -> None:
-        super().__init__([], tempfile.mkdtemp(prefix="loomcache-forwarding-"))
-        self.forwards = forwards
-        base = free_ports(2 * NODES)
-        self.ports = list(range(base, base + NODES))
-        settings = ["--cluster-enabled", "yes", "--cluster-forward", "yes" if forwards else "no",
-                    "--partitions", str(PARTITIONS),
-                    "--seeds", ",".join(f"127.0.0.1:{port + 10000}" for port in self.ports),
-                    "--bootstrap-expect", str(NODES), "--save", "", *arguments]
-        for port in self.ports:
-            self.servers.append(server.Server(f"node {port}", program, port, f"{self.directory}/{port}",
-                                              [*settings, "--http-port", str(port + NODES)]))
-
-    def __enter__(self) -> Any:
-        with self.starting():
-            for each in self.servers:
-                each.start()
-            self.wait_complete()
-            if self.forwards:
-                wait_for_transactions(self.ports)
-        return self
-
-    def wait_complete(self) -> None:
-        for each in self.servers:
-            each.wait_ready()
-        self.wait_healed()
-        wait_balanced(self.ports)
-
-    def leader_of(self, key: str) -> server.Server:
-        return leader_of(self, key)
-
-    def total(self, field: str) -> int:
-        """The sum of a field of INFO over all nodes."""
-        return sum(int(resp.info(port)[field]) for port in self.ports)
+    wait_until(lambda: all(resp.info(port).get("transactions_enabled") != "0" for port in ports), 120,
+               "transactions across partitions start")

@@ -1,13 +1,13 @@
 """A single server that grows into a cluster, and clients that check every write meanwhile."""
 
 import concurrent.futures
-import os
 import threading
 import time
 from collections.abc import Callable, Sequence
 
 from . import resp, server
-from .ports import free_ports
+from .deployment import Deployment
+from .wait import wait_until
 
 NODES_MAX = 6
 
@@ -18,10 +18,9 @@ def fields(node: server.Server, *command: str, password: str = "") -> dict[str, 
         with resp.Connection(node.port, host=node.host) as connection:
             if password:
                 connection.call("AUTH", password)
-            lines = connection.call(*command).decode().splitlines()
+            return resp.parse_info(connection.call(*command))
     except (OSError, resp.ReplyError):
         return {}
-    return dict(line.split(":", 1) for line in lines if ":" in line)
 
 
 def is_at_rest(nodes: Sequence[server.Server], password: str = "") -> bool:
@@ -34,32 +33,17 @@ def is_at_rest(nodes: Sequence[server.Server], password: str = "") -> bool:
             and len({state["cluster_registry_revision"] for state in states}) == 1)
 
 
-class Nodes(server.Fleet):
+class Nodes(Deployment):
     """Local servers, of which the first begins as a single one."""
 
-    def __init__(self, program: str, directory: str, arguments: Sequence[str]) -> None:
-        super().__init__([], directory)
-        self.program = program
-        self.arguments = arguments
-        self.first_port = free_ports(NODES_MAX)
-
-    def make(self, number: int, *arguments: str, program: str = "") -> server.Server:
-        """Returns a node that is not started. It replaces the earlier one of that number, and keeps its data."""
-        port = self.first_port + number
-        node = server.Server(f"node {number + 1}", program or self.program, port,
-                             os.path.join(self.directory, f"node-{number + 1}"),
-                             ["--bind", "127.0.0.1", *self.arguments, *arguments])
-        for earlier in self.servers:
-            if earlier.port == port:
-                earlier.stop()
-        self.servers = sorted([each for each in self.servers if each.port != port] + [node], key=lambda each: each.port)
-        return node
+    def __init__(self, program: str, arguments: Sequence[str], directory: str = "") -> None:
+        super().__init__(program, ["--bind", "127.0.0.1", *arguments], nodes=0, spare=NODES_MAX, directory=directory)
 
     def joiner(self, number: int, *arguments: str, through: int = 0) -> server.Server:
         return self.make(number, "--cluster-join", f"127.0.0.1:{self.first_port + through}", *arguments)
 
     def wait_at_rest(self, seconds: float = 240, password: str = "") -> None:
-        server.wait_until(lambda: is_at_rest(self.servers, password), seconds, f"{len(self.servers)} nodes are at rest")
+        wait_until(lambda: is_at_rest(self.servers, password), seconds, f"{len(self.servers)} nodes are at rest")
 
     def shrink(self, count: int) -> None:
         """Removes the last nodes as k8s/scale does."""

@@ -1,37 +1,19 @@
 """Server processes: started, measured and ended by their own process id."""
 
-import contextlib
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
 
-from . import process as processes
-from . import resp
-from .ports import free_ports
+from . import process as processes, resp
+from .wait import wait_until
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
-POLL_SECONDS = 0.02
-
-
-def wait_until(condition: Callable[..., object], seconds: float, what: str, pause_max: float = 0.1) -> None:
-    """Polls `condition` until it is true; a failure names what was waited for.
-
-    The pause between polls grows from POLL_SECONDS to `pause_max`, so that a long wait takes little processor time.
-    """
-    began = time.monotonic()
-    while True:
-        if condition():
-            return
-        waited = time.monotonic() - began
-        if waited > seconds:
-            raise TimeoutError(f"not within {seconds} s: {what}")
-        time.sleep(min(max(POLL_SECONDS, waited / 5), pause_max))
 
 
 class Server:
@@ -44,14 +26,23 @@ class Server:
         self.directory = directory
         self.command = [*wrapper, program, "--port", str(port), "--dir", directory, *arguments]
         self.one_redis = "--cluster-standalone" in arguments or "one-redis" in arguments
+        self.ports: dict[str, int] = {}  # Its other ports, such as "http".
+        self.log_path = pathlib.Path(directory, "log")
+        self.configuration = pathlib.Path(directory, "redis.conf")
         self.process = None
         self.may_fail = False  # It was killed, or started with a fault that may end it.
         os.makedirs(directory, exist_ok=True)
 
+    def configure(self, *lines: str) -> None:
+        """Writes the configuration file for the next start."""
+        self.configuration.write_text("\n".join([*lines, ""]))
+        if str(self.configuration) not in self.command:
+            self.command.insert(self.command.index("--port"), str(self.configuration))
+
     def start(self, environment=None):
         self.check_ended()
         self.may_fail = False
-        with open(os.path.join(self.directory, "log"), "ab") as log:
+        with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
                 env={**os.environ, **(environment or {})})
@@ -62,6 +53,9 @@ class Server:
 
     def call(self, *command, timeout=60.0):
         return resp.call_once(self.port, *command, host=self.host, timeout=timeout)
+
+    def info(self, *sections: str) -> dict[str, str]:
+        return resp.parse_info(self.call("INFO", *sections))
 
     def answers(self, *command):
         try:
@@ -118,9 +112,11 @@ class Server:
         except processes.WrongExit as wrong:
             raise processes.WrongExit(f"{wrong}:\n{self.tail()}") from None
 
+    def log(self) -> str:
+        return self.log_path.read_text(errors="replace")
+
     def tail(self):
-        with open(os.path.join(self.directory, "log"), "rb") as log:
-            return log.read()[-2000:].decode(errors="replace")
+        return self.log()[-2000:]
 
     def cpu_seconds(self):
         with open(f"/proc/{self.process.pid}/stat") as stat:
@@ -177,14 +173,6 @@ class Fleet:
             if not self.keep:
                 shutil.rmtree(self.directory, ignore_errors=True)
 
-    @contextlib.contextmanager
-    def starting(self) -> Iterator[None]:
-        """Stops the servers if the block raises, because no caller has entered the fleet yet."""
-        with contextlib.ExitStack() as cleanup:
-            cleanup.push(self)
-            yield
-            cleanup.pop_all()
-
     def stop(self, has_failed=False):
         """Stops all servers concurrently. Then raises WrongExit if needed, or only prints it if `has_failed`."""
         wrong = []
@@ -202,6 +190,13 @@ class Fleet:
 
     def cpu_seconds(self):
         return sum(server.cpu_seconds() for server in self.servers)
+
+    @property
+    def ports(self) -> list[int]:
+        return [server.port for server in self.servers]
+
+    def ports_of(self, name: str) -> list[int]:
+        return [server.ports[name] for server in self.servers if name in server.ports]
 
     def nodes(self):
         return ",".join(f"{server.host}:{server.port}" for server in self.servers)
@@ -232,77 +227,3 @@ class Fleet:
 
 def loomcache_path(preset="release"):
     return os.path.join(ROOT, "build", preset, "loomcache")
-
-
-def loomcache(directory, *arguments, preset="release"):
-    """A single LoomCache server."""
-    port = free_ports(1)
-    server = Server("loomcache", loomcache_path(preset), port, directory, arguments)
-    return Fleet([server.start().wait_ready()], directory)
-
-
-def loomcache_cluster(directory, *arguments, nodes=3, preset="release"):
-    """LoomCache nodes that form a cluster, ready to be used."""
-    base = free_ports(nodes)
-    seeds = ",".join(f"127.0.0.1:{base + i + 10000}" for i in range(nodes))
-    settings = ["--cluster-enabled", "yes", "--discovery", "static", "--seeds", seeds,
-                "--bootstrap-expect", str(nodes), *arguments]
-    servers = [Server(f"node {i + 1}", loomcache_path(preset), base + i,
-                      os.path.join(directory, f"node-{i + 1}"), settings).start()
-               for i in range(nodes)]
-    fleet = _ready(Fleet(servers, directory))
-    fleet.wait_settled()
-    return fleet
-
-
-def redis(directory, *arguments, program="redis-server"):
-    """One redis-server; in memory unless the arguments say otherwise."""
-    port = free_ports(1)
-    settings = ["--save", "", "--appendonly", "no", *arguments]
-    server = Server("redis-server", program, port, directory, settings)
-    return Fleet([server.start().wait_ready()], directory)
-
-
-def redis_replicated(directory, *arguments, replicas=2):
-    """A Redis primary (the first server) with replicas in step with it."""
-    base = free_ports(replicas + 1)
-    settings = ["--save", "", "--appendonly", "no", "--repl-diskless-sync-delay", "0", *arguments]
-    servers = []
-    for i in range(replicas + 1):
-        follow = ["--replicaof", f"127.0.0.1 {base}"] if i > 0 else []
-        servers.append(Server(f"redis-server {i + 1}", "redis-server", base + i,
-                              os.path.join(directory, f"node-{i + 1}"), settings + follow).start())
-    for server in servers:
-        server.wait_ready()
-
-    def is_in_step(replica):
-        # A replica ignores SIGTERM while it writes its first AOF.
-        info = resp.info(replica.port)
-        return (info.get("master_link_status") == "up"
-                and info["aof_rewrite_in_progress"] == info["aof_rewrite_scheduled"] == "0")
-
-    wait_until(lambda: all(map(is_in_step, servers[1:])), 30, "replicas are in step")
-    return Fleet(servers, directory)
-
-
-def redis_cluster(directory, *arguments, nodes=3):
-    """A Redis Cluster of masters only."""
-    base = free_ports(nodes)
-    servers = [Server(f"node {i + 1}", "redis-server", base + i,
-                      os.path.join(directory, f"node-{i + 1}"),
-                      ["--save", "", "--cluster-enabled", "yes", *arguments]).start()
-               for i in range(nodes)]
-    for server in servers:
-        server.wait_ready()
-    subprocess.run(["redis-cli", "--cluster", "create",
-                    *(f"127.0.0.1:{base + i}" for i in range(nodes)), "--cluster-yes"],
-                   check=True, stdout=subprocess.DEVNULL)
-    return _ready(Fleet(servers, directory))
-
-
-def _ready(fleet):
-    with fleet.starting():
-        for server in fleet.servers:
-            server.wait_ready()
-        fleet.wait_healed()
-    return fleet

@@ -7,15 +7,15 @@ import pty
 import select
 import subprocess
 import sys
-import tempfile
 import unittest
 from collections.abc import Callable, Sequence
 from typing import Any
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.append(str(ROOT / "tests/harness"))
-from loomtools import own_network, ports, server  # noqa: E402
+from loomtools import own_network, server
+from loomtools.deployment import ELECTING, Deployment
+from loomtools.wait import wait_until
 
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 SERVER, ADMIN = (os.path.abspath(path) for path in sys.argv[1:3])
 WAIT_SECONDS = 180
 
@@ -46,15 +46,14 @@ class Screen:
 
 class AdminCase(unittest.TestCase):
     def setUp(self) -> None:
-        self.folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.base = ports.free_ports(16)
+        self.fleet = self.enterContext(Deployment(SERVER, nodes=0, spare=16))
+        self.folder, self.base = self.fleet.directory, self.fleet.first_port
         self.variables = {"LOOMADMIN_ADDRESS": f"127.0.0.1:{self.base}"}
 
     def start(self, index: int, *arguments: str, program: str = SERVER) -> server.Server:
-        node = server.Server(f"node-{index}", program, self.base + index, f"{self.folder}/{index}", arguments).start()
+        node = self.fleet.make(index, *arguments, program=program).start()
         self.addCleanup(node.kill)
-        server.wait_until(lambda: "Ready to accept" in pathlib.Path(node.directory, "log").read_text(),
-                          WAIT_SECONDS, "the server listens")
+        wait_until(lambda: "Ready to accept" in node.log(), WAIT_SECONDS, "the server listens")
         return node
 
     def admin(self, *words: str, code: int | None = 0, says: str = "") -> str:
@@ -76,7 +75,7 @@ class AdminCase(unittest.TestCase):
         return json.loads(self.admin("status", "--json"))
 
     def eventually(self, holds: Callable[[], bool]) -> None:
-        server.wait_until(holds, WAIT_SECONDS, "the status changes", pause_max=0.5)
+        wait_until(holds, WAIT_SECONDS, "the status changes", pause_max=0.5)
 
 
 class CommandLine(AdminCase):
@@ -146,15 +145,10 @@ class OneServer(AdminCase):
 
 class Cluster(AdminCase):
     def form(self, count: int) -> list[server.Server]:
-        seeds = ",".join(f"127.0.0.1:{self.base + 8 + i}" for i in range(count))
-        nodes = [server.Server(f"node-{i}", SERVER, self.base + i, f"{self.folder}/{i}", [
-            "--cluster-enabled", "yes", "--cluster-port", str(self.base + 8 + i), "--seeds", seeds, "--threads", "1",
-            "--bootstrap-expect", str(count), "--partitions", "4", "--cluster-view", "one-redis",
-            "--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500"]).start() for i in range(count)]
+        nodes = self.enterContext(Deployment(SERVER, ELECTING, view="one-redis", nodes=count, partitions=4, threads=1,
+                                             serves=["cluster"], until="answering", port=self.base)).servers
         for node in nodes:
             self.addCleanup(node.kill)
-        for node in nodes:
-            node.wait_ready(WAIT_SECONDS)
         self.settle(count)
         nodes[0].call("SET", "kept", "1", timeout=WAIT_SECONDS)
         return nodes

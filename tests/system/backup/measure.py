@@ -13,13 +13,14 @@ import tempfile
 import time
 
 import fixture
-from fixture import forwarding, resp, server
+from loomtools import forwarding, own_network, resp
+from loomtools.deployment import STEADY, Deployment
 
 VALUE_BYTES = 1000
-SETTINGS = ("--cluster-view", "forwarding", "--partitions", "16", "--appendfsync", "always", *forwarding.STEADY)
+SETTINGS = ("--cluster-view", "forwarding", "--partitions", "16", "--appendfsync", "always", *STEADY)
 
 
-def measure(fleet: server.Fleet, writes: bool, *arguments: str) -> None:
+def measure(fleet: Deployment, writes: bool, *arguments: str) -> None:
     before = max(node.rss_bytes() for node in fleet.servers)
     for node in fleet.servers:
         node.reset_peak_rss()
@@ -45,14 +46,14 @@ def measure(fleet: server.Fleet, writes: bool, *arguments: str) -> None:
 def main() -> None:
     if len(sys.argv) != 4:
         sys.exit(__doc__)
-    fixture.own_network.enter()
+    own_network.enter()
     with tempfile.TemporaryDirectory() as folder:
         with fixture.running(5, *SETTINGS) as fleet:
-            forwarding.wait_balanced([node.port for node in fleet.servers])
+            forwarding.wait_balanced(fleet.ports)
             fixture.fill(fleet.servers[0], int(sys.argv[3]) * 1_000_000 // VALUE_BYTES, os.urandom(VALUE_BYTES))
             measure(fleet, True, "backup", f"{folder}/backup.rdb")
         with fixture.running(3, *SETTINGS) as fleet:
-            forwarding.wait_balanced([node.port for node in fleet.servers])
+            forwarding.wait_balanced(fleet.ports)
             measure(fleet, False, "restore", f"{folder}/backup.rdb")
 
 

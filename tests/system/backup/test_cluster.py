@@ -9,7 +9,9 @@ import tempfile
 import threading
 
 import fixture
-from fixture import forwarding, reference, resp, server
+from loomtools import case, forwarding, real_redis, reference, resp
+from loomtools.deployment import STEADY
+from loomtools.wait import wait_until
 
 ACCOUNTS = [f"account:{number}" for number in range(100)]
 BALANCE = 1000
@@ -30,13 +32,12 @@ class Transfers(threading.Thread):
                 while not self.stopping.is_set():
                     payer, payee = random.sample(ACCOUNTS, 2)
                     amount = random.randint(1, 99)
-                    fixture.pipeline(client, [["MULTI"], ["DECRBY", payer, amount], ["INCRBY", payee, amount],
-                                              ["EXEC"]])
+                    client.call_all([["MULTI"], ["DECRBY", payer, amount], ["INCRBY", payee, amount], ["EXEC"]])
                     self.done += 1
 
     def wait_for_more(self) -> None:
         wanted = self.done + 20
-        server.wait_until(lambda: self.done >= wanted, fixture.WAIT_SECONDS, "transfers succeed")
+        wait_until(lambda: self.done >= wanted, fixture.WAIT_SECONDS, "transfers succeed")
 
     def stop(self) -> None:
         self.stopping.set()
@@ -49,8 +50,8 @@ class Cluster(fixture.Backups):
         files = [self.folder / f"{number}.rdb" for number in range(3)]
         with fixture.running(5, "--cluster-view", "forwarding", "--partitions", "8", "--replication-factor", "3",
                              *fixture.ELECTING) as fleet, contextlib.ExitStack() as cleanup:
-            forwarding.wait_for_transactions([node.port for node in fleet.servers])
-            victim = forwarding.leader_of(fleet, ACCOUNTS[0])
+            forwarding.wait_for_transactions(fleet.ports)
+            victim = fleet.leader_of(ACCOUNTS[0])
             node, other = [each for each in fleet.servers if each is not victim][:2]
             node.call("MSET", *(word for account in ACCOUNTS for word in (account, BALANCE)), timeout=60)
             transfers = Transfers(other.port)
@@ -68,14 +69,14 @@ class Cluster(fixture.Backups):
     def load_in_redis(self, file: pathlib.Path) -> list[bytes]:
         directory = tempfile.mkdtemp(dir=self.folder)
         shutil.copy(file, f"{directory}/dump.rdb")
-        with server.redis(directory, "--bind", "127.0.0.1", program=reference.choose()) as redis:
+        with real_redis.single(directory, "--bind", "127.0.0.1", program=reference.choose()) as redis:
             return list(redis.servers[0].call("MGET", *ACCOUNTS))
 
     def test_the_total_is_right_in_backups_taken_during_transfers(self) -> None:
         files = self.take_backups()
         single = self.single()
-        three = self.enterContext(fixture.running(3, "--partitions", "3", *forwarding.STEADY))
-        forwarding.wait_balanced([node.port for node in three.servers])
+        three = self.enterContext(fixture.running(3, "--partitions", "3", *STEADY))
+        forwarding.wait_balanced(three.ports)
         for file in files:
             balances = self.load_in_redis(file)
             self.assertEqual(sum(map(int, balances)), BALANCE * len(ACCOUNTS))
@@ -83,7 +84,7 @@ class Cluster(fixture.Backups):
             for target in (single, three.servers[0]):
                 self.succeeds(target, "restore", file, "--overwrite", "--yes")
             self.assertEqual(single.call("MGET", *ACCOUNTS), balances)
-            self.assertEqual([forwarding.leader_of(three, key).call("GET", key) for key in ACCOUNTS], balances)
+            self.assertEqual([three.leader_of(key).call("GET", key) for key in ACCOUNTS], balances)
 
     def test_a_restore_survives_the_loss_of_a_leader(self) -> None:
         source = self.single()
@@ -91,14 +92,14 @@ class Cluster(fixture.Backups):
         self.succeeds(source, "backup", self.file)
         fleet = self.enterContext(fixture.running(3, "--cluster-view", "one-redis", "--partitions", "3",
                                                   *fixture.ELECTING))
-        victim = forwarding.leader_of(fleet, "key:0")
+        victim = fleet.leader_of("key:0")
         survivor = next(node for node in fleet.servers if node is not victim)
         with subprocess.Popen(fixture.admin(victim, "restore", self.file), stdout=subprocess.DEVNULL) as restore:
-            server.wait_until(lambda: survivor.answers("DBSIZE"), fixture.WAIT_SECONDS, "the first keys")
+            wait_until(lambda: survivor.answers("DBSIZE"), fixture.WAIT_SECONDS, "the first keys")
             victim.kill()
         self.assertEqual(restore.returncode, 0)
-        server.wait_until(lambda: survivor.answers("DBSIZE") == 5000, fixture.WAIT_SECONDS, "all keys")
+        wait_until(lambda: survivor.answers("DBSIZE") == 5000, fixture.WAIT_SECONDS, "all keys")
 
 
 if __name__ == "__main__":
-    fixture.main()
+    case.main(programs=2)

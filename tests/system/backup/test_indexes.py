@@ -6,7 +6,9 @@ import subprocess
 import sys
 
 import fixture
-from fixture import server
+from loomtools import case, forwarding, resp, server
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 ODD_NAME = b"a \xff\r\n"
 DEFINITIONS = [[b"FT.CREATE", ODD_NAME, *b"ON JSON SCHEMA $.n AS n NUMERIC".split()],
@@ -42,7 +44,7 @@ class Indexes(fixture.Backups):
 
     def test_they_go_into_a_cluster_and_back(self) -> None:
         nodes = self.enterContext(fixture.running(3, "--partitions", "4", *fixture.ELECTING)).servers
-        fixture.forwarding.wait_balanced([node.port for node in nodes])
+        forwarding.wait_balanced([node.port for node in nodes])
         self.assertEqual(self.succeeds(nodes[0], "restore", self.file, "--check")["indexes"], 2)
         for _ in range(2):
             self.assertEqual(self.succeeds(nodes[0], "restore", self.file)["indexes"], 2)
@@ -64,15 +66,11 @@ class Indexes(fixture.Backups):
     def test_a_server_starts_from_a_saved_file_and_keeps_them(self) -> None:
         self.source.call("SAVE")
         for appends in "yes", "no":
-            directory = self.folder / appends
-            directory.mkdir()
-            shutil.copy(pathlib.Path(self.source.directory, "dump.rdb"), directory)
-            node = server.Server("loaded", sys.argv[1], fixture.free_ports(1), str(directory),
-                                 ["--appendonly", appends])
-            with server.Fleet([node], str(directory)):
-                self.assert_searchable(node.start().wait_ready())
-                node.kill()
-                self.assert_searchable(node.start().wait_ready())
+            [node] = self.enterContext(Deployment(sys.argv[1], ["--appendonly", appends], until="created")).servers
+            shutil.copy(pathlib.Path(self.source.directory, "dump.rdb"), node.directory)
+            self.assert_searchable(node.start().wait_ready())
+            node.kill()
+            self.assert_searchable(node.start().wait_ready())
 
     def test_a_replica_takes_its_masters_lasting_ones_and_keeps_its_others(self) -> None:
         self.source.call(*"FT.CREATE passing TEMPORARY 9999 SCHEMA title TEXT".split())
@@ -80,9 +78,9 @@ class Indexes(fixture.Backups):
         self.target.call(*CONFLICTING)
         self.target.call(*"FT.CREATE own SCHEMA title TEXT".split())
         self.target.call("REPLICAOF", "127.0.0.1", self.source.port)
-        server.wait_until(lambda: self.target.answers("DBSIZE") == 2, fixture.WAIT_SECONDS, "the replica has loaded")
+        wait_until(lambda: self.target.answers("DBSIZE") == 2, fixture.WAIT_SECONDS, "the replica has loaded")
         for line in "FT.DROPINDEX own DD", "FT.CREATE brief TEMPORARY 1 SCHEMA title TEXT":
-            self.assertRaisesRegex(fixture.resp.ReplyError, "READONLY", self.target.call, *line.split())
+            self.assertRaisesRegex(resp.ReplyError, "READONLY", self.target.call, *line.split())
         self.assertEqual(self.target.call("FT.DROPINDEX", "own"), "OK")
         self.assert_searchable(self.target)
 
@@ -102,4 +100,4 @@ class Indexes(fixture.Backups):
 
 
 if __name__ == "__main__":
-    fixture.main()
+    case.main(programs=2)

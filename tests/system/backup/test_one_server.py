@@ -7,7 +7,8 @@ import subprocess
 import unittest.mock
 
 import fixture
-from fixture import resp, server
+from loomtools import case, real_redis, reference, resp, server
+from loomtools.wait import wait_until
 
 LIBRARY = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
 
@@ -21,7 +22,7 @@ class OneServer(fixture.Backups):
     def test_all_types_deadlines_tags_and_functions_return(self) -> None:
         many = " ".join(f"{number} m{number}" for number in range(300))
         with resp.Connection(self.source.port) as client:
-            fixture.pipeline(client, [command.split() for command in (
+            client.call_all([command.split() for command in (
                 "SET string text PXAT 99999999999999", f"RPUSH list {many}", f"SADD set {many}", f"ZADD zset {many}",
                 f"HSET hash {many}", "HPEXPIREAT hash 99999999999999 FIELDS 1 7", "XADD stream 1-1 a b",
                 "XGROUP CREATE stream group 0", "XREADGROUP GROUP group reader STREAMS stream >",
@@ -183,10 +184,10 @@ class OneServer(fixture.Backups):
         self.assertEqual(self.target.call("GET", "key"), b"precious")
 
     def test_a_file_of_redis_loads_only_if_the_target_has_its_databases(self) -> None:
-        with server.redis(str(self.folder / "redis"), "--bind", "127.0.0.1", "--databases", "32",
-                          program=fixture.reference.choose()) as redis:
+        with real_redis.single(str(self.folder / "redis"), "--bind", "127.0.0.1", "--databases", "32",
+                               program=reference.choose()) as redis:
             with resp.Connection(redis.servers[0].port) as client:
-                fixture.pipeline(client, [command.split() for command in (
+                client.call_all([command.split() for command in (
                     "SADD set a b", "ZADD zset 1.5 a", "HSET hash a 1 b 2 c 3", "RPUSH list 1 2 3 4", "XADD log * a b",
                     "XGROUP CREATE log group 0", "XREADGROUP GROUP group reader STREAMS log >", "SET gone 1 PX 300",
                     "SELECT 20", "SET far away", "SAVE")])
@@ -202,7 +203,7 @@ class OneServer(fixture.Backups):
         fixture.fill(self.source, 10000)
         self.succeeds(self.source, "backup", self.file)
         with subprocess.Popen(fixture.admin(self.target, "restore", self.file), stdout=subprocess.DEVNULL) as restore:
-            server.wait_until(lambda: self.target.call("DBSIZE") > 0, fixture.WAIT_SECONDS, "the first keys")
+            wait_until(lambda: self.target.call("DBSIZE") > 0, fixture.WAIT_SECONDS, "the first keys")
             restore.kill()
         self.target.call("DEL", "key:7")  # Keys are missing even if the kill came late.
         self.succeeds(self.target, "restore", self.file)
@@ -232,4 +233,4 @@ class OneServer(fixture.Backups):
 
 
 if __name__ == "__main__":
-    fixture.main()
+    case.main(programs=2)

@@ -11,7 +11,9 @@ import subprocess
 import unittest.mock
 
 import fixture
-from fixture import server
+from loomtools import case, server
+from loomtools.ports import free_ports
+from loomtools.wait import wait_until
 
 SERVICE = pathlib.Path(server.ROOT, "tools/backup/systemd/loomcache-backup.service")
 
@@ -29,7 +31,7 @@ def listens(port: int) -> bool:
 @unittest.skipUnless(shutil.which("weed") and shutil.which("rclone"), "needs weed and rclone")
 class Remote(fixture.Backups):
     def start_s3(self) -> None:
-        first = fixture.free_ports(4)  # Each service also takes its port + 10000.
+        first = free_ports(4)  # Each service also takes its port + 10000.
         identities = self.folder / "identities.json"
         identities.write_text(json.dumps({"identities": [{
             "name": "test", "credentials": [{"accessKey": "test", "secretKey": "secret"}], "actions": ["Admin"]}, {
@@ -47,8 +49,8 @@ class Remote(fixture.Backups):
             RCLONE_CONFIG_S3_ENDPOINT=f"http://127.0.0.1:{first}", RCLONE_CONFIG_S3_ACCESS_KEY_ID="test",
             RCLONE_CONFIG_S3_SECRET_ACCESS_KEY="secret"))
         os.environ.pop("AWS_CA_BUNDLE", None)  # The rclone of Debian 12 cannot start with it.
-        server.wait_until(lambda: listens(first) and rclone("mkdir", "s3:backups").returncode == 0,
-                          fixture.WAIT_SECONDS, "S3 answers")
+        wait_until(lambda: listens(first) and rclone("mkdir", "s3:backups").returncode == 0,
+                   fixture.WAIT_SECONDS, "S3 answers")
 
     def test_a_scheduled_backup_is_kept_and_restored(self) -> None:
         self.start_s3()
@@ -75,4 +77,4 @@ class Remote(fixture.Backups):
 
 
 if __name__ == "__main__":
-    fixture.main()
+    case.main(programs=2)

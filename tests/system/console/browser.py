@@ -10,7 +10,8 @@ import subprocess
 import tempfile
 from typing import Any
 
-from fixture import WAIT_SECONDS, server
+from fixture import WAIT_SECONDS
+from loomtools.wait import wait_until
 
 CHROMIUM = shutil.which("chromium")
 FLAGS = ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
@@ -81,7 +82,7 @@ class Browser:
 
     def wait(self, script: str) -> None:
         try:
-            server.wait_until(lambda: self.evaluate(script), WAIT_SECONDS, script)
+            wait_until(lambda: self.evaluate(script), WAIT_SECONDS, script)
         except TimeoutError as error:
             raise AssertionError(f"{error}\n{self.faults}\nThe page says:\n{self.text()[:3000]}") from None
 

@@ -8,10 +8,11 @@ import sys
 import time
 
 from browser import Browser
-from fixture import Servers
+from fixture import with_console
+from loomtools.deployment import Deployment
 
 
-def percent_of_core(fleet: Servers, seconds: float) -> float:
+def percent_of_core(fleet: Deployment, seconds: float) -> float:
     before = fleet.cpu_seconds()
     time.sleep(seconds)
     return float(100 * (fleet.cpu_seconds() - before) / seconds)
@@ -22,13 +23,13 @@ def main() -> None:
         sys.exit(__doc__)
     seconds = float(sys.argv[2]) if len(sys.argv) > 2 else 60
     settings = ("--http-console-data", "yes", "--cluster-view", "forwarding", "--save", "")  # A save would count.
-    with Servers(3, *settings) as fleet, Browser() as browser:
+    with with_console(3, *settings) as fleet, Browser() as browser:
         for batch in range(100):
             fleet.servers[0].call("MSET", *(word for i in range(1000) for word in (f"key:{batch}:{i}", "x" * 100)))
         fleet.wait_settled()
         idle = percent_of_core(fleet, seconds)
         print(f"no console  {idle:5.2f} %")
-        browser.load(fleet.http_ports[0])
+        browser.load(fleet.ports_of("http")[0])
         for page in ("overview", "cluster", "cache", "clients"):
             browser.go(page)
             print(f"{page:10}  {percent_of_core(fleet, seconds) - idle:+5.2f} %")

@@ -12,7 +12,11 @@ import urllib.parse
 from typing import Any
 
 from browser import CHROMIUM, Browser
-from fixture import WAIT_SECONDS, Servers, main, resp, server
+from fixture import WAIT_SECONDS, with_console
+from loomtools import resp, server
+from loomtools.case import main
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 SCREENSHOTS = os.environ.get("CONSOLE_SCREENSHOTS")
 PAGES = ("overview", "cluster", "cache", "keys", "slowlog", "clients", "terminal")
@@ -39,13 +43,13 @@ def run_shop(client: resp.Connection, seconds: int) -> None:
 
 @unittest.skipUnless(CHROMIUM, "chromium is not on PATH")
 class ConsoleTest(unittest.TestCase):
-    fleet: Servers
+    fleet: Deployment
     node: server.Server  # It takes the commands of the test itself.
     browser: Browser
 
     def setUp(self) -> None:
         self.call("FLUSHALL")
-        self.browser.load(self.fleet.http_ports[0])
+        self.browser.load(self.fleet.ports_of("http")[0])
 
     def tearDown(self) -> None:
         self.assertIsNone(self.browser.evaluate("window.broken"))
@@ -56,7 +60,7 @@ class ConsoleTest(unittest.TestCase):
         return self.node.call(*command, timeout=WAIT_SECONDS)
 
     def expect(self, reply: object, *command: object) -> None:
-        server.wait_until(lambda: self.call(*command) == reply, WAIT_SECONDS, f"{command} returns {reply!r}")
+        wait_until(lambda: self.call(*command) == reply, WAIT_SECONDS, f"{command} returns {reply!r}")
         self.browser.settle()
 
     def open_key(self, key: str) -> None:
@@ -86,7 +90,7 @@ class Cluster(ConsoleTest):
     @classmethod
     def setUpClass(cls) -> None:
         # The console's node answers MOVED to ordinary clients. The tests use the second node, which forwards.
-        cls.fleet = cls.enterClassContext(Servers(
+        cls.fleet = cls.enterClassContext(with_console(
             3, "--partitions", "6", "--http-console-data", "yes", "--election-timeout-ms", "4000",
             "--phi-acceptable-pause-ms", "3000", "--cluster-election-wait", "60000"))
         cls.node = cls.fleet.servers[1]
@@ -222,7 +226,7 @@ class Cluster(ConsoleTest):
         self.browser.see("no longer valid")
 
     def test_keys_are_hidden_without_the_setting(self) -> None:
-        self.browser.load(self.fleet.http_ports[2])
+        self.browser.load(self.fleet.ports_of("http")[2])
         self.fleet.servers[2].call("CONFIG", "SET", "http-console-data", "no")
         for page in ("cache", "keys", "slowlog"):
             self.browser.go(page)
@@ -274,7 +278,7 @@ class Cluster(ConsoleTest):
 class SingleServer(ConsoleTest):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.fleet = cls.enterClassContext(Servers(1, "--http-console-data", "yes"))
+        cls.fleet = cls.enterClassContext(with_console(1, "--http-console-data", "yes"))
         cls.node = cls.fleet.servers[0]
         cls.browser = cls.enterClassContext(Browser())
 

@@ -4,16 +4,19 @@
 import http.client
 import unittest
 
-from fixture import WAIT_SECONDS, Servers, main, resp, server
+from fixture import WAIT_SECONDS, with_console
+from loomtools import resp
+from loomtools.case import main
+from loomtools.wait import wait_until
 
 
 class Console(unittest.TestCase):
     def setUp(self) -> None:
-        self.fleet = self.enterContext(Servers(1, "--rename-command", "RANDOMKEY", "ANYKEY"))
+        self.fleet = self.enterContext(with_console(1, "--rename-command", "RANDOMKEY", "ANYKEY"))
         self.admin = self.enterContext(resp.Connection(self.fleet.servers[0].port, timeout=WAIT_SECONDS))
 
     def send(self, method: str, path: str, body: bytes | None = None, **headers: str) -> http.client.HTTPConnection:
-        connection = http.client.HTTPConnection("127.0.0.1", self.fleet.http_ports[0], timeout=WAIT_SECONDS)
+        connection = http.client.HTTPConnection("127.0.0.1", self.fleet.ports_of("http")[0], timeout=WAIT_SECONDS)
         self.addCleanup(connection.close)
         connection.request(method, path, body, {name.replace("_", "-"): value for name, value in headers.items()})
         return connection
@@ -69,7 +72,7 @@ class Console(unittest.TestCase):
         self.assertEqual(self.run_commands(Content_Length="1048577")[0], 413)
 
     def test_other_sites_are_refused(self) -> None:
-        own = f"127.0.0.1:{self.fleet.http_ports[0]}"
+        own = f"127.0.0.1:{self.fleet.ports_of('http')[0]}"
         self.assertEqual(self.run_commands("PING", Origin=f"http://{own}")[0], 200)
         for headers in ({"X_Console": ""}, {"Origin": "http://other.example"}, {"Origin": "null"},
                         {"Sec_Fetch_Site": "same-site"}, {"Host": "other.example", "Origin": "http://other.example"}):
@@ -101,8 +104,8 @@ class Console(unittest.TestCase):
         stalled = []
         for count in range(1, 17):
             stalled.append(self.post("INCR n"))
-            server.wait_until(lambda: self.admin.call("CLIENT", "LIST").count(b"cmd=incr") == count,
-                              WAIT_SECONDS, "the request is paused")
+            wait_until(lambda: self.admin.call("CLIENT", "LIST").count(b"cmd=incr") == count,
+                       WAIT_SECONDS, "the request is paused")
         self.assertEqual(self.run_commands("PING")[0], 503)
         self.assertEqual(self.send("GET", "/livez").getresponse().status, 200)
         self.admin.call("CLIENT", "UNPAUSE")

@@ -2,43 +2,30 @@
 
 import pathlib
 import sys
-import tempfile
-import unittest
 from collections.abc import Callable
 
+from loomtools import deployment, resp
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.append(str(ROOT / "tests" / "harness"))
-from loomtools import forwarding, own_network, resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
-
 WAIT_S = 120
-NODES = forwarding.NODES
 SETTINGS = ("--http-data", "yes", "--http-tags", "yes", "--threads", "1", "--save", "")
-# An overloaded machine stalls a node for longer than the default timeouts. Only tests of failovers want an election.
-STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
-ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500", "--cluster-election-wait", "60000")
+ELECTING = (*deployment.ELECTING, "--cluster-election-wait", "60000")
 
 
-def single() -> server.Fleet:
-    """As in the cluster, the HTTP port is NODES above the port."""
-    port, directory = free_ports(NODES + 1), tempfile.mkdtemp(prefix="loomcache-helpers-")
-    node = server.Server("loomcache", sys.argv[1], port, directory, [*SETTINGS, "--http-port", str(port + NODES)])
-    return server.Fleet([node.start().wait_ready()], directory)
+def single() -> Deployment:
+    return Deployment(sys.argv[1], SETTINGS, serves=["http"])
 
 
-def cluster(timeouts: tuple[str, ...]) -> forwarding.Cluster:
+def cluster(timeouts: tuple[str, ...]) -> Deployment:
     """In the default view, which answers MOVED."""
-    return forwarding.Cluster(sys.argv[1], [*SETTINGS, *timeouts, "--partitions", "4"], forwards=False)
+    return Deployment(sys.argv[1], [*SETTINGS, *timeouts], view="redis-cluster", partitions=4, serves=["http"])
 
 
-def blocked(fleet: server.Fleet) -> int:
+def blocked(fleet: Deployment) -> int:
     return sum(int(resp.info(node.port)["blocked_clients"]) for node in fleet.servers if node.is_running())
 
 
 def eventually(condition: Callable[[], object], what: str) -> None:
-    server.wait_until(condition, WAIT_S, what)
-
-
-def main() -> None:
-    own_network.enter()
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
+    wait_until(condition, WAIT_S, what)

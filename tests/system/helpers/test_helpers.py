@@ -22,6 +22,8 @@ import fleets
 import redis
 from django.conf import settings
 from fleets import ROOT, WAIT_S, eventually
+from loomtools import case
+from loomtools.deployment import STEADY
 
 sys.path.append(str(ROOT / "tools" / "helpers"))
 from loomcache import Cache, DjangoCache, WaitTimeout  # noqa: E402
@@ -101,7 +103,7 @@ class Servers(unittest.TestCase):
 class Single(Servers):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.fleet = cls.enterClassContext(fleets.cluster(fleets.STEADY) if cls.mode == "cluster" else fleets.single())
+        cls.fleet = cls.enterClassContext(fleets.cluster(STEADY) if cls.mode == "cluster" else fleets.single())
 
     def test_one_caller_computes_and_the_others_wait_on_one_connection(self) -> None:
         query, holder = self.hold({"a": [1, None]})
@@ -273,7 +275,7 @@ class Outage(unittest.TestCase):
         self.check_django_does_not_retry(self.enterContext(fleets.single()))
 
     def test_django_fails_at_once_without_its_cluster(self) -> None:
-        self.check_django_does_not_retry(self.enterContext(fleets.cluster(fleets.STEADY)), cluster=True)
+        self.check_django_does_not_retry(self.enterContext(fleets.cluster(STEADY)), cluster=True)
 
 
 class Failover(Servers):
@@ -313,4 +315,4 @@ if __name__ == "__main__":
     logging.getLogger("redis.cluster").disabled = True  # It logs each redirection with a stack trace.
     sys.unraisablehook = lambda _: None  # So do the destructors of redis-py 4.3 after a failover.
     settings.configure()
-    fleets.main()
+    case.main()

@@ -8,7 +8,9 @@ import uuid
 from typing import Any
 
 import fleets
-from fleets import NODES, WAIT_S, eventually
+from fleets import WAIT_S, eventually
+from loomtools import case
+from loomtools.deployment import STEADY
 
 
 class Response:
@@ -31,7 +33,7 @@ class Servers(unittest.TestCase):
     def send(self, method: str, path: str, body: bytes | None = None, **headers: str) -> http.client.HTTPConnection:
         """Each request goes to the next node."""
         node = next(node for node in self.nodes if node.is_running())
-        connection = http.client.HTTPConnection("127.0.0.1", node.port + NODES, timeout=WAIT_S)
+        connection = http.client.HTTPConnection("127.0.0.1", node.ports["http"], timeout=WAIT_S)
         self.addCleanup(connection.close)
         connection.request(method, path, body, {name.replace("_", "-"): value for name, value in headers.items()})
         return connection
@@ -174,7 +176,7 @@ class Single(Common):
 class Cluster(Common):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.fleet = cls.enterClassContext(fleets.cluster(fleets.STEADY))
+        cls.fleet = cls.enterClassContext(fleets.cluster(STEADY))
 
 
 class Failover(Servers):
@@ -202,4 +204,4 @@ class Failover(Servers):
 del Common  # Only its subclasses have servers.
 
 if __name__ == "__main__":
-    fleets.main()
+    case.main()

@@ -6,18 +6,17 @@ import base64
 import http.client
 import os
 import re
-import subprocess
 import sys
-import tempfile
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "harness"))
-from info_fields import READ_BY  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
-from loomtools.reference import is_comparable  # noqa: E402
-from loomtools.resp import Connection  # noqa: E402
+from info_fields import READ_BY
+from loomtools import resp
+from loomtools.deployment import Deployment
+from loomtools.ports import free_ports
+from loomtools.reference import is_comparable
+from loomtools.resp import Connection
+from loomtools.wait import wait_until
 
 Info = dict[str, str]
 PATIENCE_S = 60
@@ -29,38 +28,18 @@ def kind_of(value: str) -> str:
 
 
 def info(connection: Connection) -> Info:
-    text = connection.call("INFO", "everything").decode()
-    return dict(line.split(":", 1) for line in text.splitlines() if ":" in line and line[0] != "#")
+    return resp.parse_info(connection.call("INFO", "everything"))
 
 
 def wait(what: str, holds: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not holds():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.02)
-
-
-def answers(port: int) -> bool:
-    try:
-        with Connection(port) as connection:
-            return connection.call("PING") == "PONG"
-    except Exception:  # Not listening yet, or still loading.
-        return False
+    wait_until(holds, PATIENCE_S, what)
 
 
 @contextmanager
 def started(binary: str, *arguments: str) -> Iterator[int]:
     """Starts a server and yields its port. The server must shut down cleanly."""
-    port = free_ports(1)
-    with tempfile.TemporaryDirectory(prefix="loom-info-") as folder:
-        words = [binary, "--port", str(port), "--dir", folder, *arguments]
-        with subprocess.Popen(words, stdout=subprocess.DEVNULL) as process:
-            try:
-                wait(f"{binary} does not answer", lambda: answers(port))
-                yield port
-            finally:
-                process.terminate()
-            assert process.wait(PATIENCE_S) == 0, f"{binary} ended with {process.returncode}"
+    with Deployment(binary, arguments) as fleet:
+        yield fleet.first_port
 
 
 def use(connection: Connection) -> None:

@@ -9,14 +9,14 @@ import argparse
 import binascii
 import itertools
 import os
-import pathlib
 import signal
 import sys
 import urllib.error
 import urllib.request
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import forwarding, resp, server  # noqa: E402
+from loomtools import forwarding, resp, server
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 MB = 1 << 20
 OVERHEAD_MB = 128
@@ -74,7 +74,7 @@ class Writer:
 
 def is_ready(node: server.Server) -> bool:
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.port + forwarding.NODES}/readyz", timeout=60):
+        with urllib.request.urlopen(f"http://127.0.0.1:{node.ports['http']}/readyz", timeout=60):
             return True
     except (urllib.error.URLError, OSError):
         return False
@@ -90,13 +90,13 @@ def run_case(options: argparse.Namespace, partitions: int, appendonly: str, peer
     """Prints a row of the table, and returns the highest peak in MB."""
     settings = ["--partitions", str(partitions), "--appendonly", appendonly, "--save", DEFAULT_SAVE_POINTS,
                 "--maxmemory", f"{options.maxmemory_mb}mb", "--maxmemory-policy", "allkeys-lru", *options.settings]
-    with forwarding.Cluster(options.program, settings) as cluster:
+    with Deployment.partitioned(options.program, settings) as cluster:
         nodes, third = cluster.servers, cluster.servers[2]
         writing = nodes if peer == "healthy" else nodes[:2]
         if peer != "healthy":
             third.kill(signal.SIGKILL if peer == "killed" else signal.SIGSTOP)
-            server.wait_until(lambda: all(ports[0] != third.port for _, _, ports in resp.slot_ranges(nodes[0].port)),
-                              300, "the other nodes lead")
+            wait_until(lambda: all(ports[0] != third.port for _, _, ports in resp.slot_ranges(nodes[0].port)),
+                       300, "the other nodes lead")
         writer = Writer(writing, options.value_bytes)
         try:
             writer.write(options.write_mb * MB)
@@ -107,8 +107,8 @@ def run_case(options: argparse.Namespace, partitions: int, appendonly: str, peer
             third.signal(signal.SIGCONT)
         if peer == "killed":
             third.start().wait_ready(300)
-        server.wait_until(lambda: all(is_ready(node) and abs(data_mb(node) - data_mb(nodes[0])) <= 1 for node in nodes),
-                          600, "all nodes have the data")
+        wait_until(lambda: all(is_ready(node) and abs(data_mb(node) - data_mb(nodes[0])) <= 1 for node in nodes),
+                   600, "all nodes have the data")
         final_peaks = [node.peak_rss_bytes() // MB for node in nodes]
         for node in nodes:
             node.kill()  # SIGTERM would first save every partition.

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Validates /metrics of a real server with python3-prometheus-client's parser, with the rules of the text format
 (0.0.4) that the parser does not enforce, and with promtool's linter if it is installed.
 
@@ -6,23 +6,20 @@
 """
 
 import argparse
+import contextlib
 import http.client
 import os
 import re
 import shutil
-import socket
 import subprocess
 import sys
-import tempfile
-import time
+from collections.abc import Callable
 
-# Finds the distribution's package even if another Python is first in PATH.
-sys.path.append("/usr/lib/python3/dist-packages")
-from prometheus_client.parser import text_string_to_metric_families  # noqa: E402
+from prometheus_client.parser import text_string_to_metric_families
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "harness"))
-from loomtools import process  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import resp
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 NAME = r"[a-zA-Z_:][a-zA-Z0-9_:]*"
 LABEL = r'[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\["\\n])*"'
@@ -102,35 +99,28 @@ def scrape(port):
 
 
 def wait_ready(port):
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline:
-        try:
+    def is_ready() -> bool:
+        with contextlib.suppress(OSError):
             connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
             connection.request("GET", "/readyz")
-            if connection.getresponse().status == 200:
-                return
-        except OSError:
-            pass
-        time.sleep(0.05)
-    raise AssertionError("not ready")
+            return connection.getresponse().status == 200
+        return False
+    wait_until(is_ready, 60, "the node is ready")
 
 
 COMMANDS = [b"SET k v", b"GET k", b"GET none", b"INCR k", b"GET", b"SET gone x PX 1", b"NOSUCH"]
 EVICTING = [b"CONFIG SET maxmemory-policy allkeys-random maxmemory 1"]
 
 
-def wait_evicted(port):
-    deadline = time.monotonic() + 20
-    while "\nloomcache_evicted_keys_total 0\n" in scrape(port):
-        assert time.monotonic() < deadline, "no key was evicted"
-        time.sleep(0.05)
+def scrape_when(port: int, holds: Callable[[str], bool], what: str) -> str:
+    return wait_until(lambda: text if holds(text := scrape(port)) else None, 30, what)
 
 
 def talk(port, commands):
-    with socket.create_connection(("127.0.0.1", port), timeout=10) as client:
+    with resp.Connection(port) as client:
         for command in commands:
-            client.sendall(command + b"\r\n")
-            client.recv(1000)
+            client.send(*command.split())
+            client.read_or_error()
 
 
 def lint(text):
@@ -160,51 +150,29 @@ def check_never_back(before, after):
 
 
 def wait_connected(port, peers):
-    deadline = time.monotonic() + 30
-    while len(re.findall(r"\nloomcache_peer_connected{.*} 1\b", scrape(port))) != peers:
-        assert time.monotonic() < deadline, f"not connected to {peers} nodes"
-        time.sleep(0.05)
+    scrape_when(port, lambda text: len(re.findall(r"\nloomcache_peer_connected{.*} 1\b", text)) == peers,
+                f"connected to {peers} nodes")
 
 
 def scrape_when_complete(port: int) -> str:
     """A node is ready with a majority, so it may not have reached the third node yet."""
-    deadline = time.monotonic() + 30
-    while "\nloomcache_cluster_nodes_connected 3\n" not in (text := scrape(port)):
-        assert time.monotonic() < deadline, "not connected to all nodes"
-        time.sleep(0.05)
-    return text
+    return scrape_when(port, lambda text: "\nloomcache_cluster_nodes_connected 3\n" in text, "connected to all nodes")
 
 
-def check_cluster(binary, folder):
+def check_cluster(binary):
     """Each of three nodes reports both peers, and each group once. Its traffic counters survive a lost link."""
-    nodes = [(free_ports(1), free_ports(1), free_ports(1)) for _ in range(3)]
-    seeds = ",".join(f"127.0.0.1:{bus}" for _, bus, _ in nodes)
-    servers = []
-    try:
-        for i, (port, bus, http_port) in enumerate(nodes):
-            directory = os.path.join(folder, str(i))
-            os.mkdir(directory)
-            arguments = ["--port", str(port), "--cluster-port", str(bus), "--http-port", str(http_port),
-                         "--cluster-enabled", "yes", "--seeds", seeds, "--bootstrap-expect", "3",
-                         "--partitions", "4", "--dir", directory]
-            servers.append(subprocess.Popen([binary, *arguments], stdout=subprocess.DEVNULL))
-        for _, _, http_port in nodes:
+    with Deployment(binary, view="redis-cluster", partitions=4, serves=["cluster", "http"], until="answering") as fleet:
+        first, *_ = http_ports = fleet.ports_of("http")
+        for http_port in http_ports:
             wait_ready(http_port)
-        texts = [scrape_when_complete(http_port) for _, _, http_port in nodes]
-        first = nodes[0][2]
-        servers[2].kill()
-        servers[2].wait()
+        texts = [scrape_when_complete(http_port) for http_port in http_ports]
+        fleet.servers[2].kill()
         wait_connected(first, 1)
         without = scrape(first)
         check_never_back(texts[0], without)
-        servers[2] = subprocess.Popen(servers[2].args, stdout=subprocess.DEVNULL)
+        fleet.servers[2].start()
         wait_connected(first, 2)
         check_never_back(without, scrape(first))
-    finally:
-        for server in servers:
-            process.ask_to_stop(server)
-        for i, server in enumerate(servers):
-            process.check_stopped(server, f"node {i}")
     for text in texts:
         types, values = check_text(text)
         list(text_string_to_metric_families(text))
@@ -219,23 +187,17 @@ def check_cluster(binary, folder):
     print(f"a cluster of 3: {len(types)} families, {len(values)} samples a node")
 
 
-def check(binary, folder):
-    port, http_port = free_ports(1), free_ports(1)
-    arguments = ["--port", str(port), "--http-port", str(http_port), "--threads", "1",
-                 "--appendfsync", "always", "--dir", folder]
-    with subprocess.Popen([binary, *arguments], stdout=subprocess.DEVNULL) as server:
-        try:
-            wait_ready(http_port)
-            talk(port, COMMANDS)
-            text = scrape(http_port)
-            again = scrape(http_port)
-            talk(port, EVICTING)
-            wait_evicted(http_port)
-            busy = scrape(http_port)
-            talk(port, [b"CONFIG RESETSTAT"])
-            check_never_back(busy, scrape(http_port))
-        finally:
-            process.stop(server)
+def check(binary):
+    with Deployment(binary, ["--appendfsync", "always"], threads=1, serves=["http"], until="started") as fleet:
+        [port], [http_port] = fleet.ports, fleet.ports_of("http")
+        wait_ready(http_port)  # A PING would count as a command.
+        talk(port, COMMANDS)
+        text = scrape(http_port)
+        again = scrape(http_port)
+        talk(port, EVICTING)
+        busy = scrape_when(http_port, lambda page: "\nloomcache_evicted_keys_total 0\n" not in page, "an eviction")
+        talk(port, [b"CONFIG RESETSTAT"])
+        check_never_back(busy, scrape(http_port))
     types, values = check_text(text)
     families = {family.name: family for family in text_string_to_metric_families(text)}
     for name in WANTED:
@@ -262,10 +224,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--binary", required=True)
     binary = os.path.abspath(parser.parse_args().binary)
-    with tempfile.TemporaryDirectory(prefix="loom-metrics-") as folder:
-        check(binary, folder)
-    with tempfile.TemporaryDirectory(prefix="loom-metrics-") as folder:
-        check_cluster(binary, folder)
+    check(binary)
+    check_cluster(binary)
     if shutil.which("promtool") is None:
         print("skipped: the other checks passed, but there is no promtool; tools/setup installs it")
         return 77  # ctest's SKIP_RETURN_CODE.

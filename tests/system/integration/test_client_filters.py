@@ -1,21 +1,17 @@
 """The filters of CLIENT LIST and CLIENT KILL, and CLIENT CAPA. Takes the program."""
 
 import sys
-import tempfile
 import unittest
-from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import resp
+from loomtools.deployment import Deployment
+from loomtools.ports import free_ports
+from loomtools.wait import wait_until
 
 
 class ClientFilters(unittest.TestCase):
     def setUp(self) -> None:
-        directory = tempfile.mkdtemp(prefix="loomcache-clients-")
-        self.node = server.Server("loomcache", sys.argv[1], free_ports(1), directory, ["--threads", "2"])
-        self.enterContext(server.Fleet([self.node], directory))
-        self.node.start().wait_ready()
+        [self.node] = self.enterContext(Deployment(sys.argv[1], threads=2)).servers
         self.asker = self.connect("asker")
 
     def connect(self, name: str, *commands: str) -> resp.Connection:
@@ -39,7 +35,7 @@ class ClientFilters(unittest.TestCase):
                 f"NOT-ID {ids}": "b", "IP 127.0.0.1 USER default": "a asker b", "NOT-IP 127.0.0.1": "",
                 "MAXAGE 3600": "", "IDLE 3600": "", "NAME a NAME b": "b"}.items():
             self.assertEqual(self.names(filters), expected.split(), filters)
-        server.wait_until(lambda: self.names("IDLE 1 MAXAGE 1 SKIPME yes") == ["a", "b"], 60, "idle clients")
+        wait_until(lambda: self.names("IDLE 1 MAXAGE 1 SKIPME yes") == ["a", "b"], 60, "idle clients")
         self.assertEqual(self.asker.call("CLIENT", "KILL", "MAXAGE", 1, "NOT-NAME", "a"), 1)
         self.assertEqual(self.names(""), ["a", "asker"])
 

@@ -2,28 +2,23 @@
 """Many clients in one event loop iteration, with and without io_uring. Takes the program, then unittest's arguments."""
 
 import contextlib
-import pathlib
 import signal
 import socket
 import sys
-import tempfile
 import unittest
 from collections.abc import Iterator
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import resp
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 
 class WithoutIoUring(unittest.TestCase):
     setting = "no"
 
     def setUp(self) -> None:
-        directory = tempfile.mkdtemp()
         arguments = ["--io-uring", self.setting, "--busy-reply-threshold", "10"]
-        self.node = server.Server("loomcache", sys.argv[1], free_ports(1), directory, arguments)
-        self.enterContext(server.Fleet([self.node.start()], directory))
-        self.node.wait_ready()
+        [self.node] = self.enterContext(Deployment(sys.argv[1], arguments)).servers
         if "io_uring is not available" in self.node.tail():
             self.assertEqual(resp.info(self.node.port)["io_uring_active"], "0")
             self.skipTest("io_uring is not available")
@@ -77,7 +72,7 @@ class WithoutIoUring(unittest.TestCase):
 
         def is_killed() -> bool:
             return self.node.answers("SCRIPT", "KILL") == "OK"
-        server.wait_until(is_killed, 60, "the script is killed")
+        wait_until(is_killed, 60, "the script is killed")
         self.assertRaisesRegex(resp.ReplyError, "killed", scripting.read)
         for client in others:
             self.assertRegex(str(client.read_or_error()), "BUSY|^None$")

@@ -2,22 +2,17 @@
 """CACHE.REPORT, HOTKEYS and their metrics on real servers. Takes the program, then unittest's arguments."""
 
 import contextlib
-import pathlib
 import signal
 import sys
-import tempfile
 import unittest
 import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import forwarding, resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
-
-
-def fields(flat: list[Any]) -> dict[str, Any]:
-    return {name.decode(): value for name, value in zip(flat[::2], flat[1::2])}
+from loomtools import forwarding, resp, server
+from loomtools.deployment import Deployment
+from loomtools.resp import fields
+from loomtools.wait import wait_until
 
 
 def column(report: dict[str, Any], rows: str, name: str) -> list[Any]:
@@ -26,19 +21,16 @@ def column(report: dict[str, Any], rows: str, name: str) -> list[Any]:
 
 class OneServer(unittest.TestCase):
     def setUp(self) -> None:
-        directory, self.port = tempfile.mkdtemp(prefix="loomcache-reports-"), free_ports(2)
-        self.server = server.Server("server", sys.argv[1], self.port, directory, [
-            "--save", "", "--appendonly", "no", "--threads", "2", "--http-data", "yes",
-            "--http-port", str(self.port + 1)])
-        self.enterContext(server.Fleet([self.server], directory))
-        self.server.start().wait_ready()
+        settings = ["--save", "", "--appendonly", "no", "--http-data", "yes"]
+        [self.server] = self.enterContext(Deployment(sys.argv[1], settings, threads=2, serves=["http"])).servers
+        self.port = self.server.port
         self.call = self.enterContext(resp.Connection(self.port, timeout=60)).call
 
     def report(self, *what: object) -> dict[str, Any]:
         return fields(self.call("CACHE.REPORT", *what))
 
     def metrics(self) -> dict[str, float]:
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1}/metrics", timeout=60) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.server.ports['http']}/metrics", timeout=60) as answer:
             lines = [line.rsplit(" ", 1) for line in answer.read().decode().splitlines() if line[0] != "#"]
         return {name: float(value) for name, value in lines}
 
@@ -48,7 +40,7 @@ class OneServer(unittest.TestCase):
         for turn in range(3):
             if turn == 1:
                 self.call("CONFIG", "RESETSTAT")
-                server.wait_until(lambda: self.report("MISSES")["lookups"] == 0, 60, "the counts are reset")
+                wait_until(lambda: self.report("MISSES")["lookups"] == 0, 60, "the counts are reset")
             for key in range(300):
                 if self.call("GET", key) is None:
                     self.call("SET", key, "x" * 1000)
@@ -96,7 +88,7 @@ class OneServer(unittest.TestCase):
 
     def test_an_http_request_counts_for_its_own_key_only(self) -> None:
         self.call("SET", "k", "v")
-        urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1}/v1/keys/k", timeout=60).close()
+        urllib.request.urlopen(f"http://127.0.0.1:{self.server.ports['http']}/v1/keys/k", timeout=60).close()
         self.assertEqual(column(self.report("HOT"), "keys", "key"), [b"k"])
 
     def test_hotkeys_counts_a_large_reply_in_full(self) -> None:
@@ -124,11 +116,9 @@ class ThreeNodes(unittest.TestCase):
 
     @contextlib.contextmanager
     def started(self, *arguments: str) -> Iterator[None]:
-        cluster = forwarding.Cluster(sys.argv[1], ["--threads", "2", "--appendonly", "no", *arguments])
-        with server.Fleet(cluster.servers, cluster.directory) as fleet:
-            self.nodes = [node.start() for node in fleet.servers]
-            for node in self.nodes:
-                node.wait_ready()
+        with Deployment.partitioned(sys.argv[1], ["--appendonly", "no", *arguments], threads=2,
+                                    until="answering") as fleet:
+            self.nodes = fleet.servers
             yield
 
     def run_at_leader(self, *command: object) -> None:
@@ -137,7 +127,7 @@ class ThreeNodes(unittest.TestCase):
                 node.call(*command, timeout=60)
                 return True
             return False
-        server.wait_until(lambda: any(map(has_run, self.nodes)), 120, f"{command[:2]} runs")
+        wait_until(lambda: any(map(has_run, self.nodes)), 120, f"{command[:2]} runs")
 
     def check_reports(self, node: server.Server) -> None:
         def has_all() -> bool:
@@ -148,7 +138,7 @@ class ThreeNodes(unittest.TestCase):
                     and column(large, "keys", "key") == [key.encode() for key in reversed(self.KEYS)]
                     and column(prefixes, "prefixes", "keys") == [len(self.KEYS)]
                     and misses["bytes"] > 2 << len(self.KEYS) and misses["curve"] != [])
-        server.wait_until(has_all, 120, f"{node.name} reports on all keys")
+        wait_until(has_all, 120, f"{node.name} reports on all keys")
 
     def fill(self) -> None:
         """Only a leader's reads make a curve, and each key is larger than the one before it."""
@@ -171,7 +161,7 @@ class ThreeNodes(unittest.TestCase):
                 result.clear()
                 result.update(fields((self.nodes[2].call("HOTKEYS", "GET", timeout=60) or [[]])[0]))
             return result.get("tracking-active") == 0 and "missing-nodes" not in result
-        server.wait_until(is_whole, 120, "all nodes take part in a session")
+        wait_until(is_whole, 120, "all nodes take part in a session")
         return result
 
     def test_one_redis_reports_on_all_nodes(self) -> None:
@@ -187,7 +177,7 @@ class ThreeNodes(unittest.TestCase):
                                  for what in ("HOT", "PREFIXES"))
                 return (keys[1].encode() in column(hot, "keys", "key")
                         and b"script:" in column(prefixes, "prefixes", "prefix"))
-            server.wait_until(has_seen_a_script_across_partitions, 120, "the script's keys are reported")
+            wait_until(has_seen_a_script_across_partitions, 120, "the script's keys are reported")
 
     def test_redis_cluster_reports_on_all_nodes_and_names_a_silent_one(self) -> None:
         with self.started("--cluster-forward", "no"):
@@ -216,7 +206,7 @@ class ThreeNodes(unittest.TestCase):
             def has_failed_over() -> bool:
                 report = fields(self.nodes[0].call("CACHE.REPORT", "LARGE", "COUNT", 64, timeout=60))
                 return report["missing-nodes"] == [name] and len(report["keys"]) == len(self.KEYS)
-            server.wait_until(has_failed_over, 120, "the new leaders report the keys")
+            wait_until(has_failed_over, 120, "the new leaders report the keys")
             for node in self.nodes:
                 node.kill()
 

@@ -5,9 +5,7 @@ import sys
 import unittest
 from pathlib import Path
 
-HARNESS = Path(__file__).resolve().parents[2] / "harness"
-sys.path.insert(0, str(HARNESS))
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools.ports import free_ports
 
 DRAWS = 300
 
@@ -20,7 +18,7 @@ class Ports(unittest.TestCase):
     def test_no_port_is_ephemeral_or_given_twice(self) -> None:
         ours = [free_ports(2) for _ in range(DRAWS)]
         program = f"from loomtools.ports import free_ports; print(*(free_ports(2) for _ in range({DRAWS})))"
-        theirs = subprocess.check_output([sys.executable, "-B", "-c", program], cwd=HARNESS)
+        theirs = subprocess.check_output([sys.executable, "-B", "-c", program], cwd=Path(__file__).parent)
         ports = with_bus_ports(ours + [int(word) for word in theirs.split()])
         self.assertLess(max(ports), 32768)
         self.assertEqual(len(set(ports)), 8 * DRAWS)

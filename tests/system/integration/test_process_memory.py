@@ -5,14 +5,13 @@ import contextlib
 import pathlib
 import signal
 import sys
-import tempfile
 import unittest
 import urllib.request
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import forwarding, memory_load, resp, server  # noqa: E402
-from loomtools.memory_load import MB, memory_info  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import memory_load, resp, server
+from loomtools.deployment import Deployment
+from loomtools.memory_load import MB, memory_info
+from loomtools.wait import wait_until
 
 LIMIT = 128 * MB
 CONTAINER = LIMIT * 100 // 85  # The smallest one in which the profile would choose that limit.
@@ -22,10 +21,7 @@ PATIENT = ["--election-timeout-ms", "5000", "--cluster-election-wait", "60000"]
 
 class ProcessMemory(unittest.TestCase):
     def start(self, *settings: str) -> server.Server:
-        folder = tempfile.mkdtemp(prefix="loomcache-memory-")
-        node = server.Server("server", sys.argv[1], free_ports(1), folder, settings)
-        self.enterContext(server.Fleet([node], folder))
-        return node.start().wait_ready()
+        return self.enterContext(Deployment(sys.argv[1], settings)).servers[0]
 
     def writer(self, node: server.Server) -> memory_load.Writer:
         writer = memory_load.Writer(node.port)
@@ -54,7 +50,7 @@ class ProcessMemory(unittest.TestCase):
         def is_full_of_data() -> bool:
             writer.fill(4 * MB, 30000)
             return memory_info(node.port)["process_memory_data"] > LIMIT // 2
-        server.wait_until(is_full_of_data, 120, "the keys get their memory back")
+        wait_until(is_full_of_data, 120, "the keys get their memory back")
         files = pathlib.Path(node.directory).rglob("*")
         self.assertLess(sum(file.stat().st_size for file in files if file.name != "reserve"), MB)
 
@@ -65,8 +61,8 @@ class ProcessMemory(unittest.TestCase):
         self.assertLess(memory_info(node.port)["used_memory_lua"], 8 * MB)
         client.call("CLIENT", "TRACKING", "on")
         client.call("MGET", *range(40000))
-        server.wait_until(lambda: memory_info(node.port)["tracking_total_keys"] == LIMIT // 4096, 120,
-                          "the table of tracked keys shrinks")
+        wait_until(lambda: memory_info(node.port)["tracking_total_keys"] == LIMIT // 4096, 120,
+                   "the table of tracked keys shrinks")
 
     def test_without_eviction_it_answers_oom_until_keys_are_deleted(self) -> None:
         node = self.start(*CACHE, "--maxmemory-policy", "noeviction", "--activedefrag", "no")
@@ -85,11 +81,11 @@ class ProcessMemory(unittest.TestCase):
         def is_full_again() -> bool:
             writer.fill(MB, 20000)
             return memory_info(node.port)["used_memory_dataset"] > full["used_memory_dataset"] * 3 // 4
-        server.wait_until(is_full_again, 120, "the deleted keys make room")
+        wait_until(is_full_again, 120, "the deleted keys make room")
         self.assertLess(node.peak_rss_bytes(), CONTAINER)
 
     def test_activedefrag_frees_the_pages_of_every_replica_and_changes_no_value(self) -> None:
-        cluster = self.enterContext(forwarding.Cluster(
+        cluster = self.enterContext(Deployment.partitioned(
             sys.argv[1], ["--profile", "cache", "--activedefrag", "no", *PATIENT]))
         writer = self.writer(cluster.servers[0])
         writer.fill(24 * MB, 1500)
@@ -99,12 +95,12 @@ class ProcessMemory(unittest.TestCase):
 
         def holes() -> list[int]:
             return [memory_info(port)["process_memory_fragmentation"] for port in cluster.ports]
-        server.wait_until(lambda: max(holes()) > 12 * MB, 120, "the deletions leave holes")
+        wait_until(lambda: max(holes()) > 12 * MB, 120, "the deletions leave holes")
         self.assertEqual(cluster.total("active_defrag_hits"), 0)
         writer.connection.call("CONFIG", "SET", "activedefrag", "yes")
-        server.wait_until(lambda: max(holes()) < 6 * MB, 120, "all nodes have closed them")
+        wait_until(lambda: max(holes()) < 6 * MB, 120, "all nodes have closed them")
         self.assertEqual(writer.connection.call("MGET", *keys[::8]), values)
-        with urllib.request.urlopen(f"http://127.0.0.1:{cluster.ports[0] + forwarding.NODES}/metrics") as page:
+        with urllib.request.urlopen(f"http://127.0.0.1:{cluster.ports_of('http')[0]}/metrics") as page:
             metrics = page.read().decode()
         self.assertIn("\nloomcache_defrag_moves_total ", metrics)
         for name in ('loomcache_memory_use_bytes{use="data"}', "loomcache_memory_process_max_bytes",
@@ -112,7 +108,7 @@ class ProcessMemory(unittest.TestCase):
             self.assertRegex(metrics, rf"\n{name} [1-9]")
 
     def test_a_follower_never_holds_its_old_keys_beside_a_snapshot(self) -> None:
-        cluster = self.enterContext(forwarding.Cluster(sys.argv[1], [*CACHE, "--partitions", "1", *PATIENT]))
+        cluster = self.enterContext(Deployment.partitioned(sys.argv[1], [*CACHE, "--partitions", "1", *PATIENT]))
         leader = cluster.leader_of("key")
         follower = next(node for node in cluster.servers if node is not leader)
         writer = self.writer(leader)
@@ -128,8 +124,8 @@ class ProcessMemory(unittest.TestCase):
                 connection.call("READONLY")
                 return connection.call("GET", "last") == b"1" and writer.connection.call("WAIT", 2, 1000) == 2
             return False
-        server.wait_until(has_caught_up, 120, "the follower catches up")
-        self.assertIn("receives a snapshot", pathlib.Path(follower.directory, "log").read_text())
+        wait_until(has_caught_up, 120, "the follower catches up")
+        self.assertIn("receives a snapshot", follower.log())
         self.assertGreater(memory_info(follower.port)["used_memory_dataset"], LIMIT // 8)
         self.assertLess(max(node.peak_rss_bytes() for node in cluster.servers), CONTAINER)
 

@@ -1,19 +1,19 @@
 #!/usr/bin/python3
 """Restarts of a cluster with `appendonly no`. Takes the program, then unittest's arguments."""
 
-import pathlib
 import sys
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import forwarding, resp, server  # noqa: E402
+from loomtools import forwarding, resp, server
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 KEYS = [forwarding.key_in(partition) for partition in range(forwarding.PARTITIONS)]
 
 
 class WithoutLog(unittest.TestCase):
     def start(self, *arguments: str) -> None:
-        self.cluster = self.enterContext(forwarding.Cluster(sys.argv[1], ["--appendonly", "no", *arguments]))
+        self.cluster = self.enterContext(Deployment.partitioned(sys.argv[1], ["--appendonly", "no", *arguments]))
         self.nodes = self.cluster.servers
 
     def call_for_each_key(self, name: str, *arguments: str) -> list[object]:
@@ -25,7 +25,7 @@ class WithoutLog(unittest.TestCase):
                 except resp.ReplyError:
                     return False
                 return True
-            server.wait_until(is_answered, 120, f"{name} {key}")
+            wait_until(is_answered, 120, f"{name} {key}")
         return replies
 
     def wait_for_replicas(self, value: bytes) -> None:
@@ -40,7 +40,7 @@ class WithoutLog(unittest.TestCase):
                 return False
             settled = "cluster_unsettled_groups:0" in state and "cluster_lost_replicas:0" in state
             return settled and values == [value] * len(KEYS)
-        server.wait_until(lambda: all(map(has_all, self.nodes)), 120, "all replicas return")
+        wait_until(lambda: all(map(has_all, self.nodes)), 120, "all replicas return")
 
     def restart_all(self) -> None:
         for node in self.nodes:
@@ -66,7 +66,7 @@ class WithoutLog(unittest.TestCase):
         self.call_for_each_key("SET", "saved")
         self.wait_for_replicas(b"saved")
         for node in self.nodes:
-            server.wait_until(lambda node=node: node.answers("SAVE") == "OK", 120, "SAVE succeeds")
+            wait_until(lambda node=node: node.answers("SAVE") == "OK", 120, "SAVE succeeds")
         self.restart_all()
         self.assertEqual(self.call_for_each_key("GET"), [b"saved"] * len(KEYS))
 
@@ -76,13 +76,13 @@ class WithoutLog(unittest.TestCase):
         self.wait_for_replicas(b"saved")
         last, *others = self.nodes
         for node in others:
-            server.wait_until(lambda node=node: node.answers("SAVE") == "OK", 120, "SAVE succeeds")
+            wait_until(lambda node=node: node.answers("SAVE") == "OK", 120, "SAVE succeeds")
         clients = [self.enterContext(resp.Connection(last.port)) for _ in KEYS]
         for node in others:
             node.kill()
         for client, key in zip(clients, KEYS):
             client.send("SET", key, "unconfirmed")
-        server.wait_until(lambda: not last.cluster_is_ok(), 120, "the last node misses the others")
+        wait_until(lambda: not last.cluster_is_ok(), 120, "the last node misses the others")
         with self.assertRaisesRegex(resp.ReplyError, "no majority has confirmed"):
             last.call("SAVE", timeout=120)
         self.assertEqual(resp.info(last.port)["rdb_last_bgsave_status"], "err")

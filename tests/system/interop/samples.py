@@ -6,7 +6,9 @@ import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from fixture import WAIT_SECONDS, Node, dataset, resp, server
+from loomtools import dataset, resp
+from loomtools.interop import WAIT_SECONDS, Node
+from loomtools.wait import wait_until
 
 FAR_MS = 4_000_000_000_123
 ACCOUNTS = 2000
@@ -89,7 +91,7 @@ class Ledger:
 
     def wait_for_more(self, count: int = 200) -> None:
         goal = self.total + count
-        server.wait_until(lambda: self.total >= goal, WAIT_SECONDS, "further writes")
+        wait_until(lambda: self.total >= goal, WAIT_SECONDS, "further writes")
 
     @staticmethod
     def audit(node: Node) -> int:

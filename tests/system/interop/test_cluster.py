@@ -5,8 +5,11 @@ import itertools
 import subprocess
 
 import samples
-from fixture import ELECTING, WAIT_SECONDS, Case, Node, main, replicaof, resp, server
-from loomtools import forwarding
+from loomtools import forwarding, resp, server
+from loomtools.case import main
+from loomtools.deployment import ELECTING
+from loomtools.interop import WAIT_SECONDS, Case, Node, replicaof
+from loomtools.wait import wait_until
 
 KEYS = [b"counter%d" % n for n in range(100)]
 
@@ -32,8 +35,8 @@ class Counting:
 
     def wait_for_more(self) -> None:
         before = {key: self.acknowledged[key] for key in KEYS}
-        server.wait_until(lambda: all(self.acknowledged[key] > before[key] for key in KEYS), WAIT_SECONDS,
-                          "a write to every key")
+        wait_until(lambda: all(self.acknowledged[key] > before[key] for key in KEYS), WAIT_SECONDS,
+                   "a write to every key")
 
     def values(self) -> list[tuple[bytes, object]]:
         return [(key, self.call("GET", key)) for key in sorted(KEYS)]
@@ -41,15 +44,11 @@ class Counting:
 
 class Cluster(Case):
     def start(self, *settings: str, file: bytes = b"") -> list[Node]:
-        nodes = [self.node(self.program, "cluster-enabled yes", *settings) for _ in range(3)]
-        seeds = ",".join(f"127.0.0.1:{node.port + 10000}" for node in nodes)
-        for node in nodes:
-            if file:
-                (node.path / "dump.rdb").write_bytes(file)
-            node.command += ["--discovery", "static", "--seeds", seeds, "--bootstrap-expect", "3", *ELECTING]
-            node.start()
-        self.eventually(lambda: all(node.cluster_is_ok() for node in nodes))
-        return nodes
+        cluster = self.prepare(self.program, *settings, arguments=ELECTING, view="redis-cluster")
+        for node in cluster.servers if file else []:
+            (node.path / "dump.rdb").write_bytes(file)
+        cluster.start()
+        return cluster.servers
 
     def wait_complete(self, counting: Counting, replicas: list[Node]) -> None:
         self.eventually(lambda: counters(*replicas) == counting.values() or (counters(*replicas), counting.values()))

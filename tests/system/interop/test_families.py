@@ -2,8 +2,9 @@
 
 import shutil
 
-from fixture import PEERS, Node, main, replicaof
 from loomtools import families
+from loomtools.case import main
+from loomtools.interop import PEERS, Node, replicaof
 from test_takeover import FileCase, rdb
 
 LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"

@@ -3,8 +3,9 @@
 import signal
 
 import samples
-from fixture import REDIS, Case, Node, main, replicaof, targets
 from loomtools import dataset
+from loomtools.case import main
+from loomtools.interop import REDIS, Case, Node, replicaof, targets
 from loomtools.ports import free_ports
 from samples import Ledger
 

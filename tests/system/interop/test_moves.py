@@ -5,8 +5,11 @@ import re
 from typing import Any
 
 import samples
-from fixture import Case, Node, free_ports, main, replicaof, resp, server
-from loomtools import forwarding
+from loomtools import forwarding, resp
+from loomtools.case import main
+from loomtools.deployment import STEADY
+from loomtools.interop import Case, Node, replicaof
+from loomtools.wait import wait_until
 
 KEYS = [b"key%d" % n for n in range(300)]
 FIELDS = [b"field%d" % n for n in range(600)]
@@ -33,15 +36,11 @@ class Scan:
 
 class Moves(Case):
     def start(self) -> None:
-        self.cluster_ports = [free_ports(1) for _ in range(3)]
-        self.nodes = [self.node(self.program, "cluster-standalone yes", "partitions 2", "threads 2",
-                                f"redis-cluster-port {port}") for port in self.cluster_ports]
-        seeds = ",".join(f"127.0.0.1:{node.port + 10000}" for node in self.nodes)
-        for node in self.nodes:
-            node.command += ["--seeds", seeds, *forwarding.STEADY]
-            node.start()
-        self.eventually(lambda: all(node.cluster_is_ok() for node in self.nodes))
-        forwarding.wait_for_transactions([node.port for node in self.nodes])
+        cluster = self.prepare(self.program, arguments=STEADY, view="one-redis", partitions=2, threads=2,
+                               serves=["redis-cluster"])
+        cluster.start()
+        self.nodes, self.cluster_ports = cluster.servers, cluster.ports_of("redis-cluster")
+        forwarding.wait_for_transactions(cluster.ports)
 
     def partitions(self) -> list[tuple[int, int]]:
         """Each node's number of partitions and of outstanding moves."""
@@ -88,7 +87,7 @@ class Moves(Case):
                 def is_done() -> bool:
                     self.check_clients(next(keys))
                     return self.partitions() == [(count, 0)] * 3
-                server.wait_until(is_done, 120, f"{count} partitions")
+                wait_until(is_done, 120, f"{count} partitions")
         self.assertEqual(writer.call("WAIT", 2, 0), 2)
         for scan, expected in scans.items():
             self.assertEqual(scan.finish(), expected)

@@ -6,8 +6,9 @@ import shutil
 from typing import Any
 
 import fixture
-from fixture import Node
-from loomtools import dataset, resp
+
+from loomtools import case, dataset, resp
+from loomtools.interop import Node
 
 
 def paragraphs() -> list[tuple[set[str], list[str]]]:
@@ -180,4 +181,4 @@ class NewerMasters(fixture.Case):
 
 
 if __name__ == "__main__":
-    fixture.main()
+    case.main()

@@ -1,7 +1,9 @@
 """LoomCache as a replica of Redis."""
 
 import samples
-from fixture import PEERS, Case, Node, dataset, main, replicaof
+from loomtools import dataset
+from loomtools.case import main
+from loomtools.interop import PEERS, Case, Node, replicaof
 from loomtools.ports import free_ports
 
 

@@ -3,7 +3,9 @@
 import signal
 
 import samples
-from fixture import Case, main, replicaof, resp
+from loomtools import resp
+from loomtools.case import main
+from loomtools.interop import Case, replicaof
 from samples import Ledger
 
 TRANSACTION = ["MULTI", "INCR a", "INCR b", "EXEC"]

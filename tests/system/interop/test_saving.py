@@ -3,7 +3,8 @@
 import time
 
 import samples
-from fixture import Case, Node, main, targets
+from loomtools.case import main
+from loomtools.interop import Case, Node, targets
 from samples import Ledger
 
 

@@ -3,7 +3,9 @@
 import subprocess
 
 import samples
-from fixture import Case, Node, main, resp
+from loomtools import resp
+from loomtools.case import main
+from loomtools.interop import Case, Node
 
 
 def read_line(client: resp.Connection) -> str:

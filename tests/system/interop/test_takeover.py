@@ -5,7 +5,9 @@ import pathlib
 import signal
 
 import samples
-from fixture import PEERS, REDIS, WAIT_SECONDS, Case, Node, dataset, is_redis6, main
+from loomtools import dataset
+from loomtools.case import main
+from loomtools.interop import PEERS, REDIS, WAIT_SECONDS, Case, Node, is_redis6
 
 DEBIAN = pathlib.Path("/etc/redis/redis.conf")
 MANY_KEYS = 300_000

@@ -4,8 +4,11 @@ import pathlib
 import random
 
 import samples
-from fixture import ELECTING, WAIT_SECONDS, Case, Node, main, replicaof, resp, server
-from loomtools import dataset, forwarding
+from loomtools import dataset, forwarding, resp
+from loomtools.case import main
+from loomtools.deployment import ELECTING
+from loomtools.interop import WAIT_SECONDS, Case, Node, replicaof
+from loomtools.wait import wait_until
 
 ACCOUNTS = [b"account%d" % n for n in range(40)]
 BALANCE = 1000
@@ -20,7 +23,7 @@ class Transfers:
     def step(self) -> None:
         source, target = self.chance.sample(ACCOUNTS, 2)
         amount = self.chance.randrange(1, 10)
-        for command in (["MULTI"], ["DECRBY", source, amount], ["INCRBY", target, amount]):
+        for command in (["MULTI"], ["DECRBY", source, str(amount)], ["INCRBY", target, str(amount)]):
             self.client.call(*command)
         try:
             self.client.call("EXEC")
@@ -30,20 +33,15 @@ class Transfers:
 
     def wait_for_more(self) -> None:
         before = self.count
-        server.wait_until(lambda: self.count > before + 20, WAIT_SECONDS, "more transfers")
+        wait_until(lambda: self.count > before + 20, WAIT_SECONDS, "more transfers")
 
 
 class WholeCluster(Case):
     def start(self, view: str, *settings: str) -> list[Node]:
-        nodes = [self.node(self.program, "cluster-enabled yes", f"cluster-view {view}", "partitions 8", *settings)
-                 for _ in range(5)]
-        seeds = ",".join(f"127.0.0.1:{node.port + 10000}" for node in nodes)
-        for node in nodes:
-            node.command += ["--seeds", seeds, "--bootstrap-expect", "5", *ELECTING]
-            node.start()
-        self.eventually(lambda: all(node.cluster_is_ok() for node in nodes))
-        forwarding.wait_for_transactions([node.port for node in nodes])
-        nodes.sort(key=lambda node: int(node.info()["partitions_hosted"]))
+        cluster = self.prepare(self.program, *settings, arguments=ELECTING, view=view, nodes=5, partitions=8)
+        cluster.start()
+        forwarding.wait_for_transactions(cluster.ports)
+        nodes = sorted(cluster.servers, key=lambda node: int(node.info()["partitions_hosted"]))
         self.assertLess(int(nodes[0].info()["partitions_hosted"]), 8)
         self.eventually(lambda: nodes[0].call("MSET", *(x for key in ACCOUNTS for x in (key, BALANCE))), "OK")
         return nodes

@@ -4,15 +4,15 @@ import pathlib
 import shutil
 import signal
 import sys
-import tempfile
 import unittest
 import urllib.request
 from collections.abc import Callable
 from typing import Any
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import own_network, resp, server  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from loomtools import case, resp, server
+from loomtools.deployment import ELECTING, Deployment
+from loomtools.ports import free_ports
+from loomtools.wait import wait_until
 
 WAIT_SECONDS = 90
 LISTS = {"findings", "nodes", "partitions", "replicas", "samples", "entries", "clients"}
@@ -52,25 +52,15 @@ def row(asked: server.Server, node: server.Server) -> dict[str, Any]:
 
 
 def until(condition: Callable[[], bool], what: str) -> None:
-    server.wait_until(condition, WAIT_SECONDS, what, pause_max=0.5)
+    wait_until(condition, WAIT_SECONDS, what, pause_max=0.5)
 
 
 class Servers(unittest.TestCase):
     def start(self, count: int, *arguments: str) -> list[server.Server]:
-        directory = tempfile.mkdtemp()
-        first = free_ports(count)
         if count > 1:
-            seeds = ",".join(f"127.0.0.1:{first + i + 10000}" for i in range(count))
-            arguments += ("--cluster-enabled", "yes", "--seeds", seeds, "--partitions", "6",
-                          "--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
-        nodes = [server.Server(f"node {i}", sys.argv[1], first + i, f"{directory}/{i}", arguments)
-                 for i in range(count)]
-        self.enterContext(server.Fleet(nodes, directory))
-        for node in nodes:
-            node.start()
-        for node in nodes:
-            node.wait_ready()
-        return nodes
+            arguments += ("--partitions", "6", *ELECTING)
+        view = "redis-cluster" if count > 1 else "single"
+        return self.enterContext(Deployment(sys.argv[1], arguments, view=view, nodes=count, until="answering")).servers
 
     def refused(self, error: str, call: Callable[..., Any], *command: object) -> None:
         with self.assertRaisesRegex(resp.ReplyError, error):
@@ -243,5 +233,4 @@ class Servers(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    own_network.enter()
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
+    case.main()

@@ -3,7 +3,7 @@
 import os
 from typing import Any
 
-from fixture import server
+from loomtools import server
 
 RELEASED = os.environ.get("RELEASED_SERVER", "")  # The last release.
 OLDEST = os.environ.get("OLDEST_SERVER", "")  # 0.1.0
@@ -17,4 +17,4 @@ def restart_as(node: server.Server, program: str) -> None:
 
 def replace(fleet: Any, node: server.Server, program: str) -> None:
     restart_as(node, program)
-    fleet.wait_complete()
+    fleet.wait_for("complete")

@@ -9,7 +9,7 @@ import struct
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from fixture import resp
+from loomtools import resp
 
 Command = tuple[object, ...]
 Document = dict[str, Any]

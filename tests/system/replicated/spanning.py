@@ -3,8 +3,9 @@
 import sys
 from typing import Any
 
-from fixture import STEADY, ThreeNodes, resp, server
-from loomtools import forwarding
+from fixture import ThreeNodes
+from loomtools import forwarding, resp, server
+from loomtools.deployment import Deployment
 
 # Keys of four different partitions, and another one of the first.
 A, B, C, D = (forwarding.key_in(partition, name) for partition, name in zip((1, 5, 10, 14), "abcd"))
@@ -12,19 +13,20 @@ NEAR_A = forwarding.key_in(1, "near")
 
 
 class Spanning(ThreeNodes):
-    cluster: forwarding.Cluster
+    cluster: Deployment
     arguments: tuple[str, ...] = ()
 
     @classmethod
     def setUpClass(cls) -> None:
-        arguments = [*forwarding.FOR_TESTS, *STEADY, *cls.arguments]
-        cls.cluster = cls.enterClassContext(forwarding.Cluster(sys.argv[1], arguments))
+        arguments = ["--save", "", *forwarding.FOR_TESTS, *cls.arguments]
+        cls.cluster = cls.enterClassContext(Deployment.any_shape(
+            sys.argv[1], arguments, view="forwarding", partitions=forwarding.PARTITIONS, serves=["http"]))
 
     def setUp(self) -> None:
-        forwarding.wait_balanced(self.cluster.ports)  # A node that an earlier test has slowed may have handed over.
+        self.cluster.wait_for("complete")  # A node that an earlier test has slowed may have handed over.
         self.wait_blocked(0)  # The nodes may not have noticed yet that an earlier test's clients have left.
         self.clients = [self.connect(node) for node in self.cluster.servers]
-        self.client, self.second, self.third = self.clients
+        self.client, self.second, self.third = self.clients[:3]
         self.client.call("FLUSHALL")
 
     def tearDown(self) -> None:

@@ -11,9 +11,10 @@ import sys
 import unittest
 from typing import Any
 
-from fixture import STEADY, main, resp
-from loomtools import forwarding
+from loomtools import resp
+from loomtools.case import main
 from loomtools.crash.campaign import why_replicas_differ
+from loomtools.deployment import STEADY, Deployment
 from search_model import blob, pairs
 from test_search import Searching, run_all
 from test_search_commands import described, keys_of, run
@@ -52,7 +53,7 @@ def scores(client: resp.Connection, query: str) -> dict[str, float]:
 
 class Search(Searching):
     def setUp(self) -> None:
-        self.node = self.start_alone("--appendonly", "no")
+        self.node = self.start_any("--appendonly", "no")[-1]
         self.client = self.connect(self.node)
 
     def column(self, clauses: str, name: str = "x") -> str:
@@ -162,7 +163,7 @@ class Search(Searching):
 
 class Json(Searching):
     def test_integers_above_63_bits_are_exact_or_overflow(self) -> None:
-        node = self.start_alone()
+        node = self.start_any()[-1]
         for command, a, b, result in (
                 ("INCR", 2 ** 63, 1, 2 ** 63 + 1), ("INCR", 2 ** 63, -1, 2 ** 63 - 1), ("INCR", 0, 2 ** 63, 2 ** 63),
                 ("MULT", 2 ** 63, -1, -2 ** 63), ("POW", 2 ** 64 - 1, 1, 2 ** 64 - 1), ("POW", -1, 2 ** 63 + 1, -1),
@@ -176,7 +177,7 @@ class Json(Searching):
             self.assertEqual(node.call("JSON.GET", "k"), b"%d" % (a if result is None else result))
 
     def test_the_classes_of_patterns_know_unicode(self) -> None:
-        node = self.start_alone()
+        node = self.start_any()[-1]
         texts = ["Müller", "Ann_1", "東京", "٤٢", "a\u00a0b", "é-é", "€", "]é", "é\\w", "\U0001fae8"]
         for pattern in (r"^\w+$", r"\W", r"^\d+$", r"^\D+$", r"\s", r"^\S+$", r"^[\w-]+$", r"[^\w\s]", r"^[\w\W]+$",
                         r"^[^\W\d]{2,}$", r"[^\S\n]", r"^[]\w]+$", r"\\w", r"^\w{2,32}$", r"(?i)^mÜ\w"):
@@ -195,7 +196,7 @@ class Json(Searching):
         self.assertEqual(read_people(self.connect(node.start().wait_ready())), before)
 
     def test_clients_write_only_what_redis_loads(self) -> None:
-        node = self.start_alone()
+        node = self.start_any()[-1]
         node.call("JSON.SET", "k", "$", nested(127))
         for command in "JSON.SET", "JSON.MSET", "JSON.MERGE", "JSON.ARRAPPEND":
             self.refused("recursion limit", node, command, "new", "$", nested(128))
@@ -225,7 +226,7 @@ class BesideTheRelease(Searching):
         self.assertEqual(node.call("JSON.MGET", "saved", "logged", "."), [nested(128).encode()] * 2)
 
     def test_replicas_and_scores_agree_in_a_mixed_cluster(self) -> None:
-        cluster = forwarding.Cluster(RELEASED, [*STEADY, "--partitions", "4"])
+        cluster = Deployment.partitioned(RELEASED, [*STEADY, "--partitions", "4"])
         cluster.servers[0].command[0] = sys.argv[1]
         clients = [self.connect(node) for node in self.enterContext(cluster).servers]
         write_people(clients[0])

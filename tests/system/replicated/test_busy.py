@@ -8,7 +8,6 @@ node, and needs 16 GB of memory and of disk.
 """
 
 import contextlib
-import pathlib
 import shutil
 import subprocess
 import sys
@@ -18,8 +17,9 @@ import time
 import unittest
 from collections.abc import Iterator
 
-import fixture
-from loomtools import forwarding, replicated, resp, server
+from loomtools import forwarding, own_network, resp, server
+from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 FULL = "--full" in sys.argv
 VALUE_BYTES = 512 << 20 if FULL else 70 << 20  # More than any queue between nodes takes in small frames.
@@ -60,12 +60,12 @@ class Bystander(threading.Thread):
 
 
 class BusyNodes(unittest.TestCase):
-    fleet: server.Fleet
+    fleet: Deployment
     leader: server.Server  # Of `key`.
     key = forwarding.key_in(2, "busy")
 
     def logged(self, text: str) -> int:
-        return sum(pathlib.Path(node.directory, "log").read_text().count(text) for node in self.fleet.servers)
+        return sum(node.log().count(text) for node in self.fleet.servers)
 
     def call(self, node: server.Server, *command: object) -> object:
         return node.call(*command, timeout=PATIENCE_SECONDS)
@@ -139,10 +139,10 @@ class BusyNodes(unittest.TestCase):
 class Partitions(BusyNodes):
     @classmethod
     def setUpClass(cls) -> None:
-        cls.fleet = cls.enterClassContext(forwarding.Cluster(sys.argv[1], ["--threads", "2"]))
+        cls.fleet = cls.enterClassContext(Deployment.partitioned(sys.argv[1], ["--threads", "2"]))
 
     def setUp(self) -> None:
-        forwarding.wait_balanced([node.port for node in self.fleet.servers])  # A handover would count as an election.
+        forwarding.wait_balanced(self.fleet.ports)  # A handover would count as an election.
         self.leader = self.fleet.leader_of(self.key)
 
     def test_slow_library_calls(self) -> None:
@@ -175,7 +175,7 @@ class Partitions(BusyNodes):
 
 class OneRedis(BusyNodes):
     def start(self, *arguments: str) -> None:
-        self.fleet = self.enterContext(replicated.LoomCache(sys.argv[1], ["--save", "", *arguments]))
+        self.fleet = self.enterContext(Deployment.with_sentinel(sys.argv[1], ["--save", "", *arguments]))
         self.leader = self.fleet.master()
 
     @unittest.skipUnless(shutil.which("openssl"), "needs openssl")
@@ -197,7 +197,7 @@ class OneRedis(BusyNodes):
         try:
             with self.assertRaises((resp.ReplyError, ConnectionError)):
                 self.call(follower, "EVAL", "redis.log(redis.LOG_WARNING, 'run') while true do end", 1, self.key)
-            server.wait_until(lambda: follower.answers("SET", self.key, 1) == "OK", 60, "a new leader")
+            wait_until(lambda: follower.answers("SET", self.key, 1) == "OK", 60, "a new leader")
             self.assertGreater(self.logged("became leader"), before)
             self.assertEqual(self.logged("script: run"), 1)
         finally:
@@ -206,5 +206,5 @@ class OneRedis(BusyNodes):
 
 
 if __name__ == "__main__":
-    fixture.own_network.enter()
+    own_network.enter()
     unittest.main(argv=[sys.argv[0], *(argument for argument in sys.argv[2:] if argument != "--full")])

@@ -1,12 +1,13 @@
 """All of 1,024 databases work alike, though the formats write those from 128 on in another way."""
 
 import sys
-import tempfile
 from collections.abc import Iterable
 
-from fixture import ELECTING, ThreeNodes, main, pipeline, resp, server
-from loomtools import forwarding
+from fixture import ThreeNodes, pipeline
+from loomtools import forwarding, resp, server
+from loomtools.case import main
 from loomtools.crash.campaign import why_replicas_differ
+from loomtools.deployment import ELECTING, Deployment
 
 DATABASES = (0, 127, 128, 129, 254, 255, 256, 1023)
 KEYS = [forwarding.key_in(partition) for partition in (0, 5, 15)]
@@ -37,11 +38,7 @@ class Databases(ThreeNodes):
                 self.assertEqual([value and int(value) for value in found], values, database)
 
     def test_one_server(self) -> None:
-        directory = self.enterContext(tempfile.TemporaryDirectory())
-        node, copy = (server.Server(name, sys.argv[1], port, f"{directory}/{name}", MANY)
-                      for name, port in (("node", 7001), ("copy", 7002)))
-        self.enterContext(server.Fleet([node, copy], directory))
-        node.start().wait_ready()
+        node, copy = self.deploy(*MANY, nodes=2).servers
         self.fill(node)
         node.call("SAVE")
         self.rearrange(node)
@@ -52,14 +49,13 @@ class Databases(ThreeNodes):
             node.call("SAVE")
         self.assertEqual({int(name[2:]) for name in resp.info(node.port) if name.startswith("db")}, {*DATABASES, 700})
 
-        copy.start().wait_ready()
         copy.call("REPLICAOF", "127.0.0.1", node.port)  # Through an RDB file.
         self.eventually(lambda: resp.info(copy.port)["master_link_status"], "up")
         self.check([copy])
 
     def test_cluster(self) -> None:
         arguments = [*forwarding.FOR_TESTS, *ELECTING, *MANY, "--appendonly", "no"]
-        cluster = self.enterContext(forwarding.Cluster(sys.argv[1], arguments))
+        cluster = self.enterContext(Deployment.partitioned(sys.argv[1], arguments))
         first, second, third = cluster.servers
         self.fill(first)
         self.rearrange(second)
@@ -73,7 +69,7 @@ class Databases(ThreeNodes):
 
         first.kill()
         first.start()  # It has no log, so it gets snapshots.
-        cluster.wait_complete()
+        cluster.wait_for("complete")
         self.check(cluster.servers)
         self.assertIsNone(why_replicas_differ(cluster, forwarding.PARTITIONS))
 

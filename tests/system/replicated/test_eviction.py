@@ -4,8 +4,11 @@ import sys
 import unittest
 from collections.abc import Sequence
 
-from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, pipeline, replicated, resp, server
-from loomtools import forwarding
+from fixture import ThreeNodes, pipeline
+from loomtools import forwarding, resp, server
+from loomtools.case import WAIT_SECONDS, main
+from loomtools.deployment import ELECTING, STEADY, Deployment
+from loomtools.wait import wait_until
 from released import RELEASED
 
 MB = 1 << 20
@@ -35,13 +38,13 @@ def read_and_fill(client: resp.Connection, keys: Sequence[str]) -> int:
 
 
 def data_bytes(node: server.Server) -> int:
-    return int(info(node)["used_memory_dataset"])
+    return int(node.info()["used_memory_dataset"])
 
 
 class Eviction(ThreeNodes):
     def start_cache(self, policy: str, partitions: int, *arguments: str) -> resp.Connection:
         settings = [*STEADY, *CACHE, "--maxmemory-policy", policy, *arguments]
-        self.fleet = self.enterContext(replicated.LoomCache(sys.argv[1], settings, partitions))
+        self.fleet = self.enterContext(Deployment.with_sentinel(sys.argv[1], settings, partitions))
         return self.connect(self.fleet.servers[0])
 
     def upgrade_first(self) -> server.Server:
@@ -60,7 +63,7 @@ class Eviction(ThreeNodes):
         each(client, "SET", names("cold", 5000), VALUE)
         if policy == "allkeys-lru":  # It cannot tell the keys of one second apart.
             written = int(client.call("TIME")[0])
-            server.wait_until(lambda: int(client.call("TIME")[0]) > written, WAIT_SECONDS, "a second passes")
+            wait_until(lambda: int(client.call("TIME")[0]) > written, WAIT_SECONDS, "a second passes")
         hot = names("{tenant}", 1500)  # Six times the partition's equal share.
         self.eventually(lambda: read_and_fill(client, hot) > 1400, True)
         self.wait_within_limit()
@@ -86,7 +89,7 @@ class Eviction(ThreeNodes):
                 self.assertRegex(str(error), "^OOM")
                 return max(map(data_bytes, self.fleet.servers)) > 0.95 * LIMIT
             return False
-        server.wait_until(is_full, WAIT_SECONDS, "writes are refused")
+        wait_until(is_full, WAIT_SECONDS, "writes are refused")
         self.assertLess(max(map(data_bytes, self.fleet.servers)), 1.01 * LIMIT)
 
     def test_a_value_that_can_never_fit_fails_its_whole_transaction(self) -> None:
@@ -159,7 +162,7 @@ class Eviction(ThreeNodes):
     @unittest.skipUnless(RELEASED, "RELEASED_SERVER is not set")
     def test_nodes_of_the_last_release_stay_within_their_limit(self) -> None:
         settings = [*forwarding.FOR_TESTS, *STEADY, *ELECTING, *CACHE, "--maxmemory-policy", "allkeys-lru"]
-        self.fleet = self.enterContext(forwarding.Cluster(RELEASED, settings))
+        self.fleet = self.enterContext(Deployment.partitioned(RELEASED, settings))
         each(self.connect(self.upgrade_first()), "SET", names("key", 8000), VALUE)
         self.wait_within_limit()
         self.eventually(lambda: min(map(data_bytes, self.fleet.servers)) > LIMIT // 2, True)

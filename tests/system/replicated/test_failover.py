@@ -6,7 +6,9 @@ import subprocess
 import threading
 from collections.abc import Callable
 
-from fixture import ELECTING, ThreeNodes, info, main, pipeline
+from fixture import ThreeNodes, pipeline
+from loomtools.case import main
+from loomtools.deployment import ELECTING
 
 
 class Failover(ThreeNodes):
@@ -51,16 +53,16 @@ class Failover(ThreeNodes):
             leader = self.fleet.master()
             self.check_exactly_once(leader.kill)
             leader.start()
-            self.fleet.wait_complete()
+            self.fleet.wait_for("complete")
 
     def test_writes_run_once_on_many_partitions(self) -> None:
         self.start("--partitions", "16", *ELECTING)
-        self.eventually(lambda: {info(node)["transactions_enabled"] for node in self.fleet.servers}, {"1"})
+        self.eventually(lambda: {node.info()["transactions_enabled"] for node in self.fleet.servers}, {"1"})
         for _ in range(2):
             master = self.fleet.master()
             self.check_exactly_once(master.kill)
             master.start()
-            self.fleet.wait_complete()
+            self.fleet.wait_for("complete")
         self.check_exactly_once(lambda: [self.other.call("SENTINEL", "FAILOVER", "mymaster") for _ in range(3)])
 
     def test_writes_run_once_when_the_leader_falls_silent(self) -> None:
@@ -69,7 +71,7 @@ class Failover(ThreeNodes):
         self.check_exactly_once(lambda: self.leader.signal(signal.SIGSTOP))
         last = self.follower.call("GET", "last")
         self.leader.signal(signal.SIGCONT)  # It now reads calls that were repeated elsewhere.
-        self.fleet.wait_complete()
+        self.fleet.wait_for("complete")
         self.assertEqual(self.leader.call("GET", "last"), last)
 
     def test_writes_run_once_through_handovers(self) -> None:
@@ -106,9 +108,9 @@ class Failover(ThreeNodes):
         self.start()
         self.connect(self.follower).send("BLPOP", "queue", 0)
         self.wait_blocked(1)
-        self.eventually(lambda: info(self.leader)["total_blocking_keys"], "1")
+        self.eventually(lambda: self.leader.info()["total_blocking_keys"], "1")
         self.follower.kill()
-        self.eventually(lambda: info(self.leader)["total_blocking_keys"], "0")
+        self.eventually(lambda: self.leader.info()["total_blocking_keys"], "0")
         self.assertEqual(pipeline(self.connect(self.other), "RPUSH queue job", "LLEN queue"), [1, 1])
 
     def test_databases_survive_a_checkpoint_and_a_restart(self) -> None:
@@ -135,7 +137,7 @@ class Failover(ThreeNodes):
         self.refused("^LOADING .* majority", late, "GET", "a")
         self.assertRaises(ConnectionError, late.read)
         self.assertRaises(ConnectionError, subscriber.read)
-        self.assertEqual([info(self.leader)[name] for name in ("role", "master_link_status")], ["slave", "down"])
+        self.assertEqual([self.leader.info()[name] for name in ("role", "master_link_status")], ["slave", "down"])
 
 
 if __name__ == "__main__":

@@ -3,8 +3,10 @@ tests/compatibility/families/samples."""
 
 from typing import Any
 
-from fixture import ELECTING, ThreeNodes, main, pipeline, server
-from loomtools import families
+from fixture import ThreeNodes, pipeline
+from loomtools import families, server
+from loomtools.case import main
+from loomtools.deployment import ELECTING
 from loomtools.families import SAMPLES, lines_of
 from spanning import A, B, C, Spanning, transaction
 

@@ -3,11 +3,13 @@
 import os
 import shutil
 import sys
-import tempfile
 import unittest
+from typing import Any
 
-from fixture import AWAITING_LEADERS, main, server
-from loomtools import growing, resp
+from fixture import AWAITING_LEADERS
+from loomtools import growing, resp, server
+from loomtools.case import main
+from loomtools.wait import wait_until
 
 PASSWORD = "secret"
 LIBRARY = "#!lua name=lib\nredis.register_function('answer', function() return 42 end)"
@@ -18,11 +20,11 @@ class Growing(unittest.TestCase):
     def setUp(self) -> None:
         settings = ["--requirepass", PASSWORD, "--wal-segment-size", "1mb", "--election-timeout-ms", "1000",
                     *AWAITING_LEADERS, "--partitions", "1"]  # tests/drivers/grow covers splitting.
-        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], tempfile.mkdtemp(prefix="loomcache-"), settings))
+        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], settings))
 
     def connect(self, node: server.Server, *login: str) -> resp.Connection:
-        server.wait_until(lambda: growing.fields(node, "INFO", password=PASSWORD).get("loading") == "0", 120,
-                          f"{node.name} has loaded")
+        wait_until(lambda: growing.fields(node, "INFO", password=PASSWORD).get("loading") == "0", 120,
+                   f"{node.name} has loaded")
         connection: resp.Connection = self.enterContext(resp.Connection(node.port, timeout=60))
         connection.call("AUTH", *(login or (PASSWORD,)))
         return connection
@@ -100,7 +102,7 @@ class Growing(unittest.TestCase):
         self.nodes.wait_at_rest(password=PASSWORD)
         self.assertEqual(self.connect(first).call("GET", "key"), b"1")
         self.assert_refused(self.nodes.joiner(3), "set cluster-allow-join yes")
-        server.wait_until(lambda: "may not join" in first.tail(), 120, "the refusal is logged")
+        wait_until(lambda: "may not join" in first.tail(), 120, "the refusal is logged")
 
     def test_a_node_that_cannot_join_says_why(self) -> None:
         first = self.nodes.make(0).start()
@@ -115,6 +117,7 @@ class Growing(unittest.TestCase):
         self.assert_refused(self.nodes.joiner(1, "--cluster-view", "forwarding"), "the cluster has 'one-redis'")
         self.assert_refused(self.nodes.joiner(1, "--profile", "cache"), "the cluster has 'profile store'")
 
+        end: Any
         for end in (server.Server.stop, server.Server.kill):
             other = self.nodes.make(1).start()
             self.connect(other).call("INCR", "own")
@@ -126,9 +129,8 @@ class Growing(unittest.TestCase):
     def test_the_cluster_port_refuses_a_node_that_has_not_asked(self) -> None:
         first = self.nodes.make(0, *GROW).start()
         self.connect(first)
-        self.nodes.make(1, "--cluster-enabled", "yes", "--seeds", f"127.0.0.1:{first.port + 10000}",
-                        "--bootstrap-expect", "2").start()
-        server.wait_until(lambda: "has not asked with cluster-join" in first.tail(), 120, "the node is refused")
+        self.nodes.make(1, *self.nodes.cluster_settings(1), "--bootstrap-expect", "2").start()
+        wait_until(lambda: "has not asked with cluster-join" in first.tail(), 120, "the node is refused")
         self.assertEqual(growing.fields(first, "CLUSTER", "STATUS", password=PASSWORD)["cluster_known_nodes"], "1")
 
 

@@ -1,10 +1,9 @@
 """Leases and tags with real processes: waiting clients, all partitions, restarts and failover."""
 
-import sys
-import tempfile
-
-from fixture import ELECTING, ThreeNodes, info, main, pipeline, resp, server
-from loomtools.ports import free_ports
+from fixture import ThreeNodes, pipeline
+from loomtools import resp, server
+from loomtools.case import main
+from loomtools.deployment import ELECTING
 from spanning import A, B, C, D, Spanning, transaction
 
 HOUR_MS = 3_600_000
@@ -102,17 +101,12 @@ class Partitions(Spanning):
 
 class OneServer(ThreeNodes):
     def setUp(self) -> None:
-        directory = self.enterContext(tempfile.TemporaryDirectory())
-        self.fleet = self.enterContext(server.Fleet([], directory))
+        self.fleet = self.deploy(nodes=0, spare=3)
         self.node = self.launch("--appendonly", "yes", "--notify-keyspace-events", "Exn")
         self.client = self.connect(self.node)
 
     def launch(self, *arguments: str) -> server.Server:
-        port = free_ports(1)
-        node = server.Server(f"server {port}", sys.argv[1], port, f"{self.fleet.directory}/{port}", list(arguments))
-        self.fleet.servers.append(node.start())
-        self.eventually(lambda: node.answers("PING"), "PONG")
-        return node
+        return self.fleet.make(len(self.fleet.servers), *arguments).start().wait_ready()
 
     def test_notes_survive_in_the_checkpoint_and_in_the_log(self) -> None:
         fill(self.client, 10)
@@ -130,7 +124,7 @@ class OneServer(ThreeNodes):
         listener = self.connect(self.node)
         listener.call("PSUBSCRIBE", "__keyevent@0__:*")
         pipeline(self.client, "CACHE.GET leased LEASE 1", "CACHE.SET k v PX 1 STALE 300")
-        self.eventually(lambda: info(self.node)["expired_keys"], "1")
+        self.eventually(lambda: self.node.info()["expired_keys"], "1")
         self.eventually(lambda: self.client.call("CACHE.GET", "k", "LEASE", 1)[0], b"miss")
         self.client.call("SET", "last", 1)
         self.assertEqual([(event[2].split(b":")[1], event[3]) for event in (listener.read() for _ in range(3))],

@@ -4,7 +4,10 @@ import re
 import signal
 import subprocess
 
-from fixture import ELECTING, ThreeNodes, info, main, own_hits, pipeline, server
+from fixture import ThreeNodes, own_hits, pipeline
+from loomtools import server
+from loomtools.case import main
+from loomtools.deployment import ELECTING
 
 
 class OneServer(ThreeNodes):
@@ -12,10 +15,10 @@ class OneServer(ThreeNodes):
         self.start()
         pipeline(self.connect(self.follower), "SELECT 3", "SET a 1", "WAIT 2 0")
         for node in self.fleet.servers:
-            shown = info(node)
+            shown = node.info()
             self.assertEqual((shown["redis_mode"], shown["cluster_enabled"]), ("standalone", "0"))
             self.assertEqual(shown["db3"], "keys=1,expires=0,avg_ttl=0,subexpiry=0")
-            self.assertEqual(shown["master_replid"], info(self.leader)["master_replid"])
+            self.assertEqual(shown["master_replid"], self.leader.info()["master_replid"])
             for probe in ("INFO", "NODES", "SLOTS", "SHARDS"):
                 self.refused("cluster support disabled", node, "CLUSTER", probe)
             self.assertIn(b"cluster_state:ok", node.call("CLUSTER", "STATUS"))
@@ -26,10 +29,10 @@ class OneServer(ThreeNodes):
             _, offset, replicas = self.leader.call("ROLE")
             expected = [[b"127.0.0.1", b"%d" % node.port, b"%d" % offset] for node in (self.follower, self.other)]
             line = rf"ip=127.0.0.1,port=\d+,state=online,offset={offset},lag=0"
-            return (sorted(replicas) == sorted(expected) and bool(re.fullmatch(line, info(self.leader)["slave1"]))
+            return (sorted(replicas) == sorted(expected) and bool(re.fullmatch(line, self.leader.info()["slave1"]))
                     and self.other.call("ROLE") == [b"slave", b"127.0.0.1", self.leader.port, b"connected", offset])
         self.eventually(offsets_agree, True)
-        self.assertEqual(info(self.other)["master_link_status"], "up")
+        self.assertEqual(self.other.info()["master_link_status"], "up")
         self.assertIn(b"replica", self.other.call("HELLO"))
         self.refused("SENTINEL FAILOVER", self.other, "REPLICAOF", "NO", "ONE")
 
@@ -122,10 +125,10 @@ class OneServer(ThreeNodes):
 
     def test_reads_between_forwarded_writes_do_not_wait_for_each_commit(self) -> None:
         self.start()
-        before = int(info(self.leader)["log_writes"])
+        before = int(self.leader.info()["log_writes"])
         replies = pipeline(self.connect(self.follower), *["INCR a", "STRLEN b"] * 500)
         self.assertEqual(replies[-2:], [500, 0])
-        self.assertLess(int(info(self.leader)["log_writes"]) - before, 250)
+        self.assertLess(int(self.leader.info()["log_writes"]) - before, 250)
 
     def test_the_unsent_rest_of_a_large_value_is_not_counted_as_an_error(self) -> None:
         self.start("--threads", "1")
@@ -133,7 +136,7 @@ class OneServer(ThreeNodes):
         self.leader.call("SET", "large", value)
         self.leader.call("CONFIG", "RESETSTAT")
         self.assertEqual(self.leader.call("GET", "large"), value)
-        self.assertEqual(info(self.leader)["total_error_replies"], "0")
+        self.assertEqual(self.leader.info()["total_error_replies"], "0")
 
     def test_large_replies_pass_through_a_follower(self) -> None:
         self.start()

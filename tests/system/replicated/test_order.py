@@ -9,9 +9,10 @@ import tempfile
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from fixture import WAIT_SECONDS, main, pipeline, resp, server
-from loomtools import reference
-from spanning import A, B, C, D, NEAR_A, Spanning, forwarding
+from fixture import pipeline
+from loomtools import forwarding, real_redis, reference, resp
+from loomtools.case import WAIT_SECONDS, main
+from spanning import A, B, C, D, NEAR_A, Spanning
 
 # Returns the data and the version that an observer sees.
 Observe = Callable[[resp.Connection, str, str], Sequence[Any]]
@@ -165,7 +166,7 @@ class Order(Spanning):
         if not reference.is_comparable(reference.choose()):
             self.skipTest("no comparable redis-server")
         directory = tempfile.mkdtemp(prefix="loomcache-order-")
-        redis = self.enterContext(server.redis(directory, program=reference.choose())).servers[0]
+        redis = self.enterContext(real_redis.single(directory, program=reference.choose())).servers[0]
         for node in redis, self.cluster.servers[0]:
             node.call("ACL", "SETUSER", "some", "on", ">secret", f"~{A}", f"~{B}", f"~{D}", "+@all", "-decr")
         for node in self.cluster.servers:

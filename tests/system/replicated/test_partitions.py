@@ -1,29 +1,18 @@
 """Keys and databases in a cluster of several partitions."""
 
 import subprocess
-import sys
 
-from fixture import STEADY, ThreeNodes, info, main, pipeline, replicated
-from loomtools import forwarding
+from fixture import ThreeNodes, pipeline
+from loomtools.case import main
+from loomtools.deployment import STEADY
 
 # With two partitions, "a" and "d" are in one, and "b" and "c" in the other. All have different slots.
 COPY_SCRIPT = "return redis.call('copy', KEYS[1], ARGV[1], 'replace')"
 
 
-class TwoPartitions(replicated.LoomCache):
-    def __init__(self) -> None:
-        mode = "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes --partitions 2 --cluster-forward yes"
-        super().__init__(sys.argv[1], [*STEADY, *mode.split()])
-
-    def wait_complete(self) -> None:
-        self.wait_healed()
-        forwarding.wait_balanced(self.ports)
-        forwarding.wait_for_transactions(self.ports)
-
-
 class Partitions(ThreeNodes):
     def setUp(self) -> None:
-        self.fleet = self.enterContext(TwoPartitions())
+        self.fleet = self.deploy(*STEADY, view="forwarding", partitions=2)
 
     def test_keys_of_any_slots_combine_while_the_node_forwards(self) -> None:
         for node in self.fleet.servers:
@@ -44,7 +33,7 @@ class Partitions(ThreeNodes):
         self.assertEqual([size, keys, first], [2, [b"b", b"a"], [b"b"]])
         for second in (cursor, 1):  # Version 0.1.0 returns 1 here.
             self.assertEqual(client.call("SCAN", second), [b"0", [b"a"]])
-        self.assertEqual(sum(int(info(node).get("db2", "keys=0")[5]) for node in self.fleet.servers), 2)
+        self.assertEqual(sum(int(node.info().get("db2", "keys=0")[5]) for node in self.fleet.servers), 2)
         self.assertEqual(pipeline(client, "FLUSHDB", "DBSIZE", "SELECT 0", "DBSIZE"), ["OK", 0, "OK", 1])
         self.assertEqual(pipeline(client, "MULTI", "SWAPDB 0 1", "DBSIZE", "EXEC")[-1], ["OK", 0])
         pipeline(client, "CONFIG SET cluster-forward no", "MULTI")

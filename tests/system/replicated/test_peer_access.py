@@ -5,12 +5,13 @@ import pathlib
 import re
 import socket
 import sys
-import tempfile
 import unittest
 from typing import Any
 
-from fixture import AWAITING_LEADERS, main, server
-from loomtools import growing, resp
+from fixture import AWAITING_LEADERS
+from loomtools import growing, resp, server
+from loomtools.case import main
+from loomtools.wait import wait_until
 from released import RELEASED
 
 PASSWORD = "secret"
@@ -26,8 +27,8 @@ def call(node: server.Server, *command: str) -> Any:
 
 
 def wait_for_log(node: server.Server, text: str) -> None:
-    log = pathlib.Path(node.directory, "log")
-    server.wait_until(lambda: text in log.read_text(), WAIT_SECONDS, f"{node.name} logs '{text}'")
+    log = node.log_path
+    wait_until(lambda: text in log.read_text(), WAIT_SECONDS, f"{node.name} logs '{text}'")
 
 
 def read_frame(link: socket.socket) -> bytes:
@@ -43,26 +44,24 @@ def read_frame(link: socket.socket) -> bytes:
 class PeerAccess(unittest.TestCase):
     def setUp(self) -> None:
         settings = ["--wal-segment-size", "1mb", "--partitions", "1", "--cluster-view", "one-redis", *AWAITING_LEADERS]
-        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], tempfile.mkdtemp(prefix="loomcache-"), settings))
+        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], settings))
 
     def seeded(self, number: int, *arguments: str, program: str = "") -> server.Server:
-        seeds = ",".join(f"127.0.0.1:{self.nodes.first_port + 10000 + each}" for each in range(2))
-        return self.nodes.make(number, "--cluster-enabled", "yes", "--seeds", seeds, "--bootstrap-expect", "2",
-                               *arguments, program=program).start()
+        return self.nodes.make(number, *self.nodes.cluster_settings(2), *arguments, program=program).start()
 
     def settle(self, password: str = PASSWORD) -> None:
         self.nodes.wait_at_rest(WAIT_SECONDS, password)
 
     def wait_protected(self) -> None:
         copies = [pathlib.Path(node.directory, "documents") for node in self.nodes.servers]
-        server.wait_until(lambda: all(copy.exists() and b"peers/protected" in copy.read_bytes() for copy in copies),
-                          WAIT_SECONDS, "all nodes require proofs")
+        wait_until(lambda: all(copy.exists() and b"peers/protected" in copy.read_bytes() for copy in copies),
+                   WAIT_SECONDS, "all nodes require proofs")
 
     def assert_refused(self, *arguments: str) -> None:
         node = self.seeded(5, *arguments)
-        log = pathlib.Path(node.directory, "log")
+        log = node.log_path
         copy = pathlib.Path(node.directory, "documents")
-        server.wait_until(lambda: copy.exists() or "refuses this node" in log.read_text(), WAIT_SECONDS, "an answer")
+        wait_until(lambda: copy.exists() or "refuses this node" in log.read_text(), WAIT_SECONDS, "an answer")
         node.kill()
         self.nodes.servers.remove(node)
         self.assertFalse(copy.exists(), "the node has joined")
@@ -89,8 +88,8 @@ class PeerAccess(unittest.TestCase):
         self.settle()
         self.seeded(1, *LOCKED)
         self.settle()
-        server.wait_until(lambda: not any(growing.fields(node, "INFO", password="old") for node in self.nodes.servers),
-                          WAIT_SECONDS, "the old password has ended")
+        wait_until(lambda: not any(growing.fields(node, "INFO", password="old") for node in self.nodes.servers),
+                   WAIT_SECONDS, "the old password has ended")
         self.assert_refused("--requirepass", "old")
 
     def test_a_password_from_acl_setuser_protects_a_running_cluster(self) -> None:

@@ -5,13 +5,13 @@ import os
 import pathlib
 import resource
 import sys
-import tempfile
 import unittest
 from collections.abc import Sequence
 from typing import Any
 
-from fixture import main, server
-from loomtools import growing, resp
+from loomtools import growing, resp, server
+from loomtools.case import main
+from loomtools.wait import wait_until
 from released import RELEASED
 
 STORE = ()
@@ -28,9 +28,8 @@ KEYS = "abc"  # One in each of three partitions.
 class Nodes(unittest.TestCase):
     def setUp(self) -> None:
         settings = ["--wal-segment-size", "1mb", "--threads", "2", "--election-timeout-ms", "1000"]
-        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], tempfile.mkdtemp(prefix="loomcache-"), settings))
-        seeds = ",".join(f"127.0.0.1:{self.nodes.first_port + 10000 + number}" for number in range(3))
-        self.three = ("--cluster-enabled", "yes", "--cluster-view", "one-redis", "--seeds", seeds, "--partitions", "3")
+        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], settings))
+        self.three = (*self.nodes.cluster_settings(3, "one-redis"), "--partitions", "3")
         self.writes = 0
 
     def call(self, *command: object) -> Any:
@@ -44,7 +43,7 @@ class Nodes(unittest.TestCase):
             except (OSError, resp.ReplyError):
                 return False
             return True
-        server.wait_until(lambda: any(map(runs, self.nodes.servers)), 60, str(command))
+        wait_until(lambda: any(map(runs, self.nodes.servers)), 60, str(command))
         return replies[0]
 
     def restart(self, *arguments: str, count: int = 1) -> None:
@@ -129,8 +128,8 @@ class FullDisk(Nodes):
         staging.rmdir()
         self.assertRaises(resp.ReplyError, node.call, "SAVE")
         self.check_and_write()
-        server.wait_until(lambda: growing.fields(node, "CLUSTER", "STATUS").get("cluster_node_unfit") == "full", 60,
-                          "the node is unfit")
+        wait_until(lambda: growing.fields(node, "CLUSTER", "STATUS").get("cluster_node_unfit") == "full", 60,
+                   "the node is unfit")
 
     def test_the_manifest_has_space_for_its_next_records(self) -> None:
         self.restart(*SAVING)
@@ -168,7 +167,7 @@ class EveryChange(Nodes):
             self.check_and_write()
             if mode == CACHE:
                 for node in self.nodes.servers:
-                    server.wait_until(lambda node=node: node.answers("SAVE") == "OK", 60, "SAVE succeeds")
+                    wait_until(lambda node=node: node.answers("SAVE") == "OK", 60, "SAVE succeeds")
 
     def check_node_by_node(self, modes: Sequence[Sequence[str]]) -> None:
         first, *others = every_change(modes)

@@ -9,7 +9,6 @@ import itertools
 import select
 import socket
 import sys
-import tempfile
 import threading
 import time
 import unittest
@@ -18,8 +17,10 @@ import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
-from fixture import ELECTING, WAIT_SECONDS, ThreeNodes, main, pipeline, resp, server
-from loomtools import forwarding, own_network, ports
+from fixture import ThreeNodes, pipeline
+from loomtools import forwarding, own_network, resp, server
+from loomtools.case import WAIT_SECONDS, main
+from loomtools.deployment import ELECTING, STEADY, Deployment
 from released import RELEASED
 
 FULL = "--full" in sys.argv
@@ -46,7 +47,7 @@ def repeating(steps: Sequence[Callable[[], object]]) -> Iterator[None]:
 
 
 def is_ready(node: server.Server) -> bool:
-    port = node.command[node.command.index("--http-port") + 1]
+    port = node.ports["http"]
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
         with direct.open(f"http://127.0.0.1:{port}/readyz", timeout=WAIT_SECONDS):
@@ -90,7 +91,7 @@ class Jobs:
 
 class Planned(ThreeNodes):
     def start_cluster(self, *arguments: str, program: str = sys.argv[1]) -> list[server.Server]:
-        self.cluster = self.enterContext(forwarding.Cluster(program, [*forwarding.STEADY, *arguments]))
+        self.cluster = self.enterContext(Deployment.partitioned(program, [*STEADY, *arguments]))
         return list(self.cluster.servers)
 
     def start_again(self, node: server.Server) -> None:
@@ -140,10 +141,7 @@ class Planned(ThreeNodes):
             self.start_again(node)
 
     def test_a_single_server_answers_every_write_before_it_exits(self) -> None:
-        node = server.Server("single", sys.argv[1], ports.free_ports(1), tempfile.mkdtemp(),
-                             ["--appendonly", "yes", "--appendfsync", "always", "--threads", "2"])
-        self.enterContext(server.Fleet([node.start()], node.directory))
-        node.wait_ready()
+        [node] = self.deploy("--appendonly", "yes", "--appendfsync", "always", threads=2).servers
         taken: list[object] = []
 
         def work(client: resp.Connection) -> None:
@@ -161,7 +159,7 @@ class Planned(ThreeNodes):
         self.assertEqual(int(node.start().wait_ready().call("GET", "popped")), len(taken))
 
     def test_calls_survive_when_discovery_finds_a_connected_node(self) -> None:
-        cluster = forwarding.Cluster(sys.argv[1], [*forwarding.STEADY, "--threads", "1"])
+        cluster = Deployment.partitioned(sys.argv[1], [*STEADY, "--threads", "1"])
         first, second, _ = cluster.servers
         late = self.enterContext(socket.socket())  # The only seed that leads from the first node to the second.
         late.bind(("127.0.0.1", 0))
@@ -214,7 +212,7 @@ class Planned(ThreeNodes):
         second.stop()
         second.command[0] = sys.argv[1]
         second.start()
-        self.cluster.wait_complete()
+        self.cluster.wait_for("complete")
         clients = self.watch_all(first)
         second.stop()
         pipeline(self.connect(first), *(f"INCR {key}" for key in KEYS))

@@ -1,15 +1,15 @@
 """Partitions split and merge, and the replication factor changes, while a client writes."""
 
 import contextlib
-import pathlib
 import signal
-import sys
 import threading
 import time
 from collections.abc import Iterator
 
-from fixture import STEADY, ThreeNodes, main, replicated, server
-from loomtools import forwarding
+from fixture import ThreeNodes
+from loomtools import forwarding, server
+from loomtools.case import main
+from loomtools.deployment import STEADY
 
 KEYS = [f"key:{number}" for number in range(2000)]
 COUNTERS = [f"counter:{number}" for number in range(32)]
@@ -19,19 +19,10 @@ def fields(node: server.Server, *command: str) -> dict[str, str]:
     return dict(line.split(":", 1) for line in node.call("CLUSTER", *command).decode().splitlines())
 
 
-class ThreePartitions(replicated.LoomCache):
-    def __init__(self, settings: str = "--cluster-forward yes") -> None:
-        mode = "--cluster-standalone no --sentinel-port 0 --cluster-enabled yes --partitions 3"
-        super().__init__(sys.argv[1], [*STEADY, *mode.split(), *settings.split()])
-
-    def wait_complete(self) -> None:
-        self.wait_healed()
-        forwarding.wait_for_transactions(self.ports)
-
-
 class Resizing(ThreeNodes):
     def setUp(self) -> None:
-        self.fleet = self.enterContext(ThreePartitions())
+        self.fleet = self.deploy(*STEADY, view="forwarding", partitions=3, until="healed")
+        forwarding.wait_for_transactions(self.fleet.ports)
         self.nodes = self.fleet.servers
 
     def resize(self, node: int, request: str, partitions: int) -> None:
@@ -92,22 +83,14 @@ class Resizing(ThreeNodes):
         self.assertEqual(self.connect(self.nodes[1]).call("DBSIZE"), len(KEYS) + len(COUNTERS))
 
 
-class OneCopy(ThreePartitions):
-    def __init__(self) -> None:
-        super().__init__("--replication-factor 1 --rebalance-max-moves 3")
-
-    def wait_complete(self) -> None:
-        self.wait_healed()
-        self.wait_settled()
-
-
 class NewReplica(ThreeNodes):
     def test_its_node_names_the_leader_before_the_leader_has_added_it(self) -> None:
-        fleet = self.enterContext(OneCopy())
+        fleet = self.deploy(*STEADY, "--replication-factor", "1", "--rebalance-max-moves", "3", view="redis-cluster",
+                            partitions=3, until="settled")
         leader = next(node for node in fleet.servers  # It must not lead the control group.
-                      if "partition 16384 became leader" not in pathlib.Path(node.directory, "log").read_text())
+                      if "partition 16384 became leader" not in node.log())
         others = [node for node in fleet.servers if node is not leader]
-        key = next(key for key in KEYS if forwarding.leader_of(fleet, key) is leader)
+        key = next(key for key in KEYS if fleet.leader_of(key) is leader)
         slot = leader.call("CLUSTER", "KEYSLOT", key)
         leader.signal(signal.SIGSTOP)
         self.addCleanup(leader.signal, signal.SIGCONT)

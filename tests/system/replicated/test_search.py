@@ -8,15 +8,16 @@ index must not depend on that.
 import os
 import random
 import sys
-import tempfile
 import threading
 import time
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, resp, server
-from loomtools import forwarding
-from loomtools.ports import free_ports
+from fixture import ThreeNodes
+from loomtools import forwarding, resp, server
+from loomtools.case import WAIT_SECONDS, main
+from loomtools.deployment import ELECTING, STEADY, Deployment
+from loomtools.wait import wait_until
 from search_model import PREFIXES, Command, Document, Questions, Writes, definition, document_of
 
 SEED = int(os.environ.get("SEED", random.randrange(1 << 32)))
@@ -27,7 +28,7 @@ FAULT_ERRORS = "^(TRYAGAIN|CLUSTERDOWN|UNCERTAIN)"
 
 
 def run_all(client: resp.Connection, commands: Sequence[Command]) -> list[Any]:
-    client.socket.sendall(b"".join(map(resp.encode, commands)))
+    client.send_all(commands)
     return [client.read_or_error() for _ in commands]
 
 
@@ -35,16 +36,17 @@ class Searching(ThreeNodes):
     maxDiff = 2000
 
     def new_server(self, *arguments: str) -> server.Server:
-        directory = tempfile.mkdtemp(prefix="loomcache-search-")
-        node = server.Server("loomcache", sys.argv[1], free_ports(1), directory, [*DEBUG, *arguments])
-        self.enterContext(server.Fleet([node], directory))
-        return node
+        return self.deploy(*DEBUG, *arguments, until="created").servers[0]
 
     def start_alone(self, *arguments: str) -> server.Server:
         return self.new_server(*arguments).start().wait_ready()
 
-    def start_cluster(self, *arguments: str) -> forwarding.Cluster:
-        return self.enterContext(forwarding.Cluster(sys.argv[1], [*forwarding.FOR_TESTS, *STEADY, *DEBUG, *arguments]))
+    def start_any(self, *arguments: str) -> list[server.Server]:
+        return self.enterContext(Deployment.any_shape(sys.argv[1], [*DEBUG, *arguments])).servers
+
+    def start_cluster(self, *arguments: str) -> Deployment:
+        return self.enterContext(Deployment.partitioned(sys.argv[1], [*forwarding.FOR_TESTS, *STEADY, *DEBUG,
+                                                                      *arguments]))
 
 
 class Model(Searching):
@@ -137,8 +139,8 @@ class Model(Searching):
     def play_with_eviction(self, nodes: Sequence[server.Server], rounds: int) -> None:
         """Large keys make up most of the memory, so that the limit leaves room for some documents."""
         def evicted() -> int:
-            return sum(int(info(node)["evicted_keys"]) for node in nodes)
-        limit = int(info(nodes[0])["used_memory_dataset"]) + 500_000
+            return sum(int(node.info()["evicted_keys"]) for node in nodes)
+        limit = int(nodes[0].info()["used_memory_dataset"]) + 500_000
         self.has_fault = True
         for node in nodes:
             node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", limit)
@@ -197,7 +199,7 @@ class Model(Searching):
 
         victim.start().wait_ready()
         self.play(3)
-        cluster.wait_complete()  # The restarted node leads partitions again.
+        cluster.wait_for("complete")  # The restarted node leads partitions again.
         self.use(cluster.servers)
         self.play(3)
 
@@ -222,7 +224,7 @@ class Model(Searching):
                 return has_settled()
             self.has_fault = True
             self.client().call("CLUSTER", "PARTITIONS", partitions)
-            server.wait_until(play_and_check, 4 * WAIT_SECONDS, "the slots have moved")
+            wait_until(play_and_check, 4 * WAIT_SECONDS, "the slots have moved")
             self.end_fault()
             self.play(2)
 

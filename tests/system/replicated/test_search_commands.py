@@ -7,7 +7,9 @@ import socket
 import threading
 from typing import Any
 
-from fixture import WAIT_SECONDS, info, main, resp, server
+from loomtools import resp, server
+from loomtools.case import WAIT_SECONDS, main
+from loomtools.wait import wait_until
 from search_model import WORDS, blob, pairs
 from test_search import Searching, run_all
 
@@ -27,7 +29,7 @@ def keys_of(client: resp.Connection, query: str, index: str = "index") -> list[s
 
 
 def used_bytes(node: server.Server) -> int:
-    return int(info(node)["used_memory_dataset"])
+    return int(node.info()["used_memory_dataset"])
 
 
 def described(client: resp.Connection, index: str = "index") -> dict[str, Any]:
@@ -35,10 +37,10 @@ def described(client: resp.Connection, index: str = "index") -> dict[str, Any]:
 
 
 class OneServer(Searching):
-    """Each case defines an index through `client`, and uses it through `other`."""
+    """Each case defines an index through `client`, and uses it through `second`."""
 
     def start_nodes(self) -> list[server.Server]:
-        return [self.start_alone()]
+        return self.start_any()
 
     def test_indexes(self) -> None:
         self.nodes = self.start_nodes()
@@ -46,7 +48,7 @@ class OneServer(Searching):
                       self.check_aliases, self.check_temporary, self.check_queries_beside_writes,
                       self.check_slow_queries):
             with self.subTest(check.__name__):
-                self.client, self.other = self.connect(self.nodes[0]), self.connect(self.nodes[-1])
+                self.client, self.second = self.connect(self.nodes[0]), self.connect(self.nodes[-1])
                 run(self.client, "FLUSHALL", f"FT.CREATE index {SCHEMA}", "HSET doc:a:1 text red number 1 extra x",
                     "HSET doc:a:2 text green number 2", "HSET doc:b:3 text red number 3", "HSET outside text red")
                 check()
@@ -55,42 +57,42 @@ class OneServer(Searching):
         for node in self.nodes:
             node.call("ACL", "SETUSER", "ann", "on", "nopass", "+@all", "~doc:a:1", "%R~doc:a:2", "%W~doc:b:*")
             node.call("ACL", "SETUSER", "bob", "on", "nopass", "+@all", "-@search", "~*")
-        run(self.other, "AUTH ann any")
-        self.refused("NOPERM", self.other, "FT.CREATE", "brief", "TEMPORARY", 1, "SCHEMA", "text", "TEXT")
-        self.assertEqual(keys_of(self.other, "*"), ["doc:a:1", "doc:a:2"])
-        self.assertEqual(keys_of(self.other, "red"), ["doc:a:1"])
-        self.assertEqual(run(self.other, "FT.AGGREGATE index * GROUPBY 0 REDUCE SUM 1 @number AS sum")[1],
+        run(self.second, "AUTH ann any")
+        self.refused("NOPERM", self.second, "FT.CREATE", "brief", "TEMPORARY", 1, "SCHEMA", "text", "TEXT")
+        self.assertEqual(keys_of(self.second, "*"), ["doc:a:1", "doc:a:2"])
+        self.assertEqual(keys_of(self.second, "red"), ["doc:a:1"])
+        self.assertEqual(run(self.second, "FT.AGGREGATE index * GROUPBY 0 REDUCE SUM 1 @number AS sum")[1],
                          [b"sum", b"3"])
-        self.assertEqual(described(self.other)["num_docs"], 2)
+        self.assertEqual(described(self.second)["num_docs"], 2)
 
-        cursor = run(self.other, "FT.AGGREGATE index * LOAD 1 @number WITHCURSOR COUNT 1")[1]
+        cursor = run(self.second, "FT.AGGREGATE index * LOAD 1 @number WITHCURSOR COUNT 1")[1]
         self.refused("Cursor not found", self.client, "FT.CURSOR", "READ", "index", cursor)
-        self.assertEqual(self.other.call("FT.CURSOR", "DEL", "index", cursor), "OK")
-        self.refused("NOPERM", self.other, "FT.DROPINDEX", "index", "DD")  # Ann may not write doc:a:2.
+        self.assertEqual(self.second.call("FT.CURSOR", "DEL", "index", cursor), "OK")
+        self.refused("NOPERM", self.second, "FT.DROPINDEX", "index", "DD")  # Ann may not write doc:a:2.
         run(self.client, "FT.CREATE hers PREFIX 1 doc:b: SCHEMA text TEXT")
-        run(self.other, "FT.DROPINDEX hers DD")
+        run(self.second, "FT.DROPINDEX hers DD")
         self.assertEqual(sorted(self.client.call("KEYS", "doc:*")), [b"doc:a:1", b"doc:a:2"])
-        run(self.other, "AUTH bob any")
-        self.refused("NOPERM", self.other, "FT.SEARCH", "index", "*")
+        run(self.second, "AUTH bob any")
+        self.refused("NOPERM", self.second, "FT.SEARCH", "index", "*")
 
     def check_dropping(self) -> None:
-        self.refused("^Index already exists", self.other, "FT.CREATE", "index", *SCHEMA.split())
+        self.refused("^Index already exists", self.second, "FT.CREATE", "index", *SCHEMA.split())
         run(self.client, "FT.DROPINDEX index")
-        self.refused("no such index", self.other, "FT.SEARCH", "index", "*")
-        self.refused("^Unknown Index name$", self.other, "FT.DROPINDEX", "index")
-        self.assertEqual(self.other.call("DBSIZE"), 4)
+        self.refused("no such index", self.second, "FT.SEARCH", "index", "*")
+        self.refused("^Unknown Index name$", self.second, "FT.DROPINDEX", "index")
+        self.assertEqual(self.second.call("DBSIZE"), 4)
         run(self.client, "SET doc:string x", f"FT.CREATE index {SCHEMA}", "FT.DROPINDEX index DD")
-        self.assertEqual(sorted(self.other.call("KEYS", "*")), [b"doc:string", b"outside"])
-        self.assertEqual(self.other.call("FT._LIST"), [])
+        self.assertEqual(sorted(self.second.call("KEYS", "*")), [b"doc:string", b"outside"])
+        self.assertEqual(self.second.call("FT._LIST"), [])
 
     def check_flushes(self) -> None:
         for flush in ["FLUSHALL"], ["FLUSHDB ASYNC"], ["MULTI", "FLUSHALL", "EXEC"]:
             run(self.client, "FT.ALIASADD alias index", *flush)
-            self.assertEqual(self.other.call("FT._LIST"), [])
+            self.assertEqual(self.second.call("FT._LIST"), [])
             run(self.client, f"FT.CREATE index {SCHEMA}", "HSET doc:new text red")
-            self.assertEqual(keys_of(self.other, "red"), ["doc:new"])
+            self.assertEqual(keys_of(self.second, "red"), ["doc:new"])
         run(self.client, "EVAL \"redis.call('flushall')\" 0")
-        self.assertEqual(keys_of(self.other, "*"), [])
+        self.assertEqual(keys_of(self.second, "*"), [])
 
         run(self.client, "HSET doc:kept text red")
         for node in self.nodes:
@@ -98,31 +100,31 @@ class OneServer(Searching):
         self.refused("NOREPLICAS", self.client, "FLUSHALL")
         for node in self.nodes:
             node.call("CONFIG", "SET", "min-replicas-to-write", 0)
-        self.eventually(lambda: self.other.call("FT._LIST"), [b"index"])
-        self.assertEqual(keys_of(self.other, "red"), ["doc:kept"])
+        self.eventually(lambda: self.second.call("FT._LIST"), [b"index"])
+        self.assertEqual(keys_of(self.second, "red"), ["doc:kept"])
 
     def check_alter(self) -> None:
         self.refused("field type", self.client, "FT.ALTER", "index", "SCHEMA", "ADD", "NOINDEX", "extra", "TAG")
-        self.refused("Unknown field", self.other, "FT.SEARCH", "index", "@extra:{x}")
+        self.refused("Unknown field", self.second, "FT.SEARCH", "index", "@extra:{x}")
         run(self.client, "FT.ALTER index SCHEMA ADD extra TAG")
-        self.assertEqual(keys_of(self.other, "@extra:{x} red"), ["doc:a:1"])
-        self.refused("Duplicate field", self.other, "FT.ALTER", "index", "SCHEMA", "ADD", "extra", "TEXT")
+        self.assertEqual(keys_of(self.second, "@extra:{x} red"), ["doc:a:1"])
+        self.refused("Duplicate field", self.second, "FT.ALTER", "index", "SCHEMA", "ADD", "extra", "TEXT")
 
     def check_aliases(self) -> None:
         run(self.client, "FT.CREATE second PREFIX 1 outside SCHEMA text TEXT", "FT.ALIASADD alias index")
-        self.assertEqual(keys_of(self.other, "red", "alias"), ["doc:a:1", "doc:b:3"])
-        self.refused("Alias already exists", self.other, "FT.ALIASADD", "alias", "second")
+        self.assertEqual(keys_of(self.second, "red", "alias"), ["doc:a:1", "doc:b:3"])
+        self.refused("Alias already exists", self.second, "FT.ALIASADD", "alias", "second")
         run(self.client, "FT.ALIASUPDATE alias second")
-        self.assertEqual(keys_of(self.other, "red", "alias"), ["outside"])
+        self.assertEqual(keys_of(self.second, "red", "alias"), ["outside"])
         run(self.client, "FT.ALIASDEL alias")
-        self.refused("no such index", self.other, "FT.SEARCH", "alias", "*")
+        self.refused("no such index", self.second, "FT.SEARCH", "alias", "*")
         run(self.client, "FT.ALIASADD alias second", "FT.DROPINDEX second")
-        self.refused("Alias does not exist", self.other, "FT.ALIASDEL", "alias")
+        self.refused("Alias does not exist", self.second, "FT.ALIASDEL", "alias")
 
     def check_temporary(self) -> None:
         run(self.client, "FT.CREATE brief PREFIX 1 doc:a: TEMPORARY 1 SCHEMA text TEXT")
-        self.eventually(lambda: self.other.call("FT._LIST"), [b"index"])
-        self.assertEqual(keys_of(self.other, "*"), ["doc:b:3"])
+        self.eventually(lambda: self.second.call("FT._LIST"), [b"index"])
+        self.assertEqual(keys_of(self.second, "*"), ["doc:b:3"])
 
     def check_slow_queries(self) -> None:
         """The query compares 4,000 parts with a million words, which would take minutes."""
@@ -135,11 +137,11 @@ class OneServer(Searching):
 
         def logged() -> list[bytes]:
             return [entry[3][-1] for entry in operator.call("SLOWLOG", "GET") if entry[3][0] == b"FT.SEARCH"]
-        self.refused("Timeout limit", self.other, *query, 50)
+        self.refused("Timeout limit", self.second, *query, 50)
         self.assertEqual(logged(), [b"50"])
 
-        identity = self.other.call("CLIENT", "ID")
-        self.other.send(*query, 0)
+        identity = self.second.call("CLIENT", "ID")
+        self.second.send(*query, 0)
         self.eventually(lambda: b"cmd=ft.search" in operator.call("CLIENT", "LIST", "ID", identity), True)
         self.assertEqual(operator.call("HGET", "doc:a:1", "text"), b"red")
         operator.call("CLIENT", "KILL", "ID", identity)
@@ -161,7 +163,7 @@ class OneServer(Searching):
         writer.start()
         try:
             for query in ["@tag:{x}", "-@tag:{y}", "*"] * 2:
-                found = keys_of(self.other, query)
+                found = keys_of(self.second, query)
                 self.assertEqual(len(found), len(set(found)))
                 self.assertEqual([key for key in found if "steady" in key], steady)
         finally:
@@ -213,7 +215,7 @@ class Alone(Searching):
             shares.append(float(shown["percent_indexed"]))
             self.assertEqual(shown["indexing"], int(shares[-1] < 1))
             return shown["indexing"] == 0 and shown["unlinked_vectors"] == 0
-        server.wait_until(is_built, WAIT_SECONDS, "the index is built")
+        wait_until(is_built, WAIT_SECONDS, "the index is built")
         self.assertEqual(shares, sorted(shares))
         shown = described(client)
         self.assertEqual((shown["num_docs"], shown["hash_indexing_failures"]), (count, 1))
@@ -309,7 +311,7 @@ class FromRedis(Searching):
     def assert_skipped(self, node: server.Server) -> None:
         self.eventually(lambda: node.answers("GET", "last"), b"1")
         self.assertEqual((node.call("DBSIZE"), node.call("FT._LIST")), (3, []))
-        self.assertIn("run FT.CREATE here", pathlib.Path(node.directory, "log").read_text())
+        self.assertIn("run FT.CREATE here", node.log())
 
     def test_its_index_commands_are_skipped_in_an_aof(self) -> None:
         node = self.new_server("--appendonly", "yes")

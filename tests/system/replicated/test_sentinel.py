@@ -1,6 +1,11 @@
 """The Sentinel protocol."""
 
-from fixture import ELECTING, ThreeNodes, info, main, own_hits, pipeline, replicated, resp, server
+from typing import Any
+
+from fixture import ThreeNodes, own_hits, pipeline
+from loomtools import real_redis, replicated, resp, server
+from loomtools.case import main
+from loomtools.deployment import ELECTING
 
 NAME = replicated.NAME
 
@@ -16,7 +21,7 @@ class Sentinel(ThreeNodes):
     def test_replies_have_the_shape_of_a_real_sentinel(self) -> None:
         self.start()
         ours = self.sentinel(self.follower)
-        with replicated.Redis() as real:
+        with real_redis.WithSentinel() as real:
             theirs = real.servers[-1]
             for question in (["MASTERS"], ["REPLICAS", NAME], ["SLAVES", NAME], ["SENTINELS", NAME]):
                 mine, reference = ([each[::2] for each in one.call("SENTINEL", *question)] for one in (ours, theirs))
@@ -32,7 +37,7 @@ class Sentinel(ThreeNodes):
     def test_a_client_is_sent_to_ports_of_the_kind_that_it_uses(self) -> None:
         self.start()
         first = self.fleet.servers[0]
-        for client, ports in ((first, self.fleet.ports), (self.sentinel(first), self.fleet.sentinel_ports)):
+        for client, ports in ((first, self.fleet.ports), (self.sentinel(first), self.fleet.ports_of("sentinel"))):
             others = map(replicated.fields, client.call("SENTINEL", "SENTINELS", NAME))
             self.assertCountEqual([int(other["port"]) for other in others], ports[1:])
 
@@ -59,7 +64,7 @@ class Sentinel(ThreeNodes):
             before = self.fleet.master()
             self.assertEqual(self.sentinel(node).call("SENTINEL", "FAILOVER", NAME), "OK")
             self.assertIsNot(self.fleet.master(), before)
-            self.fleet.wait_complete()
+            self.fleet.wait_for("complete")
 
     def test_a_follower_that_is_cut_off_names_its_last_master_as_down(self) -> None:
         self.start()
@@ -67,6 +72,7 @@ class Sentinel(ThreeNodes):
         self.leader.kill()
         client = self.sentinel(self.follower)
         self.eventually(lambda: client.call("INFO").count(b"status=sdown"), 1)
+        asker: Any
         for asker in (client, self.sentinel(self.follower), self.follower):
             self.assertEqual(asker.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME),
                              [b"127.0.0.1", b"%d" % self.leader.port])
@@ -81,7 +87,8 @@ class Sentinel(ThreeNodes):
         earlier.call("PING")
         self.follower.kill()
         self.other.kill()
-        self.eventually(lambda: info(self.leader)["role"], "slave")
+        self.eventually(lambda: self.leader.info()["role"], "slave")
+        client: Any
         for client in (earlier, self.leader):
             self.assertRaises(ConnectionError, client.call, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
         self.assertRaises(ConnectionError, self.sentinel(self.leader).call, "PING")
@@ -93,7 +100,7 @@ class Sentinel(ThreeNodes):
     def promote(self, node: server.Server) -> None:
         while self.fleet.master() is not node:
             self.assertEqual(node.call("SENTINEL", "FAILOVER", NAME), "OK")
-            self.fleet.wait_complete()
+            self.fleet.wait_for("complete")
 
     def test_a_new_leader_closes_only_the_clients_that_have_asked_for_its_role(self) -> None:
         self.start("--threads", "2")

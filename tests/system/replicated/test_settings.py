@@ -1,17 +1,11 @@
 """Settings that all nodes share, and how they rank against a node's configuration."""
 
-import pathlib
-import sys
-import tempfile
-
-from fixture import ELECTING, ThreeNodes, main, resp, server
-from loomtools.ports import free_ports
+from fixture import ThreeNodes
+from loomtools import resp, server
+from loomtools.case import main
+from loomtools.deployment import ELECTING
 
 POLICY = "maxmemory-policy"
-
-
-def file_of(node: server.Server) -> pathlib.Path:
-    return pathlib.Path(node.directory, "node.conf")
 
 
 def value_on(node: server.Server, name: str) -> str:
@@ -22,25 +16,19 @@ class SharedSettings(ThreeNodes):
     def form(self, *files: str, view: str = "cluster-view one-redis\npartitions 2") -> None:
         """Starts a node for each file."""
         self.view = view
-        self.first_port = free_ports(8)
-        self.nodes: list[server.Server] = []
-        self.fleet = self.enterContext(server.Fleet(self.nodes, tempfile.mkdtemp(prefix="loomcache-settings-")))
+        self.fleet = self.deploy(*ELECTING, nodes=0, spare=8)
+        self.nodes = self.fleet.servers
         for text in files:
             self.add(text).start()
         self.wait_formed()
 
     def add(self, text: str) -> server.Server:
-        port = self.first_port + len(self.nodes)
-        seeds = ",".join(f"127.0.0.1:{self.first_port + i + 10000}" for i in range(3))
-        node = server.Server(f"node {port}", sys.argv[1], port, f"{self.fleet.directory}/{port}",
-                             ["--seeds", seeds, *ELECTING])
-        node.command.insert(1, str(file_of(node)))
+        node = self.fleet.make(len(self.nodes), "--seeds", self.fleet.seeds(3))
         self.write(node, text)
-        self.nodes.append(node)
         return node
 
     def write(self, node: server.Server, text: str) -> None:
-        file_of(node).write_text(f"cluster-enabled yes\n{self.view}\n{text}\n")
+        node.configure("cluster-enabled yes", self.view, text)
 
     def wait_formed(self) -> None:
         for node in self.nodes:
@@ -120,7 +108,7 @@ class SharedSettings(ThreeNodes):
         # A file that CONFIG REWRITE has changed is older than the next CONFIG SET.
         self.configure(second, "SET", POLICY, "volatile-lru")
         second.call("CONFIG", "REWRITE")
-        self.assertIn(f"{POLICY} volatile-lru", file_of(second).read_text())
+        self.assertIn(f"{POLICY} volatile-lru", second.configuration.read_text())
         self.configure(second, "SET", POLICY, "noeviction")
         self.restart(second)
         self.expect(POLICY, "noeviction", "noeviction", "noeviction")

@@ -7,8 +7,11 @@ import itertools
 import signal
 from typing import Any
 
-from fixture import ELECTING, WAIT_SECONDS, main, pipeline, resp, server
-from spanning import A, B, C, D, NEAR_A, Spanning, forwarding, transaction
+from fixture import pipeline
+from loomtools import forwarding, resp, server
+from loomtools.case import WAIT_SECONDS, main
+from loomtools.deployment import ELECTING
+from spanning import A, B, C, D, NEAR_A, Spanning, transaction
 
 LISTS = f"RPUSH {A} 3 1 2; RPUSH {B} x"
 SETS = f"SADD {A} 1 2 3; SADD {B} 2 3 4"
@@ -436,6 +439,7 @@ class KilledLeader(Spanning):
         waiting = [self.block(node, "BLPOP", queue, 0), self.block(node, "BLPOP", C, queue, 0)]
         client = self.connect(node)
         victim.signal(signal.SIGSTOP)
+        command: Any
         for command in (["MULTI"], ["INCR", A], ["EXEC"], ["EVAL", TRANSFER, 2, NEAR_A, A, 1], ["MSET", A, 1, B, 1]):
             client.send(*command)
         self.assertEqual([client.read(), client.read()], ["OK", "QUEUED"])
@@ -447,7 +451,7 @@ class KilledLeader(Spanning):
 
 
 def metrics(node: server.Server) -> str:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.port + forwarding.NODES)) as connection:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.ports["http"])) as connection:
         connection.request("GET", "/metrics")
         return connection.getresponse().read().decode()
 

@@ -3,7 +3,8 @@
 import concurrent.futures
 import itertools
 
-from fixture import main, pipeline
+from fixture import pipeline
+from loomtools.case import main
 from spanning import A, B, C, NEAR_A, Spanning
 
 
@@ -59,7 +60,7 @@ class Scripts(Spanning):
         script = ("if ARGV[2] then redis.call('sintercard', 2, unpack(KEYS)) end"
                   " return redis.call('sscan', KEYS[1], ARGV[1])")
         cursor, seen = b"0", set()
-        for copies in itertools.cycle(([], [1])):
+        for copies in itertools.cycle([list[int](), [1]]):
             cursor, page = self.client.call("EVAL", script, 2, A, B, cursor, *copies)
             seen.update(page)
             if cursor == b"0":

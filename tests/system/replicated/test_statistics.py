@@ -3,7 +3,9 @@
 import collections
 from typing import Any
 
-from fixture import ThreeNodes, info, main, pipeline, resp, server
+from fixture import ThreeNodes, pipeline
+from loomtools import resp, server
+from loomtools.case import main
 from loomtools.crash.campaign import why_replicas_differ
 from spanning import A, B, C, D, NEAR_A, Spanning, transaction
 from test_views import KEYS, NODES, PARTITIONS, cluster
@@ -165,7 +167,7 @@ class OneRedis(ThreeNodes):
         first, *others = fleet.servers
 
         def keyspace(node: server.Server) -> Any:
-            return [part for part in info(node).get("db0", "").split(",") if not part.startswith("avg_ttl")]
+            return [part for part in node.info().get("db0", "").split(",") if not part.startswith("avg_ttl")]
         expected = [f"keys={len(KEYS)}", "expires=1", "subexpiry=1"]
         first.call("MSET", *(word for key in KEYS[1:] for word in (key, 1)))
         pipeline(self.connect(first), "HSET key:0 f 1", "HEXPIRE key:0 1000 FIELDS 1 f", "EXPIRE key:1 1000")
@@ -175,7 +177,7 @@ class OneRedis(ThreeNodes):
         # A cursor leads a cluster client to the leader.
         moved = 0
         for node in fleet.servers:
-            client = self.enterContext(resp.Connection(node.port + NODES))
+            client = self.enterContext(resp.Connection(node.ports["redis-cluster"]))
             client.send("CLUSTERSCAN", client.call("CLUSTERSCAN", 0)[0])
             moved += str(client.read_or_error()).startswith("MOVED 0 ")
         self.assertEqual(moved, NODES - 1)

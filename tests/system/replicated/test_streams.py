@@ -2,7 +2,9 @@
 
 from typing import Any
 
-from fixture import ELECTING, ThreeNodes, main, pipeline
+from fixture import ThreeNodes, pipeline
+from loomtools.case import main
+from loomtools.deployment import ELECTING
 from spanning import A, B, C, NEAR_A, Spanning
 
 PLACEMENTS = ((A, NEAR_A), (A, B))  # In one partition, and in two.

@@ -6,9 +6,11 @@ tests/drivers/crash-test --upgrade checks the same upgrade under load.
 import os
 import sys
 
-from fixture import AWAITING_LEADERS, ELECTING, ThreeNodes, main, pipeline, replicated, resp, server
-from loomtools import forwarding
+from fixture import AWAITING_LEADERS, ThreeNodes, pipeline
+from loomtools import forwarding, resp, server
+from loomtools.case import main
 from loomtools.crash.campaign import why_replicas_differ
+from loomtools.deployment import ELECTING, Deployment
 from released import RELEASED, replace
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
@@ -30,7 +32,7 @@ def write_commands(node: server.Server) -> dict[bytes, int]:
 
 
 class Upgrade(ThreeNodes):
-    def write_through_all(self, fleet: server.Fleet, partitions: int) -> None:
+    def write_through_all(self, fleet: Deployment, partitions: int) -> None:
         for node in fleet.servers:
             client = self.connect(node)
             for prefix in "abcd":
@@ -40,7 +42,7 @@ class Upgrade(ThreeNodes):
             self.assertEqual(client.call("AUTH", "kept", "secret"), "OK")
         self.assertIsNone(why_replicas_differ(fleet, partitions))
 
-    def upgrade(self, fleet: server.Fleet, partitions: int) -> None:
+    def upgrade(self, fleet: Deployment, partitions: int) -> None:
         first, second, third = fleet.servers
         first.call("FUNCTION", "LOAD", LIBRARY)
         first.call("ACL", "SETUSER", "kept", "on", ">secret", "+@all", "-documents.change", "~*")
@@ -76,7 +78,7 @@ class Upgrade(ThreeNodes):
         self.assertEqual(first.call("BF.EXISTS", "filter", "x"), 1)
 
     def test_all_nodes_go_back_at_once_with_a_large_value(self) -> None:
-        fleet = self.enterContext(replicated.LoomCache(RELEASED, TIMEOUTS))
+        fleet = self.enterContext(Deployment.with_sentinel(RELEASED, TIMEOUTS))
         for node in fleet.servers:
             replace(fleet, node, sys.argv[1])
         large = os.urandom(2 << 20)
@@ -91,15 +93,15 @@ class Upgrade(ThreeNodes):
             node.start()
         for node in fleet.servers:
             node.wait_ready()
-        fleet.wait_complete()
+        fleet.wait_for("complete")
         self.assertIsNone(why_replicas_differ(fleet, 1))
         self.assertTrue(fleet.master().call("GET", "large") == large)
 
     def test_one_redis(self) -> None:
-        self.upgrade(self.enterContext(replicated.LoomCache(RELEASED, TIMEOUTS)), 1)
+        self.upgrade(self.enterContext(Deployment.with_sentinel(RELEASED, TIMEOUTS)), 1)
 
     def test_forwarding(self) -> None:
-        cluster = self.enterContext(forwarding.Cluster(RELEASED, [*forwarding.FOR_TESTS, *TIMEOUTS]))
+        cluster = self.enterContext(Deployment.partitioned(RELEASED, [*forwarding.FOR_TESTS, *TIMEOUTS]))
         self.upgrade(cluster, forwarding.PARTITIONS)
 
 

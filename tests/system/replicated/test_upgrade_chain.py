@@ -8,8 +8,11 @@ import sys
 import tarfile
 import unittest
 
-from fixture import AWAITING_LEADERS, ELECTING, ThreeNodes, forwarding, main, pipeline, server
+from fixture import AWAITING_LEADERS, ThreeNodes, pipeline
+from loomtools import forwarding, server
+from loomtools.case import main
 from loomtools.crash.campaign import why_replicas_differ
+from loomtools.deployment import ELECTING, Deployment
 from released import OLDEST, RELEASED, replace, restart_as
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
@@ -20,11 +23,11 @@ A, B = forwarding.key_in(0, "chain"), forwarding.key_in(forwarding.PARTITIONS - 
 
 
 def refusals(node: server.Server) -> int:
-    return pathlib.Path(node.directory, "log").read_text().count(REFUSAL)
+    return node.log().count(REFUSAL)
 
 
 class Chain(ThreeNodes):
-    def roll(self, cluster: forwarding.Cluster, program: str, nodes: list[server.Server]) -> None:
+    def roll(self, cluster: Deployment, program: str, nodes: list[server.Server]) -> None:
         for replaced in nodes:
             replace(cluster, replaced, program)
             for node in cluster.servers:
@@ -32,7 +35,7 @@ class Chain(ThreeNodes):
                                    f"MGET {A} {B}", f"DEL {A} {B}")
                 self.assertEqual(replies, ["OK", 2, "OK", [None, b"2"], 1])
 
-    def adopt_features(self, cluster: forwarding.Cluster) -> None:
+    def adopt_features(self, cluster: Deployment) -> None:
         """TRYAGAIN shows that the cluster has not adopted the command's feature before."""
         node = cluster.servers[0]
         for command in ("XADD", A, "IDMP", "p", "m", "*", "a", "b"), ("CACHE.TAG", A, "t"), ("BF.ADD", B, "x"):
@@ -45,8 +48,8 @@ class FromData(Chain):
     def test_a_cluster_that_0_1_0_formed_rolls_from_the_last_release(self) -> None:
         sys.path.append(str(DATA))
         check = importlib.import_module("check")
-        cluster = forwarding.Cluster(RELEASED, TIMEOUTS)
-        with cluster.starting(), tarfile.open(DATA / "d67bffc/data.tar.xz") as archive:
+        cluster = Deployment.partitioned(RELEASED, TIMEOUTS)
+        with tarfile.open(DATA / "d67bffc/data.tar.xz") as archive:
             archive.extractall(cluster.directory, [each for each in archive if each.name.startswith("cluster-killed")])
             for number, node in enumerate(cluster.servers, 1):
                 os.rename(f"{cluster.directory}/cluster-killed-{number}", node.directory)
@@ -62,7 +65,7 @@ class FromData(Chain):
 @unittest.skipUnless(OLDEST, "export OLDEST_SERVER=$(tests/drivers/build-released d67bffc)")
 class FromProcesses(Chain):
     def test_0_1_0_is_refused_until_it_runs_the_last_release(self) -> None:
-        cluster = self.enterContext(forwarding.Cluster(OLDEST, [*forwarding.FOR_TESTS, *TIMEOUTS]))
+        cluster = self.enterContext(Deployment.partitioned(OLDEST, [*forwarding.FOR_TESTS, *TIMEOUTS]))
         early, between, old = cluster.servers
         keys = [forwarding.key_in(partition) for partition in range(forwarding.PARTITIONS)]
         self.roll(cluster, RELEASED, [early, between])
@@ -92,7 +95,7 @@ class FromProcesses(Chain):
             for node in cluster.servers:
                 node.command[0] = program
                 node.start()
-            cluster.wait_complete()
+            cluster.wait_for("complete")
             self.assertTrue(early.call("GET", "large") == large)
         self.adopt_features(cluster)
 

@@ -8,14 +8,15 @@ import functools
 import signal
 import subprocess
 import sys
-import tempfile
 import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from fixture import ELECTING, STEADY, WAIT_SECONDS, ThreeNodes, info, main, pipeline, resp, server
-from loomtools import forwarding
-from loomtools.ports import free_ports
+from fixture import ThreeNodes, pipeline
+from loomtools import forwarding, resp, server
+from loomtools.case import WAIT_SECONDS, main
+from loomtools.deployment import ELECTING, STEADY, Deployment
+from loomtools.wait import wait_until
 
 NODES = 4
 PARTITIONS = 8
@@ -24,22 +25,12 @@ LOOP = "while true do end"
 
 
 @contextlib.contextmanager
-def cluster(view: str, *arguments: str) -> Iterator[server.Fleet]:
-    """In the view as one Redis, a node's port + NODES shows Redis Cluster."""
-    base = free_ports(2 * NODES)
-    seeds = ",".join(f"127.0.0.1:{base + number + 10000}" for number in range(NODES))
-    with server.Fleet([], tempfile.mkdtemp(prefix="loomcache-views-")) as fleet:
-        for port in range(base, base + NODES):
-            settings = f"--cluster-enabled yes --cluster-view {view} --partitions {PARTITIONS} --threads 2".split()
-            settings += ["--seeds", seeds, "--bootstrap-expect", str(NODES)]  # Replicas would move to a late node.
-            settings += ["--redis-cluster-port", str(port + NODES)] if view == "one-redis" else []
-            settings += ["--busy-reply-threshold", "300", "--notify-keyspace-events", "E$", *STEADY, *arguments]
-            node = server.Server(f"node {port}", sys.argv[1], port, f"{fleet.directory}/{port}", settings)
-            fleet.servers.append(node.start())
-        fleet.wait_healed()
-        for node in fleet.servers:
-            server.wait_until(lambda: info(node)["transactions_enabled"] == "1", WAIT_SECONDS, "transactions")
-        forwarding.wait_balanced([node.port for node in fleet.servers], master_stays=view == "one-redis")
+def cluster(view: str, *arguments: str) -> Iterator[Deployment]:
+    """In the view as one Redis, a second port shows Redis Cluster."""
+    settings = ["--busy-reply-threshold", "300", "--notify-keyspace-events", "E$", *STEADY, *arguments]
+    with Deployment(sys.argv[1], ["--cluster-view", view, *settings], view=view, nodes=NODES, partitions=PARTITIONS,
+                    threads=2, serves=["redis-cluster"] if view == "one-redis" else []) as fleet:
+        wait_until(lambda: fleet.total("transactions_enabled") == NODES, WAIT_SECONDS, "transactions")
         fleet.wait_settled()
         yield fleet
 
@@ -108,7 +99,7 @@ class Forwarding(Case):
     def check_tracked(self, number: int, commands: list[Any]) -> None:
         reader = self.connect(self.nodes[number])
         listener = self.listen(reader, self.nodes[number // 2])
-        reader.socket.sendall(b"".join(map(resp.encode, commands)))
+        reader.send_all(commands)
         for _ in commands:
             reader.read()
         self.write_all(self.nodes[1])
@@ -175,7 +166,7 @@ class Forwarding(Case):
         writers = [self.connect(node) for node in self.nodes]
         for writer, node in zip(writers, self.nodes):
             writer.send("INCR", "paused")
-            self.eventually(lambda: info(node)["blocked_clients"], "1")
+            self.eventually(lambda: node.info()["blocked_clients"], "1")
         self.assertIsNone(self.nodes[1].call("GET", "paused"))
         self.nodes[2].call("CLIENT", "UNPAUSE")
         self.assertCountEqual([writer.read() for writer in writers], range(1, NODES + 1))
@@ -226,15 +217,15 @@ class OneRedis(Forwarding):
     VIEW = "one-redis"
 
     def second_port(self, node: server.Server) -> resp.Connection:
-        return self.enterContext(resp.Connection(node.port + NODES, timeout=WAIT_SECONDS))
+        return self.enterContext(resp.Connection(node.ports["redis-cluster"], timeout=WAIT_SECONDS))
 
     def test_one_node_is_the_master_of_all_others(self) -> None:
         roles = [node.call("ROLE") for node in self.nodes]
         self.assertCountEqual([role[0] for role in roles], [b"master", *[b"slave"] * (NODES - 1)])
         master = self.nodes[[role[0] for role in roles].index(b"master")]
-        self.assertEqual(info(master)["connected_slaves"], str(NODES - 1))
+        self.assertEqual(master.info()["connected_slaves"], str(NODES - 1))
         for node in self.nodes:
-            self.assertEqual(info(node)["redis_mode"], "standalone")
+            self.assertEqual(node.info()["redis_mode"], "standalone")
             self.assertEqual(int(node.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[1]), master.port)
             self.assertEqual(len(node.call("SENTINEL", "REPLICAS", "mymaster")), NODES - 1)
             self.refused("cluster support disabled", node, "CLUSTER", "SLOTS")
@@ -242,8 +233,8 @@ class OneRedis(Forwarding):
     def test_the_second_port_is_redis_cluster(self) -> None:
         self.nodes[0].call("FLUSHALL")
         self.write_all(self.nodes[0])
-        clients = {node.port + NODES: self.second_port(node) for node in self.nodes}
-        client = clients[self.nodes[0].port + NODES]
+        clients = {node.ports["redis-cluster"]: self.second_port(node) for node in self.nodes}
+        client = clients[self.nodes[0].ports["redis-cluster"]]
         self.assertEqual({each[2][1] for each in client.call("CLUSTER", "SLOTS")}, clients.keys())
         for key in KEYS:
             for command in ("GET", "WATCH"):
@@ -311,7 +302,7 @@ class Failures(Case):
         self.wait_in_touch()
         writer = self.connect(self.nodes[3])
         writer.send("SET", "late", 1)
-        self.eventually(lambda: info(self.nodes[3])["blocked_clients"], "1")
+        self.eventually(lambda: self.nodes[3].info()["blocked_clients"], "1")
         self.nodes[2].call("CLIENT", "UNPAUSE")
         self.assertEqual(writer.read(), "OK")
         while '"late"' not in monitor.read():
@@ -324,7 +315,7 @@ class Failures(Case):
         self.nodes[1].signal(signal.SIGSTOP)
         try:
             self.nodes[2].call("CLIENT", "UNPAUSE")
-            self.eventually(lambda: info(self.nodes[2])["peers_suspected"], "1")
+            self.eventually(lambda: self.nodes[2].info()["peers_suspected"], "1")
         finally:
             self.nodes[1].signal(signal.SIGCONT)
         for node in self.nodes:  # The node that missed the end of its pause neither keeps it nor brings it back.

@@ -4,7 +4,8 @@ import argparse
 import dataclasses
 import functools
 
-from .. import forwarding, resp, server
+from .. import forwarding, resp
+from ..deployment import Deployment
 from . import measure
 from .overhead import KEYS, ONE_THREAD, START_SECONDS, Contestants, Samples
 from .table import Goal, Table, show_goal, show_ratio
@@ -69,15 +70,15 @@ def any_node(options: argparse.Namespace, table: Table) -> None:
             _show(table, "enqueue: transactions/s", (">=", 0.33), found, "rps")
 
 
-def _prepare(options: argparse.Namespace, fleet: server.Fleet) -> None:
-    ports = [node.port for node in fleet.servers]
+def _prepare(options: argparse.Namespace, fleet: Deployment) -> None:
+    ports = fleet.ports
     fleet.wait_healed(START_SECONDS)
     forwarding.wait_balanced(ports)
     forwarding.wait_for_transactions(ports)
     measure.fill(fleet.nodes(), options.scaled(KEYS))
 
 
-def _run(options: argparse.Namespace, row: Row, name: str, fleet: server.Fleet) -> measure.Sample:
+def _run(options: argparse.Namespace, row: Row, name: str, fleet: Deployment) -> measure.Sample:
     nodes = fleet.nodes()
     if name.endswith(ONE):
         [(_, _, (leader, *_))] = resp.slot_ranges(fleet.servers[0].port)
@@ -86,7 +87,7 @@ def _run(options: argparse.Namespace, row: Row, name: str, fleet: server.Fleet) 
                                keys=options.scaled(KEYS))
 
 
-def _enqueue(options: argparse.Namespace, name: str, fleet: server.Fleet) -> measure.Sample:
+def _enqueue(options: argparse.Namespace, name: str, fleet: Deployment) -> measure.Sample:
     """Sidekiq's transaction, through any node. A hash tag puts both keys into one of the 16 partitions."""
     tag = "{sidekiq}" if name.endswith(ONE) else ""
     names, queue = f"{tag}queues", f"{tag}queue:default"

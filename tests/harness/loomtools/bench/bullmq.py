@@ -5,7 +5,8 @@ import contextlib
 import subprocess
 from collections.abc import Iterator
 
-from .. import applications, forwarding, replicated, server
+from .. import applications, forwarding, real_redis, server
+from ..deployment import Deployment
 from . import measure, peers
 from .overhead import ONE_THREAD
 from .table import Goal, Table, show_goal, show_ratio
@@ -27,9 +28,9 @@ def bullmq(options: argparse.Namespace, table: Table) -> None:
     queues = {(kind, waiting): (name, database, waiting)
               for kind, name in NAMES.items() for database, waiting in enumerate((SHORT, long))}
     redis, program = [each for each in peers.installed().items() if each[0].startswith("Redis")][-1]
-    with replicated.LoomCache(server.loomcache_path(), (*ONE_THREAD, "--save", ""), forwarding.PARTITIONS) as nodes:
+    with Deployment.with_sentinel(server.loomcache_path(), (*ONE_THREAD, "--save", ""), forwarding.PARTITIONS) as nodes:
         ours = _costs(options, nodes, queues)
-    with server.redis(options.dir, program=program) as single:
+    with real_redis.single(options.dir, program=program) as single:
         theirs = _costs(options, single, queues)
 
     for kind, waiting in queues:
@@ -41,7 +42,7 @@ def bullmq(options: argparse.Namespace, table: Table) -> None:
               ("<=", 3))
 
 
-def _costs(options: argparse.Namespace, fleet: server.Fleet, queues: Queues) -> dict[tuple[str, int], float]:
+def _costs(options: argparse.Namespace, fleet: Deployment, queues: Queues) -> dict[tuple[str, int], float]:
     for queue in queues.values():
         with _running("fill", *queue, fleet.servers[0].port):
             pass
@@ -50,9 +51,9 @@ def _costs(options: argparse.Namespace, fleet: server.Fleet, queues: Queues) -> 
     return {queue: sample["cpu_us"] for queue, sample in found.items()}
 
 
-def _run(fleet: server.Fleet, jobs: int, queue: tuple[str, int, int]) -> measure.Sample:
+def _run(fleet: Deployment, jobs: int, queue: tuple[str, int, int]) -> measure.Sample:
     """Each node has the worker in turn, so it does not matter which one leads the queue's keys."""
-    ports = [node.port for node in fleet.servers]
+    ports = fleet.ports
     seconds = 0.0
     with _running("work", *queue, jobs, *ports) as process:
         for line in process.stdout:

@@ -5,7 +5,8 @@ import dataclasses
 import functools
 import random
 
-from .. import resp, server
+from .. import resp
+from ..deployment import Deployment
 from . import measure, peers
 from .overhead import KEYS, ONE_THREAD, Contestants
 from .table import Figure, Table, show_goal, show_ratio
@@ -86,12 +87,12 @@ def commands(options: argparse.Namespace, table: Table) -> None:
             table.line(cells | {"goal": show_goal(goal)})
 
 
-def _run(options: argparse.Namespace, row: Row, fleet: server.Fleet) -> measure.Sample:
+def _run(options: argparse.Namespace, row: Row, fleet: Deployment) -> measure.Sample:
     return measure.for_seconds(fleet, fleet.nodes(), SECONDS * options.scale, commands=row.commands, keys=row.keys,
                                pipeline=row.pipeline, value_bytes=row.value_bytes)
 
 
-def _load_data(fleet: server.Fleet) -> None:
+def _load_data(fleet: Deployment) -> None:
     """Writes the keys of all rows, so that a row's figure does not depend on which other rows run."""
     def write(keys: int, command: str, value_bytes: int = 32) -> None:
         measure.bench_client(fleet.nodes(), commands=command, keys=keys, requests=keys, sequential=1, connections=1,

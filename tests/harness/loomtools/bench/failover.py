@@ -6,6 +6,7 @@ import time
 
 from .. import resp, server
 from ..crash_client import CrashClient
+from ..deployment import Deployment
 from . import measure
 
 PARTITIONS = 16
@@ -28,7 +29,8 @@ def _measure(options, what, disturb):
     pauses, lost = [], 0
     for number in range(options.rounds):
         directory = os.path.join(options.dir, f"{what}-{number}")
-        with server.loomcache_cluster(directory, "--threads", "1") as fleet, \
+        with Deployment(server.loomcache_path(), view="redis-cluster", until="settled", threads=1,
+                        directory=directory) as fleet, \
                 CrashClient(fleet.nodes(), partitions=PARTITIONS, patient=3, impatient=0,
                             seed=number + 1) as client:
             time.sleep(1.0)  # Leadership has spread.

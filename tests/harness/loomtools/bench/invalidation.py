@@ -5,7 +5,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from .. import forwarding, resp, server
+from .. import resp, server
+from ..deployment import Deployment
+from ..wait import wait_until
 from . import measure
 from .table import Table
 
@@ -13,12 +15,12 @@ TAG = "large"
 RATE = 10_000  # Of the other clients' requests. They are sent at fixed times, so a stall counts for each one.
 
 
-def _others(fleet: server.Fleet, seconds: float) -> measure.Sample:
+def _others(fleet: Deployment, seconds: float) -> measure.Sample:
     return measure.bench_client(fleet.nodes(), seconds=seconds, rate=RATE, connections=50, keys=1000,
                                 commands="GET other:__key__")
 
 
-def _fill(fleet: server.Fleet, keys: int) -> None:
+def _fill(fleet: Deployment, keys: int) -> None:
     """Also waits for the checkpoints that the writes cause."""
     measure.bench_client(fleet.nodes(), requests=keys, keys=keys, sequential=1, pipeline=256, connections=3,
                          commands=f"CACHE.SET __key__ __value__ TAGS 1 {TAG}")
@@ -27,10 +29,10 @@ def _fill(fleet: server.Fleet, keys: int) -> None:
         before = measure.cpu_seconds(fleet)
         time.sleep(0.3)
         return measure.cpu_seconds(fleet) - before < 0.06
-    server.wait_until(is_idle, 120, "the servers are idle")
+    wait_until(is_idle, 120, "the servers are idle")
 
 
-def _round(fleet: server.Fleet, keys: int, seconds: float) -> measure.Sample:
+def _round(fleet: Deployment, keys: int, seconds: float) -> measure.Sample:
     """The other clients run for `seconds`, before the invalidation and from its start."""
     _fill(fleet, keys)
     before = _others(fleet, seconds)
@@ -45,7 +47,7 @@ def _round(fleet: server.Fleet, keys: int, seconds: float) -> measure.Sample:
     return measure.Sample(seconds=took, p999_before=before["p999"], p999=during["p999"], max=during["max"])
 
 
-def _measure(options: Any, table: Table, where: str, fleet: server.Fleet) -> None:
+def _measure(options: Any, table: Table, where: str, fleet: Deployment) -> None:
     keys = options.scaled(1_000_000)
     measure.bench_client(fleet.nodes(), requests=1000, keys=1000, sequential=1, commands="SET other:__key__ __value__")
     # A first round finds the duration, so that the other clients are measured only while the invalidation runs.
@@ -57,7 +59,7 @@ def _measure(options: Any, table: Table, where: str, fleet: server.Fleet) -> Non
 
 
 def invalidation(options: Any, table: Table) -> None:
-    with server.loomcache(os.path.join(options.dir, "one"), "--save", "") as fleet:
+    with Deployment(server.loomcache_path(), ["--save", ""], directory=os.path.join(options.dir, "one")) as fleet:
         _measure(options, table, "one", fleet)
-    with forwarding.Cluster(server.loomcache_path(), ("--threads", "1")) as fleet:
+    with Deployment.partitioned(server.loomcache_path(), ("--threads", "1")) as fleet:
         _measure(options, table, "three nodes", fleet)

@@ -4,7 +4,7 @@ import argparse
 import functools
 import time
 
-from .. import server
+from ..deployment import Deployment
 from . import measure
 from .overhead import KEYS, ONE_THREAD, Contestants
 from .table import Table, show_ratio
@@ -39,7 +39,7 @@ def log(options: argparse.Namespace, table: Table) -> None:
                                 "p99 ms": sample["p99"], "p99.9 ms": sample["p999"]})
 
 
-def _run(seconds: float, keys: int, rate: int, fleet: server.Fleet) -> measure.Sample:
+def _run(seconds: float, keys: int, rate: int, fleet: Deployment) -> measure.Sample:
     def load() -> measure.Sample:
         sample = measure.bench_client(fleet.nodes(), seconds=seconds, keys=keys, pipeline=16, rate=rate)
         time.sleep(SETTLE_SECONDS)

@@ -5,7 +5,9 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from .. import resp, server
+from .. import real_redis, resp, server
+from ..deployment import Deployment
+from ..wait import wait_until
 from . import measure
 from .throughput import IN_MEMORY
 
@@ -13,8 +15,8 @@ EVERY_SECOND = ("--appendonly", "yes", "--appendfsync", "everysec", "--save", ""
 
 
 def _both(options, ours=(), theirs=()):
-    return (server.loomcache(os.path.join(options.dir, "loom"), "--threads", "1", *ours),
-            server.redis(os.path.join(options.dir, "redis"), *theirs))
+    return (Deployment(server.loomcache_path(), ours, threads=1, directory=os.path.join(options.dir, "loom")),
+            real_redis.single(os.path.join(options.dir, "redis"), *theirs))
 
 
 def bytes_per_key(options, table):
@@ -142,7 +144,7 @@ def _under_checkpoint(fleet, load, rounds):
             save = pool.submit(_save_later, node.port)
             busy.append(measure.bench_client(fleet.nodes(), **load))
             save.result()
-            server.wait_until(lambda: not _save_is_running(node.port), 300, "BGSAVE ends")
+            wait_until(lambda: not _save_is_running(node.port), 300, "BGSAVE ends")
         growth.append(measure.Sample(ratio=memory.peak / before))
     return measure.median(quiet), measure.median(busy), measure.median(growth)
 

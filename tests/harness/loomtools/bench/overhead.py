@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from .. import server
-from ..ports import free_ports
+from ..deployment import Deployment
 from . import measure
 from .table import Table
 from .throughput import ALWAYS, IN_MEMORY, TYPES
@@ -23,7 +23,7 @@ FIXED_RATE = 20_000
 ONE_THREAD = ("--threads", "1")
 TWO_PARTITIONS = ("--partitions", "2", "--replication-factor", "1", "--cluster-forward", "yes")
 
-Fleets = dict[str, server.Fleet]
+Fleets = dict[str, Deployment]
 Samples = dict[str, measure.Sample]
 
 
@@ -40,17 +40,9 @@ class Contestants(contextlib.ExitStack):
 
     def add(self, name: str, program: str, *settings: str, nodes: int = 0) -> None:
         """With `nodes`, it starts a cluster of that size."""
-        directory = tempfile.mkdtemp(dir=self.options.dir)
-        first = free_ports(max(nodes, 1))
-        ports = range(first, first + max(nodes, 1))
-        if nodes:
-            settings += ("--cluster-enabled", "yes", "--discovery", "static", "--bootstrap-expect", str(nodes),
-                         "--seeds", ",".join(f"127.0.0.1:{port + 10000}" for port in ports))
-        servers = [server.Server(name, program, port, os.path.join(directory, str(port)), settings) for port in ports]
-        self.fleets[name] = self.enter_context(server.Fleet(servers, directory))
-        for node in servers:
-            node.start()
-        server.wait_until(lambda: all(node.answers() for node in servers), START_SECONDS, f"{name} answers")
+        self.fleets[name] = self.enter_context(Deployment(
+            program, settings, view="redis-cluster" if nodes else "single", nodes=nodes or 1, until="answering",
+            directory=tempfile.mkdtemp(dir=self.options.dir)))
 
     def add_builds(self, *settings: str, cluster: bool = False, suffix: str = "") -> None:
         for name, program in self.builds.items():
@@ -66,7 +58,7 @@ class Contestants(contextlib.ExitStack):
         variants = {variant: [self.builds["LoomCache"], *variant.split()] for variant in self.options.variant}
         return {name: [program] for name, program in self.builds.items()} | variants
 
-    def medians(self, run: Callable[[server.Fleet], measure.Sample]) -> Samples:
+    def medians(self, run: Callable[[Deployment], measure.Sample]) -> Samples:
         with self._pinned() if self.options.pin else contextlib.nullcontext():
             return measure.interleaved(self.options.rounds, self.fleets, lambda _, fleet: run(fleet))
 
@@ -99,7 +91,7 @@ class Contestants(contextlib.ExitStack):
                     requests=self.options.scaled(requests * share)))
 
 
-def _run_load(fleet: server.Fleet, **load: object) -> measure.Sample:
+def _run_load(fleet: Deployment, **load: object) -> measure.Sample:
     return measure.with_cpu(fleet, None, lambda: measure.bench_client(fleet.nodes(), **load))
 
 
@@ -141,7 +133,7 @@ def idle(options: argparse.Namespace, table: Table) -> None:
     """The share of a core that a node without clients uses, as the mean over the nodes of a cluster."""
     seconds = IDLE_SECONDS * options.scale
 
-    def run(fleet: server.Fleet) -> measure.Sample:
+    def run(fleet: Deployment) -> measure.Sample:
         began, used = time.monotonic(), measure.cpu_seconds(fleet)
         time.sleep(seconds)
         cores = (measure.cpu_seconds(fleet) - used) / (time.monotonic() - began)
@@ -171,7 +163,7 @@ def regression(options: argparse.Namespace, table: Table) -> None:
         table.rows("regression", operation, found["LoomCache"], found["before"],
                    f"{label} (against before), pipeline {pipeline}")
 
-    def run_call(call: str, fleet: server.Fleet) -> measure.Sample:
+    def run_call(call: str, fleet: Deployment) -> measure.Sample:
         requests = options.scaled(500_000)
         return measure.with_cpu(fleet, requests, lambda: measure.redis_benchmark(
             fleet.servers[0].port, call.split(" "), requests, pipeline=16, keys=KEYS))

@@ -8,8 +8,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from .. import resp, server
-from ..ports import free_ports
+from .. import real_redis, resp, server
+from ..deployment import Deployment
+from ..wait import POLL_SECONDS, wait_until
 from . import measure
 from .memory import PeakMemory
 from .table import Table
@@ -71,7 +72,7 @@ class SourceFile:
         self.noise = generator.randbytes(1 << 19).hex()
         self.text = "".join(f'{{"id":{generator.randrange(10**6)},"title":"{generator.randbytes(8).hex()}",'
                             f'"price":{generator.random() * 100:.2f},"available":true}},' for _ in range(10_000))
-        with server.redis(os.path.join(options.dir, "source"), "--bind", "127.0.0.1") as fleet:
+        with real_redis.single(os.path.join(options.dir, "source"), "--bind", "127.0.0.1") as fleet:
             node = fleet.servers[0]
             bytes_per_call = self._grow(node, 1)
             size = self._grow(node, math.ceil(options.scaled(FILE_BYTES) / bytes_per_call) - 1)
@@ -87,12 +88,12 @@ class SourceFile:
         os.replace(os.path.join(node.directory, "dump.rdb"), self.path)
         return os.path.getsize(self.path)
 
-    def fleet(self, program: str) -> server.Fleet:
+    def fleet(self, program: str) -> Deployment:
         """Returns a server that will find the file at its first start. Neither program keeps a log."""
         directory = tempfile.mkdtemp(dir=self.directory)
         os.link(self.path, os.path.join(directory, "dump.rdb"))
         settings = ["--bind", "127.0.0.1", "--appendonly", "no", "--save", ""]
-        return server.Fleet([server.Server(program, program, free_ports(1), directory, settings)], directory)
+        return Deployment(program, settings, until="created", directory=directory)
 
     def load(self, node: server.Server) -> float:
         """Starts the server and returns the seconds until its first successful read."""
@@ -101,7 +102,7 @@ class SourceFile:
             return node.answers("EXISTS", "feed:0") is not None
         began = time.monotonic()
         node.start()
-        server.wait_until(can_read, LIMIT_SECONDS, "the file is loaded", server.POLL_SECONDS)
+        wait_until(can_read, LIMIT_SECONDS, "the file is loaded", POLL_SECONDS)
         seconds = time.monotonic() - began
         assert node.call("DBSIZE") == self.keys, f"{node.name} has not loaded every key"
         return seconds
@@ -130,13 +131,13 @@ def _bgsave(node: server.Server) -> float:
     began = time.monotonic()
     node.call("BGSAVE")
     with resp.Connection(node.port) as client:
-        server.wait_until(lambda: b"rdb_bgsave_in_progress:0" in client.call("INFO", "persistence"),
-                          LIMIT_SECONDS, "BGSAVE ends", server.POLL_SECONDS)
+        wait_until(lambda: b"rdb_bgsave_in_progress:0" in client.call("INFO", "persistence"),
+                   LIMIT_SECONDS, "BGSAVE ends", POLL_SECONDS)
     assert resp.info(node.port)["rdb_last_bgsave_status"] == "ok", f"BGSAVE of {node.name} failed"
     return time.monotonic() - began
 
 
-def _under_load(fleet: server.Fleet, keys: int, seconds: float, saves: bool) -> measure.Sample:
+def _under_load(fleet: Deployment, keys: int, seconds: float, saves: bool) -> measure.Sample:
     node = fleet.servers[0]
     before = node.rss_bytes()
     with PeakMemory(node) as memory, ThreadPoolExecutor(2) as pool:

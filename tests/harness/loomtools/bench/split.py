@@ -8,6 +8,8 @@ import time
 from collections.abc import Callable
 
 from .. import forwarding, resp, server
+from ..deployment import Deployment
+from ..wait import POLL_SECONDS, wait_until
 from . import measure
 from .overhead import ONE_THREAD, Contestants
 from .table import Figure, Table
@@ -41,7 +43,7 @@ def split(options: argparse.Namespace, table: Table) -> None:
                     _measure(options, table, systems.fleets["LoomCache"], shape, megabytes)
 
 
-def _measure(options: argparse.Namespace, table: Table, fleet: server.Fleet, shape: Shape, megabytes: int) -> None:
+def _measure(options: argparse.Namespace, table: Table, fleet: Deployment, shape: Shape, megabytes: int) -> None:
     fleet.wait_healed()
     fleet.wait_settled()
     items = megabytes * 1_000_000 // KEY_BYTES
@@ -61,9 +63,9 @@ def _measure(options: argparse.Namespace, table: Table, fleet: server.Fleet, sha
             assert _contents(fleet) == contents, f"the number of keys or fields changed during: {phase}"
 
 
-def _fill(fleet: server.Fleet, keys: int, fields: int) -> list[measure.Options]:
+def _fill(fleet: Deployment, keys: int, fields: int) -> list[measure.Options]:
     """Returns the probes. They only use existing keys and fields."""
-    leader = forwarding.leader_of(fleet, "key")
+    leader = fleet.leader_of("key")
     address = f"{leader.host}:{leader.port}"
     measure.fill(address, keys, value_bytes=VALUE_BYTES)
     probes: list[measure.Options] = [{"operation": name, "keys": keys, "rate": RATE} for name in ("get", "set")]
@@ -75,22 +77,22 @@ def _fill(fleet: server.Fleet, keys: int, fields: int) -> list[measure.Options]:
     return probes
 
 
-def _contents(fleet: server.Fleet) -> list[int]:
+def _contents(fleet: Deployment) -> list[int]:
     node = fleet.servers[0]
     return [node.call("DBSIZE"), *(node.call("HLEN", f"hash:{number}") for number in range(HASHES))]
 
 
-def _change(fleet: server.Fleet, partitions: int) -> None:
+def _change(fleet: Deployment, partitions: int) -> None:
     """Returns when all nodes have that many partitions, and no move is left."""
     fleet.servers[0].call("CLUSTER", "PARTITIONS", partitions, timeout=60)
     wanted = {f"cluster_partitions:{partitions}", "cluster_slot_moves:0"}
     for node in fleet.servers:
         with resp.Connection(node.port) as client:
-            server.wait_until(lambda: wanted <= set(client.call("CLUSTER", "INFO").decode().split()),
-                              LIMIT_SECONDS, f"{node.name} has {partitions} partitions", server.POLL_SECONDS)
+            wait_until(lambda: wanted <= set(client.call("CLUSTER", "INFO").decode().split()),
+                       LIMIT_SECONDS, f"{node.name} has {partitions} partitions", POLL_SECONDS)
 
 
-def _under_load(fleet: server.Fleet, probes: list[measure.Options], run: Callable[[], None]) -> dict[str, Figure]:
+def _under_load(fleet: Deployment, probes: list[measure.Options], run: Callable[[], None]) -> dict[str, Figure]:
     """Memory is the resident size of the largest node. The first two probes, GET and SET, give the latencies."""
     before = max(node.rss_bytes() for node in fleet.servers)
     for node in fleet.servers:

@@ -2,16 +2,17 @@
 
 import asyncio
 import contextlib
+import io
 import itertools
 import os
 import random
-import subprocess
 import time
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from .. import forwarding, resp, server
-from ..ports import free_ports
+from .. import forwarding, real_redis, resp, server
+from ..deployment import Deployment
+from ..wait import wait_until
 from . import measure, peers
 from .table import Table
 
@@ -57,26 +58,21 @@ class Client:
             await asyncio.sleep(RETRY_S)
 
     async def _read(self, reader: asyncio.StreamReader) -> Any:
-        line = await reader.readuntil(b"\r\n")
-        kind, rest = line[:1], line[1:-2]
-        if kind == b"-":
-            raise resp.ReplyError(rest.decode())
-        if kind not in b"$*":
-            return rest
-        if int(rest) < 0:
-            return None
-        if kind == b"$":
-            return (await reader.readexactly(int(rest) + 2))[:-2]
-        return [await self._read(reader) for _ in range(int(rest))]
+        data = b""
+        while more := await reader.read(1 << 16):
+            data += more
+            with contextlib.suppress(resp.Incomplete):
+                return resp.checked(resp.read_reply(io.BytesIO(data)))
+        raise EOFError
 
 
 class Crowd:
     """The clients and the database, which serves any number of queries at once."""
 
-    def __init__(self, fleet: server.Fleet, uses_leases: bool) -> None:
+    def __init__(self, fleet: Deployment, uses_leases: bool) -> None:
         self.fleet = fleet
         self.uses_leases = uses_leases
-        self.ports = [each.port for each in fleet.servers]
+        self.ports = fleet.ports
         self.writer = Client(self.ports)
         self.queries = 0
         self.querying = asyncio.Event()
@@ -189,35 +185,25 @@ FAILOVERS: dict[str, Event] = {"loses its leader, and expires meanwhile": kill_b
                                "loses its leader during the query": kill_during_query}
 
 
-def _redis_cluster(directory: str, program: str) -> server.Fleet:
+def _redis_cluster(directory: str, program: str) -> Deployment:
     """Three masters with a replica each. The node timeout equals LoomCache's election timeout."""
-    base = free_ports(6)
-    settings = ["--save", "", "--cluster-enabled", "yes", "--cluster-node-timeout", "500",
-                "--cluster-replica-validity-factor", "0", "--repl-diskless-sync-delay", "0"]
-    fleet = server.Fleet([server.Server(f"redis {port}", program, port, f"{directory}/{port}", settings).start()
-                          for port in range(base, base + 6)], directory)
-    with fleet.starting():
-        for each in fleet.servers:
-            each.wait_ready()
-        subprocess.run(["redis-cli", "--cluster", "create", *fleet.nodes().split(","), "--cluster-replicas", "1",
-                        "--cluster-yes"], check=True, stdout=subprocess.DEVNULL)
-        _heal(fleet, is_redis=True)
-    return fleet
+    return real_redis.Cluster(directory, "--cluster-node-timeout", "500", "--cluster-replica-validity-factor", "0",
+                              "--repl-diskless-sync-delay", "0", replicas=1, program=program)
 
 
-def _heal(fleet: server.Fleet, is_redis: bool) -> None:
+def _heal(fleet: Deployment, is_redis: bool) -> None:
     for each in fleet.servers:
         if not each.is_running():
             each.start().wait_ready()
     fleet.wait_healed()
     if is_redis:
-        server.wait_until(lambda: [resp.info(each.port).get("master_link_status") for each in fleet.servers]
-                          .count("up") == 3, 60, "each master has its replica")
+        wait_until(lambda: [resp.info(each.port).get("master_link_status") for each in fleet.servers]
+                   .count("up") == 3, 60, "each master has its replica")
     else:
-        forwarding.wait_balanced([each.port for each in fleet.servers])
+        forwarding.wait_balanced(fleet.ports)
 
 
-def _run(fleet: server.Fleet, is_redis: bool, event: Event, rounds: int) -> measure.Sample:
+def _run(fleet: Deployment, is_redis: bool, event: Event, rounds: int) -> measure.Sample:
     samples = []
     for _ in range(rounds):
         if not all(each.is_running() for each in fleet.servers):
@@ -231,7 +217,7 @@ def stampede(options: Any, table: Table) -> None:
     name, program = max((peer for peer in peers.installed().items() if peer[0].startswith("Redis")))
     ours, theirs = (os.path.join(options.dir, folder) for folder in ("loomcache", "redis"))
 
-    def compare(where: str, loomcache: server.Fleet, redis: server.Fleet, events: dict[str, Event],
+    def compare(where: str, loomcache: Deployment, redis: Deployment, events: dict[str, Event],
                 rounds: int) -> None:
         for what, event in events.items():
             leased, plain = _run(loomcache, False, event, rounds), _run(redis, True, event, rounds)
@@ -239,8 +225,11 @@ def stampede(options: Any, table: Table) -> None:
                         f"queries, {name}": str(plain["queries"]), "p99 ms": leased["p99"],
                         f"p99 ms, {name}": plain["p99"]})
 
-    with server.loomcache(ours) as loomcache, server.redis(theirs, program=program) as redis:
+    with Deployment(server.loomcache_path(), directory=ours) as loomcache, real_redis.single(theirs,
+                                                                                             program=program) as redis:
         compare("one", loomcache, redis, EVENTS, options.rounds)
-    with server.loomcache_cluster(ours, "--threads", "1") as loomcache, _redis_cluster(theirs, program) as redis:
+    with Deployment(server.loomcache_path(), view="redis-cluster", until="settled", threads=1,
+                    directory=ours) as loomcache, _redis_cluster(theirs, program) as redis:
+        _heal(redis, is_redis=True)
         compare("cluster", loomcache, redis, EVENTS, options.rounds)
         compare("cluster", loomcache, redis, FAILOVERS, max(1, options.rounds // 3))

@@ -5,8 +5,10 @@ import contextlib
 import os
 import subprocess
 from collections.abc import Iterator
+from typing import Any
 
-from .. import resp, server
+from .. import real_redis, resp, server
+from ..deployment import Deployment
 from . import measure, peers
 from .table import Table
 
@@ -15,15 +17,15 @@ ALWAYS = ("--appendonly", "yes", "--appendfsync", "always", "--save", "")
 
 
 @contextlib.contextmanager
-def _with_peers(options: argparse.Namespace, settings: tuple[str, ...]) -> Iterator[dict[str, server.Fleet]]:
+def _with_peers(options: argparse.Namespace, settings: tuple[str, ...]) -> Iterator[dict[str, Deployment]]:
     """A single LoomCache ("ours"), redis-server ("theirs"), and further peers by their names."""
     _, *further = peers.installed().items()
     with contextlib.ExitStack() as stack:
         fleets = {"ours": stack.enter_context(
-            server.loomcache(os.path.join(options.dir, "loom"), "--threads", "1", *settings))}
+            Deployment(server.loomcache_path(), settings, threads=1, directory=os.path.join(options.dir, "loom")))}
         for name, program in (("theirs", "redis-server"), *further):
             fleets[name] = stack.enter_context(
-                server.redis(os.path.join(options.dir, name.replace(" ", "-")), *settings, program=program))
+                real_redis.single(os.path.join(options.dir, name.replace(" ", "-")), *settings, program=program))
         yield fleets
 
 
@@ -91,12 +93,15 @@ def always_p16(options, table):
             options.scaled(1_000_000), 0)
 
 
+def _cluster(options: argparse.Namespace, name: str, *settings: str, **shape: Any) -> Deployment:
+    return Deployment(server.loomcache_path(), ["--save", "", *settings], view="redis-cluster", threads=1,
+                      until="settled", directory=os.path.join(options.dir, name), **shape)
+
+
 def cluster(options, table):
     """Three nodes, acknowledged by a majority's disks, against a primary, two replicas and WAIT 1."""
     requests = options.scaled(200_000)
-    with server.loomcache_cluster(os.path.join(options.dir, "loom"), "--threads", "1", "--save",
-                                  "") as ours, \
-            server.redis_replicated(os.path.join(options.dir, "redis")) as theirs:
+    with _cluster(options, "loom") as ours, real_redis.Replicated(os.path.join(options.dir, "redis")) as theirs:
         # A client calls WAIT when SET has been answered; one that sends both at once is rare, and shown too.
         apart = {"follow_up": "WAIT 1 0", "follow_up_apart": 1}
         fleets = {"ours": (ours, {"cluster": 1}), "theirs": (theirs, apart),
@@ -117,7 +122,7 @@ def cluster(options, table):
 
 def _cluster_on_disk(options, table, ours, requests):
     """Where the server has WAITAOF (Redis 7.2, Valkey): both on disk."""
-    with server.redis_replicated(os.path.join(options.dir, "redis"), *ALWAYS[:2]) as theirs:
+    with real_redis.Replicated(os.path.join(options.dir, "redis"), *ALWAYS[:2]) as theirs:
         primary = theirs.servers[0].port
         try:
             resp.call_once(primary, "WAITAOF", "1", "1", "1000")
@@ -137,10 +142,8 @@ def partitions(options, table):
     requests = options.scaled(300_000)
 
     def start(count):
-        return server.loomcache_cluster(
-            os.path.join(options.dir, f"partitions-{count}"), "--threads", "1", "--partitions",
-            str(count), "--replication-factor", "1", "--appendfsync", "always", "--save", "",
-            nodes=1)
+        return _cluster(options, f"partitions-{count}", "--replication-factor", "1", "--appendfsync", "always", nodes=1,
+                        partitions=count)
     with start(16) as many, start(1) as one:
         for pipeline in (1, 16):
             found = measure.interleaved(
@@ -154,12 +157,11 @@ def partitions(options, table):
 
 def standalone(options: argparse.Namespace, table: Table) -> None:
     """cluster-standalone against a plain cluster of one partition. CPU is the leader's alone."""
-    def start(name: str, *settings: str) -> server.Fleet:
-        return server.loomcache_cluster(
-            os.path.join(options.dir, name), "--threads", "1", "--partitions", "1", "--save", "", *settings)
+    def start(name: str, *settings: str) -> Deployment:
+        return _cluster(options, name, *settings, partitions=1)
 
     def compare(operation: str, pipeline: int, requests: int, through: str) -> None:
-        def run(_: str, fleet: server.Fleet) -> measure.Sample:
+        def run(_: str, fleet: Deployment) -> measure.Sample:
             follower, *_others, leader = sorted(
                 fleet.servers, key=lambda node: resp.info(node.port)["partitions_leading"])
             port = leader.port if through == "leader" else follower.port
@@ -188,8 +190,8 @@ def suite(options, table):
                                 check=True, capture_output=True, text=True).stdout
         rows = [line.strip('"').split('","') for line in output.splitlines()[1:]]
         return measure.Sample({row[0]: float(row[1]) for row in rows})
-    with server.loomcache(os.path.join(options.dir, "loom"), "--threads", "1", *IN_MEMORY) as ours, \
-            server.redis(os.path.join(options.dir, "redis"), *IN_MEMORY) as theirs:
+    with Deployment(server.loomcache_path(), IN_MEMORY, threads=1, directory=f"{options.dir}/loom") as ours, \
+            real_redis.single(os.path.join(options.dir, "redis"), *IN_MEMORY) as theirs:
         found = measure.interleaved(options.rounds, {"ours": ours, "theirs": theirs},
                                     lambda _, fleet: run(fleet.servers[0].port))
     for name, rps in found["theirs"].items():

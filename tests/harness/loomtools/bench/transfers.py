@@ -3,7 +3,8 @@
 import argparse
 import functools
 
-from .. import forwarding, server
+from .. import forwarding
+from ..deployment import Deployment
 from . import measure
 from .overhead import ONE_THREAD, Contestants
 from .table import Table
@@ -15,7 +16,7 @@ WAYS = {"multi": "transfer", "lua": "transfer-script"}
 
 def transfers(options: argparse.Namespace, table: Table) -> None:
     """Between two partitions against within one; with --before, also within one against that build."""
-    def run(operation: str, clients: int, _: str, case: tuple[server.Fleet, int]) -> measure.Sample:
+    def run(operation: str, clients: int, _: str, case: tuple[Deployment, int]) -> measure.Sample:
         fleet, partitions = case
         requests = options.scaled(REQUESTS[clients])
         return measure.with_cpu(fleet, requests, lambda: measure.bench_client(

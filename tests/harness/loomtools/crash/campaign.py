@@ -189,8 +189,7 @@ def run(options, chosen, directory, has_network):
     network = Network(options.nodes, options.preset, options.seed) if has_network else None
     deadline = time.monotonic() + options.minutes * 60 if options.minutes else None
     with contextlib.ExitStack() as stack:
-        fleet = stack.enter_context(cluster.start(options, directory, network))
-        fleet.keep = True  # Keep the files until the run is known to have passed.
+        fleet = stack.enter_context(cluster.Cluster(options, directory, network))
         if options.transactions and (problem := locks.wait_for_all(fleet.servers, "enabled", 1, HEAL_SECONDS)):
             raise TimeoutError(problem)
         # Behind a slow forwarding node, impatient clients leave more unknown outcomes than the search can decide.

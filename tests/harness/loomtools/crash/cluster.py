@@ -1,30 +1,32 @@
 """The nodes under test: processes that can be killed or paused, and given a full disk or a shifted clock."""
 
+import argparse
 import mmap
 import os
+import pathlib
 import shutil
 import signal
 import struct
 import subprocess
 import time
+from typing import Any
 
 from .. import replicated, resp, server
-from ..ports import free_ports
+from ..deployment import Deployment
 
 SMALL_DISK_MB = 512
 
 
 class Node(server.Server):
-    def __init__(self, index, program, host, port, directory, arguments, wrapper, clock):
-        super().__init__(f"node {index + 1}", program, port, os.path.join(directory, "data"),
-                         arguments, host=host,
-                         wrapper=[*wrapper, "setpriv", "--pdeathsig", "KILL"])
+    def __init__(self, index, clock, name, program, port, directory, arguments, host, wrapper):
+        super().__init__(name, program, port, os.path.join(directory, "data"), arguments, host,
+                         [*wrapper, "setpriv", "--pdeathsig", "KILL"])
         self.index = index
         self.upgraded_command: list[str] | None = None  # Set while the node runs the released program.
         self.small_disk = False
         self.environment = {}
         self.suspended = 0.0  # Seconds, in all.
-        self.log_path = os.path.join(directory, "log")
+        self.log_path = pathlib.Path(directory, "log")  # Outside the data, so that a full disk does not silence it.
         if clock:
             self._make_clock(os.path.join(directory, "clock"), clock)
 
@@ -38,16 +40,11 @@ class Node(server.Server):
     def start(self, environment=None):
         if self.is_running():  # An overlapping fault has started it. A second process would replace its handle.
             return self
-        # Keep the log file outside the data directory, so that a full disk does not silence it.
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
                 env={**os.environ, **self.environment, **(environment or {})})
         return self
-
-    def tail(self):
-        with open(self.log_path, "rb") as log:
-            return log.read()[-2000:].decode(errors="replace")
 
     def set_clock(self, seconds):
         """Sets how far the node's wall clock is ahead of ours."""
@@ -115,10 +112,26 @@ class Node(server.Server):
             self.start()
 
 
-class Cluster(server.Fleet):
-    def __init__(self, nodes, directory, network):
-        super().__init__(nodes, directory)
-        self.network = network
+class Cluster(Deployment):
+    """Network faults require `network`."""
+
+    def __init__(self, options: argparse.Namespace, directory: str, network: Any) -> None:
+        library = f"{server.ROOT}/build/{options.preset}/tests/drivers/libcrash_clock.so"
+        self.clock = library if options.preset not in ("asan", "tsan") else None
+        program = options.program or server.loomcache_path(options.preset)
+        settings = ["--protected-mode", "no", "--wal-segment-size", "1mb", "--checkpoint-wal-size", "8mb"]
+        super().__init__(options.released or program, [*settings, *options.extra], view="redis-cluster",
+                         nodes=options.nodes, partitions=options.partitions, until="settled", directory=directory,
+                         port=options.port, network=network)
+        self.keep = True  # Keep the files until the run is known to have passed.
+        for node in self.servers:
+            if options.released:
+                node.upgraded_command = [program if word == options.released else word for word in node.command]
+            if network and (options.memory_disks or node is self.servers[-1]):
+                node.shrink_disk()
+
+    def new_server(self, *arguments: Any) -> Node:
+        return Node(len(self.servers), self.clock, *arguments)
 
     def __exit__(self, kind=None, *arguments):
         try:
@@ -151,40 +164,3 @@ class Cluster(server.Fleet):
             self.network.heal()
         for node in self.servers:
             node.mend()
-
-
-def start(options, directory, network):
-    """Starts a cluster and waits until it is ready. Network faults require `network`."""
-    tools = os.path.join(server.ROOT, "build", options.preset, "tests", "drivers")
-    base = options.port or free_ports(options.nodes)
-    hosts = network.addresses if network else ["127.0.0.1"] * options.nodes
-    seeds = ",".join(f"{hosts[i]}:{base + i + 10000}" for i in range(options.nodes))
-    arguments = ["--cluster-enabled", "yes", "--discovery", "static", "--seeds", seeds,
-                 "--bootstrap-expect", str(options.nodes), "--protected-mode", "no",
-                 "--wal-segment-size", "1mb", "--checkpoint-wal-size", "8mb",
-                 "--partitions", str(options.partitions), *options.extra]
-    clock = os.path.join(tools, "libcrash_clock.so") if options.preset not in ("asan", "tsan") else None
-    program = options.program or server.loomcache_path(options.preset)
-    nodes = []
-    for i in range(options.nodes):
-        folder = os.path.join(directory, f"node-{i + 1}")
-        os.makedirs(folder, exist_ok=True)
-        wrapper = network.wrapper(i) if network else []
-        nodes.append(Node(i, options.released or program, hosts[i], base + i, folder,
-                          arguments, wrapper, clock))
-        if options.released:
-            nodes[i].upgraded_command = [program if word == options.released else word for word in nodes[i].command]
-    if network:
-        for node in nodes if options.memory_disks else nodes[-1:]:
-            node.shrink_disk()
-    cluster = Cluster([node.start() for node in nodes], directory, network)
-    try:
-        for node in nodes:
-            node.wait_ready()
-        cluster.wait_healed()
-        cluster.wait_settled()
-    except BaseException as error:
-        cluster.keep = True
-        cluster.__exit__(type(error))
-        raise
-    return cluster

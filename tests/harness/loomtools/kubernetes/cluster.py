@@ -13,6 +13,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from ..wait import poll
 from .isolation import CGROUP, DNS_ADDRESS, NODE_ADDRESS
 
 API = f"https://{NODE_ADDRESS}:6443"
@@ -57,16 +58,13 @@ KUBELET = {
 
 def await_that(condition: Callable[[], object], what: str) -> None:
     """Polls slowly, because each question costs the API server time. An OSError counts as "not yet"."""
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    why = ""
-    while time.monotonic() < deadline:
+    def why_not() -> str | None:
         try:
-            if condition():
-                return
+            return None if condition() else what
         except OSError as error:
-            why = f" ({error})"
-        time.sleep(0.5)
-    raise TimeoutError(f"not within {PATIENCE_SECONDS} s: {what}{why}")
+            return f"{what} ({error})"
+    if (why := poll(why_not, lambda reason: reason is None, PATIENCE_SECONDS, pause_max=0.5)) is not None:
+        raise TimeoutError(f"not within {PATIENCE_SECONDS} s: {why}")
 
 
 def make_certificate(folder: Path, names: str) -> None:

@@ -2,13 +2,14 @@
 
 from typing import Any
 
-from .. import growing, server
+from .. import growing
+from ..wait import wait_until
 from . import formation
 from .stateful_set import StatefulSet
 
 
 def wait_at_rest(pods: StatefulSet) -> None:
-    server.wait_until(lambda: growing.is_at_rest([pod.node for pod in pods.running()]), 120, "the pods are at rest")
+    wait_until(lambda: growing.is_at_rest([pod.node for pod in pods.running()]), 120, "the pods are at rest")
 
 
 def from_one_pod(scene: Any) -> None:
@@ -35,7 +36,7 @@ def from_one_pod(scene: Any) -> None:
         wait_at_rest(pods)
         first.node.may_fail = True
         pods.start_all(others)
-        server.wait_until(lambda: not first.node.is_running(), 120, "pod 0 gives way to the older cluster")
+        wait_until(lambda: not first.node.is_running(), 120, "pod 0 gives way to the older cluster")
         if "another cluster of this StatefulSet" not in first.log():
             raise AssertionError(first.node.tail())
         first.node.process = None

@@ -5,7 +5,8 @@ import re
 import threading
 import time
 
-from .. import resp, server
+from .. import resp
+from ..wait import wait_until
 from . import formation
 from .stateful_set import PORT, StatefulSet, name_of
 
@@ -45,7 +46,7 @@ class Writer:
     def check(self):
         """Checks that every key has its last acknowledged value or a later one."""
         for key in range(self.KEYS):
-            server.wait_until(lambda k=key: self._is_right(k), 20, f"key:{key} is right")
+            wait_until(lambda k=key: self._is_right(k), 20, f"key:{key} is right")
 
     def _is_right(self, key):
         reply = call(self.pods, "GET", f"key:{key}")

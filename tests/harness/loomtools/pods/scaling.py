@@ -6,8 +6,9 @@ import os
 import shutil
 import time
 
-from .. import resp, server
+from .. import resp
 from ..crash_client import CrashClient
+from ..wait import wait_until
 from . import formation
 from .outages import formed
 from .stateful_set import PORT
@@ -128,4 +129,4 @@ def wait_placed(pods, count, on=None):
     def placed():
         return least(placement(on[0]), names) == 0 and all(
             pod.cluster_info().get("cluster_unsettled_groups") == "0" for pod in on)
-    server.wait_until(placed, 120, f"all is placed on {count} nodes")
+    wait_until(placed, 120, f"all is placed on {count} nodes")

@@ -8,6 +8,7 @@ import signal
 import time
 
 from .. import resp, server
+from ..wait import wait_until
 from .network import NAMESPACE, SERVICE, SERVICE_NAME
 
 PORT = 6379
@@ -141,7 +142,7 @@ class StatefulSet:
         """Waits for is_whole, and returns the seconds that it took."""
         begin = time.monotonic()
         try:
-            server.wait_until(lambda: self.is_whole(members), seconds, "the cluster is whole")
+            wait_until(lambda: self.is_whole(members), seconds, "the cluster is whole")
         except TimeoutError:
             for pod in self.running():
                 print(f"--- {pod.name} {pod.address} {pod.cluster_info()}\n{pod.node.tail()}")

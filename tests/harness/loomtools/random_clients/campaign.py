@@ -10,6 +10,8 @@ import time
 from typing import NamedTuple
 
 from .. import process, resp, server
+from ..deployment import Deployment
+from ..wait import wait_until
 from .calls import read_commands
 from .changes import Changes
 from .client import RandomClient
@@ -22,17 +24,19 @@ LINE = re.compile(r"\d{4}-\d\d-\d\dT\S+ \d+ (\w+) ")
 GOOD_LEVELS = {"trace", "debug", "info", "warning"}
 
 
-def start(mode: str, directory: str, preset: str, arguments: list[str]) -> server.Fleet:
+def start(mode: str, directory: str, preset: str, arguments: list[str]) -> Deployment:
     if mode == "standalone":
-        return server.loomcache_cluster(directory, "--cluster-standalone", "yes", *arguments, preset=preset)
+        return Deployment(server.loomcache_path(preset), ["--cluster-standalone", "yes", *arguments],
+                          view="redis-cluster", until="settled", directory=directory)
     if mode in ("cluster", "forward"):
         forwards = ("--cluster-forward", "yes") if mode == "forward" else ()
-        return server.loomcache_cluster(directory, "--partitions", "6", *forwards, *arguments, preset=preset)
+        return Deployment(server.loomcache_path(preset), ["--partitions", "6", *forwards, *arguments],
+                          view="redis-cluster", until="settled", directory=directory)
     threads = "4" if mode == "threads" else "1"
-    return server.loomcache(directory, "--threads", threads, *arguments, preset=preset)
+    return Deployment(server.loomcache_path(preset), ["--threads", threads, *arguments], directory=directory)
 
 
-def restart(node: server.Server, fleet: server.Fleet, choice: random.Random) -> None:
+def restart(node: server.Server, fleet: Deployment, choice: random.Random) -> None:
     """Stops or kills a node and restarts it. Raises if it had crashed, exits wrongly, or fails to start."""
     if choice.random() < 0.7:
         for _ in range(choice.choice((0, 0, 1, 3))):  # Service managers may repeat the signal during shutdown.
@@ -43,7 +47,7 @@ def restart(node: server.Server, fleet: server.Fleet, choice: random.Random) -> 
         node.kill()
     time.sleep(choice.choice((0, 0, 0.3, 1)))
     node.start()
-    server.wait_until(lambda: ends_or_is_ok(node), ANSWER_SECONDS, f"{node.name} is back")
+    wait_until(lambda: ends_or_is_ok(node), ANSWER_SECONDS, f"{node.name} is back")
     fleet.wait_healed(ANSWER_SECONDS)
     time.sleep(choice.choice((0, 0.3, 1)))
 
@@ -59,7 +63,7 @@ class Length(NamedTuple):
     connections: int | None
 
 
-def disturb(fleet: server.Fleet, scene: Scene, length: Length) -> None:
+def disturb(fleet: Deployment, scene: Scene, length: Length) -> None:
     """Disturbs the servers until the run ends or fails."""
     choice = random.Random(f"{scene.seed}/restarts")
     deadline = time.monotonic() + length.seconds
@@ -76,7 +80,7 @@ def disturb(fleet: server.Fleet, scene: Scene, length: Length) -> None:
             time.sleep(0.1)
 
 
-def finish(fleet: server.Fleet, scene: Scene, changes: Changes, controls: list[Control]) -> None:
+def finish(fleet: Deployment, scene: Scene, changes: Changes, controls: list[Control]) -> None:
     """Checks that every server answers, and that every control connection gets correct replies."""
     scene.is_calm.set()
     changes.join(2 * ANSWER_SECONDS)
@@ -102,7 +106,7 @@ def unexpected_lines(log: str) -> list[str]:
     return wrong
 
 
-def check_logs(fleet: server.Fleet, scene: Scene) -> None:
+def check_logs(fleet: Deployment, scene: Scene) -> None:
     for one in fleet.servers:
         with open(os.path.join(one.directory, "log"), encoding="utf-8", errors="replace") as log:
             wrong = unexpected_lines(log.read())
@@ -114,7 +118,7 @@ def play(mode: str, seed: int, length: Length, clients: int, preset: str, argume
     directory = tempfile.mkdtemp(prefix="random-clients-")
     with contextlib.ExitStack() as stack:
         fleet = stack.enter_context(start(mode, directory, preset, arguments))
-        scene = Scene(seed, directory, [one.port for one in fleet.servers], len(fleet.servers) > 1, mode == "forward")
+        scene = Scene(seed, directory, fleet.ports, len(fleet.servers) > 1, mode == "forward")
         commands = read_commands(fleet.servers[0].port)
         changes = Changes(scene)
         controls = [Control(number, scene) for number in range(CONTROLS)]

@@ -14,19 +14,17 @@ import subprocess
 import sys
 import tempfile
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "harness"))
-from loomtools import dataset, own_network, resp, server  # noqa: E402
-from loomtools.link import Link  # noqa: E402
-from loomtools.ports import free_ports  # noqa: E402
+from . import dataset, resp, server
+from .deployment import Deployment
+from .link import Link
+from .wait import wait_until
 
 REDIS = "redis-server"
 PEERS = [REDIS, *filter(None, os.environ.get("REDIS_PEERS", "").split(":"))]
 WAIT_SECONDS = 30
-# A busy machine stalls a node for longer than the default timeouts. These still replace a killed leader soon.
-ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
 
 
 @functools.cache
@@ -48,27 +46,20 @@ def targets() -> list[str]:
 class Node(server.Server):
     """A server with a configuration file, in which `settings` override the defaults of the tests."""
 
-    def __init__(self, program: str, port: int, directory: str, *settings: str) -> None:
-        super().__init__(f"{program} on port {port}", program, port, directory)
-        self.is_redis6 = is_redis6(program)
-        self.one_redis = bool({"cluster-standalone yes", "cluster-view one-redis"} & set(settings))
-        self.path = pathlib.Path(directory)
-        self.configuration = self.path / "redis.conf"
+    def __init__(self, settings: Sequence[str], *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.name = f"{self.command[0]} on port {self.port}"
+        self.is_redis6 = is_redis6(self.command[0])
+        self.one_redis |= bool({"cluster-standalone yes", "cluster-view one-redis"} & set(settings))
+        self.path = pathlib.Path(self.directory)
         defaults = ["bind 127.0.0.1", "repl-diskless-sync-delay 0", "hz 100"]
         defaults += [] if self.is_redis6 else ["enable-debug-command yes", "shutdown-timeout 1"]
-        self.configuration.write_text("\n".join([*defaults, *settings, ""]))
-        self.command.insert(1, str(self.configuration))
+        self.configure(*defaults, *settings)
 
     def run(self, *commands: str) -> list[Any]:
         """Runs commands, quoted as in a shell, on one connection."""
         with resp.Connection(self.port, timeout=WAIT_SECONDS) as client:
             return [client.call(*words_of(command)) for command in commands]
-
-    def info(self, section: str = "default") -> dict[str, str]:
-        return parse_info(self.call("INFO", section))
-
-    def log(self) -> str:
-        return (self.path / "log").read_text(errors="replace")
 
     def data(self, deliveries: bool = True, redis6: bool = False) -> dataset.Dataset:
         with resp.Connection(self.port, timeout=WAIT_SECONDS) as client:
@@ -84,8 +75,13 @@ class Node(server.Server):
         self.start().wait_ready()
 
 
-def parse_info(text: bytes) -> dict[str, str]:
-    return dict(re.findall(r"^(\w+):(.*)\r$", text.decode(), re.MULTILINE))
+class Nodes(Deployment):
+    def __init__(self, program: str, *settings: str, **options: Any) -> None:
+        self.settings = settings
+        super().__init__(program, **options)
+
+    def new_server(self, *arguments: Any) -> Node:
+        return Node(self.settings, *arguments)
 
 
 def replicaof(master: Node | Link) -> str:
@@ -104,11 +100,14 @@ class Case(unittest.TestCase):
     def folder(self) -> pathlib.Path:
         return pathlib.Path(tempfile.mkdtemp(dir=self.fleet.directory))
 
+    def prepare(self, program: str, *settings: str, folder: pathlib.Path | None = None, **options: Any) -> Nodes:
+        """Returns servers that have not started yet. All servers of a test stop together."""
+        nodes = Nodes(program, *settings, directory=str(folder or self.folder()), until="healed", **options)
+        self.fleet.servers += nodes.servers
+        return nodes
+
     def node(self, program: str, *settings: str, folder: pathlib.Path | None = None) -> Node:
-        """Returns a server that has not started yet."""
-        node = Node(program, free_ports(1), str(folder or self.folder()), *settings)
-        self.fleet.servers.append(node)
-        return node
+        return self.prepare(program, *settings, folder=folder).servers[0]
 
     def loomcache(self, *settings: str, folder: pathlib.Path | None = None) -> Node:
         return self.node(self.program, *settings, folder=folder).start().wait_ready()
@@ -154,7 +153,7 @@ class Case(unittest.TestCase):
             except resp.ReplyError:  # Such as LOADING. The last attempt below reports it.
                 return False
         try:
-            server.wait_until(holds, WAIT_SECONDS, "")
+            wait_until(holds, WAIT_SECONDS, "")
         except TimeoutError:
             logs = ["\n    ".join([node.name, *node.log().splitlines()[-5:]]) for node in self.fleet.servers[-6:]]
             self.assertEqual(read(), expected, "\n".join(["", *logs]))
@@ -172,8 +171,3 @@ class Case(unittest.TestCase):
             self.wait_info(replica, master_link_status="up")
             self.eventually(lambda: dataset.differences(master.data(), replica.data(redis6=master.is_redis6)), {})
             self.assertEqual(re.findall(".*(?:== CRITICAL ==|cannot apply).*", replica.log()), [])
-
-
-def main() -> None:
-    own_network.enter()
-    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
