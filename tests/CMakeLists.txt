@@ -4,6 +4,8 @@ find_package(doctest REQUIRED)
 loom_library(loom_test_main UNOPTIMISED SOURCES unit/main.cc LINK doctest::doctest)
 target_compile_definitions(loom_test_main PUBLIC DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
+loom_library(loom_test_client SOURCES harness/client/*.cc LINK loom_discovery PkgConfig::HIREDIS)
+
 function(loom_test_program name)
   loom_program(${name} UNOPTIMISED ${ARGN})
   target_link_libraries(${name} PRIVATE loom_test_main)
@@ -81,7 +83,7 @@ if(LOOM_SANITIZE)  # Their processes take no preloaded clock.
 endif()
 loom_test_program(integration_test SOURCES system/integration/*.cc ${needs_clock}
                   PRECOMPILE tests/system/integration/server_process.h
-                  LINK loom_discovery loom_storage loom_test_tls PkgConfig::HIREDIS)
+                  LINK loom_discovery loom_storage loom_test_tls loom_test_client)
 # The same objects as the server. The linker prefers these failpoints to those in a library.
 loom_program(loomcache_failpoints SOURCES ../storage/disk/failpoints_on.cc LINK loom_main)
 target_compile_definitions(integration_test PRIVATE LOOMCACHE_BINARY="$<TARGET_FILE:loomcache>"

@@ -1,11 +1,9 @@
 #include "tests/bench/load/slot_owners.h"
 
-#include <hiredis/hiredis.h>
-
 #include <algorithm>
 
 #include "discovery/slots.h"
-#include "discovery/static_seeds.h"
+#include "tests/harness/client/connection.h"
 
 namespace load {
 namespace {
@@ -31,16 +29,11 @@ bool ReadOwners(const redisReply& reply, const std::vector<std::string>& nodes,
 
 std::vector<uint32_t> FindSlotOwners(const std::vector<std::string>& nodes) {
   for (const std::string& node : nodes) {
-    const auto endpoint = discovery::ParseEndpoint(node);
-    if (!endpoint) continue;
-    redisContext* context = redisConnect(endpoint->host.c_str(), endpoint->port);
-    if (context == nullptr) continue;
-    auto* reply = static_cast<redisReply*>(redisCommand(context, "CLUSTER SLOTS"));
+    constexpr std::chrono::seconds kLimit(60);
+    const harness::Reply reply =
+        harness::Connection(node, kLimit, kLimit).Call({"CLUSTER", "SLOTS"});
     std::vector<uint32_t> owners(discovery::kSlots, 0);
-    const bool found = reply != nullptr && ReadOwners(*reply, nodes, owners);
-    if (reply != nullptr) freeReplyObject(reply);
-    redisFree(context);
-    if (found) return owners;
+    if (reply != nullptr && ReadOwners(*reply, nodes, owners)) return owners;
   }
   return {};
 }

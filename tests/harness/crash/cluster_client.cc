@@ -1,14 +1,10 @@
 #include "tests/harness/crash/cluster_client.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <optional>
 #include <thread>
 
 #include "discovery/slots.h"
-#include "discovery/static_seeds.h"
 
 namespace crash {
 namespace {
@@ -16,10 +12,8 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr int kDialMs = 500;  // Also the timeout for CLUSTER SLOTS.
+constexpr milliseconds kDialLimit(500);  // Also the timeout for CLUSTER SLOTS.
 constexpr milliseconds kGraceWhenStopping(700);
-
-timeval ToTimeval(int ms) { return {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000}; }
 
 std::string_view TextOf(const redisReply& reply) {
   return reply.str == nullptr ? std::string_view() : std::string_view(reply.str, reply.len);
@@ -34,46 +28,23 @@ std::optional<std::string> MovedTo(std::string_view error) {
 
 }  // namespace
 
-bool AppendCommand(redisContext* context, const Command& command) {
-  std::vector<const char*> data;
-  std::vector<size_t> sizes;
-  for (const std::string& argument : command) {
-    data.push_back(argument.data());
-    sizes.push_back(argument.size());
-  }
-  return redisAppendCommandArgv(context, static_cast<int>(data.size()), data.data(),
-                                sizes.data()) == REDIS_OK;
-}
-
 ClusterClient::ClusterClient(Options options, uint64_t seed)
     : options_(std::move(options)), random_(seed), owners_(discovery::kSlots) {}
 
-redisContext* ClusterClient::Connect(const std::string& node) {
-  Context& context = contexts_[node];
-  // Detect a connection that closed while idle. It would make the next command's outcome unknown.
-  char byte = 0;
-  const bool closed =
-      context != nullptr && recv(context->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0;
-  if (closed) context.reset();
-  if (context != nullptr) return context.get();
-  const auto endpoint = discovery::ParseEndpoint(node);
-  if (!endpoint) return nullptr;
-  context.reset(
-      redisConnectWithTimeout(endpoint->host.c_str(), endpoint->port, ToTimeval(kDialMs)));
-  if (context == nullptr || context->err != 0) {
-    context.reset();
-    return nullptr;
-  }
-  return context.get();
+harness::Connection& ClusterClient::Connect(const std::string& node) {
+  harness::Connection& connection = connections_[node];
+  connection.CloseIfServerHas();  // That would make the next command's outcome unknown.
+  if (!connection.connected())
+    connection = harness::Connection(node, kDialLimit, milliseconds(options_.timeout_ms));
+  return connection;
 }
 
 bool ClusterClient::RefreshFrom(const std::string& node) {
-  redisContext* context = Connect(node);
-  if (context == nullptr) return false;
-  redisSetTimeout(context, ToTimeval(kDialMs));
-  const Reply reply(static_cast<redisReply*>(redisCommand(context, "CLUSTER SLOTS")));
+  harness::Connection& connection = Connect(node);
+  connection.Append({"CLUSTER", "SLOTS"});
+  const Reply reply = connection.ReceiveBefore(steady_clock::now() + kDialLimit);
   if (reply == nullptr) {
-    contexts_[node].reset();
+    connection.Close();
     return false;
   }
   if (reply->type == REDIS_REPLY_ERROR &&
@@ -115,48 +86,32 @@ std::string ClusterClient::OwnerOf(uint16_t slot) {
   return options_.nodes[random_() % options_.nodes.size()];
 }
 
-Reply ClusterClient::Await(redisContext& context, steady_clock::time_point deadline) {
-  int unsent = 0;
-  while (unsent == 0) {
-    if (redisBufferWrite(&context, &unsent) != REDIS_OK) return nullptr;
-  }
-  bool is_stopping = false;
+Reply ClusterClient::Await(harness::Connection& connection, steady_clock::time_point deadline) {
+  constexpr milliseconds kLook(100);  // How often to check for a stop request.
   while (true) {
-    void* raw = nullptr;
-    if (redisGetReplyFromReader(&context, &raw) != REDIS_OK) return nullptr;
-    if (raw != nullptr) return Reply(static_cast<redisReply*>(raw));
-
     const auto now = steady_clock::now();
-    if (!is_stopping && options_.stopping != nullptr && *options_.stopping) {
-      is_stopping = true;
+    if (options_.stopping != nullptr && *options_.stopping)
       deadline = std::min(deadline, now + kGraceWhenStopping);
-    }
-    if (now >= deadline) return nullptr;
-    constexpr milliseconds kLook(100);  // How often to check for a stop request.
-    const auto wait = std::min<steady_clock::duration>(deadline - now, kLook);
-    pollfd readable = {.fd = context.fd, .events = POLLIN, .revents = 0};
-    poll(&readable, 1, static_cast<int>(std::chrono::ceil<milliseconds>(wait).count()));
-    if (readable.revents != 0 && redisBufferRead(&context) != REDIS_OK) return nullptr;
+    Reply reply = connection.ReceiveBefore(std::min(deadline, now + kLook));
+    if (reply != nullptr || !connection.connected() || now >= deadline) return reply;
   }
 }
 
 Result ClusterClient::Ask(const std::string& node, const std::vector<Command>& commands) {
-  redisContext* context = Connect(node);
-  if (context == nullptr) return {.fate = Fate::kRefused, .reply = {}, .error = "cannot connect"};
+  harness::Connection& connection = Connect(node);
+  if (!connection.connected())
+    return {.fate = Fate::kRefused, .reply = {}, .error = "cannot connect"};
 
   Result result;
-  for (const Command& command : commands) {
-    if (!AppendCommand(context, command))
-      return {.fate = Fate::kRefused, .reply = {}, .error = "too big"};
-  }
+  for (const Command& command : commands) connection.Append(command);
   const auto deadline = steady_clock::now() + milliseconds(options_.timeout_ms);
   std::string first_error;
   for (size_t i = 0; i < commands.size(); ++i) {
-    result.reply = Await(*context, deadline);
+    result.reply = Await(connection, deadline);
     if (result.reply == nullptr) {
       // Some of the bytes may have arrived: only the server could tell.
-      std::string error = context->err != 0 ? context->errstr : "no answer in time";
-      contexts_[node].reset();
+      const std::string error = connection.connected() ? "no answer in time" : connection.error();
+      connection.Close();
       return {.fate = Fate::kUnknown, .reply = {}, .error = "connection: " + error};
     }
     if (result.reply->type == REDIS_REPLY_ERROR && first_error.empty()) {

@@ -5,8 +5,6 @@
 // write was not executed.
 #pragma once
 
-#include <hiredis/hiredis.h>
-
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -18,19 +16,13 @@
 #include <utility>
 #include <vector>
 
+#include "tests/harness/client/connection.h"
 #include "tests/harness/crash/checker.h"
 
 namespace crash {
 
-struct ReplyDeleter {
-  void operator()(redisReply* reply) const { freeReplyObject(reply); }
-};
-using Reply = std::unique_ptr<redisReply, ReplyDeleter>;
-
-using Command = std::vector<std::string>;
-
-// Adds the command to the output buffer.
-bool AppendCommand(redisContext* context, const Command& command);
+using harness::Command;
+using harness::Reply;
 
 // One request to one node, and its result.
 struct Attempt {
@@ -78,23 +70,18 @@ class ClusterClient {
   Result RunOnce(uint16_t slot, const std::vector<Command>& commands,
                  std::vector<Attempt>& attempts);
 
-  struct ContextDeleter {
-    void operator()(redisContext* context) const { redisFree(context); }
-  };
-  using Context = std::unique_ptr<redisContext, ContextDeleter>;
-
-  redisContext* Connect(const std::string& node);
+  harness::Connection& Connect(const std::string& node);
   std::string OwnerOf(uint16_t slot);
   // Fetches the slot map from a random node, at most every few milliseconds.
   void Refresh();
   bool RefreshFrom(const std::string& node);
   Result Ask(const std::string& node, const std::vector<Command>& commands);
   // Returns the next reply, or null after the deadline or if the connection breaks.
-  Reply Await(redisContext& context, std::chrono::steady_clock::time_point deadline);
+  Reply Await(harness::Connection& connection, std::chrono::steady_clock::time_point deadline);
 
   const Options options_;
   std::mt19937_64 random_;
-  std::map<std::string, Context> contexts_;
+  std::map<std::string, harness::Connection> connections_;
   std::vector<std::string> owners_;  // By slot; empty when unknown.
   std::chrono::steady_clock::time_point refreshed_at_;
 };

@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <deque>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -33,15 +32,8 @@ class PipelinedReader {
   std::vector<Answer> Receive(std::chrono::steady_clock::time_point deadline);
 
  private:
-  struct ContextDeleter {
-    void operator()(redisContext* context) const { redisFree(context); }
-  };
-
-  bool Connect();
-  void Disconnect();
-
   const std::string node_;
-  std::unique_ptr<redisContext, ContextDeleter> context_;
+  harness::Connection connection_;
   std::deque<Answer> asked_;
 };
 

@@ -1,7 +1,6 @@
 #include "tests/harness/crash/transaction_load.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <functional>
 #include <iterator>
 #include <memory>
@@ -11,7 +10,6 @@
 
 #include "discovery/partition_map.h"
 #include "discovery/slots.h"
-#include "discovery/static_seeds.h"
 #include "tests/harness/crash/cluster_client.h"
 #include "tests/simulation/linearizability/transaction_checker.h"
 
@@ -53,19 +51,15 @@ class NodeConnection {
 
   // Now and then it moves to another node. Returns false if it has no connection.
   bool Connect() {
-    constexpr timeval kConnectTimeout = {.tv_sec = 0, .tv_usec = 500'000};
-    constexpr timeval kReplyTimeout = {.tv_sec = 2, .tv_usec = 0};
-    if (context_ && random_() % 50 != 0) return true;
-    const auto node = discovery::ParseEndpoint(nodes_[random_() % nodes_.size()]);
-    context_.reset(node ? redisConnectWithTimeout(node->host.c_str(), node->port, kConnectTimeout)
-                        : nullptr);
-    if (context_ &&
-        (context_->err != 0 || redisSetTimeout(context_.get(), kReplyTimeout) != REDIS_OK))
-      context_.reset();
-    return context_ != nullptr;
+    constexpr milliseconds kConnectTimeout(500);
+    constexpr milliseconds kReplyTimeout(2000);
+    if (connection_.connected() && random_() % 50 != 0) return true;
+    connection_ =
+        harness::Connection(nodes_[random_() % nodes_.size()], kConnectTimeout, kReplyTimeout);
+    return connection_.connected();
   }
 
-  void Close() { context_.reset(); }
+  void Close() { connection_.Close(); }
 
   void Run(Exchange& exchange) {
     linearizability::Transaction& transaction = exchange.transaction();
@@ -80,36 +74,26 @@ class NodeConnection {
   }
 
   bool Send(const linearizability::Commands& commands) {
-    for (const Command& command : commands) {
-      if (!AppendCommand(context_.get(), command)) return false;
-    }
-    for (int done = 0; done == 0;) {
-      if (redisBufferWrite(context_.get(), &done) != REDIS_OK) return false;
-    }
-    return true;
+    for (const Command& command : commands) connection_.Append(command);
+    return connection_.Flush();
   }
 
   // Returns no replies if one is missing.
   linearizability::RespValues Read(size_t count) {
     linearizability::RespValues replies;
     while (replies.size() < count) {
-      void* raw = nullptr;
-      if (redisGetReply(context_.get(), &raw) != REDIS_OK) {
-        closed_by_node_ = context_->err == REDIS_ERR_EOF ||
-                          (context_->err == REDIS_ERR_IO && errno == ECONNRESET);
-        return {};
-      }
-      replies.push_back(RespValueOf(*Reply(static_cast<redisReply*>(raw))));
+      const Reply reply = connection_.Receive();
+      if (reply == nullptr) return {};
+      replies.push_back(RespValueOf(*reply));
     }
     return replies;
   }
-  bool closed_by_node() const { return closed_by_node_; }  // After Read has failed.
+  bool closed_by_node() const { return connection_.closed_by_server(); }  // After Read has failed.
 
  private:
   const std::vector<std::string>& nodes_;
   std::mt19937_64 random_;
-  std::unique_ptr<redisContext, decltype(&redisFree)> context_{nullptr, redisFree};
-  bool closed_by_node_ = false;
+  harness::Connection connection_;
 };
 
 TransactionLoad::TransactionLoad(Options options)

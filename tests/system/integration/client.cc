@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <csignal>
 #include <cstdint>
 
 namespace integration {
@@ -17,7 +16,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr timeval kTimeout = {.tv_sec = 10, .tv_usec = 0};
+constexpr std::chrono::seconds kTimeout(10);
 
 std::string Show(const redisReply& reply) {
   switch (reply.type) {
@@ -41,50 +40,20 @@ std::string Show(const redisReply& reply) {
 
 }  // namespace
 
-// SIGPIPE must not end the test when the server closes a connection during a write.
-void Client::IgnoreBrokenPipes() { std::signal(SIGPIPE, SIG_IGN); }
-
 Client::Client(uint16_t port, std::chrono::seconds limit)
-    : context_(redisConnectWithTimeout("127.0.0.1", port, kTimeout)) {
-  IgnoreBrokenPipes();
-  if (context_ != nullptr && context_->err != 0) context_.reset();
-  if (connected()) redisSetTimeout(context_.get(), {.tv_sec = limit.count(), .tv_usec = 0});
-}
+    : connection_("127.0.0.1:" + std::to_string(port), kTimeout, limit) {}
 
 Client::Client(const std::string& unix_socket_path)
-    : context_(redisConnectUnixWithTimeout(unix_socket_path.c_str(), kTimeout)) {
-  IgnoreBrokenPipes();
-  if (context_ != nullptr && context_->err != 0) context_.reset();
-  if (connected()) redisSetTimeout(context_.get(), kTimeout);
-}
+    : connection_(unix_socket_path, kTimeout, kTimeout) {}
 
-std::string Client::Call(const std::vector<std::string>& command) {
+std::string Client::Call(const harness::Command& command) {
   Append(command);
   return Receive();
 }
 
-void Client::Append(const std::vector<std::string>& command) {
-  if (!connected()) return;
-  std::vector<const char*> data;
-  std::vector<size_t> sizes;
-  for (const std::string& argument : command) {
-    data.push_back(argument.data());
-    sizes.push_back(argument.size());
-  }
-  redisAppendCommandArgv(context_.get(), static_cast<int>(data.size()), data.data(), sizes.data());
-}
-
 std::string Client::Receive() {
-  if (!connected()) return "(closed)";
-  void* raw = nullptr;
-  if (redisGetReply(context_.get(), &raw) != REDIS_OK) {
-    context_.reset();
-    return "(closed)";
-  }
-  auto* reply = static_cast<redisReply*>(raw);
-  std::string text = Show(*reply);
-  freeReplyObject(reply);
-  return text;
+  const harness::Reply reply = connection_.Receive();
+  return reply ? Show(*reply) : "(closed)";
 }
 
 RawClient::RawClient(uint16_t port) : socket_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {

@@ -1,14 +1,13 @@
-// Two clients for tests: one uses hiredis, and the other sends raw bytes.
+// Two clients for tests: one shows replies as text, and the other sends raw bytes.
 #pragma once
-
-#include <hiredis/hiredis.h>
 
 #include <chrono>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "tests/harness/client/connection.h"
 
 namespace integration {
 
@@ -23,19 +22,16 @@ class Client {
   explicit Client(uint16_t port, std::chrono::seconds limit = kPatientLimit);
   explicit Client(const std::string& unix_socket_path);
 
-  bool connected() const { return context_ != nullptr; }
-  std::string Call(const std::vector<std::string>& command);
+  bool connected() const { return connection_.connected(); }
+  std::string Call(const harness::Command& command);
+  harness::Reply CallForReply(const harness::Command& command) { return connection_.Call(command); }
 
   // For pipelines: sends nothing before the first Receive.
-  void Append(const std::vector<std::string>& command);
+  void Append(const harness::Command& command) { connection_.Append(command); }
   std::string Receive();
 
  private:
-  static void IgnoreBrokenPipes();
-  struct Deleter {
-    void operator()(redisContext* context) const { redisFree(context); }
-  };
-  std::unique_ptr<redisContext, Deleter> context_;  // Null when there is no connection.
+  harness::Connection connection_;
 };
 
 class RawClient {

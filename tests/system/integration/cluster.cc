@@ -1,7 +1,5 @@
 #include "tests/system/integration/cluster.h"
 
-#include <hiredis/hiredis.h>
-
 #include <algorithm>
 #include <chrono>
 #include <fstream>
@@ -14,58 +12,59 @@
 namespace integration {
 
 Cluster::Cluster(const std::vector<std::string>& more_arguments,
-                 const std::vector<std::string>& first_arguments, bool http)
-    : base_port_(FreePorts(http ? 2 * kNodes : kNodes)) {
-  std::string seeds;
-  for (uint16_t i = 0; i < kNodes; ++i) {
-    seeds += (i == 0 ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(base_port_ + i + 10000);
+                 const std::vector<std::string>& first_arguments, bool http) {
+  const uint16_t first = FreePorts(http ? 2 * kNodes : kNodes);
+  for (uint16_t i = 0; i < kNodes; ++i) seeds_.push_back(static_cast<uint16_t>(first + i));
+  for (const uint16_t port : seeds_) {
+    std::vector<std::string> arguments = more_arguments;
+    if (http) arguments.insert(arguments.end(), {"--http-port", std::to_string(HttpPortOf(port))});
+    if (port == first)
+      arguments.insert(arguments.end(), first_arguments.begin(), first_arguments.end());
+    nodes_.push_back({.port = port, .arguments = std::move(arguments)});
+    Start(nodes_.back());
   }
-  for (uint16_t i = 0; i < kNodes; ++i) {
-    folders_.push_back(std::make_unique<TemporaryFolder>());
-    std::vector<std::string>& arguments = arguments_.emplace_back(
-        std::vector<std::string>{"--cluster-enabled", "yes", "--discovery", "static", "--seeds",
-                                 seeds, "--bootstrap-expect", std::to_string(kNodes)});
-    arguments.insert(arguments.end(), more_arguments.begin(), more_arguments.end());
-    if (http) {
-      const uint16_t http_port = HttpPortOf(static_cast<uint16_t>(base_port_ + i));
-      arguments.insert(arguments.end(), {"--http-port", std::to_string(http_port)});
-    }
-    if (i == 0) arguments.insert(arguments.end(), first_arguments.begin(), first_arguments.end());
-  }
-  Start();
 }
 
 // Stops all nodes concurrently, so that their shutdowns overlap and none waits for a majority.
 Cluster::~Cluster() {
-  for (const auto& node : nodes_) node->Signal(SIGTERM);
+  for (const auto& node : nodes_) node.process->Signal(SIGTERM);
 }
 
 void Cluster::RestartAll(const std::vector<std::string>& more_arguments) {
-  for (const auto& node : nodes_) node->Kill();
-  nodes_.clear();
-  for (std::vector<std::string>& arguments : arguments_) {
-    arguments.insert(arguments.end(), more_arguments.begin(), more_arguments.end());
+  for (const auto& node : nodes_) node.process->Kill();
+  for (Node& member : nodes_) {
+    member.arguments.insert(member.arguments.end(), more_arguments.begin(), more_arguments.end());
+    Start(member);
   }
-  Start();
 }
 
-void Cluster::Start() {
-  for (uint16_t i = 0; i < kNodes; ++i) {
-    nodes_.push_back(std::make_unique<ServerProcess>(
-        ServerProcess::Options{.port = static_cast<uint16_t>(base_port_ + i),
-                               .directory = folders_[i]->path(),
-                               .arguments = arguments_[i]}));
+void Cluster::Start(Node& member) const {
+  std::string seeds;
+  for (const uint16_t port : seeds_) {
+    seeds += (seeds.empty() ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(port + 10000);
   }
+  std::vector<std::string> arguments = {
+      "--cluster-enabled", "yes", "--seeds", seeds, "--bootstrap-expect", std::to_string(kNodes)};
+  arguments.insert(arguments.end(), member.arguments.begin(), member.arguments.end());
+  member.process = std::make_unique<ServerProcess>(ServerProcess::Options{
+      .port = member.port, .directory = member.folder->path(), .arguments = std::move(arguments)});
+}
+
+const Cluster::Node& Cluster::NodeAt(uint16_t port) const {
+  return nodes_.at(
+      static_cast<size_t>(std::ranges::find(nodes_, port, &Node::port) - nodes_.begin()));
 }
 
 std::vector<uint16_t> Cluster::ports() const {
-  return {base_port_, static_cast<uint16_t>(base_port_ + 1), static_cast<uint16_t>(base_port_ + 2)};
+  std::vector<uint16_t> all;
+  for (const Node& member : nodes_) all.push_back(member.port);
+  return all;
 }
 
 std::string Cluster::LogOf(uint16_t port) const {
-  const auto i = static_cast<size_t>(port - base_port_);
   std::stringstream text;
-  text << std::ifstream(folders_[i]->path() + "/server-" + std::to_string(port) + ".log").rdbuf();
+  text << std::ifstream(NodeAt(port).folder->path() + "/server-" + std::to_string(port) + ".log")
+              .rdbuf();
   return text.str();
 }
 
@@ -85,9 +84,7 @@ bool Cluster::WaitOk() const {
 
 std::vector<SlotRange> Cluster::Slots(uint16_t port) {
   std::vector<SlotRange> ranges;
-  redisContext* context = redisConnect("127.0.0.1", port);
-  if (context == nullptr || context->err != 0) return ranges;
-  auto* reply = static_cast<redisReply*>(redisCommand(context, "CLUSTER SLOTS"));
+  const harness::Reply reply = Client(port).CallForReply({"CLUSTER", "SLOTS"});
   for (size_t i = 0; reply != nullptr && i < reply->elements; ++i) {
     const redisReply& range = *reply->element[i];
     SlotRange& added = ranges.emplace_back();
@@ -97,8 +94,6 @@ std::vector<SlotRange> Cluster::Slots(uint16_t port) {
       added.ports.push_back(static_cast<uint16_t>(range.element[n]->element[1]->integer));
     }
   }
-  if (reply != nullptr) freeReplyObject(reply);
-  redisFree(context);
   std::ranges::sort(ranges, {}, &SlotRange::first);
   return ranges;
 }
@@ -112,7 +107,7 @@ uint16_t Cluster::LeaderIn(const std::vector<SlotRange>& ranges, uint16_t slot) 
   return 0;
 }
 
-std::string Cluster::Call(const std::vector<std::string>& command) {
+std::string Cluster::Call(const std::vector<std::string>& command) const {
   return ClusterClient(ports()).Call(command);
 }
 

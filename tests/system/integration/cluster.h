@@ -47,7 +47,7 @@ class Cluster {
   std::string LogOf(uint16_t port) const;
   // Kills all nodes and restarts them with these additional arguments.
   void RestartAll(const std::vector<std::string>& more_arguments);
-  ServerProcess& node(uint16_t port) { return *nodes_[static_cast<size_t>(port - base_port_)]; }
+  ServerProcess& node(uint16_t port) { return *NodeAt(port).process; }
   std::vector<uint16_t> ports() const;
   static uint16_t HttpPortOf(uint16_t port) { return static_cast<uint16_t>(port + kNodes); }
 
@@ -58,15 +58,21 @@ class Cluster {
   static uint16_t LeaderIn(const std::vector<SlotRange>& ranges, uint16_t slot);
 
   // Follows MOVED and retries, like a cluster client. The command must be safe to repeat.
-  std::string Call(const std::vector<std::string>& command);
+  std::string Call(const std::vector<std::string>& command) const;
 
- private:
-  void Start();
+ protected:
+  struct Node {
+    uint16_t port = 0;
+    std::vector<std::string> arguments;
+    std::unique_ptr<TemporaryFolder> folder = std::make_unique<TemporaryFolder>();
+    std::unique_ptr<ServerProcess> process = nullptr;
+  };
 
-  const uint16_t base_port_;
-  std::vector<std::unique_ptr<TemporaryFolder>> folders_;
-  std::vector<std::vector<std::string>> arguments_;
-  std::vector<std::unique_ptr<ServerProcess>> nodes_;
+  void Start(Node& member) const;
+  const Node& NodeAt(uint16_t port) const;
+
+  std::vector<uint16_t> seeds_;
+  std::vector<Node> nodes_;
 };
 
 }  // namespace integration

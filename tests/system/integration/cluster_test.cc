@@ -2,7 +2,6 @@
 #include "tests/system/integration/cluster.h"
 
 #include <doctest/doctest.h>
-#include <hiredis/hiredis.h>
 
 #include <chrono>
 #include <csignal>

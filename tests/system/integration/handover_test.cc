@@ -24,18 +24,12 @@ namespace {
 
 using std::chrono::seconds;
 
-struct FreeReply {
-  void operator()(redisReply* reply) const { freeReplyObject(reply); }
-};
-
 // Returns the ports of the slot owners in a node's CLUSTER SLOTS, or nullopt if the node is
 // unreachable. Checks that every slot has an owner with an address.
 std::optional<std::set<uint16_t>> Owners(uint16_t port) {
-  const std::unique_ptr<redisContext, void (*)(redisContext*)> context(
-      redisConnectWithTimeout("127.0.0.1", port, {.tv_sec = 2, .tv_usec = 0}), redisFree);
-  if (context == nullptr || context->err != 0) return std::nullopt;
-  const std::unique_ptr<redisReply, FreeReply> reply(
-      static_cast<redisReply*>(redisCommand(context.get(), "CLUSTER SLOTS")));
+  Client client(port);
+  if (!client.connected()) return std::nullopt;
+  const harness::Reply reply = client.CallForReply({"CLUSTER", "SLOTS"});
   REQUIRE(reply != nullptr);
   REQUIRE(reply->type == REDIS_REPLY_ARRAY);
   std::map<int64_t, int64_t> ranges;  // Maps the first slot to the last.

@@ -4,8 +4,6 @@
 
 #include <cstdlib>
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 
 #include "tests/system/integration/client.h"
 #include "tests/system/integration/cluster.h"
@@ -14,8 +12,6 @@
 namespace integration {
 namespace {
 
-constexpr uint16_t kFounders = 3;
-constexpr uint16_t kPorts = 10;  // A node may use several over time.
 constexpr int kPartitions = 6;
 constexpr std::chrono::milliseconds kWritePause(1);
 
@@ -29,58 +25,23 @@ std::string FieldOf(const std::string& text, const std::string& name) {
 
 std::string WrittenKey(size_t key) { return "key" + std::to_string(key); }
 
+std::vector<std::string> WithFewPartitions(std::vector<std::string> arguments) {
+  arguments.insert(arguments.begin(), {"--partitions", std::to_string(kPartitions)});
+  return arguments;
+}
+
 }  // namespace
 
-LivingCluster::LivingCluster(Options options) : options_(std::move(options)) {
-  const uint16_t first = FreePorts(kPorts);
-  for (uint16_t i = 0; i < kPorts; ++i) ports_.push_back(static_cast<uint16_t>(first + i));
-  for (uint16_t i = 0; i < kFounders; ++i) seeds_.push_back(NewPort());
-  nodes_.resize(kFounders);
-  for (uint16_t i = 0; i < kFounders; ++i) {
-    nodes_[i].port = seeds_[i];
-    nodes_[i].folder = std::make_unique<TemporaryFolder>();
-    Make(nodes_[i]);
-  }
+LivingCluster::LivingCluster(Options options)
+    : Cluster(WithFewPartitions(std::move(options.arguments))) {
   REQUIRE(WaitWhole(1));
 }
 
-// Stops all nodes concurrently, like ~Cluster.
-LivingCluster::~LivingCluster() {
-  for (const Node& node : nodes_) node.process->Signal(SIGTERM);
-}
-
-uint16_t LivingCluster::NewPort() { return ports_.at(next_port_++); }
-
-std::string LivingCluster::Seeds() const {
-  std::string seeds;
-  for (const uint16_t port : seeds_) {
-    seeds += (seeds.empty() ? "127.0.0.1:" : ",127.0.0.1:") + std::to_string(port + 10000);
-  }
-  return seeds;
-}
-
-void LivingCluster::Make(Node& node) {
-  std::vector<std::string> arguments = {"--cluster-enabled",
-                                        "yes",
-                                        "--discovery",
-                                        "static",
-                                        "--seeds",
-                                        Seeds(),
-                                        "--bootstrap-expect",
-                                        std::to_string(kFounders),
-                                        "--partitions",
-                                        std::to_string(kPartitions)};
-  arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
-  node.process = std::make_unique<ServerProcess>(ServerProcess::Options{
-      .port = node.port, .directory = node.folder->path(), .arguments = std::move(arguments)});
-}
-
 size_t LivingCluster::Add(const std::vector<std::string>& arguments) {
-  options_.arguments.insert(options_.arguments.end(), arguments.begin(), arguments.end());
-  Node& node = nodes_.emplace_back();
-  node.port = NewPort();
-  node.folder = std::make_unique<TemporaryFolder>();
-  Make(node);
+  nodes_.push_back({.port = FreePorts(1), .arguments = nodes_.back().arguments});
+  Node& added = nodes_.back();
+  added.arguments.insert(added.arguments.end(), arguments.begin(), arguments.end());
+  Start(added);
   return nodes_.size() - 1;
 }
 
@@ -103,15 +64,15 @@ void LivingCluster::StartWithFailpoints(size_t i, const std::string& failpoints)
 void LivingCluster::MoveAll() {
   seeds_.clear();
   for (Node& node : nodes_) {
-    node.port = NewPort();
+    node.port = FreePorts(1);
     seeds_.push_back(node.port);
   }
-  for (Node& node : nodes_) Make(node);
+  for (Node& node : nodes_) Start(node);
 }
 
 void LivingCluster::Move(size_t i) {
-  nodes_[i].port = NewPort();
-  Make(nodes_[i]);
+  nodes_[i].port = FreePorts(1);
+  Start(nodes_[i]);
 }
 
 int64_t LivingCluster::Info(size_t i, const std::string& field) const {
@@ -148,23 +109,7 @@ size_t LivingCluster::ReplicasOn(size_t i, size_t asked) const {
   return (slots * kPartitions + 8192) / 16384;
 }
 
-size_t LivingCluster::ShareMin() const { return size_t{kPartitions} * kFounders / size(); }
-
-std::string LivingCluster::LogOf(size_t i) const {
-  std::stringstream text;
-  text << std::ifstream(folder(i) + "/server-" + std::to_string(nodes_[i].port) + ".log").rdbuf();
-  return text.str();
-}
-
-std::vector<uint16_t> LivingCluster::ports() const {
-  std::vector<uint16_t> ports;
-  for (const Node& node : nodes_) ports.push_back(node.port);
-  return ports;
-}
-
-std::string LivingCluster::Call(const std::vector<std::string>& command) const {
-  return ClusterClient(ports()).Call(command);
-}
+size_t LivingCluster::ShareMin() const { return size_t{kPartitions} * kNodes / size(); }
 
 Writer::Writer(const LivingCluster& cluster)
     : cluster_(cluster),

@@ -9,11 +9,12 @@
 #include <thread>
 #include <vector>
 
+#include "tests/system/integration/cluster.h"
 #include "tests/system/integration/server_process.h"
 
 namespace integration {
 
-class LivingCluster {
+class LivingCluster : private Cluster {
  public:
   struct Options {
     std::vector<std::string> arguments;  // In addition to the cluster settings.
@@ -22,9 +23,6 @@ class LivingCluster {
   // Starts three nodes and waits until they form a cluster. Fails the test otherwise.
   LivingCluster() : LivingCluster(Options()) {}
   explicit LivingCluster(Options options);
-  ~LivingCluster();
-  LivingCluster(const LivingCluster&) = delete;
-  LivingCluster& operator=(const LivingCluster&) = delete;
 
   // Nodes are numbered from 0; Add starts one more, and returns its number.
   size_t Add(const std::vector<std::string>& arguments = {});  // Later nodes get them too.
@@ -50,28 +48,10 @@ class LivingCluster {
   size_t ReplicasOn(size_t i, size_t asked) const;
   // The minimum number of replicas per node once placement has settled.
   size_t ShareMin() const;
-  std::string LogOf(size_t i) const;
+  std::string LogOf(size_t i) const { return Cluster::LogOf(nodes_[i].port); }
 
-  // Starts at any node and follows MOVED. The command must be safe to repeat.
-  std::string Call(const std::vector<std::string>& command) const;
-  std::vector<uint16_t> ports() const;
-
- private:
-  struct Node {
-    uint16_t port = 0;
-    std::unique_ptr<TemporaryFolder> folder;
-    std::unique_ptr<ServerProcess> process;
-  };
-
-  void Make(Node& node);
-  std::string Seeds() const;
-  uint16_t NewPort();
-
-  Options options_;
-  std::vector<uint16_t> ports_;  // Unused ports, taken from the front.
-  size_t next_port_ = 0;
-  std::vector<uint16_t> seeds_;
-  std::vector<Node> nodes_;
+  using Cluster::Call;
+  using Cluster::ports;
 };
 
 // Writes rising numbers to some keys, one after another, until Stop.
