@@ -64,6 +64,14 @@ foreach(area answers busy databases eviction failover families growing leases on
         resizing search search_commands sentinel settings spanning spanning_scripts statistics streams views)
   loom_test(replicated.${area} 300 ${python} tests/system/replicated/test_${area}.py ${server})
 endforeach()
+# The cases that need no particular shape, in one that no other test has.
+set(other_shape true)
+foreach(cases "answers.py $0 Search Json" "families.py $0 AcrossPartitions" "leases.py $0 Partitions"
+              "search_commands.py $0 OneServer" "spanning_scripts.py $0" "streams.py $0 Reads")
+  string(APPEND other_shape " && ${python} tests/system/replicated/test_${cases}")
+endforeach()
+loom_test(nightly.other_shape 1800 env LOOM_SHAPE=view=one-redis,nodes=4,partitions=16,threads=3
+          sh -c "${other_shape}" ${server})
 set(heal tests/drivers/heal-test --preset ${preset})
 set(patient --settings --election-timeout-ms 2000 --phi-acceptable-pause-ms 1500)
 loom_test(healing.store 600 ${heal} store --heal-after 5 --apart 0 ${patient})

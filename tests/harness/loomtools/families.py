@@ -5,9 +5,11 @@ import re
 from typing import Any
 
 from . import resp
+from .server import ROOT
 
 SAMPLES = {path.stem: path.read_text().splitlines()
-           for path in sorted((pathlib.Path(__file__).parents[2] / "compatibility/families/samples").glob("*.txt"))}
+           for path in sorted(pathlib.Path(ROOT, "tests/compatibility/families/samples").glob("*.txt"))}
+assert SAMPLES, "tests that loop over the samples would check nothing"
 
 
 def lines_of(family: str, key: str, rounds: range) -> list[str]:

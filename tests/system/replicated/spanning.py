@@ -5,7 +5,7 @@ from typing import Any
 
 from fixture import ThreeNodes
 from loomtools import forwarding, resp, server
-from loomtools.deployment import Deployment
+from loomtools.deployment import STEADY, Deployment
 
 # Keys of four different partitions, and another one of the first.
 A, B, C, D = (forwarding.key_in(partition, name) for partition, name in zip((1, 5, 10, 14), "abcd"))
@@ -14,19 +14,21 @@ NEAR_A = forwarding.key_in(1, "near")
 
 class Spanning(ThreeNodes):
     cluster: Deployment
+    runs_in_any_shape = False
     arguments: tuple[str, ...] = ()
 
     @classmethod
     def setUpClass(cls) -> None:
-        arguments = ["--save", "", *forwarding.FOR_TESTS, *cls.arguments]
-        cls.cluster = cls.enterClassContext(Deployment.any_shape(
+        deploy: Any = Deployment.any_shape if cls.runs_in_any_shape else Deployment
+        arguments = ["--save", "", *forwarding.FOR_TESTS, *STEADY, *cls.arguments]
+        cls.cluster = cls.enterClassContext(deploy(
             sys.argv[1], arguments, view="forwarding", partitions=forwarding.PARTITIONS, serves=["http"]))
 
     def setUp(self) -> None:
         self.cluster.wait_for("complete")  # A node that an earlier test has slowed may have handed over.
         self.wait_blocked(0)  # The nodes may not have noticed yet that an earlier test's clients have left.
-        self.clients = [self.connect(node) for node in self.cluster.servers]
-        self.client, self.second, self.third = self.clients[:3]
+        self.clients = [self.connect(node) for node in self.cluster.servers[:3]]
+        self.client, self.second, self.third = self.clients
         self.client.call("FLUSHALL")
 
     def tearDown(self) -> None:

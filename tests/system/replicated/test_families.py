@@ -12,6 +12,7 @@ from spanning import A, B, C, Spanning, transaction
 
 
 class AcrossPartitions(Spanning):
+    runs_in_any_shape = True
     arguments = ("--enable-debug-command", "yes")
 
     def test_a_value_is_renamed_and_copied_to_other_partitions(self) -> None:

@@ -15,6 +15,8 @@ def fill(client: resp.Connection, count: int, prefix: str = "key") -> None:
 
 
 class Partitions(Spanning):
+    runs_in_any_shape = True
+
     def test_waiters_get_the_value_or_one_of_them_the_lease(self) -> None:
         token = self.client.call("CACHE.GET", A, *WAIT)[2]
         self.assertIsNone(self.second.call("CACHE.GET", A, "WAIT", 1))

@@ -9,6 +9,8 @@ from spanning import A, B, C, NEAR_A, Spanning
 
 
 class Scripts(Spanning):
+    runs_in_any_shape = True
+
     def test_a_script_that_rarely_leaves_its_partition_runs_to_its_end(self) -> None:
         self.client.call("RPUSH", A, *["x" * 100] * 200)
         script = "redis.call('rpush', KEYS[1], 'x') return ARGV[1] and redis.call('incr', ARGV[1]) or 0"

@@ -15,6 +15,8 @@ def ids(reply: Any) -> list[tuple[str, list[str]]]:
 
 
 class Reads(Spanning):
+    runs_in_any_shape = True
+
     def prepare(self, *keys: str) -> None:
         pipeline(self.client, "FLUSHALL", *(f"XGROUP CREATE {key} g $ MKSTREAM" for key in keys))
 
