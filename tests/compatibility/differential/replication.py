@@ -86,7 +86,7 @@ class Checker:
         with resp.Connection(node.port) as client:
             found = dataset.read(client, self.deliveries)
         # Since 7.2 Redis digests scores in another form. The values themselves are still compared.
-        return found if Reference.version < (7, 2) else {name: found[name] for key in found.keys() - {dataset.DIGEST}}
+        return found if Reference.version < (7, 2) else {name: found[name] for name in found.keys() - {dataset.DIGEST}}
 
     def check_data(self) -> None:
         """Repeats the comparison a few times, because keys may expire between the two reads."""

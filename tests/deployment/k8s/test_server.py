@@ -157,7 +157,9 @@ class Pod:
                 time.sleep(0.05)
 
     def await_status(self, path, status):
-        answer: tuple[Any, Any] = poll(lambda: self.get(path), lambda seen: seen[0] == status, PATIENCE_SECONDS)
+        def has_status(answer: Any) -> bool:
+            return answer[0] == status
+        answer = poll(lambda: self.get(path), has_status, PATIENCE_SECONDS)
         assert answer[0] == status, f"{path} answers {answer}, not {status}:\n{self.text()}"
         return answer
 

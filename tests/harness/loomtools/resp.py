@@ -24,11 +24,11 @@ def value_of(kind: bytes, content: Any) -> Any:
     """Converts a reply of RESP2. Any other type is a fault of the server."""
     if kind in b"$*":
         return content
-    if kind == b"+":
+    if kind == b"+" and b"\n" not in content:
         return content.decode()
     if kind == b":":
         return int(content)
-    if kind == b"-":
+    if kind == b"-" and b"\n" not in content:
         return ReplyError(content.decode(errors="replace"))
     raise ConnectionError(f"not a reply: {kind!r} {content!r}")
 
@@ -36,10 +36,10 @@ def value_of(kind: bytes, content: Any) -> Any:
 def read_reply(file: IO[bytes], convert: Callable[[bytes, Any], Any] = value_of) -> Any:
     """Reads RESP2 or RESP3. `convert` gets each type marker with its bytes, its converted elements, or None."""
     line = file.readline()
-    if not line.endswith(b"\n"):
-        raise Incomplete("the server closed the connection")
-    if not line.endswith(b"\r\n"):
-        raise ConnectionError(f"not a reply: {line!r}")
+    while not line.endswith(b"\r\n"):
+        if not (more := file.readline()):
+            raise Incomplete("the server closed the connection")
+        line += more
     kind, rest = line[:1], line[1:-2]
     if kind not in b"$=*~>%":
         return convert(kind, rest)

@@ -2,6 +2,7 @@
 
 import pathlib
 import random
+from typing import Any
 
 import samples
 from loomtools import dataset, forwarding, resp
@@ -23,7 +24,8 @@ class Transfers:
     def step(self) -> None:
         source, target = self.chance.sample(ACCOUNTS, 2)
         amount = self.chance.randrange(1, 10)
-        for command in (["MULTI"], ["DECRBY", source, str(amount)], ["INCRBY", target, str(amount)]):
+        command: Any
+        for command in (["MULTI"], ["DECRBY", source, amount], ["INCRBY", target, amount]):
             self.client.call(*command)
         try:
             self.client.call("EXEC")
