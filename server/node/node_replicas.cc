@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/system_random.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
@@ -109,7 +110,8 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   options.partition.raft.campaigns_first =
       !founders.empty() && founders.front() == options.partition.raft.id;
   options.partition.hash_seed = random_seed_ * (2 * uint64_t{id} + 1);
-  options.partition.random_seed = ~options.partition.raft.seed;
+  // Ids are drawn from it, which a replica that is opened again must not repeat.
+  options.partition.random_seed = base::RandomBits();
   static_assert(kDatabasesMax <= storage::kDatabases);
   options.partition.databases = static_cast<int>(settings_.databases);
   options.partition.clustered = settings_.cluster_enabled;
