@@ -109,7 +109,7 @@ bool NodeStorage::OpenStore() {
   const std::string directory = directory_->CheckpointDirectory();
   // In a cluster, a damaged store is replaced. Replicas whose logs are not complete detect that,
   // and their peers restore them. A single server has no other copy, so its store stays.
-  const bool has_peers = !directory_->meta().replicas.empty();
+  const bool has_peers = !directory_->meta().cluster.empty();
   const auto open_store = [&]() -> storage::Result<storage::CheckpointStore::Opened> {
     if (MayOnlyRead(settings_)) {
       auto store = storage::OpenUnwritableStore(directory, "the data directory cannot be written");
@@ -287,7 +287,7 @@ bool NodeStorage::OpenLog(uint32_t index) {
   }
   if (!log) {
     logging::Error("{}", log.error().what);
-    if (meta.replicas.empty() || log.error().code == storage::Code::kInvalid) return false;
+    if (meta.cluster.empty() || log.error().code == storage::Code::kInvalid) return false;
     for (const uint32_t partition : replicas) MarkLost(partition, "its log cannot be opened");
     shards_[index].log().Open(nullptr, options, {});
     return true;
@@ -295,7 +295,7 @@ bool NodeStorage::OpenLog(uint32_t index) {
   for (const storage::Error& damage : (*log)->damage())
     logging::Error("log {}: {}", index, damage.what);
   recovered_[index] = (*log)->TakeRecovered();
-  if (meta.replicas.empty() && (!(*log)->damage().empty() || (*log)->lost_partitions())) {
+  if (meta.cluster.empty() && (!(*log)->damage().empty() || (*log)->lost_partitions())) {
     logging::Error("log {} is damaged; it is not used as if nothing were missing", index);
     return false;
   }

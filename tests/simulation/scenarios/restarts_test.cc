@@ -1,6 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/simulated_disk.h"
 #include "tests/simulation/workloads/client.h"
 
 namespace sim {
@@ -13,6 +14,30 @@ TEST_CASE("restarts: an acknowledged write outlives a power failure of all nodes
   cluster.Start();
   CHECK(Client(cluster).Insist({"GET", "key"}).text == "value");
   cluster.Settle();
+  CHECK(cluster.violation() == "");
+}
+
+TEST_CASE("restarts: a member without replicas starts although its log is damaged") {
+  SimCluster cluster({.nodes = 4});
+  cluster.Start();
+  cluster.Settle();
+  Client(cluster).Insist({"SET", "key", "value"});
+  NodeMachine& node = *cluster.LeaderOf(0);
+  const std::string name = cluster.NewestRegistry()->Find(node.self())->name;
+  Client(cluster).Insist({"CLUSTER", "DRAIN", name});
+  cluster.Await(Stage::kSettlesWithin, "drain",
+                [&] { return node.replicas().empty() ? "" : "it has replicas"; });
+  cluster.Sleep(kSecond);
+  node.Kill();
+  node.disk_damaged = true;
+  while (node.disk().LoseFile("/wal/")) {
+  }
+  node.Start();
+  CHECK(Client(cluster).Insist({"CLUSTER", "UNDRAIN", name}).text == "OK");
+  cluster.Await(Stage::kSettlesWithin, "undrain",
+                [&] { return !node.replicas().empty() ? "" : "it has no replica"; });
+  cluster.Settle();
+  CHECK(Client(cluster, node.seat()).Insist({"GET", "key"}).text == "value");
   CHECK(cluster.violation() == "");
 }
 
