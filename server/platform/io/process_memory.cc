@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <fstream>
 
@@ -126,8 +127,18 @@ void PurgeInBackground() {}  // Not supported by glibc or the sanitizers.
 std::string DescribeAllocator() { return "Stats not supported for the current allocator"; }
 
 SparseSlabs::SparseSlabs() = default;
-SparseSlabs::~SparseSlabs() = default;
-bool SparseSlabs::Contain(const void* /*allocation*/) const { return can_query_; }
+
+// Tells tests/drivers/sanitize that values have moved. INFO cannot, once a test has killed the
+// server.
+SparseSlabs::~SparseSlabs() {
+  const char* path = std::getenv("LOOM_MOVES_FILE");
+  if (path != nullptr && selected_ != 0) std::ofstream(path, std::ios::app) << selected_ << '\n';
+}
+
+bool SparseSlabs::Contain(const void* /*allocation*/) const {
+  ++selected_;
+  return true;
+}
 #endif
 
 }  // namespace server

@@ -35,13 +35,17 @@ class SparseSlabs {
   SparseSlabs(const SparseSlabs&) = delete;
   SparseSlabs& operator=(const SparseSlabs&) = delete;
 
-  // Whether the allocation is in a slab that should be emptied. Always false without jemalloc.
+  // Whether the allocation is in a slab that should be emptied. Always true without jemalloc,
+  // so that a sanitizer finds every pointer that outlives a move.
   bool Contain(const void* allocation) const;
 
  private:
-  std::array<size_t, 3> query_{};  // The allocator's number for the query's name.
-  bool can_query_ = false;
-  bool had_cache_ = false;
+  // With jemalloc.
+  [[maybe_unused]] std::array<size_t, 3> query_{};  // The allocator's number for the query's name.
+  [[maybe_unused]] bool can_query_ = false;
+  [[maybe_unused]] bool had_cache_ = false;
+  // Without it.
+  [[maybe_unused]] mutable uint64_t selected_ = 0;
 };
 
 }  // namespace server
