@@ -132,6 +132,9 @@ loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
 
 include(${CMAKE_CURRENT_LIST_DIR}/fuzz/replay.cmake)
 loom_test(nightly.fuzz 7200 tests/drivers/fuzz --seconds 150)
+foreach(kind thread address)
+  loom_test(nightly.sanitize_${kind} 14400 tests/drivers/sanitize ${kind} --programs ${PROJECT_BINARY_DIR})
+endforeach()
 
 loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.scenarios 600 scenarios)
