@@ -58,7 +58,9 @@ ServerProcess::~ServerProcess() {
 }
 
 void ServerProcess::Start() {
-  const bool needs_failpoints = std::getenv("LOOMCACHE_FAILPOINTS") != nullptr;
+  // A server that the caller names brings its own failpoints.
+  const bool needs_failpoints =
+      std::getenv("LOOMCACHE_FAILPOINTS") != nullptr && std::getenv("LOOMCACHE_BINARY") == nullptr;
   const std::string program = needs_failpoints ? LOOM_FAILPOINTS_BINARY : options_.program;
   std::vector<std::string> arguments = {program, "--port", std::to_string(options_.port), "--dir",
                                         options_.directory};
