@@ -26,9 +26,6 @@ loom_library(loom_test_tls UNOPTIMISED SOURCES harness/tls/*.cc LINK PkgConfig::
 loom_library(loom_linearizability SOURCES simulation/linearizability/*.cc EXCLUDE "/main.cc$" LINK PkgConfig::XXHASH)
 loom_program(check-history SOURCES simulation/linearizability/main.cc LINK loom_linearizability)
 
-# Client sessions without I/O, and the driver of their fuzzer.
-loom_library(loom_session_simulation SOURCES simulation/session/*.cc simulation/workloads/wire.cc LINK loom_client)
-
 # Whole nodes on simulated machines; tests/drivers/simulate runs them.
 include(simulation/simulation.cmake)
 
@@ -63,7 +60,7 @@ target_compile_definitions(interop_test PRIVATE LOOM_CORPUS="${CMAKE_CURRENT_SOU
 loom_unit_test(http LINK loom_http loom_discovery)
 loom_unit_test(io LINK loom_io loom_test_tls)
 loom_unit_test(peer LINK loom_peer)
-loom_unit_test(client LINK loom_session_simulation)
+loom_unit_test(client LINK loom_client)
 loom_unit_test(shard LINK loom_shard)
 loom_unit_test(node LINK loom_node)
 

@@ -12,7 +12,7 @@ TEST_CASE(\"fuzz: ${name} passes its corpus\") { ReplayCorpus(\"${name}\", ${ent
 endforeach()
 file(CONFIGURE OUTPUT generated/fuzz_targets.inc CONTENT "${fuzz_cases}")
 
-loom_test_program(fuzz_replay SOURCES fuzz/replay.cc LINK loom_session_simulation loom_simulated loom_redis loom_peer)
+loom_test_program(fuzz_replay SOURCES fuzz/replay.cc LINK loom_client loom_simulated loom_redis loom_peer)
 target_include_directories(fuzz_replay PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/generated)
 target_compile_definitions(fuzz_replay PRIVATE LOOM_CORPUS="${CMAKE_CURRENT_LIST_DIR}/corpus")
 loom_test(unit.fuzz_corpus 900 $<TARGET_FILE:fuzz_replay>)

@@ -52,6 +52,15 @@ void AwaitService(SimCluster& cluster) {
   }
 }
 
+// A session whose invariant breaks closes its client, and does not stop the node.
+void CheckSessions(SimCluster& cluster) {
+  for (const auto& node : cluster.nodes()) {
+    const std::string& log = node->log();
+    if (const size_t at = log.find(" because of a bug"); at != std::string::npos)
+      cluster.Violation("closes a client" + log.substr(at, log.find('\n', at) - at), node->seat());
+  }
+}
+
 }  // namespace
 
 void Run(SimCluster& cluster) {
@@ -81,6 +90,7 @@ void Run(SimCluster& cluster) {
                   [own = thread] { return own->ended() ? "" : "the workload does not finish"; });
   }
   cluster.Settle();
+  CheckSessions(cluster);
 
   for (const std::string& trait : plan.traits) cluster.Count("runs with: " + trait);
   for (const auto& node : cluster.nodes()) {

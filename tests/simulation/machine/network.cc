@@ -91,7 +91,8 @@ bool Network::Passes(const Address& from, const Address& to) {
 }
 
 Time Network::ArrivalOf(const Address& from, const Address& to) {
-  if (!IsBetweenMachines(from, to))
+  // A constant delay applies to clients too, so that a scenario's pipeline arrives in one piece.
+  if (!IsBetweenMachines(from, to) && quality_.delay_min != quality_.delay_max)
     return queue_.now() + static_cast<Time>(random_.Between(100, 2000));
   uint64_t delay = random_.Between(static_cast<uint64_t>(quality_.delay_min),
                                    static_cast<uint64_t>(quality_.delay_max));

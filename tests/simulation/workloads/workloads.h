@@ -23,10 +23,11 @@ extern const Workload kTransactions;
 extern const Workload kChains;
 extern const Workload kQueues;
 extern const Workload kTags;
+extern const Workload kSessions;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
-    &kMoves, &kRegisters, &kTransactions, &kChains, &kQueues, &kTags,
+    &kMoves, &kRegisters, &kTransactions, &kChains, &kQueues, &kTags, &kSessions,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }

@@ -1,43 +1,61 @@
 // Clients notice nothing while slots move between the partitions of their node.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <random>
-#include <string>
-#include <vector>
 
-#include "tests/unit/client/session_fixture.h"
+#include "server/cluster/membership/control_access.h"
+#include "tests/simulation/scenarios/session_rig.h"
 #include "tests/unit/storage/random_seed.h"
 
+namespace sim {
 namespace {
 
-using discovery::PartitionMap;
 using discovery::SlotSet;
 
-// Plays the controller, and the announcements that carry each map to each shard.
-struct MovingFixture : SessionFixture {
-  explicit MovingFixture(sim::ServerMode mode = sim::ServerMode::kOneRedis)
-      : SessionFixture({.mode = mode, .shards = 2, .partitions = 3, .transactions = true}) {}
-
-  void Publish() {
-    for (uint32_t shard = 0; shard < 2; ++shard) SetMap(shard, map);
+// Writes moves into the registry, and the controller completes them. Key b is in partition 0, c in
+// 1, and a in 2.
+class MovingRig final : private NodeObserver, public SessionRig {
+ public:
+  explicit MovingRig(ServerMode mode = ServerMode::kOneRedis, uint32_t threads = 2,
+                     uint64_t seed = 1)
+      : SessionRig({.mode = mode, .threads = threads, .partitions = 3, .seed = seed}) {
+    cluster.Observe(*this);
   }
-  void CompleteDecided() {
-    for (const discovery::SlotEpoch epoch : std::exchange(decided_moves, {}))
-      moves += map.Complete(epoch) ? 1 : 0;
+
+  const discovery::PartitionMap& map() { return node().registry()->map; }
+  bool moving() {
+    return !map().moves().empty() ||
+           std::ranges::any_of(std::array{0U, 1U, 2U}, [this](uint32_t id) {
+             return host(id).state().map() != map() || !host(id).slots().idle();
+           });
+  }
+
+  void Begin(uint32_t from, uint32_t to, const SlotSet& slots) {
+    server::Registry next = *node().registry();
+    next.features =
+        next.features | server::FeatureSet{server::Feature::kSlots, server::Feature::kTransactions};
+    next.map.Plan(from, to, slots);
+    const uint64_t before = next.revision++;
+    node().Post(0, [this, before, text = server::Encode(next)] {
+      host(server::kControlGroup).Submit(server::EditRegistry(before, text, [](bool ok) {
+        CHECK(ok);
+      }));
+    });
+    REQUIRE(RunUntil([&] { return node().registry()->revision > before; }));
   }
   void Begin(std::string_view key, uint32_t to) {
     const uint16_t slot = discovery::SlotOf(key);
-    map.Plan(map.PartitionOf(slot), to, SlotSet(slot, slot));
-    Publish();
+    Begin(map().PartitionOf(slot), to, SlotSet(slot, slot));
   }
+  // The controller's shard then stalls until Finish, so the map stays as it is.
   void AwaitDecision() {
-    for (int i = 0; i < 1000 && decided_moves.empty(); ++i) Run(10);
-    REQUIRE(!decided_moves.empty());
+    awaits_decision_ = true;
+    REQUIRE(RunUntil([this] { return !awaits_decision_; }));
   }
   void Finish() {
-    AwaitDecision();
-    CompleteDecided();
-    Publish();
+    Resume();
+    REQUIRE(RunUntil([this] { return !moving(); }));
     Run(100);
   }
   void Move(std::string_view key, uint32_t to) {
@@ -45,32 +63,35 @@ struct MovingFixture : SessionFixture {
     Finish();
   }
 
-  PartitionMap map{3};  // Key b is in partition 0, c in 1, and a in 2.
-  int moves = 0;
+ private:
+  void OnSlotsMoved(NodeMachine&, const server::PartitionHost&, discovery::SlotEpoch) override {
+    if (std::exchange(awaits_decision_, false)) Stall(0);
+  }
+
+  bool awaits_decision_ = false;
 };
 
 class RandomMoves {
  public:
-  RandomMoves(uint64_t seed, sim::ServerMode mode) : random_(seed), rig_(mode) {}
+  RandomMoves(uint64_t seed, ServerMode mode) : random_(seed), rig_(mode, /*threads=*/2, seed) {
+    rig_.node().faults.cpu_delay_max =
+        2 * kMillisecond;  // The shards get each map at different times.
+  }
 
-  int moves() const { return rig_.moves; }
+  uint64_t moves() { return rig_.cluster.tally.sums["moves: decided"]; }
 
   void ComparePipeline(bool spans) {
     std::string pipeline;
     for (size_t i = Below(12); i > 0; --i) pipeline += Expand(spans) + ";";
     pipeline += "echo end";
     CAPTURE(pipeline);
-    std::string output;
-    SessionFixture::Send(client_, pipeline);
-    for (int step = 0; step < 20'000 && !output.ends_with("end|"); ++step) {
-      Step();
-      output += SessionFixture::Output(client_);
-    }
-    REQUIRE(output == single_.Ask(reference_, pipeline));
+    if (!rig_.moving()) PlanMove();
+    rig_.Run(static_cast<int64_t>(Below(5)));
+    REQUIRE(AskUntilEnd(rig_, client_, pipeline) == AskUntilEnd(single_, reference_, pipeline));
   }
 
  private:
-  size_t Below(size_t limit) { return random_() % limit; }
+  size_t Below(size_t limit) { return random_.Below(limit); }
 
   std::string Expand(bool spans) {
     static constexpr std::string_view kOnOneKey[] = {
@@ -81,7 +102,7 @@ class RandomMoves {
         "lpop l#",
         "del n#",
         "lrange l# 0 -1",
-        "rpush l# 7;blpop l# 0",
+        "rpush l1 7;blpop l1 0",
         "strlen s#",
         "dbsize",
         "eval \"return redis.call('incr', KEYS[1])\" 1 n#"};
@@ -111,81 +132,68 @@ class RandomMoves {
     const auto first = static_cast<uint16_t>(Below(discovery::kSlots / 2));
     const SlotSet kept =
         gathers ? SlotSet() : SlotSet(first, static_cast<uint16_t>(first + discovery::kSlots / 2));
-    const SlotSet slots = rig_.map.SlotsOf(from).Without(kept);
-    if (from != to && !slots.empty()) rig_.map.Plan(from, to, slots);
+    const SlotSet slots = rig_.map().SlotsOf(from).Without(kept);
+    if (from != to && !slots.empty()) rig_.Begin(from, to, slots);
   }
 
-  void Step() {
-    const auto shard = static_cast<uint32_t>(Below(2));
-    switch (Below(8)) {
-      case 0:
-        rig_.CompleteDecided();
-        if (rig_.map.moves().empty() && Below(10) == 0) PlanMove();
-        return rig_.SetMap(shard, rig_.map);
-      case 1:
-        return rig_.Tick(1 + Below(4));
-      case 2:
-      case 3:
-        return (void)rig_.Replicate();
-      case 4:
-      case 5:
-        while (rig_.server().shards()[shard].Deliver() && Below(4) != 0) continue;
-        return;
-      default:
-        return rig_.EndIteration();
-    }
+  static std::string AskUntilEnd(SessionRig& rig, RawConnection& client,
+                                 const std::string& pipeline) {
+    SessionRig::Send(client, pipeline);
+    std::string output;
+    rig.RunUntil([&] { return (output += client.TakeOutput()).ends_with("end\r\n"); });
+    REQUIRE(output.ends_with("end\r\n"));
+    return output;
   }
 
-  std::mt19937_64 random_;
+  Random random_;
   int plans_ = 0;
-  MovingFixture rig_;
-  SessionFixture single_;
-  sim::SimConnection& client_ = rig_.Connect();
-  sim::SimConnection& reference_ = single_.Connect();
+  MovingRig rig_;
+  SessionRig single_;
+  RawConnection& client_ = rig_.Connect();
+  RawConnection& reference_ = single_.Connect();
 };
 
 TEST_CASE("moves: pipelines get a single server's replies while slots keep moving") {
   const uint64_t seed = storage::TestSeed(std::random_device{}());
   CAPTURE(seed);
-  for (const sim::ServerMode mode : {sim::ServerMode::kOneRedis, sim::ServerMode::kCluster}) {
+  for (const ServerMode mode : {ServerMode::kOneRedis, ServerMode::kCluster}) {
     CAPTURE(mode);
     RandomMoves test(seed, mode);
-    for (int i = 0; i < 150; ++i)
-      test.ComparePipeline(/*spans=*/mode == sim::ServerMode::kOneRedis);
-    CHECK(test.moves() >= 10);
+    for (int i = 0; i < 5000 && test.moves() < 15; ++i)
+      test.ComparePipeline(/*spans=*/mode == ServerMode::kOneRedis);
+    CHECK(test.moves() >= 15);
   }
 }
 
 TEST_CASE("moves: commands wait from the decision until their node has the map") {
-  MovingFixture rig;
-  sim::SimConnection& client = rig.Connect();
-  CHECK(rig.Ask(client, "set b 1") == "+OK|");
-  rig.Begin("b", 1);
+  MovingRig rig(ServerMode::kOneRedis, /*threads=*/3);
+  RawConnection& client = rig.Connect(1);
+  CHECK(rig.Ask(client, "set c 1") == "+OK|");
+  rig.Begin("c", 2);
   rig.AwaitDecision();
-  CHECK(rig.Ask(client, "incr b;get b") == "");
+  CHECK(rig.Ask(client, "incr c;get c") == "");
   rig.Finish();
   CHECK(rig.Output(client) == ":2|$1|2|");
 }
 
 TEST_CASE("moves: no command sees the keys that have arrived or are left behind") {
-  MovingFixture rig;
+  MovingRig rig;
   CHECK(rig.Ask("set b 1") == "+OK|");
   rig.Begin("b", 1);
   rig.AwaitDecision();
-  const storage::Database& arrived =
-      rig.server().ShardOf(1).hosts().Find(1)->keyspace().database(0);
+  const storage::Database& arrived = rig.host(1).keyspace().database(0);
   CHECK(arrived.size() == 1);
   CHECK(arrived.Visible().keys == 0);
   rig.Finish();
   CHECK(rig.Ask("dbsize;keys *;randomkey") == ":1|*1|$1|b|$1|b|");
-  CHECK(rig.server().ShardOf(0).hosts().Find(0)->keyspace().size() == 0);
+  CHECK(rig.host(0).keyspace().size() == 0);
 }
 
 TEST_CASE("moves: a blocked client waits on at the new owner, for the rest of its timeout") {
-  MovingFixture rig;
-  sim::SimConnection& one = rig.Connect();
-  sim::SimConnection& two = rig.Connect(1);
-  sim::SimConnection& late = rig.Connect();
+  MovingRig rig;
+  RawConnection& one = rig.Connect();
+  RawConnection& two = rig.Connect(1);
+  RawConnection& late = rig.Connect();
   CHECK(rig.Ask(one, "blpop b 0") == "");
   CHECK(rig.Ask(two, "blpop {b}2 a 0") == "");
   CHECK(rig.Ask(late, "blpop {b}3 3") == "");
@@ -200,9 +208,9 @@ TEST_CASE("moves: a blocked client waits on at the new owner, for the rest of it
 }
 
 TEST_CASE("moves: a write at the new owner fails the transaction that watched the key") {
-  for (const sim::ServerMode mode : {sim::ServerMode::kOneRedis, sim::ServerMode::kCluster}) {
-    MovingFixture rig(mode);
-    sim::SimConnection& client = rig.Connect();
+  for (const ServerMode mode : {ServerMode::kOneRedis, ServerMode::kCluster}) {
+    MovingRig rig(mode);
+    RawConnection& client = rig.Connect();
     CHECK(rig.Ask(client, "watch b") == "+OK|");
     rig.Move("b", 1);
     CHECK(rig.Ask("set b 1") == "+OK|");
@@ -212,8 +220,8 @@ TEST_CASE("moves: a write at the new owner fails the transaction that watched th
 }
 
 TEST_CASE("moves: a watch lasts until its key changes, wherever the key goes") {
-  MovingFixture rig;
-  sim::SimConnection& client = rig.Connect();
+  MovingRig rig;
+  RawConnection& client = rig.Connect();
   CHECK(rig.Ask("set b 1") == "+OK|");
   CHECK(rig.Ask(client, "watch b {b}absent") == "+OK|");
   std::string expected = "+OK|+QUEUED|*1|+OK|";
@@ -223,8 +231,10 @@ TEST_CASE("moves: a watch lasts until its key changes, wherever the key goes") {
   }
   SUBCASE("another key moves") { rig.Move("f", 1); }
   SUBCASE("it is written during the move") {
+    RawConnection& writer = rig.Connect();
+    rig.Stall(1);  // The target takes no keys yet.
     rig.Begin("b", 1);
-    CHECK(rig.Ask("set b 1") == "+OK|");
+    CHECK(rig.Ask(writer, "set b 1") == "+OK|");
     rig.Finish();
     expected = "+OK|+QUEUED|*-1|";
   }
@@ -238,36 +248,38 @@ TEST_CASE("moves: a watch lasts until its key changes, wherever the key goes") {
 }
 
 TEST_CASE("moves: a watch that meets the decision begins at the new owner") {
-  MovingFixture rig;
-  sim::SimConnection& client = rig.Connect();
-  rig.Begin("b", 1);
+  MovingRig rig(ServerMode::kOneRedis, /*threads=*/3);
+  RawConnection& client = rig.Connect(1);
+  rig.Begin("c", 2);
   rig.AwaitDecision();
-  SessionFixture::Send(client, "watch b;get b;multi;set b 2;exec");
+  SessionRig::Send(client, "watch c;get c;multi;set c 2;exec");
   rig.Run(10);
   rig.Finish();
   CHECK(rig.Output(client) == "+OK|$-1|+OK|+QUEUED|*1|+OK|");
 }
 
 TEST_CASE("moves: a client of Redis Cluster keeps its watch on a key that stays") {
-  MovingFixture rig(sim::ServerMode::kCluster);
-  sim::SimConnection& client = rig.Connect();
-  REQUIRE(rig.map.PartitionOf(discovery::SlotOf("f")) == 0);
+  MovingRig rig(ServerMode::kCluster);
+  RawConnection& client = rig.Connect();
+  REQUIRE(rig.map().PartitionOf(discovery::SlotOf("f")) == 0);
   CHECK(rig.Ask(client, "watch b") == "+OK|");
   rig.Move("f", 1);
   CHECK(rig.Ask(client, "multi;set b 2;exec") == "+OK|+QUEUED|*1|+OK|");
 }
 
 TEST_CASE("moves: tags and deadlines move with their keys") {
-  MovingFixture rig;
+  MovingRig rig;
   CHECK(rig.Ask("set b 1 ex 100;cache.tag b t;set {b}2 1 px 5000") == "+OK|:1|+OK|");
   rig.Move("b", 1);
   rig.Run(5000);
   CHECK(rig.Ask("exists b {b}2") == ":1|");
-  sim::SimConnection& client = rig.Connect();
-  SessionFixture::Send(client, "cache.invalidate t");
+  RawConnection& client = rig.Connect();
+  SessionRig::Send(client, "cache.invalidate t");
   rig.Run(100);
   CHECK(rig.Output(client) == ":1|");
   CHECK(rig.Ask("exists b") == ":0|");
 }
 
 }  // namespace
+
+}  // namespace sim

@@ -5,17 +5,17 @@
 #include <string>
 #include <string_view>
 
-#include "tests/simulation/session/sim_connection.h"
+#include "tests/simulation/workloads/raw_connection.h"
 #include "tests/simulation/workloads/wire.h"
 
 namespace sim {
 
 class FuzzClient {
  public:
-  explicit FuzzClient(SimConnection& connection)
-      : connection_(connection), id_(connection.session().id) {}
+  FuzzClient(Stage& stage, Seat seat, uint64_t id)
+      : stage_(stage), connection_(stage, seat), id_(id) {}
 
-  SimConnection& connection() { return connection_; }
+  RawConnection& connection() { return connection_; }
   uint64_t id() const { return id_; }
 
   // Buffers a command. See FuzzCommand for `types`.
@@ -23,9 +23,8 @@ class FuzzClient {
   void AddGarbage(std::string_view bytes);
   void Send(size_t size_max);
 
-  // Both return the violation, or an empty string.
-  std::string Check(std::string_view output);
-  std::string CheckComplete() const;  // Requires an idle server.
+  std::string Check(std::string_view output);  // Returns the violation, or an empty string.
+  std::string WhatIsMissing() const;
 
  private:
   struct Expected {
@@ -35,7 +34,8 @@ class FuzzClient {
 
   std::string CheckReply(const std::string& reply);
 
-  SimConnection& connection_;
+  Stage& stage_;
+  RawConnection connection_;
   const uint64_t id_;
   std::string unsent_;
   std::string unparsed_;

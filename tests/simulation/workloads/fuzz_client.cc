@@ -1,4 +1,4 @@
-#include "tests/simulation/session/fuzz_client.h"
+#include "tests/simulation/workloads/fuzz_client.h"
 
 namespace sim {
 
@@ -38,6 +38,7 @@ std::string FuzzClient::CheckReply(const std::string& reply) {
   const Expected expected = std::move(expected_.front());
   expected_.pop_front();
   if (reply[0] == '-' || reply == "+QUEUED\r\n") return {};
+  stage_.Count("sessions: replies checked");
   const std::string& name = expected.command[0];
   if (expected.types.find(reply[0]) == std::string_view::npos) return "wrong reply to " + name;
   // Numbers have a fixed width, so they compare as text.
@@ -48,10 +49,10 @@ std::string FuzzClient::CheckReply(const std::string& reply) {
   return {};
 }
 
-std::string FuzzClient::CheckComplete() const {
+std::string FuzzClient::WhatIsMissing() const {
   if (connection_.closed()) return {};
   if (connection_.input_ended()) return "the session outlives its input";
-  if (connection_.unread_bytes() > 0) return "the session has stopped reading";
+  if (!connection_.all_sent()) return "the session has stopped reading";
   if (!expected_.empty()) return "no reply to " + expected_.front().command[0];
   return unparsed_.empty() || may_truncate_ ? "" : "an incomplete reply: " + unparsed_;
 }
