@@ -221,7 +221,11 @@ void Forwarder::LoseReply(Call& call) {
   if (call.state != State::kSent) return;
   // The time for which it has run or blocked was not spent looking for a leader.
   if (call.command.wait || call.term != 0) call.command.forward_deadline_ms = 0;
-  if (!MayChangeKeys(*call.command.command)) return SetState(call, State::kIdle);
+  if (!MayChangeKeys(*call.command.command)) {
+    // The leader may have noticed nothing, and would keep this attempt blocked beside the next.
+    if (call.command.wait) SendEnd(call, KeyWait::End::kGone);
+    return SetState(call, State::kIdle);
+  }
   if (call.term == 0) call.repeatable = false;
   // Their queue does not wait for its outcome.
   if (call.command.wait || call.term == 0) PinEarlierCalls(call);
