@@ -1,6 +1,7 @@
 #include "server/cluster/cluster.h"
 
 #include <algorithm>
+#include <cassert>
 #include <span>
 #include <utility>
 
@@ -133,6 +134,7 @@ void Cluster::RunRound() {
 }
 
 void Cluster::FormIfAgreed(const std::optional<Registry>& agreed) {
+  assert(!formed());  // A cluster forms once.
   if (agreed && sync_.Adopt(*agreed)) sync_.SendToOutdated(nodes_);
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 #include <charconv>
 #include <utility>
 
@@ -210,6 +211,7 @@ void Definitions::RunNext() {
 }
 
 void Definitions::RunFirst(bool is_newest) {
+  assert(known_);  // An edit of unknown definitions would overwrite them.
   DefinitionChanges edited = waiting_.front().edit(*all_);
   const bool changes = edited && !edited->empty();
   if (!changes && !is_newest) return ReadAndRunFirst();
@@ -271,6 +273,7 @@ void Definitions::OnChanged(const std::vector<DefinitionChange>& changes, uint64
 }
 
 void Definitions::Finish(const std::string& error) {
+  assert(!waiting_.empty());  // Each change is answered once.
   awaits_ = Awaits::kNothing;
   const Done done = std::move(waiting_.front().done);
   waiting_.pop_front();

@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <cassert>
 #include <cstdint>
 #include <memory>
 #include <string_view>
@@ -250,6 +251,7 @@ void LiveConfig::ApplyLimits() {
 }
 
 void LiveConfig::Publish() {
+  assert(shards_.IsCurrent(0));  // With one sender, all shards get the same order.
   ++changes_;
   ApplyLimits();
   ApplyLogLevel(config_.settings());

@@ -1,6 +1,7 @@
 #include "server/node/membership.h"
 
 #include <algorithm>
+#include <cassert>
 #include <functional>
 #include <optional>
 #include <set>
@@ -286,6 +287,7 @@ ClusterEvents Membership::MakeEvents() {
 }
 
 bool Membership::Save(const Registry& registry) {
+  assert(shards_.IsCurrent(0));  // Concurrent edits of node.meta would undo each other.
   storage::NodeMeta changed = storage_.meta();
   changed.cluster_id = registry.cluster_id;
   changed.cluster = Encode(registry);
@@ -325,6 +327,7 @@ void Membership::Announce(const Announcement& announcement) {
 }
 
 void Membership::PublishTopology(TopologyPtr topology) {
+  assert(shards_.IsCurrent(0));  // With one sender, all shards get the same order.
   topology_ = topology;
   all_groups_led_ = AllGroupsLed(*topology);
   if (topology->formed && !definitions_.known()) {

@@ -1,5 +1,6 @@
 #include "server/node/node.h"
 
+#include <cassert>
 #include <csignal>
 #include <functional>
 #include <utility>
@@ -119,6 +120,7 @@ void Node::Serve() {
 
 // Releases everything that must not outlive the shards.
 void Node::StopParts() {
+  assert(!shards_.running());  // Running shards would call the parts.
   http_.reset();
   saves_.Cancel();
   replication_.reset();
@@ -127,6 +129,7 @@ void Node::StopParts() {
 }
 
 void Node::OnTick(uint64_t monotonic_ms) {
+  assert(shards_.IsCurrent(0));  // The node's parts have no locks.
   memory_watch_.Tick(monotonic_ms);
   membership_.Tick(monotonic_ms);
   rebalancing_.Tick(monotonic_ms, stopping());

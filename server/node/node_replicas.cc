@@ -1,6 +1,7 @@
 #include "server/node/node_replicas.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "base/system_random.h"
@@ -72,6 +73,7 @@ ReplicaKeeper::Events NodeReplicas::KeeperEvents() {
 }
 
 bool NodeReplicas::Save(const std::vector<ReplicaKeeper::Record>& records) {
+  assert(shards_.IsCurrent(0));  // Concurrent edits of node.meta would undo each other.
   storage::NodeMeta changed = storage_.meta();
   changed.replicas = records;
   return storage_.SaveMeta(changed);
@@ -79,6 +81,7 @@ bool NodeReplicas::Save(const std::vector<ReplicaKeeper::Record>& records) {
 
 void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
                         const std::vector<raft::NodeId>& founders, bool recreated) {
+  assert(shards_.IsCurrent(0));  // It must not overtake an earlier wipe.
   const Replicas::Files files{.store = &storage_.store(),
                               .logged = settings_.appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
@@ -89,6 +92,7 @@ void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
 }
 
 void NodeReplicas::Wipe(uint32_t partition, std::function<void(bool ok)> done) {
+  assert(shards_.IsCurrent(0));
   storage_.OnWiped(partition);
   shards_.On(shards_.IndexOf(partition), [this, partition, done = std::move(done)](Shard& owner) {
     owner.replicas().Wipe({partition, &storage_.store(), [this, done](bool ok) {

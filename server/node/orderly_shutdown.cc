@@ -1,6 +1,7 @@
 #include "server/node/orderly_shutdown.h"
 
 #include <algorithm>
+#include <cassert>
 #include <csignal>
 #include <memory>
 
@@ -190,6 +191,9 @@ void OrderlyShutdown::AskShards(const std::function<bool(Shard&)>& is_done,
 }
 
 void OrderlyShutdown::Enter(Stage stage) {
+  assert(shards_.IsCurrent(0));
+  // Only a failed save turns back. After Abort, a step that was under way may still end.
+  assert(stage >= stage_ || stage_ == Stage::kSaving || stage_ == Stage::kDone);
   stage_ = stage;
   stage_began_ms_ = now_ms_;
 }

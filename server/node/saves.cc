@@ -1,6 +1,7 @@
 #include "server/node/saves.h"
 
 #include <algorithm>
+#include <cassert>
 #include <set>
 #include <utility>
 
@@ -91,6 +92,7 @@ void Saves::Start(size_t caller, Cause cause, const Done& done) {
 }
 
 void Saves::Run(Cause cause, const Done& done) {
+  assert(running_);  // Start admits one save at a time.
   const RdbSave mode = settings_.dbfilename.empty() ? RdbSave::kNo : settings_.rdb_save;
   const bool writes_file = WritesFile(mode, cause, settings_.cluster_enabled);
   // A backup job that sees LASTSAVE advance must find a new file.
@@ -196,6 +198,8 @@ void Saves::WriteFile(const ChoosePartitions& choose, const Done& done) {
 }
 
 void Saves::OnEnded(bool ok, bool counts) {
+  assert(shards_.IsCurrent(0));
+  assert(running_);  // A save ends once.
   const int64_t now_s = base::ReadUnixSeconds();
   const uint64_t now_ms = shards_[0].monotonic_ms();
   const int64_t took_s = std::max<int64_t>(now_s - began_s_.exchange(0), 0);

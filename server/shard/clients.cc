@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cassert>
 #include <memory>
 
 #include "base/clock.h"
@@ -78,6 +79,7 @@ void Clients::OnActive(uint64_t connection) {
 void Clients::OnClosed(uint64_t connection) {
   Connection& closed = *connections_.Find(connection);
   ClientSession& session = closed.session();
+  assert(session.status().closed());  // Otherwise late replies would reach freed memory.
   LogClosing(session);
   closed.Flush();
   loop_.shared().clients.Remove(session.id);
@@ -159,6 +161,7 @@ void Clients::ServeNow() {
 }
 
 void Clients::SetUsers(acl::UsersPtr users, bool reloaded) {
+  assert(loop_.group().IsCurrent(loop_.index()));
   const acl::UsersPtr before = std::exchange(loop_.state().users, std::move(users));
   ForEach([&](ClientSession& session) { session.OnUsersChanged(*before, reloaded); });
 }
@@ -168,6 +171,7 @@ void Clients::Pause(const PauseState& pause) {
 }
 
 void Clients::SetPause(const PauseState& pause) {
+  assert(loop_.group().IsCurrent(loop_.index()));
   loop_.state().pause = loop_.state().pause.With(pause);
   for (const auto& host : context_.hosts.all()) host->state().set_paused(pause.active());
   if (!pause.active()) ForEach([](ClientSession& session) { session.OnPauseEnded(); });

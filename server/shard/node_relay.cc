@@ -1,6 +1,7 @@
 #include "server/shard/node_relay.h"
 
 #include <algorithm>
+#include <cassert>
 
 #include "base/field_codec.h"
 #include "base/parse_number.h"
@@ -97,6 +98,7 @@ void NodeRelay::OnTopology() {
 
 // Two nodes have streams if either forwards, so a cluster of plain Redis Cluster ports has none.
 void NodeRelay::UpdatePeers() {
+  assert(home_.group().IsCurrent(0));
   const Topology& topology = *home_.state().topology;
   if (!topology.formed) return;
   std::vector<raft::NodeId> peers;

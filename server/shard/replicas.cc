@@ -1,5 +1,6 @@
 #include "server/shard/replicas.h"
 
+#include <cassert>
 #include <memory>
 #include <utility>
 
@@ -18,6 +19,8 @@ constexpr const char* kLogFailed = "the log of its shard has failed";
 }  // namespace
 
 void Replicas::Open(const PartitionHost::Options& options, const Files& files) {
+  assert(loop_.group().IsCurrent(loop_.index()));
+  assert(loop_.group().IndexOf(options.partition.id) == loop_.index());
   // At the start, the node answers LOADING until all replicas are loaded. Later it keeps serving.
   const bool at_start = !loop_.group().running();
   if (at_start) ++loop_.shared().counters.partitions_loading;
@@ -117,6 +120,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
 }
 
 void Replicas::Remove(uint32_t partition) {
+  assert(loop_.group().IsCurrent(loop_.index()));
   PartitionHost* host = hosts_.Find(partition);
   if (host == nullptr) return;
   if (host->partition().started() && host->state().IsLeader()) {

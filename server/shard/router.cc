@@ -1,6 +1,7 @@
 #include "server/shard/router.h"
 
 #include <algorithm>
+#include <cassert>
 #include <optional>
 #include <string>
 #include <unordered_set>
@@ -176,6 +177,7 @@ bool Router::IsDown(uint32_t partition, const Deferred& command) const {
 void Router::Tick() {
   if (topology_ != loop_.state().topology) FindOutages();
   for (Waiting& waiting : std::exchange(waiting_, {})) {
+    assert(waiting_bytes_ >= waiting.command.capped_bytes());
     waiting_bytes_ -= waiting.command.capped_bytes();
     if (!TryRun(waiting.partition, waiting.command)) Keep(std::move(waiting));
   }

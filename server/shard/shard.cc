@@ -1,5 +1,6 @@
 #include "server/shard/shard.h"
 
+#include <cassert>
 #include <utility>
 
 #include "base/system_random.h"
@@ -115,6 +116,7 @@ Shard::~Shard() {
 }
 
 void Shard::Run() {
+  assert(group().IsCurrent(index()));
   loop_.UpdateTime();
   KeepAwake();
   const auto end_iteration = [this] { return EndIteration(); };
@@ -169,6 +171,7 @@ bool Shard::EndIteration() {
 }
 
 void Shard::OnTick() {
+  assert(group().IsCurrent(index()));
   loop_.UpdateTime();
   const uint64_t now_ms = loop_.monotonic_ms();
   if (StandIn* stand_in = group().stand_in()) stand_in->OnTick(index(), now_ms);
@@ -261,6 +264,7 @@ void Shard::OnClientClosed(const Session& session) {
 }
 
 void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
+  assert(group().IsCurrent(index()));  // Commands read the snapshot without a lock.
   loop_.SetSettings(std::move(settings));
   log_.writer().SetMode(SyncModeOf(loop_.settings()));
   command_stats_.OnSettings();
@@ -270,6 +274,7 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
 }
 
 void Shard::SetTopology(TopologyPtr topology) {
+  assert(group().IsCurrent(index()));  // Commands read the snapshot without a lock.
   const TopologyPtr before = std::exchange(state().topology, std::move(topology));
   if (state().partition_map != state().topology->map) {
     const uint32_t partitions = state().partitions();
@@ -284,6 +289,7 @@ void Shard::SetTopology(TopologyPtr topology) {
 }
 
 void Shard::ResetStats() {
+  assert(group().IsCurrent(index()));  // A counter has one writer.
   health_.PublishStats();
   command_stats_.Reset();
   loop_.background().ResetUsage();

@@ -1,6 +1,7 @@
 #include "server/shard/shard_group.h"
 
 #include <algorithm>
+#include <cassert>
 
 #include "server/cluster/peer/stand_in.h"
 #include "server/platform/io/process_scheduling.h"
@@ -71,6 +72,7 @@ void ShardGroup::Run(const std::function<void()>& on_started) {
 }
 
 bool ShardGroup::Destroy() {
+  assert(!running_);  // The threads still use their shards.
   // These two post to the shards' mailboxes.
   shared_.rdb_worker.Stop();
   shared_.checkpoint_worker.Stop();

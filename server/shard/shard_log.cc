@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cassert>
 #include <string_view>
 #include <utility>
 
@@ -159,6 +160,7 @@ void ShardLog::StartWipe(const Wipe& wipe) {
 }
 
 void ShardLog::DropCheckpoint(const Wipe& wipe) {
+  assert(!recovery_);  // A failed log may still hold the partition's entries.
   partitions_.erase(wipe.partition);
   auto status = std::make_shared<storage::Status>();
   loop_.executor().Run([wipe, status] { *status = wipe.store->DropPartition(wipe.partition); },
@@ -182,6 +184,7 @@ bool ShardLog::MayRecreate() const {
 }
 
 void ShardLog::Recreate() {
+  assert(writer_.idle());  // Its threads would use the log that is freed here.
   recovery_->reopening = true;
   writer_.Abandon();
   log_.reset();
@@ -191,6 +194,8 @@ void ShardLog::Recreate() {
 }
 
 void ShardLog::OnRecreated(storage::Result<std::unique_ptr<storage::SharedLog>> log) {
+  assert(recovery_);  // Only this function ends a recovery.
+  assert(!log_);
   if (!log) {
     logging::Error("log of shard {} cannot be re-created: {}", loop_.index(), log.error().what);
     recovery_->reopening = false;

@@ -1,6 +1,7 @@
 #include "server/cluster/membership/registry_sync.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "base/random.h"
@@ -29,6 +30,10 @@ RegistrySync::RegistrySync(std::string name, std::optional<Registry> saved,
       registry_(std::move(saved)) {}
 
 bool RegistrySync::Adopt(const Registry& registry) {
+  assert(!registry_ || registry.cluster_id == registry_->cluster_id);  // A node has one cluster.
+  // Revisions rise, unless a peer has sent one so high that the next may overflow.
+  assert(!registry_ || registry.revision > registry_->revision ||
+         registry_->revision > UINT64_MAX / 2);
   // Save before acting, so that a restart cannot forget a registry that has taken effect.
   if (!events_.save(registry)) return false;
   registry_ = registry;

@@ -1,5 +1,6 @@
 #include "server/cluster/peer/peer_link.h"
 
+#include <cassert>
 #include <functional>
 #include <optional>
 
@@ -40,6 +41,7 @@ void PeerLink::Tick(uint64_t monotonic_ms) {
 }
 
 void PeerLink::OnDialled(Dialler::Outcome outcome, Stream stream) {
+  assert(!socket_);  // A link has one connection at a time.
   if (outcome == Dialler::Outcome::kUnknownHost) return Break(Retry::kRarely);
   if (!stream) return Break(Retry::kBackoff, outcome == Dialler::Outcome::kRefused);
   SetPeerOptions(FileDescriptorOf(stream));
@@ -71,6 +73,7 @@ void PeerLink::OnReceived(std::string_view bytes) {
 }
 
 void PeerLink::OnHandshake(PeerFrame kind, std::string_view payload) {
+  assert(!up());  // A peer cannot change its identity on a link.
   std::optional<LinkProof>& proof = handshake_.proof;
   switch (kind) {
     case PeerFrame::kChallenge:
@@ -162,6 +165,7 @@ void PeerLink::Flush() {
 
 // The socket is full. The queue waits until these bytes have been written.
 void PeerLink::SendLater(std::string_view bytes) {
+  assert(sending_bytes_ == 0);  // One write is pending at most.
   sending_bytes_ = bytes.size();
   const bool begun = socket_->Write(std::string(bytes), 0, [this](bool ok) {
     sending_bytes_ = 0;

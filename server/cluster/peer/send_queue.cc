@@ -1,6 +1,7 @@
 #include "server/cluster/peer/send_queue.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "server/cluster/peer_frame.h"
@@ -42,6 +43,7 @@ bool SendQueue::Take(std::string& out) {
   Run& run = runs_.front();
   bulk_bytes_ -= run.size();
   if (run.large) {
+    assert(excess_bytes_ >= run.excess());
     excess_bytes_ -= run.excess();
     TakePart(run, out);
     excess_bytes_ += run.excess();

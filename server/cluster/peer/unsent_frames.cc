@@ -1,5 +1,6 @@
 #include "server/cluster/peer/unsent_frames.h"
 
+#include <cassert>
 #include <iterator>
 #include <utility>
 
@@ -25,6 +26,7 @@ void UnsentFrames::SendAll(const Send& send, uint64_t now_ms) {
       const Frame& frame = frames.front();
       const bool is_late = now_ms - frame.since_ms > kKeptMs;
       if (!is_late && !send(at->first, frame.header, frame.payload)) break;
+      assert(bytes_ >= frame.payload.size() + kOverheadBytes);
       bytes_ -= frame.payload.size() + kOverheadBytes;
       frames.pop_front();
     }

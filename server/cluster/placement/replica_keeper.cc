@@ -205,6 +205,7 @@ void ReplicaKeeper::Abandon(Replica& replica, const GroupPlacement& placement) {
 void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement) {
   Replica& replica = replicas_.at(partition);
   const raft::NodeId wanted = placement.ReplicaOn(node_);
+  assert(GenerationOf(wanted) > replica.record.generation);  // An id is never reused.
   const bool recreated = placement.recreated == wanted;
   if (recreated && replica.record.state == State::kLive) return Conclude(replica);
   if (!recreated || replica.last == raft::Position()) return Wipe(partition);
@@ -267,6 +268,7 @@ void ReplicaKeeper::OnRecreated(uint32_t partition) {
 // Creates this node's first record of the partition.
 void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted,
                            const GroupPlacement& placement) {
+  assert(!replicas_.contains(partition));  // The new replica would inherit the old one's files.
   const Generation generation = GenerationOf(wanted);
   Replica replica{.record = {.partition = partition, .generation = generation}};
   // All replicas were lost with their disks, so this one founds the group again.
@@ -290,6 +292,8 @@ void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted,
 }
 
 void ReplicaKeeper::Open(Replica& replica) {
+  assert(replica.record.state == State::kLive);  // A replica that lost state must not vote.
+  assert(!replica.open);
   const uint32_t partition = replica.record.partition;
   replica.open = true;                                // A nested OnLost resets this.
   replica.stranded = Stranded{kUnknownPosition, {}};  // Until its host reports.

@@ -1,5 +1,7 @@
 #include "server/cluster/placement/round.h"
 
+#include <cassert>
+
 #include "server/cluster/membership/announcement.h"
 #include "server/cluster/placement/control_ring.h"
 
@@ -71,6 +73,8 @@ void Round::Forget(raft::NodeId node) {
 
 Decision Round::Finish(uint64_t revision) {
   if (next_ == registry_) return {std::nullopt, std::move(why_)};
+  assert(registry_.features.Without(next_.features).empty());  // Logs may depend on any of them.
+  assert(next_.cluster_id == registry_.cluster_id);
   next_.revision = revision;
   // Logs may hold the epochs of moves that only the lost revisions listed.
   constexpr discovery::SlotEpoch kEpochsPossiblyLost = 1 << 16;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cassert>
 #include <utility>
 
 #include "server/api/scatter.h"
@@ -39,6 +40,7 @@ void ClusterSnapshot::Prepare() {
 // A read lock on a whole partition waits for its prepared transactions, and admits no write. While
 // all are held, the partitions therefore show one moment, and no half transaction.
 void ClusterSnapshot::Lock() {
+  assert(tickets_.empty());  // A snapshot locks once.
   SendSteps(StepRequest::Kind::kLock, &ClusterSnapshot::Cut);
   home_.loop().After(options_.lock_ttl_ms, lifetime_.Guard([this] {
     if (!tickets_.empty()) Fail("a leader was too slow to lock its partitions");
@@ -56,6 +58,7 @@ void ClusterSnapshot::Unlock() {
 void ClusterSnapshot::Open() { AskLeaders(ExportRequest::Kind::kOpen, &ClusterSnapshot::Finish); }
 
 void ClusterSnapshot::Finish() {
+  assert(done_);  // A failed snapshot takes no further step.
   set_.readers = std::make_shared<CheckpointReaders>();
   for (const auto& [node, parts] : leaders_) {
     for (const ExportedPart& part : parts) {
@@ -83,6 +86,7 @@ void ClusterSnapshot::Keep() {
 }
 
 void ClusterSnapshot::AskLeaders(ExportRequest::Kind kind, Next next) {
+  assert(!leaders_.empty());  // Only a reply starts the next step.
   missing_ = leaders_.size();
   for (const auto& [node, parts] : leaders_) {
     const auto on_reply = [this, kind, next, leader = node](ExportReply reply) {

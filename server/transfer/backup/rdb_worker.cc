@@ -1,6 +1,7 @@
 #include "server/transfer/backup/rdb_worker.h"
 
 #include <algorithm>
+#include <cassert>
 #include <string_view>
 
 #include "server/platform/logging/logging.h"
@@ -138,6 +139,7 @@ void RdbWorker::CheckpointAgain(const std::vector<uint32_t>& partitions,
 
 void RdbWorker::CheckpointShards(const Maintenance::OnCheckpointed& done,
                                  const std::optional<std::vector<uint32_t>>& only) {
+  assert(loop_.group().IsCurrent(0));  // `done` runs there.
   struct Progress {
     size_t missing;
     Maintenance::CheckpointErrors errors;

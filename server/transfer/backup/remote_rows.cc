@@ -1,5 +1,6 @@
 #include "server/transfer/backup/remote_rows.h"
 
+#include <cassert>
 #include <chrono>
 #include <utility>
 
@@ -23,6 +24,7 @@ storage::Result<std::optional<storage::CheckpointRow>> RemoteRows::Next() {
 }
 
 void RemoteRows::AskNext() {
+  assert(!chunk_.valid());  // Its rows would be missing from the file.
   // A promise that is dropped would make the future throw, so this one answers in any case.
   struct Answer {
     std::promise<ExportReply> promise;

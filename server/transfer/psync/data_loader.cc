@@ -32,6 +32,7 @@ void DataLoader::SaveOldData() {
 }
 
 void DataLoader::Load() {
+  assert(loop_.state().loading());  // No client may see the empty keyspace.
   const PartitionState& state = partition().state();
   checkpoints().set_suspended(true);
   snapshot_.last = checkpoints().newest();
@@ -123,6 +124,7 @@ void DataLoader::RestoreOldData(const std::string& error) {
 }
 
 void DataLoader::Finish(const std::string& error) {
+  assert(running());  // A load ends once.
   checkpoints().set_suspended(false);
   partition().admission().set_replacing(false);
   hosts_.Activate(host());

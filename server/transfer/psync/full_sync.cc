@@ -1,6 +1,7 @@
 #include "server/transfer/psync/full_sync.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "server/platform/logging/logging.h"
@@ -68,6 +69,7 @@ void FullSync::AskLeaders() {
 
 void FullSync::OnOpened(const tl::expected<CheckpointSet, std::string>& set) {
   if (!set) return RetryOrFail(set.error());
+  assert(set->readers->size() == set->partitions.size());  // The file must lack no partition.
   discovery::SlotSet slots;
   for (const uint32_t partition : set->partitions) slots = slots.With(set->map.SlotsOf(partition));
   if (slots != slots_) return Fail("this node leads other slots now");

@@ -1,6 +1,7 @@
 #include "server/transfer/psync/replica_link.h"
 
 #include <algorithm>
+#include <cassert>
 #include <optional>
 #include <utility>
 
@@ -27,6 +28,7 @@ ReplicaLink::ReplicaLink(RdbWorker& worker, SyncRequest request, std::function<v
     : worker_(worker), request_(std::move(request)), on_ready_(std::move(on_ready)) {}
 
 void ReplicaLink::Resume(const std::string& id) {
+  assert(state_ == State::kQueued);
   logging::Info("replica {} resumes offset={}", name(), request_.offset);
   state_ = State::kOnline;
   offset_ = request_.offset;
@@ -34,12 +36,14 @@ void ReplicaLink::Resume(const std::string& id) {
 }
 
 void ReplicaLink::Prepare(int64_t stream_offset) {
+  assert(state_ == State::kQueued);
   logging::Info("replica {} needs a full synchronisation", name());
   state_ = State::kPreparing;
   if (!request_.options.rdb_only) offset_ = stream_offset;
 }
 
 void ReplicaLink::Transfer(const SyncFile& file) {
+  assert(state_ == State::kPreparing);  // Only then has the backlog kept its changes.
   state_ = State::kTransferring;
   file_ = file;
   if (!request_.options.rdb_only) offset_ = file.cut.offset;
@@ -92,6 +96,7 @@ bool ReplicaLink::ExceedsLimit(int64_t unsent_bytes) {
 }
 
 void ReplicaLink::SendFile() {
+  assert(!sending_);  // The same chunk would be read twice.
   if (file_sent_bytes_ == file_.size) {
     logging::Info("replica {} was sent its RDB file bytes={}", name(), file_.size);
     state_ = request_.options.rdb_only ? State::kClosed : State::kOnline;

@@ -1,6 +1,7 @@
 #include "server/transfer/psync/sync_server.h"
 
 #include <algorithm>
+#include <cassert>
 #include <functional>
 #include <utility>
 
@@ -26,6 +27,7 @@ SyncServer::SyncServer(RdbWorker& worker)
       backups_(worker, calls_, [this] { Schedule(); }) {}
 
 void SyncServer::Add(SyncRequest request) {
+  assert(loop_.group().IsCurrent(0));
   if (request.is_backup) {
     ++syncs_.full;
     backups_.Add(std::move(request));
@@ -80,6 +82,7 @@ discovery::SlotSet SyncServer::SlotsToServe() const {
 }
 
 void SyncServer::StartStream(std::optional<MasterPosition> previous) {
+  assert(!stream_);  // Its replicas would continue with the offsets of another stream.
   const auto count_acknowledged = [this](int64_t offset) -> int64_t {
     return std::ranges::count_if(replicas_.links(),
                                  [&](const auto& link) { return link->HasAcknowledged(offset); });

@@ -169,6 +169,7 @@ void Backlog::ForgetReleased() {
 }
 
 void Backlog::DropFirst() {
+  assert(cached_bytes_ >= blocks_.front().bytes.size());
   cached_bytes_ -= blocks_.front().bytes.size();
   for (const Part& part : blocks_.front().parts) parts_bytes_ -= sizeof part + part.text.size();
   blocks_.pop_front();
