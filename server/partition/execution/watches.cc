@@ -40,15 +40,19 @@ bool Watches::IsUnchanged(int database, std::string_view key, uint64_t token) {
   return remote_.IsUnchanged(token) && !has_expired;
 }
 
-std::vector<WatchToken> Watches::ListOwned(const discovery::SlotSet& slots) const {
+std::vector<WatchToken> Watches::ListUnchanged(const discovery::SlotSet& slots) const {
   constexpr size_t kBytesMax = 1 << 20;
   std::vector<WatchToken> watches;
   size_t bytes = 0;
-  list_.ForEach([&](int database, std::string_view key, const WatchState& state) {
-    if (!remote_.IsOwned(state.token) || !slots.ContainsKey(key)) return;
-    bytes += key.size() + sizeof(WatchToken);
-    if (bytes <= kBytesMax) watches.push_back({database, std::string(key), state.token});
-  });
+  // Any broken link disowns all watches, so the unowned ones may have clients too.
+  for (const bool owned : {true, false}) {
+    list_.ForEach([&](int database, std::string_view key, const WatchState& state) {
+      if (state.token == 0 || remote_.IsOwned(state.token) != owned) return;
+      if (!slots.ContainsKey(key)) return;
+      bytes += key.size() + sizeof(WatchToken);
+      if (bytes <= kBytesMax) watches.push_back({database, std::string(key), state.token});
+    });
+  }
   return watches;
 }
 

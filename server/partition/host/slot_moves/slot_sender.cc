@@ -75,7 +75,7 @@ void SlotSender::Continue() {
     chunks_since_walk_ += copier_.has_walked() ? 1 : 0;
   }
   is_last_ = chunk.is_last = ticket_ != 0 && copier_.backlog() == 0;
-  if (is_last_) chunk.watches = env_.partition.watches().ListOwned(move_.slots);
+  if (is_last_) chunk.watches = env_.partition.watches().ListUnchanged(move_.slots);
   unsent_ = std::make_shared<const PartitionCall>(
       PeerCallOf(commands::kSlotChunk, base::EncodeFields(chunk)));
   SendChunk();
