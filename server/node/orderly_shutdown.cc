@@ -24,6 +24,21 @@ constexpr uint64_t kRedirectMs = 150;
 constexpr int64_t kSilentMs = 150;
 constexpr uint64_t kBusyClientsMs = 1000;
 
+// Begins the transfers that are due, and returns whether the peers can do without this shard.
+bool HandOverShard(Shard& shard, bool prefer_fit) {
+  if (!shard.settings().cluster_enabled) return true;
+  const Topology& topology = *shard.state().topology;
+  return !HandOverAll(shard.hosts(), topology, prefer_fit) &&
+         !IsNeededByPeers(shard.hosts(), topology, shard.settings());
+}
+
+bool HasRunningPeer(const Topology& topology) {
+  return std::ranges::any_of(topology.nodes, [&](const ClusterNode& node) {
+    return node.id != topology.self && node.connected && !node.suspected &&
+           node.unfit != Unfit::kStopping;
+  });
+}
+
 }  // namespace
 
 void OrderlyShutdown::OnSignal(int signal) {
@@ -114,10 +129,7 @@ void OrderlyShutdown::BeginHandOver() {
 // Runs on every tick, because a transfer may fail or a leadership may return.
 void OrderlyShutdown::HandOver() {
   const auto is_dispensable = [waits = stage_ms() < kWaitForFittestMs](Shard& shard) {
-    if (!shard.settings().cluster_enabled) return true;
-    const Topology& topology = *shard.state().topology;
-    return !HandOverAll(shard.hosts(), topology, waits) &&
-           !IsNeededByPeers(shard.hosts(), topology, shard.settings());
+    return HandOverShard(shard, waits);
   };
   AskShards(is_dispensable, [this](bool all) {
     if (all || stage_ms() >= kHandOverTimeoutMs) SyncLogs();
@@ -146,6 +158,9 @@ void OrderlyShutdown::FinishReplies() {
   const auto is_done = [closes, busy_too = stage_ms() >= kBusyClientsMs](Shard& shard) {
     const bool served =
         closes ? shard.clients().Dismiss(kSilentMs, busy_too) : !shard.clients().OweReplies();
+    // A split may have founded a partition here since the handover.
+    if (HasRunningPeer(*shard.state().topology) && !HandOverShard(shard, /*prefer_fit=*/false))
+      return false;
     // A peer that still takes this node for a leader would not know the outcome of its next call.
     return served && shard.loop().monotonic_ms() >= shard.peer_calls().redirected_ms() + kQuietMs;
   };

@@ -30,4 +30,31 @@ TEST_CASE("planned: a watch moves with its slot, also after another node has res
   CHECK(cluster.violation() == "");
 }
 
+TEST_CASE("planned: a stopping node hands over a partition that it has just founded") {
+  SimCluster cluster({.traits = {"forwarding", "moves"}, .partitions = 3});
+  cluster.Start();
+  cluster.Sleep(3 * kSecond);
+  NodeMachine& node = cluster.node(1);
+  Client busy(cluster, 1);  // It delays the exit.
+  busy.Insist({"PING"});
+  Client(cluster, 2).Insist({"CLUSTER", "PARTITIONS", "12"});
+  node.Shutdown();
+
+  bool has_founded = false;
+  bool leads = false;
+  for (const Time end = cluster.now() + Stage::kServesWithin; !node.replicas().empty();) {
+    REQUIRE(cluster.now() < end);
+    leads = false;
+    for (const auto& [id, replica] : node.replicas()) {
+      if (id < 3 || id == server::kControlGroup || !node.Leads(id)) continue;
+      has_founded = true;
+      leads = leads || !replica.host->state().map().SlotsOf(id).empty();
+    }
+    busy.Call({"PING"});
+  }
+  CHECK(has_founded);
+  CHECK_FALSE(leads);
+  CHECK(cluster.violation() == "");
+}
+
 }  // namespace sim
