@@ -94,7 +94,14 @@ std::string SlotWatch::OnDecided(const server::PartitionHost& source, discovery:
   world_.Count("moves: splits", map.SlotsOf(move->to).empty() ? 1 : 0);
   world_.Count("moves: merges", map.SlotsOf(move->from) == move->slots ? 1 : 0);
   world_.Count("moves: keys", left.keys);
-  const std::vector<storage::KeyspaceDigest> arrived = std::exchange(arrivals_[epoch], {});
+  std::vector<storage::KeyspaceDigest> arrived = std::exchange(arrivals_[epoch], {});
+  // A sole voter may answer the last chunk before its next flush.
+  for (const auto& node : nodes_) {
+    if (!node->Leads(move->to)) continue;
+    const server::PartitionState& target = node->replica(move->to)->host->state();
+    if (target.slot_record().arriving == epoch && target.slot_record().complete)
+      arrived.push_back(DigestOfSlots(target.keyspace(), move->slots));
+  }
   if (std::ranges::find(arrived, left) != arrived.end()) return "";
   return "a lost change: " + name + " takes " + std::to_string(left.keys) +
          " keys from partition " + std::to_string(move->from) + ", and partition " +
