@@ -115,6 +115,14 @@ void DrawLimits(Random& random, Plan& plan) {
   if (random.Percent(50)) limits.held_log_bytes = 0;
 }
 
+bool MayJoin(const Plan& plan, const Workload& workload) {
+  const std::string word = " " + std::string(workload.name) + " ";
+  return std::ranges::all_of(kWorkloads, [&](const Workload* other) {
+    return other->companions.empty() || !plan.Has(std::string(other->name)) ||
+           (" " + std::string(other->companions) + " ").find(word) != std::string::npos;
+  });
+}
+
 void DrawLoad(const PlanLimits& limits, Random& random, Plan& plan) {
   plan.duration = static_cast<Time>(random.Between(8, 25)) * kSecond;
   if (limits.duration != 0) plan.duration = limits.duration;
@@ -125,6 +133,7 @@ void DrawLoad(const PlanLimits& limits, Random& random, Plan& plan) {
         static_cast<Time>(random.Between(3, 6) * plan.election_timeout_ms) * kMillisecond / 2;
   for (const Workload* workload : kWorkloads) {
     Random own(random.Next());
+    if (!MayJoin(plan, *workload)) continue;
     if (Wants(limits, own, workload->name, workload->percent) && workload->prepare(plan, own))
       plan.traits.emplace(workload->name);
   }

@@ -26,7 +26,10 @@ Time Nemesis::Duration(Time max) {
 }
 
 void Nemesis::Start() {
-  if (plan_.faults.Has(Fault::kRolling)) return AwaitReplicas(cluster_.now() + kReturnsWithin);
+  if (plan_.faults.Has(Fault::kRolling)) {
+    cluster_.Spawn([this] { Roll(); });
+    return;
+  }
   if (plan_.faults.Has(Fault::kClockDrift)) {
     for (const auto& node : cluster_.nodes()) {
       Count(Fault::kClockDrift);

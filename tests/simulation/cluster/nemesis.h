@@ -48,8 +48,12 @@ class Nemesis final : private NodeObserver {
   using Pass = std::function<void(Time delay, const std::function<void()>& work)>;
   Pass PassFor(const Step& step);
   // nemesis_rolling.cc
-  void AwaitReplicas(Time deadline);
-  void StrikeOneNode();
+  void Roll();
+  bool AwaitReplicas();  // False once the faults have ended.
+  void StrikeOneNode(NodeMachine& node);
+  void FillDisk(NodeMachine& node);
+  void Operate(NodeMachine& node);
+  bool Order(const Words& command);  // False if the cluster refuses it.
   // nemesis_network.cc
   void CutPartition();
   void CutRing();

@@ -1,26 +1,62 @@
-// The rolling faults of Nemesis: one node fails at a time, as under a patient operator.
+// The rolling faults and the planned operations of Nemesis. They affect one node at a time, as
+// under a patient operator, and run on a thread of their own.
+#include <algorithm>
+
+#include "server/shard/shard.h"
 #include "tests/simulation/cluster/nemesis.h"
+#include "tests/simulation/simulated_disk.h"
+#include "tests/simulation/workloads/client.h"
 
 namespace sim {
+namespace {
 
-// Clients keep writing meanwhile, so a replica must also return under load.
-void Nemesis::AwaitReplicas(Time deadline) {
-  const std::string missing = cluster_.WhatDiffers(/*under_load=*/true);
-  if (missing.empty()) return Later(Duration(kSecond), [this] { StrikeOneNode(); });
-  if (cluster_.now() >= deadline) {
-    return cluster_.Violation("a replica does not return: " + missing);
-  }
-  Later(100 * kMillisecond, [this, deadline] { AwaitReplicas(deadline); });
+// It builds its indexes, lacks a link, or takes a node for one that cannot lead yet.
+bool IsUnsettled(const std::unique_ptr<NodeMachine>& node) {
+  const auto indexes = [](const auto& each) { return each.second.host->indexing.pending; };
+  if (node->shards().empty() || std::ranges::any_of(node->replicas(), indexes)) return true;
+  return std::ranges::any_of(node->shards()[0]->state().topology->nodes, [](const auto& peer) {
+    return !peer.connected || peer.unfit == server::Unfit::kBehind;
+  });
 }
 
-void Nemesis::StrikeOneNode() {
-  if (!cluster_.WhatDiffers(/*under_load=*/true).empty()) {
-    return AwaitReplicas(cluster_.now() + kReturnsWithin);
+}  // namespace
+
+void Nemesis::Roll() {
+  for (Seat seat = cluster_.AnySeat(); AwaitReplicas(); seat = seat % plan_.nodes + 1) {
+    cluster_.Sleep(Duration(kSecond));
+    if (!AwaitReplicas()) return;
+    plan_.Has("planned") ? Operate(cluster_.node(seat)) : StrikeOneNode(AnyNode());
   }
+}
+
+// Clients keep writing meanwhile, so a replica must also return under load.
+bool Nemesis::AwaitReplicas() {
+  const auto lacks_copies = [this](const server::GroupPlacement& group) {
+    return group.replicas.size() < std::min<size_t>({plan_.replicas, plan_.nodes, 3});
+  };
+  const bool needs_copies = plan_.Has("growth") && (plan_.Has("planned") || !plan_.logged);
+  const auto what_is_missing = [&]() -> std::string {
+    if (stopped_) return "";
+    std::string missing = cluster_.WhatDiffers(/*under_load=*/true);
+    if (!missing.empty()) return missing;
+    if (plan_.Has("planned") && std::ranges::any_of(cluster_.nodes(), IsUnsettled))
+      return "a node is behind, or lacks a link";
+    if (!needs_copies) return "";
+    const server::Registry& registry = *cluster_.NewestRegistry();
+    const bool has_grown = registry.PlacementOf(server::kControlGroup)->replicas.size() >= 3 &&
+                           std::ranges::none_of(registry.placements, lacks_copies);
+    return has_grown ? "" : "a group has too few";
+  };
+  return cluster_.Await(kReturnsWithin, "a replica does not return", what_is_missing) && !stopped_;
+}
+
+void Nemesis::StrikeOneNode(NodeMachine& node) {
   Count(Fault::kRolling);
-  NodeMachine& node = AnyNode();
+  const bool has_three_logs = plan_.logged && std::min<size_t>(plan_.replicas, plan_.nodes) >= 3 &&
+                              !plan_.Has("moves") && !plan_.Has("growth");
+  if (has_three_logs && random_.Percent(25)) return FillDisk(node);
   const Time duration = kSecond + Duration(2 * kSecond);
-  switch (plan_.Has("planned") ? 5 : random_.Below(6)) {
+  switch (random_.Below(6)) {
     case 0:
       node.Pause(duration);
       break;
@@ -36,7 +72,55 @@ void Nemesis::StrikeOneNode() {
       node.Shutdown();
   }
   // A deposed leader finds out only after the fault that it has lost its replica.
-  Later(duration + ElectionTimeouts(1), [this] { AwaitReplicas(cluster_.now() + kReturnsWithin); });
+  cluster_.Sleep(duration + ElectionTimeouts(1));
+}
+
+// The node's partitions refuse writes only until other nodes lead them.
+void Nemesis::FillDisk(NodeMachine& node) {
+  constexpr Time kHandsOverWithin = 5 * kSecond;
+  constexpr Time kFitAgainWithin = 11 * kSecond;  // A checkpoint's retry, then Fitness's delay.
+  node.Note("its disk is full");
+  node.disk().faults().no_space_to_create = true;
+  Client(cluster_, node.seat()).Call({"SAVE"});
+  Client client(cluster_);
+  for (int number = 0; number < 20 && !stopped_; ++number) {
+    cluster_.Await(kHandsOverWithin, "one full disk keeps refusing writes", [&] {
+      const Reply reply = client.Call({"SET", "probe:full:" + std::to_string(number), "written"});
+      return reply.text.starts_with("MISCONF") && !stopped_ ? reply.text : "";
+    });
+    cluster_.Count("rolling: writes beside a full disk");
+  }
+  node.disk().faults().no_space_to_create = false;
+  cluster_.Sleep(kFitAgainWithin);
+}
+
+// The procedures of docs/operate/operations.md.
+void Nemesis::Operate(NodeMachine& node) {
+  const std::string id = Client(cluster_, node.seat()).Insist({"CLUSTER", "MYID"}).text;
+  const bool suspends_healing = random_.Percent(20) && Order({"CLUSTER", "MAINTENANCE", "60"});
+  if (random_.Percent(30)) Order({"CLUSTER", "HANDOVER", id, "HOLD", "2"});
+  const bool drains = plan_.nodes > std::max(plan_.replicas, 3U) && random_.Percent(30) &&
+                      Order({"CLUSTER", "DRAIN", id});
+  cluster_.Await(kReturnsWithin, "a drain does not end", [&] {
+    const bool has_data = node.replicas().size() > node.replicas().count(server::kControlGroup);
+    return drains && has_data && !stopped_ ? "the node still has replicas" : "";
+  });
+  if (AwaitReplicas()) {
+    cluster_.Count("planned: restarts");
+    node.Shutdown();
+    AwaitReplicas();
+  }
+  cluster_.Await(kReturnsWithin, "the work on a node does not end", [&] {
+    if (drains && !Order({"CLUSTER", "UNDRAIN", id})) return "UNDRAIN fails";
+    return !suspends_healing || Order({"CLUSTER", "MAINTENANCE", "OFF"}) ? "" : "MAINTENANCE fails";
+  });
+}
+
+bool Nemesis::Order(const Words& command) {
+  const Reply reply = Client(cluster_).Insist(command);
+  Note(TextOf(command) + ": " + TextOf(reply));
+  if (!IsError(reply)) cluster_.Count("planned: " + command[1]);
+  return !IsError(reply);
 }
 
 }  // namespace sim

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "tests/simulation/cluster/nemesis.h"
+#include "tests/simulation/cluster/traffic_watch.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/simulation/workloads/client.h"
 #include "tests/simulation/workloads/workloads.h"
@@ -66,6 +67,7 @@ void CheckSessions(SimCluster& cluster) {
 void Run(SimCluster& cluster) {
   const Plan& plan = cluster.plan;
   Nemesis nemesis(cluster);
+  TrafficWatch traffic(cluster);
   plan.Has("growth") ? StartFirstNode(cluster) : cluster.Start();
   // In the other runs, faults may strike while the cluster forms.
   if (!plan.Has("growth") &&
@@ -85,12 +87,14 @@ void Run(SimCluster& cluster) {
   cluster.phase = Stage::Phase::kRecovery;
   AwaitService(cluster);
   cluster.phase = Stage::Phase::kCalm;
+  traffic.Check();  // Before the idle time adds to the allowance.
   for (const auto& [name, thread] : workloads) {
     cluster.Await(3 * Stage::kSettlesWithin, std::string(name),
                   [own = thread] { return own->ended() ? "" : "the workload does not finish"; });
   }
   cluster.Settle();
   CheckSessions(cluster);
+  traffic.Check();
 
   for (const std::string& trait : plan.traits) cluster.Count("runs with: " + trait);
   for (const auto& node : cluster.nodes()) {

@@ -1,6 +1,7 @@
 // The workloads among which a seed chooses. A feature joins the simulator with one more.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 
@@ -15,8 +16,19 @@ struct Workload {
   bool (*prepare)(Plan& plan, Random& random);
   // Runs on a thread of its own. It works until Stage::calm, checks its results, and returns.
   void (*run)(Stage& stage);
+  // If it names any, no other workload joins its runs. Such workloads come first in kWorkloads.
+  std::string_view companions = {};
 };
 
+extern const Workload kSaves;
+extern const Workload kConversions;
+extern const Workload kReindexing;
+extern const Workload kMemory;
+extern const Workload kHeavySlot;
+extern const Workload kBusyQueue;
+extern const Workload kUnnoticed;
+extern const Workload kJobs;
+extern const Workload kDefragmentation;
 extern const Workload kMoves;
 extern const Workload kRegisters;
 extern const Workload kTransactions;
@@ -27,12 +39,22 @@ extern const Workload kSessions;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
-    &kMoves, &kRegisters, &kTransactions, &kChains, &kQueues, &kTags, &kSessions,
+    &kSaves,    &kConversions, &kReindexing,   &kMemory,          &kHeavySlot, &kBusyQueue,
+    &kMoves,    &kRegisters,   &kTransactions, &kChains,          &kQueues,    &kTags,
+    &kSessions, &kUnnoticed,   &kJobs,         &kDefragmentation,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
 inline bool NeedsDataAndForwarding(Plan& plan, Random& /*random*/) {
   return plan.keeps_data && plan.forwards();
+}
+
+// Raises the limits under which hundreds of kilobytes would take minutes.
+inline void AllowForBulk(Plan& plan) {
+  Limits& limits = plan.limits;
+  for (uint64_t* limit : {&limits.checkpoint_log_bytes, &limits.snapshot_chunk_bytes,
+                          &limits.catch_up_bytes, &limits.small_value_bytes})
+    *limit = std::max<uint64_t>(*limit, 64 << 10);
 }
 
 }  // namespace sim

@@ -1,0 +1,101 @@
+// Restarts change the persistence, the profile or the view of a cluster that has data.
+// It keeps serving, and keeps its keys (docs/cluster/durability.md).
+#include "tests/simulation/workloads/client.h"
+#include "tests/simulation/workloads/workloads.h"
+
+namespace sim {
+namespace {
+
+std::string ConvertedKey(uint64_t number) { return "converted:" + std::to_string(number); }
+
+void CheckConvertedKeys(Stage& stage, uint64_t count) {
+  Client client(stage);
+  for (uint64_t number = 0; number < count; ++number) {
+    if (client.Insist({"GET", ConvertedKey(number)}).text != "kept")
+      stage.Violation("a change of the settings loses " + ConvertedKey(number));
+  }
+  stage.Count("conversions: keys kept", count);
+}
+
+// The nodes begin as planned, but checks and limits must allow for replicas without a log.
+void AllowForNoLog(Plan& plan) {
+  plan.settings["appendonly"] = plan.logged ? "yes" : "no";
+  plan.logged = false;
+  plan.settings.erase("wal-memory-size");
+  plan.limits.window_bytes = Limits::kNone;
+}
+
+bool PrepareRollingConversions(Plan& plan) {
+  if (plan.Has("growth") || plan.replicas < 3 || plan.nodes > 4) return false;
+  AllowForNoLog(plan);
+  return true;
+}
+
+SettingTexts DrawConversion(const Plan& plan, Random& random) {
+  const char* const other_view = plan.forwards() ? "one-redis" : "redis-cluster";
+  return {{"appendonly", random.Percent(50) ? "yes" : "no"},
+          {"profile", random.Percent(50) ? "store" : "cache"},
+          {"cluster-view", random.Percent(50) ? "forwarding" : other_view}};
+}
+
+// The planned restarts apply the new settings to one node after another.
+void RunRollingConversions(Stage& stage) {
+  Client client(stage);
+  uint64_t written = 0;
+  while (!stage.calm()) {
+    const SettingTexts settings = DrawConversion(stage.plan, stage.random);
+    std::map<Seat, uint64_t> unconverted;  // With their incarnations.
+    for (const auto& [name, value] : settings) stage.Note("next: " + TextOf(Words{name, value}));
+    for (Seat seat = 1; seat <= stage.plan.nodes; ++seat) {
+      for (const auto& [name, value] : settings) stage.settings(seat)[name] = value;
+      unconverted[seat] = stage.machine(seat).incarnation();
+    }
+    for (; !unconverted.empty() && !stage.calm(); stage.Think(500 * kMillisecond)) {
+      client.Insist({"SET", ConvertedKey(written++), "kept"});
+      stage.Count("conversions: nodes", std::erase_if(unconverted, [&](const auto& node) {
+                    return stage.machine(node.first).incarnation() != node.second;
+                  }));
+    }
+  }
+  CheckConvertedKeys(stage, written);
+}
+
+bool PrepareDroppedLog(Plan& plan) {
+  if (!plan.logged || plan.Has("growth") || plan.faults.Has(Fault::kRolling)) return false;
+  if (plan.replicas < 3 && !plan.Has("single")) return false;  // Such a cache starts empty.
+  AllowForNoLog(plan);
+  plan.faults = {};
+  plan.keeps_data = false;  // The groups restart from their checkpoints.
+  return true;
+}
+
+// All nodes of a store stop at once, and start without a log.
+void RunDroppedLog(Stage& stage) {
+  constexpr uint64_t kKeys = 30;
+  Client client(stage);
+  for (uint64_t number = 0; number < kKeys; ++number)
+    client.Insist({"SET", ConvertedKey(number), "kept"});
+  const char* const profile = stage.random.Percent(50) ? "store" : "cache";
+  for (Seat seat = 1; seat <= stage.plan.nodes; ++seat) {
+    stage.settings(seat).insert({{"appendonly", "no"}, {"profile", profile}});
+    stage.random.Percent(50) ? stage.machine(seat).Shutdown() : stage.machine(seat).Kill();
+  }
+  stage.AwaitSilence();
+  CheckConvertedKeys(stage, kKeys);
+}
+
+bool PrepareConversions(Plan& plan, Random& random) {
+  if (plan.Has("planned")) return PrepareRollingConversions(plan);
+  return random.Percent(8) && PrepareDroppedLog(plan);
+}
+
+void RunConversions(Stage& stage) {
+  stage.plan.Has("planned") ? RunRollingConversions(stage) : RunDroppedLog(stage);
+}
+
+}  // namespace
+
+const Workload kConversions = {"conversions", 40, PrepareConversions, RunConversions,
+                               "registers transactions queues unnoticed jobs"};
+
+}  // namespace sim
