@@ -19,6 +19,8 @@ void CacheClients::Start() {
     Repeat(&CacheClients::Read, 150 * kMillisecond);
     Repeat(&CacheClients::Invalidate, 1500 * kMillisecond);
     Repeat(&CacheClients::Rename, 2 * kSecond);
+    Repeat(&CacheClients::StoreHash, 2 * kSecond);
+    Repeat(&CacheClients::ReadHash, 500 * kMillisecond);
   });
 }
 
@@ -85,6 +87,40 @@ void CacheClients::Rename() {
   const std::string to = AnyKeyOf(group);
   Send(random_.Percent(50) ? Words{"RENAME", from, to} : Words{"COPY", from, to, "REPLACE"},
        [](const Reply&) {});
+}
+
+// A hash has no lease, so only the invalidations that begin after its store must remove it.
+void CacheClients::StoreHash() {
+  constexpr const char* kScript =
+      "redis.call('DEL', KEYS[1]) "
+      "redis.call('HSETEX', KEYS[1], 'EX', 36000, 'FIELDS', 1, 'number', ARGV[1]) "
+      "return redis.call('CACHE.TAG', KEYS[1], ARGV[2], 'all')";
+  const size_t group = random_.Below(kGroups);
+  const std::string key = AnyKeyOf(group) + ":hash";
+  const size_t number = hashes_.size();
+  hashes_.emplace_back();
+  Send({"EVAL", kScript, "1", key, std::to_string(number), TagOfGroup(group)},
+       [this, group, key, number](const Reply& reply) {
+         if (IsError(reply)) return;
+         hashes_[number] = version_;
+         const std::string to = AnyKeyOf(group) + ":hash";
+         const bool crosses = stage_.PartitionOf(key) != stage_.PartitionOf(to);
+         Send(random_.Percent(70) ? Words{"RENAME", key, to} : Words{"COPY", key, to, "REPLACE"},
+              [this, crosses](const Reply& moved) {
+                if (crosses && !IsError(moved)) stage_.Count("tags: hashes across partitions");
+              });
+       });
+}
+
+void CacheClients::ReadHash() {
+  const size_t group = random_.Below(kGroups);
+  const std::string key = AnyKeyOf(group) + ":hash";
+  Send({"HGET", key, "number"}, [this, key, least = invalidated_[group]](const Reply& reply) {
+    if (reply.kind != Reply::Kind::kText) return;
+    if (hashes_.at(std::stoull(reply.text)).value_or(least) >= least) return;
+    stage_.Violation("stale read: " + key + " has escaped the invalidation for version " +
+                     std::to_string(least));
+  });
 }
 
 std::string CacheClients::AnyKeyOf(size_t group) {

@@ -2,14 +2,16 @@
 //
 // A writer raises the version and invalidates a tag. Once that has returned, no read may get an
 // older version as fresh from a key with that tag, also while such keys are being renamed or
-// copied.
+// copied. The same holds for hashes with expiring fields, which travel in another form.
 #pragma once
 
 #include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "tests/simulation/workloads/client.h"
 
@@ -31,6 +33,8 @@ class CacheClients {
   void Store(size_t group, const std::string& key, const std::string& token);
   void Invalidate();
   void Rename();
+  void StoreHash();
+  void ReadHash();
   std::string AnyKeyOf(size_t group);
   // `then` is not called if the reply is lost.
   void Send(const Words& command, std::function<void(const Reply&)> then);
@@ -39,6 +43,8 @@ class CacheClients {
   Random& random_ = stage_.random;
   uint64_t version_ = 0;
   std::array<uint64_t, kGroups> invalidated_ = {};  // Older versions may not be read.
+  // For each hash that was stored, the version at its acknowledgement.
+  std::vector<std::optional<uint64_t>> hashes_;
 };
 
 }  // namespace sim

@@ -39,9 +39,9 @@ extern const Workload kSessions;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
-    &kSaves,    &kConversions, &kReindexing,   &kMemory,          &kHeavySlot, &kBusyQueue,
-    &kMoves,    &kRegisters,   &kTransactions, &kChains,          &kQueues,    &kTags,
-    &kSessions, &kUnnoticed,   &kJobs,         &kDefragmentation,
+    &kSaves,     &kConversions,     &kReindexing, &kMemory, &kHeavySlot, &kBusyQueue, &kMoves,
+    &kRegisters, &kTransactions,    &kChains,     &kQueues, &kTags,      &kSessions,  &kUnnoticed,
+    &kJobs,      &kDefragmentation, &kMirror,     &kSearch, &kTracking,  &kChannels,  &kDefinitions,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
