@@ -3,11 +3,10 @@
 #include <memory>
 #include <utility>
 
-#include "base/random.h"
+#include "base/system_random.h"
 #include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
-#include "server/call/ticks.h"
 #include "server/commands/session/session_call.h"
 #include "server/families/search/best_hits.h"
 #include "server/families/search/family.h"
@@ -175,8 +174,7 @@ class AggregateReceiver final : public Receiver {
     cursor_.result = std::make_shared<Pages>(
         Pages{std::move(*rows), 0, options_.page_rows, options_.cursor_idle_ms});
     // Another node must not have the same id, and JavaScript must hold it exactly.
-    uint64_t seed = state_.monotonic_ns ^ ReadTicks();
-    WritePage(state_, base::NextRandom(seed) >> 11 | 1, std::move(cursor_), reply);
+    WritePage(state_, base::RandomBits() >> 11 | 1, std::move(cursor_), reply);
     return out;
   }
 
