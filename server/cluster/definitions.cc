@@ -244,6 +244,8 @@ void Definitions::ReadForFirst() {
   events_.run(CallFor(args), [this, alive = lifetime_.token(),
                               request_id = ++request_id_](const std::string& newer) {
     if (!alive || request_id != request_id_) return;
+    // The own copy may be outdated, so it cannot tell that the change is unnecessary.
+    if (newer.starts_with('-')) return Finish(std::string(kClusterDownError));
     OnRead(newer);
     RunFirst(/*is_newest=*/true);
   });
