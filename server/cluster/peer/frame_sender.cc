@@ -74,8 +74,10 @@ raft::Transport& FrameSender::TransportFor(uint32_t partition, raft::NodeId self
 }
 
 void FrameSender::Send(raft::NodeId to, PeerFrame kind, std::string_view payload) {
-  PeerLink* const link = links_.LinkTo(to);
+  const bool is_ordered = kind == PeerFrame::kPublish;
+  PeerLink* const link = is_ordered ? links_.OrderedLinkTo(to) : links_.LinkTo(to);
   if (!IsWritable(link)) return;
+  if (is_ordered) link->carries_ordered = true;
   const raft::FrameHeader header = identity_.HeaderFor(kind);
   link->messages_in_bulk = payload.size() > SendQueue::kChunkBytes ||
                            (link->messages_in_bulk && link->queued_bytes() != 0);
