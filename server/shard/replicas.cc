@@ -130,7 +130,7 @@ void Replicas::Remove(uint32_t partition) {
   if (loop_.instruments()) loop_.instruments()->OnClosing(*host);
   std::vector<Deferred> waiting = host->Close();
   owner_.OnClosing(*host);
-  if (host->state().needs_node_lease()) InvalidateTrackedKeys();
+  if (HasSlots(*host)) InvalidateTrackedKeys();
   if (!host->ready_mark) --loop_.shared().counters.partitions_loading;
   std::erase_if(retiring_, [&](const Retiring& each) { return each.partition == partition; });
   std::erase(awaiting_log_, host);

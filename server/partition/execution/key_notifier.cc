@@ -66,6 +66,8 @@ void KeyNotifier::OnTruncated(raft::Index last_kept) {
   std::erase_if(queue_, [&](const KeyNotification& notification) {
     return notification.index > last_kept && !notification.event.empty();
   });
+  // The new log may never grow as long as the old one was.
+  for (KeyNotification& each : queue_) each.index = std::min(each.index, last_kept);
 }
 
 void KeyNotifier::SendUpTo(raft::Index commit) {

@@ -53,7 +53,10 @@ void Partition::InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded,
   const bool keeps_log = state_.TermAt(info.last.index) == info.last.term;
   if (!keeps_log && info.last.index > state_.core().commit()) {
     gates_.OnLogDropped();
+    notifier_.OnTruncated(state_.core().commit());
   }
+  // The entries that the snapshot skips may have changed any key.
+  if (notifier_.tracking()) notifier_.InvalidateAll(/*index=*/0, /*database=*/0);
   ReplaceKeyspace(std::move(loaded));
   state_.replica().SnapshotInstalled(info);
   entry_.FollowLog();

@@ -1,0 +1,48 @@
+#include <doctest/doctest.h>
+
+#include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/workloads/session_client.h"
+
+namespace sim {
+
+TEST_CASE("tracking: a client of a deposed leader hears of the new leader's write") {
+  Plan plan{.partitions = 1};
+  int lost_writes = 20;
+  int later_writes = 1;
+  SUBCASE("the old log was longer than the new one") {}
+  SUBCASE("the replica is lost, because it has no log to undo its writes") {
+    plan.logged = false;
+    plan.limits.window_bytes = 64;
+  }
+  SUBCASE("a snapshot skips the write") {
+    plan.limits = {.checkpoint_log_bytes = 200, .kept_log_bytes = 0, .window_bytes = 64};
+    lost_writes = 0;
+    later_writes = 100;
+  }
+  SimCluster cluster(plan);
+  cluster.Start();
+  for (int i = 0; i < 20; ++i) Client(cluster).Insist({"SET", "key", "old"});
+  cluster.Sleep(5 * kSecond);
+  const Seat old = cluster.LeaderOf(0)->seat();
+  bool invalidated = false;
+  SessionClient reader(cluster, old);
+  reader.on_push = [&](const Reply&) { invalidated = true; };
+  REQUIRE(reader.Open({{"HELLO", "3"}, {"CLIENT", "TRACKING", "ON"}, {"GET", "key"}}));
+
+  cluster.network.Isolate(old);
+  Client hasty(cluster, old);
+  hasty.timeout = 5 * kMillisecond;
+  for (int i = 1; i <= lost_writes; ++i)
+    hasty.Call({"SET", i == lost_writes ? "key" : "other", "lost"});
+  cluster.Sleep(3 * kSecond);
+  Client writer(cluster, old % 3 + 1);
+  for (int i = 0; i < later_writes; ++i) {
+    writer.Insist({"SET", i == 0 ? "key" : "other", "new"});
+    cluster.Sleep(50 * kMillisecond);
+  }
+  cluster.network.Heal();
+  CHECK(cluster.WaitUntil([&] { return invalidated; }, 20 * kSecond));
+  CHECK(cluster.violation() == "");
+}
+
+}  // namespace sim
