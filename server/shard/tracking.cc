@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <tuple>
 
 #include "base/parse_number.h"
 #include "server/client/pushes.h"
@@ -86,7 +87,17 @@ void Tracking::AddToBroadcast(const TrackerPtr& reader, const std::string& key) 
 void Tracking::EndIteration() {
   invalidated_all_ = false;
   if (broadcasts_.empty()) return;
-  for (const auto& [to, keys] : std::exchange(broadcasts_, {})) {
+  const auto broadcasts = std::exchange(broadcasts_, {});
+  // The map is ordered by addresses, on which a simulation must not depend.
+  std::vector<decltype(broadcasts_)::const_pointer> by_client;
+  by_client.reserve(broadcasts.size());
+  for (const auto& each : broadcasts) by_client.push_back(&each);
+  std::ranges::sort(by_client, {}, [](const auto* each) {
+    const auto& [reader, prefix] = each->first;
+    return std::tie(reader->client, prefix, each->second);
+  });
+  for (const auto* each : by_client) {
+    const auto& [to, keys] = *each;
     const TrackerPtr& reader = to.first;
     if (reader->node == raft::kNobody) {
       Invalidate(reader, {keys.begin(), keys.end()});

@@ -85,6 +85,7 @@ std::vector<TrackedKeys::TrackerPtr> TrackedKeys::TakeAny(std::string& key) {
   Readers told(readers.begin(), readers.end());
   items_ -= told.size();
   readers_.erase(readers_.begin());
+  std::ranges::sort(told, {}, IdentityOf);  // A simulation must not depend on addresses.
   return told;
 }
 
