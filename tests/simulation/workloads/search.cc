@@ -146,9 +146,11 @@ void Searcher::ReplaceIndex() {
   add("title", "TEXT");
   add("price", "NUMERIC");
   add("place", random_.Percent(50) ? "VECTOR FLAT" : "VECTOR HNSW");
-  const Reply reply =
-      writer_.Insist(SplitAtSpaces(command + " 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"));
-  stage_.Note("search: " + command + ": " + TextOf(reply));
+  command += " 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2";
+  // A node that has left the cluster refuses it.
+  while (writer_.Insist(SplitAtSpaces(command)).text.starts_with("ERR This node is no member"))
+    writer_.Disconnect();
+  stage_.Note("search: " + command);
   stage_.Count("search: indexes");
 }
 
