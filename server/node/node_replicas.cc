@@ -95,8 +95,11 @@ void NodeReplicas::Wipe(uint32_t partition, std::function<void(bool ok)> done) {
   assert(shards_.IsCurrent(0));
   storage_.OnWiped(partition);
   shards_.On(shards_.IndexOf(partition), [this, partition, done = std::move(done)](Shard& owner) {
-    owner.replicas().Wipe({partition, &storage_.store(), [this, done](bool ok) {
-                             shards_.On(0, [done, ok](Shard&) { done(ok); });
+    owner.replicas().Wipe({partition, &storage_.store(), [this, partition, done](bool ok) {
+                             shards_.On(0, [this, partition, done, ok](Shard&) {
+                               storage_.OnWiped(partition);  // Undoes a late OnConcluded.
+                               done(ok);
+                             });
                            }});
   });
 }

@@ -326,7 +326,9 @@ void ReplicaKeeper::Wipe(uint32_t partition) {
       return;
     }
   }
-  replica.open = false;
+  // A late OnConcluded or OnRecreated must not record the replica as one that has data.
+  replica.open = replica.concluding = replica.unrecorded = false;
+  replica.recreated = raft::kNobody;
   replica.wiping = true;
   events_.wipe(partition, [this, partition](bool ok) { OnWiped(partition, ok); });
 }
