@@ -78,8 +78,7 @@ bool HasLiveFollower(const Topology& topology, const PartitionPlacement& group) 
 void ClusterHandOver(SessionCall& call) {
   if (!RequireCluster(call)) return;
   const Topology& topology = *call.node.topology();
-  if (!topology.formed || call.node.overviews == nullptr)
-    return call.reply.Error("ERR The cluster is not formed");
+  if (!topology.formed) return call.reply.Error("ERR The cluster is not formed");
   const auto node = std::ranges::find(topology.nodes, call.args[2], &ClusterNode::name);
   if (node == topology.nodes.end())
     return call.reply.Error("ERR Unknown node " + std::string(call.args[2].substr(0, 128)));

@@ -75,7 +75,7 @@ void AskNodes(Services& services, const Question& question, std::function<void(A
 void commands::OverviewOfNode(SessionCall& call) {
   using overview::Question;
   const std::optional<Question> question = overview::Unpack<Question>(call.args[1]);
-  if (!question || question->topic > Question::kHandOver || call.node.overviews == nullptr)
+  if (!question || question->topic > Question::kHandOver)
     return call.reply.Error(kNotUpgradedError);
   const auto reply = [answer = call.session.Defer(), self = call.node.topology()->self](
                          const std::string& packed) { answer(PeerAnswerOf(self, packed)); };

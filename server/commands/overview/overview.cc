@@ -22,12 +22,6 @@ namespace {
 // All nodes have recorded an interval this long after its end, if their clocks agree.
 constexpr uint64_t kSampleSettlesMs = 1000;
 
-bool RequireOverview(SessionCall& call) {
-  if (call.node.overviews != nullptr) return true;
-  call.reply.Error("ERR This server keeps no overview");
-  return false;
-}
-
 // Reads the only option of a subcommand. Returns nullopt after an error reply.
 std::optional<uint64_t> ParseOption(SessionCall& call, const std::string& name, uint64_t usual,
                                     uint64_t max) {
@@ -83,7 +77,6 @@ struct Gathered {
 
 template <typename Part, typename Write>
 void ReplyFromNodes(SessionCall& call, const Question& question, Write write) {
-  if (!RequireOverview(call)) return;
   AskNodes(
       call.node, question,
       [&services = call.node, host = LocalHostOf(call), version = call.reply.version(),
@@ -271,7 +264,6 @@ void commands::OverviewSetup(SessionCall& call) {
 void commands::OverviewStatus(SessionCall& call) {
   const bool brief = call.args.size() == 3 && base::EqualsIgnoreCase(call.args[2], "brief");
   if (call.args.size() > 2 && !brief) return ReplySubcommandSyntaxError(call);
-  if (!overview::RequireOverview(call)) return;
   overview::AskNodes(
       call.node, {},
       [&services = call.node, host = overview::LocalHostOf(call), brief,
@@ -326,7 +318,6 @@ void commands::OverviewClients(SessionCall& call) {
 }
 
 void commands::OverviewAcknowledge(SessionCall& call) {
-  if (!overview::RequireOverview(call)) return;
   call.node.overviews->DescribeCluster([&services = call.node, answer = call.session.Defer()](
                                            const overview::ClusterFacts& cluster) {
     if (cluster.newest_loss == 0) return answer(OkReply());
