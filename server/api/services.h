@@ -26,7 +26,7 @@ struct NodeServices {
   ClusterStatusApi& cluster_status;
   UsersApi& users;
   ReplicationApi& replication;
-  overview::OverviewApi* overviews = nullptr;  // Null in the simulator.
+  overview::OverviewApi* overviews = nullptr;  // Null only in unit tests.
 };
 
 struct Services : NodeServices {

@@ -1,5 +1,4 @@
-// Everything outside a client session that it uses. None of it does I/O for the session, so the
-// simulator and the fuzzer provide it as well.
+// Everything outside a client session that it uses. None of it does I/O for the session.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,4 @@
-// Everything outside a coordinator that it uses. None of it does I/O, so the simulator provides it
-// as well.
+// Everything outside a coordinator that it uses. None of it does I/O.
 #pragma once
 
 #include <cstdint>
