@@ -42,6 +42,7 @@ inline constexpr std::array kWorkloads = {
     &kSaves,     &kConversions,     &kReindexing, &kMemory, &kHeavySlot, &kBusyQueue, &kMoves,
     &kRegisters, &kTransactions,    &kChains,     &kQueues, &kTags,      &kSessions,  &kUnnoticed,
     &kJobs,      &kDefragmentation, &kMirror,     &kSearch, &kTracking,  &kChannels,  &kDefinitions,
+    &kBackups,   &kReplica,         &kObservers,  &kHealth,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
