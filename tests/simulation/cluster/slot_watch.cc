@@ -38,6 +38,7 @@ std::string DescribeRecord(const server::PartitionState& state) {
 bool SlotWatch::ServesSlots(const WatchedReplica& replica) const {
   const server::PartitionState& state = replica.host->state();
   if (!server::HasSlots(*replica.host) || !state.serving() || !state.in_step()) return false;
+  if (!state.IsLeader()) return false;  // It was deposed since its last flush.
   const auto newest = newest_terms_.find(replica.group);
   return newest != newest_terms_.end() && newest->second == state.term();
 }
@@ -75,7 +76,8 @@ void SlotWatch::NoteArrivals(WatchedReplica& replica) {
   const server::SlotRecord& record = replica.host->state().slot_record();
   if (record.arriving == 0) return;
   world_.Count("moves: attempts", attempts_.insert(record.attempt).second ? 1 : 0);
-  const std::pair chunk(record.attempt, record.chunks);
+  // A source that is founded again may draw the same attempt for another move.
+  const std::pair chunk(record.attempt + record.arriving, record.chunks);
   if (!record.complete || std::exchange(replica.checked_chunk, chunk) == chunk) return;
   arrivals_[record.arriving].push_back(
       DigestOfSlots(replica.host->state().keyspace(), record.foreign_slots()));
