@@ -116,7 +116,18 @@ class ClusterSnapshot::Steps final : PartitionsApi, public Scatter<> {
  private:
   void Submit(uint32_t partition, Deferred step) override {
     step.answer = owner_.lifetime_.Guard(std::move(step.answer));
+    if (kind_ == StepRequest::Kind::kLock) ReleaseIfLate(partition, step.answer);
     owner_.home_.coordinator().Submit(partition, std::move(step));
+  }
+  // ReleaseLocks misses a lock that still waits at its leader. Once granted, that lock would hold
+  // up writes for its whole time to live, and make the next attempt's lock late too.
+  void ReleaseIfLate(uint32_t partition, OnOutcome& answer) {
+    answer = [owner = &owner_, alive = owner_.lifetime_.token(), &home = owner_.home_, partition,
+              release = owner_.StepFor(partition, StepRequest::Kind::kAbort),
+              in_time = std::move(answer)](Outcome outcome) {
+      if (alive && owner->done_) return in_time(std::move(outcome));
+      home.coordinator().Submit(partition, release);
+    };
   }
   std::vector<uint32_t> Begin() override { return OwnersOf(discovery::SlotSet::All(), map()); }
   Deferred Ask(const Step& step) override { return owner_.StepFor(step.partition, kind_); }
