@@ -16,6 +16,10 @@ namespace {
 
 constexpr int64_t kWaitPauseMsMax = 16;
 
+int64_t WaitClockMs(const Services& services) {
+  return static_cast<int64_t>(services.state.time.monotonic_ms);
+}
+
 bool IsOver(const WaitRequest& request, int64_t waited_ms) {
   return (request.goal.timeout_ms != 0 && waited_ms >= request.goal.timeout_ms) ||
          request.client->end.load() != KeyWait::End::kNone;
@@ -49,7 +53,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 
  private:
   void OnTimer() {
-    if (IsOver(request_, services_.wall_ms() - began_ms_)) Finish();
+    if (IsOver(request_, WaitClockMs(services_) - began_ms_)) Finish();
     if (answer_) Poll();
   }
 
@@ -102,7 +106,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
   WaitRequest request_;
   std::vector<ClientWrites::Write> writes_ = request_.writes.all();  // Those that lack replicas.
   std::function<void(std::string)> answer_;                          // Null once it was called.
-  const int64_t began_ms_ = services_.wall_ms();
+  const int64_t began_ms_ = WaitClockMs(services_);
   int64_t pause_ms_ = 1;
   std::vector<int64_t> replicas_;  // This round's count for each write.
   size_t missing_ = 0;             // Leaders that have yet to answer in this round.
@@ -150,7 +154,7 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
   }
 
   void OnTimer() {
-    if (IsOver(request_, services_.wall_ms() - began_ms_) || IsEnough(Count())) Finish();
+    if (IsOver(request_, WaitClockMs(services_) - began_ms_) || IsEnough(Count())) Finish();
     if (!answer_) return;
     if (!request_.writes.FollowMoves(services_.state.partition_map)) return Poll();
     std::make_shared<SyncWait>(services_, request_, std::exchange(answer_, nullptr), began_ms_)
@@ -251,7 +255,7 @@ void WaitForReplicas(Services& services, WaitRequest request,
                      std::function<void(std::string reply)> answer) {
   if (request.goal.on_disk) {
     return std::make_shared<SyncWait>(services, std::move(request), std::move(answer),
-                                      services.wall_ms())
+                                      WaitClockMs(services))
         ->Poll();
   }
   std::make_shared<ReplicaWait>(services, std::move(request), std::move(answer))->Poll();
