@@ -32,14 +32,15 @@ struct ExportedPart {
   uint32_t partition = 0;
   discovery::SlotEpoch epoch = 0;
   raft::Index index = 0;  // Of the checkpoint, or of the entry before `entries`.
-  uint64_t hash_seed = 0;
+  // A checkpoint's hash seed. For kEntries, the term of the last entry, which is 0 from 0.2.0.
+  uint64_t seed_or_term = 0;
   // For kEntries. A new feed has no index yet, and begins in `epoch`.
   Feed feed = Feed::kNew;
   bool has_slots = false;
   std::vector<ExportedEntry> entries = {};
 
   static auto Fields(auto& self) {
-    return std::tie(self.partition, self.epoch, self.index, self.hash_seed, self.feed,
+    return std::tie(self.partition, self.epoch, self.index, self.seed_or_term, self.feed,
                     self.has_slots, self.entries);
   }
 };

@@ -34,10 +34,11 @@ class FeedSource::Buffer final : public FeedSink {
   // Counts the bytes in all buffers of one reader, which share the limit of a Redis replica.
   const std::shared_ptr<std::atomic<size_t>>& bytes() const { return bytes_; }
 
-  void OnStarted(raft::Index index) {
+  void OnStarted(raft::Position start) {
     const std::lock_guard lock(mutex_);
     state_ = ExportedPart::Feed::kRunning;
-    dropped_ = index;
+    dropped_ = start.index;
+    start_term_ = start.term;
   }
   void OnEntries(std::vector<raft::Entry> entries) override {
     const std::lock_guard lock(mutex_);
@@ -61,11 +62,13 @@ class FeedSource::Buffer final : public FeedSink {
     while (!entries_.empty() && dropped_ < has) DropFirst();
     ExportedPart part{.partition = wanted.partition, .index = has, .feed = state_};
     if (has != dropped_) return part;
+    if (wanted.feed == ExportedPart::Feed::kNew) part.seed_or_term = start_term_;
     if (!entries_.empty()) part.feed = ExportedPart::Feed::kRunning;  // They precede the gap.
     for (const raft::Entry& entry : entries_) {
       if (room <= 0 && !part.entries.empty()) break;
       room -= static_cast<int64_t>(sizeof entry + entry.payload_bytes());
       part.entries.push_back({entry.kind, entry.payload ? *entry.payload : std::string()});
+      part.seed_or_term = entry.term;
     }
     return part;
   }
@@ -82,6 +85,7 @@ class FeedSource::Buffer final : public FeedSink {
   std::mutex mutex_;
   ExportedPart::Feed state_ = ExportedPart::Feed::kNew;
   raft::Index dropped_ = 0;  // The entries follow this one.
+  raft::Term start_term_ = 0;
   std::deque<raft::Entry> entries_;
 };
 
@@ -119,7 +123,10 @@ std::shared_ptr<FeedSource::Buffer> FeedSource::Start(uint64_t reader, const Exp
         wanted.feed == ExportedPart::Feed::kNew ? StartOfFeed(*host, wanted.epoch, wanted.has_slots)
                                                 : wanted.index;
     if (!index) return buffer->OnGap();
-    buffer->OnStarted(*index);
+    // A partition that has restarted without its majority has other entries at the same indexes.
+    const raft::Term term = host->state().TermAt(*index).value_or(0);
+    if (wanted.seed_or_term != 0 && wanted.seed_or_term != term) return buffer->OnGap();
+    buffer->OnStarted({term, *index});
     host->partition().feed().Start(reader, *index, buffer);
     host->partition().feed().OnCommitted(host->core().log(), host->partition().commit());
   });
