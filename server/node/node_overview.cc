@@ -209,7 +209,14 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.clients = static_cast<uint64_t>(shards.shared().clients.count());
   facts.clients_max = static_cast<uint64_t>(shards.shared().clients.count_max());
   facts.commands_per_second = sampler_.Read().commands_per_second;
-  facts.save_failing = summary.saves.file_failed;
+  // A node without replicas has nothing to save, so no later save could end the finding.
+  const Topology& topology = *shards[0].state().topology;
+  const auto is_here = [&topology](const PartitionPlacement& placement) {
+    return std::ranges::count(placement.replicas, topology.self) != 0;
+  };
+  facts.save_failing =
+      summary.saves.file_failed &&
+      (!settings.cluster_enabled || std::ranges::any_of(topology.partitions, is_here));
   facts.replicas_differ = shards.Sum(&ShardStats::verify_mismatches) != 0;
   facts.master_link_down =
       !settings.cluster_enabled && settings.replicaof && !shards.shared().counters.master_link_up;
