@@ -67,8 +67,7 @@ loom_unit_test(node LINK loom_node)
 # Larger than a unit test can be. docs/reference/performance.md has the command for 200 nodes.
 loom_library(loom_large_world SOURCES simulation/scale/*.cc EXCLUDE "/main.cc$" LINK loom_peer)
 # It measures time, and the linker would give the server's code any unoptimised copies of templates.
-loom_program(large_cluster SOURCES unit/cluster/world.cc unit/cluster/world_slots.cc simulation/scale/main.cc
-             LINK loom_large_world loom_test_main)
+loom_program(large_cluster SOURCES simulation/scale/main.cc LINK loom_large_world loom_test_main)
 
 loom_unit_test(crash LINK loom_crash_checker loom_crash_network)
 loom_unit_test(load LINK loom_load)

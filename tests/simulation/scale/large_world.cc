@@ -43,25 +43,29 @@ size_t IdleHeartbeatBytes(size_t groups) {
 }
 
 LargeWorld::LargeWorld(const Options& options)
-    : partition_bytes_(options.partition_bytes),
+    : options_(options),
       groups_({.partition_bytes = options.partition_bytes,
                .bytes_per_second = static_cast<uint64_t>(options.settings.rebalance_bandwidth)},
               GroupEvents()) {
-  for (size_t number = 0; number < options.nodes; ++number) {
-    Node& node = *nodes_.emplace_back(std::make_unique<Node>());
-    node.name = NameOfNumber(number);
-    node.id = *server::NodeIdOf(node.name);
-    node.settings = options.settings;
-    node.settings.node_zone = fmt::format("zone-{}", number % options.zones);
-    node.settings.cluster_announce_hostname =
-        fmt::format("loomcache-{}.loomcache.default.svc.cluster.local", number);
-    node.keeper = std::make_unique<server::ReplicaKeeper>(
-        node.id, std::vector<server::ReplicaKeeper::Record>(), KeeperEventsOf(node));
-    node.cluster = std::make_unique<server::Cluster>(node.settings, node.name, std::string(40, 'c'),
-                                                     std::nullopt, ClusterEventsOf(node));
-    node.keeper->Start();
-    running_.push_back(&node);
-  }
+  for (size_t number = 0; number < options.nodes; ++number) Add();
+}
+
+void LargeWorld::Add() {
+  const size_t number = nodes_.size();
+  Node& node = *nodes_.emplace_back(std::make_unique<Node>());
+  node.name = NameOfNumber(number);
+  node.id = *server::NodeIdOf(node.name);
+  node.settings = options_.settings;
+  if (options_.zones != 0)
+    node.settings.node_zone = fmt::format("zone-{}", number % options_.zones);
+  node.settings.cluster_announce_hostname =
+      fmt::format("loomcache-{}.loomcache.default.svc.cluster.local", number);
+  node.keeper = std::make_unique<server::ReplicaKeeper>(
+      node.id, std::vector<server::ReplicaKeeper::Record>(), KeeperEventsOf(node));
+  node.cluster = std::make_unique<server::Cluster>(node.settings, node.name, std::string(40, 'c'),
+                                                   std::nullopt, ClusterEventsOf(node));
+  node.keeper->Start();
+  running_.push_back(&node);
 }
 
 LargeWorld::Node& LargeWorld::NodeWith(raft::NodeId id) const {
@@ -202,18 +206,22 @@ bool LargeWorld::RunUntil(const std::function<bool()>& done, uint64_t ms_max) {
   return true;
 }
 
+void LargeWorld::Lose(raft::NodeId node) {
+  NodeWith(node).cluster.reset();
+  groups_.CloseAll(node);
+  std::erase(running_, &NodeWith(node));
+}
+
 size_t LargeWorld::LoseZoneOf(raft::NodeId node) {
-  const std::string zone = NodeWith(node).settings.node_zone;
-  for (Node* each : running_) {
-    if (each->settings.node_zone != zone) continue;
-    each->cluster.reset();
-    groups_.CloseAll(each->id);
+  const std::vector<Node*> before = running_;
+  for (const Node* each : before) {
+    if (each->settings.node_zone == NodeWith(node).settings.node_zone) Lose(each->id);
   }
-  return std::erase_if(running_, [](const Node* each) { return !each->cluster; });
+  return before.size() - running_.size();
 }
 
 void LargeWorld::ReportMemory() {
-  const uint64_t bytes = partition_bytes_ + now_ms_;
+  const uint64_t bytes = options_.partition_bytes + now_ms_;
   for (Node* node : running_) {
     server::MemoryShares shares;
     for (const server::ReplicaKeeper::Record& record : node->keeper->records()) {
@@ -223,7 +231,7 @@ void LargeWorld::ReportMemory() {
       replica.leads = groups_.LeaderOf(record.partition) == node->id;
       replica.bytes = bytes;
       replica.layers.fill({.warmth = -static_cast<int64_t>(now_ms_), .bytes = bytes / 4});
-      shares.budget += 2 * partition_bytes_;
+      shares.budget += 2 * options_.partition_bytes;
     }
     node->cluster->SetMemory(shares);
   }

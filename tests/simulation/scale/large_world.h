@@ -2,7 +2,7 @@
 // encoders determine its traffic. The groups are ModelGroups. The network delivers each message in
 // the next step, and a disk takes no time.
 //
-// World (tests/unit/cluster) injects faults and checks each step, and is too slow for this size.
+// The simulator runs whole nodes, and is too slow for this size.
 #pragma once
 
 #include <cstdint>
@@ -37,7 +37,7 @@ class LargeWorld {
 
   struct Options {
     size_t nodes = 0;
-    size_t zones = 0;
+    size_t zones = 0;  // 0: the nodes have none.
     uint64_t partition_bytes = 0;
     server::Settings settings;  // Each node gets a zone and a host name in addition.
   };
@@ -47,6 +47,8 @@ class LargeWorld {
   void Run(uint64_t ms);
   // Returns false if `done` is still false after `ms_max`.
   bool RunUntil(const std::function<bool()>& done, uint64_t ms_max);
+  void Add();  // Starts another node.
+  void Lose(raft::NodeId node);
   // Kills all nodes in the zone of `node`, and returns their number.
   size_t LoseZoneOf(raft::NodeId node);
   // Makes all nodes report new sizes of their replicas, as they do under writes with maxmemory.
@@ -55,6 +57,7 @@ class LargeWorld {
 
   uint64_t now_ms() const { return now_ms_; }
   const ModelGroups& groups() const { return groups_; }
+  server::Cluster& any_node() const { return *running_.front()->cluster; }
   size_t edits() const { return edits_; }
   size_t registry_bytes() const;
   // All running nodes have the same registry, and no replica or leadership is left to move.
@@ -90,7 +93,7 @@ class LargeWorld {
   void Send(Node& node, raft::NodeId to, server::PeerFrame kind, std::string_view payload);
   void Step(Node& node, const std::vector<Broadcast>& broadcasts) const;
 
-  const uint64_t partition_bytes_;
+  const Options options_;
   ModelGroups groups_;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Node*> running_;

@@ -1,5 +1,5 @@
 // Measures large clusters in virtual time, with the real controller, registry and replica keepers.
-// Raft groups and copies are modelled: see tests/unit/cluster/world.h and tests/simulation/scale.
+// Raft groups and copies are modelled: see large_world.h.
 //
 // LOOM_NODES, LOOM_PARTITIONS, LOOM_ZONES, LOOM_ADDED, LOOM_PARTITION_MB and LOOM_MOVES set the
 // size.
@@ -9,12 +9,11 @@
 #include <algorithm>
 #include <cstdlib>
 #include <functional>
-#include <set>
+#include <map>
 #include <string>
 
 #include "server/platform/logging/logging.h"
 #include "tests/simulation/scale/large_world.h"
-#include "tests/unit/cluster/world.h"
 
 namespace server {
 namespace {
@@ -32,35 +31,6 @@ std::map<raft::NodeId, size_t> LoadsOf(const Registry& registry) {
     for (const raft::NodeId replica : place.replicas) ++loads[NodeOf(replica)];
   }
   return loads;
-}
-
-struct Outcome {
-  size_t copies = 0;
-  uint64_t virtual_ms = 0;
-};
-
-Outcome UntilBalanced(World& world, const std::function<bool()>& begun) {
-  const size_t copies = world.copies;
-  const uint64_t began_ms = world.now();
-  REQUIRE(world.RunUntil(begun, 60'000));
-  REQUIRE(world.RunUntil(
-      [&] {
-        const RebalanceProgress progress =
-            world.at(world.LeaderOf(kControlGroup)).cluster->Progress();
-        return progress.to_move == 0 && progress.to_drop == 0 && progress.moving.empty();
-      },
-      3'600'000));
-  const Outcome outcome{world.copies - copies, world.now() - began_ms};
-  REQUIRE(world.RunUntil([&] { return world.Quiet(); }, 60'000));
-  return outcome;
-}
-
-void CheckBalance(const World& world, size_t nodes, size_t partitions) {
-  const size_t most = (partitions * 3 + nodes - 1) / nodes;
-  for (const auto& [id, load] : LoadsOf(world.Newest())) CHECK(load <= most);
-  for (const GroupPlacement& place : world.Newest().placements) {
-    CHECK(std::set(place.replicas.begin(), place.replicas.end()).size() == 3);
-  }
 }
 
 using scale::Costs;
@@ -82,7 +52,7 @@ LargeWorld::Options ZonedCluster() {
   settings.cluster_port = 16379;
   settings.election_timeout_ms = 500;
   settings.heal_after = kHealAfterSeconds;
-  settings.rebalance_max_moves = FromEnvironment("LOOM_MOVES", World::kMovesAtOnce);
+  settings.rebalance_max_moves = FromEnvironment("LOOM_MOVES", 2);
   settings.rebalance_bandwidth = kBandwidth;
   return options;
 }
@@ -152,59 +122,43 @@ size_t ShortGroups(const LargeWorld& world) {
   }));
 }
 
+// Waits until `nodes` nodes share all replicas evenly, which takes at least `least` copies.
+void MeasureRebalancing(LargeWorld& world, size_t nodes, size_t least, size_t slack) {
+  const size_t copies_before = world.groups().copies();
+  const uint64_t began_ms = world.now_ms();
+  const std::optional<Registry>& registry = world.any_node().registry();
+  REQUIRE(world.RunUntil([&] { return StayingNodes(*registry) == nodes && world.IsAtRest(); },
+                         3'600'000));
+  const size_t most = (registry->placements.size() * 3 + nodes - 1) / nodes;
+  for (const auto& each : LoadsOf(*registry)) CHECK(each.second <= most);
+  CHECK(ShortGroups(world) == 0);
+  const size_t copies = world.groups().copies() - copies_before;
+  CHECK(copies >= least);
+  CHECK(copies <= least + least / 10 + slack);
+  fmt::print("{} nodes are at rest after {:.1f} s and {} copies, of which {} are necessary\n",
+             nodes, static_cast<double>(world.now_ms() - began_ms) / 1000, copies, least);
+}
+
 }  // namespace
 
 TEST_CASE("large cluster: a node is lost, and many are added") {
-  const int nodes = FromEnvironment("LOOM_NODES", 10);
-  const int partitions = FromEnvironment("LOOM_PARTITIONS", 64);
-  const int added = FromEnvironment("LOOM_ADDED", 2);
-  const int megabytes = FromEnvironment("LOOM_PARTITION_MB", 100);
-  const auto moves = static_cast<int64_t>(FromEnvironment("LOOM_MOVES", World::kMovesAtOnce));
-  World world(nodes, nodes, 1, partitions);
-  world.copy_ms = static_cast<uint64_t>(megabytes) * (1 << 20) * 1000 / kBandwidth;
-  for (int i = 1; i <= nodes; ++i) world.SettingsOf(i).rebalance_max_moves = moves;
-  REQUIRE(world.RunUntil([&] { return world.AllFormed() && world.Quiet(); }, 120'000));
+  logging::SetLevel(logging::Level::kError);
+  LargeWorld::Options options = ZonedCluster();
+  options.zones = 0;
+  LargeWorld world(options);
+  REQUIRE(world.RunUntil([&] { return world.IsAtRest(); }, 60'000));
 
-  const int lost = 7;
-  const size_t held = LoadsOf(world.Newest())[world.IdOf(lost)];
-  world.Stop(lost);
-  world.Run(6'000);
-  REQUIRE_FALSE(world.at(1).cluster->Forget(NameOf(lost)).has_value());
-  const Outcome without = UntilBalanced(world, [&] {
-    return world.Newest().Find(world.IdOf(lost))->state != RegistryNode::State::kActive;
-  });
-  CheckBalance(world, static_cast<size_t>(nodes - 1), static_cast<size_t>(partitions));
-  CHECK(without.copies >= held);
-  CHECK(without.copies <= held + held / 10 + 2);
-  MESSAGE(nodes << " nodes, " << partitions << " partitions, " << moves << " moves at once, "
-                << megabytes << " MiB each: one node lost: " << without.copies
-                << " replicas copied, at least " << held << "; "
-                << static_cast<double>(without.virtual_ms) / 1000 << " s");
+  const Registry formed = *world.any_node().registry();
+  const RegistryNode& lost = formed.nodes.back();
+  world.Lose(lost.id());
+  world.Run(6000);
+  REQUIRE_FALSE(world.any_node().Forget(lost.name).has_value());
+  MeasureRebalancing(world, options.nodes - 1, LoadsOf(formed)[lost.id()], /*slack=*/2);
 
-  for (int i = 0; i < added; ++i) {
-    const int fresh = world.Add();
-    world.SettingsOf(fresh).rebalance_max_moves = moves;
-    world.Start(fresh);
-  }
-  const auto members = static_cast<size_t>(nodes) - 1 + static_cast<size_t>(added);
-  const Outcome with = UntilBalanced(world, [&] {
-    size_t active = 0;
-    for (const RegistryNode& node : world.Newest().nodes) {
-      active += node.state == RegistryNode::State::kActive;
-    }
-    return active == members;
-  });
-  CheckBalance(world, members, static_cast<size_t>(partitions));
-  const size_t replicas = static_cast<size_t>(partitions) * 3;
-  const size_t least = replicas / members * static_cast<size_t>(added);
-  size_t taken = 0;
-  std::map<raft::NodeId, size_t> loads = LoadsOf(world.Newest());
-  for (int i = nodes + 1; i <= nodes + added; ++i) taken += loads[world.IdOf(i)];
-  CHECK(with.copies >= least);
-  CHECK(with.copies <= least + least / 10 + static_cast<size_t>(added));
-  MESSAGE(added << " nodes added: " << with.copies << " replicas copied, at least " << least
-                << " (the new ones hold " << taken << "); "
-                << static_cast<double>(with.virtual_ms) / 1000 << " s");
+  const auto added = static_cast<size_t>(FromEnvironment("LOOM_ADDED", 2));
+  for (size_t i = 0; i < added; ++i) world.Add();
+  const size_t nodes = options.nodes - 1 + added;
+  MeasureRebalancing(world, nodes, formed.placements.size() * 3 / nodes * added, /*slack=*/added);
 }
 
 TEST_CASE("large cluster: it idles, loses the zone of its controller, and heals") {

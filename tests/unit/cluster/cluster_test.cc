@@ -1,88 +1,83 @@
-// Forming a cluster among nodes whose messages are lost, repeated and late.
-#include <doctest/doctest.h>
-
-#include "tests/unit/cluster/world.h"
+// One node's answers to what its peers say and its operator asks.
+#include "tests/simulation/random.h"
+#include "tests/unit/cluster/fixtures.h"
 
 namespace server {
+namespace {
 
-TEST_CASE("cluster: three nodes that see each other form one, once") {
-  World world(3, 3);
-  world.Run(3000);
-  REQUIRE(world.AllFormed());
-  CHECK(world.at(1).cluster->registry()->nodes.size() == 3);
-  for (int i = 1; i <= 3; ++i) CHECK(world.at(i).saves == 1);
+TEST_CASE("cluster: a proposer needs timely promises and a disk, and uses what all support") {
+  LoneNode node(std::nullopt);
+  node.peers[3].features = {Feature::kCalls};
+  const auto forms = [&] {
+    for (const int peer : {2, 3})
+      node.cluster.OnFrame(NameOf(peer), PeerFrame::kPrepared, std::string(40, 'c'));
+    return node.cluster.formed();
+  };
+  node.Run(500);
+  SUBCASE("the promises come after a pause") { node.cluster.Tick(node.now_ms += 100'000, 0); }
+  SUBCASE("the registry cannot be saved") { node.disk_works = false; }
+  CHECK_FALSE(forms());
+  node.disk_works = true;
+  node.Run(4000);
+  REQUIRE(forms());
+  CHECK(node.cluster.registry()->features == FeatureSet{Feature::kCalls});
 }
 
-TEST_CASE("cluster: it forms whatever is lost, late or repeated") {
-  for (const uint64_t seed : sim::Seeds(25)) {
-    CAPTURE(seed);
-    World world(3, 3, seed);
-    world.drop_percent = 40;
-    world.duplicate_percent = 50;
-    world.delay_percent = 30;
-    world.Run(4000);
-    const int victim = static_cast<int>(world.random.Between(1, 3));
-    world.Stop(victim);
-    world.Run(world.random.Below(2000));
-    world.Start(victim);
-    world.Run(40'000);
-    CHECK(world.AllFormed());
+TEST_CASE("drain: a request whose repetition is refused does not take effect later") {
+  for (const auto request : {&Cluster::Drain, &Cluster::Forget}) {
+    LoneNode node(RegistryOf(3, 1));
+    node.peers[2].leads = {{0, 1, 1}, {kControlGroup, 1, 1}};
+    for (const bool is_refused : {false, true}) {
+      if (is_refused) node.peers.clear();
+      node.Run(5000);
+      CHECK((node.cluster.*request)(NameOf(2)).has_value() == is_refused);
+      node.Run(50);
+      CHECK((node.announced.drain.empty() && node.announced.forget.empty()) == is_refused);
+    }
   }
 }
 
-TEST_CASE("cluster: fewer nodes than expected form none, and the last one completes it") {
-  World world(3, 3);
-  world.at(3).cut = true;
-  world.Run(5000);
-  CHECK_FALSE(world.at(1).cluster->formed());
-  world.at(3).cut = false;
-  world.Run(5000);
-  CHECK(world.AllFormed());
+TEST_CASE("majority: a node that returns before it is given up stays a member") {
+  LoneNode node(RegistryOf(3, 1));
+  node.peers[2].leads = {{0, 1, 1}, {kControlGroup, 1, 1}};
+  node.peers[2].absent = {NameOf(3)};
+  auto away = node.peers.extract(3);
+  node.Run(6000);
+  REQUIRE(node.cluster.GiveUp({NameOf(3)}).has_value());
+  node.Run(500);
+  CHECK(node.announced.give_up.size() == 1);
+  node.peers.insert(std::move(away));
+  node.Run(500);
+  CHECK(node.announced.give_up.empty());
 }
 
-TEST_CASE("cluster: a proposer that restarts after writing it down tells the others") {
-  World world(3, 3);
-  world.Run(300);
-  for (int i = 0; i < 200 && !world.at(1).saved; ++i) world.Run(10);
-  REQUIRE(world.at(1).saved.has_value());
-  world.Stop(1);
-  world.Run(5000);
-  world.Start(1);
-  world.Run(5000);
-  CHECK(world.AllFormed());
+TEST_CASE("majority: a removed node ignores its old replicas, and no registry revives it") {
+  Registry registry = RegistryOf(3, 1);
+  Registry rival = registry;
+  registry.nodes[0].state = RegistryNode::State::kRemoved;
+  registry.placements[0].recreated = IdOf(2);
+  LoneNode node(registry);
+  node.peers[2].leads = {{0, 1, 1}};
+  node.Run(50);
+  node.cluster.OnLeader(0, raft::kNobody, 1000);
+  CHECK(node.cluster.KnowsLeaders());
+  rival.revision += kRevisionsPerEpoch;
+  node.cluster.OnFrame(NameOf(2), PeerFrame::kRegistry, Encode(rival));
+  CHECK(node.cluster.registry() == registry);
 }
 
-TEST_CASE("cluster: what cannot be written down is not taken part in") {
-  World world(3, 3);
-  world.at(1).disk_fails = true;
-  world.Run(3000);
-  for (int i = 1; i <= 3; ++i) CHECK_FALSE(world.at(i).cluster->formed());
-  world.at(1).disk_fails = false;
-  world.Run(10'000);
-  CHECK(world.AllFormed());
-}
-
-TEST_CASE("cluster: promises that come after their time count for nothing") {
-  World world(3, 3);
-  world.Run(10);
-  world.hold_prepared = true;  // The answers are under way for longer than a promise lasts.
-  world.Run(2900);
-  CHECK_FALSE(world.at(1).cluster->formed());
-  Cluster& proposer = *world.at(1).cluster;
-  world.at(1).cluster->Tick(100'000, 100'000);  // As after a pause: it proposes anew, and waits.
-  CHECK_FALSE(proposer.formed());
-}
-
-TEST_CASE("cluster: a newcomer forms none where there is one, and is taken in") {
-  World world(4, 3);
-  world.at(1).cut = true;
-  world.Run(5000);
-  REQUIRE(world.at(2).cluster->formed());
-  CHECK(world.at(2).cluster->registry()->nodes.front().name == NameOf(2));
-  world.at(1).cut = false;
-  CHECK(world.RunUntil([&] { return world.AllFormed() && world.Quiet(); }));
-  CHECK(world.at(1).cluster->registry()->revision > 1);
-  CHECK(world.at(1).cluster->registry()->IsMember(NameOf(1)));
+TEST_CASE("versions: a node announces the features that it wants, and heeds what its peers lack") {
+  LoneNode node(RegistryOf(3, 1, {}));
+  node.peers[3].features = {};
+  node.cluster.WantFeature(Feature::kStreams);
+  node.Run(50);
+  CHECK(node.cluster.healer().RequestMaintenance(60).has_value());
+  CHECK(node.cluster.Resize({.value = 3}).has_value());
+  node.peers[3].features = FeatureSet::All();
+  node.Run(50);
+  CHECK_FALSE(node.cluster.Resize({.value = 3}).has_value());
+  node.Run(50);
+  CHECK(node.announced.wants == FeatureSet{Feature::kStreams, Feature::kSlots});
 }
 
 TEST_CASE("cluster: an announcement is read as it was written, and damage never crashes") {
@@ -118,4 +113,5 @@ TEST_CASE("cluster: an announcement is read as it was written, and damage never 
   }
 }
 
+}  // namespace
 }  // namespace server

@@ -1,7 +1,7 @@
 // An idle node caches its results and is ticked rarely. Neither may hide a change.
 #include <doctest/doctest.h>
 
-#include "tests/unit/cluster/world.h"
+#include "tests/unit/cluster/fixtures.h"
 
 namespace server {
 namespace {
@@ -61,24 +61,6 @@ TEST_CASE("idle: a settled node keeps announcing, and repeats no work for its pa
   disk_works = true;
   run_second();
   CHECK(cluster.registry()->revision == 2);
-}
-
-TEST_CASE("idle: a dead node is replaced on time at any tick interval") {
-  for (const uint64_t tick_ms : {10u, 50u, 100u}) {
-    CAPTURE(tick_ms);
-    World world(3, 3);
-    REQUIRE(world.RunUntil([&] { return world.AllFormed() && world.Quiet(); }));
-    world.tick_ms = tick_ms;
-    world.Run(10'000);
-    world.Stop(3);
-    const int replacement = world.Add(world.at(3).address);
-    world.Start(replacement);
-    world.Run(kGoneAfterMs - 100);
-    CHECK_FALSE(world.Newest().IsMember(NameOf(replacement)));
-    world.Run(600);
-    CHECK(world.Newest().IsMember(NameOf(replacement)));
-    CHECK(world.RunUntil([&] { return world.Quiet(); }));
-  }
 }
 
 }  // namespace

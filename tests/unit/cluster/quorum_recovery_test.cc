@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "tests/unit/cluster/world.h"
+#include "tests/unit/cluster/fixtures.h"
 
 namespace server {
 namespace {

@@ -3,7 +3,8 @@
 #include <doctest/doctest.h>
 
 #include "server/cluster/placement/controller.h"
-#include "tests/unit/cluster/world.h"
+#include "tests/simulation/random.h"
+#include "tests/unit/cluster/fixtures.h"
 
 namespace server {
 namespace {

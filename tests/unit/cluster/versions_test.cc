@@ -1,7 +1,7 @@
 // Members of different versions: what they say to each other, and what an older one must not see.
 #include <doctest/doctest.h>
 
-#include "tests/unit/cluster/world.h"
+#include "tests/unit/cluster/fixtures.h"
 
 namespace server {
 namespace {
@@ -13,19 +13,6 @@ constexpr std::string_view kFirstAnnouncement =
     "node=0101010101010101aaaaaaaaaaaaaaaaaaaaaaaa\n"
     "port=7001\nbus-port=17001\nip=\nhostname=host-1\nzone=\n"
     "election-timeout-ms=500\nleads=3:2:1,\nregistry=4\nlost=\nunfit=no\nforget=\n";
-
-void FormOfVersions(World& world) {
-  REQUIRE(world.RunUntil([&] { return world.AllFormed() && world.Quiet(); }));
-}
-
-// All nodes run the first version.
-void Age(World& world) {
-  for (int i = 1; i <= world.size(); ++i) {
-    world.Stop(i);
-    world.at(i).features = {};
-    world.Start(i);
-  }
-}
 
 }  // namespace
 
@@ -72,10 +59,7 @@ TEST_CASE("versions: an announcement has the lines by which 0.2.0 knows a curren
 }
 
 TEST_CASE("versions: without new features the registry is one that the previous release reads") {
-  World world(3, 3);
-  FormOfVersions(world);
-  Registry registry = world.Newest();
-  CHECK(registry.features == kDefaultFeatures);
+  Registry registry = RegistryOf(3);
   CHECK(Encode(registry).starts_with("version=3\n"));
   registry.features = {};
   const std::string text = Encode(registry);
@@ -88,9 +72,7 @@ TEST_CASE("versions: without new features the registry is one that the previous 
 }
 
 TEST_CASE("versions: a program that is too old for its cluster says so") {
-  World world(3, 3);
-  FormOfVersions(world);
-  Registry registry = world.Newest();
+  Registry registry = RegistryOf(3);
   registry.features = {Feature::kDrain};
   std::string text = Encode(registry);
   CHECK(DecodeRegistry(text) == registry);
@@ -115,96 +97,6 @@ TEST_CASE("versions: a newer node's unknown features are skipped") {
     REQUIRE(newer.has_value());
     CHECK(newer->features == FeatureSet{Feature::kCalls});
   }
-}
-
-constexpr FeatureSet kAfterUpgrade = kDefaultFeatures.Without(kFeaturesOnDemand);
-
-TEST_CASE("versions: each feature is adopted by itself") {
-  World world(3, 3);
-  Age(world);
-  FormOfVersions(world);
-  const FeatureSet supported[] = {FeatureSet::All(), {Feature::kCalls}, kDefaultFeatures};
-  for (int i = 1; i <= 3; ++i) {
-    world.Stop(i);
-    world.at(i).features = supported[i - 1];
-    world.Start(i);
-  }
-  REQUIRE(world.RunUntil([&] { return !world.Newest().features.empty(); }));
-  world.Run(5000);
-  CHECK(world.Newest().features == FeatureSet{Feature::kCalls});
-}
-
-TEST_CASE("versions: a rolling upgrade raises the features once the last member has them") {
-  World world(3, 3);
-  Age(world);
-  FormOfVersions(world);
-  // The proposer knows its own, and what the others say.
-  CHECK(world.Newest().features.empty());
-  for (int i = 1; i <= 3; ++i) {
-    world.Run(5000);
-    CHECK(world.Newest().features.empty());
-    const auto why = world.at(1).cluster->Drain(NameOf(2));
-    REQUIRE(why.has_value());
-    CHECK(why->find("once all members run a version") != std::string::npos);
-    world.Stop(i);
-    world.Run(1000);
-    world.at(i).features = FeatureSet::All();
-    world.Start(i);
-    if (i < 3) REQUIRE(world.RunUntil([&] { return world.Quiet(); }));
-  }
-  REQUIRE(world.RunUntil([&] { return world.Newest().features == kAfterUpgrade; }));
-  REQUIRE(world.RunUntil([&] { return world.Quiet(); }));
-  CHECK_FALSE(world.at(1).cluster->Drain(NameOf(2)).has_value());
-}
-
-TEST_CASE("versions: an upgraded cluster adopts a feature on demand, whichever node is asked") {
-  for (int asked = 1; asked <= 3; ++asked) {
-    World world(3, 3);
-    Age(world);
-    FormOfVersions(world);
-    for (int i = 1; i <= 3; ++i) {
-      world.Stop(i);
-      world.at(i).features = FeatureSet::All();
-      world.Start(i);
-    }
-    REQUIRE(world.RunUntil([&] { return world.Newest().features == kAfterUpgrade; }));
-    world.Run(5000);
-    CHECK(world.Newest().features == kAfterUpgrade);
-    world.at(asked).cluster->WantFeature(Feature::kStreams);
-    CHECK(world.RunUntil([&] { return world.Newest().features.Has(Feature::kStreams); }));
-  }
-}
-
-TEST_CASE("versions: while a member is away its version is not known, and nothing is raised") {
-  World world(4, 4);
-  Age(world);
-  FormOfVersions(world);
-  world.Stop(4);
-  for (int i = 1; i <= 3; ++i) {
-    world.Stop(i);
-    world.at(i).features = FeatureSet::All();
-    world.Start(i);
-    world.Run(3000);
-  }
-  world.Run(20'000);
-  CHECK(world.Newest().features.empty());
-  world.at(4).features = FeatureSet::All();
-  world.Start(4);
-  REQUIRE(world.RunUntil([&] { return world.Newest().features == kAfterUpgrade; }));
-}
-
-TEST_CASE("versions: an older newcomer is not taken in where the features are in use") {
-  World world(3, 3);
-  FormOfVersions(world);
-  const int fresh = world.Add();
-  world.at(fresh).features = {};
-  world.Start(fresh);
-  world.Run(10'000);
-  CHECK_FALSE(world.Newest().IsMember(NameOf(fresh)));
-  world.Stop(fresh);
-  world.at(fresh).features = FeatureSet::All();
-  world.Start(fresh);
-  REQUIRE(world.RunUntil([&] { return world.Newest().IsMember(NameOf(fresh)); }));
 }
 
 }  // namespace server

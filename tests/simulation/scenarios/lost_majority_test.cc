@@ -1,0 +1,186 @@
+// Clusters that lose the majority of their control group, or of a partition, for good.
+#include "tests/simulation/scenarios/fleet.h"
+
+namespace sim {
+namespace {
+
+std::string GiveUpAt(Fleet& fleet, Seat asked, const Fleet::Seats& gone) {
+  Words command = {"CLUSTER", "FORGET"};
+  for (const Seat seat : gone) command.push_back(fleet.Name(seat));
+  command.emplace_back("FORCE");
+  return fleet.Ask(asked, command);
+}
+
+TEST_CASE("majority: the control group recovers when all its members are back") {
+  Fleet fleet({.keeps_data = false});
+  fleet.Form();
+  SUBCASE("two with empty disks") {
+    for (Seat seat = 1; seat <= 2; ++seat) fleet.Replace(seat);
+  }
+  SUBCASE("two without their logs") {
+    for (Seat seat = 1; seat <= 2; ++seat) fleet.LoseLog(seat, 0);
+  }
+  fleet.AwaitWhole();
+  CHECK(fleet.SeatOf(fleet.registry().control.recreated) == 3);
+  CHECK(fleet.Read() == "first");
+}
+
+// With Plan::keeps_data, a group that restarts without its majority is a violation.
+TEST_CASE("majority: all groups wait for a member that is only away") {
+  Fleet fleet({.settings = {{"threads", "2"}}});
+  fleet.Form();
+  const uint64_t revision = fleet.registry().revision;
+  fleet.Kill({2});
+  fleet.Run(2 * kSecond);
+  fleet.Write("second");
+  fleet.Replace(1);
+  fleet.Run(20 * kSecond);
+  CHECK(fleet.registry().revision == revision);
+  fleet.Start({2});
+  fleet.AwaitWhole();
+  CHECK(server::EpochOf(fleet.registry().revision) == 0);
+  CHECK(fleet.Read() == "second");
+}
+
+TEST_CASE("majority: an operator continues from the survivor, and the others return in vain") {
+  Fleet fleet({.nodes = 5, .keeps_data = false});
+  fleet.Form(/*spare=*/2);
+  CHECK(GiveUpAt(fleet, 3, {1}).find("is connected") != std::string::npos);
+  fleet.Kill({1, 2});
+  fleet.Run(kSecond);
+  CHECK(GiveUpAt(fleet, 3, {1, 2}).find("has not been out of reach") != std::string::npos);
+  fleet.Run(7 * kSecond);
+  const std::set names = {fleet.Name(1), fleet.Name(2)};
+  CHECK(fleet.Tell(3, "FORGET", 1).find(*names.begin() + " " + *names.rbegin() + " FORCE") !=
+        std::string::npos);
+  CHECK(GiveUpAt(fleet, 3, {1}).find("name them too: " + fleet.Name(2)) != std::string::npos);
+  CHECK(GiveUpAt(fleet, 3, {1, 2}) ==
+        "OK 4 of 4 partitions (0 1 2 3) may lose their latest writes; the latest changes to users, "
+        "passwords and functions may be lost");
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first");
+  fleet.Write("second");
+
+  const server::Registry alone = fleet.registry();
+  fleet.Start({1, 2});
+  fleet.Run(5 * kSecond);
+  CHECK(fleet.registry() == alone);
+  CHECK(fleet.node(1).replicas().empty());
+  CHECK(fleet.Meta(1).replicas.size() == 5);  // They may hold writes that the survivor lacks.
+  CHECK(Client(fleet.cluster, 1).Call({"GET", fleet.KeyOf(0)}).text == "second");
+  fleet.Start({4, 5});
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "second");
+}
+
+TEST_CASE("majority: a cluster of two continues without the only voter of its control group") {
+  Fleet fleet({.nodes = 2, .keeps_data = false});
+  fleet.Form();
+  const Seat voter = fleet.Leader();
+  fleet.Kill({voter});
+  fleet.Run(6 * kSecond);
+  CHECK(GiveUpAt(fleet, 3 - voter, {voter}).starts_with("OK"));
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first");
+}
+
+TEST_CASE("majority: FORGET refuses what it cannot move, and FORCE gives those data up") {
+  uint32_t copies = 0;
+  for (const char* loss : {"lose all keys", "may lose their latest writes", "nothing is lost"}) {
+    Fleet fleet({.replicas = ++copies, .keeps_data = false});
+    CAPTURE(copies);
+    fleet.Form();
+    fleet.Kill({3});
+    fleet.Run(6 * kSecond);
+    if (copies < 3) CHECK(fleet.Tell(1, "FORGET", 3).find(loss) != std::string::npos);
+    CHECK(GiveUpAt(fleet, 1, {3}).ends_with(loss));
+    fleet.AwaitWhole();
+    CHECK(server::EpochOf(fleet.registry().revision) == 0);
+    CHECK(fleet.Read() == (copies == 1 ? "first nil" : "first"));
+  }
+}
+
+// Fleet checks that no revision has two texts.
+TEST_CASE("majority: amid crashes, lost disks and returning nodes there is one control group") {
+  for (const uint64_t seed : Seeds(4)) {
+    CAPTURE(seed);
+    Fleet fleet({.seed = seed,
+                 .nodes = 3 + seed % 3,
+                 .partitions = 2,
+                 .network = {.drop_ppm = 5000},
+                 .keeps_data = false});
+    fleet.Form();
+    Random& random = fleet.cluster.random;
+    for (int round = 0; round < 6; ++round) {
+      Fleet::Seats down;
+      for (Seat seat = 1; seat <= fleet.cluster.plan.nodes; ++seat) {
+        NodeMachine& node = fleet.node(seat);
+        const uint64_t dice = random.Below(10);
+        if (!node.running()) {
+          if (dice < 3 || seat == 1) node.Start();
+        } else if (dice == 0) {
+          node.disk().LosePowerAfter(random.Between(1, 30));
+        } else if (dice < 7 && seat != 1) {
+          dice < 4 ? node.Kill() : fleet.Replace(seat);
+        }
+        if (!node.running() && fleet.registry().IsMember(fleet.Name(seat))) down.push_back(seat);
+      }
+      fleet.Run(fleet.cluster.Between(4 * kSecond, 8 * kSecond));
+      if (!down.empty()) GiveUpAt(fleet, 1, down);
+      fleet.cluster.Think(kSecond);
+    }
+    for (const auto& node : fleet.cluster.nodes()) node->Repair();
+    fleet.StartStopped();
+    fleet.AwaitWhole();
+    fleet.Write("second");
+  }
+}
+
+// With `appendfsync everysec`, a node that loses power loses its replicas of the partitions.
+TEST_CASE("membership: when a majority is lost the one that reaches furthest goes on") {
+  for (uint64_t variant = 0; variant < 9; ++variant) {
+    CAPTURE(variant);
+    Fleet fleet({.partitions = 2, .synced = false, .keeps_data = false});
+    fleet.Form();
+    fleet.Kill({1});
+    fleet.Write("second");
+    fleet.Run(2 * kSecond);
+    fleet.Kill({2, 3});
+    const Seat intact = variant % 3;  // None, the one that is behind, or the furthest.
+    for (Seat seat = 1; seat <= 2; ++seat) {
+      if (seat != intact) fleet.node(seat).LosePower();
+    }
+    const auto before = fleet.registry().placements;
+    fleet.Start({1, 2});
+    fleet.Run(7 * kSecond);
+    CHECK(fleet.registry().placements == before);  // Recovery waits for every node's report.
+    fleet.Replace(3);
+    REQUIRE(fleet.Until([&] { return fleet.registry().placements != before; }));
+    fleet.node(2).disk().LosePowerAfter(variant / 3 * (variant + 4));
+    fleet.Run(2 * kSecond);
+    fleet.node(2).Repair();
+    fleet.StartStopped();
+    fleet.AwaitWhole();
+    CHECK(fleet.Read() == "second");
+  }
+}
+
+TEST_CASE("membership: a cluster without logs starts empty when all nodes have restarted") {
+  Fleet fleet({.logged = false, .keeps_data = false});
+  fleet.Form();
+  fleet.Kill({1, 2, 3});
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "nil");
+}
+
+TEST_CASE("membership: a partition all of whose disks are gone begins empty") {
+  Fleet fleet({.nodes = 5, .replicas = 2, .keeps_data = false});
+  fleet.Form();
+  for (const raft::NodeId home : fleet.registry().NodesOf(0)) fleet.Replace(fleet.SeatOf(home));
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first nil");
+}
+
+}  // namespace
+}  // namespace sim

@@ -1,0 +1,267 @@
+// The controller's decisions for versions and sizes that simulated nodes do not have.
+#include <algorithm>
+
+#include "server/cluster/healing/absent_members.h"
+#include "tests/unit/cluster/fixtures.h"
+
+namespace server {
+namespace {
+
+using Ask = ResizeRequest::Kind;
+
+struct Controlled {
+  explicit Controlled(int nodes, uint32_t partitions = 16, FeatureSet features = kDefaultFeatures)
+      : registry(RegistryOf(nodes, partitions, features)) {
+    for (int i = 0; i < nodes; ++i) Add().features = features;
+    facts.calm = Calm::kSeconds;
+    facts.map_is_known = true;
+  }
+
+  NodeFacts& at(int node) { return facts.nodes.at(static_cast<size_t>(node - 1)); }
+  NodeFacts& Add() {
+    NodeFacts& node = facts.nodes.emplace_back();
+    node.name = NameOf(static_cast<int>(facts.nodes.size()));
+    node.features = FeatureSet::All();
+    node.connected = true;
+    return node;
+  }
+  int64_t PartitionsOn(int node) const {
+    return std::ranges::count_if(registry.placements, [&](const GroupPlacement& group) {
+      return group.ReplicaOn(IdOf(node)) != raft::kNobody;
+    });
+  }
+
+  // Every group that has a leader reports that it has done what the registry says.
+  void Report() {
+    for (NodeFacts& node : facts.nodes) node.registry = registry.revision;
+    for (const auto& move : registry.map.moves()) facts.decided_moves.insert(move.epoch);
+    facts.settled = {{kControlGroup, registry.revision}};
+    facts.measures.clear();
+    for (uint32_t id = 0; id < registry.map.groups(); ++id) {
+      if (facts.leaderless.contains(id)) continue;
+      const discovery::SlotSet& slots = registry.map.SlotsOf(id);
+      uint64_t bytes = bytes_per_slot * slots.size();
+      for (const auto& [slot, more] : large_slots) bytes += slots.Contains(slot) ? more : 0;
+      facts.settled[id] = registry.revision;
+      facts.measures[id] = {.partition = id,
+                            .epoch = registry.map.EpochOf(id),
+                            .idle = true,
+                            .vacant = slots.empty(),
+                            .bytes = bytes};
+    }
+  }
+
+  // Decides until nothing changes any more.
+  const Registry& Settle() {
+    for (int round = 0;; ++round) {
+      REQUIRE(round < 500);
+      Report();
+      const Decision decision = Decide(registry, facts, target);
+      if (!decision.next) return registry;
+      registry = *decision.next;
+      REQUIRE(DecodeRegistry(Encode(registry)) == registry);
+    }
+  }
+
+  uint32_t Resize(Ask kind, uint32_t value = 0) {
+    facts.resize = {{kind, value, registry.sizing.serial}};
+    return Settle().map.groups();
+  }
+
+  Registry registry;
+  ControlFacts facts;
+  TargetCache target;
+  uint64_t bytes_per_slot = 1000;
+  std::map<uint16_t, uint64_t> large_slots;  // Their further bytes.
+};
+
+constexpr FeatureSet kAfterUpgrade = kDefaultFeatures.Without(kFeaturesOnDemand);
+
+TEST_CASE("versions: each feature is adopted by itself") {
+  Controlled cluster(3, 1, {});
+  cluster.at(1).features = cluster.at(2).features = FeatureSet::All();
+  cluster.at(3).features = {Feature::kCalls};
+  CHECK(cluster.Settle().features == FeatureSet{Feature::kCalls});
+}
+
+TEST_CASE("versions: a rolling upgrade raises the features once the last member has them") {
+  Controlled cluster(3, 1, {});
+  for (NodeFacts& node : cluster.facts.nodes) {
+    CHECK(cluster.Settle().features.empty());
+    CHECK(WhyNotDrain(cluster.registry, cluster.facts, NameOf(2)) ==
+          "Nodes can be drained once all members run a version that knows it");
+    node.features = FeatureSet::All();
+  }
+  CHECK(cluster.Settle().features == kAfterUpgrade);
+  CHECK_FALSE(WhyNotDrain(cluster.registry, cluster.facts, NameOf(2)).has_value());
+  cluster.facts.wanted = {Feature::kStreams, Feature::kSlots};
+  CHECK(cluster.Settle().features == (kAfterUpgrade | cluster.facts.wanted));
+  CHECK(cluster.Resize(Ask::kPartitions, 3) == 3);
+}
+
+TEST_CASE("versions: while a member is away its version is not known, and nothing is raised") {
+  Controlled cluster(4, 1, {});
+  for (NodeFacts& node : cluster.facts.nodes) node.features = FeatureSet::All();
+  cluster.at(4).connected = false;
+  CHECK(cluster.Settle().features.empty());
+  cluster.at(4).connected = true;
+  CHECK(cluster.Settle().features == kAfterUpgrade);
+}
+
+TEST_CASE("versions: an older newcomer is not taken in where the features are in use") {
+  Controlled cluster(3, 1);
+  cluster.Add().features = {};
+  CHECK_FALSE(cluster.Settle().IsMember(NameOf(4)));
+  cluster.at(4).features = FeatureSet::All();
+  CHECK(cluster.Settle().IsMember(NameOf(4)));
+}
+
+TEST_CASE("healing: an upgraded store heals without adopting a feature") {
+  Controlled cluster(4, 4, kAfterUpgrade);
+  cluster.facts.healing.rebuilds = true;
+  cluster.at(4).connected = false;
+  for (NodeFacts& node : cluster.facts.nodes) {
+    node.absent = {NameOf(4)};
+    node.healing.overdue = {IdOf(4)};
+  }
+  CHECK(cluster.Settle().features == kAfterUpgrade);
+  CHECK(cluster.PartitionsOn(4) == 0);
+  CHECK(Encode(cluster.registry).find(NameOf(4) + " active") != std::string::npos);
+}
+
+TEST_CASE("majority: there is a deputy only if all members agree on the revision and the absent") {
+  Registry registry = RegistryOf(3);
+  ControlFacts facts;
+  for (const int i : {2, 3}) {
+    NodeFacts& node = facts.nodes.emplace_back();
+    node.name = NameOf(i);
+    node.connected = true;
+    node.registry = registry.revision;
+    node.absent = std::vector<std::string>{NameOf(1)};
+  }
+  REQUIRE(DeputyOf(registry, facts) == IdOf(2));
+  NodeFacts& other = facts.nodes.back();
+  SUBCASE("one still reaches the absent node") { other.absent.clear(); }
+  SUBCASE("one does not reach the deputy") { other.absent.push_back(NameOf(2)); }
+  SUBCASE("one has another revision") { ++other.registry; }
+  CHECK(DeputyOf(registry, facts) == raft::kNobody);
+}
+
+TEST_CASE("membership: the control group does not shrink to an even number while one may come") {
+  Controlled cluster(4, 4);
+  const GroupPlacement before = cluster.registry.control;
+  int outside = 1;
+  while (before.ReplicaOn(IdOf(outside)) != raft::kNobody) ++outside;
+  cluster.at(outside).connected = false;
+  cluster.facts.forget = {NameOf(outside % 4 + 1)};
+  CHECK(cluster.Settle().control == before);
+  cluster.at(outside).connected = true;
+  CHECK(cluster.Settle().RemovedNodes().size() == 1);
+  CHECK(cluster.registry.control.replicas.size() == 3);
+}
+
+TEST_CASE("drain: in a larger cluster the partitions are looked at one by one") {
+  Controlled cluster(7);
+  cluster.at(6).connected = cluster.at(7).connected = false;
+  int refused = 0;
+  for (int i = 1; i <= 5; ++i)
+    refused += WhyNotDrain(cluster.Settle(), cluster.facts, NameOf(i))
+                   .value_or("")
+                   .ends_with("would be left without a majority");
+  CHECK(refused > 0);
+}
+
+TEST_CASE("rebalance: partitions that nobody can lead hold up no other") {
+  Controlled cluster(6);
+  cluster.facts.leaderless = {0, 1, 2};
+  cluster.Add();
+  cluster.Settle();
+  CHECK(cluster.PartitionsOn(7) >= 4);
+}
+
+TEST_CASE("resizing: the automatic number follows the nodes") {
+  Controlled cluster(1, 1);
+  CHECK(cluster.Resize(Ask::kAutomatic) == 1);
+  for (const size_t nodes : {3U, 6U}) {
+    while (cluster.facts.nodes.size() < nodes) cluster.Add();
+    CHECK(cluster.Settle().map.groups() == 4 * nodes);
+  }
+  cluster.facts.forget = {NameOf(4), NameOf(5), NameOf(6)};
+  CHECK(cluster.Settle().map.groups() == 12);
+}
+
+TEST_CASE("resizing: no partition stays above partition-size-max, unless it is one slot") {
+  constexpr uint64_t kSizeMax = 64 << 20;
+  Controlled cluster(3, 12);
+  cluster.facts.partition_bytes_max = kSizeMax;
+  CHECK(cluster.Resize(Ask::kAutomatic) == 12);
+  CHECK(cluster.facts.decided_moves.empty());
+  SUBCASE("all slots grow") { cluster.bytes_per_slot = 52'000; }
+  SUBCASE("one slot grows") { cluster.large_slots[5000] = 10 * kSizeMax; }
+  CHECK(cluster.Settle().map.groups() <= 36);
+  CHECK(cluster.facts.decided_moves.size() <= 60);
+  for (const auto& [id, measure] : cluster.facts.measures)
+    CHECK((measure.bytes <= kSizeMax || cluster.registry.map.SlotsOf(id).size() == 1));
+}
+
+TEST_CASE("resizing: moves wait for room, and fit into it") {
+  Controlled cluster(3, 1);
+  cluster.at(2).room = 0;
+  cluster.Resize(Ask::kPartitions, 2);
+  CHECK(cluster.facts.decided_moves.empty());
+  CHECK(ResizeProgressOf(cluster.registry, cluster.facts)
+            .waiting.starts_with("node " + NameOf(2) + " has no room"));
+  cluster.at(2).room = cluster.bytes_per_slot * discovery::kSlots / 3;
+  CHECK(ResizeProgressOf(cluster.Settle(), cluster.facts).slot_moves == 0);
+  CHECK(cluster.facts.decided_moves.size() >= 3);
+  CHECK(cluster.facts.decided_moves.size() <= 4);
+}
+
+TEST_CASE("resizing: large partitions on one node move apart, and then stay") {
+  Controlled cluster(3, 6);
+  cluster.Resize(Ask::kReplicationFactor, 1);
+  std::vector<uint32_t> large;
+  for (uint32_t id = 0; id < 6; ++id) {
+    if (cluster.registry.NodesOf(id).front() != IdOf(1)) continue;
+    large.push_back(id);
+    cluster.large_slots[cluster.registry.map.FirstSlot(id)] = 500 << 20;
+  }
+  REQUIRE(large.size() == 2);
+  cluster.facts.calm = Calm::kLong;
+  cluster.Settle();
+  CHECK(cluster.registry.NodesOf(large[0]) != cluster.registry.NodesOf(large[1]));
+}
+
+TEST_CASE("resizing: a registry whose slots have no owner or two is refused") {
+  Controlled cluster(1, 1);
+  CHECK(Encode(cluster.registry).starts_with("version=3\n"));
+  cluster.Resize(Ask::kPartitions, 2);
+  CHECK(cluster.registry.features.Has(Feature::kTransactions));
+  const std::string text = Encode(cluster.registry);
+  CHECK(text.starts_with("version=4\n"));
+  const std::pair<std::string, std::string> edits[] = {{" 0-8191\n", " 0-8190\n"},
+                                                       {" 0-8191\n", " 0-8192\n"},
+                                                       {"sizing=2", "sizing=x"},
+                                                       {"founded=1", "founded=2"},
+                                                       {"\nmap=", "\nother="}};
+  for (const auto& edit : edits) {
+    CAPTURE(edit.second);
+    std::string damaged = text;
+    REQUIRE(damaged.find(edit.first) != std::string::npos);
+    damaged.replace(damaged.find(edit.first), edit.first.size(), edit.second);
+    CHECK_FALSE(DecodeRegistry(damaged).has_value());
+  }
+}
+
+TEST_CASE("resizing: figures that change a little are announced unchanged") {
+  const auto with = [](uint64_t bytes, uint64_t load) {
+    return NodeMeasures{.threads = 1, .partitions = {{.bytes = bytes, .load = load}}};
+  };
+  const NodeMeasures announced = with(100'000'000, 10'000);
+  CHECK(Steadied(announced, with(101'000'000, 11'000)) == announced);
+  CHECK(Steadied(announced, with(110'000'000, 11'000)) == with(110'000'000, 10'000));
+  CHECK(Steadied(announced, with(101'000'000, 0)) == with(100'000'000, 0));
+}
+
+}  // namespace
+}  // namespace server
