@@ -27,6 +27,9 @@ void DrawTraits(const PlanLimits& limits, Random& random, Plan& plan) {
   exclude(!plan.Has("forwarding"), {"one-redis"});
   exclude(!limits.faults.Has(Fault::kRolling), {"planned", "rolling"});
   exclude(plan.Has("planned"), {"rolling"});
+  exclude(plan.Has("single") || plan.Has("planned") || plan.Has("rolling") ||
+              !limits.faults.Has(Fault::kKill),
+          {"healing"});
 }
 
 void DrawShape(const PlanLimits& limits, Random& random, Plan& plan) {
@@ -39,6 +42,10 @@ void DrawShape(const PlanLimits& limits, Random& random, Plan& plan) {
   // With fewer copies, a restart interrupts the service.
   if (plan.Has("planned")) plan.replicas = std::max(plan.replicas, plan.Has("cache") ? 2U : 3U);
   if (plan.Has("single")) plan.nodes = plan.partitions = plan.replicas = 1;
+  if (plan.Has("healing")) {
+    plan.nodes = std::clamp<size_t>(plan.replicas + 1, plan.nodes, limits.nodes_max);
+    plan.settings["heal-after"] = std::to_string(random.Between(1, 6));
+  }
   plan.settings["threads"] = std::to_string(random.Percent(50) ? 1 : random.Between(2, 3));
   if (plan.Has("password")) plan.settings["requirepass"] = "secret";
   if (random.Percent(30)) plan.settings["read-consistency"] = "readindex";
@@ -71,6 +78,7 @@ void DrawFaultsAndDurability(const PlanLimits& limits, Random& random, Plan& pla
   } else {
     plan.faults = DrawFaults(random, limits.faults);
   }
+  if (plan.Has("healing")) plan.faults.Add(Fault::kKill);
   plan.fault_pause_max = static_cast<Time>(random.Between(100, 4000)) * kMillisecond;
   // Without a log, a replica is lost in every restart.
   const bool survives_restarts = plan.Has("planned") || (plan.Has("rolling") && plan.replicas >= 3);
@@ -84,6 +92,7 @@ void DrawFaultsAndDurability(const PlanLimits& limits, Random& random, Plan& pla
   for (size_t i = random.Below(few + 1); i > 0; --i)
     plan.damaged.push_back((first + i) % plan.nodes + 1);
   // Removing members may shrink the control group to three, where two damaged nodes are a majority.
+  if (plan.damaged.size() > 1 && plan.Has("healing")) plan.damaged.resize(1);
   if (plan.damaged.size() > 1) plan.faults.Remove(Fault::kForget);
   // Only the damaged nodes then lose power, so every acknowledged write must survive.
   plan.synced = plan.damaged.empty() || random.Percent(80);

@@ -25,6 +25,7 @@ inline constexpr std::array kTraits = {
     Trait{"one-redis", 50},   // It also hides the cluster.
     Trait{"password", 3},
     Trait{"snapshots", 30},  // A replica that lags by a second needs a snapshot.
+    Trait{"healing", 20},    // A node stays away until its replicas are rebuilt on the others.
     Trait{"planned", 15},    // Nothing fails. An operator restarts one node after another.
     Trait{"rolling", 15},    // One node after another fails, each when all replicas have returned.
 };

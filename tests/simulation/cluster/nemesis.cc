@@ -38,6 +38,7 @@ void Nemesis::Start() {
     }
   }
   if (!plan_.faults.empty()) Later(Duration(2 * kSecond), [this] { Next(); });
+  if (plan_.Has("healing")) Later(Duration(4 * kSecond), [this] { BeginAbsence(); });
   NextStepFault();
 }
 
@@ -74,8 +75,8 @@ void Nemesis::Stop() {
 }
 
 void Nemesis::OnEnded(NodeMachine& node) {
-  cluster_.After(stopped_ ? kSecond : Duration(kDownMax), [&node] {
-    if (!node.running()) node.Start();
+  cluster_.After(stopped_ ? kSecond : Duration(kDownMax), [this, &node] {
+    if (!node.running() && &node != absent_) node.Start();
   });
 }
 

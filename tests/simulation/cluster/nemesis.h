@@ -54,6 +54,11 @@ class Nemesis final : private NodeObserver {
   void FillDisk(NodeMachine& node);
   void Operate(NodeMachine& node);
   bool Order(const Words& command);  // False if the cluster refuses it.
+  void AwaitReplicas(Time deadline);
+  void StrikeOneNode();
+  // nemesis_absence.cc
+  void BeginAbsence();
+  void ContinueAbsence(Time until, bool cut_off);
   // nemesis_network.cc
   void CutPartition();
   void CutRing();
@@ -90,6 +95,7 @@ class Nemesis final : private NodeObserver {
   uint64_t quality_changes_ = 0;
   Time undisturbed_until_ = 0;
   size_t forgotten_ = 0;
+  NodeMachine* absent_ = nullptr;                      // It is not restarted.
   std::optional<server::StepRequest::Kind> ambushed_;  // The next such step causes a fault.
   enum class MoveStep { kNone, kChunk, kLastChunk, kDecision };
   MoveStep ambushed_move_ = MoveStep::kNone;

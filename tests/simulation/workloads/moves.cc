@@ -24,7 +24,8 @@ Words DrawResize(const Plan& plan, Random& random, uint64_t partitions_max) {
     if (random.Percent(50)) command.emplace_back("OFF");
     return command;
   }
-  if (random.Percent(15)) {
+  // A cache with three replicas may bring old values back.
+  if (random.Percent(15) && !plan.Has("misses")) {
     // The replicas that may be lost or restarting must stay a minority.
     const bool needs_spare = !plan.logged || !plan.damaged.empty() || plan.Has("planned");
     const uint64_t least = needs_spare ? std::max<uint64_t>(3, 2 * plan.damaged.size() + 1) : 1;

@@ -30,6 +30,7 @@ extern const Workload kUnnoticed;
 extern const Workload kJobs;
 extern const Workload kDefragmentation;
 extern const Workload kMoves;
+extern const Workload kMisses;
 extern const Workload kRegisters;
 extern const Workload kTransactions;
 extern const Workload kChains;
@@ -42,7 +43,7 @@ inline constexpr std::array kWorkloads = {
     &kSaves,     &kConversions,     &kReindexing, &kMemory, &kHeavySlot, &kBusyQueue, &kMoves,
     &kRegisters, &kTransactions,    &kChains,     &kQueues, &kTags,      &kSessions,  &kUnnoticed,
     &kJobs,      &kDefragmentation, &kMirror,     &kSearch, &kTracking,  &kChannels,  &kDefinitions,
-    &kBackups,   &kReplica,         &kObservers,  &kHealth,
+    &kBackups,   &kReplica,         &kObservers,  &kHealth, &kMisses,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
