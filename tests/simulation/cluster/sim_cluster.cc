@@ -66,7 +66,7 @@ void SimCluster::OnRegistry(NodeMachine& node) {
 
 // A single server without a log begins a new history at each start.
 bool SimCluster::HasOneHistory(const WatchedReplica& replica) const {
-  if (replica.host->membership().alone()) return plan.logged && plan.synced;
+  if (plan.Has("single")) return plan.logged && plan.synced;
   return !restarted_.contains(replica.group);
 }
 
