@@ -134,6 +134,7 @@ bool MayJoin(const Plan& plan, const Workload& workload) {
 
 void DrawLoad(const PlanLimits& limits, Random& random, Plan& plan) {
   plan.duration = static_cast<Time>(random.Between(8, 25)) * kSecond;
+  if (plan.Has("healing")) plan.duration += 6 * kSecond;
   if (limits.duration != 0) plan.duration = limits.duration;
   plan.think_max = static_cast<Time>(random.Between(20, 300)) * kMillisecond;
   plan.timeout_max = static_cast<Time>(random.Between(300, 6000)) * kMillisecond;

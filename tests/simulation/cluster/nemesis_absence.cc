@@ -9,7 +9,9 @@ void Nemesis::BeginAbsence() {
   absent_->Note("stays away");
   const bool cut_off = MayCut() && random_.Percent(50);
   if (!cut_off) absent_->Kill();
-  ContinueAbsence(cluster_.now() + cluster_.Between(6 * kSecond, 14 * kSecond), cut_off);
+  // Each restart of another node would postpone the verdict.
+  if (random_.Percent(70)) LeaveAlone(6 * kSecond);
+  ContinueAbsence(cluster_.now() + cluster_.Between(7 * kSecond, 14 * kSecond), cut_off);
 }
 
 void Nemesis::ContinueAbsence(Time until, bool cut_off) {
