@@ -112,7 +112,10 @@ TEST_CASE("membership: nobody takes the place of a node that is there") {
 }
 
 TEST_CASE("membership: a node that is added takes its share, a few partitions at a time") {
-  Fleet fleet({.nodes = 5, .partitions = 8, .settings = {{"rebalance-max-moves", "0"}}});
+  Fleet fleet({.traits = {"forwarding"},
+               .nodes = 5,
+               .partitions = 8,
+               .settings = {{"rebalance-max-moves", "0"}}});
   fleet.Form(/*spare=*/2);
   fleet.Start({4});
   fleet.Run(4 * kSecond);

@@ -56,13 +56,12 @@ TEST_CASE("resizing: a new group that loses its founder is founded again by anot
   fleet.cluster.Spawn([&] { fleet.Ask(1, {"CLUSTER", "PARTITIONS", "2"}); });
   REQUIRE(fleet.cluster.WaitUntil([&] { return fleet.Leader(1) != 0; }, 10 * kSecond));
   const Seat founder = fleet.Leader(1);
-  SUBCASE("its log fails") {
-    fleet.node(founder).disk_damaged = true;
-    fleet.node(founder).disk().faults().write_errors = 1;
-  }
+  SUBCASE("it stays away") { fleet.Kill({founder}); }
   SUBCASE("it restarts without its log") { fleet.LoseLog(founder, 1); }
+  REQUIRE(fleet.Until(
+      [&] { return fleet.SeatOf(fleet.registry().placements[1].recreated) != founder; }));
+  fleet.StartStopped();
   fleet.AwaitWhole();
-  CHECK(fleet.SeatOf(fleet.registry().placements[1].recreated) != founder);
   CHECK(fleet.Read() == "first");
 }
 
