@@ -53,8 +53,11 @@ void SimCluster::OnRegistry(NodeMachine& node) {
   for (uint32_t id = 0; id <= registry.placements.size(); ++id) {
     const uint32_t partition = id < registry.placements.size() ? id : server::kControlGroup;
     const server::GroupPlacement& group = *registry.PlacementOf(partition);
-    const bool is_founder = group.founding.revision != 0 &&
-                            server::GenerationOf(group.recreated) == group.founding.generation;
+    const auto loss = registry.healing.losses.find(partition);
+    const bool has_loss = loss != registry.healing.losses.end() &&
+                          std::max({loss->second.recovered, loss->second.emptied,
+                                    loss->second.tolerated}) > group.founding.revision;
+    const bool is_founder = group.founding.revision != 0 && !has_loss;
     if (group.recreated == raft::kNobody || is_founder) continue;
     if (restarted_.emplace(partition, group.founding.revision).second)
       Count("raft: groups restarted");
