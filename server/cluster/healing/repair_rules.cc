@@ -57,6 +57,9 @@ void RecoverFromQuorumLoss(Round& round, uint32_t id) {
     if (replica != *fresh) round.Change(id, replica, raft::kNobody);
   }
   placement.recreated = *fresh;
+  // The partition may have continued with misses before. Its leaders then count only from that
+  // restart's term on, which an heir takes.
+  if (round.next().healing.restarts.contains(id)) round.next().healing.restarts[id].heir = *fresh;
   if (id != kControlGroup) RecordLoss(round, id, /*is_empty=*/source->last.index == 0);
   round.Log((id == kControlGroup ? "the control group" : "partition " + std::to_string(id)) +
             " lost a majority of its replicas: it goes on from " +

@@ -52,6 +52,7 @@ void RetireGroups(Round& round) {
 void Found(Round& round, uint32_t id, const std::vector<raft::NodeId>& nodes) {
   Registry& next = round.next();
   const raft::NodeId failed = NodeOf(next.placements[id].recreated);
+  next.healing.restarts.erase(id);  // Its term would overrule the new group's leaders.
   next.placements[id] = {
       .founding = {.revision = round.registry().revision + 1,
                    .generation = static_cast<Generation>(next.retired_generation + 1),

@@ -211,6 +211,18 @@ TEST_CASE("healing: a cache waits for the only copy of a node that is restarted 
   CHECK(fleet.Until([&] { return fleet.PartitionsOn(3) == 0; }, 5 * kSecond));
 }
 
+TEST_CASE("healing: a partition that has gone on with misses can later recover without them") {
+  Fleet fleet(HealingCache(1));
+  fleet.Form();
+  fleet.Kill({3});
+  CHECK(fleet.Read() == "first nil");
+  REQUIRE(fleet.Ask(1, {"CLUSTER", "REPLICATION-FACTOR", "3"}) == "OK");
+  fleet.Kill({1, 2});
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.registry().healing.restarts.empty());
+}
+
 TEST_CASE("healing: a cache of two nodes needs no leases, which one death would end") {
   Fleet fleet(HealingCache(1));
   fleet.Form(/*spare=*/1);

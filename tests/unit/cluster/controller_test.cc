@@ -179,6 +179,15 @@ TEST_CASE("rebalance: partitions that nobody can lead hold up no other") {
   CHECK(cluster.PartitionsOn(7) >= 4);
 }
 
+TEST_CASE("resizing: a group that is founded again is not held to the term of an earlier heir") {
+  Controlled cluster(3, 1);
+  cluster.facts.leaderless = {1};
+  cluster.Resize(Ask::kPartitions, 2);
+  cluster.registry.healing.restarts[1] = {.revision = 2, .term = 1 << 20, .heir = IdOf(3)};
+  cluster.at(3).connected = false;
+  CHECK_FALSE(cluster.Settle().healing.Overrules(IdOf(1), 1, 1));
+}
+
 TEST_CASE("resizing: the automatic number follows the nodes") {
   Controlled cluster(1, 1);
   CHECK(cluster.Resize(Ask::kAutomatic) == 1);
