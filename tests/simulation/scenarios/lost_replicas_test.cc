@@ -80,6 +80,22 @@ TEST_CASE("membership: a crash at any save or wipe finds its way back") {
   }
 }
 
+TEST_CASE("membership: a failed log is replaced, though it has records of a replica that left") {
+  Fleet fleet({.nodes = 4});
+  fleet.Form(/*spare=*/1);
+  fleet.Start({4});
+  fleet.AwaitWhole();
+  fleet.Shutdown(1);
+  fleet.Start({1});
+  fleet.AwaitWhole();
+  fleet.node(1).disk_damaged = true;
+  fleet.node(1).disk().faults().write_errors = 1;
+  fleet.Write("second");
+  REQUIRE(fleet.Until([&] { return fleet.Logged(1, "log of shard 0 failed"); }));
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "second");
+}
+
 // Fleet checks that no node has two votes.
 TEST_CASE("membership: a lost replica does not vote beside its successor while the factor rises") {
   Fleet fleet({.nodes = 4, .partitions = 1, .logged = false});
