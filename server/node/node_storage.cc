@@ -305,8 +305,9 @@ bool NodeStorage::OpenLog(uint32_t index) {
   if (index == 0) ReleaseEntriesOfSingleServer(**log);
   std::set<uint32_t> present;
   // A wiped replica leaves records too. A failed log must not wait for it to be wiped again.
-  for (const uint32_t partition : replicas) {
-    if (recovered_[index].contains(partition)) present.insert(partition);
+  for (const auto& [partition, recovered] : recovered_[index]) {
+    if (meta.cluster.empty() || std::ranges::count(replicas, partition) != 0)
+      present.insert(partition);
   }
   shards_[index].log().Open(std::move(*log), options, std::move(present));
   return true;

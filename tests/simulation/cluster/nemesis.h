@@ -54,8 +54,6 @@ class Nemesis final : private NodeObserver {
   void FillDisk(NodeMachine& node);
   void Operate(NodeMachine& node);
   bool Order(const Words& command);  // False if the cluster refuses it.
-  void AwaitReplicas(Time deadline);
-  void StrikeOneNode();
   // nemesis_absence.cc
   void BeginAbsence();
   void ContinueAbsence(Time until, bool cut_off);
