@@ -19,7 +19,10 @@ class HealthCheck {
   void Run() {
     bool ended = false;
     const auto sample = [&] {
-      for (; !ended; cluster_.Sleep(100 * kMillisecond)) Sample();
+      while (!ended) {
+        Sample();
+        cluster_.Sleep(100 * kMillisecond);
+      }
     };
     const auto ask = [&] {
       for (; !cluster_.calm(); cluster_.Think(2 * kSecond)) Ask(cluster_.node(cluster_.AnySeat()));

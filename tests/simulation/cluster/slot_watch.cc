@@ -76,8 +76,7 @@ void SlotWatch::NoteArrivals(WatchedReplica& replica) {
   const server::SlotRecord& record = replica.host->state().slot_record();
   if (record.arriving == 0) return;
   world_.Count("moves: attempts", attempts_.insert(record.attempt).second ? 1 : 0);
-  // A source that is founded again may draw the same attempt for another move.
-  const std::pair chunk(record.attempt + record.arriving, record.chunks);
+  const std::pair chunk(record.attempt, record.chunks);
   if (!record.complete || std::exchange(replica.checked_chunk, chunk) == chunk) return;
   arrivals_[record.arriving].push_back(
       DigestOfSlots(replica.host->state().keyspace(), record.foreign_slots()));

@@ -54,8 +54,11 @@ class BackupOperator {
       };
       const auto write = [&] {
         // Most backups take their instant at once. The others must not cost many writes.
-        for (int count = 0; !ended; stage_.Think(++count < 15 ? kMillisecond : kSecond / 2))
+        int count = 0;
+        while (!ended) {
           Write();
+          stage_.Think(++count < 15 ? kMillisecond : kSecond / 2);
+        }
       };
       stage_.Together({back_up, write});
     }

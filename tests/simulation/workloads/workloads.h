@@ -37,6 +37,15 @@ extern const Workload kChains;
 extern const Workload kQueues;
 extern const Workload kTags;
 extern const Workload kSessions;
+extern const Workload kMirror;
+extern const Workload kSearch;
+extern const Workload kTracking;
+extern const Workload kChannels;
+extern const Workload kDefinitions;
+extern const Workload kBackups;
+extern const Workload kReplica;
+extern const Workload kObservers;
+extern const Workload kHealth;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {

@@ -46,6 +46,35 @@ TEST_CASE("membership: a replica that was re-created on a full disk is recorded 
   CHECK(keeper.lost().empty());
 }
 
+TEST_CASE("membership: a late report of its host does not end the wipe of a replica") {
+  for (const bool is_lost : {false, true}) {
+    Registry registry = RegistryOf(3);
+    registry.placements[0].recreated = ReplicaIdOf(IdOf(1), 1);
+    registry.placements[0].replicas = {registry.placements[0].recreated};
+    ReplicaKeeper::Events events;
+    events.save = [&](const auto& records) {
+      if (registry.placements[0].recreated == raft::kNobody)
+        CHECK(records[0].state == ReplicaKeeper::State::kWiping);
+      return true;
+    };
+    events.open = [](auto&&...) {};
+    events.want = [](auto&&...) {};
+    events.wipe = [](auto&&...) {};
+    events.recreate = [](auto&&...) {};
+    events.conclude = [](auto&&...) {};
+    ReplicaKeeper keeper(IdOf(1), {{.partition = 0}}, events);
+    if (is_lost) keeper.LoseAtStart({{0, ""}}, [](uint32_t) { return raft::Position{1, 5}; });
+    keeper.SetRegistry(registry);
+    keeper.Start();
+    ++registry.revision;
+    registry.placements[0].recreated = raft::kNobody;
+    registry.placements[0].replicas = {ReplicaIdOf(IdOf(1), 2)};
+    keeper.SetRegistry(registry);
+    is_lost ? keeper.OnRecreated(0) : keeper.OnConcluded(0, {1, 5});
+    CHECK(keeper.records()[0].state == ReplicaKeeper::State::kWiping);
+  }
+}
+
 TEST_CASE("membership: what was lost while the node ran is not gone on from before a restart") {
   ReplicaKeeper::Events events;
   events.save = [](const auto&) { return true; };
