@@ -29,8 +29,20 @@ void ReplicaKeeper::Start() {
 
 void ReplicaKeeper::SetRegistry(const Registry& registry) {
   if (registry_ && registry_->revision >= registry.revision) return;
+  const bool is_first = started_ && !registry_;
   registry_ = registry;
   removed_ = registry.IsRemoved(node_);
+  // A founder may learn of its cluster only after its replicas were placed elsewhere. Their groups
+  // may still count them as voters, and cannot recover unless they are reported as lost.
+  const raft::NodeId founder = ReplicaIdOf(node_, 0);
+  for (uint32_t id = 0; is_first && !removed_ && id <= registry.placements.size(); ++id) {
+    const uint32_t partition = id < registry.placements.size() ? id : kControlGroup;
+    const GroupPlacement& placement = *registry.PlacementOf(partition);
+    if (!replicas_.contains(partition) && placement.ReplicaOn(node_) == raft::kNobody &&
+        std::ranges::count(placement.past, founder) != 0) {
+      Create(partition, founder, placement);
+    }
+  }
   if (started_) Reconcile();
 }
 
@@ -280,6 +292,7 @@ void ReplicaKeeper::Create(uint32_t partition, raft::NodeId wanted,
       // This founder got the registry too late to learn the initial members. It has promised
       // nothing yet, so a joining replica can replace it.
       replica.record.state = State::kLost;
+      replica.last = {};
       unhealthy_.insert(partition);
     }
   }

@@ -24,6 +24,23 @@ TEST_CASE("membership: a founder that learns late is one still where nobody came
   CHECK(keeper.lost()[0].partition == 1);
 }
 
+TEST_CASE("membership: a founder that learns late reports the replicas that have left it as lost") {
+  Registry registry = RegistryOf(3, 1);
+  registry.placements[0].Replace(IdOf(1), raft::kNobody);
+  registry.placements[0].since = registry.revision = 5;
+  ReplicaKeeper::Events events;
+  events.save = [](const auto&) { return true; };
+  events.open = [](auto&&...) {};
+  events.want = [](auto&&...) {};
+  events.wipe = [](auto&&...) {};
+  ReplicaKeeper keeper(IdOf(1), {}, events);
+  keeper.Start();
+  keeper.SetRegistry(registry);
+  CHECK(keeper.lost() == std::vector<LostReplica>{{0, 0, {}}});
+  keeper.OnSettled(0, 5);
+  CHECK(keeper.lost().empty());
+}
+
 TEST_CASE("membership: a replica that was re-created on a full disk is recorded later") {
   Registry registry = RegistryOf(3);
   registry.placements[0].recreated = ReplicaIdOf(IdOf(1), 1);
