@@ -13,6 +13,7 @@
 extern "C" {
 [[gnu::weak]] void __sanitizer_start_switch_fiber(void** saved, const void* bottom, size_t size);
 [[gnu::weak]] void __sanitizer_finish_switch_fiber(void* saved, const void** bottom, size_t* size);
+[[gnu::weak]] void __asan_unpoison_memory_region(const volatile void* begin, size_t size);
 [[gnu::weak]] void* __tsan_get_current_fiber();
 [[gnu::weak]] void* __tsan_create_fiber(unsigned flags);
 [[gnu::weak]] void __tsan_destroy_fiber(void* fiber);
@@ -85,6 +86,8 @@ Fiber::Fiber(std::function<void()> body, void* stack)
 
 Fiber::~Fiber() {
   if (__tsan_destroy_fiber != nullptr) __tsan_destroy_fiber(contexts_->body.thread);
+  // Frames that never returned stay poisoned, also for the next mapping at this address.
+  if (__asan_unpoison_memory_region != nullptr) __asan_unpoison_memory_region(stack_, kStackBytes);
   munmap(stack_, kStackBytes);
 }
 
