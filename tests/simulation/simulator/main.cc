@@ -51,8 +51,10 @@ void OnFatalSignal(int signal) {
   // The second run has other addresses, on which no decision may depend.
   if (options.twice) {
     sim::SimCluster again(plan);
+    running_cluster = &again;
     again.journal.set_verbose(options.verbose);
     Run(again);
+    running_cluster = &cluster;
     if (again.journal.hash() != cluster.journal.hash()) {
       PrintViolation(again, "the seed does not reproduce its run");
       std::exit(1);
