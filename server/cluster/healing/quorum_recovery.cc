@@ -29,9 +29,14 @@ class Group {
         return std::nullopt;
       }
     }
-    // The disks of all current replicas may be gone. If the group was recovered from one of them,
-    // past replicas that had not rejoined yet still hold older data.
-    const bool uses_past = furthest.source.node == raft::kNobody;
+    // The disks of all current replicas may be gone or empty. Past replicas may still hold data.
+    const auto has_data = [this](raft::NodeId replica) {
+      Furthest own;
+      return Compare(replica, own) && own.source.last.index != 0;
+    };
+    const bool uses_past = furthest.source.node == raft::kNobody ||
+                           (!furthest.any_intact && furthest.source.last.index == 0 &&
+                            std::ranges::any_of(placement_.past, has_data));
     if ((uses_past || furthest.any_intact) && !AllPastNodesReported()) return std::nullopt;
     for (const raft::NodeId replica : placement_.past) {
       if (uses_past && HasReport(replica) && !Compare(replica, furthest)) return std::nullopt;

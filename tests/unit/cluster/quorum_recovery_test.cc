@@ -66,6 +66,15 @@ TEST_CASE("remains: the furthest replica is gone on from, sound or lost") {
   }
 }
 
+TEST_CASE("remains: an outgoing replica with data is preferred to empty ones") {
+  GroupOfThree cluster;
+  cluster.registry.placements[0].past = {cluster.At(4)};
+  for (const int node : {1, 2, 3}) cluster.IsLost(node, {});
+  CHECK(cluster.Home() == 1);
+  cluster.IsLost(4, kEarly);
+  CHECK(cluster.Home() == 4);
+}
+
 TEST_CASE("remains: nothing is given up while a majority is sound, or may be") {
   GroupOfThree cluster;
   const std::vector<raft::NodeId> members{cluster.At(1), cluster.At(2), cluster.At(3)};
