@@ -1,6 +1,7 @@
 #include "server/commands/session/session_settings.h"
 
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -27,7 +28,7 @@ void ConfigSetLocal(SessionCall& call) {
 
 // An edit that changes nothing sees the newest definitions, or this node's copy without a leader.
 void ConfigShared(SessionCall& call) {
-  auto values = std::make_shared<SharedValues>();
+  auto values = std::make_shared<std::optional<SharedValues>>();
   call.node.config.ChangeDefinitions(
       [values](const DefinitionSet& present) {
         *values = SharedValuesIn(present);
@@ -35,11 +36,11 @@ void ConfigShared(SessionCall& call) {
       },
       [answer = call.session.Defer(), version = call.reply.version(),
        values](const std::string& error) {
-        if (!error.empty()) return answer(ErrorReply(error));
+        if (!*values) return answer(ErrorReply(error));
         std::string text;
         resp::Writer reply(text, version);
-        reply.Map(values->size());
-        for (const auto& [name, shared] : *values) {
+        reply.Map((*values)->size());
+        for (const auto& [name, shared] : **values) {
           reply.Bulk(name);
           reply.Bulk(shared.value);
         }
