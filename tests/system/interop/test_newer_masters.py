@@ -5,9 +5,7 @@ import re
 import shutil
 from typing import Any
 
-import fixture
-
-from loomtools import case, dataset, resp
+from loomtools import case, dataset, interop, resp
 from loomtools.interop import Node
 
 
@@ -47,12 +45,12 @@ def contents(node: Node, peer: Node) -> dataset.Dataset:
     return data
 
 
-class NewerMasters(fixture.Case):
+class NewerMasters(interop.Case):
     def assert_same(self, ours: Node, peer: Node) -> None:
         self.assertEqual(dataset.differences(contents(peer, peer), contents(ours, peer)), {})
 
     def follow(self, master: Node, replica: Node) -> None:
-        replica.run(fixture.replicaof(master))
+        replica.run(interop.replicaof(master))
         self.wait_info(replica, master_link_status="up")
 
     def replicate(self, master: Node, replica: Node, commands: list[str]) -> None:
@@ -71,7 +69,7 @@ class NewerMasters(fixture.Case):
 
     def test_clients_get_the_same_replies_and_data(self) -> None:
         ours = self.loomcache()
-        for program in fixture.PEERS:
+        for program in interop.PEERS:
             peer = self.redis(peer=program)
             for tags, commands in known_to(peer):
                 for command in [] if "master" in tags else ["flushall", *commands]:
@@ -81,7 +79,7 @@ class NewerMasters(fixture.Case):
 
     def test_the_same_commands_fail_a_watch(self) -> None:
         ours = self.loomcache()
-        for program in fixture.PEERS:
+        for program in interop.PEERS:
             peer = self.redis(peer=program)
             watchers = [self.connect(ours), self.connect(peer)]
             for tags, commands in known_to(peer):
@@ -95,7 +93,7 @@ class NewerMasters(fixture.Case):
                         self.assertEqual(*outcomes)
 
     def test_waitaof_on_a_master_counts_a_replica_with_a_log(self) -> None:
-        capable = [peer for peer in (self.redis(peer=program) for program in fixture.PEERS)
+        capable = [peer for peer in (self.redis(peer=program) for program in interop.PEERS)
                    if peer.call("COMMAND", "INFO", "waitaof")[0]]
         if not capable:
             self.skipTest("no peer has WAITAOF")
@@ -105,7 +103,7 @@ class NewerMasters(fixture.Case):
             self.assertEqual(peer.run("SET a 1", "WAIT 3 0", "WAITAOF 0 2 0", "WAITAOF 0 3 1")[1:], [3, [0, 2], [0, 2]])
 
     def test_the_stream_of_a_master_applies(self) -> None:
-        for program in fixture.PEERS:
+        for program in interop.PEERS:
             ours, peer = self.loomcache(), self.redis(peer=program)
             self.follow(peer, ours)
             for _, commands in known_to(peer):
@@ -114,7 +112,7 @@ class NewerMasters(fixture.Case):
                     self.assert_same(ours, peer)
 
     def test_append_only_files_load_before_and_after_a_rewrite(self) -> None:
-        for program in fixture.PEERS:
+        for program in interop.PEERS:
             peer = self.redis("appendonly yes", "appendfsync always", "aof-use-rdb-preamble no", peer=program)
             for _, commands in known_to(peer):
                 for steps in ["flushall", *commands], ["bgrewriteaof"]:
@@ -128,7 +126,7 @@ class NewerMasters(fixture.Case):
                         ours.kill()
 
     def test_replicas_apply_our_effects(self) -> None:
-        for program in fixture.targets():
+        for program in interop.targets():
             ours, peer = self.loomcache(), self.redis("stream-node-max-entries 2", peer=program)
             self.follow(ours, peer)
             below_deleted = ["xadd s 5 f v", "xdel s 5", "xsetid s 1", "xadd s 2 f v"]
@@ -139,7 +137,7 @@ class NewerMasters(fixture.Case):
 
     def test_producers_travel_to_and_from_redis(self) -> None:
         adds = ("XADD s IDMP p m * f v", "XADD s IDMPAUTO p * a b c d")
-        capable = [each for each in fixture.PEERS if self.redis(peer=each).call("COMMAND", "INFO", "xidmprecord")[0]]
+        capable = [each for each in interop.PEERS if self.redis(peer=each).call("COMMAND", "INFO", "xidmprecord")[0]]
         if not capable:
             self.skipTest("no peer has producers of streams")
         for program in capable:
@@ -166,11 +164,11 @@ class NewerMasters(fixture.Case):
         self.assertEqual((ours.path / "dump.rdb").read_bytes()[:9], b"REDIS0013")
 
     def test_replicas_restore_the_payloads_of_all_peers(self) -> None:
-        sources = [self.redis(peer=program) for program in fixture.PEERS]
+        sources = [self.redis(peer=program) for program in interop.PEERS]
         for source in sources:
             source.run("sadd set a b", "xadd stream 1 f v", "hset hash a 1 b 2")
             reply(source, "hexpire hash 1000 fields 1 a")
-        for program in fixture.targets():
+        for program in interop.targets():
             ours, peer = self.loomcache(), self.redis(peer=program)
             self.follow(ours, peer)
             for source in sources:
