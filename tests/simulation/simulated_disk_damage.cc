@@ -51,6 +51,7 @@ void SimulatedDisk::Crash() {
     if (!fresh) {
       CrashFile(*content, random);
       fresh = std::make_shared<Content>(std::exchange(*content, {}));
+      content->inode = fresh->inode;
       content->live = std::exchange(fresh->live, fresh->platter);
       fresh->unsynced.clear();
     }

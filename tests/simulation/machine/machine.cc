@@ -40,14 +40,18 @@ Machine::Machine(World& world, Seat seat, const Hardware& given)
 
 Machine::~Machine() = default;
 
-void Machine::InstallDisk() {
-  disk_ = std::make_unique<SimulatedDisk>(world_.random.Next());
+void Machine::DelayDisk() {
   disk_->set_fault([this](std::string_view operation, const std::string&) {
     if (operation == "write") WaitForDisk(/*syncs=*/false);
     if (operation == "sync" || operation == "create" || operation == "rename")
       WaitForDisk(/*syncs=*/true);
     return std::optional<storage::Error>();
   });
+}
+
+void Machine::InstallDisk() {
+  disk_ = std::make_unique<SimulatedDisk>(world_.random.Next());
+  DelayDisk();
   store_ = std::make_unique<MemoryStore>();
   store_->fault = [this](std::string_view operation) -> storage::Status {
     if (operation == "read") return {};
@@ -97,6 +101,7 @@ void Machine::LosePower() {
   world_.network.PowerOff(seat_);
   End("loses power");
   disk_->Crash();
+  DelayDisk();  // The crash has removed the hook.
   ++boots_;
 }
 

@@ -81,6 +81,7 @@ class Machine {
   virtual void OnEnded(std::optional<int> exit_code) = 0;  // No code if it was killed.
 
   void InstallDisk();
+  void DelayDisk();
   void WaitForDisk(bool syncs);
   void End(const std::string& how);
 

@@ -38,7 +38,7 @@ constexpr const char* kObserverRows[] = {
     "CONFIG SET slowlog-log-slower-than 0 latency-monitor-threshold 1; CONFIG SHARED",
     "CONFIG SET verify-interval 10 report-prefixes observed",
     "CONFIG UNSET slowlog-log-slower-than verify-interval",
-    "CONFIG SETLOCAL acllog-max-len 8; CONFIG GET slowlog-*; CONFIG REWRITE",
+    "CONFIG SETLOCAL maxmemory-samples 8; CONFIG GET slowlog-*; CONFIG REWRITE",
     "ACL SETUSER observer on >word +ping; AUTH observer word; GET observed",
     "ACL LIST; ACL LOG; ACL LOG RESET; ACL DELUSER observer; ACL SAVE",
 };
