@@ -175,7 +175,31 @@ bool Membership::idle() const {
          !election_hold_.active() && cluster_->next_tick_ms() != 0;
 }
 
+// A stranded replica may still count on the vote of one that was removed from here and wiped. Its
+// group would then wait for ever, instead of recovering from the loss of its majority.
+std::vector<LostReplica> Membership::LostReplicas() const {
+  using Record = ReplicaKeeper::Record;
+  std::vector<LostReplica> lost = replicas_.keeper()->lost();
+  if (stranded_.empty() || registry() == nullptr) return lost;
+  std::set<uint32_t> groups;
+  for (const auto& [node, replicas] : stranded_) {
+    for (const StrandedReplica& replica : replicas) groups.insert(replica.partition);
+  }
+  for (const Record& record : replicas_.keeper()->records()) groups.erase(record.partition);
+  for (const uint32_t id : groups) {
+    const GroupPlacement* placement = registry()->PlacementOf(id);
+    if (placement == nullptr || placement->ReplicaOn(storage_.self()) != raft::kNobody) continue;
+    for (const raft::NodeId replica : placement->past) {
+      if (NodeOf(replica) == storage_.self()) lost.push_back({id, GenerationOf(replica), {}});
+    }
+  }
+  return lost;
+}
+
 void Membership::OnAnnouncement(const Announcement& announcement, const std::string& from) {
+  stranded_.erase(announcement.node);
+  if (!announcement.stranded.empty() && IsMember(announcement.node))
+    stranded_[announcement.node] = announcement.stranded;
   addresses_.OnAnnouncement(announcement, from);
   if (cluster_) cluster_->OnAnnouncement(announcement, shards_[0].state().time.wall_ms, from);
   if (!IsMember(announcement.node)) return;
@@ -265,7 +289,7 @@ ClusterEvents Membership::MakeEvents() {
     shards_.On(shards_.IndexOf(partition),
                [partition, to](Shard& shard) { TransferLeadership(shard.hosts(), partition, to); });
   };
-  events.lost = [this] { return replicas_.keeper()->lost(); };
+  events.lost = [this] { return LostReplicas(); };
   events.stranded = [this] { return replicas_.keeper()->stranded(); };
   events.replicas = [this] { return replicas_.keeper()->replica_count(); };
   events.definitions = [this] { return definitions_.revision(); };

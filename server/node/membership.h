@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -111,6 +112,7 @@ class Membership {
 
  private:
   ClusterEvents MakeEvents();
+  std::vector<LostReplica> LostReplicas() const;
   bool MayFound() const;
   bool Save(const Registry& registry);
   void Adopt(const Registry& registry);
@@ -133,6 +135,7 @@ class Membership {
   std::unique_ptr<Cluster> cluster_;
   TopologyPtr topology_;  // The last one from cluster_, or null.
   bool all_groups_led_ = false;
+  std::map<std::string, std::vector<StrandedReplica>> stranded_;  // As each peer announces them.
   std::shared_ptr<const Announcement> announcement_;  // The last one, which all shards share.
   uint64_t counted_ms_ = 0;  // The last update of lost_replicas_ and unsettled_groups_.
   std::atomic<bool> formed_ = false;

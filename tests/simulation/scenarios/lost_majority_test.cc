@@ -25,6 +25,26 @@ TEST_CASE("majority: the control group recovers when all its members are back") 
   CHECK(fleet.Read() == "first");
 }
 
+TEST_CASE("majority: a replica that has missed a move does not wait for the wiped one") {
+  Fleet fleet({.nodes = 4, .partitions = 1, .logged = false, .keeps_data = false});
+  fleet.Form();
+  const std::vector<raft::NodeId> replicas = fleet.registry().placements[0].replicas;
+  const Seat drained = fleet.SeatOf(replicas[1]);
+  const Seat lagging = fleet.SeatOf(replicas[2]);
+  fleet.cluster.network.Isolate(lagging);
+  fleet.Tell(fleet.SeatOf(replicas[0]), "DRAIN", drained);
+  REQUIRE(fleet.Until([&] { return fleet.node(drained).replica(0) == nullptr; }));
+  fleet.Run(kSecond);
+  for (Seat seat = 1; seat <= 4; ++seat) {
+    if (seat != drained && seat != lagging) fleet.node(seat).LosePower();
+  }
+  fleet.cluster.network.ResetConnections(lagging);
+  fleet.cluster.network.Heal();
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first");
+}
+
 // With Plan::keeps_data, a group that restarts without its majority is a violation.
 TEST_CASE("majority: all groups wait for a member that is only away") {
   Fleet fleet({.settings = {{"threads", "2"}}});
