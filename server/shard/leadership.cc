@@ -38,6 +38,9 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
   if (host == nullptr || !host->partition().serving()) return false;
   const raft::Core& core = host->core();
   if (core.transferring()) return false;
+  // The entry that ends a joint configuration could overtake the successor's campaign, and cost it
+  // this replica's vote.
+  if (core.configuration().joint()) return false;
   host->partition().Seal();
   // Writes wait during a transfer, so it must not include a long catch-up.
   for (const raft::Progress& follower : core.followers()) {

@@ -41,4 +41,27 @@ TEST_CASE("restarts: a member without replicas starts although its log is damage
   CHECK(cluster.violation() == "");
 }
 
+TEST_CASE("restarts: no handover begins while a restored replica replaces the lost one") {
+  struct EagerOperator final : NodeObserver {
+    void OnFlushed(NodeMachine& node, WatchedReplica& replica) override {
+      const raft::Core& core = replica.host->core();
+      if (!node.Leads(replica.host->id()) || !core.configuration().joint()) return;
+      CHECK_FALSE(core.transferring());
+      for (const raft::NodeId voter : core.configuration().voters)
+        node.TransferLeadership(replica.host->id(), server::NodeOf(voter));
+      ++attempts;
+    }
+    int attempts = 0;
+  } eager;
+  SimCluster cluster({.logged = false});
+  cluster.Observe(eager);
+  cluster.Start();
+  cluster.Settle();
+  cluster.node(1).Kill();
+  cluster.node(1).Start();
+  cluster.Settle();
+  CHECK(eager.attempts > 0);
+  CHECK(cluster.violation() == "");
+}
+
 }  // namespace sim
