@@ -13,6 +13,8 @@
 namespace server {
 namespace {
 
+constexpr std::string_view kNoReplica = "this node has no replica";
+
 // A line with the file's size and checksum.
 std::string FingerprintOf(const storage::File& file) {
   const uint64_t size = file.Size().value_or(0);
@@ -98,7 +100,7 @@ void Saves::Run(Cause cause, const Done& done) {
   // A backup job that sees LASTSAVE advance must find a new file.
   const bool counts = writes_file || mode == RdbSave::kNo;
   const auto on_written = [this, cause, done](const std::string& error) {
-    file_failed_ = !error.empty() && !progress_.cancelled;
+    file_failed_ = !error.empty() && !progress_.cancelled && error != kNoReplica;
     if (file_failed_) logging::Error("{} was not written: {}", settings_.dbfilename, error);
     OnEnded(error.empty(), /*counts=*/true);
     done(cause == Cause::kShutdown ? "" : error);  // The next start needs only the checkpoint.
@@ -163,8 +165,7 @@ tl::expected<std::vector<uint32_t>, std::string> Saves::PartitionsToSave(
       return tl::unexpected(BeingRestored(id));
     if (is_placed || begun.contains(id)) partitions.push_back(id);
   }
-  if (partitions.empty() && settings_.one_redis())
-    return tl::unexpected(std::string("this node has no replica"));
+  if (partitions.empty() && settings_.one_redis()) return tl::unexpected(std::string(kNoReplica));
   return partitions;
 }
 
