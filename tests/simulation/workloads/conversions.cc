@@ -62,6 +62,7 @@ void RunRollingConversions(Stage& stage) {
 
 bool PrepareDroppedLog(Plan& plan) {
   if (!plan.logged || plan.Has("growth") || plan.faults.Has(Fault::kRolling)) return false;
+  if (plan.Has("healing")) return false;  // A second restart has no log to convert.
   if (plan.replicas < 3 && !plan.Has("single")) return false;  // Such a cache starts empty.
   AllowForNoLog(plan);
   plan.faults = {};
