@@ -1,10 +1,13 @@
 // The C library's clocks, randomness and control of the process.
 #include <sys/resource.h>
 #include <sys/timerfd.h>
+#include <sys/utsname.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <csignal>
 #include <ctime>
+#include <filesystem>
 
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/machine/wrap.h"
@@ -124,6 +127,22 @@ WRAP(getrlimit, int, (int resource, rlimit* out), (resource, out)) {
 
 WRAP(getpid, pid_t, (), ()) { return 1; }
 WRAP(_Exit, void, (int code), (code)) { Process::current()->Exit(code); }
+
+// INFO shows these, and a reply's length must not depend on the real machine.
+WRAP(uname, int, (utsname * out), (out)) {
+  *out = {};
+  return 0;
+}
+
+WRAP(sysconf, long, (int name), (name)) {
+  if (name != _SC_PHYS_PAGES) return Realsysconf(name);
+  return static_cast<long>(Machine::current().hardware.memory_bytes) / Realsysconf(_SC_PAGESIZE);
+}
+
+WRAP(_ZNSt10filesystem12read_symlinkERKNS_7__cxx114pathERSt10error_code, std::filesystem::path,
+     (const std::filesystem::path& link, std::error_code& error), (link, error)) {
+  return "/usr/bin/loomcache";
+}
 
 // These would change the simulator's own process.
 WRAP(signal, sighandler_t, (int number, sighandler_t handler), (number, handler)) {
