@@ -56,7 +56,7 @@ void AddSegment(sim::SimulatedDisk& disk, uint64_t number, std::string_view reco
   Mend(bytes, storage::SegmentSeed(kOptions.node_id, kOptions.shard, number));
   const std::string path = storage::SegmentPath(kOptions.directory, number);
   Require(disk.CreatePreallocated(path, bytes.size()).has_value());
-  disk.SetBytes(path, std::move(bytes));
+  disk.SetBytes(path, bytes);
 }
 
 void SetTail(sim::SimulatedDisk& disk, uint64_t segment) {

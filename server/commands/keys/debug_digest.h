@@ -6,6 +6,7 @@
 
 #include "server/call/command.h"
 #include "server/commands/session/session_call.h"
+#include "server/partition/execution/outcome.h"
 
 namespace server::commands {
 

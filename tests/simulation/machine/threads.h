@@ -40,7 +40,7 @@ class Thread {
   void Resume();
   void Suspend();
 
-  static inline Thread* current_ = nullptr;
+  static inline Thread* current_ = nullptr;  // NOLINT(readability-identifier-naming)
 
   EventQueue& queue_;
   Process* const process_;

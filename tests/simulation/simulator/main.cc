@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <cinttypes>
 #include <csignal>
 #include <cstdio>
+#include <cstring>
 #include <random>
 
 #include "tests/simulation/cluster/run.h"
@@ -68,12 +68,13 @@ void OnFatalSignal(int signal) {
 
 sim::Tally ReadTally(std::FILE* results) {
   sim::Tally tally;
-  std::rewind(results);
-  char kind = 0;
-  uint64_t number = 0;
-  char name[200];
-  while (std::fscanf(results, " %c %" SCNu64 " %199[^\n]", &kind, &number, name) == 3)
-    (kind == 's' ? tally.sums : tally.peaks)[name] = number;
+  if (std::fseek(results, 0, SEEK_SET) != 0) return tally;
+  for (char line[256]; std::fgets(line, sizeof line, results) != nullptr;) {
+    char* rest = nullptr;
+    const uint64_t number = std::strtoull(line + 2, &rest, 10);
+    const std::string name(rest + 1, std::strcspn(rest + 1, "\n"));
+    (line[0] == 's' ? tally.sums : tally.peaks)[name] = number;
+  }
   return tally;
 }
 
