@@ -15,7 +15,7 @@ loom_schedule(PROCESSORS 3 simulation healing "[a-z]+.crash" "integration.(rando
 loom_schedule(RUN_SERIAL ON nightly)
 
 # These take long, so they start first.
-loom_schedule(COST 100 simulation.fresh_seeds overview.servers upgrade.released_check libraries healing
+loom_schedule(COST 100 simulation.seeds overview.servers upgrade.released_check libraries healing
               "integration.(cluster|repair|without_log|helpers)" "interop.(whole_)?cluster" k8s.scale console.browser)
 
 # Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.
