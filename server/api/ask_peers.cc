@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "resp/reply_type.h"
 #include "resp/writer.h"
 
 namespace server {
@@ -19,10 +20,8 @@ void AskPeers(Services& services, std::vector<std::string> args,
   if (services.relay == nullptr) return done({});
   const auto unwrap = [done](const std::vector<std::string>& replies) {
     NodeAnswers answers;
-    for (std::string_view reply : replies) {
-      if (!reply.starts_with('$') || !reply.ends_with("\r\n")) continue;
-      reply.remove_suffix(2);
-      base::Reader in(reply.substr(reply.find('\n') + 1));
+    for (const std::string& reply : replies) {
+      base::Reader in(resp::BulkOf(reply).value_or(""));
       const auto node = in.Take<raft::NodeId>();
       if (in.ok()) answers.emplace(node, in.TakeBytes(in.rest()));
     }

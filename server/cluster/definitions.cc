@@ -6,6 +6,7 @@
 #include <charconv>
 #include <utility>
 
+#include "resp/reply_type.h"
 #include "server/api/definition_keys.h"
 #include "server/call/command.h"
 #include "server/partition/execution/errors.h"
@@ -245,7 +246,7 @@ void Definitions::ReadForFirst() {
                               request_id = ++request_id_](const std::string& newer) {
     if (!alive || request_id != request_id_) return;
     // The own copy may be outdated, so it cannot tell that the change is unnecessary.
-    if (newer.starts_with('-')) return Finish(std::string(kClusterDownError));
+    if (resp::IsError(newer)) return Finish(std::string(kClusterDownError));
     OnRead(newer);
     RunFirst(/*is_newest=*/true);
   });
