@@ -119,11 +119,7 @@ void MoveOne(Round& round, uint32_t id, const std::vector<raft::NodeId>& target,
   const bool stuck = round.IsStuckOn(id, out);  // Removing it does not count as another move.
   if (!stuck && (!round.IsSettled(id) || unsettled >= MovesMax(round, out))) return;
   if (!stuck) ++unsettled;
-  std::optional<raft::NodeId> fresh = raft::kNobody;
-  if (in != raft::kNobody) fresh = placement.NextReplicaOn(in);
-  if (!fresh) return;
-  round.Change(id, out, *fresh);
-  round.Log("partition " + std::to_string(id) + " moves");
+  if (round.Move(id, out, in)) round.Log("partition " + std::to_string(id) + " moves");
 }
 
 void Move(Round& round, const discovery::Placement& target) {
@@ -196,8 +192,7 @@ void SpreadControl(Round& round, const std::vector<discovery::RingNode>& ring) {
   if (in == raft::kNobody ||
       VotersInZoneOf(registry, in, out) >= VotersInZoneOf(registry, out, out))
     return;
-  if (const auto fresh = registry.control.NextReplicaOn(in))
-    round.Change(kControlGroup, out, *fresh);
+  round.Move(kControlGroup, out, in);
 }
 
 void MoveControl(Round& round) {
@@ -219,9 +214,7 @@ void MoveControl(Round& round) {
   const raft::NodeId in = has_vacancy ? NextVoter(round, ring, out) : raft::kNobody;
   // A leaving voter stays until it has a replacement, because two voters tolerate no failure.
   if (in == raft::kNobody && placement.replicas.size() <= wanted) return;
-  std::optional<raft::NodeId> fresh = raft::kNobody;
-  if (in != raft::kNobody) fresh = placement.NextReplicaOn(in);
-  if (fresh) round.Change(kControlGroup, out, *fresh);
+  round.Move(kControlGroup, out, in);
 }
 
 // A node has left when every group runs without it.

@@ -45,6 +45,7 @@ struct ControlFacts {
   std::vector<NodeFacts> nodes;  // All known nodes that are not removed.
   // Leadership::settled of each group's current leader. A group without a known leader is absent.
   std::map<uint32_t, uint64_t> settled;
+  std::map<uint32_t, raft::NodeId> leaders;  // The nodes of those leaders.
   // Partitions that have had no leader for longer than an election takes. They do not count towards
   // moves_max.
   std::set<uint32_t> leaderless;

@@ -137,7 +137,9 @@ void FactCollector::AddLeaders(ControlFacts& facts, const Registry& registry,
       if (!registry.IsKnownAt(lead.partition, revision)) continue;
       if (registry.healing.Overrules(node, lead.partition, lead.term)) continue;
       Leadership& known = newest[lead.partition];
-      if (lead.term >= known.term) known = lead;
+      if (lead.term < known.term) continue;
+      known = lead;
+      facts.leaders[lead.partition] = node;
     }
   };
   for (const auto& [name, entry] : nodes_.entries()) {

@@ -29,21 +29,27 @@ void ReplicaKeeper::Start() {
 
 void ReplicaKeeper::SetRegistry(const Registry& registry) {
   if (registry_ && registry_->revision >= registry.revision) return;
-  const bool is_first = started_ && !registry_;
+  if (registry_) LoseRecalled(registry);
   registry_ = registry;
   removed_ = registry.IsRemoved(node_);
-  // A founder may learn of its cluster only after its replicas were placed elsewhere. Their groups
-  // may still count them as voters, and cannot recover unless they are reported as lost.
-  const raft::NodeId founder = ReplicaIdOf(node_, 0);
-  for (uint32_t id = 0; is_first && !removed_ && id <= registry.placements.size(); ++id) {
-    const uint32_t partition = id < registry.placements.size() ? id : kControlGroup;
-    const GroupPlacement& placement = *registry.PlacementOf(partition);
-    if (!replicas_.contains(partition) && placement.ReplicaOn(node_) == raft::kNobody &&
-        std::ranges::count(placement.past, founder) != 0) {
-      Create(partition, founder, placement);
-    }
-  }
   if (started_) Reconcile();
+}
+
+// Round::Move may take back a move that has finished meanwhile. The wiped replica must not vote
+// again under its id.
+void ReplicaKeeper::LoseRecalled(const Registry& next) {
+  for (uint32_t id = 0; id <= next.placements.size(); ++id) {
+    const uint32_t partition = id < next.placements.size() ? id : kControlGroup;
+    const GroupPlacement* before = registry_->PlacementOf(partition);
+    const raft::NodeId wanted = next.PlacementOf(partition)->ReplicaOn(node_);
+    if (before == nullptr || std::ranges::count(before->past, wanted) == 0 ||
+        replicas_.contains(partition))
+      continue;
+    replicas_[partition] = {.record = {.partition = partition, .generation = GenerationOf(wanted)},
+                            .last = {}};
+    MarkLost(replicas_[partition], "it was wiped before its move was taken back");
+    Save();  // If saving fails, Tick retries.
+  }
 }
 
 void ReplicaKeeper::LoseAtStart(

@@ -119,6 +119,7 @@ class ReplicaKeeper {
     bool unrecorded = false;                 // It is re-created, but saving its record has failed.
   };
 
+  void LoseRecalled(const Registry& next);
   void Reconcile();
   void Reconcile(uint32_t partition, const GroupPlacement& placement);
   bool IsDiscarded(const Record& record) const;

@@ -1,5 +1,6 @@
 #include "server/cluster/placement/round.h"
 
+#include <algorithm>
 #include <cassert>
 
 #include "server/cluster/membership/announcement.h"
@@ -58,6 +59,28 @@ std::string Round::UnderReplicationWarning() const {
 void Round::Change(uint32_t group, raft::NodeId from, raft::NodeId to) {
   next_.PlacementOf(group)->Replace(from, to);
   touched_.insert(group);
+}
+
+bool Round::Move(uint32_t group, raft::NodeId out, raft::NodeId in) {
+  GroupPlacement& placement = *next_.PlacementOf(group);
+  std::vector<raft::NodeId>& past = placement.past;
+  // Until the group has settled, the node's former replica may be a voter, and a new generation
+  // would wipe it. So the group settles first, without `out` or with only its leader.
+  if (IsSettled(group) || std::ranges::count(past, in, NodeOf) == 0) {
+    const auto fresh = in == raft::kNobody ? in : placement.NextReplicaOn(in);
+    if (fresh) Change(group, out, *fresh);
+    return fresh.has_value();
+  }
+  raft::NodeId recalled = raft::kNobody;
+  if (placement.replicas.size() == 1) {
+    if (!facts_.leaders.contains(group)) return false;
+    const auto leader = std::ranges::find(past, facts_.leaders.at(group), NodeOf);
+    if (leader == past.end()) return false;
+    recalled = *leader;
+    past.erase(leader);
+  }
+  Change(group, out, recalled);
+  return true;
 }
 
 void Round::ForEachGroup(const std::function<void(uint32_t, GroupPlacement&)>& visit) {

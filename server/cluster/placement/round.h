@@ -39,6 +39,9 @@ class Round {
 
   // See GroupPlacement::Replace.
   void Change(uint32_t group, raft::NodeId from, raft::NodeId to);
+  // Replaces the replica `out` with one on the node `in`, or takes a first step towards that.
+  // Either may be kNobody. Returns whether the placement has changed.
+  bool Move(uint32_t group, raft::NodeId out, raft::NodeId in);
   void ForEachGroup(const std::function<void(uint32_t, GroupPlacement&)>& visit);
   // Drops the past generations of a removed node, whose id is never reused.
   void Forget(raft::NodeId node);

@@ -62,6 +62,21 @@ TEST_CASE("healing: a node that returns early costs no copy, and a late one gets
   CHECK(fleet.cluster.Settle());
 }
 
+TEST_CASE("healing: a move whose target dies goes back without wiping a voter") {
+  for (const uint32_t copies : {1U, 2U}) {
+    CAPTURE(copies);
+    Fleet fleet(
+        {.nodes = 4, .partitions = 8, .replicas = copies, .settings = {{"heal-after", "1"}}});
+    fleet.Form(/*spare=*/1);
+    fleet.node(4).faults.disk_delay_max = kSecond;
+    fleet.Start({4});
+    REQUIRE(fleet.Until([&] { return fleet.PartitionsOn(4) != 0; }));
+    fleet.Kill({4});
+    fleet.AwaitState(4, Fleet::State::kDead);
+    CHECK(fleet.Read() == "first");
+  }
+}
+
 TEST_CASE("healing: a hung node is rebuilt although its links stay open") {
   Fleet fleet(HealingStore(4));
   fleet.Form();

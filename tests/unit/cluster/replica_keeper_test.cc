@@ -24,9 +24,11 @@ TEST_CASE("membership: a founder that learns late is one still where nobody came
   CHECK(keeper.lost()[0].partition == 1);
 }
 
-TEST_CASE("membership: a founder that learns late reports the replicas that have left it as lost") {
+TEST_CASE("membership: a replica that is called back after its wipe is lost") {
   Registry registry = RegistryOf(3, 1);
-  registry.placements[0].Replace(IdOf(1), raft::kNobody);
+  const raft::NodeId former = ReplicaIdOf(IdOf(1), 2);
+  registry.placements[0].replicas = {IdOf(2)};
+  registry.placements[0].past = {former};
   registry.placements[0].since = registry.revision = 5;
   ReplicaKeeper::Events events;
   events.save = [](const auto&) { return true; };
@@ -36,9 +38,11 @@ TEST_CASE("membership: a founder that learns late reports the replicas that have
   ReplicaKeeper keeper(IdOf(1), {}, events);
   keeper.Start();
   keeper.SetRegistry(registry);
-  CHECK(keeper.lost() == std::vector<LostReplica>{{0, 0, {}}});
-  keeper.OnSettled(0, 5);
   CHECK(keeper.lost().empty());
+  std::swap(registry.placements[0].replicas, registry.placements[0].past);
+  registry.placements[0].since = ++registry.revision;
+  keeper.SetRegistry(registry);
+  CHECK(keeper.lost() == std::vector<LostReplica>{{0, 2, {}}});
 }
 
 TEST_CASE("membership: a replica that was re-created on a full disk is recorded later") {
