@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/codec.h"
+#include "server/platform/logging/logging.h"
 
 namespace server {
 namespace {
@@ -39,6 +40,8 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
                  .from = ReplicaIdOf(from_id, frame.header.from_generation),
                  .to = frame.header.to_generation},
                 std::move(*message));
+      } else {
+        logging::Warn("node {} has sent a damaged frame", from);
       }
       return;
     case PeerFrame::kCall:

@@ -64,6 +64,7 @@ void InboundLink::OnReceived(std::string_view bytes) {
       if (is_first && !socket_->encrypted() && LooksLikeTls(bytes)) {
         OnTlsFailed("it speaks TLS, and this node does not");
       }
+      if (identified()) logging::Warn("node {} has sent a damaged frame", announcement_->node);
       return Close();
     }
     ++messages_received_;

@@ -53,12 +53,14 @@ void AwaitService(SimCluster& cluster) {
   }
 }
 
-// A session whose invariant breaks closes its client, and does not stop the node.
-void CheckSessions(SimCluster& cluster) {
+// A node survives these by closing a connection, which no client may notice.
+void CheckLogs(SimCluster& cluster) {
   for (const auto& node : cluster.nodes()) {
     const std::string& log = node->log();
-    if (const size_t at = log.find(" because of a bug"); at != std::string::npos)
-      cluster.Violation("closes a client" + log.substr(at, log.find('\n', at) - at), node->seat());
+    for (const char* words : {"because of a bug", "has sent a damaged frame"}) {
+      if (const size_t at = log.find(words); at != std::string::npos)
+        cluster.Violation("logs: " + log.substr(at, log.find('\n', at) - at), node->seat());
+    }
   }
 }
 
@@ -93,7 +95,7 @@ void Run(SimCluster& cluster) {
                   [own = thread] { return own->ended() ? "" : "the workload does not finish"; });
   }
   cluster.Settle();
-  CheckSessions(cluster);
+  CheckLogs(cluster);
   traffic.Check();
 
   for (const std::string& trait : plan.traits) cluster.Count("runs with: " + trait);
