@@ -54,7 +54,7 @@ constexpr NodeRule kNodeRules[] = {
     {"save-failing", Severity::kCritical,
      [](const NodeRow& n, uint64_t) { return n.facts && n.facts->save_failing; },
      "The last save or checkpoint failed on %.", "",
-     "Read the cause in the log of %, which is usually a full disk."},
+     "Read the cause in the log of %, which is usually a full disk. Then run BGSAVE there."},
     {"node-down", Severity::kWarning,
      [](const NodeRow& n, uint64_t) { return n.health == Health::kDown; }, "% is down.",
      "% are down.", "Start % again, or run loomcache-admin remove % if its disk is gone for good."},

@@ -26,6 +26,7 @@ class HealthCheck {
     };
     const auto ask = [&] {
       for (; !cluster_.calm(); cluster_.Think(2 * kSecond)) Ask(cluster_.node(cluster_.AnySeat()));
+      for (const auto& node : cluster_.nodes()) RepeatFailedSave(*node);
       for (const auto& node : cluster_.nodes()) AwaitHealth(*node);
       ended = true;
     };
@@ -117,7 +118,8 @@ class HealthCheck {
         nodes, [](const Reply& node) { return FieldOf(node, "membership").text == "active"; });
     if (code == "under-replicated" || code == "partitions-at-risk")
       return active < std::stoll(FieldOf(FieldOf(status, "cluster"), "replication-factor").text);
-    if (code == "data-lost" || code == "writes-lost") return !plan.keeps_data;
+    if (code == "data-lost") return !plan.keeps_data;
+    if (code == "writes-lost") return !plan.keeps_data || cluster_.has_restarted_a_group();
     if (code == "loss-tolerated") return !plan.keeps_data || plan.Has("cache");
     if (code == "memory-full")
       return plan.settings.contains("maxmemory") || plan.settings.contains("maxmemory-process");
@@ -138,6 +140,12 @@ class HealthCheck {
     if (!page.starts_with("HTTP/1.1 200")) return "/readyz gets " + page;
     cluster_.Count("health: members well in the end");
     return "";
+  }
+
+  // Checkpoints are retried by the node, and an RDB file by the operator who asked for it.
+  void RepeatFailedSave(const NodeMachine& node) {
+    if (node.log().find(" was not written: ") != std::string::npos)
+      Client(cluster_, node.seat()).Call({"SAVE"});
   }
 
   // A merged partition stays until it has forgotten its transactions, which may take two minutes.

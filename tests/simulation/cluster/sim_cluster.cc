@@ -50,9 +50,13 @@ void SimCluster::Report(const NodeMachine& node, const std::string& fault) {
 
 void SimCluster::OnRegistry(NodeMachine& node) {
   const server::Registry& registry = *node.registry();
+  const bool is_first = informed_.insert(node.self()).second;
   for (uint32_t id = 0; id <= registry.placements.size(); ++id) {
     const uint32_t partition = id < registry.placements.size() ? id : server::kControlGroup;
     const server::GroupPlacement& group = *registry.PlacementOf(partition);
+    const auto has_founder = [&](const auto& ids) { return std::ranges::count(ids, node.self()); };
+    if (is_first && group.since > 1 && (has_founder(group.replicas) || has_founder(group.past)))
+      lacking_founder_.insert(partition);
     const auto loss = registry.healing.losses.find(partition);
     const bool has_loss = loss != registry.healing.losses.end() &&
                           std::max({loss->second.recovered, loss->second.emptied,
@@ -61,6 +65,8 @@ void SimCluster::OnRegistry(NodeMachine& node) {
     if (group.recreated == raft::kNobody || is_founder) continue;
     if (restarted_.emplace(partition, group.founding.revision).second)
       Count("raft: groups restarted");
+    // A founder that never got its replica and a damaged disk can be a majority.
+    if (lacking_founder_.contains(partition) && !plan.damaged.empty()) continue;
     if (plan.keeps_data && !plan.Has("cache"))
       Report(node,
              "partition " + std::to_string(partition) + " is given up, though a majority is sound");

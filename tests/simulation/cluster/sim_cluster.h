@@ -34,6 +34,7 @@ class SimCluster final : public Stage, private NodeObserver {
   const Nodes& nodes() const { return nodes_; }
   const server::Registry* NewestRegistry() const;
   NodeMachine* LeaderOf(uint32_t partition) const;
+  bool has_restarted_a_group() const { return !restarted_.empty(); }
 
   // Stage
   Machine& machine(Seat seat) override { return node(seat); }
@@ -68,7 +69,9 @@ class SimCluster final : public Stage, private NodeObserver {
   LockWatch locks_{*this, nodes_};
   SlotWatch slots_{*this, nodes_};
   std::vector<NodeObserver*> observers_ = {this, &locks_};
-  std::set<GroupId> restarted_;  // Groups that have continued without a majority.
+  std::set<GroupId> restarted_;         // Groups that have continued without a majority.
+  std::set<raft::NodeId> informed_;     // Nodes that have had a registry.
+  std::set<uint32_t> lacking_founder_;  // Groups that changed before a founder knew of them.
 };
 
 }  // namespace sim
