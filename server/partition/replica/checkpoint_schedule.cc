@@ -41,11 +41,11 @@ void CheckpointSchedule::Tick() {
   if (failed_ || concluding_ || undecided) ticket_.Return();
   if (!undecided || concluding_) decided_ms_ = state_.monotonic_ms();
   if (state_.monotonic_ms() - decided_ms_ > kUndecidedMsMax) return saver_->AbortUncommitted();
+  if (concluding_) return ContinueConcluding();
   if (failed_) {
     if (state_.monotonic_ms() >= retry_at_ms_ && !running()) Start();
     return;
   }
-  if (concluding_) return ContinueConcluding();
   // The checkpoint removes the last traces of a re-created replica's old group.
   if (!running() && membership_.recreating() && state_.serving()) Start();
   if (!running() && snapshots_.TakeCheckpointWanted()) Start();
@@ -114,7 +114,7 @@ void CheckpointSchedule::ContinueConcluding() {
   const raft::Position last = state_.core().last();
   if (state_.executed() != last.index || running()) return;
   if (last.index != 0 && saver_->newest() != last) {
-    Start();
+    if (!failed_ || state_.monotonic_ms() >= retry_at_ms_) Start();
     return;
   }
   concluding_ = false;

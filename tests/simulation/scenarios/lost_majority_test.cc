@@ -45,6 +45,27 @@ TEST_CASE("majority: a replica that has missed a move does not wait for the wipe
   CHECK(fleet.Read() == "first");
 }
 
+TEST_CASE("majority: a survivor with uncommitted writes continues after a failed checkpoint") {
+  Fleet fleet({.partitions = 1,
+               .logged = false,
+               .settings = {{"stop-writes-on-bgsave-error", "no"}},
+               .keeps_data = false});
+  fleet.Form();
+  const Seat survivor = fleet.Leader(0);
+  fleet.cluster.network.Isolate(survivor);
+  fleet.node(survivor).faults.store_error_percent = 100;
+  fleet.node(survivor).StartCheckpoint(0);
+  CHECK(fleet.Ask(survivor, {"SET", "uncommitted", "1"}) != "OK");
+  REQUIRE(fleet.Until([&] { return fleet.Logged(survivor, "checkpoint failed"); }));
+  fleet.node(survivor).faults.store_error_percent = 0;
+  fleet.Kill({survivor % 3 + 1, (survivor + 1) % 3 + 1});
+  fleet.cluster.network.ResetConnections(survivor);
+  fleet.cluster.network.Heal();
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first");
+}
+
 // With Plan::keeps_data, a group that restarts without its majority is a violation.
 TEST_CASE("majority: all groups wait for a member that is only away") {
   Fleet fleet({.settings = {{"threads", "2"}}});
