@@ -83,6 +83,7 @@ void Cluster::OnFrame(const std::string& from, PeerFrame kind, std::string_view 
 }
 
 void Cluster::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) {
+  leaders_.OnLocalReport(partition, NodeOf(leader), term);
   // A replica from before a group's recovery may have a higher term, which would hide the leader.
   const GroupPlacement* placement = formed() ? registry()->PlacementOf(partition) : nullptr;
   if (placement != nullptr && placement->recreated != raft::kNobody) {
@@ -123,6 +124,10 @@ void Cluster::RunRound() {
   if (formed()) sync_.ReadControlGroup();
   outages_.Tick(now_ms_);
   if (!formed()) return;
+  for (const Leadership& lead : leaders_.Review(nodes_, *registry())) {
+    topology_changed_ = true;
+    events_.settled(lead.partition, lead.settled);
+  }
   requests_.DropFinished(*registry(), now_ms_);
   if (healer_.WantsFeature()) WantFeature(Feature::kHealing);
   for (const std::string& name : requests_.Names(RequestKind::kGiveUp)) {

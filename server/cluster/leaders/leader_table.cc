@@ -39,6 +39,7 @@ void LeaderTable::SetRegistry(const Registry& registry) {
     const uint64_t founded = registry.placements[id].founding.revision;
     if (std::exchange(founded_[id], founded) == founded) continue;
     partitions_[id] = {};  // A retired group had this id.
+    own_claims_.erase(id);
     own_settled_.erase(id);
   }
   const std::set<raft::NodeId> removed = registry.RemovedNodes();
@@ -50,6 +51,7 @@ void LeaderTable::SetRegistry(const Registry& registry) {
     if (recreated == raft::kNobody || std::exchange(recreated_[id], recreated) == recreated) return;
     group.leader = raft::kNobody;
     group.term = 0;
+    own_claims_.erase(id);
     own_settled_.erase(id);
   };
   for (uint32_t id = 0; id < partitions_.size(); ++id) update(id, partitions_[id]);
@@ -71,6 +73,42 @@ LeaderTable::Update LeaderTable::OnLeader(uint32_t partition, raft::NodeId leade
   if (leader != raft::kNobody) group.last_leader = leader;
   if (stepped_down) return Update::kSteppedDown;
   return leader == self_ ? Update::kLeadsHere : Update::kOther;
+}
+
+void LeaderTable::OnLocalReport(uint32_t partition, raft::NodeId leader, raft::Term term) {
+  own_claims_.erase(partition);
+  if (leader != self_) return;
+  own_claims_[partition] = term;
+  reviewed_version_ = 0;
+}
+
+std::vector<Leadership> LeaderTable::Review(const NodeTable& nodes, const Registry& registry) {
+  constexpr int kHiddenReviewsMax = 12;
+  const uint64_t version = version_ + nodes.version();
+  if (std::exchange(reviewed_version_, version) == version && hidden_.empty()) return {};
+  std::map<uint32_t, std::pair<Leadership, raft::NodeId>> highest;
+  for (const auto& [id, term] : own_claims_) highest[id] = {{id, term}, self_};
+  for (const auto& [name, entry] : nodes.entries()) {
+    if (!entry.node.connected || entry.node.suspected || !registry.IsMember(name)) continue;
+    for (const Leadership& lead : entry.announced.leads) {
+      if (registry.IsKnownAt(lead.partition, entry.announced.registry) &&
+          !registry.healing.Overrules(entry.node.id, lead.partition, lead.term) &&
+          lead.term >= highest[lead.partition].first.term)
+        highest[lead.partition] = {lead, entry.node.id};
+    }
+  }
+  std::map<uint32_t, int> before = std::exchange(hidden_, {});
+  std::vector<Leadership> accepted;
+  for (const auto& [id, claim] : highest) {
+    const auto& [lead, node] = claim;
+    if (Find(id) == nullptr || lead.term >= Find(id)->term) continue;
+    hidden_[id] = before[id] + 1;
+    if (hidden_[id] <= kHiddenReviewsMax) continue;
+    (id == kControlGroup ? control_ : partitions_[id]).term = 0;
+    OnLeader(id, node, lead.term);
+    accepted.push_back(lead);
+  }
+  return accepted;
 }
 
 bool LeaderTable::OnOwnSettled(const Leadership& settled) {

@@ -7,6 +7,7 @@
 
 #include "server/api/topology.h"
 #include "server/cluster/membership/announcement.h"
+#include "server/cluster/membership/node_table.h"
 #include "server/cluster/membership/registry.h"
 
 namespace server {
@@ -28,8 +29,13 @@ class LeaderTable {
   std::vector<Leadership> OwnLeaderships() const;
 
   void SetRegistry(const Registry& registry);
+  void OnLocalReport(uint32_t partition, raft::NodeId leader, raft::Term term);
   // `leader` is a node id. Outdated and repeated reports are ignored.
   Update OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term);
+  // Call this with each round of announcements. A recovered group
+  // may reuse terms, so a report from before the recovery can hide its leader. A claim that stands
+  // alone for seconds therefore replaces a higher term. Returns such claims.
+  std::vector<Leadership> Review(const NodeTable& nodes, const Registry& registry);
   bool OnOwnSettled(const Leadership& settled);  // Returns whether anything changed.
   void SetLost(const std::vector<LostReplica>& lost);
 
@@ -41,8 +47,11 @@ class LeaderTable {
       recreated_;                  // Per group, the replica that it was recovered from.
   std::vector<uint64_t> founded_;  // Founding::revision, by partition.
   std::map<uint32_t, Leadership> own_settled_;
-  std::vector<LostReplica> lost_;  // As last announced.
+  std::map<uint32_t, raft::Term> own_claims_;  // As the local replicas have last reported.
+  std::map<uint32_t, int> hidden_;  // For how many reviews a higher term has hidden a claim.
+  std::vector<LostReplica> lost_;   // As last announced.
   uint64_t version_ = 1;
+  uint64_t reviewed_version_ = 0;  // That of both tables.
 };
 
 }  // namespace server
