@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -55,7 +56,7 @@ class Asker {
     if (pending_.size() >= limits_.pending_max) {
       // Deferred, because its `done` may ask again.
       scheduler_.Defer(lifetime_.Guard([oldest = pending_.begin()->second] { oldest->Finish(); }));
-      pending_.erase(pending_.begin());
+      Erase(pending_.begin()->first);
     }
     pending_.emplace(++last_id_, std::make_shared<Pending>(Pending{std::move(request)}));
     Advance(last_id_);
@@ -96,7 +97,7 @@ class Asker {
     Request request;  // Its `nodes` have yet to reply.
     Replies replies = {};
     std::optional<uint64_t> sent_ms = std::nullopt;
-    uint64_t timer = 0;  // Only the latest one counts.
+    uint64_t due_ms = 0;
 
     bool cancelled() const { return request.owner && !*request.owner; }
     void Finish() {
@@ -109,7 +110,7 @@ class Asker {
     const auto found = pending_.find(id);
     if (found == pending_.end()) return nullptr;
     if (!found->second->cancelled()) return found->second;
-    pending_.erase(found);
+    Erase(id);
     return nullptr;
   }
 
@@ -121,29 +122,54 @@ class Asker {
     const bool sends = !pending->sent_ms || limits_.resend_ms != 0;
     pending->sent_ms = std::min(now_ms, pending->sent_ms.value_or(now_ms));
     const uint64_t silent_ms = now_ms - *pending->sent_ms;
-    const uint64_t timer = pending->timer;
     if (silent_ms >= limits_.timeout_ms) request.nodes.clear();
     for (const raft::NodeId node : std::vector(request.nodes)) {
       if (!request.awaits(node) || (sends && !request.send({node, id, silent_ms})))
         std::erase(request.nodes, node);
     }
     if (request.nodes.empty()) return FinishIfComplete(id);
-    if (pending->timer != timer) return;  // `send` has called OnNotYet.
+    if (!pending->sent_ms) return;  // `send` has called OnNotYet.
     const uint64_t left_ms = limits_.timeout_ms - silent_ms;
     AdvanceAfter(limits_.resend_ms != 0 ? limits_.resend_ms : left_ms, id, *pending);
   }
 
   void AdvanceAfter(uint64_t delay_ms, uint64_t id, Pending& pending) {
-    const auto advance = [this, id, timer = ++pending.timer] {
-      if (const auto due = Find(id); due && due->timer == timer) Advance(id);
-    };
-    scheduler_.After(static_cast<int64_t>(delay_ms), lifetime_.Guard(advance));
+    due_.erase({pending.due_ms, id});
+    pending.due_ms = time_.monotonic_ms + delay_ms;
+    due_.emplace(pending.due_ms, id);
+    SetTimer();
+  }
+
+  // A timer cannot be cancelled. Requests share timers, so that answered ones leave none behind.
+  void SetTimer() {
+    if (due_.empty()) return;
+    const uint64_t at_ms = due_.begin()->first;
+    if (!timers_ms_.empty() && *timers_ms_.begin() <= at_ms) return;
+    timers_ms_.insert(at_ms);
+    scheduler_.After(static_cast<int64_t>(at_ms - std::min(at_ms, time_.monotonic_ms)),
+                     lifetime_.Guard([this, at_ms] { OnTimer(at_ms); }));
+  }
+
+  void OnTimer(uint64_t at_ms) {
+    timers_ms_.erase(at_ms);
+    const auto alive = lifetime_.token();  // A `done` may destroy the asker.
+    const auto end = due_.upper_bound({std::max(at_ms, time_.monotonic_ms), UINT64_MAX});
+    for (const auto& due : std::vector(due_.begin(), end)) {
+      if (due_.erase(due) != 0) Advance(due.second);
+      if (!alive) return;
+    }
+    SetTimer();
+  }
+
+  void Erase(uint64_t id) {
+    const auto erased = pending_.extract(id);
+    due_.erase({erased.mapped()->due_ms, id});
   }
 
   void FinishIfComplete(uint64_t id) {
     const auto pending = Find(id);
     if (!pending || !pending->request.nodes.empty()) return;
-    pending_.erase(id);
+    Erase(id);
     pending->Finish();
   }
 
@@ -151,6 +177,8 @@ class Asker {
   const IterationTime& time_;
   const AskLimits limits_;
   std::map<uint64_t, std::shared_ptr<Pending>> pending_;
+  std::set<std::pair<uint64_t, uint64_t>> due_;  // Each request's `due_ms` and id.
+  std::set<uint64_t> timers_ms_;
   uint64_t last_id_;
   base::Lifetime lifetime_;
 };

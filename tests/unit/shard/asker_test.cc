@@ -150,4 +150,20 @@ TEST_CASE("asker: one request too many ends the oldest") {
   CHECK(bench.ended == "1a;4d;");
 }
 
+TEST_CASE("asker: answered requests leave no timers behind, and a later one keeps its deadline") {
+  AskBench bench;
+  for (int i = 0; i < 250; ++i) {
+    bench.asker->OnReply(1, bench.Ask({1}), 'a');
+    REQUIRE(bench.timers.size() == 1);
+    bench.Pass(1);
+  }
+  bench.ended.clear();
+  bench.Ask({1});
+  bench.Pass(99);
+  CHECK(bench.ended.empty());
+  bench.Pass(1);
+  CHECK(bench.ended == ";");
+  CHECK(bench.timers.empty());
+}
+
 }  // namespace server
