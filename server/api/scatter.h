@@ -98,6 +98,11 @@ class Scatter : public std::enable_shared_from_this<Scatter<Reply, Cursor>> {
   // Abandons the round. Start follows once the steps in flight have ended.
   void Restart() { restarts_ = true; }
   bool restarts() const { return restarts_; }
+  // For work that grows with the data: a step has made progress, so the timeout starts again.
+  void RenewDeadline() {
+    assert(options_.timeout_ms >= ScatterOptions::kDefaultTimeoutMs);  // There is no timer.
+    began_ms_ = on_.time.monotonic_ms;
+  }
 
   const discovery::PartitionMap& map() const { return map_; }
   std::vector<uint32_t> AllPartitions() const {
@@ -175,7 +180,7 @@ class Scatter : public std::enable_shared_from_this<Scatter<Reply, Cursor>> {
 
   const ScatterNode on_;
   const ScatterOptions options_;
-  const uint64_t began_ms_ = on_.time.monotonic_ms;
+  uint64_t began_ms_ = on_.time.monotonic_ms;
   discovery::PartitionMap map_ = on_.map;
   OnOutcome answer_;  // Null once the work has ended.
   std::vector<uint32_t> asked_;

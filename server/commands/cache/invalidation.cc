@@ -27,7 +27,7 @@ namespace {
 class Invalidation final : public Scatter<SweepReply, SweepCursor> {
  public:
   Invalidation(SessionCall& call, int64_t stale_ms)
-      : Scatter(call.node, {.timeout_ms = INT64_MAX, .tries_max = 3, .pause_ms = 1}),
+      : Scatter(call.node, {.tries_max = 3, .pause_ms = 1}),
         tag_(call.args[1]),
         stale_ms_(stale_ms),
         database_(call.session.database),
@@ -57,6 +57,8 @@ class Invalidation final : public Scatter<SweepReply, SweepCursor> {
 
   Next Take(const Step& step, SweepReply reply) override {
     keys_ += reply.keys;
+    const bool continues = step.cursor.position != 0 && reply.next.index_id == step.cursor.index_id;
+    if (reply.keys != 0 || continues) RenewDeadline();
     if (MayHaveMoved(step, reply)) saw_moves_ = true;
     return reply.next.position != 0 ? Next(reply.next) : std::nullopt;
   }
@@ -65,6 +67,8 @@ class Invalidation final : public Scatter<SweepReply, SweepCursor> {
   void OnFailure(Outcome error) override {
     error_ = error.is_final() ? error : Incomplete("a partition did not answer");
   }
+
+  Outcome Timeout() const override { return Incomplete("it makes no progress"); }
 
   bool MayHaveMoved(const Step& step, const SweepReply& reply) {
     SweepReply& first = first_replies_[step.partition];

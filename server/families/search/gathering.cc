@@ -19,6 +19,13 @@ void AddCounts(const queries::TextCounts& part, queries::TextCounts& sum) {
   for (size_t i = 0; i < part.matches.size(); ++i) sum.matches[i] += part.matches[i];
 }
 
+bool HasProgressed(const StepCursor& from, const StepReply& reply) {
+  if (reply.total != 0) return true;
+  if (reply.next.table_id != from.table_id) return false;  // The work has started again.
+  return reply.state == StepReply::State::kBuilding || reply.next.backlog < from.backlog ||
+         reply.next.position.next != from.position.next;
+}
+
 class Rounds final : public Scatter<StepReply, StepCursor> {
  public:
   Rounds(Services& node, Gathering gathering)
@@ -46,7 +53,8 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     return Wrap(step, std::move(call));
   }
 
-  Next Take(const Step&, StepReply reply) override {
+  Next Take(const Step& step, StepReply reply) override {
+    if (task_ == Task::kDelete && HasProgressed(step.cursor, reply)) RenewDeadline();
     is_building_ = reply.state == StepReply::State::kBuilding;
     if (reply.state == StepReply::State::kLost) Restart();
     if (restarts()) return std::nullopt;

@@ -75,7 +75,6 @@ void DropWithKeys(Services& services, const IndexDefinition& index, const AliasU
   gathering.request.command = "ft.dropindex";
   gathering.request.selection.count = queries::kAllHits;
   gathering.caller = caller;
-  gathering.timeout_ms = INT64_MAX;
   gathering.answer = answer;
   gathering.sequel = [&services, index, alias, answer = std::move(answer)] {
     DropDefinition(services, index, alias, answer);

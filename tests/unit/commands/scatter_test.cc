@@ -14,6 +14,8 @@ struct CountedPage {
   static auto Fields(auto& self) { return std::tie(self.count, self.next); }
 };
 
+constexpr uint64_t kRenewingCount = 1000;
+
 // Adds up the pages of all partitions. A request carries its cursor in `bytes`.
 class PageSum final : public Scatter<CountedPage, uint64_t> {
  public:
@@ -32,6 +34,7 @@ class PageSum final : public Scatter<CountedPage, uint64_t> {
   }
   Next Take(const Step&, CountedPage page) override {
     sum_ += page.count;
+    if (page.count == kRenewingCount) RenewDeadline();
     return page.next != 0 ? Next(page.next) : std::nullopt;
   }
   void EndRound() override { Answer(Outcome::Replied(std::to_string(sum_))); }
@@ -177,6 +180,19 @@ TEST_CASE_FIXTURE(ScatterFixture, "scatter: a deadline or cancellation ends it w
   CHECK(answers == expected);
   CHECK(sent.empty());
   CHECK(tasks.empty());
+}
+
+TEST_CASE_FIXTURE(ScatterFixture, "scatter: only progress renews the deadline") {
+  Start();
+  End(0, 0, Page(1));
+  End(1, 0, Page(1, 7));
+  for (const uint64_t count : {kRenewingCount, kRenewingCount, uint64_t{0}, uint64_t{0}}) {
+    CHECK(answers.empty());
+    now.monotonic_ms += 20'000;
+    End(1, 7, Page(count, 7));
+  }
+  CHECK(answers == "-ERR Timeout limit was reached\r\n");
+  CHECK(sent.empty());
 }
 
 }  // namespace server
