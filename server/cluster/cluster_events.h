@@ -51,8 +51,6 @@ struct ClusterEvents {
   std::function<void(std::function<void(std::optional<std::string>)> done)> read_registry;
   std::function<void(uint64_t expected, std::string text, std::function<void(bool ok)> done)>
       edit_registry;
-
-  FeatureSet features = FeatureSet::All();  // Tests remove some to act as an older version.
 };
 
 }  // namespace server

@@ -55,7 +55,6 @@ class Capture {
   // slice of the last.
   virtual CaptureSlice Next(size_t bytes_max) = 0;
   virtual bool done() const = 0;
-  virtual uint64_t keys_at_begin() const = 0;
   virtual void Succeed() = 0;  // Call once the checkpoint is the current one.
 };
 
@@ -63,9 +62,16 @@ class Capture {
 // clean afterwards. Rows must come in stored order, each with its hash under the keyspace's seed.
 class Loader {
  public:
-  static std::unique_ptr<Loader> Begin(Keyspace& keyspace);
-  virtual ~Loader() = default;
-  virtual Status Add(const CheckpointRow& row) = 0;
+  explicit Loader(Keyspace& keyspace);
+  Status Add(const CheckpointRow& row);
+
+ private:
+  bool IsAfterLast(const CheckpointRow& row) const;
+
+  Keyspace& keyspace_;
+  int last_database_ = -1;
+  uint64_t last_hash_ = 0;
+  std::string last_key_;
 };
 
 }  // namespace storage

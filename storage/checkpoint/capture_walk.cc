@@ -30,8 +30,7 @@ bool CaptureWalk::Unfinished::Continue(size_t bytes_max) {
 CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
     : keyspace_(keyspace),
       state_(keyspace.state_),
-      everything_(everything || state_.checkpoint_lost),
-      keys_at_begin_(keyspace.size()) {
+      everything_(everything || state_.checkpoint_lost) {
   assert(state_.capture == nullptr);  // At most one at a time.
   BeginEpoch();
   std::vector<int> databases = state_.databases_in_use;

@@ -29,7 +29,6 @@ class CaptureWalk : public Capture, public CaptureSink {
 
   CaptureSlice Next(size_t bytes_max) override;
   bool done() const override { return done_; }
-  uint64_t keys_at_begin() const override { return keys_at_begin_; }
   void Succeed() override;
 
   void BeforeChange(int database, uint64_t hash, Item& item) override;
@@ -85,7 +84,6 @@ class CaptureWalk : public Capture, public CaptureSink {
   Keyspace& keyspace_;
   KeyspaceState& state_;
   const bool everything_;
-  const uint64_t keys_at_begin_;
   std::vector<Part> parts_;        // In stored order.
   std::map<int, size_t> part_of_;  // By Part::now.
 

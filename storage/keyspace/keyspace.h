@@ -148,7 +148,7 @@ class Database {
   friend class Keyspace;
   friend class CaptureWalk;
   friend class Defragmenter;
-  friend class KeyspaceLoader;
+  friend class Loader;
   friend class UndoLog;
 
   // A cursor is a hash without its lowest 11 bits, which are 0 at the start of a bucket. Clients
@@ -264,7 +264,7 @@ class Keyspace {
  private:
   friend class CaptureWalk;
   friend class Defragmenter;
-  friend class KeyspaceLoader;
+  friend class Loader;
   friend class UndoLog;
 
   Database& At(int index) const {

@@ -33,11 +33,6 @@ void ModuleWriter::Unsigned(uint64_t value) {
 // Redis tags signed numbers as unsigned ones too.
 void ModuleWriter::Signed(int64_t value) { Unsigned(static_cast<uint64_t>(value)); }
 
-void ModuleWriter::Float(float value) {
-  AppendLength(out_, kFloatTag);
-  AppendFixed(out_, value);
-}
-
 void ModuleWriter::Double(double value) {
   AppendLength(out_, kDoubleTag);
   AppendFixed(out_, value);
@@ -60,7 +55,6 @@ uint64_t ModuleReader::Unsigned() {
 }
 
 int64_t ModuleReader::Signed() { return static_cast<int64_t>(Unsigned()); }
-float ModuleReader::Float() { return ExpectTag(in_, kFloatTag).Take<float>(); }
 double ModuleReader::Double() { return ExpectTag(in_, kDoubleTag).Take<double>(); }
 std::string_view ModuleReader::String() { return ExpectTag(in_, kStringTag).TakeStringView(); }
 

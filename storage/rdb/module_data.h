@@ -19,7 +19,6 @@ class ModuleWriter {
 
   void Unsigned(uint64_t value);
   void Signed(int64_t value);
-  void Float(float value);
   void Double(double value);
   void String(std::string_view bytes);
   void StringOfPieces(std::span<const std::string_view> pieces);  // See AppendPieces.
@@ -37,7 +36,6 @@ class ModuleReader {
   bool ok() const { return in_.ok(); }
   uint64_t Unsigned();
   int64_t Signed();
-  float Float();
   double Double();
   std::string_view String();  // The view is valid until the next read.
 

@@ -140,10 +140,10 @@ void MeasureLoading(Keyspace& from, size_t keys) {
   });
   std::sort(rows.begin(), rows.end(), [](const Row& a, const Row& b) { return a.hash < b.hash; });
   Keyspace loaded(from.hash_seed());
-  const std::unique_ptr<Loader> loader = Loader::Begin(loaded);
+  Loader loader(loaded);
   const double start = Clock::now();
   for (const Row& row : rows) {
-    if (!loader->Add({.hash = row.hash, .database = 0, .key = row.key, .value = row.value})) {
+    if (!loader.Add({.hash = row.hash, .database = 0, .key = row.key, .value = row.value})) {
       std::abort();
     }
   }

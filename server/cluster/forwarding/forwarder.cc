@@ -77,7 +77,6 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   call.client = call.command.call->caller.client;
   if (queue.held) return queue.calls.push_back(std::move(call));
 
-  ++forwarded_;
   call.term = term;
   if (term != 0) NoteTerm(call);
   SetState(call, State::kSent);

@@ -83,7 +83,6 @@ class Forwarder {
 
   uint64_t sender() const { return sender_; }
   size_t calls() const { return calls_; }
-  uint64_t forwarded() const { return forwarded_; }
 
  private:
   enum class State {
@@ -150,7 +149,6 @@ class Forwarder {
   uint64_t last_id_ = 0;
   size_t calls_ = 0;
   size_t bytes_ = 0;
-  uint64_t forwarded_ = 0;
 };
 
 // On the receiving node: refuses the rest of an attempt once one of its calls was refused.

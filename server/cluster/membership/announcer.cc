@@ -41,7 +41,7 @@ bool Announcer::SetMemory(const MemoryShares& memory) {
 
 void Announcer::DescribeSelf() {
   const ClusterNode& self = nodes_.self();
-  announcement_.features = events_.features;
+  announcement_.features = FeatureSet::All();
   announcement_.forwards = settings_.forwards();
   announcement_.node = self.name;
   announcement_.port = self.port;

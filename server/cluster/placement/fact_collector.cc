@@ -67,7 +67,7 @@ NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& 
           .cluster = own ? registry.cluster_id : announced.cluster,
           .stable_name = StableNameOf(entry.node),
           .zone = entry.node.zone,
-          .features = own ? events_.features : announced.features,
+          .features = own ? FeatureSet::All() : announced.features,
           .forwards = own ? sources_.forwards : announced.forwards,
           .connected = connected,
           .gone_ms = gone_ms,

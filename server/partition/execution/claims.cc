@@ -51,10 +51,4 @@ bool Claims::Conflicts(std::string_view key, bool writes) const {
          (found != by_key_.end() && found->second.AnyConflict(writes, kAnyOwner));
 }
 
-bool Claims::CoversPartOf(uint16_t slot) const {
-  return !of_all_.empty() || std::ranges::any_of(by_key_, [slot](const auto& entry) {
-    return discovery::SlotOf(entry.first) == slot;
-  });
-}
-
 }  // namespace server

@@ -39,7 +39,6 @@ class Claims {
   bool Conflicts(std::string_view key, bool writes) const;
   bool Covers(std::string_view key) const { return !empty() && Conflicts(key, /*writes=*/true); }
   bool CoversAll() const { return !of_all_.empty(); }
-  bool CoversPartOf(uint16_t slot) const;
 
  private:
   struct Owners {

@@ -33,18 +33,17 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   auto keyspace = std::make_unique<storage::Keyspace>(info.hash_seed);
   keyspace->set_access_clock(&now);
   keyspace->set_master_position(info.master_position);
-  auto loader = storage::Loader::Begin(*keyspace);
+  storage::Loader loader(*keyspace);
   uint64_t keys = 0;
   while (true) {
     auto row = (*reader)->Next();
     if (!row) return {.error = row.error().what};
     if (!*row) break;
-    if (const storage::Status added = loader->Add(**row); !added) {
+    if (const storage::Status added = loader.Add(**row); !added) {
       return {.error = added.error().what};
     }
     if (++keys % 1024 == 0) shared.loaded_keys.store(keys, std::memory_order_relaxed);
   }
-  loader.reset();
   keyspace->set_access_clock(nullptr);
   shared.loaded_keys.store(keys);
   return {.keyspace = std::move(keyspace), .snapshot = info.snapshot};

@@ -207,7 +207,6 @@ TEST_CASE("capture: checkpoints taken amid changes hold the state of when each b
       const bool succeeds = random() % 4 != 0;
       const Rows expected = Dump(keyspace);
       std::unique_ptr<Capture> capture = Capture::Begin(keyspace, everything);
-      CHECK(capture->keys_at_begin() == expected.size());
       Rows next = everything ? Rows{} : stored;
       ShadowWriter writer(next);
       const size_t slice_bytes = size_t{1} << (random() % 18);
@@ -336,10 +335,10 @@ TEST_CASE("loader: brings back what a capture took out, clean") {
   CaptureAll(keyspace, rows);
 
   Keyspace loaded(seed);
-  const std::unique_ptr<Loader> loader = Loader::Begin(loaded);
+  Loader loader(loaded);
   for (const auto& [row_id, value] : rows) {
     const auto& [database, hash, key] = row_id;
-    REQUIRE(loader->Add({.hash = hash, .database = database, .key = key, .value = value}));
+    REQUIRE(loader.Add({.hash = hash, .database = database, .key = key, .value = value}));
   }
   CHECK((Dump(loaded) == Dump(keyspace)));
   CHECK(loaded.changes() == 0);
@@ -358,10 +357,10 @@ TEST_CASE("loader: brings back what a capture took out, clean") {
 
 TEST_CASE("loader: refuses rows that no capture wrote") {
   Keyspace keyspace(1);
-  const std::unique_ptr<Loader> loader = Loader::Begin(keyspace);
+  Loader loader(keyspace);
   const HashedKey key = keyspace.Hash("k");
   const std::string value("\0v", 2);
-  const auto add = [&](const CheckpointRow& row) { return loader->Add(row).has_value(); };
+  const auto add = [&](const CheckpointRow& row) { return loader.Add(row).has_value(); };
   CHECK_FALSE(
       add({.hash = key.hash, .database = storage::kStoredDatabases, .key = "k", .value = value}));
   CHECK_FALSE(add({.hash = key.hash, .database = -1, .key = "k", .value = value}));
