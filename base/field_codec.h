@@ -25,7 +25,10 @@ inline constexpr MayEnd kMayEnd;
 // The two forms of numbers: little-endian in the width of their type, and LEB128.
 struct FixedWidth {
   using Size = uint32_t;
-  static void Put(auto number, std::string& out) { PutInteger(number, out); }
+  static void Put(auto number, std::string& out) {
+    if constexpr (sizeof number == 1) return out.push_back(static_cast<char>(number));  // Faster.
+    PutInteger(number, out);
+  }
   template <typename Number>
   static void Take(Reader& in, Number& number) {
     number = in.Take<Number>();

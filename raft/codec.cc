@@ -3,7 +3,7 @@
 #include <cassert>
 #include <utility>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "raft/core/configuration.h"
 
 namespace raft {
@@ -30,156 +30,88 @@ namespace {
 //                      Indexes are implicit and consecutive, so there can be no hole.
 constexpr size_t kEntryHeaderBytes = 8 + 1 + 4;
 
-template <size_t I = 0, typename T>
-constexpr size_t KindOf() {
-  if constexpr (std::is_same_v<std::variant_alternative_t<I, Message>, T>) {
-    return I;
+// A term or an index. Decoding refuses one that is too high.
+template <typename Number>
+struct Bounded {
+  explicit Bounded(Number& field) : number(field) {}
+  Number& number;
+};
+static_assert(kTermMax == kIndexMax);
+
+// Calls `visit` with the fields that follow the term, for both encoding and decoding.
+template <typename M>
+void VisitFields(M& m, const auto& visit) {
+  using T = std::remove_const_t<M>;
+  if constexpr (std::is_same_v<T, PreVoteRequest>) {
+    visit(m.last);
+  } else if constexpr (std::is_same_v<T, PreVoteReply> || std::is_same_v<T, VoteReply>) {
+    visit(m.granted);
+  } else if constexpr (std::is_same_v<T, VoteRequest>) {
+    visit(m.last, m.forced);
+  } else if constexpr (std::is_same_v<T, Append>) {
+    visit(m.prev, Bounded(m.commit), m.round, m.entries);
+  } else if constexpr (std::is_same_v<T, AppendReply>) {
+    visit(m.round, m.rejected, Bounded(m.match), Bounded(m.prev), m.hint);
+  } else if constexpr (std::is_same_v<T, Heartbeat>) {
+    visit(Bounded(m.commit), m.round);
+  } else if constexpr (std::is_same_v<T, HeartbeatReply>) {
+    visit(m.round, Bounded(m.last));
+  } else if constexpr (std::is_same_v<T, SnapshotChunk>) {
+    visit(m.transfer, m.info.last, m.info.configuration, m.hash_seed, m.sequence, m.done, m.bytes);
+  } else if constexpr (std::is_same_v<T, SnapshotReply>) {
+    visit(m.transfer, m.sequence, m.accepted);
   } else {
-    return KindOf<I + 1, T>();
+    static_assert(std::is_same_v<T, TimeoutNow>);
   }
 }
 
-void Put(uint64_t value, std::string& out) { base::PutInteger<uint64_t>(value, out); }
-void PutFlag(bool value, std::string& out) { out.push_back(value ? 1 : 0); }
+void Put(const auto& field, std::string& out) { base::PutFields(field, out); }
+void Put(Bounded<const uint64_t> field, std::string& out) { Put(field.number, out); }
+void Put(const Position& at, std::string& out) { Put(std::tie(at.term, at.index), out); }
+void Put(const Configuration& members, std::string& out) { Put(EncodeConfiguration(members), out); }
 
-void PutPosition(const Position& position, std::string& out) {
-  Put(position.term, out);
-  Put(position.index, out);
+void Put(const Payload& payload, std::string& out) {
+  assert(!payload || payload->size() <= UINT32_MAX);
+  Put(payload ? std::string_view(*payload) : std::string_view(""), out);
 }
 
-void PutBytes(std::string_view bytes, std::string& out) {
-  assert(bytes.size() <= UINT32_MAX);
-  base::PutInteger(static_cast<uint32_t>(bytes.size()), out);
-  out.append(bytes);
-}
-
-std::string_view View(const Payload& payload) {
-  return payload ? std::string_view(*payload) : std::string_view();
-}
-
-void PutFields(const PreVoteRequest& m, std::string& out) { PutPosition(m.last, out); }
-void PutFields(const PreVoteReply& m, std::string& out) { PutFlag(m.granted, out); }
-void PutFields(const VoteRequest& m, std::string& out) {
-  PutPosition(m.last, out);
-  PutFlag(m.forced, out);
-}
-void PutFields(const VoteReply& m, std::string& out) { PutFlag(m.granted, out); }
-void PutFields(const Append& m, std::string& out) {
-  PutPosition(m.prev, out);
-  Put(m.commit, out);
-  Put(m.round, out);
-  base::PutInteger(static_cast<uint32_t>(m.entries.size()), out);
-  for (const Entry& entry : m.entries) {
-    Put(entry.term, out);
-    out.push_back(static_cast<char>(entry.kind));
-    PutBytes(View(entry.payload), out);
+void Put(const std::vector<Entry>& entries, std::string& out) {
+  Put(static_cast<uint32_t>(entries.size()), out);
+  for (const Entry& entry : entries) {
+    Put(std::tie(entry.term, entry.kind), out);
+    Put(entry.payload, out);
   }
 }
-void PutFields(const AppendReply& m, std::string& out) {
-  Put(m.round, out);
-  PutFlag(m.rejected, out);
-  Put(m.match, out);
-  Put(m.prev, out);
-  PutPosition(m.hint, out);
-}
-void PutFields(const Heartbeat& m, std::string& out) {
-  Put(m.commit, out);
-  Put(m.round, out);
-}
-void PutFields(const HeartbeatReply& m, std::string& out) {
-  Put(m.round, out);
-  Put(m.last, out);
-}
-void PutFields(const TimeoutNow&, std::string&) {}
-void PutFields(const SnapshotChunk& m, std::string& out) {
-  Put(m.transfer, out);
-  PutPosition(m.info.last, out);
-  PutBytes(EncodeConfiguration(m.info.configuration), out);
-  Put(m.hash_seed, out);
-  Put(m.sequence, out);
-  PutFlag(m.done, out);
-  PutBytes(View(m.bytes), out);
-}
-void PutFields(const SnapshotReply& m, std::string& out) {
-  Put(m.transfer, out);
-  Put(m.sequence, out);
-  PutFlag(m.accepted, out);
+
+void Take(base::Reader& in, auto& field) { base::TakeFields(in, field); }
+void Take(base::Reader& in, Bounded<uint64_t> field) { field.number = in.TakeAtMost(kIndexMax); }
+
+void Take(base::Reader& in, Position& at) {
+  at = {.term = in.TakeAtMost(kTermMax), .index = in.TakeAtMost(kIndexMax)};
 }
 
-Position TakePosition(base::Reader& in) {
-  Position position;
-  position.term = in.TakeAtMost(kTermMax);
-  position.index = in.TakeAtMost(kIndexMax);
-  return position;
+void Take(base::Reader& in, Configuration& members) {
+  auto decoded = DecodeConfiguration(in.TakeBytes(in.Take<uint32_t>()));
+  if (!decoded) return in.Fail();
+  members = std::move(*decoded);
 }
 
-Payload TakePayload(base::Reader& in) {
-  const auto length = in.Take<uint32_t>();
-  const std::string_view bytes = in.TakeBytes(length);
-  return bytes.empty() ? nullptr : std::make_shared<const std::string>(bytes);
+void Take(base::Reader& in, Payload& payload) {
+  const std::string_view bytes = in.TakeBytes(in.Take<uint32_t>());
+  if (!bytes.empty()) payload = std::make_shared<const std::string>(bytes);
 }
 
-void TakeEntries(base::Reader& in, Append& m) {
+void Take(base::Reader& in, std::vector<Entry>& entries) {
   const auto count = in.Take<uint32_t>();
   if (count > in.rest() / kEntryHeaderBytes) return in.Fail();
-  m.entries.reserve(count);
-  for (uint32_t i = 0; i < count && in.ok(); ++i) {
-    Entry entry;
+  entries.reserve(count);
+  while (entries.size() < count && in.ok()) {
+    Entry& entry = entries.emplace_back();
     entry.term = in.TakeAtMost(kTermMax);
-    entry.index = m.prev.index + 1 + i;
-    const auto kind = in.Take<uint8_t>();
-    if (kind > static_cast<uint8_t>(EntryKind::kConfiguration)) return in.Fail();
-    entry.kind = static_cast<EntryKind>(kind);
-    entry.payload = TakePayload(in);
-    m.entries.push_back(std::move(entry));
+    entry.kind = in.Take<EntryKind>();
+    if (entry.kind > EntryKind::kConfiguration) return in.Fail();
+    Take(in, entry.payload);
   }
-}
-
-void TakeFields(base::Reader& in, PreVoteRequest& m) { m.last = TakePosition(in); }
-void TakeFields(base::Reader& in, PreVoteReply& m) { m.granted = in.TakeBool(); }
-void TakeFields(base::Reader& in, VoteRequest& m) {
-  m.last = TakePosition(in);
-  m.forced = in.TakeBool();
-}
-void TakeFields(base::Reader& in, VoteReply& m) { m.granted = in.TakeBool(); }
-void TakeFields(base::Reader& in, Append& m) {
-  m.prev = TakePosition(in);
-  m.commit = in.TakeAtMost(kIndexMax);
-  m.round = in.Take<uint64_t>();
-  TakeEntries(in, m);
-}
-void TakeFields(base::Reader& in, AppendReply& m) {
-  m.round = in.Take<uint64_t>();
-  m.rejected = in.TakeBool();
-  m.match = in.TakeAtMost(kIndexMax);
-  m.prev = in.TakeAtMost(kIndexMax);
-  m.hint = TakePosition(in);
-}
-void TakeFields(base::Reader& in, Heartbeat& m) {
-  m.commit = in.TakeAtMost(kIndexMax);
-  m.round = in.Take<uint64_t>();
-}
-void TakeFields(base::Reader& in, HeartbeatReply& m) {
-  m.round = in.Take<uint64_t>();
-  m.last = in.TakeAtMost(kIndexMax);
-}
-void TakeFields(base::Reader&, TimeoutNow&) {}
-void TakeFields(base::Reader& in, SnapshotChunk& m) {
-  m.transfer = in.Take<uint64_t>();
-  m.info.last = TakePosition(in);
-  const auto length = in.Take<uint32_t>();
-  auto configuration = DecodeConfiguration(in.TakeBytes(length));
-  if (!configuration) return in.Fail();
-  m.info.configuration = std::move(*configuration);
-  m.hash_seed = in.Take<uint64_t>();
-  m.sequence = in.Take<uint64_t>();
-  m.done = in.TakeBool();
-  m.bytes = TakePayload(in);
-}
-void TakeFields(base::Reader& in, SnapshotReply& m) {
-  m.transfer = in.Take<uint64_t>();
-  m.sequence = in.Take<uint64_t>();
-  m.accepted = in.TakeBool();
 }
 
 template <size_t I = 0>
@@ -190,7 +122,11 @@ std::optional<Message> DecodeAs(uint8_t kind, base::Reader& in) {
     if (kind != I) return DecodeAs<I + 1>(kind, in);
     std::variant_alternative_t<I, Message> m;
     m.term = in.TakeAtMost(kTermMax);
-    TakeFields(in, m);
+    VisitFields(m, [&in](auto&&... fields) { (Take(in, fields), ...); });
+    if constexpr (std::is_same_v<decltype(m), Append>) {
+      Index index = m.prev.index;
+      for (Entry& entry : m.entries) entry.index = ++index;
+    }
     if (!in.AtEnd()) return std::nullopt;
     return m;
   }
@@ -199,13 +135,9 @@ std::optional<Message> DecodeAs(uint8_t kind, base::Reader& in) {
 }  // namespace
 
 void Encode(const Message& message, std::string& out) {
-  std::visit(
-      [&](const auto& m) {
-        out.push_back(static_cast<char>(KindOf<0, std::decay_t<decltype(m)>>()));
-        Put(m.term, out);
-        PutFields(m, out);
-      },
-      message);
+  const auto put = [&out](const auto&... fields) { (Put(fields, out), ...); };
+  put(static_cast<uint8_t>(message.index()), TermOf(message));
+  std::visit([&put](const auto& m) { VisitFields(m, put); }, message);
 }
 
 std::optional<Message> Decode(std::string_view bytes) {

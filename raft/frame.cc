@@ -4,7 +4,7 @@
 
 #include <cassert>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 
 namespace raft {
 
@@ -17,12 +17,7 @@ void AppendFrame(const FrameHeader& header, std::string_view payload, std::strin
 size_t BeginFrame(const FrameHeader& header, std::string& out) {
   const size_t begin = out.size();
   out.append(kFramePrefixBytes, '\0');  // EndFrame fills this in.
-  base::PutInteger(header.version, out);
-  base::PutInteger(header.kind, out);
-  base::PutInteger(header.partition, out);
-  base::PutInteger(header.incarnation, out);
-  base::PutInteger(header.from_generation, out);
-  base::PutInteger(header.to_generation, out);
+  base::PutFields(header, out);
   return begin;
 }
 
@@ -60,12 +55,7 @@ FrameReader::Outcome FrameReader::Next(Frame& frame) {
   if (corrupt_) return Outcome::kCorrupt;
 
   base::Reader fields(body);
-  frame.header.version = fields.Take<uint8_t>();
-  frame.header.kind = fields.Take<uint8_t>();
-  frame.header.partition = fields.Take<uint32_t>();
-  frame.header.incarnation = fields.Take<uint64_t>();
-  frame.header.from_generation = fields.Take<uint16_t>();
-  frame.header.to_generation = fields.Take<uint16_t>();
+  base::TakeFields(fields, frame.header);
   frame.payload = body.substr(kFrameHeaderBytes);
   begin_ += kFramePrefixBytes + length;
   return Outcome::kFrame;

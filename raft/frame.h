@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 namespace raft {
 
@@ -27,6 +28,10 @@ struct FrameHeader {
   uint16_t from_generation = 0;  // Only for kinds that carry a replica's message.
   uint16_t to_generation = 0;
   bool operator==(const FrameHeader&) const = default;
+  static auto Fields(auto& self) {
+    return std::tie(self.version, self.kind, self.partition, self.incarnation, self.from_generation,
+                    self.to_generation);
+  }
 };
 
 // Appends a whole frame to `out`.

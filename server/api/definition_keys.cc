@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -123,36 +123,11 @@ void DefinitionsRestore(Call& call) {
 // Little-endian: newest revision u64 | count u32 | definitions
 // Each definition: name size u32 | name | revision u64 | has bytes u8 | if 1: size u32 | bytes
 std::string EncodeDefinitions(const DefinitionRows& definitions) {
-  std::string out;
-  const auto put_text = [&out](std::string_view text) {
-    base::PutInteger(static_cast<uint32_t>(text.size()), out);
-    out.append(text);
-  };
-  base::PutInteger(definitions.revision, out);
-  base::PutInteger(static_cast<uint32_t>(definitions.rows.size()), out);
-  for (const DefinitionRow& row : definitions.rows) {
-    put_text(row.name);
-    base::PutInteger(row.revision, out);
-    out.push_back(row.bytes ? 1 : 0);
-    if (row.bytes) put_text(*row.bytes);
-  }
-  return out;
+  return base::EncodeFields(definitions);
 }
 
 std::optional<DefinitionRows> DecodeDefinitions(std::string_view bytes) {
-  base::Reader in(bytes);
-  DefinitionRows definitions;
-  definitions.revision = in.Take<uint64_t>();
-  const auto count = in.Take<uint32_t>();
-  for (uint32_t i = 0; i < count && in.ok(); ++i) {  // A false count fails when the input ends.
-    DefinitionRow row;
-    row.name = in.TakeBytes(in.Take<uint32_t>());
-    row.revision = in.Take<uint64_t>();
-    if (in.TakeBool()) row.bytes = in.TakeBytes(in.Take<uint32_t>());
-    definitions.rows.push_back(std::move(row));
-  }
-  if (!in.AtEnd()) return std::nullopt;
-  return definitions;
+  return base::DecodeFields<DefinitionRows>(bytes);
 }
 
 }  // namespace server::commands

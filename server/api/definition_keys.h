@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "server/call/command.h"
@@ -46,11 +47,13 @@ struct DefinitionRow {
   uint64_t revision = 0;             // The revision that last changed the definition.
   std::optional<std::string> bytes;  // Omitted if the reader already has them.
   bool operator==(const DefinitionRow&) const = default;
+  static auto Fields(auto& self) { return std::tie(self.name, self.revision, self.bytes); }
 };
 struct DefinitionRows {
   uint64_t revision = 0;
   std::vector<DefinitionRow> rows;
   bool operator==(const DefinitionRows&) const = default;
+  static auto Fields(auto& self) { return std::tie(self.revision, self.rows); }
 };
 
 std::string EncodeDefinitions(const DefinitionRows& definitions);

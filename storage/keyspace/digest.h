@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "base/function_ref.h"
 #include "storage/keyspace/keyspace.h"
@@ -23,6 +24,7 @@ struct KeyspaceDigest {
   uint64_t keys = 0;  // Includes expired keys.
 
   bool operator==(const KeyspaceDigest&) const = default;
+  static auto Fields(auto& self) { return std::tie(self.low, self.high, self.keys); }
   void Add(const KeyspaceDigest& other);  // `other` must cover different keys.
   std::string ToHex() const;              // The 128 bits as 32 digits.
 };

@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "base/parse_number.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
@@ -41,12 +41,9 @@ constexpr char kMisroutedMark = 4;
 
 void PutOrigin(const CallOrigin& origin, std::string& out) {
   if (origin.only_client) return base::PutInteger(origin.client, out);
-  for (const uint64_t number : {origin.term, origin.client, origin.waited_ms}) {
-    base::PutInteger(number, out);
-  }
-  for (const bool flag : {origin.touches, origin.tracks, origin.no_loop}) {
-    out.push_back(static_cast<char>(flag));
-  }
+  base::PutFields(std::tie(origin.term, origin.client, origin.waited_ms, origin.touches,
+                           origin.tracks, origin.no_loop),
+                  out);
 }
 
 CallOrigin TakeOrigin(base::Reader& in) {
@@ -56,11 +53,6 @@ CallOrigin TakeOrigin(base::Reader& in) {
           .touches = in.TakeBool(),
           .tracks = in.TakeBool(),
           .no_loop = in.TakeBool()};
-}
-
-void PutBytes(std::string_view bytes, std::string& out) {
-  base::PutInteger(static_cast<uint32_t>(bytes.size()), out);
-  out.append(bytes);
 }
 
 std::string_view TakeBytes(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
@@ -120,38 +112,38 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
       (call.user.empty() ? 0 : kUserFlag) | origin_flag | (call.may_span ? kMaySpanFlag : 0) |
       (call.pipeline ? kPipelineFlag : 0) | (call.caller.slot_epoch != 0 ? kSlotEpochFlag : 0)));
   out.push_back(static_cast<char>(call.caller.resp_version));
-  if (!call.user.empty()) PutBytes(call.user, out);
+  if (!call.user.empty()) base::PutFields(call.user, out);
   if (origin) PutOrigin(*origin, out);
   if (call.caller.slot_epoch != 0) base::PutInteger(call.caller.slot_epoch, out);
   base::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command == nullptr) {
       out.push_back(static_cast<char>(StepKind::kReply));
-      PutBytes(step.reply, out);
+      base::PutFields(step.reply, out);
       continue;
     }
     if (step.command == &commands::kWatchKey) {
       out.push_back(static_cast<char>(StepKind::kWatch));
       PutDatabase(step.database, out);
-      PutBytes(step.args[1], out);
-      PutBytes(step.reply, out);
+      base::PutFields(step.args[1], out);
+      base::PutFields(step.reply, out);
       continue;
     }
     if (step.command == &commands::kCountReplicas) {
       out.push_back(static_cast<char>(StepKind::kReplicas));
-      PutBytes(step.args[1], out);
+      base::PutFields(step.args[1], out);
       continue;
     }
     if (step.command == &commands::kShareScript) {
       out.push_back(static_cast<char>(StepKind::kScript));
       out.push_back(static_cast<char>(step.args.size()));
-      for (const std::string& source : step.args) PutBytes(source, out);
+      for (const std::string& source : step.args) base::PutFields(source, out);
       continue;
     }
     out.push_back(static_cast<char>(StepKind::kCommand));
     PutDatabase(step.database, out);
     base::PutInteger(static_cast<uint32_t>(step.args.size()), out);
-    for (const std::string& arg : step.args) PutBytes(arg, out);
+    for (const std::string& arg : step.args) base::PutFields(arg, out);
   }
 }
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 
 namespace server {
 namespace {
@@ -11,23 +11,9 @@ constexpr size_t kRowBytes = 4 + 2 + 2 + 8 + 8 + 8;
 constexpr uint8_t kListed = 0;
 constexpr uint8_t kAgain = 1;
 
-void PutRow(const HeartbeatRow& row, std::string& out) {
-  base::PutInteger(row.partition, out);
-  base::PutInteger(row.from, out);
-  base::PutInteger(row.to, out);
-  base::PutInteger(row.term, out);
-  base::PutInteger(row.value, out);
-  base::PutInteger(row.round, out);
-}
-
 HeartbeatRow TakeRow(base::Reader& in) {
   HeartbeatRow row;
-  row.partition = in.Take<uint32_t>();
-  row.from = in.Take<Generation>();
-  row.to = in.Take<Generation>();
-  row.term = in.Take<uint64_t>();
-  row.value = in.Take<uint64_t>();
-  row.round = in.Take<uint64_t>();
+  base::TakeFields(in, row);
   return row;
 }
 
@@ -93,16 +79,15 @@ void HeartbeatWriter::Write(std::vector<HeartbeatRow>& rows, std::string& out) {
   if (again_bytes >= rows.size() * kRowBytes) {
     base::PutInteger(kListed, out);
     for (const HeartbeatRow& row : rows) {
-      PutRow(row, out);
+      base::PutFields(row, out);
       KeepIn(kept_, row);
     }
   } else {
     base::PutInteger(kAgain, out);
-    base::PutInteger(static_cast<uint32_t>(missing_.size()), out);
-    for (const uint32_t index : missing_) base::PutInteger(index, out);
+    base::PutFields(missing_, out);
     AdvanceRows(kept_, missing_);
     for (const HeartbeatRow& row : changed_) {
-      PutRow(row, out);
+      base::PutFields(row, out);
       KeepIn(kept_, row);
     }
     base::PutInteger(static_cast<uint32_t>(kept_.size()), out);

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -30,6 +31,9 @@ struct HeartbeatRow {
   uint64_t value = 0;  // Heartbeat::commit, or HeartbeatReply::last.
   uint64_t round = 0;
   bool operator==(const HeartbeatRow&) const = default;
+  static auto Fields(auto& self) {
+    return std::tie(self.partition, self.from, self.to, self.term, self.value, self.round);
+  }
 };
 
 class HeartbeatWriter {

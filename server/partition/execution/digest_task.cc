@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "base/parse_number.h"
 #include "discovery/slots.h"
 
@@ -26,15 +26,6 @@ bool ReadNumber(std::string_view text, T& value) {
 //   version u8 | lost u8 | id u64 | term u64 | index u64 | ranges u32 |
 //   (low u64 | high u64 | keys u64)*
 constexpr uint8_t kReportVersion = 1;
-constexpr size_t kReportHeaderBytes = 1 + 1 + 8 + 8 + 8 + 4;
-constexpr size_t kRangeBytes = 3 * 8;
-
-template <typename T>
-T Take(std::string_view& bytes) {
-  const T value = base::GetInteger<T>(bytes.data());
-  bytes.remove_prefix(sizeof value);
-  return value;
-}
 
 }  // namespace
 
@@ -77,45 +68,13 @@ std::optional<DigestMarker> DigestMarker::Decode(std::span<const std::string_vie
   return sound ? std::optional(marker) : std::nullopt;
 }
 
-std::string DigestReport::Encode() const {
-  std::string out;
-  out.reserve(kReportHeaderBytes + ranges.size() * kRangeBytes);
-  base::PutInteger(kReportVersion, out);
-  base::PutInteger(static_cast<uint8_t>(lost), out);
-  base::PutInteger(id, out);
-  base::PutInteger(at.term, out);
-  base::PutInteger(at.index, out);
-  base::PutInteger(static_cast<uint32_t>(ranges.size()), out);
-  for (const storage::KeyspaceDigest& range : ranges) {
-    base::PutInteger(range.low, out);
-    base::PutInteger(range.high, out);
-    base::PutInteger(range.keys, out);
-  }
-  return out;
-}
+std::string DigestReport::Encode() const { return base::EncodeFields(kReportVersion, *this); }
 
 std::optional<DigestReport> DigestReport::Decode(std::string_view bytes) {
-  if (bytes.size() < kReportHeaderBytes || Take<uint8_t>(bytes) != kReportVersion) {
+  if (!bytes.starts_with(char{kReportVersion})) return std::nullopt;
+  auto report = base::DecodeFields<DigestReport>(bytes.substr(1));
+  if (!report || report->ranges.size() > kDigestRangesMax || report->lost != report->ranges.empty())
     return std::nullopt;
-  }
-  DigestReport report;
-  const auto lost = Take<uint8_t>(bytes);
-  report.lost = lost == 1;
-  report.id = Take<uint64_t>(bytes);
-  report.at.term = Take<uint64_t>(bytes);
-  report.at.index = Take<uint64_t>(bytes);
-  const auto ranges = Take<uint32_t>(bytes);
-  if (lost > 1 || ranges > kDigestRangesMax || bytes.size() != ranges * kRangeBytes ||
-      report.lost != (ranges == 0)) {
-    return std::nullopt;
-  }
-  for (uint32_t i = 0; i < ranges; ++i) {
-    storage::KeyspaceDigest range;
-    range.low = Take<uint64_t>(bytes);
-    range.high = Take<uint64_t>(bytes);
-    range.keys = Take<uint64_t>(bytes);
-    report.ranges.push_back(range);
-  }
   return report;
 }
 

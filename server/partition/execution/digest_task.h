@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "raft/core/types.h"
@@ -51,6 +52,9 @@ struct DigestReport {
   std::vector<storage::KeyspaceDigest> ranges;  // Empty if lost.
 
   bool operator==(const DigestReport&) const = default;
+  static auto Fields(auto& self) {
+    return std::tie(self.lost, self.id, self.at.term, self.at.index, self.ranges);
+  }
   // digest_task.cc describes the wire format.
   std::string Encode() const;
   static std::optional<DigestReport> Decode(std::string_view bytes);
