@@ -1,4 +1,5 @@
-// Letter case of ASCII text. Unlike <cctype>, these functions ignore the locale.
+// Character classes and letter case of ASCII text. Unlike <cctype>, these functions ignore the
+// locale.
 #pragma once
 
 #include <string>
@@ -28,6 +29,15 @@ constexpr bool EqualsIgnoreCase(std::string_view text, std::string_view lower) {
     if (ToLower(text[i]) != lower[i]) return false;
   }
   return true;
+}
+
+constexpr bool IsDigit(char c) { return c >= '0' && c <= '9'; }
+constexpr bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
+
+// Returns -1 if `c` is no hexadecimal digit.
+constexpr int HexValue(char c) {
+  if (IsDigit(c)) return c - '0';
+  return ToLower(c) >= 'a' && ToLower(c) <= 'f' ? ToLower(c) - 'a' + 10 : -1;
 }
 
 }  // namespace base

@@ -5,18 +5,12 @@
 #include <string>
 
 #include "base/parse_number.h"
+#include "base/text.h"
 
 namespace discovery {
 namespace {
 
 constexpr size_t kHostBytesMax = 253;  // The longest DNS name.
-
-std::string_view Trim(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const size_t first = text.find_first_not_of(kBlanks);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
-}
 
 tl::unexpected<Error> Bad(std::string_view entry, std::string_view why) {
   std::string what = "seed \"";
@@ -70,11 +64,11 @@ tl::expected<Endpoint, Error> ParseEndpoint(std::string_view text) {
 
 tl::expected<std::vector<Endpoint>, Error> ParseSeeds(std::string_view text) {
   std::vector<Endpoint> seeds;
-  if (Trim(text).empty()) return seeds;
+  if (base::Trim(text).empty()) return seeds;
 
   for (size_t begin = 0; begin <= text.size();) {
     const size_t end = std::min(text.find(',', begin), text.size());
-    const std::string_view entry = Trim(text.substr(begin, end - begin));
+    const std::string_view entry = base::Trim(text.substr(begin, end - begin));
     if (entry.empty()) return Bad(entry, "an entry of the list is empty");
 
     tl::expected<Endpoint, Error> seed = ParseEndpoint(entry);

@@ -2,20 +2,13 @@
 
 #include <cstddef>
 
+#include "base/ascii.h"
+
 namespace resp {
 namespace {
 
-bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
-
 // Redis skips any white space between arguments, but vertical tab and form feed do not end one.
 bool EndsArgument(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
-
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
 
 char Unescape(char c) {
   switch (c) {
@@ -41,16 +34,17 @@ bool ReadQuoted(std::string_view line, size_t& at, char quote, std::string& arg)
     const size_t left = line.size() - at - 1;
     if (c == quote) {
       ++at;
-      return at == line.size() || IsSpace(line[at]);
+      return at == line.size() || base::IsSpace(line[at]);
     }
     if (c != '\\' || left == 0) {
       arg.push_back(c);
     } else if (quote == '\'') {
       if (line[at + 1] == '\'') ++at;
       arg.push_back(line[at]);
-    } else if (left >= 3 && line[at + 1] == 'x' && HexDigit(line[at + 2]) >= 0 &&
-               HexDigit(line[at + 3]) >= 0) {
-      arg.push_back(static_cast<char>(HexDigit(line[at + 2]) * 16 + HexDigit(line[at + 3])));
+    } else if (left >= 3 && line[at + 1] == 'x' && base::HexValue(line[at + 2]) >= 0 &&
+               base::HexValue(line[at + 3]) >= 0) {
+      arg.push_back(
+          static_cast<char>(base::HexValue(line[at + 2]) * 16 + base::HexValue(line[at + 3])));
       at += 3;
     } else {
       ++at;
@@ -66,7 +60,7 @@ std::optional<std::vector<std::string>> SplitArgs(std::string_view line) {
   std::vector<std::string> args;
   size_t at = 0;
   for (;;) {
-    while (at < line.size() && IsSpace(line[at])) ++at;
+    while (at < line.size() && base::IsSpace(line[at])) ++at;
     if (at == line.size()) return args;
 
     std::string& arg = args.emplace_back();
@@ -88,7 +82,7 @@ void SplitUnquoted(std::string_view line, std::vector<std::string_view>& args) {
   args.clear();
   size_t at = 0;
   for (;;) {
-    while (at < line.size() && IsSpace(line[at])) ++at;
+    while (at < line.size() && base::IsSpace(line[at])) ++at;
     if (at == line.size()) return;
     const size_t begin = at;
     while (at < line.size() && !EndsArgument(line[at])) ++at;

@@ -1,5 +1,6 @@
 #include "raft/core/configuration.h"
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -53,12 +54,6 @@ bool HasDistinctIds(std::vector<NodeId> ids) {
          (ids.empty() || ids.front() != kNobody);
 }
 
-bool SameMembers(std::vector<NodeId> a, std::vector<NodeId> b) {
-  std::sort(a.begin(), a.end());
-  std::sort(b.begin(), b.end());
-  return a == b;
-}
-
 }  // namespace
 
 // A configuration as bytes, little-endian; voters, outgoing, learners one after the other, each:
@@ -105,7 +100,8 @@ bool IsSound(const Configuration& configuration) {
 
 Configuration StepTowards(const Configuration& from, const Configuration& target) {
   assert(!from.joint());
-  if (SameMembers(from.voters, target.voters)) return {from.voters, {}, target.learners};
+  if (std::ranges::is_permutation(from.voters, target.voters))
+    return {from.voters, {}, target.learners};
   return {target.voters, from.voters, target.learners};
 }
 

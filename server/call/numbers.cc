@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/ascii.h"
 #include "base/parse_number.h"
 
 namespace server::commands {
@@ -14,8 +15,6 @@ namespace {
 
 // Redis refuses longer texts too (MAX_LONG_DOUBLE_CHARS): the longest long double has 4,933 digits.
 constexpr size_t kLongDoubleCharsMax = 5 * 1024;
-
-bool IsSpace(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 }  // namespace
 
@@ -36,7 +35,7 @@ std::optional<double> ParseDouble(std::string_view text) {
   const auto [stop, error] = std::from_chars(text.data(), end, value);
   if (error == std::errc() && stop == end && std::isfinite(value)) return value;
 
-  if (text.empty() || IsSpace(text[0])) return std::nullopt;
+  if (text.empty() || base::IsSpace(text[0])) return std::nullopt;
   const std::string terminated(text);
   char* parsed_end = nullptr;
   errno = 0;
@@ -48,7 +47,8 @@ std::optional<double> ParseDouble(std::string_view text) {
 }
 
 std::optional<long double> ParseLongDouble(std::string_view text) {
-  if (text.empty() || text.size() >= kLongDoubleCharsMax || IsSpace(text[0])) return std::nullopt;
+  if (text.empty() || text.size() >= kLongDoubleCharsMax || base::IsSpace(text[0]))
+    return std::nullopt;
   const std::string terminated(text);
   char* parsed_end = nullptr;
   errno = 0;

@@ -6,6 +6,7 @@
 #include <cassert>
 #include <optional>
 
+#include "base/text.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -30,9 +31,7 @@ std::optional<std::string> TagOf(const storage::Item* item) {
 bool Lists(std::string_view tags, const std::optional<std::string>& tag) {
   if (!tag) return false;
   while (!tags.empty()) {
-    const size_t end = std::min(tags.find(','), tags.size());
-    if (tags.substr(0, end) == *tag) return true;
-    tags.remove_prefix(std::min(end + 1, tags.size()));
+    if (base::TakePart(tags, ',') == *tag) return true;
   }
   return false;
 }

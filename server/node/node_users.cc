@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/text.h"
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
 #include "server/node/shared_passwords.h"
@@ -19,21 +20,11 @@ namespace {
 constexpr std::string_view kDefaultUserDefinition = "acl/default";
 constexpr std::string_view kUsersSharedDefinition = "users-shared";
 
-std::vector<std::string_view> Words(std::string_view text) {
-  std::vector<std::string_view> words;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(' '), text.size());
-    words.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return words;
-}
-
 // Another version may have written the rules. Unknown rules are skipped, so a command that this
 // version lacks is neither allowed nor denied.
 acl::User UserOf(const std::string& name, std::string_view rules, const acl::Users& among) {
   acl::User user(name, among.commands(), /*all_channels=*/false);
-  for (const std::string& rule : acl::JoinSelectors(Words(rules)).rules) {
+  for (const std::string& rule : acl::JoinSelectors(base::Split(rules, ' ')).rules) {
     const std::string_view why = user.Apply(rule);
     if (!why.empty()) logging::Warn("user {}: rule '{}' is left out: {}", name, rule, why);
   }

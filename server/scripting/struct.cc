@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstring>
 
+#include "base/ascii.h"
 #include "server/scripting/lua_api.h"
 #include "server/scripting/sandbox.h"
 
@@ -15,8 +16,6 @@ namespace server::scripting {
 namespace {
 
 constexpr int kIntegerBytesMax = 32;
-
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
 // Iterates over a format. Raises Lua errors, so it must not own memory.
 class Format {
@@ -99,9 +98,9 @@ class Format {
   }
 
   int TakeNumber(int otherwise) {
-    if (!IsDigit(*at_)) return otherwise;
+    if (!base::IsDigit(*at_)) return otherwise;
     int64_t number = 0;
-    for (; IsDigit(*at_); ++at_) {
+    for (; base::IsDigit(*at_); ++at_) {
       number = number * 10 + (*at_ - '0');
       if (number > INT_MAX) luaL_error(lua_, "integral size overflow");
     }
@@ -248,7 +247,7 @@ int Size(lua_State* lua) {
       luaL_argerror(lua, 1, "option 'c0' has no fixed size");
     }
     const char folded = static_cast<char>(format.option() | 0x20);
-    if (!(folded >= 'a' && folded <= 'z') && !IsDigit(format.option())) format.Control();
+    if (!(folded >= 'a' && folded <= 'z') && !base::IsDigit(format.option())) format.Control();
   }
   lua_pushinteger(lua, static_cast<lua_Integer>(position));
   return 1;

@@ -9,6 +9,7 @@
 #include "server/platform/io/process_scheduling.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/partition_settings.h"
+#include "storage/disk/file.h"
 
 namespace server {
 namespace {
@@ -17,22 +18,13 @@ constexpr uint64_t kRecreateEveryMs = 3000;
 // A failed log is kept for inspection, because it may hold entries that no peer has.
 constexpr std::string_view kAside = ".failed";
 
-storage::Status RemoveFiles(storage::Disk& disk, const std::string& directory) {
-  const storage::Result<std::vector<std::string>> names = disk.List(directory);
-  if (!names) return tl::unexpected(names.error());
-  for (const std::string& name : *names) {
-    if (storage::Status status = disk.Remove(directory + "/" + name); !status) return status;
-  }
-  return {};
-}
-
 storage::Status PutAside(storage::Disk& disk, const std::string& directory) {
   const auto names = disk.List(directory);
   const bool is_aside = names ? names->empty() : names.error().code == storage::Code::kNotFound;
   if (is_aside) return {};  // An earlier attempt got this far.
   const std::string aside = directory + std::string(kAside);
   if (storage::Status status = disk.MakeDirectory(aside); !status) return status;
-  if (storage::Status status = RemoveFiles(disk, aside); !status) return status;
+  if (storage::Status status = storage::RemoveFiles(disk, aside); !status) return status;
   return disk.Rename(directory, aside);
 }
 

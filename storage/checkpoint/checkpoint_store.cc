@@ -164,15 +164,6 @@ class RocksCheckpointStore : public CheckpointStore {
   std::atomic<uint64_t> next_writer_{0};
 };
 
-Status Empty(Disk& disk, const std::string& directory) {
-  const Result<std::vector<std::string>> names = disk.List(directory);
-  if (!names) return tl::unexpected(names.error());
-  for (const std::string& name : *names) {
-    if (Status status = disk.Remove(directory + "/" + name); !status) return status;
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<std::unique_ptr<CheckpointStore>> CheckpointStore::Open(const std::string& directory,
@@ -181,7 +172,7 @@ Result<std::unique_ptr<CheckpointStore>> CheckpointStore::Open(const std::string
   // Next to the database, so that files can be moved into it.
   const std::string staging = directory + "/staging";
   if (Status status = disk.MakeDirectory(staging); !status) return tl::unexpected(status.error());
-  if (Status status = Empty(disk, staging); !status) return tl::unexpected(status.error());
+  if (Status status = RemoveFiles(disk, staging); !status) return tl::unexpected(status.error());
 
   Result<std::unique_ptr<CheckpointDatabase>> database = CheckpointDatabase::Open(directory);
   if (!database) return tl::unexpected(database.error());

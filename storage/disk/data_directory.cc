@@ -11,6 +11,7 @@
 
 #include "base/parse_number.h"
 #include "base/system_random.h"
+#include "base/text.h"
 
 namespace storage {
 namespace {
@@ -28,16 +29,6 @@ constexpr uint64_t kReserveBytesMin = 512 << 10;
 
 tl::unexpected<Error> Invalid(std::string what) {
   return tl::unexpected(Error{Code::kInvalid, std::move(what)});
-}
-
-std::string ToHex(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string out;
-  for (const char byte : bytes) {
-    out.push_back(kDigits[static_cast<unsigned char>(byte) >> 4]);
-    out.push_back(kDigits[static_cast<unsigned char>(byte) & 15]);
-  }
-  return out;
 }
 
 std::optional<std::string> FromHex(std::string_view digits) {
@@ -82,7 +73,7 @@ std::optional<std::set<uint32_t>> SplitNumbers(const std::optional<std::string>&
 std::string DrawNodeId() {
   std::string bytes(kNodeIdDigits / 2, '\0');
   for (char& byte : bytes) byte = static_cast<char>(base::RandomBits());
-  return ToHex(bytes);
+  return base::ToHex(bytes);
 }
 
 // Takes `name=value\n` off the front.
@@ -154,7 +145,7 @@ std::string EncodeNodeMeta(const NodeMeta& meta) {
   out += std::string("clean_shutdown=") + (meta.clean_shutdown ? "1" : "0") + "\n";
   out += "keeps=" + std::string(kKeeps[static_cast<size_t>(meta.keeps)]) + "\n";
   out += std::string("may_have_lost=") + (meta.may_have_lost ? "1" : "0") + "\n";
-  out += "cluster=" + ToHex(meta.cluster) + "\n";
+  out += "cluster=" + base::ToHex(meta.cluster) + "\n";
   for (const ReplicaRecord& replica : meta.replicas) {
     out += "replica=" + EncodeReplica(replica) + "\n";
   }

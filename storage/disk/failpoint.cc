@@ -3,15 +3,14 @@
 #include <optional>
 
 #include "base/parse_number.h"
+#include "base/text.h"
 
 namespace storage {
 
 std::string FailpointSet::Parse(std::string_view text) {
   std::string errors;
   while (!text.empty()) {
-    const size_t comma = text.find(',');
-    const std::string_view one = text.substr(0, comma);
-    text = comma == std::string_view::npos ? std::string_view() : text.substr(comma + 1);
+    const std::string_view one = base::TakePart(text, ',');
     if (!one.empty()) errors += ParseOne(one);
   }
   return errors;

@@ -94,6 +94,17 @@ class Disk {
   virtual void MakePrivate(const std::string& path, IfAbsent if_absent) = 0;
 };
 
+// Removes the files in `directory` whose names end with `suffix`.
+inline Status RemoveFiles(Disk& disk, const std::string& directory, std::string_view suffix = "") {
+  const Result<std::vector<std::string>> names = disk.List(directory);
+  if (!names) return tl::unexpected(names.error());
+  for (const std::string& name : *names) {
+    if (!name.ends_with(suffix)) continue;
+    if (Status status = disk.Remove(directory + "/" + name); !status) return status;
+  }
+  return {};
+}
+
 // The machine's file systems. Any thread may use it.
 Disk& SystemDisk();
 

@@ -53,6 +53,27 @@ class StandInValue final : public FamilyValue {
       .name = "stand-in-", .rdb_version = 0, .decode = nullptr, .read_rdb = nullptr};
 };
 
+// Calls `visit` with the value of an item that is no string.
+size_t MeasureValue(const Item& item, const auto& visit) {
+  switch (item.type()) {
+    case Type::kList:
+      return visit(item.list());
+    case Type::kSet:
+      return visit(item.set());
+    case Type::kSortedSet:
+      return visit(item.sorted_set());
+    case Type::kHash:
+      return visit(item.hash());
+    case Type::kStream:
+      return visit(item.stream());
+    case Type::kFamily:
+      return visit(item.family());
+    case Type::kString:
+      break;
+  }
+  return 0;
+}
+
 }  // namespace
 
 std::string_view Item::packed_note() const {
@@ -162,43 +183,13 @@ size_t Item::memory_bytes() const {
 }
 
 size_t Item::value_bytes() const {
-  switch (type_) {
-    case Type::kString:
-      return has_flag(kExternal) ? external_capacity() : 0;
-    case Type::kList:
-      return list().memory_bytes();
-    case Type::kSet:
-      return set().memory_bytes();
-    case Type::kSortedSet:
-      return sorted_set().memory_bytes();
-    case Type::kHash:
-      return hash().memory_bytes();
-    case Type::kStream:
-      return stream().memory_bytes();
-    case Type::kFamily:
-      return family().memory_bytes();
-  }
-  return 0;
+  if (type_ == Type::kString) return has_flag(kExternal) ? external_capacity() : 0;
+  return MeasureValue(*this, [](const auto& value) { return value.memory_bytes(); });
 }
 
 size_t Item::value_size() const {
-  switch (type_) {
-    case Type::kString:
-      return value_size_;
-    case Type::kList:
-      return list().size();
-    case Type::kSet:
-      return set().size();
-    case Type::kSortedSet:
-      return sorted_set().size();
-    case Type::kHash:
-      return hash().size();
-    case Type::kStream:
-      return stream().size();
-    case Type::kFamily:
-      return family().size();
-  }
-  return 0;
+  if (type_ == Type::kString) return value_size_;
+  return MeasureValue(*this, [](const auto& value) { return value.size(); });
 }
 
 bool Item::is_empty_collection() const {

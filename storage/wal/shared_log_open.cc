@@ -102,15 +102,7 @@ Status SharedLog::Recover(const std::function<void(uint64_t, uint64_t)>& progres
 }
 
 // Removes segments that were being created when the process ended.
-Status SharedLog::RemoveUnfinished() {
-  const Result<std::vector<std::string>> names = disk_.List(target_->directory);
-  if (!names) return tl::unexpected(names.error());
-  for (const std::string& name : *names) {
-    if (!name.ends_with(".tmp")) continue;
-    if (Status status = disk_.Remove(target_->directory + "/" + name); !status) return status;
-  }
-  return {};
-}
+Status SharedLog::RemoveUnfinished() { return RemoveFiles(disk_, target_->directory, ".tmp"); }
 
 Status SharedLog::OpenTail(const RecoveredLog& recovered) {
   const bool fresh = recovered.end_segment == 0;

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/parse_number.h"
+#include "base/text.h"
 #include "discovery/static_seeds.h"
 #include "raft/core/configuration.h"
 #include "server/cluster/membership/text_lines.h"
@@ -200,9 +201,7 @@ void DecodeStranded(std::string_view text, std::vector<StrandedReplica>& strande
   ForEachPart(text, ',', [&](std::string_view row) {
     std::vector<std::string_view> fields;
     while (fields.size() < 6) {
-      const size_t end = std::min(row.find(':'), row.size());
-      fields.push_back(row.substr(0, end));
-      row.remove_prefix(std::min(end + 1, row.size()));
+      fields.push_back(base::TakePart(row, ':'));
     }
     const auto partition = base::ParseNumber<uint32_t>(fields[0]);
     const auto generation = base::ParseNumber<Generation>(fields[1]);

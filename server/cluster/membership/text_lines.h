@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/parse_number.h"
+#include "base/text.h"
 
 namespace server {
 
@@ -11,9 +12,7 @@ namespace server {
 template <typename Visit>
 void ForEachLine(std::string_view text, Visit&& visit) {
   while (!text.empty()) {
-    const size_t end = text.find('\n');
-    const std::string_view line = text.substr(0, end);
-    text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
+    const std::string_view line = base::TakePart(text, '\n');
     const size_t equals = line.find('=');
     if (equals != std::string_view::npos) visit(line.substr(0, equals), line.substr(equals + 1));
   }
@@ -23,9 +22,7 @@ void ForEachLine(std::string_view text, Visit&& visit) {
 template <typename Visit>
 void ForEachPart(std::string_view text, char separator, Visit&& visit) {
   while (!text.empty()) {
-    const size_t end = text.find(separator);
-    visit(text.substr(0, end));
-    text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
+    visit(base::TakePart(text, separator));
   }
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/little_endian.h"
+#include "base/text.h"
 #include "discovery/partition_map.h"
 #include "server/api/scatter.h"
 #include "server/call/call.h"
@@ -106,16 +107,6 @@ void DigestKeys(Call& call) {
   call.reply.Bulk(all);
 }
 
-std::string HexOf(const Sha1Digest& digest) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string text;
-  for (const uint8_t byte : digest) {
-    text.push_back(kDigits[byte >> 4]);
-    text.push_back(kDigits[byte & 15]);
-  }
-  return text;
-}
-
 constexpr Command kDigestKeys = {
     "debug|digest", 1, kRead, {}, DigestKeys, nullptr, "server", "", "Digest of all keys"};
 
@@ -184,7 +175,7 @@ class DigestOfAllKeys final : public Scatter<> {
       MixIn(whole, index);
       Xor(whole, sum);
     }
-    Answer(Outcome::Replied("+" + HexOf(whole) + "\r\n"));
+    Answer(Outcome::Replied("+" + base::ToHex(whole) + "\r\n"));
   }
 
   const ShardState& state_;
@@ -201,7 +192,7 @@ void DigestValue(Call& call) {
   Sha1Digest digest = {};
   const storage::Item* item = call.db().Find(call.Hash(call.args[1]));
   if (item != nullptr && !item->hidden()) AddValue(digest, *item);
-  call.reply.Simple(HexOf(digest));
+  call.reply.Simple(base::ToHex(digest));
 }
 
 void DebugDigest(SessionCall& call) {

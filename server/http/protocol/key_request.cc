@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "base/text.h"
 #include "server/http/protocol/target.h"
 
 namespace server::http {
@@ -85,9 +86,7 @@ bool IsContentType(std::string_view type) {
 std::optional<std::string> CodingsOf(std::string_view header) {
   std::string codings;
   while (!header.empty()) {
-    const size_t comma = std::min(header.find(','), header.size());
-    std::string_view coding = header.substr(0, comma);
-    header.remove_prefix(std::min(comma + 1, header.size()));
+    std::string_view coding = base::TakePart(header, ',');
     while (!coding.empty() && (coding.front() == ' ' || coding.front() == '\t')) {
       coding.remove_prefix(1);
     }

@@ -24,12 +24,6 @@ Ids Without(const Ids& ids, const Ids& others) {
   return rest;
 }
 
-bool SameSet(Ids a, Ids b) {
-  std::sort(a.begin(), a.end());
-  std::sort(b.begin(), b.end());
-  return a == b;
-}
-
 bool IsOfOneOf(const Ids& replicas, raft::NodeId replica) {
   return std::any_of(replicas.begin(), replicas.end(),
                      [&](raft::NodeId id) { return NodeOf(id) == NodeOf(replica); });
@@ -97,11 +91,13 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
 
   const raft::Configuration& now = core.configuration();
   const Ids missing = Without(wanted, now.voters);
-  if (!SameSet(missing, now.learners)) {
+  if (!std::ranges::is_permutation(missing, now.learners)) {
     return {.step = Step::kConfigure, .target = {now.voters, {}, missing}};
   }
   Ids next = NextVoters(core, wanted, absent);
-  if (SameSet(next, now.voters) || next.empty() || !IsStrong(core, next, absent)) return {};
+  if (std::ranges::is_permutation(next, now.voters) || next.empty() ||
+      !IsStrong(core, next, absent))
+    return {};
 
   if (!Has(next, core.id())) {
     // The leader could remove itself, but the group would then be leaderless for an election
@@ -119,7 +115,8 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
 
 bool IsSettled(const raft::Core& core, const std::vector<raft::NodeId>& wanted) {
   return core.OwnTermCommitted() && !core.ConfigurationChanging() &&
-         core.configuration().learners.empty() && SameSet(core.configuration().voters, wanted);
+         core.configuration().learners.empty() &&
+         std::ranges::is_permutation(core.configuration().voters, wanted);
 }
 
 GroupMembership::GroupMembership(HostStatus& status, Partition& partition,

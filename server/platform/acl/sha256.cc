@@ -9,6 +9,8 @@
 #include <cassert>
 #include <cstdint>
 
+#include "base/text.h"
+
 namespace server::acl {
 namespace {
 
@@ -18,22 +20,12 @@ const uint8_t* BytesOf(std::string_view text) {
   return reinterpret_cast<const uint8_t*>(text.data());
 }
 
-std::string HexOf(const Digest& digest) {
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  for (const uint8_t byte : digest) {
-    hex.push_back(kDigits[byte >> 4]);
-    hex.push_back(kDigits[byte & 0xf]);
-  }
-  return hex;
-}
-
 }  // namespace
 
 std::string Sha256(std::string_view bytes) {
   Digest digest;
   SHA256(BytesOf(bytes), bytes.size(), digest.data());
-  return HexOf(digest);
+  return base::ToHex(digest);
 }
 
 std::string HmacSha256(std::string_view key, std::string_view message) {
@@ -41,7 +33,7 @@ std::string HmacSha256(std::string_view key, std::string_view message) {
   const uint8_t* result = HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
                                BytesOf(message), message.size(), digest.data(), nullptr);
   assert(result != nullptr);  // It fails only for lack of memory.
-  return HexOf(digest);
+  return base::ToHex(digest);
 }
 
 // HMAC replaces a long key with its SHA-256, which ACL LIST shows. The prefix keeps the two apart.
@@ -53,7 +45,7 @@ std::string StretchPassword(std::string_view password, std::string_view purpose)
                                        static_cast<int>(purpose.size()), kIterations, EVP_sha256(),
                                        SHA256_DIGEST_LENGTH, digest.data());
   assert(result == 1);  // It fails only for lack of memory.
-  return HexOf(digest);
+  return base::ToHex(digest);
 }
 
 bool IsSameSecret(std::string_view one, std::string_view other) {

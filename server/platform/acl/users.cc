@@ -2,27 +2,9 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace server::acl {
-namespace {
-
-std::vector<std::string_view> Split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(separator), text.size());
-    parts.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return parts;
-}
-
-std::string_view Trim(std::string_view line) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const size_t begin = line.find_first_not_of(kBlanks);
-  if (begin == std::string_view::npos) return {};
-  return line.substr(begin, line.find_last_not_of(kBlanks) - begin + 1);
-}
-
-}  // namespace
 
 JoinedRules JoinSelectors(std::span<const std::string_view> words) {
   JoinedRules joined;
@@ -99,11 +81,11 @@ std::string ReadUsers(std::string_view text, const std::string& path, Users& use
   std::map<std::string, int, std::less<>> seen;
   std::string errors;
   int number = 0;
-  for (std::string_view line : Split(text, '\n')) {
+  for (std::string_view line : base::Split(text, '\n')) {
     const std::string where = path + ":" + std::to_string(++number);
-    line = Trim(line);
+    line = base::Trim(line);
     if (line.empty()) continue;
-    const std::vector<std::string_view> words = Split(line, ' ');
+    const std::vector<std::string_view> words = base::Split(line, ' ');
     if (words[0] != "user" || words.size() < 2) {
       errors += where + " should start with user keyword followed by the username. ";
       continue;
@@ -126,7 +108,7 @@ std::string ReadUsers(std::string_view text, const std::string& path, Users& use
     }
     User user(std::string(name), read.commands(), read.all_channels_by_default());
     for (const std::string& rule : joined.rules) {
-      const std::string_view why = user.Apply(Trim(rule));
+      const std::string_view why = user.Apply(base::Trim(rule));
       if (!why.empty()) errors += where + ": " + std::string(why) + ". ";
     }
     read.Put(std::move(user));

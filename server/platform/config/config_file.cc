@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/text.h"
 #include "resp/split_args.h"
 #include "server/platform/config/text_file.h"
 #include "server/platform/config/version.h"
@@ -16,13 +17,6 @@ namespace server {
 namespace {
 
 constexpr int kIncludeDepthMax = 16;  // Catches a file that includes itself.
-
-std::string_view Trim(std::string_view line) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  const size_t begin = line.find_first_not_of(kBlanks);
-  if (begin == std::string::npos) return {};
-  return line.substr(begin, line.find_last_not_of(kBlanks) - begin + 1);
-}
 
 // Expands a glob pattern to file names, sorted.
 std::vector<std::string> Expand(const std::string& path) {
@@ -50,10 +44,8 @@ class Reader {
   tl::expected<void, ConfigError> ReadText(std::string_view rest, const std::string& name,
                                            int depth) {
     for (int number = 1; !rest.empty(); ++number) {
-      const size_t end = std::min(rest.find('\n'), rest.size());
-      const std::string_view line = rest.substr(0, end);
-      rest.remove_prefix(std::min(end + 1, rest.size()));
-      const std::string_view text = Trim(line);
+      const std::string_view line = base::TakePart(rest, '\n');
+      const std::string_view text = base::Trim(line);
       if (text.empty() || text.front() == '#') continue;
 
       Directive directive{.where = "Reading the configuration file, at line " +

@@ -8,6 +8,7 @@
 #include <cstddef>
 
 #include "base/parse_number.h"
+#include "base/text.h"
 
 namespace server {
 namespace {
@@ -119,9 +120,7 @@ std::string ParseEndpoints(Arguments arguments, std::string_view what,
   for (const std::string& argument : arguments) {
     std::string_view rest = argument;
     while (!rest.empty()) {
-      const size_t comma = std::min(rest.find(','), rest.size());
-      const std::string endpoint(rest.substr(0, comma));
-      rest.remove_prefix(std::min(comma + 1, rest.size()));
+      const std::string endpoint(base::TakePart(rest, ','));
       if (endpoint.empty()) continue;
       if (!IsHostAndPort(endpoint)) {
         return std::string(what) + " '" + endpoint + "' is not host:port";

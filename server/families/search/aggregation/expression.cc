@@ -19,11 +19,9 @@ constexpr Operator kOperators[] = {
     {"||", 1}, {"&&", 2}, {"==", 3}, {"!=", 3}, {"<=", 4}, {">=", 4}, {"<", 4},
     {">", 4},  {"+", 5},  {"-", 5},  {"*", 6},  {"/", 6},  {"%", 6},  {"^", kPowerPrecedence}};
 
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
-
 bool IsInName(char c) {
   const char lower = base::ToLower(c);
-  return (lower >= 'a' && lower <= 'z') || IsDigit(c) || c == '_' || c == '.' || c == '\\' ||
+  return (lower >= 'a' && lower <= 'z') || base::IsDigit(c) || c == '_' || c == '.' || c == '\\' ||
          static_cast<uint8_t>(c) >= 0x80;
 }
 
@@ -119,7 +117,7 @@ class Expression::Compiler {
     if (Take("$")) return Fail(Failure("parameters in expressions are not supported"));
     const char first = text_[at_];
     if (first == '"' || first == '\'') return ParseString();
-    if (IsDigit(first) || first == '.') return ParseNumber();
+    if (base::IsDigit(first) || first == '.') return ParseNumber();
     return ParseWord(depth);
   }
 

@@ -6,17 +6,12 @@
 #include <string>
 
 #include "base/random.h"
+#include "base/text.h"
 
 namespace server::indexes {
 namespace {
 
 constexpr size_t kWordsCell = 2;
-
-std::string_view Trimmed(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
 
 }  // namespace
 
@@ -53,7 +48,7 @@ void Terms::AddTags(Doc doc, uint32_t field, std::string_view text, std::vector<
   if (options.separator == 0) return add(text);
   for (size_t begin = 0; begin <= text.size();) {
     const size_t end = std::min(text.find(options.separator, begin), text.size());
-    add(Trimmed(text.substr(begin, end - begin)));
+    add(base::Trim(text.substr(begin, end - begin)));
     begin = end + 1;
   }
 }

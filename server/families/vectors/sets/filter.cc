@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "server/families/json/text.h"
 
 namespace server::vector_sets {
@@ -74,7 +75,6 @@ bool AreEqual(const Scalar& a, const Scalar& b) {
   return ToNumber(a) == ToNumber(b);
 }
 
-bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 bool IsLetter(char c) { return (c | 0x20) >= 'a' && (c | 0x20) <= 'z'; }
 
 void SkipSpace(std::string_view& rest) {
@@ -125,7 +125,7 @@ std::optional<Scalar> Filter::Program::TakeScalar(std::string_view& rest) {
     return std::nullopt;
   }
   const size_t digit = rest.starts_with('-') ? 1 : 0;
-  if (rest.size() <= digit || !IsDigit(rest[digit])) return std::nullopt;
+  if (rest.size() <= digit || !base::IsDigit(rest[digit])) return std::nullopt;
   double number = 0;
   const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), number);
   if (error != std::errc()) return std::nullopt;
@@ -139,7 +139,7 @@ std::optional<Step> Filter::Program::TakeOperand(std::string_view& rest) {
   if (TakeToken(rest, "null")) return Step{.op = Op::kLiteral, .value = {Scalar::Kind::kNull}};
   if (TakeToken(rest, ".")) {
     const std::string_view name(rest.begin(), std::find_if(rest.begin(), rest.end(), [](char c) {
-                                  return !IsLetter(c) && !IsDigit(c) && c != '_' && c != '-';
+                                  return !IsLetter(c) && !base::IsDigit(c) && c != '_' && c != '-';
                                 }));
     rest.remove_prefix(name.size());
     return Step{.op = Op::kField, .value = {.text = name}};
