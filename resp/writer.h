@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -38,6 +39,12 @@ class Writer {
   void Raw(std::string_view reply) {
     if (IsError(reply)) error_at_ = out_->size();
     out_->append(reply);
+  }
+
+  // Error, for a parser of arguments that returns nullopt after an error reply.
+  [[nodiscard]] std::nullopt_t Fail(std::string_view text) {
+    Error(text);
+    return std::nullopt;
   }
 
   // The status of the last command, whose reply starts at `begin`: its error reply, or nothing if

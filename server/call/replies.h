@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/ascii.h"
 #include "resp/writer.h"
@@ -34,6 +35,7 @@ inline std::string NullArrayReply(int resp_version) {
   return resp_version == 3 ? "_\r\n" : "*-1\r\n";
 }
 inline std::string OkReply() { return "+OK\r\n"; }
+inline std::string IntegerReply(auto number) { return ":" + std::to_string(number) + "\r\n"; }
 inline std::string ErrorReply(std::string_view text) {
   std::string reply;
   resp::Writer(reply, 2).Error(text);
@@ -47,6 +49,13 @@ inline std::string VerbatimReply(std::string_view text, int resp_version) {
   std::string reply;
   resp::Writer(reply, resp_version).Verbatim(text, "txt");
   return reply;
+}
+
+// Returns a callback that answers with its error, which has a code, or with OK if that is empty.
+inline auto AnswerOkOrError(std::function<void(std::string)> answer) {
+  return [answer = std::move(answer)](const std::string& error) {
+    answer(error.empty() ? OkReply() : ErrorReply(error));
+  };
 }
 
 }  // namespace server::commands

@@ -50,6 +50,12 @@ void RemoveMembers(Call& call, const storage::HashedKey& key, const Call::Found<
   call.reply.Integer(removed);
 }
 
+template <typename Collection>
+void ReplySize(Call& call, const Call::Found<Collection>& found) {
+  if (!found.ok) return;
+  call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
+}
+
 struct ResultKind {
   storage::Type type;
   KeyEvent event_class;

@@ -115,8 +115,7 @@ std::optional<std::vector<size_t>> KeysOfGiven(SessionCall& call, const Command&
   std::vector<size_t> keys;
   if (!ForEachKeyIndex(row, given, [&keys](size_t index) { keys.push_back(index); })) {
     if ((row.flags & kNoMandatoryKeys) != 0) return std::vector<size_t>();
-    call.reply.Error("ERR Invalid arguments specified for command");
-    return std::nullopt;
+    return call.reply.Fail("ERR Invalid arguments specified for command");
   }
   return keys;
 }

@@ -19,30 +19,20 @@ std::optional<SampleRequest> ParseSampleRequest(Call& call, std::string_view wit
   SampleRequest request;
   if (call.args.size() < 3) return request;
   const std::optional<int64_t> count = ParseInteger(call.args[2]);
-  if (!count) {
-    call.reply.Error(kNotAnInteger);
-    return std::nullopt;
-  }
+  if (!count) return call.reply.Fail(kNotAnInteger);
   constexpr int64_t kMax = std::numeric_limits<int64_t>::max();
   if (*count < -kMax) {
-    call.reply.Error(
+    return call.reply.Fail(
         "ERR value is out of range, value must between -9223372036854775807 and "
         "9223372036854775807");
-    return std::nullopt;
   }
   if (call.args.size() > 3) {
     const bool valid = call.args.size() == 4 && !with_values_word.empty() &&
                        EqualsIgnoreCase(call.args[3], with_values_word);
-    if (!valid) {
-      call.reply.Error(kSyntaxError);
-      return std::nullopt;
-    }
+    if (!valid) return call.reply.Fail(kSyntaxError);
     request.with_values = true;
     // The reply has two items per element, and their number must not overflow.
-    if (*count < -kMax / 2 || *count > kMax / 2) {
-      call.reply.Error(kOutOfRange);
-      return std::nullopt;
-    }
+    if (*count < -kMax / 2 || *count > kMax / 2) return call.reply.Fail(kOutOfRange);
   }
   request.has_count = true;
   request.distinct = *count >= 0;
@@ -53,8 +43,7 @@ std::optional<SampleRequest> ParseSampleRequest(Call& call, std::string_view wit
 std::optional<size_t> SampleSize(Call& call, const SampleRequest& request, size_t size) {
   if (request.distinct) return std::min(request.count, size);
   if (request.count <= kRepeatedMax) return request.count;
-  call.reply.Error(kOutOfRange);
-  return std::nullopt;
+  return call.reply.Fail(kOutOfRange);
 }
 
 }  // namespace server::commands

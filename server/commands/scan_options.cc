@@ -11,29 +11,26 @@ bool ScanOptions::Matches(std::string_view name) const {
 }
 
 std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, Scanned scanned) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   ScanOptions options;
   for (size_t i = first; i < call.args.size(); ++i) {
     const std::string_view name = call.args[i];
     const bool has_value = i + 1 < call.args.size();
     if (has_value && EqualsIgnoreCase(name, "count")) {
       const std::optional<int64_t> count = ParseInteger(call.args[++i]);
-      if (!count || *count < 1) return fail(count ? kSyntaxError : kNotAnInteger);
+      if (!count || *count < 1) return call.reply.Fail(count ? kSyntaxError : kNotAnInteger);
       options.count = static_cast<size_t>(*count);
     } else if (has_value && EqualsIgnoreCase(name, "match")) {
       options.pattern = call.args[++i];
     } else if (has_value && scanned == Scanned::kKeys && EqualsIgnoreCase(name, "type")) {
       options.type = call.args[++i];
     } else if (EqualsIgnoreCase(name, "novalues")) {
-      if (scanned != Scanned::kHash) return fail("ERR NOVALUES option can only be used in HSCAN");
+      if (scanned != Scanned::kHash)
+        return call.reply.Fail("ERR NOVALUES option can only be used in HSCAN");
       options.names_only = true;
     } else if (scanned == Scanned::kSortedSet && EqualsIgnoreCase(name, "noscores")) {
       options.names_only = true;
     } else {
-      return fail(kSyntaxError);
+      return call.reply.Fail(kSyntaxError);
     }
   }
   return options;

@@ -7,6 +7,8 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/numbers.h"
 
 namespace server::commands {
 
@@ -44,5 +46,25 @@ class CountedBulks {
 };
 
 void ReplyScan(Call& call, uint64_t cursor, const CountedBulks& found);
+
+// HSCAN, SSCAN and ZSCAN. `find` is a function such as Call::FindHash. `add_value` gets the reply's
+// elements, the collection, and the value of a member if members have one.
+void ScanCollection(Call& call, Scanned scanned, auto find, const auto& add_value) {
+  const std::optional<uint64_t> cursor = ParseCursor(call.args[2]);
+  if (!cursor) return call.reply.Error(kInvalidCursor);
+  const auto found = (call.*find)(call.Hash(call.args[1]));
+  if (!found.ok) return;
+  CountedBulks bulks(call.reply.version());
+  // Redis looks for the key before it looks at the options.
+  if (found.value == nullptr) return ReplyScan(call, 0, bulks);
+  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, scanned);
+  if (!options) return;
+  const auto visit = [&](std::string_view member, const auto&... value) {
+    if (!options->Matches(member)) return;
+    bulks.Add(member);
+    if (!options->names_only) add_value(bulks, *found.value, value...);
+  };
+  ReplyScan(call, found.value->Scan(*cursor, options->count, visit), bulks);
+}
 
 }  // namespace server::commands

@@ -54,9 +54,7 @@ void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
       const auto set = node_.config.Set(pairs);
       return reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
     }
-    node_.definitions.shared_settings().Set(pairs, [reply](const std::string& error) {
-      reply(error.empty() ? commands::OkReply() : commands::ErrorReply(error));
-    });
+    node_.definitions.shared_settings().Set(pairs, commands::AnswerOkOrError(reply));
   });
 }
 

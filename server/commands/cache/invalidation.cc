@@ -12,6 +12,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
+#include "server/call/replies.h"
 #include "server/commands/cache/cache.h"
 #include "server/commands/cache/sweep.h"
 #include "server/commands/cache/tags.h"
@@ -80,7 +81,7 @@ class Invalidation final : public Scatter<SweepReply, SweepCursor> {
 
   void EndRound() override {
     if (error_) return Answer(*error_);
-    if (!saw_moves_) return Answer(Outcome::Replied(":" + std::to_string(keys_) + "\r\n"));
+    if (!saw_moves_) return Answer(Outcome::Replied(IntegerReply(keys_)));
     saw_moves_ = false;
     if (std::exchange(keys_max_, 0) != 0) return StartRound();
     sweeps_ < kSweepsMax ? Start() : Answer(Incomplete("its keys keep being renamed"));

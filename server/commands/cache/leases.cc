@@ -86,22 +86,18 @@ std::optional<LeaseOptions> ParseLeaseOptions(Call& call) {
 
 // Returns nullopt after an error reply. The result views `tags`.
 std::optional<StoreOptions> ParseStoreOptions(Call& call, std::string& tags) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   StoreOptions options;
   ExpireOption expire;
   for (size_t i = 3; i < call.args.size(); i += 2) {
-    if (i + 1 == call.args.size()) return fail(kSyntaxError);
+    if (i + 1 == call.args.size()) return call.reply.Fail(kSyntaxError);
     const std::string_view name = call.args[i];
     if (EqualsIgnoreCase(name, "tags")) {
       const auto rest = call.args.subspan(i + 2);
       const int64_t count = ParseInteger(call.args[i + 1]).value_or(-1);
       if (count < 0 || count > std::ssize(rest))
-        return fail("ERR TAGS needs the number of tags, and then that many tags");
+        return call.reply.Fail("ERR TAGS needs the number of tags, and then that many tags");
       const std::string_view why = AddTags(rest.first(static_cast<size_t>(count)), tags);
-      if (!why.empty()) return fail(why);
+      if (!why.empty()) return call.reply.Fail(why);
       i += static_cast<size_t>(count);
     } else if (EqualsIgnoreCase(name, "lease")) {
       options.token = call.args[i + 1];
@@ -110,16 +106,16 @@ std::optional<StoreOptions> ParseStoreOptions(Call& call, std::string& tags) {
       if (!stale_ms) return std::nullopt;
       options.stale_ms = *stale_ms;
     } else if (!expire.Take(name, call.args[i + 1])) {
-      return fail(kSyntaxError);
+      return call.reply.Fail(kSyntaxError);
     }
   }
   options.tags = storage::Tags(tags);
   if (!expire.given()) {
-    if (options.stale_ms != 0) return fail("ERR STALE needs an expiry, such as EX");
+    if (options.stale_ms != 0) return call.reply.Fail("ERR STALE needs an expiry, such as EX");
     return options;
   }
   const ExpireOption::Deadline deadline = expire.DeadlineMs(call.now_ms, "cache.set");
-  if (!deadline.error.empty()) return fail(deadline.error);
+  if (!deadline.error.empty()) return call.reply.Fail(deadline.error);
   options.deadline_ms = deadline.at_ms;
   return options;
 }
@@ -131,10 +127,7 @@ std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& ke
   call.set_reads(!call.runs_again());
   storage::Item* item = call.FindEvenHidden(key);
   call.set_reads(false);
-  if (item != nullptr && item->type() != storage::Type::kString) {
-    call.reply.Error(kWrongType);
-    return std::nullopt;
-  }
+  if (item != nullptr && item->type() != storage::Type::kString) return call.reply.Fail(kWrongType);
   LeasedValue found{.state = StateOf(call, item)};
   const bool is_fresh = found.state == ValueState::kFresh;
   const bool is_due =

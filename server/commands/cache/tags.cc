@@ -14,9 +14,8 @@ std::optional<int64_t> ParseMilliseconds(resp::Writer& reply, std::string_view w
                                          std::string_view text, int64_t least, int64_t most) {
   const std::optional<int64_t> number = ParseInteger(text);
   if (number && *number >= least && *number <= most) return number;
-  reply.Error("ERR " + std::string(what) + " must be a number of milliseconds from " +
-              std::to_string(least) + " to " + std::to_string(most));
-  return std::nullopt;
+  return reply.Fail("ERR " + std::string(what) + " must be a number of milliseconds from " +
+                    std::to_string(least) + " to " + std::to_string(most));
 }
 
 std::string_view WhyNoTag(std::string_view tag) {

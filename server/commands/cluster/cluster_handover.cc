@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
+#include "server/call/replies.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/overview/ask_nodes.h"
 #include "server/commands/overview/wording.h"
@@ -35,7 +36,7 @@ void RunHandOverRound(const std::shared_ptr<PendingHandOver>& pending) {
       const raft::NodeId leader = topology.partitions[id].leader;
       return leader != raft::kNobody && leader != pending->question.node;
     });
-    if (pending->led.empty()) return pending->answer(":" + std::to_string(pending->count) + "\r\n");
+    if (pending->led.empty()) return pending->answer(IntegerReply(pending->count));
     if (pending->services.state.time.slow_ms() < pending->deadline_ms)
       return RunHandOverRound(pending);
     pending->answer(ErrorReply("ERR No follower has taken over " +

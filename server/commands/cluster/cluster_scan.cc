@@ -60,21 +60,17 @@ struct ClusterScanOptions {
 // Returns nullopt after an error reply. SCAN checks the values of its own options.
 std::optional<ClusterScanOptions> ParseClusterScan(SessionCall& call) {
   ClusterScanOptions options;
-  const auto fail = [&](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
-  if (call.args.size() % 2 != 0) return fail(kSyntaxError);
+  if (call.args.size() % 2 != 0) return call.reply.Fail(kSyntaxError);
   for (size_t i = 2; i < call.args.size(); i += 2) {
     const std::string name = base::ToLower(call.args[i]);
     if (name == "match" || name == "count" || name == "type") {
       options.of_scan.insert(options.of_scan.end(), {call.args[i], call.args[i + 1]});
       continue;
     }
-    if (name != "slot") return fail(kSyntaxError);
-    if (options.slot) return fail("ERR SLOT option can only be specified once");
+    if (name != "slot") return call.reply.Fail(kSyntaxError);
+    if (options.slot) return call.reply.Fail("ERR SLOT option can only be specified once");
     options.slot = ParseSlot(call.args[i + 1]);
-    if (!options.slot) return fail(kInvalidSlotError);
+    if (!options.slot) return call.reply.Fail(kInvalidSlotError);
   }
   return options;
 }

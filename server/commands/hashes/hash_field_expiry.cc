@@ -40,27 +40,22 @@ struct FieldConditions {
 // reply.
 std::optional<std::span<const std::string_view>> ParseFieldsAndConditions(
     Call& call, FieldConditions& conditions) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   std::optional<std::span<const std::string_view>> fields;
   for (size_t at = 3; at < call.args.size(); ++at) {
     const std::string_view word = call.args[at];
     if (conditions.Take(word)) continue;
     if (!EqualsIgnoreCase(word, "fields"))
-      return fail("ERR unknown argument: " + std::string(word));
-    if (fields) return fail(kFieldsRepeated);
-    if (at + 2 >= call.args.size()) {
-      return fail("ERR FIELDS requires at least numfields and one field argument");
-    }
+      return call.reply.Fail("ERR unknown argument: " + std::string(word));
+    if (fields) return call.reply.Fail(kFieldsRepeated);
+    if (at + 2 >= call.args.size())
+      return call.reply.Fail("ERR FIELDS requires at least numfields and one field argument");
     fields = ParseCountedFields(call, call.args.subspan(++at), 1,
                                 "ERR Parameter `numFields` should be greater than 0");
     if (!fields) return std::nullopt;
     at += fields->size();
   }
-  if (!fields) return fail(kFieldsMissing);
-  if (conditions.Conflict()) return fail("ERR Multiple condition flags specified");
+  if (!fields) return call.reply.Fail(kFieldsMissing);
+  if (conditions.Conflict()) return call.reply.Fail("ERR Multiple condition flags specified");
   return fields;
 }
 

@@ -60,46 +60,42 @@ struct FieldRequest {
 // Options may precede and follow the fields. Returns nullopt after an error reply.
 std::optional<FieldRequest> ParseFieldRequest(Call& call, const FieldSyntax& syntax) {
   FieldRequest request;
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   for (size_t at = 2; at < call.args.size(); ++at) {
     const std::string_view word = call.args[at];
     const auto is = [word](std::string_view name) { return EqualsIgnoreCase(word, name); };
     const std::optional<TimeUnit> unit = ParseUnit(word);
     if (is("fields")) {
-      if (!request.fields.empty()) return fail(kFieldsRepeated);
-      if (++at == call.args.size()) {
-        return fail("ERR wrong number of arguments for '" + std::string(syntax.name) + "' command");
-      }
+      if (!request.fields.empty()) return call.reply.Fail(kFieldsRepeated);
+      if (++at == call.args.size())
+        return call.reply.Fail("ERR wrong number of arguments for '" + std::string(syntax.name) +
+                               "' command");
       const auto fields = ParseCountedFields(call, call.args.subspan(at), syntax.sets ? 2 : 1,
                                              "ERR invalid number of fields");
       if (!fields) return std::nullopt;
       request.fields = *fields;
       at += fields->size();
     } else if (syntax.sets && (is("nx") || is("xx"))) {
-      if (request.key_exists.has_value()) return fail(kSyntaxError);
+      if (request.key_exists.has_value()) return call.reply.Fail(kSyntaxError);
       request.key_exists = is("xx");
     } else if (syntax.sets && (is("fnx") || is("fxx"))) {
-      if (request.if_none || request.if_all) {
-        return fail("ERR Only one of FXX or FNX arguments can be specified");
-      }
+      if (request.if_none || request.if_all)
+        return call.reply.Fail("ERR Only one of FXX or FNX arguments can be specified");
       (is("fnx") ? request.if_none : request.if_all) = true;
     } else if (!unit && !is(syntax.instead_of_expiry)) {
-      return fail("ERR unknown argument: " + std::string(word));
+      return call.reply.Fail("ERR unknown argument: " + std::string(word));
     } else if (request.keep || request.persist || request.deadline_ms) {
-      return fail("ERR Only one of EX, PX, EXAT, PXAT or " +
-                  base::ToUpper(syntax.instead_of_expiry) + " arguments can be specified");
+      return call.reply.Fail("ERR Only one of EX, PX, EXAT, PXAT or " +
+                             base::ToUpper(syntax.instead_of_expiry) +
+                             " arguments can be specified");
     } else if (!unit) {
       (syntax.sets ? request.keep : request.persist) = true;
     } else {
-      if (++at == call.args.size()) return fail("ERR missing expire time");
+      if (++at == call.args.size()) return call.reply.Fail("ERR missing expire time");
       request.deadline_ms = ParseFieldDeadline(call, call.args[at], *unit, syntax.name);
       if (!request.deadline_ms) return std::nullopt;
     }
   }
-  if (request.fields.empty()) return fail(kFieldsMissing);
+  if (request.fields.empty()) return call.reply.Fail(kFieldsMissing);
   return request;
 }
 

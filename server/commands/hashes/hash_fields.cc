@@ -43,19 +43,14 @@ void LogPersisted(Call& call, std::string_view key, std::span<const std::string_
 
 std::optional<std::span<const std::string_view>> ParseFields(
     Call& call, std::span<const std::string_view> words) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
-  if (words.size() < 2 || !EqualsIgnoreCase(words[0], "fields")) {
-    return fail("ERR Mandatory argument FIELDS is missing or not at the right position");
-  }
+  if (words.size() < 2 || !EqualsIgnoreCase(words[0], "fields"))
+    return call.reply.Fail("ERR Mandatory argument FIELDS is missing or not at the right position");
   const std::optional<int64_t> count = ParseInteger(words[1]);
-  if (!count || *count < 1) return fail("ERR Number of fields must be a positive integer");
+  if (!count || *count < 1)
+    return call.reply.Fail("ERR Number of fields must be a positive integer");
   const std::span<const std::string_view> fields = words.subspan(2);
-  if (static_cast<uint64_t>(*count) != fields.size()) {
-    return fail("ERR The `numfields` parameter must match the number of arguments");
-  }
+  if (static_cast<uint64_t>(*count) != fields.size())
+    return call.reply.Fail("ERR The `numfields` parameter must match the number of arguments");
   return fields;
 }
 
@@ -66,24 +61,19 @@ std::optional<std::span<const std::string_view>> ParseCountedFields(
   if (is_count && static_cast<size_t>(count) * width < words.size()) {
     return words.subspan(1, static_cast<size_t>(count) * width);
   }
-  call.reply.Error(is_count ? "ERR wrong number of arguments" : no_count);
-  return std::nullopt;
+  return call.reply.Fail(is_count ? "ERR wrong number of arguments" : no_count);
 }
 
 std::optional<int64_t> ParseFieldDeadline(Call& call, std::string_view amount, const TimeUnit& unit,
                                           std::string_view command) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   const std::optional<int64_t> number = ParseInteger(amount);
-  if (!number) return fail(kNotAnInteger);
-  if (*number < 0) return fail("ERR invalid expire time, must be >= 0");
+  if (!number) return call.reply.Fail(kNotAnInteger);
+  if (*number < 0) return call.reply.Fail("ERR invalid expire time, must be >= 0");
   int64_t at_ms = *number;
   const bool overflows = (unit.seconds && __builtin_mul_overflow(at_ms, 1000, &at_ms)) ||
                          (unit.relative && __builtin_add_overflow(at_ms, call.now_ms, &at_ms));
   const bool too_late = at_ms > storage::FieldDeadlines::kMaxMs && !call.applying();
-  if (overflows || too_late) return fail(InvalidExpireTime(command));
+  if (overflows || too_late) return call.reply.Fail(InvalidExpireTime(command));
   return CapFieldDeadline(call, at_ms);
 }
 

@@ -118,11 +118,7 @@ void HVals(Call& call) {
       [&call](std::string_view, std::string_view value) { call.reply.Bulk(value); });
 }
 
-void HLen(Call& call) {
-  const auto found = call.FindHash(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
-}
+void HLen(Call& call) { ReplySize(call, call.FindHash(call.Hash(call.args[1]))); }
 
 void HDel(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
@@ -194,23 +190,8 @@ void HIncrByFloat(Call& call) {
 }
 
 void HScan(Call& call) {
-  const std::optional<uint64_t> cursor = ParseCursor(call.args[2]);
-  if (!cursor) return call.reply.Error(kInvalidCursor);
-  const auto found = call.FindHash(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  CountedBulks bulks(call.reply.version());
-  // Redis looks for the key before it looks at the options.
-  if (found.value == nullptr) return ReplyScan(call, 0, bulks);
-  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, Scanned::kHash);
-  if (!options) return;
-
-  const uint64_t next = found.value->Scan(*cursor, options->count,
-                                          [&](std::string_view field, std::string_view value) {
-                                            if (!options->Matches(field)) return;
-                                            bulks.Add(field);
-                                            if (!options->names_only) bulks.Add(value);
-                                          });
-  ReplyScan(call, next, bulks);
+  ScanCollection(call, Scanned::kHash, &Call::FindHash,
+                 [](CountedBulks& out, const auto&, std::string_view value) { out.Add(value); });
 }
 
 void HRandField(Call& call) {

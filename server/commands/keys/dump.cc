@@ -30,10 +30,6 @@ struct RestoreOptions {
 
 std::optional<RestoreOptions> ParseRestoreOptions(Call& call) {
   RestoreOptions options;
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   for (size_t i = 4; i < call.args.size(); ++i) {
     const std::string_view word = call.args[i];
     const bool has_next = i + 1 < call.args.size();
@@ -43,16 +39,15 @@ std::optional<RestoreOptions> ParseRestoreOptions(Call& call) {
       options.absolute = true;
     } else if (has_next && !options.counter && EqualsIgnoreCase(word, "idletime")) {
       options.idle_s = ParseInteger(call.args[++i]);
-      if (!options.idle_s) return fail(kNotAnInteger);
-      if (*options.idle_s < 0) return fail("ERR Invalid IDLETIME value, must be >= 0");
+      if (!options.idle_s) return call.reply.Fail(kNotAnInteger);
+      if (*options.idle_s < 0) return call.reply.Fail("ERR Invalid IDLETIME value, must be >= 0");
     } else if (has_next && !options.idle_s && EqualsIgnoreCase(word, "freq")) {
       options.counter = ParseInteger(call.args[++i]);
-      if (!options.counter) return fail(kNotAnInteger);
-      if (*options.counter < 0 || *options.counter > 255) {
-        return fail("ERR Invalid FREQ value, must be >= 0 and <= 255");
-      }
+      if (!options.counter) return call.reply.Fail(kNotAnInteger);
+      if (*options.counter < 0 || *options.counter > 255)
+        return call.reply.Fail("ERR Invalid FREQ value, must be >= 0 and <= 255");
     } else {
-      return fail(kSyntaxError);
+      return call.reply.Fail(kSyntaxError);
     }
   }
   return options;

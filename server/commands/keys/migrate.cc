@@ -47,24 +47,20 @@ std::optional<size_t> ArgumentsOf(std::string_view option) {
 }
 
 std::optional<MigrateOptions> ParseMigrateOptions(SessionCall& call) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   const auto& args = call.args;
   MigrateOptions options;
   options.keys.emplace_back(args[3]);
   for (size_t i = kOptionsAt; i < args.size(); ++i) {
     if (EqualsIgnoreCase(args[i], "keys")) {
       if (!args[3].empty()) {
-        return fail(
+        return call.reply.Fail(
             "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string");
       }
       options.keys.assign(args.begin() + static_cast<ptrdiff_t>(i) + 1, args.end());
       break;
     }
     const std::optional<size_t> count = ArgumentsOf(args[i]);
-    if (!count || *count >= args.size() - i) return fail(kSyntaxError);
+    if (!count || *count >= args.size() - i) return call.reply.Fail(kSyntaxError);
     options.copy = options.copy || EqualsIgnoreCase(args[i], "copy");
     options.replace = options.replace || EqualsIgnoreCase(args[i], "replace");
     if (*count == 0) continue;
@@ -74,7 +70,7 @@ std::optional<MigrateOptions> ParseMigrateOptions(SessionCall& call) {
 
   const std::optional<int64_t> timeout_ms = ParseInteger(args[5]);
   const std::optional<int64_t> database = timeout_ms ? ParseInteger(args[4]) : std::nullopt;
-  if (!database) return fail(kNotAnInteger);
+  if (!database) return call.reply.Fail(kNotAnInteger);
   options.database = *database;
   options.timeout_ms = *timeout_ms > 0 ? *timeout_ms : 1000;
   options.host = args[1];

@@ -55,10 +55,6 @@ bool PatternsAreAllowed(Call& call, std::string_view option) {
 // Empty after an error reply.
 std::optional<SortQuery> ParseQuery(Call& call, bool may_store) {
   SortQuery query;
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   for (size_t i = 2; i < call.args.size(); ++i) {
     const std::string_view word = call.args[i];
     const size_t left = call.args.size() - i - 1;
@@ -71,7 +67,7 @@ std::optional<SortQuery> ParseQuery(Call& call, bool may_store) {
     } else if (left >= 2 && EqualsIgnoreCase(word, "limit")) {
       const std::optional<int64_t> offset = ParseInteger(call.args[++i]);
       const std::optional<int64_t> count = ParseInteger(call.args[++i]);
-      if (!offset || !count) return fail(kNotAnInteger);
+      if (!offset || !count) return call.reply.Fail(kNotAnInteger);
       query.offset = *offset;
       query.count = *count;
     } else if (may_store && left >= 1 && EqualsIgnoreCase(word, "store")) {
@@ -87,7 +83,7 @@ std::optional<SortQuery> ParseQuery(Call& call, bool may_store) {
       query.get.push_back(call.args[++i]);
       if (!PatternsAreAllowed(call, "GET")) return std::nullopt;
     } else {
-      return fail(kSyntaxError);
+      return call.reply.Fail(kSyntaxError);
     }
   }
   return query;

@@ -47,30 +47,26 @@ struct PositionOptions {
 
 std::optional<PositionOptions> ParsePositionOptions(Call& call) {
   PositionOptions options;
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   for (size_t i = 3; i < call.args.size(); i += 2) {
-    if (i + 1 == call.args.size()) return fail(kSyntaxError);
+    if (i + 1 == call.args.size()) return call.reply.Fail(kSyntaxError);
     const std::optional<int64_t> value = ParseInteger(call.args[i + 1]);
     if (EqualsIgnoreCase(call.args[i], "rank")) {
-      if (!value) return fail(kNotAnInteger);
-      if (*value == INT64_MIN) return fail(kCannotNegate);
+      if (!value) return call.reply.Fail(kNotAnInteger);
+      if (*value == INT64_MIN) return call.reply.Fail(kCannotNegate);
       if (*value == 0) {
-        return fail(
+        return call.reply.Fail(
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
             "use negative to start from the end of the list");
       }
       options.rank = *value;
     } else if (EqualsIgnoreCase(call.args[i], "count")) {
-      if (!value || *value < 0) return fail("ERR COUNT can't be negative");
+      if (!value || *value < 0) return call.reply.Fail("ERR COUNT can't be negative");
       options.count = value;
     } else if (EqualsIgnoreCase(call.args[i], "maxlen")) {
-      if (!value || *value < 0) return fail("ERR MAXLEN can't be negative");
+      if (!value || *value < 0) return call.reply.Fail("ERR MAXLEN can't be negative");
       options.compared_max = *value;
     } else {
-      return fail(kSyntaxError);
+      return call.reply.Fail(kSyntaxError);
     }
   }
   return options;

@@ -22,8 +22,7 @@ std::optional<Ends> ParseEnds(Call& call) {
   const std::optional<End> from = ParseEnd(call.args[3]);
   const std::optional<End> to = ParseEnd(call.args[4]);
   if (from && to) return Ends{.from = *from, .to = *to};
-  call.reply.Error(kSyntaxError);
-  return std::nullopt;
+  return call.reply.Fail(kSyntaxError);
 }
 
 // False if there was no element to move, or after an error reply.

@@ -84,14 +84,11 @@ constexpr std::string_view kRowCountError = "ERR COUNT must be between 1 and 64"
 // Returns nullopt after an error reply.
 std::optional<size_t> ParseRowCount(SessionCall& call) {
   if (call.args.size() == 2) return 10;
-  if (call.args.size() != 4 || !EqualsIgnoreCase(call.args[2], "count")) {
-    call.reply.Error(kSyntaxError);
-    return std::nullopt;
-  }
+  if (call.args.size() != 4 || !EqualsIgnoreCase(call.args[2], "count"))
+    return call.reply.Fail(kSyntaxError);
   const std::optional<int64_t> count = IntegerWithin(call.args[3], 1, KeyReport::kRowsMax);
   if (count) return static_cast<size_t>(*count);
-  call.reply.Error(kRowCountError);
-  return std::nullopt;
+  return call.reply.Fail(kRowCountError);
 }
 
 // Reads the arguments of HOTKEYS START. Each step returns an error, or an empty text.

@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "server/call/access.h"
+#include "server/call/replies.h"
 #include "server/commands/docs/command_doc.h"
 #include "server/commands/overview/ask_nodes.h"
 #include "server/commands/overview/map_reply.h"
@@ -32,8 +33,7 @@ std::optional<uint64_t> ParseOption(SessionCall& call, const std::string& name, 
   }
   const std::optional<uint64_t> value = base::ParseNumber<uint64_t>(call.args[3]);
   if (value && *value <= max) return value;
-  call.reply.Error("ERR " + name + " must be an integer from 0 to " + std::to_string(max));
-  return std::nullopt;
+  return call.reply.Fail("ERR " + name + " must be an integer from 0 to " + std::to_string(max));
 }
 
 // Describes a single server as a cluster of one node with one partition.
@@ -224,9 +224,7 @@ void Record(Services& services, std::string_view name, std::string bytes,
   services.config.ChangeDefinitions(
       [change = DefinitionChange{std::string(name), std::move(bytes)}](const DefinitionSet&)
           -> DefinitionChanges { return std::vector<DefinitionChange>{change}; },
-      [answer = std::move(answer)](const std::string& error) {
-        answer(error.empty() ? commands::OkReply() : commands::ErrorReply(error));
-      });
+      commands::AnswerOkOrError(std::move(answer)));
 }
 
 void WriteSharedSettings(const Settings& settings, resp::Writer& out) {

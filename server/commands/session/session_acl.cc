@@ -126,9 +126,7 @@ void AclSetUser(SessionCall& call) {
         const std::string error = users.Set(views[0], std::span(views).subspan(1));
         return error.empty() ? error : "ERR " + error;
       },
-      [answer = call.session.Defer()](const std::string& error) {
-        answer(error.empty() ? OkReply() : ErrorReply(error));
-      });
+      AnswerOkOrError(call.session.Defer()));
 }
 
 void AclDelUser(SessionCall& call) {
@@ -144,7 +142,7 @@ void AclDelUser(SessionCall& call) {
         return {};
       },
       [answer = call.session.Defer(), deleted](const std::string& error) {
-        answer(error.empty() ? ":" + std::to_string(*deleted) + "\r\n" : ErrorReply(error));
+        answer(error.empty() ? IntegerReply(*deleted) : ErrorReply(error));
       });
 }
 
@@ -185,16 +183,12 @@ void AclGenPass(SessionCall& call) {
 
 void AclLoad(SessionCall& call) {
   if (call.node.settings().aclfile.empty()) return call.reply.Error(kNoFile);
-  call.node.users.Load([answer = call.session.Defer()](const std::string& error) {
-    answer(error.empty() ? OkReply() : ErrorReply(error));
-  });
+  call.node.users.Load(AnswerOkOrError(call.session.Defer()));
 }
 
 void AclSave(SessionCall& call) {
   if (call.node.settings().aclfile.empty()) return call.reply.Error(kNoFile);
-  call.node.users.Save([answer = call.session.Defer()](const std::string& error) {
-    answer(error.empty() ? OkReply() : ErrorReply(error));
-  });
+  call.node.users.Save(AnswerOkOrError(call.session.Defer()));
 }
 
 void AclDryRun(SessionCall& call) {

@@ -171,10 +171,7 @@ std::optional<ClientFilter> ClientFilter::Parse(SessionCall& call, Use use) {
     rest = rest.subspan(1);
     const ParsedCondition condition =
         rest.empty() ? BadFilter(kSyntaxError) : TakeCondition(call, option, rest, use);
-    if (!condition) {
-      call.reply.Error(condition.error());
-      return std::nullopt;
-    }
+    if (!condition) return call.reply.Fail(condition.error());
     filter.conditions_[option] = *condition;
   }
   return filter;

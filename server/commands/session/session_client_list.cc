@@ -36,15 +36,10 @@ void VisitClients(SessionCall& call, ClientsApi::Visitor visit,
 // Each visited session that counts has added one byte to `here`. Another node's OK counts as one.
 int64_t CountVisited(const std::string& here, const NodeReplies& others) {
   int64_t count = std::ssize(here);
-  for (const std::string& reply : others) {
-    int64_t there = reply == OkReply() ? 1 : 0;
-    if (reply.starts_with(':')) std::from_chars(&reply[1], reply.data() + reply.size(), there);
-    count += there;
-  }
+  for (const std::string& reply : others)
+    count += resp::IntegerOf<int64_t>(reply).value_or(reply == OkReply() ? 1 : 0);
   return count;
 }
-
-std::string CountReply(int64_t count) { return ":" + std::to_string(count) + "\r\n"; }
 
 uint64_t IdOfLine(std::string_view line) {
   constexpr std::string_view kPrefix = "id=";
@@ -102,7 +97,7 @@ void ClientKill(SessionCall& call) {
   const auto answer = call.session.Defer();
   if (NamesOnlyTheMaster(call.args)) {
     return call.node.replication.DisconnectMaster(
-        [answer](bool closed) { answer(CountReply(closed ? 1 : 0)); });
+        [answer](bool closed) { answer(IntegerReply(closed ? 1 : 0)); });
   }
   const auto close = [filter, self = call.session.id](Session& session, std::string& out) {
     if (!filter->Matches(session)) return;
@@ -113,7 +108,7 @@ void ClientKill(SessionCall& call) {
                [answer, by_address = call.args.size() == 3](const std::string& here,
                                                             const NodeReplies& others) {
                  const int64_t closed = CountVisited(here, others);
-                 if (!by_address) return answer(CountReply(closed));
+                 if (!by_address) return answer(IntegerReply(closed));
                  answer(closed == 0 ? ErrorReply("ERR No such client") : OkReply());
                });
 }
@@ -135,7 +130,7 @@ void ClientUnblock(SessionCall& call) {
   };
   VisitClients(call, unblock,
                [answer = call.session.Defer()](const std::string& here, const NodeReplies& others) {
-                 answer(CountReply(CountVisited(here, others)));
+                 answer(IntegerReply(CountVisited(here, others)));
                });
 }
 

@@ -102,8 +102,8 @@ std::optional<LogKind> ParseLogKind(SessionCall& call) {
   if (EqualsIgnoreCase(call.args.back(), "slow")) return kSlowLog;
   if (EqualsIgnoreCase(call.args.back(), "large-request")) return kLargeRequestLog;
   if (EqualsIgnoreCase(call.args.back(), "large-reply")) return kLargeReplyLog;
-  call.reply.Error("ERR type should be one of the following: slow, large-request, large-reply");
-  return std::nullopt;
+  return call.reply.Fail(
+      "ERR type should be one of the following: slow, large-request, large-reply");
 }
 
 // What LATENCY DOCTOR needs besides the events.

@@ -33,9 +33,8 @@ void StartCheckpoint(SessionCall& call, bool with_file) {
 std::optional<int64_t> ParseWaitTimeout(SessionCall& call) {
   const std::optional<int64_t> timeout_ms = ParseInteger(call.args.back());
   if (timeout_ms && *timeout_ms >= 0) return timeout_ms;
-  call.reply.Error(timeout_ms ? "ERR timeout is negative"
-                              : "ERR timeout is not an integer or out of range");
-  return std::nullopt;
+  return call.reply.Fail(timeout_ms ? "ERR timeout is negative"
+                                    : "ERR timeout is not an integer or out of range");
 }
 
 void CancelSave(SessionCall& call) {

@@ -71,7 +71,7 @@ void ConfigUnset(SessionCall& call) {
         return changes;
       },
       [answer = call.session.Defer(), dropped](const std::string& error) {
-        answer(error.empty() ? ":" + std::to_string(*dropped) + "\r\n" : ErrorReply(error));
+        answer(error.empty() ? IntegerReply(*dropped) : ErrorReply(error));
       });
 }
 

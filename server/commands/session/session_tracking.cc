@@ -43,22 +43,19 @@ raft::NodeId NodeOfClient(const Topology& topology, uint64_t client) {
 // Empty after an error reply.
 std::optional<Options> Parse(SessionCall& call) {
   Options options;
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   for (size_t i = 3; i < call.args.size(); ++i) {
     const bool has_next = i + 1 < call.args.size();
     if (EqualsIgnoreCase(call.args[i], "redirect") && has_next) {
-      if (options.listener) return fail("ERR A client can only redirect to a single other client");
+      if (options.listener)
+        return call.reply.Fail("ERR A client can only redirect to a single other client");
       const std::optional<int64_t> id = ParseInteger(call.args[++i]);
-      if (!id) return fail(kNotAnInteger);
+      if (!id) return call.reply.Fail(kNotAnInteger);
       options.redirect = static_cast<uint64_t>(*id);
       options.listener = call.node.clients.AddressOf(options.redirect);
       if (options.listener) continue;
       if (call.covers_cluster())
         options.listener_node = NodeOfClient(*call.node.topology(), options.redirect);
-      if (options.listener_node == raft::kNobody) return fail(kNoListenerError);
+      if (options.listener_node == raft::kNobody) return call.reply.Fail(kNoListenerError);
       options.listener = call.session.address;
     } else if (EqualsIgnoreCase(call.args[i], "bcast")) {
       options.broadcast = true;
@@ -71,7 +68,7 @@ std::optional<Options> Parse(SessionCall& call) {
     } else if (EqualsIgnoreCase(call.args[i], "prefix") && has_next) {
       options.prefixes.emplace_back(call.args[++i]);
     } else {
-      return fail(kSyntaxError);
+      return call.reply.Fail(kSyntaxError);
     }
   }
   return options;

@@ -109,11 +109,7 @@ void SMIsMember(Call& call) {
   }
 }
 
-void SCard(Call& call) {
-  const auto found = call.FindSet(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
-}
+void SCard(Call& call) { ReplySize(call, call.FindSet(call.Hash(call.args[1]))); }
 
 void SMembers(Call& call) {
   const auto found = call.FindSet(call.Hash(call.args[1]));
@@ -184,18 +180,7 @@ void SRandMember(Call& call) {
 }
 
 void SScan(Call& call) {
-  const std::optional<uint64_t> cursor = ParseCursor(call.args[2]);
-  if (!cursor) return call.reply.Error(kInvalidCursor);
-  const auto found = call.FindSet(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  CountedBulks bulks(call.reply.version());
-  if (found.value == nullptr) return ReplyScan(call, 0, bulks);
-  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, Scanned::kSet);
-  if (!options) return;
-  const uint64_t next = found.value->Scan(*cursor, options->count, [&](std::string_view member) {
-    if (options->Matches(member)) bulks.Add(member);
-  });
-  ReplyScan(call, next, bulks);
+  ScanCollection(call, Scanned::kSet, &Call::FindSet, [](CountedBulks&, const auto&) {});
 }
 
 }  // namespace server::commands

@@ -25,17 +25,13 @@ std::optional<GeoPoint> ParsePoint(Call& call, std::string_view longitude,
                                    std::string_view latitude) {
   const std::optional<double> x = ParseDouble(longitude);
   const std::optional<double> y = x ? ParseDouble(latitude) : std::nullopt;
-  if (!y) {
-    call.reply.Error(kNotAFloat);
-    return std::nullopt;
-  }
+  if (!y) return call.reply.Fail(kNotAFloat);
   const GeoPoint point{.longitude = *x, .latitude = *y};
   if (IsOnMap(point)) return point;
   std::string error(1024, '\0');  // A double has up to 309 digits before its point.
   error.resize(static_cast<size_t>(std::snprintf(
       error.data(), error.size(), "ERR invalid longitude,latitude pair %f,%f", *x, *y)));
-  call.reply.Error(error);
-  return std::nullopt;
+  return call.reply.Fail(error);
 }
 
 std::optional<double> ParseUnitMeters(Call& call, std::string_view unit) {
@@ -43,8 +39,7 @@ std::optional<double> ParseUnitMeters(Call& call, std::string_view unit) {
   if (EqualsIgnoreCase(unit, "km")) return 1000;
   if (EqualsIgnoreCase(unit, "ft")) return 0.3048;
   if (EqualsIgnoreCase(unit, "mi")) return 1609.34;
-  call.reply.Error("ERR unsupported unit provided. please use M, KM, FT, MI");
-  return std::nullopt;
+  return call.reply.Fail("ERR unsupported unit provided. please use M, KM, FT, MI");
 }
 
 void ReplyPoint(Call& call, const GeoPoint& point) {

@@ -103,8 +103,7 @@ std::optional<std::vector<Source>> FindSources(Call& call,
         item->type() == storage::Type::kSet) {
       continue;
     }
-    call.reply.Error(kWrongType);
-    return std::nullopt;
+    return call.reply.Fail(kWrongType);
   }
   std::vector<Source> sources;
   for (const std::string_view name : names) {

@@ -105,21 +105,10 @@ void ZRemRangeByLex(Call& call) {
 }
 
 void ZScan(Call& call) {
-  const std::optional<uint64_t> cursor = ParseCursor(call.args[2]);
-  if (!cursor) return call.reply.Error(kInvalidCursor);
-  const auto found = call.FindSortedSet(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  CountedBulks bulks(call.reply.version());
-  if (found.value == nullptr) return ReplyScan(call, 0, bulks);
-  const std::optional<ScanOptions> options = ParseScanOptions(call, 3, Scanned::kSortedSet);
-  if (!options) return;
-  const uint64_t next =
-      found.value->Scan(*cursor, options->count, [&](std::string_view member, double score) {
-        if (!options->Matches(member)) return;
-        bulks.Add(member);
-        if (!options->names_only) bulks.Add(ScannedScore(*found.value, score));
-      });
-  ReplyScan(call, next, bulks);
+  const auto add_score = [](CountedBulks& out, const storage::SortedSet& set, double score) {
+    out.Add(ScannedScore(set, score));
+  };
+  ScanCollection(call, Scanned::kSortedSet, &Call::FindSortedSet, add_score);
 }
 
 void ZRandMember(Call& call) {

@@ -177,11 +177,7 @@ void ZMScore(Call& call) {
   }
 }
 
-void ZCard(Call& call) {
-  const auto found = call.FindSortedSet(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
-}
+void ZCard(Call& call) { ReplySize(call, call.FindSortedSet(call.Hash(call.args[1]))); }
 
 void ZRank(Call& call) { ReplyRank(call, "zrank", /*reverse=*/false); }
 

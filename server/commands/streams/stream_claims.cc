@@ -185,16 +185,13 @@ std::optional<AutoClaimRequest> ParseAutoClaim(Call& call) {
     if (EqualsIgnoreCase(call.args[i], "count") && i + 1 < call.args.size()) {
       constexpr int64_t kCountMax = INT64_MAX / 16;
       const std::optional<int64_t> count = ParseInteger(call.args[++i]);
-      if (!count || *count < 1 || *count > kCountMax) {
-        call.reply.Error("ERR COUNT must be > 0");
-        return std::nullopt;
-      }
+      if (!count || *count < 1 || *count > kCountMax)
+        return call.reply.Fail("ERR COUNT must be > 0");
       request.count = static_cast<size_t>(*count);
     } else if (EqualsIgnoreCase(call.args[i], "justid")) {
       request.only_ids = true;
     } else {
-      call.reply.Error(kSyntaxError);
-      return std::nullopt;
+      return call.reply.Fail(kSyntaxError);
     }
   }
   return request;

@@ -17,10 +17,6 @@ struct DeleteRequest {
 
 // Returns nullopt after an error reply.
 std::optional<DeleteRequest> ParseDeleteRequest(Call& call, size_t at) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   DeleteRequest request;
   while (at < call.args.size()) {
     const std::string_view word = call.args[at++];
@@ -28,12 +24,13 @@ std::optional<DeleteRequest> ParseDeleteRequest(Call& call, size_t at) {
       request.references = references;
       continue;
     }
-    if (!EqualsIgnoreCase(word, "ids") || at == call.args.size()) return fail(kSyntaxError);
+    if (!EqualsIgnoreCase(word, "ids") || at == call.args.size())
+      return call.reply.Fail(kSyntaxError);
     const std::optional<int64_t> count = ParseInteger(call.args[at++]);
-    if (!count || *count < 1) return fail("ERR Number of IDs must be a positive integer");
-    if (static_cast<size_t>(*count) > call.args.size() - at) {
-      return fail("ERR The `numids` parameter must match the number of arguments");
-    }
+    if (!count || *count < 1)
+      return call.reply.Fail("ERR Number of IDs must be a positive integer");
+    if (static_cast<size_t>(*count) > call.args.size() - at)
+      return call.reply.Fail("ERR The `numids` parameter must match the number of arguments");
     request.ids = call.args.subspan(at, static_cast<size_t>(*count));
     at += request.ids.size();
   }

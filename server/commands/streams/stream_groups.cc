@@ -45,14 +45,9 @@ std::optional<GroupOptions> ParseOptions(Call& call, bool may_make_stream) {
       options.make_stream = true;
     } else if (EqualsIgnoreCase(call.args[i], "entriesread") && i + 1 < call.args.size()) {
       const std::optional<int64_t> read = ParseInteger(call.args[++i]);
-      if (!read) {
-        call.reply.Error(kNotAnInteger);
-        return std::nullopt;
-      }
-      if (*read < 0 && *read != StreamGroup::kUnknown) {
-        call.reply.Error("ERR value for ENTRIESREAD must be positive or -1");
-        return std::nullopt;
-      }
+      if (!read) return call.reply.Fail(kNotAnInteger);
+      if (*read < 0 && *read != StreamGroup::kUnknown)
+        return call.reply.Fail("ERR value for ENTRIESREAD must be positive or -1");
       options.entries_read = *read;
     } else {
       FailForm(call);

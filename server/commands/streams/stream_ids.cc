@@ -37,11 +37,6 @@ std::optional<StreamId> ParseBound(std::string_view text, uint64_t missing_seq) 
 
 bool IsExclusive(std::string_view text) { return text.size() > 1 && text[0] == '('; }
 
-std::optional<StreamId> RefuseId(Call& call, std::string_view error) {
-  call.reply.Error(error);
-  return std::nullopt;
-}
-
 }  // namespace
 
 std::optional<StreamId> ParseStreamId(std::string_view text, uint64_t missing_seq) {
@@ -64,23 +59,23 @@ std::optional<uint64_t> ParseTimeOfStreamId(std::string_view text) {
 std::optional<StreamId> ParseRangeStart(Call& call, std::string_view text) {
   if (!IsExclusive(text)) {
     const std::optional<StreamId> id = ParseBound(text, 0);
-    return id ? id : RefuseId(call, kInvalidStreamId);
+    return id ? id : call.reply.Fail(kInvalidStreamId);
   }
   const std::optional<StreamId> id = ParseStreamId(text.substr(1), 0);
-  if (!id) return RefuseId(call, kInvalidStreamId);
+  if (!id) return call.reply.Fail(kInvalidStreamId);
   const std::optional<StreamId> next = id->Next();
-  return next ? next : RefuseId(call, "ERR invalid start ID for the interval");
+  return next ? next : call.reply.Fail("ERR invalid start ID for the interval");
 }
 
 std::optional<StreamId> ParseRangeEnd(Call& call, std::string_view text) {
   if (!IsExclusive(text)) {
     const std::optional<StreamId> id = ParseBound(text, UINT64_MAX);
-    return id ? id : RefuseId(call, kInvalidStreamId);
+    return id ? id : call.reply.Fail(kInvalidStreamId);
   }
   const std::optional<StreamId> id = ParseStreamId(text.substr(1), UINT64_MAX);
-  if (!id) return RefuseId(call, kInvalidStreamId);
+  if (!id) return call.reply.Fail(kInvalidStreamId);
   const std::optional<StreamId> previous = id->Previous();
-  return previous ? previous : RefuseId(call, "ERR invalid end ID for the interval");
+  return previous ? previous : call.reply.Fail("ERR invalid end ID for the interval");
 }
 
 std::optional<std::vector<StreamId>> ParseStreamIds(Call& call,
@@ -89,10 +84,7 @@ std::optional<std::vector<StreamId>> ParseStreamIds(Call& call,
   ids.reserve(texts.size());
   for (const std::string_view text : texts) {
     const std::optional<StreamId> id = ParseStreamId(text);
-    if (!id) {
-      call.reply.Error(kInvalidStreamId);
-      return std::nullopt;
-    }
+    if (!id) return call.reply.Fail(kInvalidStreamId);
     ids.push_back(*id);
   }
   return ids;

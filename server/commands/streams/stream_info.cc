@@ -57,17 +57,13 @@ std::optional<InfoRequest> ParseInfo(Call& call) {
   if (options.empty()) return InfoRequest{};
   const bool has_count = options.size() == 3 && EqualsIgnoreCase(options[1], "count");
   if (!EqualsIgnoreCase(options[0], "full") || !(options.size() == 1 || has_count)) {
-    call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +
-                     std::string(call.args[1]) + "'. Try XINFO HELP.");
-    return std::nullopt;
+    return call.reply.Fail("ERR unknown subcommand or wrong number of arguments for '" +
+                           std::string(call.args[1]) + "'. Try XINFO HELP.");
   }
   InfoRequest request{.full = true};
   if (!has_count) return request;
   const std::optional<int64_t> count = ParseInteger(options[2]);
-  if (!count) {
-    call.reply.Error(kNotAnInteger);
-    return std::nullopt;
-  }
+  if (!count) return call.reply.Fail(kNotAnInteger);
   if (*count >= 0) request.count = *count == 0 ? SIZE_MAX : static_cast<size_t>(*count);
   return request;
 }

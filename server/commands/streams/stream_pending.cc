@@ -58,10 +58,7 @@ std::optional<PendingRequest> ParsePending(Call& call) {
     const auto idle_ms = ParseNumber(call, call.args[4]);
     if (!idle_ms) return std::nullopt;
     request.idle_min_ms = *idle_ms;
-    if (call.args.size() < 8) {
-      call.reply.Error(kSyntaxError);
-      return std::nullopt;
-    }
+    if (call.args.size() < 8) return call.reply.Fail(kSyntaxError);
     at += 2;
   }
   const auto count = ParseNumber(call, call.args[at + 2]);

@@ -24,16 +24,12 @@ struct ReleaseRequest {
 
 // Returns nullopt after an error reply.
 std::optional<ReleaseRequest> ParseRelease(Call& call) {
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   ReleaseRequest request;
   request.silent = EqualsIgnoreCase(call.args[3], "silent");
   if (EqualsIgnoreCase(call.args[3], "fatal")) {
     request.deliveries = INT64_MAX;
   } else if (!request.silent && !EqualsIgnoreCase(call.args[3], "fail")) {
-    return fail("ERR mode must be SILENT, FAIL, or FATAL");
+    return call.reply.Fail("ERR mode must be SILENT, FAIL, or FATAL");
   }
   for (size_t at = 4; at < call.args.size();) {
     const std::string_view word = call.args[at++];
@@ -42,21 +38,21 @@ std::optional<ReleaseRequest> ParseRelease(Call& call) {
       request.force = true;
     } else if (has_value && EqualsIgnoreCase(word, "retrycount")) {
       request.deliveries = ParseInteger(call.args[at++]);
-      if (!request.deliveries) return fail(kNotAnInteger);
-      if (*request.deliveries < 0) return fail("ERR Invalid RETRYCOUNT value, must be >= 0");
+      if (!request.deliveries) return call.reply.Fail(kNotAnInteger);
+      if (*request.deliveries < 0)
+        return call.reply.Fail("ERR Invalid RETRYCOUNT value, must be >= 0");
     } else if (has_value && EqualsIgnoreCase(word, "ids")) {
       const std::optional<int64_t> count = ParseInteger(call.args[at++]);
-      if (!count || *count < 1) return fail("ERR numids must be a positive integer");
-      if (static_cast<size_t>(*count) > call.args.size() - at) {
-        return fail("ERR number of IDs doesn't match numids");
-      }
+      if (!count || *count < 1) return call.reply.Fail("ERR numids must be a positive integer");
+      if (static_cast<size_t>(*count) > call.args.size() - at)
+        return call.reply.Fail("ERR number of IDs doesn't match numids");
       request.ids = call.args.subspan(at, static_cast<size_t>(*count));
       at += request.ids.size();
     } else {
-      return fail("ERR Unrecognized XNACK option '" + std::string(word) + "'");
+      return call.reply.Fail("ERR Unrecognized XNACK option '" + std::string(word) + "'");
     }
   }
-  if (request.ids.empty()) return fail(kSyntaxError);
+  if (request.ids.empty()) return call.reply.Fail(kSyntaxError);
   return request;
 }
 

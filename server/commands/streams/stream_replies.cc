@@ -42,10 +42,7 @@ void ReplyEntries(Call& call, const storage::Stream& stream, const EntryRange& r
 
 std::optional<size_t> ParseCountOrAll(Call& call, std::string_view text) {
   const std::optional<int64_t> count = ParseInteger(text);
-  if (!count) {
-    call.reply.Error(kNotAnInteger);
-    return std::nullopt;
-  }
+  if (!count) return call.reply.Fail(kNotAnInteger);
   return *count > 0 ? static_cast<size_t>(*count) : SIZE_MAX;
 }
 

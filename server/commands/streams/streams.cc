@@ -8,6 +8,7 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/count_as.h"
 #include "server/commands/keys/dump.h"
 #include "server/commands/streams/stream_effects.h"
@@ -248,11 +249,7 @@ void XDel(Call& call) {
   call.reply.Integer(deleted);
 }
 
-void XLen(Call& call) {
-  const auto found = call.FindStream(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
-}
+void XLen(Call& call) { ReplySize(call, call.FindStream(call.Hash(call.args[1]))); }
 
 void XRange(Call& call) { ReplyRange(call, /*reverse=*/false); }
 

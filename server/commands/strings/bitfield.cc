@@ -61,32 +61,28 @@ size_t ParseKind(std::string_view word, FieldOperation::Kind& kind) {
 // Returns nullopt after an error reply.
 std::optional<std::vector<FieldOperation>> ParseOperations(Call& call) {
   std::vector<FieldOperation> operations;
-  const auto fail = [&call](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   Overflow overflow = Overflow::kWrap;
   for (size_t i = 2; i < call.args.size();) {
     const size_t left = call.args.size() - i - 1;
     if (EqualsIgnoreCase(call.args[i], "overflow") && left >= 1) {
       const std::optional<Overflow> parsed = ParseOverflow(call.args[i + 1]);
-      if (!parsed) return fail("ERR Invalid OVERFLOW type specified");
+      if (!parsed) return call.reply.Fail("ERR Invalid OVERFLOW type specified");
       overflow = *parsed;
       i += 2;
       continue;
     }
     FieldOperation operation{.type = {}, .overflow = overflow};
     const size_t taken = ParseKind(call.args[i], operation.kind);
-    if (taken == 0 || taken > left) return fail(kSyntaxError);
+    if (taken == 0 || taken > left) return call.reply.Fail(kSyntaxError);
     const std::optional<FieldType> type = ParseType(call.args[i + 1]);
-    if (!type) return fail(kBadType);
+    if (!type) return call.reply.Fail(kBadType);
     operation.type = *type;
     const std::optional<int64_t> offset = ParseFieldOffset(call, call.args[i + 2], type->width);
     if (!offset) return std::nullopt;
     operation.offset = *offset;
     if (operation.kind != FieldOperation::Kind::kGet) {
       const std::optional<int64_t> operand = ParseInteger(call.args[i + 3]);
-      if (!operand) return fail(kNotAnInteger);
+      if (!operand) return call.reply.Fail(kNotAnInteger);
       operation.operand = *operand;
     }
     operations.push_back(operation);

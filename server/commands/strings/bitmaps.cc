@@ -16,16 +16,14 @@ constexpr std::string_view kBadOffset = "ERR bit offset is not an integer or out
 
 std::optional<int64_t> Checked(Call& call, std::optional<int64_t> offset) {
   if (offset && *offset >= 0 && (*offset >> 3) < kStringBytesMax) return offset;
-  call.reply.Error(kBadOffset);
-  return std::nullopt;
+  return call.reply.Fail(kBadOffset);
 }
 
 // Returns true for BIT, false for BYTE, and nullopt after an error reply.
 std::optional<bool> ParseUnit(Call& call, std::string_view word) {
   if (EqualsIgnoreCase(word, "bit")) return true;
   if (EqualsIgnoreCase(word, "byte")) return false;
-  call.reply.Error(kSyntaxError);
-  return std::nullopt;
+  return call.reply.Fail(kSyntaxError);
 }
 
 // Returns the range in bits, clamped to the string. Negative indexes count from the end.

@@ -38,10 +38,8 @@ std::optional<LcsOptions> ParseLcsOptions(Call& call) {
       return call.reply.Error(kSyntaxError), std::nullopt;
     }
   }
-  if (options.length_only && options.ranges) {
-    call.reply.Error("ERR If you want both the length and indexes, please just use IDX.");
-    return std::nullopt;
-  }
+  if (options.length_only && options.ranges)
+    return call.reply.Fail("ERR If you want both the length and indexes, please just use IDX.");
   return options;
 }
 

@@ -83,14 +83,9 @@ std::optional<GetRequest> ParseGet(Call& call) {
     if (base::EqualsIgnoreCase(word, "newline")) option = &request.format.newline;
     if (base::EqualsIgnoreCase(word, "space")) option = &request.format.space;
     const bool is_last = i + 1 == call.args.size();
-    if (option != nullptr && is_last) {
-      call.reply.Error(commands::kSyntaxError);
-      return std::nullopt;
-    }
-    if (base::EqualsIgnoreCase(word, "format") && !is_last) {
-      call.reply.Error("ERR the option FORMAT of JSON.GET is not supported");
-      return std::nullopt;
-    }
+    if (option != nullptr && is_last) return call.reply.Fail(commands::kSyntaxError);
+    if (base::EqualsIgnoreCase(word, "format") && !is_last)
+      return call.reply.Fail("ERR the option FORMAT of JSON.GET is not supported");
     if (option != nullptr) {
       *option = call.args[++i];
     } else if (!base::EqualsIgnoreCase(word, "noescape")) {  // Old clients send it.

@@ -164,10 +164,7 @@ std::optional<std::vector<Parsed>> CheckTriplets(Call& call) {
     PlanSet(target, *path, *value, Condition::kAlways);
     logged_bytes += target.PlanLog(TripletAsSet(call, i));
     if (logged_bytes > call.LogBytesLeft()) target.Fail(commands::kTooMuchAtOnce);
-    if (target.failed()) {
-      call.reply.Error(target.error());
-      return std::nullopt;
-    }
+    if (target.failed()) return call.reply.Fail(target.error());
     values.push_back(std::move(*value));
   }
   return values;

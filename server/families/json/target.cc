@@ -58,8 +58,7 @@ std::string_view PathArgument(const Call& call, size_t index) {
 std::optional<Path> ParsePathOrReply(Call& call, std::string_view text) {
   Path path = ParsePath(text);
   if (path.error.empty()) return path;
-  call.reply.Error(path.error);
-  return std::nullopt;
+  return call.reply.Fail(path.error);
 }
 
 std::optional<Parsed> ParseTextOrReply(Call& call, std::string_view text) {
@@ -68,8 +67,7 @@ std::optional<Parsed> ParseTextOrReply(Call& call, std::string_view text) {
   Parsed parsed = ParseText(text);
   if (parsed.depth > MaxDepthFor(call)) parsed.error = kTooDeep;
   if (parsed.error.empty()) return parsed;
-  call.reply.Error(parsed.error);
-  return std::nullopt;
+  return call.reply.Fail(parsed.error);
 }
 
 std::optional<int64_t> ParseIntegerOrReply(Call& call, std::string_view text) {

@@ -47,10 +47,7 @@ class StatusReceiver final : public Receiver {
 }  // namespace
 
 void ChangeCatalog(Services& services, DefinitionEdit edit, Answer answer) {
-  services.config.ChangeDefinitions(
-      std::move(edit), [answer = std::move(answer)](const std::string& error) {
-        answer(error.empty() ? commands::OkReply() : commands::ErrorReply(error));
-      });
+  services.config.ChangeDefinitions(std::move(edit), commands::AnswerOkOrError(std::move(answer)));
 }
 
 void DropDefinition(Services& services, IndexDefinition index, const AliasUse& alias,

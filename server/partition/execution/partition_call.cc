@@ -286,9 +286,7 @@ PartitionCall::Step WatchStep(int database, std::string key, std::string reply) 
 }
 
 uint64_t WatchTokenIn(std::string_view reply) {
-  uint64_t token = 0;
-  if (reply.starts_with(':')) std::from_chars(reply.data() + 1, reply.data() + reply.size(), token);
-  return token;
+  return resp::IntegerOf<uint64_t>(reply).value_or(0);
 }
 
 std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {

@@ -23,10 +23,8 @@ bool MayTakeAway(const Command& command) {
 size_t MeasuredBytes(const ByPartition<StepReply>& granted) {
   size_t bytes = 0;
   for (const auto& [partition, reply] : granted) {
-    for (const std::string_view size : reply.replies) {
-      if (size.starts_with(':') && size.size() > 3)
-        bytes += base::ParseNumber<size_t>(size.substr(1, size.size() - 3)).value_or(0);
-    }
+    for (const std::string_view size : reply.replies)
+      bytes += resp::IntegerOf<size_t>(size).value_or(0);
   }
   return bytes;
 }

@@ -66,8 +66,7 @@ std::nullopt_t Refused(Call& call, std::string_view reason) {
 }
 
 std::nullopt_t RefusedArity(Call& call, std::string_view name) {
-  call.reply.Error("ERR wrong number of arguments for '" + std::string(name) + "' command");
-  return std::nullopt;
+  return call.reply.Fail("ERR wrong number of arguments for '" + std::string(name) + "' command");
 }
 
 // If there is no sketch, it replies with an error and `value` is null.

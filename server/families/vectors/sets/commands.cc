@@ -213,14 +213,10 @@ std::string ParseSim(std::span<const std::string_view> args, SimRequest& request
 // Takes the element or vector that VSIM compares with, or replies with an error.
 std::optional<std::string> TakeQuery(Call& call, const VectorSet& set,
                                      std::span<const std::string_view>& args) {
-  const auto fail = [&](std::string_view error) {
-    call.reply.Error(error);
-    return std::nullopt;
-  };
   const vectors::Space& space = set.index().space();
   if (EqualsIgnoreCase(args[0], "ele")) {
     const std::optional<Slot> slot = set.Find(args[1]);
-    if (!slot) return fail("ERR element not found in set");
+    if (!slot) return call.reply.Fail("ERR element not found in set");
     args = args.subspan(2);
     const std::string row(set.index().row(*slot));
     if (space.precision() != Precision::kInt8) return row;
@@ -229,13 +225,12 @@ std::optional<std::string> TakeQuery(Call& call, const VectorSet& set,
   }
   const uint32_t inputs = set.projection().inputs;
   std::vector<float> vector = TakeVector(args);
-  if (vector.empty()) return fail(kInvalidVector);
+  if (vector.empty()) return call.reply.Fail(kInvalidVector);
   if (vector.size() == inputs) vector = set.projection().Apply(vector, space.dimensions());
-  if (vector.size() != space.dimensions()) {
-    return fail((inputs != 0 ? InputMismatch : DimensionMismatch)(vector.size(), set));
-  }
+  if (vector.size() != space.dimensions())
+    return call.reply.Fail((inputs != 0 ? InputMismatch : DimensionMismatch)(vector.size(), set));
   std::optional<std::string> row = space.Encode(vector);
-  if (!row) return fail(kNotFinite);
+  if (!row) return call.reply.Fail(kNotFinite);
   return row;
 }
 
