@@ -171,7 +171,6 @@ class Core {
   Role role() const { return role_; }
   Term term() const { return term_; }
   NodeId leader() const { return leader_; }  // kNobody if unknown.
-  NodeId voted_for() const { return voted_for_; }
   Index commit() const { return commit_; }
   // The highest commit index that this member has heard of. A follower's log may end before it.
   Index known_commit() const { return std::max(known_commit_, commit_); }

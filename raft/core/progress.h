@@ -18,7 +18,6 @@ class Inflights {
   explicit Inflights(Limits limits) : limits_(limits) {}
 
   bool Full() const { return count_ >= limits_.messages_max || bytes_ >= limits_.bytes_max; }
-  bool Empty() const { return count_ == 0; }
   size_t bytes() const { return bytes_; }
   void set_bytes_max(size_t bytes) { limits_.bytes_max = bytes; }
   void Add(Index last, size_t bytes);

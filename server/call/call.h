@@ -307,4 +307,11 @@ class Change {
   storage::HashedKey key_;
 };
 
+// Deletes a key that exists, with the effect and the event of DEL.
+inline void DeleteKey(Call& call, const storage::HashedKey& key) {
+  call.db().Delete(key);
+  call.LogEffect({"del", key.key});
+  call.Notify(KeyEvent::kGeneric, "del", key.key);
+}
+
 }  // namespace server

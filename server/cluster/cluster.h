@@ -101,8 +101,6 @@ class Cluster {
   bool SeesCluster() const { return bootstrap_.SeesCluster(); }
   // Whether the leader of every partition and its address are known, so clients can be redirected.
   bool KnowsLeaders() const;
-  // Says why some keys are not served, for the log. Empty if all are.
-  std::string Trouble() const { return outages_.Describe(); }
   // Counts the partitions whose members are not known to match their placement, for INFO.
   size_t UnsettledPartitions() const;
 

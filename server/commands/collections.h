@@ -87,9 +87,7 @@ void StoreResult(Call& call, std::string_view name, const ResultKind& kind, size
     effect.empty() ? call.LogAsIs() : call.LogEffect(effect);
     call.Notify(kind.event_class, kind.event, name);
   } else if (existed) {
-    call.db().Delete(target);
-    call.LogEffect({"del", name});
-    call.Notify(KeyEvent::kGeneric, "del", name);
+    DeleteKey(call, target);
   }
   call.reply.Integer(static_cast<int64_t>(size));
 }

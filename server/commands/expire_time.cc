@@ -43,9 +43,7 @@ std::string InvalidExpireTime(std::string_view command) {
 void ExpireKeyAt(Call& call, storage::Item* item, const storage::HashedKey& key,
                  int64_t deadline_ms) {
   if (!call.applying() && deadline_ms <= call.now_ms) {
-    call.db().Delete(key);
-    call.LogEffect({"del", key.key});
-    call.Notify(KeyEvent::kGeneric, "del", key.key);
+    DeleteKey(call, key);
     return;
   }
   call.db().SetExpiry(item, key, deadline_ms);

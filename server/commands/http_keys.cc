@@ -72,9 +72,7 @@ bool WantsValue(std::string_view with_value, size_t size) {
 
 void DropNote(Call& call, const storage::HashedKey& note) {
   if (call.Find(note) == nullptr) return;
-  call.db().Delete(note);
-  call.LogEffect({"del", note.key});
-  call.Notify(KeyEvent::kGeneric, "del", note.key);
+  DeleteKey(call, note);
 }
 
 struct Shown {
@@ -237,9 +235,7 @@ void HttpDelete(Call& call) {
   if (old != nullptr && refused) return call.reply.Integer(kConditionFailed);
   if (HasNote(call)) DropNote(call, call.Hash(call.args[2]));
   if (call.Find(key) == nullptr) return call.reply.Integer(0);
-  call.db().Delete(key);
-  call.LogEffect({"del", key.key});
-  call.Notify(KeyEvent::kGeneric, "del", key.key);
+  DeleteKey(call, key);
   call.reply.Integer(1);
 }
 

@@ -64,7 +64,6 @@ class CheckpointDatabase {
   Status Replace(PartitionId partition, const std::vector<std::string>& files);
 
   const rocksdb::Options& options() const { return options_; }
-  const std::string& directory() const { return directory_; }
 
  private:
   CheckpointDatabase(std::string directory, rocksdb::Options options)

@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "base/little_endian.h"
+#include "base/field_codec.h"
 #include "server/call/command.h"
 #include "server/cluster/forwarding/call_codec.h"
 #include "server/partition/execution/errors.h"
@@ -22,19 +22,11 @@ void KeepResolved(std::string_view encoded, const Deferred& command) {
 
 }  // namespace
 
-void Encode(const CallHeader& header, std::string& out) {
-  base::PutInteger(header.sender, out);
-  base::PutInteger(header.shard, out);
-  base::PutInteger(header.attempt, out);
-  base::PutInteger(header.id, out);
-}
+void Encode(const CallHeader& header, std::string& out) { base::PutFields(header, out); }
 
 bool TakeCallHeader(std::string_view& bytes, CallHeader& header) {
   base::Reader in(bytes);
-  header.sender = in.Take<uint64_t>();
-  header.shard = in.Take<uint16_t>();
-  header.attempt = in.Take<uint64_t>();
-  header.id = in.Take<uint64_t>();
+  base::TakeFields(in, header);
   if (!in.ok()) return false;
   bytes.remove_prefix(bytes.size() - in.rest());
   return true;

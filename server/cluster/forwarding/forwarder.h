@@ -16,6 +16,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "server/partition/execution/deferred.h"
@@ -31,6 +32,9 @@ struct CallHeader {
   uint64_t attempt = 0;  // Groups consecutive calls for one partition to one leader.
   uint64_t id = 0;       // Increases with each call.
   bool operator==(const CallHeader&) const = default;
+  static auto Fields(auto& self) {
+    return std::tie(self.sender, self.shard, self.attempt, self.id);
+  }
 };
 // Marks a call to the node itself (ScriptCall). The forwarder's attempts start at 1.
 inline constexpr uint64_t kScriptAttempt = 0;

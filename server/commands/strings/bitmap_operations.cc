@@ -157,11 +157,7 @@ void BitOp(Call& call) {
   call.set_reads(false);
   const storage::HashedKey to = call.Hash(call.args[2]);
   if (size == 0) {
-    if (call.Find(to) != nullptr) {
-      call.db().Delete(to);
-      call.LogEffect({"del", to.key});
-      call.Notify(KeyEvent::kGeneric, "del", to.key);
-    }
+    if (call.Find(to) != nullptr) DeleteKey(call, to);
     return call.reply.Integer(0);
   }
 

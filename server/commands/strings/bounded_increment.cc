@@ -103,9 +103,7 @@ void StoreIncremented(Call& call, const storage::Item* old, const std::string& t
   const bool expires = options.expire.given() && !(options.keeps_deadline && had_deadline);
   if (expires && !call.applying() && deadline_ms <= call.now_ms) {
     if (old == nullptr) return;
-    call.db().Delete(key);
-    call.LogEffect({"del", key.key});
-    return call.Notify(KeyEvent::kGeneric, "del", key.key);
+    return DeleteKey(call, key);
   }
   storage::Item* item = call.db().PutString(key, text, /*keep_expiry=*/true);
   if (item->has_note() && (expires || options.persist)) {

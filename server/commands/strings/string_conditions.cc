@@ -13,9 +13,7 @@ namespace {
 constexpr size_t kDigestDigits = 16;
 
 void DeleteAndReply(Call& call, const storage::HashedKey& key) {
-  call.db().Delete(key);
-  call.LogEffect({"del", key.key});
-  call.Notify(KeyEvent::kGeneric, "del", key.key);
+  DeleteKey(call, key);
   call.reply.Integer(1);
 }
 

@@ -221,9 +221,7 @@ void GetDel(Call& call) {
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Null();
   call.reply.Bulk(found.value);
-  call.db().Delete(key);
-  call.LogEffect({"del", key.key});
-  call.Notify(KeyEvent::kGeneric, "del", key.key);
+  DeleteKey(call, key);
 }
 
 void GetEx(Call& call) {

@@ -111,11 +111,8 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
 }
 
 void StepRun::DeleteHits() {
-  for (const queries::Hit& hit : std::exchange(reply_.hits, {})) {
-    call_.db().Delete(call_.Hash(hit.key));
-    call_.LogEffect({"del", hit.key});
-    call_.Notify(KeyEvent::kGeneric, "del", hit.key);
-  }
+  for (const queries::Hit& hit : std::exchange(reply_.hits, {}))
+    DeleteKey(call_, call_.Hash(hit.key));
 }
 
 queries::Result<StepReply> StepRun::Run() {

@@ -86,13 +86,7 @@ bool IsContentType(std::string_view type) {
 std::optional<std::string> CodingsOf(std::string_view header) {
   std::string codings;
   while (!header.empty()) {
-    std::string_view coding = base::TakePart(header, ',');
-    while (!coding.empty() && (coding.front() == ' ' || coding.front() == '\t')) {
-      coding.remove_prefix(1);
-    }
-    while (!coding.empty() && (coding.back() == ' ' || coding.back() == '\t')) {
-      coding.remove_suffix(1);
-    }
+    const std::string_view coding = base::Trim(base::TakePart(header, ','), " \t");
     if (coding.empty() || coding == "identity") continue;
     if (!IsToken(coding)) return std::nullopt;
     codings += (codings.empty() ? "" : ", ") + std::string(coding);

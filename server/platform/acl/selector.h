@@ -47,7 +47,6 @@ class Selector {
   Verdict Check(const Catalogue& commands, const Attempt& attempt) const;
   bool allows_all() const { return all_commands_ && all_keys_ && all_channels_; }
   bool all_keys() const { return all_keys_; }
-  bool all_channels() const { return all_channels_; }
   // A pattern must equal an allowed pattern.
   bool AllowsChannel(std::string_view channel, bool is_pattern) const;
   // For SORT's BY and GET, whose keys are not known in advance.

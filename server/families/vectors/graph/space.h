@@ -29,7 +29,6 @@ class Space {
   Space(Precision precision, uint32_t dimensions, Metric metric = Metric::kCosine);
 
   Precision precision() const { return precision_; }
-  Metric metric() const { return metric_; }
   uint32_t dimensions() const { return dimensions_; }
   size_t component_bytes() const { return component_bytes_; }  // Of all components together.
   size_t row_bytes() const { return component_bytes_ + 8; }
