@@ -1,6 +1,5 @@
 #include "discovery/env_seeds.h"
 
-#include <algorithm>
 #include <map>
 #include <optional>
 

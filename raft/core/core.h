@@ -15,7 +15,6 @@
 #pragma once
 
 #include <optional>
-#include <span>
 #include <vector>
 
 #include "raft/core/configuration.h"

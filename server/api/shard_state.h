@@ -10,7 +10,6 @@
 #include <optional>
 #include <string>
 
-#include "discovery/slots.h"
 #include "server/api/busy_scripts.h"
 #include "server/api/cursors.h"
 #include "server/api/definition_set.h"

@@ -1,7 +1,6 @@
 // This node's view of the cluster's members and leaders. Every shard holds an immutable snapshot.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <list>
 #include <map>
-#include <string>
 #include <vector>
 
 #include "server/client/client_writes.h"

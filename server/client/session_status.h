@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <string_view>
-#include <utility>
 
 #include "base/lifetime.h"
 #include "server/client/session_context.h"

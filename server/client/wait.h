@@ -1,11 +1,9 @@
 // WAIT and WAITAOF: polls until enough replicas hold a client's writes, in memory or on disk.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "server/api/services.h"
 #include "server/client/client_writes.h"

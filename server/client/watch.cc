@@ -1,7 +1,6 @@
 #include "server/client/watch.h"
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>

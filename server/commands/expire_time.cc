@@ -1,7 +1,5 @@
 #include "server/commands/expire_time.h"
 
-#include <limits>
-
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 

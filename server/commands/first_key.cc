@@ -1,6 +1,5 @@
 #include "server/commands/first_key.h"
 
-#include <algorithm>
 #include <cmath>
 #include <limits>
 

@@ -3,7 +3,6 @@
 #include <xxhash.h>
 
 #include <algorithm>
-#include <cassert>
 #include <optional>
 
 #include "base/text.h"

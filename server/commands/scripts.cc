@@ -1,6 +1,5 @@
 #include "server/commands/scripts.h"
 
-#include <cassert>
 #include <string>
 
 #include "server/api/services.h"

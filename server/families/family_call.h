@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <utility>
 
 #include "server/call/call.h"
 #include "server/call/errors.h"

@@ -1,7 +1,6 @@
 #include "server/node/growth.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/system_random.h"

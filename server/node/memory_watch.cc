@@ -3,7 +3,6 @@
 #include <sys/prctl.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"

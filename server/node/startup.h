@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "server/observe/info/probes.h"
 #include "server/platform/config/settings.h"

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <tl/expected.hpp>
 #include <unordered_map>
-#include <vector>
 
 #include "server/scripting/function_set.h"
 #include "server/scripting/interpreter.h"

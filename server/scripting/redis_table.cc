@@ -8,7 +8,6 @@
 #include "server/call/access.h"
 #include "server/call/call.h"
 #include "server/call/replies.h"
-#include "server/call/sha1.h"
 #include "server/scripting/interpreter.h"
 #include "server/scripting/library.h"
 #include "server/scripting/lua_errors.h"

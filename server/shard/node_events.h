@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "server/api/services.h"
 #include "server/cluster/memory/memory_shares.h"

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <vector>
 
 #include "server/partition/host/host_table.h"
 #include "server/shard/node_events.h"

@@ -9,10 +9,7 @@
 #include <rocksdb/iterator.h>
 
 #include <map>
-#include <memory>
-#include <optional>
 #include <string>
-#include <string_view>
 
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/checkpoint/checkpoint_store_database.h"

@@ -1,5 +1,4 @@
 // The functions of Database that deal with notes.
-#include <memory>
 #include <string>
 
 #include "storage/keyspace/keyspace.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cassert>
 #include <memory>
-#include <string>
 #include <utility>
 
 #include "storage/keyspace/note_index.h"

@@ -1,6 +1,5 @@
 #include "storage/rdb/stream_nodes.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 

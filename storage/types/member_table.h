@@ -13,7 +13,6 @@
 #include <cstdlib>
 #include <memory>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/function_ref.h"

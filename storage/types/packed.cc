@@ -1,6 +1,5 @@
 #include "storage/types/packed.h"
 
-#include <algorithm>
 #include <cassert>
 #include <cstdlib>
 #include <utility>

@@ -1,7 +1,6 @@
 #include "storage/types/stream_producers.h"
 
 #include <cassert>
-#include <string>
 
 #include "storage/types/stream.h"
 

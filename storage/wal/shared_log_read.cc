@@ -1,5 +1,4 @@
 // Reads entries of a shared log from disk or from the pending buffers.
-#include <algorithm>
 
 #include "storage/wal/shared_log.h"
 #include "storage/wal/shared_log_segment.h"

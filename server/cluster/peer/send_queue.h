@@ -7,11 +7,9 @@
 // The parts of a frame follow each other, with nothing but urgent frames between.
 #pragma once
 
-#include <cstdint>
 #include <deque>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "raft/frame.h"
 

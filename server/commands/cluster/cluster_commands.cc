@@ -1,6 +1,5 @@
 #include "server/commands/cluster/cluster_commands.h"
 
-#include <algorithm>
 #include <string>
 #include <vector>
 

@@ -1,7 +1,6 @@
 // CLUSTER HANDOVER: makes a node give up its leaderships, and replies once other nodes lead.
 #include <algorithm>
 #include <memory>
-#include <utility>
 
 #include "base/ascii.h"
 #include "base/parse_number.h"

@@ -1,6 +1,5 @@
 #include "server/commands/keys/dump.h"
 
-#include <utility>
 #include <vector>
 
 #include "server/call/call.h"

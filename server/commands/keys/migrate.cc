@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "discovery/partition_map.h"
 #include "discovery/slots.h"
 #include "server/api/rerouting.h"
 #include "server/call/errors.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 #include <string>
-#include <utility>
 
 #include "server/api/memory_report.h"
 #include "server/api/services.h"

@@ -1,6 +1,5 @@
 #include "server/commands/observing/observations.h"
 
-#include <algorithm>
 #include <cassert>
 
 #include "server/commands/observing/secrets.h"

@@ -3,10 +3,8 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <set>
-#include <string>
 #include <vector>
 
 #include "server/api/topology.h"

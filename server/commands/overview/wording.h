@@ -1,7 +1,6 @@
 // Names and lists in the sentences of findings and events.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>

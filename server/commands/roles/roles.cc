@@ -1,7 +1,5 @@
 #include "server/commands/roles/roles.h"
 
-#include <algorithm>
-
 #include "server/api/node_apis.h"
 #include "server/api/services.h"
 #include "server/call/replies.h"

@@ -1,7 +1,6 @@
 // Selects connections for CLIENT LIST and CLIENT KILL, by the filters of Redis and Valkey.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>

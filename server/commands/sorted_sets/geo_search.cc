@@ -1,6 +1,5 @@
 // GEOSEARCH and the older GEORADIUS family: members within a circle, a box or a polygon.
 #include <algorithm>
-#include <functional>
 #include <string>
 #include <vector>
 

@@ -1,7 +1,5 @@
 // ZRANGE in all its forms: by rank, score or member, forwards or backwards, to the client or to a
 // key.
-#include <limits>
-#include <string>
 #include <utility>
 #include <vector>
 

@@ -1,5 +1,4 @@
 // Counts and removals of ranges of sorted sets, ZSCAN and ZRANDMEMBER.
-#include <algorithm>
 #include <string>
 #include <vector>
 

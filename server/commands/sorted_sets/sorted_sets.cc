@@ -2,11 +2,9 @@
 // sorted_set_pops.cc.
 #include "server/commands/sorted_sets/sorted_sets.h"
 
-#include <algorithm>
 #include <cmath>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "server/call/call.h"
 #include "server/call/errors.h"

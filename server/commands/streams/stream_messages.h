@@ -6,7 +6,6 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "server/call/call.h"
 #include "storage/types/stream.h"

@@ -1,6 +1,5 @@
 // BITFIELD: integers of 1 to 64 bits anywhere in a string, highest bit first.
 #include <algorithm>
-#include <limits>
 #include <string>
 #include <vector>
 

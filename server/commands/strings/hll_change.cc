@@ -1,6 +1,5 @@
 // Changes to a HyperLogLog. Runs are split and joined exactly where Redis does so: what a client
 // reads with GET must be the same after the same commands.
-#include <algorithm>
 
 #include "server/commands/strings/hll_value.h"
 #include "server/commands/strings/kernels.h"

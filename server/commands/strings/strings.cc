@@ -2,9 +2,6 @@
 // string_ranges.cc.
 #include "server/commands/strings/strings.h"
 
-#include <cassert>
-#include <string>
-
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"

@@ -1,6 +1,5 @@
 #include "server/families/json/document.h"
 
-#include <cassert>
 #include <utility>
 
 #include "server/families/json/cbor.h"

@@ -1,6 +1,5 @@
 #include "server/families/search/live_index.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace server::search {

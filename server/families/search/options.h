@@ -2,8 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <string>
 
 #include "server/families/search/aggregation/pipeline.h"
 #include "server/families/search/gathering.h"

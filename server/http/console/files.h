@@ -2,7 +2,6 @@
 // server/http/console/page/ and Chart.js.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string_view>
 

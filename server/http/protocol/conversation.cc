@@ -1,7 +1,6 @@
 #include "server/http/protocol/conversation.h"
 
 #include <algorithm>
-#include <cassert>
 #include <charconv>
 #include <utility>
 

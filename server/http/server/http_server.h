@@ -3,7 +3,6 @@
 // partitions are loaded until the last stage of the shutdown.
 #pragma once
 
-#include <functional>
 #include <list>
 #include <memory>
 #include <optional>

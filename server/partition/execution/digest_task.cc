@@ -1,7 +1,6 @@
 #include "server/partition/execution/digest_task.h"
 
 #include <algorithm>
-#include <cassert>
 #include <string>
 #include <string_view>
 #include <vector>

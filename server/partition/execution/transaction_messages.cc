@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/field_codec.h"
-#include "resp/writer.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"

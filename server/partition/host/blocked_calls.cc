@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "resp/writer.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/partition/execution/errors.h"

@@ -1,7 +1,6 @@
 #include "server/partition/host/deferred_commands.h"
 
 #include <algorithm>
-#include <string>
 #include <utility>
 
 #include "base/field_codec.h"

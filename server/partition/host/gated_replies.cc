@@ -1,7 +1,6 @@
 #include "server/partition/host/gated_replies.h"
 
 #include <cassert>
-#include <string_view>
 #include <utility>
 
 #include "server/partition/execution/refusals.h"

@@ -3,12 +3,9 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <string>
 #include <unordered_map>
 #include <vector>
 
-#include "server/partition/execution/deferred.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/host_owner.h"
 

@@ -1,7 +1,6 @@
 #include "server/partition/replica/checkpoint_saver.h"
 
 #include <algorithm>
-#include <cassert>
 
 #include "base/clock.h"
 #include "server/partition/execution/partition.h"

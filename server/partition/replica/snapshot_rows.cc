@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <utility>
 
 #include "base/little_endian.h"
 #include "storage/keyspace/database_numbers.h"

@@ -8,7 +8,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <string>
 
 #include "raft/core/message.h"
 #include "server/partition/replica/executor.h"

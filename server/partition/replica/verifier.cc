@@ -1,7 +1,6 @@
 #include "server/partition/replica/verifier.h"
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
 namespace server {

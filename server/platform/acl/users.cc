@@ -1,7 +1,5 @@
 #include "server/platform/acl/users.h"
 
-#include <algorithm>
-
 #include "base/text.h"
 
 namespace server::acl {

@@ -2,7 +2,6 @@
 
 #include <glob.h>
 
-#include <algorithm>
 #include <iterator>
 #include <optional>
 #include <utility>

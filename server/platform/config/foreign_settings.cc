@@ -1,6 +1,5 @@
 // Settings of Redis and Valkey that this server does not implement. The table covers Redis 2.6 to
 // 8.10 and Valkey 9, so that the server starts with their configuration files.
-#include <cstdint>
 #include <iterator>
 
 #include "server/platform/config/setting_table.h"

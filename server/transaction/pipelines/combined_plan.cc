@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "base/parse_number.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"

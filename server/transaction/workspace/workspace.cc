@@ -8,7 +8,6 @@
 #include "server/call/ticks.h"
 #include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/effect_batch.h"
-#include "server/partition/execution/errors.h"
 
 namespace server {
 namespace {

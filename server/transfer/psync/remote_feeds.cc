@@ -1,6 +1,5 @@
 #include "server/transfer/psync/remote_feeds.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace server {

@@ -6,10 +6,8 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "base/lifetime.h"
 #include "server/transfer/psync/full_sync.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/ascii.h"
 #include "resp/split_args.h"
 #include "server/call/ticks.h"
 #include "server/platform/logging/logging.h"

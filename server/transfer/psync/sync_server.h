@@ -8,9 +8,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
 #include <string_view>
-#include <vector>
 
 #include "server/transfer/backup/snapshot_source.h"
 #include "server/transfer/psync/feed_source.h"

@@ -1,7 +1,6 @@
 // The functions and operators of expressions.
 #pragma once
 
-#include <cstdint>
 #include <span>
 #include <string_view>
 

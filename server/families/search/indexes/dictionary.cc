@@ -1,7 +1,6 @@
 #include "server/families/search/indexes/dictionary.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace server::indexes {
 namespace {

@@ -9,7 +9,6 @@
 #include <set>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "server/families/search/indexes/window.h"
 #include "storage/types/member_table.h"

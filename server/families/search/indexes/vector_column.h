@@ -8,7 +8,6 @@
 #include <map>
 #include <memory_resource>
 #include <optional>
-#include <span>
 #include <string_view>
 #include <vector>
 

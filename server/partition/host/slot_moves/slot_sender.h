@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 
 #include "base/lifetime.h"
 #include "server/partition/host/deferred_commands.h"
