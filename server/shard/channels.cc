@@ -1,6 +1,7 @@
 #include "server/shard/channels.h"
 
-#include <map>
+#include <algorithm>
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -21,35 +22,109 @@ constexpr std::string_view kRolesChangedChannel = "__Booksleeve_MasterChanged";
 // In place of a ChannelKind: a keyspace notification for the clients whose commands are forwarded.
 constexpr uint8_t kForwardedNotification = 3;
 
-// Between nodes: kind u8 | length of the channel u32 | channel | message
-std::string PublishFrame(uint8_t kind, std::string_view channel, std::string_view message) {
-  std::string payload = base::EncodeFields(kind, channel);
-  payload += message;
-  return payload;
-}
+// Between nodes: [kStamped u8 | MessageStamp] | kind u8 | length of the channel u32 | channel |
+// text
+constexpr uint8_t kStamped = 4;
+constexpr uint32_t kStampsCallFormat = 4;
+
+// For this long after an election, the leader's messages wait for those of its predecessor.
+constexpr uint64_t kPredecessorWaitMs = 500;
 
 }  // namespace
 
 int64_t Channels::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
   if (channel == kSentinelHelloChannel) [[unlikely]]
     loop_.group().On(0, [](Shard& home) { home.channels().OnSentinelHello(); });
-  if (reader_) reader_(kind, channel, message);
-  return PublishOnAllNodes(kind, channel, message);
+  const bool for_all =
+      loop_.settings().one_redis() && loop_.state().partitions() == 1 && IsMaster();
+  const MessageStamp stamp = NextStamp(for_all ? std::optional(kMasterPartition) : std::nullopt);
+  const auto elsewhere = static_cast<int64_t>(subscribers().CountRemoteReceivers(kind, channel));
+  return PublishOnAllNodes(stamp, {static_cast<uint8_t>(kind), channel, message}) + elsewhere;
 }
 
-int64_t Channels::PublishOnAllNodes(ChannelKind kind, std::string_view channel,
-                                    std::string_view message) {
+bool Channels::IsMaster() const {
+  if (!loop_.state().clustered()) return loop_.state().Leads(kMasterPartition);
+  const auto lead = leads_.find(kMasterPartition);
+  return lead != leads_.end() && lead->second.serves;
+}
+
+// Every shard of the master publishes in its term. Other partitions use only their own shard.
+void Channels::FollowRole(Partition& partition) {
+  if (!loop_.state().clustered()) return;
+  const uint32_t id = partition.id();
+  if (const auto found = leads_.find(id); found != leads_.end()) {
+    if (partition.serving() && partition.term() == found->second.term) return;
+    if (!partition.serving() && partition.notifier().size() != 0)
+      return StopServing(id, found->second);
+    EndTerm(id);
+  }
+  if (!partition.serving()) return;
+  const Lead lead = leads_[id] = {.term = partition.term(), .since_ms = loop_.monotonic_ms()};
+  if (id == kMasterPartition)
+    loop_.group().OnAll([lead](Shard& shard) { shard.channels().leads_[kMasterPartition] = lead; });
+}
+
+void Channels::StopServing(uint32_t partition, Lead& lead) {
+  const uint32_t owner = loop_.group().IndexOf(partition);
+  if (!std::exchange(lead.serves, false) || partition != kMasterPartition || loop_.index() != owner)
+    return;
+  loop_.group().OnAll([owner](Shard& shard) {
+    if (shard.index() != owner) shard.channels().EndTerm(kMasterPartition);
+  });
+}
+
+void Channels::EndTerm(uint32_t partition) {
+  const auto lead = leads_.find(partition);
+  if (lead == leads_.end()) return;
+  StopServing(partition, lead->second);
+  MessageStamp stamp = NextStamp(partition);
+  stamp.ends = static_cast<uint16_t>(partition == kMasterPartition ? loop_.group().size() : 1);
+  leads_.erase(lead);
+  SendToPeers(stamp, {});
+  Order(loop_.state().topology->self, stamp, nullptr);
+}
+
+MessageStamp Channels::NextStamp(std::optional<uint32_t> partition) {
+  MessageStamp stamp{.sender = sender_, .number = ++last_number_};
+  const auto lead = partition ? leads_.find(*partition) : leads_.end();
+  if (lead == leads_.end()) return stamp;
+  const uint64_t until_ms = lead->second.since_ms + kPredecessorWaitMs;
+  stamp.partition = lead->first;
+  stamp.term = lead->second.term;
+  stamp.wait_ms = static_cast<uint16_t>(until_ms - std::min(until_ms, loop_.monotonic_ms()));
+  return stamp;
+}
+
+int64_t Channels::PublishOnAllNodes(const MessageStamp& stamp, Message message) {
+  SendToPeers(stamp, message);
+  if (message.kind == kForwardedNotification)
+    message.kind = static_cast<uint8_t>(ChannelKind::kPlain);
+  return PublishOnNode(loop_.state().topology->self, stamp, message);
+}
+
+void Channels::SendToPeers(const MessageStamp& stamp, const Message& message) {
   const Topology& topology = *loop_.state().topology;
-  if (topology.cluster_enabled) {
-    const std::string frame = PublishFrame(static_cast<uint8_t>(kind), channel, message);
-    const bool fits = frame.size() <= kPeerPayloadBytesMax;
-    if (!fits) logging::Warn("a message of {} bytes reaches no other node", frame.size());
-    for (const ClusterNode& node : topology.nodes) {
-      if (fits && node.id != topology.self) peers_.Send(node.id, PeerFrame::kPublish, frame);
+  if (!topology.cluster_enabled) return;
+  std::string frame;
+  size_t stamp_size = 0;
+  for (const ClusterNode& node : topology.nodes) {
+    if (node.id == topology.self || (message.kind == kForwardedNotification && !node.forwards))
+      continue;
+    if (frame.empty()) {
+      frame.reserve(2 * sizeof stamp + message.channel.size() + message.text.size());
+      base::PutFields(std::tie(kStamped, stamp), frame);
+      stamp_size = frame.size();
+      base::PutFields(std::tie(message.kind, message.channel), frame);
+      frame += message.text;
+    }
+    if (frame.size() > kPeerPayloadBytesMax)
+      return logging::Warn("a message of {} bytes reaches no other node", frame.size());
+    if (peers_.CallFormatOf(node.id) >= kStampsCallFormat) {
+      peers_.Send(node.id, PeerFrame::kPublish, frame);
+    } else if (stamp.ends == 0) {
+      peers_.Send(node.id, PeerFrame::kPublish, std::string_view(frame).substr(stamp_size));
     }
   }
-  const auto elsewhere = static_cast<int64_t>(subscribers().CountRemoteReceivers(kind, channel));
-  return PublishOnNode(kind, channel, message) + elsewhere;
 }
 
 // A Sentinel publishes every 2 s, to its master and to each replica that it has found.
@@ -62,71 +137,120 @@ void Channels::OnSentinelHello() {
       "REMOVE to every Sentinel, or it makes the new master a replica again and erases its writes");
 }
 
-void Channels::OnFrame(std::string_view frame) {
+void Channels::OnFrame(raft::NodeId from, std::string_view frame) {
   base::Reader in(frame);
-  const auto kind = in.Take<uint8_t>();
-  const std::string_view channel = in.TakeBytes(in.Take<uint32_t>());
-  if (!in.ok() || kind > kForwardedNotification) return;
-  const std::string_view message = frame.substr(frame.size() - in.rest());
-  if (kind == kForwardedNotification) {
-    PublishOnNode(ChannelKind::kPlain, channel, message, /*if_forwarded=*/true);
-    return;
+  MessageStamp stamp;
+  auto kind = in.Take<uint8_t>();
+  if (kind == kStamped) {
+    base::TakeFields(in, stamp);
+    kind = in.Take<uint8_t>();
   }
+  const std::string_view channel = in.TakeBytes(in.Take<uint32_t>());
+  if (!in.ok() || kind > kForwardedNotification || stamp.partition >= discovery::kSlots) return;
+  if (stamp.ends != 0) return Order(from, stamp, nullptr);
+  const std::string_view text = frame.substr(frame.size() - in.rest());
   const bool is_notification =
       channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@");
-  if (reader_ && !is_notification) reader_(static_cast<ChannelKind>(kind), channel, message);
-  PublishOnNode(static_cast<ChannelKind>(kind), channel, message);
+  PublishOnNode(from, stamp, {kind, channel, text, is_notification});
 }
 
-int64_t Channels::PublishOnNode(ChannelKind kind, std::string_view channel,
-                                std::string_view message, bool if_forwarded) {
-  Receivers receivers = subscribers().Find(kind, channel);
-  std::map<uint32_t, Receivers> by_shard;
-  for (Subscribers::Receiver& receiver : receivers)
-    by_shard[receiver.client.shard].push_back(std::move(receiver));
-  for (auto& [index, its] : by_shard) {
-    loop_.group().On(index,
-                     [kind, if_forwarded, its = std::move(its), channel = std::string(channel),
-                      message = std::string(message)](Shard& shard) {
-                       shard.channels().Deliver(kind, its, channel, message, if_forwarded);
-                     });
+int64_t Channels::PublishOnNode(raft::NodeId from, const MessageStamp& stamp,
+                                const Message& message) {
+  const bool if_forwarded = message.kind == kForwardedNotification;
+  const auto kind = if_forwarded ? ChannelKind::kPlain : static_cast<ChannelKind>(message.kind);
+  const bool for_reader = reader_ && !message.is_notification;
+  Receivers receivers = subscribers().Find(kind, message.channel);
+  const int64_t count = std::ssize(receivers);
+  if (count == 0 && !for_reader) return 0;
+  auto copy = std::make_shared<const Publication>(
+      Publication{kind, std::string(message.channel), std::string(message.text), if_forwarded,
+                  for_reader, std::move(receivers)});
+  if (loop_.state().clustered()) {
+    Order(from, stamp, std::move(copy));
+  } else if (PostToShards(copy, /*to_own_too=*/false)) {
+    Deliver(*copy);
   }
-  return static_cast<int64_t>(receivers.size());
+  return count;
+}
+
+void Channels::Order(raft::NodeId from, const MessageStamp& stamp, MessageOrder::Message message) {
+  bool waits = false;
+  ChangeOrder([&](MessageOrder& order) { waits = order.Add(from, stamp, std::move(message)); });
+  if (!waits) return;
+  loop_.After(stamp.wait_ms, [this, stamp] {
+    ChangeOrder([&](MessageOrder& order) { order.StopWaiting(stamp.partition, stamp.term); });
+  });
+}
+
+// The lock covers the posting, so every mailbox gets the messages in their order. This shard may
+// bypass its own mailbox only while that has none.
+void Channels::ChangeOrder(base::FunctionRef<void(MessageOrder&)> change) {
+  std::unique_lock lock(loop_.shared().message_order_mutex);
+  change(loop_.shared().message_order);
+  const std::vector<MessageOrder::Message> ready = loop_.shared().message_order.TakeReady();
+  bool delivers = false;
+  for (const auto& message : ready) delivers = PostToShards(message, posted_ != 0) || delivers;
+  lock.unlock();
+  if (!delivers) return;
+  for (const auto& message : ready) Deliver(*message);
+}
+
+// Returns true if this shard has receivers that are left to the caller.
+bool Channels::PostToShards(const MessageOrder::Message& message, bool to_own_too) {
+  if (message->for_reader && reader_) reader_(message->kind, message->channel, message->text);
+  bool is_left = false;
+  for (uint32_t index = 0; index < loop_.group().size(); ++index) {
+    const auto is_there = [index](const auto& each) { return each.client.shard == index; };
+    if (std::ranges::none_of(message->receivers, is_there)) continue;
+    if (index == loop_.index() && !to_own_too) {
+      is_left = true;
+      continue;
+    }
+    Shard& shard = loop_.group()[index];
+    ++shard.channels().posted_;
+    shard.Post([&channels = shard.channels(), message] {
+      --channels.posted_;
+      channels.Deliver(*message);
+    });
+  }
+  return is_left;
+}
+
+void Channels::Deliver(const Publication& message) {
+  Deliver(message.kind, message.receivers, message.channel, message.text, message.if_forwarded);
 }
 
 void Channels::Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
                        std::string_view message, bool if_forwarded) {
   std::string scratch;
   for (const Subscribers::Receiver& receiver : receivers) {
+    if (receiver.client.shard != loop_.index()) continue;
     Session* session = clients_.Find(receiver.client.connection);
     if (session != nullptr && (!if_forwarded || Forwards(loop_.settings(), session->origin)))
       PushMessage(*session, {kind, channel, message}, receiver, scratch);
   }
 }
 
-void Channels::Notify(const KeyNotification& notification) {
+void Channels::Notify(uint32_t partition, const KeyNotification& notification) {
+  if (notification.message) {
+    PublishOnAllNodes(NextStamp(partition),
+                      {*notification.message, notification.key, notification.event});
+    return;
+  }
   const Settings& settings = loop_.settings();
   const std::string database = "@" + std::to_string(notification.database) + "__:";
   if ((settings.notify_keyspace_events & kNotifyKeyspace) != 0)
-    PublishEvent("__keyspace" + database + notification.key, notification.event);
+    PublishEvent(partition, "__keyspace" + database + notification.key, notification.event);
   if ((settings.notify_keyspace_events & kNotifyKeyevent) != 0)
-    PublishEvent("__keyevent" + database + notification.event, notification.key);
+    PublishEvent(partition, "__keyevent" + database + notification.event, notification.key);
 }
 
 // Clients of Redis Cluster subscribe on every node, and would get each event several times.
-void Channels::PublishEvent(std::string_view channel, std::string_view message) {
-  const Settings& settings = loop_.settings();
-  if (settings.cluster_share_notifications) {
-    PublishOnAllNodes(ChannelKind::kPlain, channel, message);
-    return;
-  }
-  const Topology& topology = *loop_.state().topology;
-  for (const ClusterNode& node : topology.nodes) {
-    if (node.id == topology.self || !node.forwards) continue;
-    peers_.Send(node.id, PeerFrame::kPublish,
-                PublishFrame(kForwardedNotification, channel, message));
-  }
-  PublishOnNode(ChannelKind::kPlain, channel, message);
+void Channels::PublishEvent(uint32_t partition, std::string_view channel, std::string_view text) {
+  const uint8_t kind = loop_.settings().cluster_share_notifications
+                           ? static_cast<uint8_t>(ChannelKind::kPlain)
+                           : kForwardedNotification;
+  PublishOnAllNodes(NextStamp(partition), {kind, channel, text, /*is_notification=*/true});
 }
 
 void Channels::OnTopology(const Topology& before) {

@@ -1,14 +1,20 @@
 // Delivers published messages, keyspace notifications and Sentinel events to subscribers.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/function_ref.h"
+#include "base/system_random.h"
 #include "server/cluster/peer/peers.h"
 #include "server/shard/clients.h"
+#include "server/shard/message_order.h"
 
 namespace server {
 
@@ -22,24 +28,47 @@ class Channels final : public ChannelsApi {
 
   Subscribers& subscribers() override { return loop_.shared().subscribers; }
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
+  bool IsMaster() const override;
   // The reader gets every message that reaches this shard, except for keyspace notifications. Redis
   // replicas produce their own.
   using Reader =
       std::function<void(ChannelKind, std::string_view channel, std::string_view message)>;
   void set_reader(Reader reader) { reader_ = std::move(reader); }
-  void OnFrame(std::string_view frame);  // Another node has published.
-  void Notify(const KeyNotification& notification);
+  void OnFrame(raft::NodeId from, std::string_view frame);  // Another node has published.
+  void Notify(uint32_t partition, const KeyNotification& notification);
+  // Call it when a replica changes its role, and after it has been flushed.
+  void FollowRole(Partition& partition);
+  void EndTerm(uint32_t partition);  // The replica publishes no more as a leader.
   // Tells the clients of one Redis what has changed.
   void OnTopology(const Topology& before);
 
  private:
   using Receivers = std::vector<Subscribers::Receiver>;
+  struct Message {
+    uint8_t kind;  // A ChannelKind, or kForwardedNotification.
+    std::string_view channel;
+    std::string_view text;
+    bool is_notification = false;
+  };
+  // A term in which this shard publishes for a partition.
+  struct Lead {
+    raft::Term term = 0;
+    uint64_t since_ms = 0;
+    bool serves = true;  // False: only its last entries have yet to commit.
+  };
 
-  int64_t PublishOnAllNodes(ChannelKind kind, std::string_view channel, std::string_view message);
-  void PublishEvent(std::string_view channel, std::string_view message);
-  // With `if_forwarded`, clients of Redis Cluster do not get the message.
-  int64_t PublishOnNode(ChannelKind kind, std::string_view channel, std::string_view message,
-                        bool if_forwarded = false);
+  void StopServing(uint32_t partition, Lead& lead);
+  MessageStamp NextStamp(std::optional<uint32_t> partition);
+  void PublishEvent(uint32_t partition, std::string_view channel, std::string_view text);
+  // Both return the number of receivers on this node.
+  int64_t PublishOnAllNodes(const MessageStamp& stamp, Message message);
+  int64_t PublishOnNode(raft::NodeId from, const MessageStamp& stamp, const Message& message);
+  void SendToPeers(const MessageStamp& stamp, const Message& message);
+  void Order(raft::NodeId from, const MessageStamp& stamp, MessageOrder::Message message);
+  // Delivers the messages that `change` makes ready.
+  void ChangeOrder(base::FunctionRef<void(MessageOrder&)> change);
+  bool PostToShards(const MessageOrder::Message& message, bool to_own_too);
+  void Deliver(const Publication& message);
   void Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
                std::string_view message, bool if_forwarded = false);
   void PushSentinelEvents(const Session& session, const Topology& before);
@@ -49,7 +78,11 @@ class Channels final : public ChannelsApi {
   Clients& clients_;
   Peers& peers_;
   Reader reader_;
-  uint64_t sentinel_gone_ms_ = 0;  // A hello after this time is logged.
+  const uint64_t sender_ = base::RandomBits() | 1;
+  uint64_t last_number_ = 0;
+  std::map<uint32_t, Lead> leads_;  // By partition.
+  std::atomic<size_t> posted_ = 0;  // The messages in this shard's mailbox.
+  uint64_t sentinel_gone_ms_ = 0;   // A hello after this time is logged.
 };
 
 }  // namespace server

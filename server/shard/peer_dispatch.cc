@@ -108,7 +108,7 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
   // A partition that is new or retired gets its calls too, so that the sender has an answer.
   const bool exists = partition < discovery::kSlots || partition == kControlGroup;
   if (kind == PeerFrame::kPublish) {
-    shard_.channels().OnFrame(payload);
+    shard_.channels().OnFrame(from, payload);
   } else if (kind == PeerFrame::kCounts) {
     shard_.counts().OnFrame(payload);
   } else if (kind == PeerFrame::kLogSync) {

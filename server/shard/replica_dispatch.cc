@@ -50,6 +50,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
 // Checkpoints and digests begin only in iterations that flush their partition.
 void ReplicaDispatch::OnFlushed(PartitionHost& host) {
   StoreMovedKeys(host);
+  if (HasSlots(host) && !host.state().serving()) shard_.channels().FollowRole(host.partition());
   if (host.checkpoints().running()) loop_.background().Wake(BackgroundTask::kCheckpoints);
   if (host.verifier().digesting()) loop_.background().Wake(BackgroundTask::kDigests);
   if (HasLargeBacklog(host.state())) shard_.peers().ReportBusy();
@@ -71,6 +72,7 @@ void ReplicaDispatch::StoreMovedKeys(PartitionHost& host) {
 
 void ReplicaDispatch::OnClosing(PartitionHost& host) {
   shard_.health().PublishStats();  // Its counts outlive it.
+  shard_.channels().EndTerm(host.id());
   FailReplies({&host.partition(), 0, commands::ErrorReply(kUncertainError), /*closing=*/true});
 }
 
@@ -134,10 +136,10 @@ void ReplicaDispatch::OnSlotsMoved(PartitionHost& host, discovery::SlotEpoch epo
 void ReplicaDispatch::OnNotifications(PartitionHost& host,
                                       const std::vector<KeyNotification>& all) {
   for (const KeyNotification& each : all) {
-    if (each.event.empty()) {
+    if (each.is_invalidation()) {
       shard_.tracking().OnChange(each, host.partition().serving());
     } else {
-      shard_.channels().Notify(each);
+      shard_.channels().Notify(host.id(), each);
     }
   }
 }
@@ -180,6 +182,7 @@ bool ReplicaDispatch::TakeElsewhere(PartitionHost& host, raft::NodeId leader, De
 void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
   const PartitionState& state = host.state();
   if (!state.started()) return;
+  if (HasSlots(host)) shard_.channels().FollowRole(host.partition());
   const bool serves = state.serving();
   // A single server elects itself at once, so clients never see it without a leader.
   if (!host.ready_mark && (serves || !host.membership().alone())) {

@@ -25,6 +25,7 @@
 #include "server/partition/replica/node_limits.h"
 #include "server/platform/io/worker.h"
 #include "server/shard/memory_board.h"
+#include "server/shard/message_order.h"
 #include "server/shard/node_events.h"
 #include "server/shard/node_memory.h"
 #include "storage/keyspace/keyspace.h"
@@ -104,7 +105,7 @@ class Instruments;
 class NodeRelay;
 class StandIn;
 
-// Every member is thread-safe, or is constant once the shards exist.
+// Every member is thread-safe, has a mutex, or is constant once the shards exist.
 struct SharedState {
   Instruments* instruments = nullptr;
   CommandNames command_names;
@@ -122,6 +123,8 @@ struct SharedState {
   Worker checkpoint_worker{"checkpoints", /*background=*/true};
   Worker rdb_worker{"rdb", /*background=*/true};
   LazyFree lazy_free;
+  std::mutex message_order_mutex;
+  MessageOrder message_order;
 };
 
 class ShardGroup {

@@ -375,7 +375,7 @@ std::optional<std::string> WhyIncompatible(const Announcement& peer, FeatureSet 
            std::to_string(peer.protocol) + ", this node " + std::to_string(kPeerProtocolMin) +
            " to " + std::to_string(kPeerProtocol);
   }
-  if (peer.call_format < kCallFormat) {
+  if (peer.call_format < kCallFormatMin) {
     return "it runs version 0.1.0 or older: upgrade all such nodes to 0.2.0 first, and then to "
            "this version";
   }

@@ -40,8 +40,9 @@ namespace server {
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
 // The format of forwarded calls. Releases before 0.2.0 announce the same protocol as later ones, so
-// only their lower format identifies them.
-inline constexpr uint32_t kCallFormat = 3;
+// only their lower format identifies them. Format 4 adds the stamps of Pub/Sub messages.
+inline constexpr uint32_t kCallFormat = 4;
+inline constexpr uint32_t kCallFormatMin = 3;
 
 // A group that a node leads. Its committed members match the placement of registry revision
 // `settled`.

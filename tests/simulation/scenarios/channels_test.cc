@@ -1,11 +1,126 @@
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <numeric>
 
-#include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/scenarios/fleet.h"
 #include "tests/simulation/workloads/session_client.h"
 
 namespace sim {
+namespace {
+
+// One Redis with one partition, and a subscriber on each node.
+struct Newsroom {
+  using Numbers = std::vector<int>;
+
+  explicit Newsroom(const char* threads = "2")
+      : fleet({.traits = {"forwarding", "one-redis"},
+               .partitions = 1,
+               .settings = {{"threads", threads}, {"notify-keyspace-events", "Ez"}}}) {
+    fleet.Form();
+    for (Seat seat = 1; seat <= 3; ++seat) {
+      SessionClient& client = subscribers.try_emplace(seat, fleet.cluster, seat).first->second;
+      client.on_push = [this, seat](const Reply& push) {
+        received[seat].push_back(std::stoi(push.elements.at(2).text));
+      };
+      REQUIRE(client.Open({{"SUBSCRIBE", kChannel}}));
+    }
+    fleet.Run(2 * kSecond);
+    leader = fleet.Leader(0);
+    second = leader % 3 + 1;
+    third = second % 3 + 1;
+  }
+
+  void HandOverTo(Seat seat) {
+    for (const auto& node : fleet.cluster.nodes())
+      node->TransferLeadership(0, fleet.node(seat).self());
+  }
+
+  static Words Lone(int number) { return {"PUBLISH", kChannel, std::to_string(number)}; }
+  static Words Event(int number) { return {"ZADD", std::to_string(number), "1", "member"}; }
+  static Words Script(int number) {
+    return {"EVAL",   "redis.call('PUBLISH', ARGV[1], ARGV[2]) return redis.call('INCR', KEYS[1])",
+            "1",      "count",
+            kChannel, std::to_string(number)};
+  }
+
+  static constexpr const char* kChannel = "__keyevent@0__:zadd";
+  Fleet fleet;
+  std::map<Seat, Numbers> received;
+  std::map<Seat, SessionClient> subscribers;
+  Seat leader, second, third;
+};
+
+}  // namespace
+
+TEST_CASE("channels: a new leader's messages wait for the old one's, or else those are dropped") {
+  for (const auto publish : {Newsroom::Lone, Newsroom::Event, Newsroom::Script}) {
+    for (const Time delay : {120 * kMillisecond, 2 * kSecond}) {
+      Newsroom room;
+      Client publisher(room.fleet.cluster, room.leader);
+      room.fleet.cluster.network.Hold(room.leader, room.third, delay);
+      publisher.Call(publish(1));
+      room.HandOverTo(room.second);
+      room.fleet.Run(60 * kMillisecond);
+      REQUIRE(room.fleet.Leader(0) == room.second);
+      publisher.Call(publish(2));
+      room.fleet.Run(4 * kSecond);
+      CHECK(room.received[room.second] == std::vector{1, 2});
+      CHECK(room.received[room.third] == (delay < kSecond ? std::vector{1, 2} : std::vector{2}));
+    }
+  }
+}
+
+TEST_CASE("channels: handovers lose no message, and PUBLISH does not overtake a script's") {
+  for (const char* threads : {"1", "3"}) {
+    Newsroom room(threads);
+    Client publisher(room.fleet.cluster, 1);
+    std::vector<int> sent;
+    bool done = false;
+    const auto publish = [&] {
+      while (!done) {
+        const int number = static_cast<int>(sent.size());
+        publisher.Pipeline({Newsroom::Script(number), Newsroom::Lone(number + 1)});
+        sent.insert(sent.end(), {number, number + 1});
+      }
+    };
+    const auto hand_over = [&] {
+      for (Seat turn = 0; turn < 6; ++turn) {
+        room.HandOverTo(turn % 3 + 1);
+        room.fleet.Run(300 * kMillisecond);
+      }
+      done = true;
+    };
+    room.fleet.cluster.Together({publish, hand_over});
+    room.fleet.Run(kSecond);
+    for (auto& [seat, numbers] : room.received) {
+      // The threads of a leader have a link each.
+      if (*threads != '1') std::ranges::sort(numbers);
+      CHECK(numbers == sent);
+    }
+    CHECK(room.received.size() == 3);
+  }
+}
+
+TEST_CASE("channels: a deposed leader delivers nothing of a script that does not commit") {
+  Newsroom room;
+  Client publisher(room.fleet.cluster, room.leader);
+  room.fleet.cluster.network.Isolate(room.leader);
+  CHECK(IsError(publisher.Call(Newsroom::Script(1))));
+  CHECK(room.received.empty());
+}
+
+TEST_CASE("channels: a forwarded command whose reply is lost publishes once") {
+  for (const auto publish : {Newsroom::Lone, Newsroom::Script}) {
+    Newsroom room;
+    for (const Seat seat : {room.second, room.third})
+      room.fleet.cluster.network.Cut(room.leader, seat);
+    CHECK_FALSE(IsError(Client(room.fleet.cluster, room.second).Call(publish(1))));
+    room.fleet.cluster.network.Heal();
+    room.fleet.Run(5 * kSecond);
+    for (const auto& [seat, numbers] : room.received) CHECK(numbers == std::vector{1});
+  }
+}
 
 TEST_CASE("channels: messages keep their order when a spare connection replaces a silent one") {
   SimCluster cluster(Plan{});

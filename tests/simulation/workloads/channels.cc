@@ -10,16 +10,6 @@ namespace {
 
 using linearizability::Outcome;
 
-// A link between nodes may break, or its receiver may stall, while it holds messages.
-bool MayStrandMessages(const Plan& plan) {
-  using enum Fault;
-  constexpr std::array kCauses = {kPartition, kIsolateLeader, kOneWay,      kPartial, kRing,
-                                  kBridge,    kFlapping,      kBrokenLinks, kSlowCpu, kPause,
-                                  kSlowDisk,  kStuckDisk,     kCrashAtStep};
-  return plan.Has("rolling") ||
-         std::ranges::any_of(kCauses, [&](Fault fault) { return plan.faults.Has(fault); });
-}
-
 class ChannelClients {
  public:
   explicit ChannelClients(Stage& stage) : stage_(stage) {
@@ -33,7 +23,6 @@ class ChannelClients {
   enum class Kind { kPlain, kSharded, kNotification };
   struct Message {
     uint64_t source;  // Messages of one source keep their order.
-    bool may_repeat;
     bool refused = false;
     std::set<Seat> receivers = {};
   };
@@ -118,7 +107,7 @@ void ChannelClients::OnPush(Seat seat, const Reply& push) {
   Message& message = messages_.at(number);
   stage_.Count("channels: " + kind + "s received");
   if (!message.receivers.insert(seat).second) {
-    if (!message.may_repeat) stage_.Violation(TextOf(push) + " arrives twice", seat);
+    stage_.Violation(TextOf(push) + " arrives twice", seat);
     return;
   }
   const size_t before = std::exchange(subscriber.newest[message.source], number);
@@ -136,18 +125,14 @@ void ChannelClients::KeepPublishing(Kind kind) {
 
 bool ChannelClients::Publish(SessionClient& client, Kind kind, uint64_t source) {
   const size_t first = messages_.size();
-  const size_t count = stage_.random.Between(1, 3);
   const Plan& plan = stage_.plan;
-  // The only leader of one Redis publishes for all.
-  const bool by_leader = kind != Kind::kNotification && plan.Has("one-redis") &&
-                         (plan.partitions == 1 || plan.groups_max() != plan.partitions);
-  // A new leader or link may overtake the old one. Then only one transaction's messages have an
-  // order.
-  const bool together =
-      !plan.Has("single") && (by_leader || kind == Kind::kNotification || MayStrandMessages(plan));
-  // Messages are not logged, so a deposed leader may publish one whose command is then repeated.
-  const bool may_repeat = by_leader || (together && kind == Kind::kSharded);
-  messages_.resize(first + count, {together ? ++sources_ : source, may_repeat});
+  const bool in_transaction = kind == Kind::kNotification || source % 2 == 0;
+  // A slot that moves gets another partition as its source. One Redis publishes through its leader
+  // only while it has one partition.
+  const bool changes_source = plan.groups_max() != plan.partitions &&
+                              (in_transaction ? kind != Kind::kPlain : plan.Has("one-redis"));
+  const size_t count = changes_source && !in_transaction ? 1 : stage_.random.Between(1, 3);
+  messages_.resize(first + count, {changes_source ? ++sources_ : source});
   std::vector<Words> commands;
   Words removal = {"DEL"};
   for (size_t number = first; number < messages_.size(); ++number) {
@@ -157,15 +142,15 @@ bool ChannelClients::Publish(SessionClient& client, Kind kind, uint64_t source) 
                            ? Words{"ZADD", text, "1", "member"}
                            : Words{kind == Kind::kPlain ? "PUBLISH" : "SPUBLISH", kChannel, text});
   }
-  if (together) {
+  if (in_transaction) {
     commands.insert(commands.begin(), {"MULTI"});
     commands.push_back({"EXEC"});
   }
   const std::vector<Reply> replies = client.Pipeline(commands);
   for (size_t i = 0; i < count; ++i) {
-    const Reply& reply = together ? replies.back() : replies[i];
+    const Reply& reply = in_transaction ? replies.back() : replies[i];
     stage_.Note("channels: message " + std::to_string(first + i) + ": " + TextOf(reply));
-    messages_[first + i].refused = !may_repeat && OutcomeOf(reply) == Outcome::kNotExecuted;
+    messages_[first + i].refused = OutcomeOf(reply) == Outcome::kNotExecuted;
   }
   if (kind == Kind::kNotification) client.Call(removal);
   return std::ranges::none_of(replies, IsError);

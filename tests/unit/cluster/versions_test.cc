@@ -54,7 +54,7 @@ TEST_CASE("versions: a node of 0.2.0 is accepted, unless it lacks an adopted fea
 TEST_CASE("versions: an announcement has the lines by which 0.2.0 knows a current peer") {
   const std::string text = Encode(Announcement());
   CHECK(text.starts_with("protocol=3\n"));
-  for (const char* line : {"\nprotocol-min=3\n", "\ncalls=3\n", "\nabsent=\n"})
+  for (const char* line : {"\nprotocol-min=3\n", "\ncalls=4\n", "\nabsent=\n"})
     CHECK(text.find(line) != std::string::npos);
 }
 
