@@ -5,6 +5,7 @@
 #include "server/families/json/cbor.h"
 #include "server/families/json/text.h"
 #include "storage/rdb/module_data.h"
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace server::json {
