@@ -63,7 +63,8 @@ struct Topology {
   bool cluster_enabled = false;
   bool formed = false;  // The cluster exists and its placement is known.
   raft::NodeId self = raft::kNobody;
-  uint64_t epoch = 0;  // The highest term seen of any partition: rises with every election.
+  uint64_t epoch = 0;     // The highest term seen of any partition: rises with every election.
+  uint64_t revision = 0;  // The registry's.
   std::vector<ClusterNode> nodes;
   std::vector<PartitionPlacement> partitions;
   discovery::PartitionMap map;  // It has one group for each of `partitions`.

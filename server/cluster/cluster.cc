@@ -166,8 +166,8 @@ void Cluster::OnRegistryChanged() {
   // A move may be decided within milliseconds, and only a node that knows of it can complete it.
   if (map_changed && !adopted.map.moves().empty() && events_.control_leader())
     sync_.SendToAll(nodes_);
-  // A new group must not open under the map of the retired group that had its id.
-  if (map_changed) PublishTopology();
+  // A new group must not open under the map or the revision of the group that had its id.
+  if (published_formed_) PublishTopology();
   events_.adopted(adopted);
   healer_.lease().OnRegistryChanged();
   if (healer_.WantsFeature()) WantFeature(Feature::kHealing);
@@ -186,6 +186,7 @@ void Cluster::PublishTopology() {
   topology->cluster_enabled = true;
   topology->formed = published_formed_ = formed();
   if (formed()) topology->cluster_id = registry()->cluster_id;
+  if (formed()) topology->revision = registry()->revision;
   topology->self = self();
   for (const auto& [name, entry] : nodes_.entries()) {
     if (formed() && name != nodes_.self().name && !registry()->IsMember(name)) continue;

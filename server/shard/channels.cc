@@ -22,8 +22,8 @@ constexpr std::string_view kRolesChangedChannel = "__Booksleeve_MasterChanged";
 // In place of a ChannelKind: a keyspace notification for the clients whose commands are forwarded.
 constexpr uint8_t kForwardedNotification = 3;
 
-// Between nodes: [kStamped u8 | MessageStamp] | kind u8 | length of the channel u32 | channel |
-// text
+// Between nodes:
+//   [kStamped u8 | MessageStamp] | kind u8 | length of the channel u32 | channel | text
 constexpr uint8_t kStamped = 4;
 constexpr uint32_t kStampsCallFormat = 4;
 
@@ -59,7 +59,9 @@ void Channels::FollowRole(Partition& partition) {
     EndTerm(id);
   }
   if (!partition.serving()) return;
-  const Lead lead = leads_[id] = {.term = partition.term(), .since_ms = loop_.monotonic_ms()};
+  const Lead lead = leads_[id] = {.term = partition.term(),
+                                  .since_ms = loop_.monotonic_ms(),
+                                  .revision = loop_.state().topology->revision};
   if (id == kMasterPartition)
     loop_.group().OnAll([lead](Shard& shard) { shard.channels().leads_[kMasterPartition] = lead; });
 }
@@ -91,6 +93,7 @@ MessageStamp Channels::NextStamp(std::optional<uint32_t> partition) {
   const uint64_t until_ms = lead->second.since_ms + kPredecessorWaitMs;
   stamp.partition = lead->first;
   stamp.term = lead->second.term;
+  stamp.revision = lead->second.revision;
   stamp.wait_ms = static_cast<uint16_t>(until_ms - std::min(until_ms, loop_.monotonic_ms()));
   return stamp;
 }

@@ -54,6 +54,7 @@ class Channels final : public ChannelsApi {
   struct Lead {
     raft::Term term = 0;
     uint64_t since_ms = 0;
+    uint64_t revision = 0;
     bool serves = true;  // False: only its last entries have yet to commit.
   };
 

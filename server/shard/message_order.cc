@@ -23,8 +23,11 @@ bool MessageOrder::Add(raft::NodeId from, const MessageStamp& stamp, Message mes
     return false;
   }
   Current& current = current_[stamp.partition];
+  // A group that is recovered or founded again reuses terms, under a later revision.
+  if (stamp.term < current.term && stamp.revision > current.revision) current = {stamp.term};
   if (stamp.term > current.term && stamp.wait_ms == 0) StopWaiting(stamp.partition, stamp.term);
   if (stamp.term < current.term) return false;
+  current.revision = stamp.revision;
   if (stamp.term == current.term) {
     if (message) {
       ready_.push_back(std::move(message));
@@ -47,6 +50,7 @@ bool MessageOrder::Add(raft::NodeId from, const MessageStamp& stamp, Message mes
 void MessageOrder::StopWaiting(uint32_t partition, raft::Term term) {
   Current& current = current_[partition];
   if (term <= current.term) return;
+  const uint64_t revision = current.revision;
   current = {.term = term};
   auto each = early_.lower_bound({partition, 0});
   while (each != early_.end() && each->first <= TermId{partition, current.term}) {
@@ -59,6 +63,7 @@ void MessageOrder::StopWaiting(uint32_t partition, raft::Term term) {
       current = early.has_ended ? Current{current.term + 1} : Current{current.term, early.ends};
     each = early_.erase(each);
   }
+  current.revision = revision;
   std::erase_if(held_in_, [this](const auto& held) { return !early_.contains(held.second); });
 }
 

@@ -20,12 +20,14 @@ struct MessageStamp {
   uint64_t sender = 0;  // Random, for each shard and start.
   uint64_t number = 0;  // It rises with each message of the sender.
   uint32_t partition = 0;
-  raft::Term term = 0;   // 0: the message is not from the leader of a partition.
-  uint16_t wait_ms = 0;  // For how long it may wait for the end of the previous term.
-  uint16_t ends = 0;     // If not 0, there is no message. This many such stamps end the term.
+  raft::Term term = 0;    // 0: the message is not from the leader of a partition.
+  uint16_t wait_ms = 0;   // For how long it may wait for the end of the previous term.
+  uint16_t ends = 0;      // If not 0, there is no message. This many such stamps end the term.
+  uint64_t revision = 0;  // The registry's, at the election.
 
   static auto Fields(auto& self) {
-    return std::tie(self.sender, self.number, self.partition, self.term, self.wait_ms, self.ends);
+    return std::tie(self.sender, self.number, self.partition, self.term, self.wait_ms, self.ends,
+                    self.revision);
   }
 };
 
@@ -53,6 +55,7 @@ class MessageOrder {
   struct Current {
     raft::Term term = 1;
     uint16_t ends = 0;
+    uint64_t revision = 0;  // That of the last stamp that was not late.
   };
   struct Early {
     std::vector<Message> messages;

@@ -28,6 +28,15 @@ TEST_CASE("message order: an overtaken message is dropped, unless it has no stam
   CHECK(AfterArrival(order, {}, "d") == "d");
 }
 
+TEST_CASE("message order: a group that starts again with lower terms is heard") {
+  MessageOrder order;
+  CHECK(AfterArrival(order, {.sender = 1, .number = 1, .term = 7, .revision = 3}, "a") == "a");
+  CHECK(AfterArrival(order, {.sender = 2, .number = 1, .term = 6, .revision = 3}, "b") == "");
+  CHECK(AfterArrival(order, {.sender = 2, .number = 2, .term = 1, .revision = 4}, "c") == "c");
+  AfterArrival(order, {.sender = 1, .number = 2, .term = 7, .ends = 1, .revision = 3});
+  CHECK(AfterArrival(order, {.sender = 2, .number = 3, .term = 1, .revision = 4}, "d") == "d");
+}
+
 TEST_CASE("message order: a term waits for all ends of the terms before it") {
   MessageOrder order;
   CHECK(AfterArrival(order, {3, 1, 0, 3, 500}, "c") == "");
