@@ -180,7 +180,7 @@ void NodeRelay::SharePause(const PauseState& pause) {
     const auto now_ms = static_cast<uint64_t>(home_.state().time.wall_ms);
     const uint64_t stamp = std::max({now_ms, pause_stamp_ + 1, unpause_stamp_ + 1});
     (pause.active() ? pause_stamp_ : unpause_stamp_) = stamp;
-    if (pause_.until_ms <= home_.state().time.wall_ms) pause_ = {};
+    if (pause_.until_ms <= static_cast<int64_t>(home_.monotonic_ms())) pause_ = {};
     pause_ = pause_.With(pause);
     for (const ClusterNode& node : home_.state().topology->nodes) SendPause(node.id);
   });
@@ -188,7 +188,7 @@ void NodeRelay::SharePause(const PauseState& pause) {
 
 void NodeRelay::SendPause(raft::NodeId to) {
   if (unpause_stamp_ != 0) relay_.Send(to, {RelayKind::kUnpause, unpause_stamp_});
-  const int64_t left_ms = pause_.until_ms - home_.state().time.wall_ms;
+  const int64_t left_ms = pause_.until_ms - static_cast<int64_t>(home_.monotonic_ms());
   if (left_ms <= 0) return;
   relay_.Send(to, {RelayKind::kPause, pause_stamp_, pause_.writes_only ? "write" : "all",
                    std::to_string(left_ms)});
@@ -196,7 +196,7 @@ void NodeRelay::SendPause(raft::NodeId to) {
 
 void NodeRelay::OnPause(const RelayMessage& message) {
   if (message.number <= unpause_stamp_ || message.number == pause_stamp_) return;
-  const int64_t now_ms = home_.state().time.wall_ms;
+  const auto now_ms = static_cast<int64_t>(home_.monotonic_ms());
   PauseState next;
   if (message.kind == RelayKind::kUnpause) {
     unpause_stamp_ = message.number;

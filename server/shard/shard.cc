@@ -183,7 +183,7 @@ void Shard::OnTick() {
   replicas_.Tick();
   log_.Tick();
   peers_.Tick(now_ms);
-  if (state().pause.active() && state().time.wall_ms >= state().pause.until_ms)
+  if (state().pause.active() && static_cast<int64_t>(now_ms) >= state().pause.until_ms)
     clients_.SetPause({});
   router_.Tick();
   coordinator_.Tick();

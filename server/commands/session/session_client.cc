@@ -130,9 +130,10 @@ void ClientPause(SessionCall& call) {
   if (!timeout_ms) return call.reply.Error("ERR timeout is not an integer or out of range");
   if (*timeout_ms < 0) return call.reply.Error("ERR timeout is negative");
   // A timeout that overflows ends at once, as in Redis.
-  const auto until_ms = AddWithoutOverflow(call.node.wall_ms(), *timeout_ms);
-  if (!until_ms) return call.reply.Ok();
-  SetPauseAndReply(call, {*until_ms, writes_only});
+  const auto now_ms = static_cast<int64_t>(call.node.state.time.monotonic_ms);
+  if (!AddWithoutOverflow(std::max(call.node.wall_ms(), now_ms), *timeout_ms))
+    return call.reply.Ok();
+  SetPauseAndReply(call, {now_ms + *timeout_ms, writes_only});
 }
 
 void ClientUnpause(SessionCall& call) { SetPauseAndReply(call, {}); }

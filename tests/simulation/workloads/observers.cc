@@ -56,8 +56,6 @@ void CheckObserved(Stage& stage, Seat seat, const std::string& command, const Re
 }
 
 void SendObserverRow(Stage& stage, Seat seat, const std::string& row) {
-  // A pause ends by the wall clock.
-  if (row.starts_with("CLIENT PAUSE") && stage.plan.faults.Has(Fault::kClockJump)) return;
   Client client(stage, seat);
   std::istringstream lines(row);
   for (std::string line; std::getline(lines >> std::ws, line, ';') && client.link() != nullptr;) {
