@@ -78,8 +78,16 @@ bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& hea
   }
   if (!SentScripts::Concern(call)) return peers_.SendCall(to, partition, header, call, origin);
 
-  const auto completed = sent_scripts_[to].Complete(call, loop_.shared().scripts.library);
-  const bool sent = peers_.SendCall(to, partition, header, completed ? *completed : call, origin);
+  const auto completed =
+      sent_scripts_[to].Complete(partition, call, loop_.shared().scripts.library);
+  // The peer keeps a source even if it refuses or delays the call. Nothing awaits the reply.
+  const auto send_source = [&](const scripting::Library::Source& source) {
+    return peers_.SendCall(to, partition, {raft::kNobody, header.shard, kScriptAttempt},
+                           ScriptCall(*source));
+  };
+  const bool sent =
+      std::ranges::all_of(completed.sources, send_source) &&
+      peers_.SendCall(to, partition, header, completed.call ? *completed.call : call, origin);
   if (!sent) sent_scripts_.erase(to);
   return sent;
 }
@@ -106,17 +114,10 @@ void CallSender::OnReply(uint32_t partition, std::string_view payload) {
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
   if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
-  // The leader has flushed its scripts, or refused a call that may have carried a source.
   Outcome outcome = DecodeOutcome(payload);
-  if (outcome.status == Outcome::Status::kNotLeader ||
-      outcome.status == Outcome::Status::kThrottled || outcome.reply.starts_with("-NOSCRIPT "))
-    sent_scripts_.clear();
+  // The leader may have flushed its scripts.
+  if (outcome.reply.starts_with("-NOSCRIPT ")) sent_scripts_.clear();
   forwarder_.OnReply(partition, header, std::move(outcome));
-}
-
-void CallSender::ForgetScriptsOf(raft::NodeId node) {
-  shared_scripts_.Recheck(/*lost=*/node);
-  sent_scripts_.erase(node);
 }
 
 void CallSender::Tick() {

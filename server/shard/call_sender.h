@@ -28,8 +28,9 @@ class CallSender {
   void ShareScript(std::optional<std::string_view> source, std::function<void()> done);
 
   void OnReply(uint32_t partition, std::string_view payload);
-  // The node may restart without the scripts that it was sent.
-  void ForgetScriptsOf(raft::NodeId node);
+  void OnLinkBroken(raft::NodeId node) { shared_scripts_.Recheck(/*lost=*/node); }
+  // The node may have restarted, or not have received the scripts that it was sent.
+  void ForgetScriptsOf(raft::NodeId node) { sent_scripts_.erase(node); }
   void Tick();
 
   Forwarder& forwarder() { return forwarder_; }

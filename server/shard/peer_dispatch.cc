@@ -17,6 +17,7 @@ PartitionHost* ReceiverOf(Shard& shard, const Envelope& envelope) {
 }
 
 void AbandonCallsOn(Shard& shard, raft::NodeId node) {
+  shard.call_sender().ForgetScriptsOf(node);
   shard.call_sender().forwarder().OnLinkBroken(node);
   shard.peer_calls().OnLinkBroken(node);
   shard.coordinator().batcher().Abandon(node);
@@ -44,6 +45,8 @@ void PeerDispatch::OnGreeted(const std::string& name, uint64_t election_timeout_
   shard_.group().OnAll([name, election_timeout_ms](Shard& shard) {
     shard.peers().HearElectionTimeout(name, election_timeout_ms);
     shard.peers().DialBack(name);
+    // No link breaks at a restart if a spare one has replaced it.
+    shard.call_sender().ForgetScriptsOf(*NodeIdOf(name));
   });
 }
 
@@ -61,7 +64,7 @@ void PeerDispatch::OnInboundClosed(raft::NodeId node) {
 void PeerDispatch::OnLinkBroken(raft::NodeId node) {
   for (const auto& host : shard_.hosts().all()) host->OnLinkBroken(node);
   AbandonCalls(node);
-  shard_.call_sender().ForgetScriptsOf(node);
+  shard_.call_sender().OnLinkBroken(node);
 }
 
 void PeerDispatch::OnBacklogMoves(raft::NodeId node) {

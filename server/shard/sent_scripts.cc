@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
-#include <set>
 #include <utility>
 
+#include "base/little_endian.h"
 #include "server/scripting/library.h"
 
 namespace server {
@@ -22,11 +22,10 @@ bool SentScripts::Concern(const PartitionCall& call) {
   });
 }
 
-std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
-                                                   scripting::Library& library) {
+SentScripts::Completion SentScripts::Complete(uint32_t partition, const PartitionCall& call,
+                                              scripting::Library& library) {
   if (std::exchange(generation_, library.generation()) != library.generation()) Forget();
-  std::optional<PartitionCall> completed;
-  std::set<std::string> carried;
+  Completion completed;
   for (size_t i = 0; i < call.steps.size(); ++i) {
     const PartitionCall::Step& step = call.steps[i];
     if (step.command == nullptr) continue;
@@ -34,19 +33,23 @@ std::optional<PartitionCall> SentScripts::Complete(const PartitionCall& call,
     if (step.command->verb() != Verb::kRunDigest) continue;
 
     if (digests_.size() >= kKeptMax) Forget();
-    std::string digest = base::ToLower(step.args[1]);
-    // Transactions always carry the source, because NOSCRIPT is costly to find in their replies. A
-    // pipeline runs on one leader, so it needs each source once.
-    if (!call.transaction && digests_.contains(digest)) continue;
-    if (call.pipeline && !carried.insert(digest).second) continue;
-    const scripting::Library::Source source = library.Find(digest);
+    std::string key;
+    key.reserve(scripting::Digest::kSize + sizeof(partition));
+    base::PutInteger(partition, key.append(step.args[1]));
+    if (!call.transaction && digests_.contains(key)) continue;
+    const scripting::Library::Source source = library.Find(step.args[1]);
     if (source == nullptr) continue;
-    if (!completed) completed = call;
-    PartitionCall::Step& whole = completed->steps[i];
+    if (!call.transaction) {
+      digests_.insert(std::move(key));
+      completed.sources.push_back(source);
+      continue;
+    }
+    // Transactions always carry the source, because NOSCRIPT is costly to find in their replies.
+    if (!completed.call) completed.call = call;
+    PartitionCall::Step& whole = completed.call->steps[i];
     whole.command = FindCommand(step.command->Has(kMayWrite) ? "eval" : "eval_ro");
     whole.args[0] = whole.command->name;
     whole.args[1] = *source;
-    digests_.insert(std::move(digest));
   }
   return completed;
 }

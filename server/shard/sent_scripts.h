@@ -1,6 +1,6 @@
-// Tracks the scripts sent to a peer since its link came up. Clients load scripts on the node they
-// are connected to, so the leader may not have them. The first EVALSHA of each script is therefore
-// forwarded as an EVAL with the source.
+// Tracks the scripts that a peer has been sent. The peer may have restarted, or missed a client's
+// SCRIPT LOAD. The source therefore travels ahead of the first EVALSHA for each partition, because
+// only the calls for one partition keep their order between the peer's threads.
 #pragma once
 
 #include <cstddef>
@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <unordered_set>
+#include <vector>
 
 #include "server/partition/execution/partition_call.h"
 #include "server/scripting/library.h"
@@ -16,19 +17,23 @@ namespace server {
 
 class SentScripts {
  public:
+  struct Completion {
+    std::vector<scripting::Library::Source> sources;  // To be sent before the call.
+    std::optional<PartitionCall> call;                // To be sent instead of it.
+  };
+
   // Whether the call contains EVAL, EVALSHA or their read-only variants.
   static bool Concern(const PartitionCall& call);
-  // Returns the call to send instead of `call`, or nullopt to send it unchanged. Adds the source of
-  // each EVAL to `library`, because the client may use EVALSHA next.
-  std::optional<PartitionCall> Complete(const PartitionCall& call, scripting::Library& library);
+  // Also adds the source of each EVAL to `library`, because the client may use EVALSHA next.
+  Completion Complete(uint32_t partition, const PartitionCall& call, scripting::Library& library);
 
  private:
   void Forget();
   void Learn(const std::string& source, scripting::Library& library);
 
-  uint64_t generation_ = 0;  // The library's generation when it was last used.
-  std::unordered_set<std::string> digests_;
-  std::unordered_set<size_t> learnt_;  // Hashes of sources.
+  uint64_t generation_ = 0;                  // The library's generation when it was last used.
+  std::unordered_set<std::string> digests_;  // Each is followed by a partition's id.
+  std::unordered_set<size_t> learnt_;        // Hashes of sources.
 };
 
 }  // namespace server

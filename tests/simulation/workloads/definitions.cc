@@ -111,7 +111,7 @@ void CheckDefinitions(Stage& stage, const DefinitionKind& kind) {
   });
 }
 
-// A loaded script runs at any leader. Only one that was cut off or has restarted may lack it.
+// The connection that has loaded a script can run it at any leader.
 void CheckLoadedScripts(Stage& stage) {
   uint64_t scripts = 0;
   const auto load = [&] {
@@ -127,11 +127,6 @@ void CheckLoadedScripts(Stage& stage) {
     const Reply reply =
         client.Call({"EVALSHA", sha.text, "1", NameOfDefinition(stage.random.Below(20))});
     if (OutcomeOf(reply) != Outcome::kDone) continue;
-    if (reply.text.starts_with("NOSCRIPT") && !stage.plan.faults.empty()) {
-      stage.Count("definitions: scripts missed");
-      sha = reply;
-      continue;
-    }
     stage.Count("definitions: scripts run");
     if (reply.text != "loaded" + std::to_string(scripts))
       stage.Violation("a loaded script returns " + TextOf(reply), client.link().seat());

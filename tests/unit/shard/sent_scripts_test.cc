@@ -19,32 +19,34 @@ PartitionCall CallWith(const std::vector<std::string_view>& args) {
 
 }  // namespace
 
-TEST_CASE("sent scripts: the first EVALSHA of a script has the source with it") {
+TEST_CASE("sent scripts: the source precedes the first EVALSHA for each partition") {
   scripting::Library library;
   const std::string digest(scripting::Digest(kEchoSource).hex());
   const PartitionCall call = CallWith({"evalsha", digest, "1", "key"});
   SentScripts sent;
-  CHECK_FALSE(sent.Complete(call, library));  // Not known here either.
+  CHECK(sent.Complete(0, call, library).sources.empty());  // Not known here either.
 
-  library.Add(digest, std::make_shared<const std::string>(kEchoSource));
-  CHECK(sent.Complete(call, library) == CallWith({"eval", kEchoSource, "1", "key"}));
-  CHECK_FALSE(sent.Complete(call, library));
-  const PartitionCall reads = CallWith({"evalsha_ro", digest, "1", "key"});
-  CHECK(SentScripts().Complete(reads, library) == CallWith({"eval_ro", kEchoSource, "1", "key"}));
+  const auto source = std::make_shared<const std::string>(kEchoSource);
+  library.Add(digest, source);
+  CHECK(sent.Complete(0, call, library).sources == std::vector{source});
+  CHECK(sent.Complete(0, call, library).sources.empty());
+  CHECK(sent.Complete(1, call, library).sources == std::vector{source});
 
-  PartitionCall transaction = call;
-  transaction.transaction = true;
-  CHECK(sent.Complete(transaction, library));
-  CHECK(sent.Complete(transaction, library));
+  PartitionCall transaction = CallWith({"evalsha_ro", digest, "1", "key"});
+  PartitionCall whole = CallWith({"eval_ro", kEchoSource, "1", "key"});
+  transaction.transaction = whole.transaction = true;
+  CHECK(sent.Complete(0, transaction, library).call == whole);
+  CHECK(sent.Complete(2, transaction, library).call == whole);
+  CHECK(sent.Complete(2, call, library).sources == std::vector{source});  // EXEC may have aborted.
 
   library.Forget();
-  CHECK_FALSE(sent.Complete(transaction, library));
+  CHECK_FALSE(sent.Complete(0, transaction, library).call);
 }
 
 TEST_CASE("sent scripts: the source of an EVAL that passes by is known from then on") {
   scripting::Library library;
   SentScripts sent;
-  CHECK_FALSE(sent.Complete(CallWith({"eval", kEchoSource, "1", "key"}), library));
+  CHECK_FALSE(sent.Complete(0, CallWith({"eval", kEchoSource, "1", "key"}), library).call);
   CHECK(library.Find(scripting::Digest(kEchoSource).hex()) != nullptr);
 }
 
