@@ -88,8 +88,8 @@ void Cluster::OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term)
   const GroupPlacement* placement = formed() ? registry()->PlacementOf(partition) : nullptr;
   if (placement != nullptr && placement->recreated != raft::kNobody) {
     const bool left_behind = leader == raft::kNobody && !leaders_.LeadsHere(partition) &&
-                             placement->ReplicaOn(self()) == raft::kNobody;
-    if (left_behind || registry()->IsRemoved(self())) return;
+                             placement->ReplicaOn(nodes_.self().id) == raft::kNobody;
+    if (left_behind || registry()->IsRemoved(nodes_.self().id)) return;
   }
   RecordLeader(partition, leader, term);
 }
@@ -187,7 +187,7 @@ void Cluster::PublishTopology() {
   topology->formed = published_formed_ = formed();
   if (formed()) topology->cluster_id = registry()->cluster_id;
   if (formed()) topology->revision = registry()->revision;
-  topology->self = self();
+  topology->self = nodes_.self().id;
   for (const auto& [name, entry] : nodes_.entries()) {
     if (formed() && name != nodes_.self().name && !registry()->IsMember(name)) continue;
     topology->nodes.push_back(entry.node);
@@ -331,7 +331,7 @@ bool Cluster::KnowsLeaders() const {
   return std::ranges::all_of(
       std::span(groups).first(with_slots), [this](const PartitionPlacement& group) {
         const ClusterNode* leader = nodes_.Find(group.leader);
-        return leader != nullptr && (leader->id == self() || leader->has_address());
+        return leader != nullptr && (leader->id == nodes_.self().id || leader->has_address());
       });
 }
 

@@ -38,7 +38,7 @@ class Cluster {
 
   bool formed() const { return registry().has_value(); }
   const std::optional<Registry>& registry() const { return sync_.registry(); }
-  raft::NodeId self() const { return nodes_.self().id; }
+  const NodeTable& nodes() const { return nodes_; }
 
   // `from` is the source address of the peer's connection, or empty. It serves as the peer's
   // address until an outbound connection reaches the peer.

@@ -71,6 +71,29 @@ bool AllGroupsLed(const Topology& topology) {
          std::ranges::all_of(topology.partitions, is_led);
 }
 
+// Two nodes that have both moved may not find each other for long, so the peers are asked too.
+bool MayBeAlive(const NodeTable& nodes, const ClusterNode& member) {
+  if (member.connected) return !member.suspected;
+  bool has_witness = false;
+  for (const auto& [name, peer] : nodes.entries()) {
+    if (!peer.node.connected || peer.node.suspected || peer.announced.cluster.empty()) continue;
+    if (!std::ranges::binary_search(peer.announced.absent, member.name)) return true;
+    has_witness = true;
+  }
+  return !has_witness && !std::ranges::binary_search(nodes.AbsentMembers(), member.name);
+}
+
+// Each shard dials each peer, and so does the stand-in. Probes subtracts the links that are up.
+void AddPeers(const NodeTable& nodes, size_t shards, http::ReadyFacts& facts) {
+  facts.refuses_to_lead = nodes.self().unfit == Unfit::kBehind;
+  for (const auto& [name, peer] : nodes.entries()) {
+    if (name == nodes.self().name || !facts.expected.contains(name)) continue;
+    if (!MayBeAlive(nodes, peer.node)) continue;
+    facts.missing_links[peer.node.id] = {.outgoing = shards,
+                                         .inbound = peer.announced.measures.threads + size_t{1}};
+  }
+}
+
 }  // namespace
 
 bool ElectionHold::Start() {
@@ -266,6 +289,7 @@ http::ReadyFacts Membership::ReadyFacts() const {
     if (registry->IsMember(node.name)) facts.expected.insert(node.name);
   }
   facts.expected_count = facts.expected.size();
+  AddPeers(cluster_->nodes(), shards_.size(), facts);
   AddPlacement(*registry, storage_.self(), facts);
   if (settings_.rebalance_max_moves == 0) facts.short_partitions = 0;  // They get no replicas.
   return facts;

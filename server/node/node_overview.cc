@@ -232,7 +232,7 @@ void NodeOverview::HandOverFor(const overview::Question& question) const {
   if (!question.partitions.empty()) only = static_cast<uint32_t>(question.partitions.front());
   cluster->balancer().Withhold(question.node, only,
                                node_.shards[0].monotonic_ms() + question.number * 1000);
-  if (question.node != cluster->self()) return;
+  if (question.node != cluster->nodes().self().id) return;
   for (const auto& each : node_.shards) {
     // The mailbox keeps the transfer out of the command that is running now.
     each->Post([&shard = *each, only] {

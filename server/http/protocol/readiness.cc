@@ -98,6 +98,23 @@ std::vector<uint32_t> Readiness::Behind(const ReadyFacts& facts, uint64_t now_ms
   return behind;
 }
 
+// It only delays the first readiness, so the faults of a peer never make this node unready.
+ReadyCheck Readiness::PeersCheck(const ReadyFacts& facts, uint64_t now_ms) {
+  ReadyCheck check{.name = "peers", .ok = true, .reason = "none is awaited"};
+  if (was_ready_) return check;
+  const auto unlinked = std::ranges::count_if(facts.missing_links, [](const auto& each) {
+    return each.second.outgoing + each.second.inbound != 0;
+  });
+  if (unlinked != 0 || facts.refuses_to_lead) peers_notice_ms_ = now_ms + kPeersNoticeMs;
+  if (!facts.member || !facts.listening) return check;  // Other checks report these.
+  if (peers_deadline_ms_ == 0) peers_deadline_ms_ = now_ms + kPatienceMs;
+  if (now_ms >= std::min(peers_notice_ms_, peers_deadline_ms_)) return check;
+  return {.name = check.name,
+          .reason = unlinked != 0
+                        ? "links to or from " + std::to_string(unlinked) + " nodes are missing"
+                        : "they would not hand leaderships over to this node yet"};
+}
+
 ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
   if (began_ms_ == 0) began_ms_ = now_ms;
   ReadyVerdict verdict;
@@ -126,12 +143,16 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
     const ReadyCheck caught_up = CaughtUpCheck(facts, behind, started_);
     if (behind.empty()) add_waivable(caught_up);
     if (!behind.empty()) checks.push_back(caught_up);
+    checks.push_back(PeersCheck(facts, now_ms));
   }
   add_waivable(PartitionCheck("leaders", facts.leaderless, facts.partitions, "have a leader",
                               "have no leader"));
   verdict.ready =
       std::ranges::all_of(checks, [](const ReadyCheck& check) { return check.ok || check.waived; });
-  verdict.progressing = patient || !facts.listening || !facts.loading.empty() || !behind.empty();
+  was_ready_ = was_ready_ || verdict.ready;
+  const bool awaits_peers = now_ms < std::min(peers_notice_ms_, peers_deadline_ms_);
+  verdict.progressing =
+      patient || awaits_peers || !facts.listening || !facts.loading.empty() || !behind.empty();
   started_ = started_ || std::ranges::all_of(checks, &ReadyCheck::ok);
   return verdict;
 }

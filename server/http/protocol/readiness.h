@@ -5,7 +5,8 @@
 //
 // A rolling restart stops the next node as soon as this one is ready, so the first verdict is
 // stricter. Each follower must have applied all that was committed when it met its leader, and no
-// partition may be waiting for a replica that this node could take.
+// partition may be waiting for a replica that this node could take. The node must also have links
+// to and from each live member, and be fit to lead. It waits at most kPatienceMs for those two.
 //
 // A StatefulSet with OrderedReady starts a pod only after the previous one is ready. The first node
 // alone can neither form a cluster nor elect leaders, so waiting for peers would deadlock. Checks
@@ -34,10 +35,17 @@ struct ReadyFacts {
   std::set<std::string> connected;  // The connected nodes' names, including this node.
   // The ids of the replicas that the registry places here, by group.
   std::map<uint32_t, uint64_t> placed = {};
-  size_t lost_replicas = 0;     // They wait to be restored by their peers.
-  size_t missing_replicas = 0;  // Placed here, but not open.
-  size_t short_partitions = 0;  // They have too few replicas, and none here.
-  bool control_joins = false;   // Its replica of the control group does not vote yet.
+  size_t lost_replicas = 0;      // They wait to be restored by their peers.
+  size_t missing_replicas = 0;   // Placed here, but not open.
+  size_t short_partitions = 0;   // They have too few replicas, and none here.
+  bool control_joins = false;    // Its replica of the control group does not vote yet.
+  bool refuses_to_lead = false;  // It tells its peers that it is behind.
+  struct Links {
+    size_t outgoing = 0;
+    size_t inbound = 0;
+  };
+  // The links that are missing, for each member that may be alive. By node id.
+  std::map<uint64_t, Links> missing_links = {};
 
   // Partitions with a replica here.
   size_t partitions = 0;
@@ -71,6 +79,8 @@ class Readiness {
   static constexpr uint64_t kPatienceMs = 30'000;
   // A follower hears its leader's heartbeat a round trip before it learns how far behind it is.
   static constexpr uint64_t kLearnCommitMs = 250;
+  // A peer acts on a new link or announcement in its next tick.
+  static constexpr uint64_t kPeersNoticeMs = 200;
 
   // `now_ms` is monotonic. The first call sets the node's start time.
   ReadyVerdict Judge(const ReadyFacts& facts, uint64_t now_ms);
@@ -83,12 +93,16 @@ class Readiness {
 
   bool MetAll(const ReadyFacts& facts);
   std::vector<uint32_t> Behind(const ReadyFacts& facts, uint64_t now_ms);
+  ReadyCheck PeersCheck(const ReadyFacts& facts, uint64_t now_ms);
 
   uint64_t began_ms_ = 0;
   bool met_all_ = false;
   std::set<std::string> met_;
   bool started_ = false;            // It has passed all checks once.
   std::map<uint32_t, Goal> goals_;  // By partition, until it has started.
+  bool was_ready_ = false;          // Even if checks were waived.
+  uint64_t peers_deadline_ms_ = 0;  // 0 until it is a member that listens.
+  uint64_t peers_notice_ms_ = 0;
 };
 
 // "ok" or "unready", then a line for each check, as Kubernetes's own components write it.

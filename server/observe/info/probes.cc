@@ -56,6 +56,13 @@ void AddReplica(const PartitionReport& replica, http::ReadyFacts& facts) {
   }
 }
 
+void AddLink(const LinkStatus& link, http::ReadyFacts& facts) {
+  const auto peer = facts.missing_links.find(link.peer);
+  if (peer == facts.missing_links.end()) return;
+  size_t& missing = link.outgoing ? peer->second.outgoing : peer->second.inbound;
+  if (missing != 0) --missing;
+}
+
 }  // namespace
 
 ShardReport ReportOf(Shard& shard, ReportKind kind) {
@@ -63,6 +70,7 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
   if (kind == ReportKind::kAlive) return report;
   for (const auto& host : shard.hosts().all())
     report.partitions.push_back(ReportOf(*host, !HasSlots(*host)));
+  report.links = shard.peers().Status();
   if (kind == ReportKind::kPartitions) return report;
   for (const auto& host : shard.hosts().all()) {
     if (!HasSlots(*host)) continue;
@@ -82,7 +90,6 @@ ShardReport ReportOf(Shard& shard, ReportKind kind) {
   report.gate_times = shard.command_stats().gate_times();
   report.reply_times = shard.command_stats().reply_times();
   report.transactions = TransactionStatusOf(shard);
-  report.links = shard.peers().Status();
   report.traffic = shard.peers().traffic();
   report.keys = shard.command_stats().observations().keys->Report(Topic::kMetrics);
   return report;
@@ -131,6 +138,7 @@ http::ReadyFacts Probes::FactsOf(const Reports& reports) const {
       facts.silent_shards.push_back(static_cast<int>(i));
       continue;
     }
+    for (const LinkStatus& link : reports[i]->links) AddLink(link, facts);
     for (const PartitionReport& replica : reports[i]->partitions) {
       const auto placed = unreported.find(replica.id);
       const bool is_placed = placed != unreported.end() && placed->second == replica.replica;

@@ -42,13 +42,14 @@ struct PartitionReport {
 
 enum class ReportKind {
   kAlive,       // An empty report, which shows that the shard reads its mailbox.
-  kPartitions,  // The state of its partitions.
+  kPartitions,  // The state of its partitions and links.
   kAll,
 };
 
 // One shard's report for probes and metrics, as plain values that can leave its thread.
 struct ShardReport {
   std::vector<PartitionReport> partitions;
+  std::vector<LinkStatus> links;
 
   // Only kAll fills in the rest.
   struct DatabaseReport {
@@ -61,7 +62,6 @@ struct ShardReport {
   Histogram gate_times;
   Histogram reply_times;
   TransactionStatus transactions;
-  std::vector<LinkStatus> links;
   std::map<raft::NodeId, PeerTraffic> traffic;
   uint64_t checkpoint_failed = 0;  // Partitions whose last checkpoint failed.
   KeyReport keys;                  // See Topic::kMetrics.

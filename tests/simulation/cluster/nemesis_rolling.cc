@@ -2,24 +2,12 @@
 // under a patient operator, and run on a thread of their own.
 #include <algorithm>
 
-#include "server/shard/shard.h"
 #include "tests/simulation/cluster/nemesis.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/simulation/workloads/client.h"
+#include "tests/simulation/workloads/operator_tools.h"
 
 namespace sim {
-namespace {
-
-// It builds its indexes, lacks a link, or takes a node for one that cannot lead yet.
-bool IsUnsettled(const std::unique_ptr<NodeMachine>& node) {
-  const auto indexes = [](const auto& each) { return each.second.host->indexing.pending; };
-  if (node->shards().empty() || std::ranges::any_of(node->replicas(), indexes)) return true;
-  return std::ranges::any_of(node->shards()[0]->state().topology->nodes, [](const auto& peer) {
-    return !peer.connected || peer.unfit == server::Unfit::kBehind;
-  });
-}
-
-}  // namespace
 
 void Nemesis::Roll() {
   for (Seat seat = cluster_.AnySeat(); AwaitReplicas(); seat = seat % plan_.nodes + 1) {
@@ -34,13 +22,16 @@ bool Nemesis::AwaitReplicas() {
   const auto lacks_copies = [this](const server::GroupPlacement& group) {
     return group.replicas.size() < std::min<size_t>({plan_.replicas, plan_.nodes, 3});
   };
+  const auto is_ready = [this](const std::unique_ptr<NodeMachine>& node) {
+    return FetchPage(cluster_, node->seat(), "/readyz").starts_with("HTTP/1.1 200");
+  };
   const bool needs_copies = plan_.Has("growth") && (plan_.Has("planned") || !plan_.logged);
   const auto what_is_missing = [&]() -> std::string {
     if (stopped_) return "";
     std::string missing = cluster_.WhatDiffers(/*under_load=*/true);
     if (!missing.empty()) return missing;
-    if (plan_.Has("planned") && std::ranges::any_of(cluster_.nodes(), IsUnsettled))
-      return "a node is behind, or lacks a link";
+    if (plan_.Has("planned") && !std::ranges::all_of(cluster_.nodes(), is_ready))
+      return "a node is not ready";
     if (!needs_copies) return "";
     const server::Registry& registry = *cluster_.NewestRegistry();
     const bool has_grown = registry.PlacementOf(server::kControlGroup)->replicas.size() >= 3 &&

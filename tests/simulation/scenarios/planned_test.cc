@@ -2,6 +2,7 @@
 
 #include "tests/simulation/cluster/sim_cluster.h"
 #include "tests/simulation/workloads/client.h"
+#include "tests/simulation/workloads/operator_tools.h"
 
 namespace sim {
 
@@ -55,6 +56,59 @@ TEST_CASE("planned: a stopping node hands over a partition that it has just foun
   CHECK(has_founded);
   CHECK_FALSE(leads);
   CHECK(cluster.violation() == "");
+}
+
+TEST_CASE("planned: a restarted node is ready once it has links with all live peers") {
+  SimCluster cluster({.traits = {"forwarding"},
+                      .nodes = 5,
+                      .partitions = 1,
+                      .replicas = 5,
+                      .settings = {{"threads", "2"}}});
+  cluster.Start();
+  cluster.Settle();
+  cluster.Sleep(3 * kSecond);
+  std::vector<Seat> followers;
+  for (Seat seat = 1; seat <= 5; ++seat) {
+    if (!cluster.node(seat).Leads(0)) followers.push_back(seat);
+  }
+  NodeMachine& node = cluster.node(followers[0]);
+  NodeMachine& peer = cluster.node(followers[1]);
+  const auto is_ready_after = [&](Time duration) {
+    cluster.Sleep(duration);
+    return FetchPage(cluster, node.seat(), "/readyz").starts_with("HTTP/1.1 200");
+  };
+
+  node.Kill();
+  cluster.network.CutBoth(node.seat(), peer.seat());
+  node.Start();
+  CHECK_FALSE(is_ready_after(8 * kSecond));
+  cluster.network.Heal();
+  CHECK(is_ready_after(3 * kSecond));
+
+  peer.Kill();
+  for (int probe = 0; probe < 30; ++probe) CHECK(is_ready_after(200 * kMillisecond));
+  node.Kill();
+  node.Start();
+  CHECK(is_ready_after(2 * kSecond));
+  CHECK(cluster.violation() == "");
+}
+
+TEST_CASE("planned: a jump of the wall clock neither ends nor lengthens CLIENT PAUSE") {
+  for (const int64_t jump_ms : {3'600'000, -3'600'000}) {
+    SimCluster cluster({.traits = {"forwarding"}});
+    cluster.Start();
+    cluster.Settle();
+    cluster.Sleep(kSecond);
+    for (const Seat seat : {Seat{1}, Seat{2}}) {
+      REQUIRE(Client(cluster, 1).Call({"CLIENT", "PAUSE", "2000", "WRITE"}).text == "OK");
+      const Time began = cluster.now();
+      cluster.node(seat).clock().set_wall_offset_ms(jump_ms);
+      CHECK(Client(cluster, seat).Call({"SET", "key", "value"}).text == "OK");
+      CHECK(cluster.now() - began > 1900 * kMillisecond);
+      CHECK(cluster.now() - began < 2500 * kMillisecond);
+    }
+    CHECK(cluster.violation() == "");
+  }
 }
 
 }  // namespace sim

@@ -69,7 +69,7 @@ TEST_CASE("majority: a removed node ignores its old replicas, and no registry re
 TEST_CASE("majority: a late report of a term from before a recovery hides no leader for good") {
   LoneNode node(RegistryOf(3, 2));
   for (const uint32_t id : {0U, 1U}) node.cluster.OnLeader(id, raft::kNobody, 1000);
-  node.cluster.OnLeader(0, node.cluster.self(), 1);
+  node.cluster.OnLeader(0, IdOf(1), 1);
   node.peers[2].leads = {{1, 1, 1}};
   node.Run(1000);
   CHECK_FALSE(node.cluster.KnowsLeaders());  // So far, they may be deposed leaders.

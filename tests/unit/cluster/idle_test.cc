@@ -37,7 +37,7 @@ TEST_CASE("idle: a settled node keeps announcing, and repeats no work for its pa
   };
   CHECK(cluster.UnsettledPartitions() == kPartitions);
   for (uint32_t id = 0; id < kPartitions; ++id) {
-    cluster.OnLeader(id, cluster.self(), 1);
+    cluster.OnLeader(id, cluster.nodes().self().id, 1);
     cluster.OnOwnSettled(id, 1, 1);
   }
   CHECK(cluster.UnsettledPartitions() == 0);

@@ -166,6 +166,22 @@ TEST_CASE("ready: a starting follower applies all that it has missed, and may la
   CHECK(ready(4000, 50, 90));
 }
 
+TEST_CASE("ready: peers delay only the first readiness, and not for ever") {
+  ReadyFacts facts = Sound();
+  SUBCASE("outgoing") { facts.missing_links[2].outgoing = 1; }
+  SUBCASE("inbound") { facts.missing_links[2].inbound = 1; }
+  SUBCASE("unfit") { facts.refuses_to_lead = true; }
+  Readiness linked;
+  CHECK_FALSE(linked.Judge(facts, 1).ready);
+  CHECK_FALSE(linked.Judge(Sound(), 2).ready);
+  CHECK(linked.Judge(Sound(), 1 + Readiness::kPeersNoticeMs).ready);
+  CHECK(linked.Judge(facts, 1000).ready);
+
+  Readiness unlinked;
+  CHECK_FALSE(unlinked.Judge(facts, 1).ready);
+  CHECK(unlinked.Judge(facts, 1 + Readiness::kPatienceMs).ready);
+}
+
 TEST_CASE("http: JSON has its commas and escapes") {
   JsonWriter json;
   json.BeginObject().Key("a").Number(-1).Key("b\"\\\n\xff").BeginArray().Text("x").Bool(true);
