@@ -36,7 +36,7 @@ struct NodeCounters {
 
 // CLIENT PAUSE
 struct PauseState {
-  int64_t until_ms = 0;  // Unix time; 0 if clients are not paused.
+  int64_t until_ms = 0;  // Monotonic; 0 if clients are not paused.
   bool writes_only = false;
 
   bool active() const { return until_ms != 0; }
