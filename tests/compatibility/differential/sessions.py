@@ -17,9 +17,11 @@ NEVER = {"shutdown", "debug", "monitor", "sync", "psync", "replconf", "replicaof
          "acl|save", "acl|load", "command", "command|info", "command|docs", "swapdb", "hotkeys|start"}
 # Restores the state for the next round. A user that passes AUTH has all permissions, or the connection is dropped.
 CLEAN = [["FLUSHALL"], ["FUNCTION", "FLUSH"], ["SCRIPT", "FLUSH"], ["ACL", "DELUSER", "u1", "u2"],
-         ["ACL", "LOG", "RESET"], ["SLOWLOG", "RESET"], ["CONFIG", "SET", "hz", "10"],
-         ["CONFIG", "SET", "maxmemory", "0"], ["CONFIG", "SET", "maxmemory-policy", "noeviction"],
-         ["CONFIG", "SET", "notify-keyspace-events", ""]]
+         ["ACL", "LOG", "RESET"], ["SLOWLOG", "RESET"],
+         ["CONFIG", "SET", "hz", "10", "maxmemory", "0", "maxmemory-policy", "noeviction",
+          "notify-keyspace-events", ""]]
+# No other command changes what these restore. They are slow in a cluster, so they only follow a session that used them.
+CLEANED_AFTER_USE = {"CONFIG", "FUNCTION"}
 SESSIONS = 40
 LEAVING = {"unsubscribe", "punsubscribe", "sunsubscribe"}  # Channels in the order of a hash table.
 
@@ -28,6 +30,7 @@ class Sessions:
     def __init__(self, pair, calls, findings):
         self.pair, self.calls, self.findings = pair, calls, findings
         self.random, self.compared = calls.random, 0
+        self.unused: set[str] = set()
         known = [name for name in calls.commands if name not in calls.missing]
         self.patterns = [line for line in PATTERNS if calls.command_of(line) in known]
         self.names = [name for name in known if calls.commands[name].group in GROUPS and name not in NEVER]
@@ -60,7 +63,8 @@ class Sessions:
 
     def difference(self, steps):
         """Finds the first call whose replies differ."""
-        self.pair.on_all_nodes(CLEAN)
+        self.pair.on_all_nodes([call for call in CLEAN if call[0] not in self.unused])
+        self.unused = CLEANED_AFTER_USE - {step.words[0].upper() for step in steps}
         self.compared += len(steps)
         theirs, ours = (self.converse(server.next_port(), steps) for server in self.pair.servers)
         for at in sorted(theirs.keys() | ours.keys()):
