@@ -9,16 +9,23 @@ function(loom_schedule property value)
   set_tests_properties(${tests} PROPERTIES ${property} ${value})
 endfunction()
 
-# These keep a core busy.
-loom_schedule(PROCESSORS 3 simulation healing "[a-z]+.crash" "integration.(random_clients|memory|process_memory)"
-              replicated.busy)
+# These keep a core busy. They start first: later, tests that need one slot would take each slot that becomes free.
+set(busy simulation healing "integration.(random_clients|memory|process_memory)" replicated.busy)
+set(crashing "(integration|replicated).crash")
+loom_schedule(PROCESSORS 3 ${busy})
+loom_schedule(COST 4000 ${busy})
+loom_schedule(PROCESSORS 2 ${crashing})
+loom_schedule(COST 2000 ${crashing})
 loom_schedule(RUN_SERIAL ON nightly)
 
-# These take long, so they start first.
-loom_schedule(COST 100 simulation.seeds overview.servers upgrade.released_check libraries healing
-              "integration.(cluster|repair|without_log|helpers)" "interop.(whole_)?cluster" k8s.scale console.browser)
+# These mostly wait, so they take the slots beside the busy ones.
+loom_schedule(COST 3000 overview.servers k8s.scale "integration.(pods|repair)")
+# These take long, so they must not start last. A cost is higher than the seconds that ctest remembers of other tests.
+loom_schedule(COST 1000 upgrade.released_check libraries package console.browser "k8s.(server|chart|alerts)"
+              "integration.(cluster|without_log|helpers)" "interop.((whole_)?cluster|takeover|master|newer_masters)")
 
 # Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.
-loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb admin backup console differential interop overview replicated
-              "integration.(acl|cluster|forward|handover|helpers|http|scripts|sessions|standalone|verify|without_log)"
-              "integration.(health|membership|password|repair|service|tls|transactions)" upgrade.mixed)
+set(about_commands admin console differential interop overview libraries upgrade.mixed
+    "integration.(acl|forward|helpers|http|password|scripts|sessions|standalone|tls|without_log)")
+loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb ${about_commands} backup replicated
+              "integration.(cluster|handover|health|membership|repair|service|transactions|verify)")

@@ -22,12 +22,14 @@ loom_test(unit.mutations 60 tests/drivers/mutate --check)
 loom_test(nightly.mutations 14400 tests/drivers/mutate --seconds 600)
 # MOVE of a large key that the copier follows in both databases.
 loom_test(unit.slot_copier_move 60 env LOOM_SEED=929683579 $<TARGET_FILE:partition_test> "--test-case=slot copier:*")
+# On a real file system: unit.storage may keep its files in memory.
+loom_test(unit.posix_disk 300 storage_test --source-file=*/posix_disk_test.cc)
 loom_test(docs.checker 60 ${python} tests/deployment/docs/test_checker.py)
 loom_test(docs.settings 60 settings_page --check docs/reference/configuration.md)
 if(PROJECT_BINARY_DIR STREQUAL ${PROJECT_SOURCE_DIR}/build/release)  # Which tools/run and tools/package use.
   loom_test(docs.readme 300 ${python} tests/deployment/docs/test_readme.py)
   loom_test(package 300 ${python} tests/deployment/package/test_install.py ${PROJECT_BINARY_DIR})
-  set_tests_properties(docs.readme package PROPERTIES RUN_SERIAL ON)
+  set_tests_properties(docs.readme package PROPERTIES RESOURCE_LOCK build_folder)  # Both call tools/build.
 endif()
 
 foreach(area
