@@ -39,7 +39,6 @@ class MemoryStore final : public storage::CheckpointStore {
   }
   size_t ingested() const { return ingested_; }
   uint64_t bytes_written() const { return bytes_written_; }
-  size_t open_writers() const { return open_writers_; }
 
   storage::Result<std::optional<storage::CheckpointInfo>> Info(
       storage::PartitionId partition) override {
@@ -81,10 +80,7 @@ class MemoryStore final : public storage::CheckpointStore {
   class Writer final : public storage::CheckpointWriter {
    public:
     Writer(MemoryStore& store, storage::PartitionId partition, Image start)
-        : store_(store), partition_(partition), image_(std::move(start)) {
-      ++store_.open_writers_;
-    }
-    ~Writer() override { --store_.open_writers_; }
+        : store_(store), partition_(partition), image_(std::move(start)) {}
 
     storage::Status Put(const storage::CheckpointRow& row) override {
       if (auto status = store_.Check("put"); !status) return status;
@@ -156,7 +152,6 @@ class MemoryStore final : public storage::CheckpointStore {
   std::map<storage::PartitionId, Image> images_;
   size_t ingested_ = 0;
   uint64_t bytes_written_ = 0;
-  size_t open_writers_ = 0;
 };
 
 }  // namespace sim

@@ -95,22 +95,6 @@ void PartitionNode::Submit(const Words& words, Answer answer, bool stale, int da
   host_->Submit(std::move(deferred));
 }
 
-void PartitionNode::SubmitTransaction(const std::vector<Words>& commands, Answer answer) {
-  server::Deferred deferred;
-  deferred.command = server::FindCommand("set");
-  deferred.run = [commands](server::Partition& partition, std::string& reply) {
-    server::Gate last;
-    for (const Words& words : commands) {
-      const server::Gate gate = Execute(partition, words, false, 0, reply);
-      last.index = std::max(last.index, gate.index);
-      last.read = std::max(last.read, gate.read);
-    }
-    return last;
-  };
-  deferred.answer = server::ReplyTo(std::move(answer));
-  host_->Submit(std::move(deferred));
-}
-
 void PartitionNode::Send(raft::NodeId to, raft::Message message) {
   cluster_.network().Send(cluster_.now_ms(), id_, to, message);
 }

@@ -43,8 +43,6 @@ class PartitionNode final : private server::PartitionHost::Owner, private raft::
   }
 
   void Submit(const Words& words, Answer answer, bool stale = false, int database = 0);
-  // Runs the commands atomically, as EXEC does.
-  void SubmitTransaction(const std::vector<Words>& commands, Answer answer);
 
   void Iterate();  // One event loop iteration.
   void TakeJob();  // Begins a write, if one is due.

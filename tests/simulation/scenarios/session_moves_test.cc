@@ -5,8 +5,8 @@
 #include <random>
 
 #include "server/cluster/membership/control_access.h"
+#include "tests/harness/seed.h"
 #include "tests/simulation/scenarios/session_rig.h"
-#include "tests/unit/storage/random_seed.h"
 
 namespace sim {
 namespace {
@@ -154,7 +154,7 @@ class RandomMoves {
 };
 
 TEST_CASE("moves: pipelines get a single server's replies while slots keep moving") {
-  const uint64_t seed = storage::TestSeed(std::random_device{}());
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   for (const ServerMode mode : {ServerMode::kOneRedis, ServerMode::kCluster}) {
     CAPTURE(mode);

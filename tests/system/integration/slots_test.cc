@@ -3,11 +3,11 @@
 
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "tests/harness/seed.h"
 #include "tests/system/integration/client.h"
 #include "tests/system/integration/server_process.h"
 
@@ -28,8 +28,7 @@ std::string RandomKey(std::mt19937_64& random) {
 }  // namespace
 
 TEST_CASE("slots: random keys have the slots that redis-server gives them") {
-  const char* chosen = std::getenv("LOOM_SEED");
-  const uint64_t seed = chosen != nullptr ? std::strtoull(chosen, nullptr, 10) : 1;
+  const uint64_t seed = tests::Seed(1);
   CAPTURE(seed);
   const TemporaryFolder folder;
   ServerProcess redis({.port = 0,

@@ -4,12 +4,12 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <random>
 #include <string>
 #include <vector>
 
+#include "tests/harness/seed.h"
 #include "tests/unit/commands/commands_harness.h"
 #include "tests/unit/storage/collection_test.h"
 
@@ -17,9 +17,7 @@ namespace server::commands {
 namespace {
 
 TEST_CASE("bits: words and single bits agree, wherever a range begins and ends") {
-  const char* given = std::getenv("LOOM_SEED");
-  const uint64_t seed =
-      given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   for (int round = 0; round < 3000; ++round) {
@@ -73,7 +71,7 @@ std::string ExpectedBits(std::string_view operation, const std::vector<std::stri
 }
 
 TEST_CASE("bits: BITOP is right for sources of any length, also if it overwrites one of them") {
-  const uint64_t seed = storage::TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   storage::Chance chance(seed);
   const Words operations = {"and", "or", "xor", "not", "diff", "diff1", "andor", "one"};

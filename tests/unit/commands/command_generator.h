@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <random>
 #include <string>
 #include <string_view>
@@ -16,11 +15,6 @@ inline std::string Joined(const Words& words) {
   std::string text;
   for (const std::string& word : words) text += word + " ";
   return text;
-}
-
-inline uint64_t Seed() {
-  const char* given = std::getenv("LOOM_SEED");
-  return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
 }
 
 // Generates calls that often conflict: few keys, few members, values of all kinds.

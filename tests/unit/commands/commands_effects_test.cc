@@ -1,4 +1,5 @@
 // A follower that applies the leader's logged effects ends up with the same contents.
+#include "tests/harness/seed.h"
 #include "tests/unit/commands/command_generator.h"
 #include "tests/unit/commands/commands_harness.h"
 
@@ -24,29 +25,30 @@ TEST_CASE("effects: a key that is due dies before it is overwritten") {
 }
 
 TEST_CASE("commands: the effects a leader logs give a follower the same contents") {
-  const uint64_t seed = Seed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Generator generator(seed);
   Replica leader(1);
   Replica follower(2);
+  std::vector<std::string> before;
   for (int step = 0; step < 10'000; ++step) {
     const Words words = generator.Next(leader.now_ms);
     CAPTURE(step);
     CAPTURE(Joined(words));
-    const std::vector<std::string> before = Dump(leader.keyspace);
     leader.Lead(words, /*version=*/2, static_cast<int>(generator.Below(10) == 0));
     const std::vector<Effect> effects = leader.log.Take();
     CAPTURE(effects.size());
     follower.Apply(effects);
-    const std::vector<std::string> after = Dump(leader.keyspace);
+    std::vector<std::string> after = Dump(leader.keyspace);
     REQUIRE(after == Dump(follower.keyspace));
     if (after != before) REQUIRE(!effects.empty());
+    before = std::move(after);
     leader.now_ms += static_cast<int64_t>(generator.Below(50));
   }
 }
 
 TEST_CASE("commands: a master's commands are logged faithfully, even with extreme arguments") {
-  const uint64_t seed = Seed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   const Words extremes = {"", "0", "-1", "nan", "9223372036854775807", "-9223372036854775808"};
   Generator generator(seed);

@@ -11,6 +11,7 @@
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/commands/command_generator.h"
 #include "tests/unit/commands/commands_harness.h"
 
@@ -165,7 +166,7 @@ void Restock(Replica& replica, Generator& generator, int database) {
 }
 
 TEST_CASE("undo: random commands leave no trace, and kept ones are as without the log") {
-  const uint64_t seed = Seed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Generator generator(seed);
   Replica leader(1);

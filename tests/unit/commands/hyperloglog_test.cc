@@ -1,11 +1,12 @@
 // A HyperLogLog is a string that any client may damage (CVE-2025-32023).
+#include "tests/harness/seed.h"
 #include "tests/unit/commands/commands_harness.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace server {
 
 TEST_CASE("hyperloglog: a damaged one is refused or counted, and does no harm") {
-  const uint64_t seed = storage::TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   storage::Chance chance(seed);
   for (const int elements : {0, 10, 3000}) {  // Sparse ones and a dense one.

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/harness/seed.h"
 #include "tests/harness/skip.h"
 #include "tests/unit/storage/collection_test.h"
 
@@ -93,7 +94,7 @@ void CheckRegisters(const Kernels& kernels, storage::Chance& chance, size_t lowe
 }
 
 void CheckKernels(const Kernels& kernels) {
-  const uint64_t seed = storage::TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   storage::Chance chance(seed);
   std::vector<size_t> sizes(300);

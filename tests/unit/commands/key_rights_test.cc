@@ -144,18 +144,20 @@ class WatchedKeys : private ReadGate, private storage::ChangeObserver {
 
  private:
   void Create(const std::string& key) {
+    const size_t colon = key.rfind(':');
+    if (colon == std::string::npos) return;
+    const std::string_view type = std::string_view(key).substr(colon + 1);
     const std::string text(MayReadKey(key) ? "open" : kUnreadable);
-    if (key.ends_with(":string")) Run({"set", key, MayReadKey(key) ? "1" : text});
-    if (key.ends_with(":hash")) Run({"hset", key, "1", "1", "0", text});
-    if (key.ends_with(":list")) Run({"rpush", key, text, "1", text});
-    if (key.ends_with(":set")) Run({"sadd", key, "1", text});
-    if (key.ends_with(":zset")) Run({"geoadd", key, "1", "1", "1", "1", "1", text});
-    if (key.ends_with(":hll")) Run({"pfadd", key, "1"});
+    if (type == "string") Run({"set", key, MayReadKey(key) ? "1" : text});
+    if (type == "hash") Run({"hset", key, "1", "1", "0", text});
+    if (type == "list") Run({"rpush", key, text, "1", text});
+    if (type == "set") Run({"sadd", key, "1", text});
+    if (type == "zset") Run({"geoadd", key, "1", "1", "1", "1", "1", text});
+    if (type == "hll") Run({"pfadd", key, "1"});
     for (const Family* family : AllFamilies()) {
-      if (!family->types.empty() && key.ends_with(":" + std::string(family->category)))
-        CreateSample(key, *family);
+      if (!family->types.empty() && type == family->category) CreateSample(key, *family);
     }
-    if (!key.ends_with(":stream")) return;
+    if (type != "stream") return;
     Run({"xadd", key, "1-0", "1", text});
     Run({"xadd", key, "1-1", "1", text});
     Run({"xgroup", "create", key, "1", "0"});

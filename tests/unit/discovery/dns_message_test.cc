@@ -2,10 +2,11 @@
 
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <random>
 #include <string>
 #include <vector>
+
+#include "tests/harness/seed.h"
 
 namespace {
 
@@ -106,9 +107,7 @@ TEST_CASE("dns message: a loop of pointers, a cut or a lie about lengths is nons
 }
 
 TEST_CASE("dns message: damage never crashes, and never names more than fits") {
-  const char* given = std::getenv("LOOM_SEED");
-  const uint64_t seed =
-      given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   Message message(100);

@@ -2,11 +2,12 @@
 
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <functional>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include "tests/harness/seed.h"
 
 namespace {
 
@@ -52,13 +53,10 @@ class FakeResolver final : public discovery::Resolver {
 
 struct Fixture {
   FakeResolver resolver;
-  DnsStrategy strategy{{.service = "cache", .fallback_port = 16379, .seed = Seed()}, resolver};
+  DnsStrategy strategy{{.service = "cache", .fallback_port = 16379, .seed = tests::Seed(1)},
+                       resolver};
   uint64_t now_ms = 1'000'000;
 
-  static uint64_t Seed() {
-    const char* seed = std::getenv("LOOM_SEED");
-    return seed != nullptr ? std::strtoull(seed, nullptr, 10) : 1;
-  }
   void Pass(uint64_t ms, bool hurry = false) {
     for (const uint64_t until_ms = now_ms + ms; now_ms < until_ms; now_ms += 10) {
       strategy.Tick(now_ms, hurry);

@@ -3,10 +3,11 @@
 #include <doctest/doctest.h>
 
 #include <cmath>
-#include <cstdlib>
 #include <random>
 #include <string>
 #include <vector>
+
+#include "tests/harness/seed.h"
 
 using discovery::PhiDetector;
 
@@ -16,11 +17,6 @@ namespace {
 uint64_t Hear(PhiDetector& detector, uint64_t from_ms, uint64_t interval_ms, int count) {
   for (int i = 0; i < count; ++i) detector.Heard(from_ms += interval_ms);
   return from_ms;
-}
-
-uint64_t Seed() {
-  const char* seed = std::getenv("LOOM_SEED");
-  return seed != nullptr ? std::strtoull(seed, nullptr, 10) : 1;
 }
 
 }  // namespace
@@ -136,8 +132,8 @@ TEST_CASE("phi: a network that has become slower is learnt, and suspicion ends")
 TEST_CASE("phi: heartbeats that come in bursts after a pause of the network are no failure") {
   // TCP retransmits after 200 ms or more. The delayed heartbeats then arrive together.
   PhiDetector detector({});
-  std::mt19937_64 random(Seed());
-  CAPTURE(Seed());
+  std::mt19937_64 random(tests::Seed(1));
+  CAPTURE(tests::Seed(1));
   uint64_t now_ms = Hear(detector, 0, 50, 100);
   for (int i = 0; i < 2000; ++i) {
     const bool lost = random() % 20 == 0;

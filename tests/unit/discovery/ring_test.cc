@@ -3,24 +3,19 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <random>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "tests/simulation/random.h"
+
 using discovery::Place;
 using discovery::Placement;
 using discovery::RingNode;
 
 namespace {
-
-// One seed from the environment (LOOM_SEED), or a fixed few.
-std::vector<uint64_t> Seeds() {
-  if (const char* seed = std::getenv("LOOM_SEED")) return {std::strtoull(seed, nullptr, 10)};
-  return {1, 2, 3, 4, 5, 6, 7, 8};
-}
 
 std::vector<RingNode> RandomNodes(std::mt19937_64& random, size_t count, size_t zones = 0) {
   std::vector<RingNode> nodes;
@@ -96,7 +91,7 @@ size_t PartitionsWithSharedZone(const Placement& placement, const std::vector<Ri
 }  // namespace
 
 TEST_CASE("ring: nobody holds or leads more than its share, whatever the sizes") {
-  for (const uint64_t seed : Seeds()) {
+  for (const uint64_t seed : sim::Seeds(8)) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     for (const size_t count : {1, 2, 3, 4, 5, 7, 12, 30}) {
@@ -120,7 +115,7 @@ TEST_CASE("ring: every node of the smallest cluster holds everything and leads a
 }
 
 TEST_CASE("ring: the answer does not hang on the order of the node list") {
-  for (const uint64_t seed : Seeds()) {
+  for (const uint64_t seed : sim::Seeds(8)) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     std::vector<RingNode> nodes = RandomNodes(random, 9, 3);
@@ -142,7 +137,7 @@ TEST_CASE("ring: placement stays the same from version to version") {
 }
 
 TEST_CASE("ring: zones of a partition are distinct where the zones have room") {
-  for (const uint64_t seed : Seeds()) {
+  for (const uint64_t seed : sim::Seeds(8)) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     for (const size_t count : {3, 6, 9, 12, 30}) {
@@ -174,7 +169,7 @@ TEST_CASE("ring: too few zones cost distinctness, never balance or replicas") {
 }
 
 TEST_CASE("ring: one node more or less moves the least that keeps all even") {
-  for (const uint64_t seed : Seeds()) {
+  for (const uint64_t seed : sim::Seeds(8)) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     for (const uint32_t partitions : {16U, 64U, 256U}) {
@@ -199,7 +194,7 @@ TEST_CASE("ring: one node more or less moves the least that keeps all even") {
 
 TEST_CASE("ring: nodes come and go in a large cluster with zones, and little moves") {
   constexpr uint32_t kPartitions = 1024;
-  const uint64_t seed = Seeds().front();
+  const uint64_t seed = sim::Seeds(8).front();
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   const std::vector<RingNode> all = RandomNodes(random, 120, 5);
@@ -224,7 +219,7 @@ TEST_CASE("ring: nodes come and go in a large cluster with zones, and little mov
 }
 
 TEST_CASE("ring: what is placed well stays, however unequal the zones") {
-  for (const uint64_t seed : Seeds()) {
+  for (const uint64_t seed : sim::Seeds(8)) {
     std::mt19937_64 random(seed);
     for (const size_t zones : {0, 1, 2, 3, 4}) {
       for (const uint32_t factor : {1U, 3U, 5U}) {
@@ -258,7 +253,7 @@ TEST_CASE("ring: zones that become known are made use of") {
 }
 
 TEST_CASE("ring: replication factors of 1, 3 and 5 in three and five zones") {
-  for (const uint64_t seed : Seeds()) {
+  for (const uint64_t seed : sim::Seeds(8)) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     for (const uint32_t factor : {1U, 3U, 5U}) {
@@ -294,7 +289,7 @@ TEST_CASE("ring: a zone that is lost leaves a majority of every partition") {
 }
 
 TEST_CASE("ring: growing from three nodes to four copies nothing but what the fourth holds") {
-  for (const uint64_t seed : Seeds()) {
+  for (const uint64_t seed : sim::Seeds(8)) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     const std::vector<RingNode> nodes = RandomNodes(random, 4);

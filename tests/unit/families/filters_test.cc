@@ -1,7 +1,6 @@
 // Bloom filters, cuckoo filters and count-min sketches.
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <memory_resource>
 #include <random>
 
@@ -10,17 +9,13 @@
 #include "server/families/sketches/cuckoo/cuckoo_filter.h"
 #include "storage/rdb/module_data.h"
 #include "tests/compatibility/families/redis_filters.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/families/sketch_harness.h"
 
 namespace server::filters {
 namespace {
 
 using sketch_tests::FromHex;
-
-uint64_t Seed() {
-  const char* given = std::getenv("LOOM_SEED");
-  return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
-}
 
 Words WithItems(Words words, const std::string& prefix, int count) {
   for (int i = 0; i < count; ++i) words.push_back(prefix + std::to_string(i));
@@ -209,7 +204,7 @@ TEST_CASE("count-min: MERGE stores the weighted sum, and counters stop at their 
 }
 
 TEST_CASE("cuckoo: no item is lost while the filter grows and shrinks, and all can be undone") {
-  const uint64_t seed = Seed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   const auto filter = cuckoo::CuckooFilter::Create(

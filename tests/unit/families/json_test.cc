@@ -1,12 +1,12 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <random>
 
 #include "server/families/json/cbor.h"
 #include "server/families/json/document.h"
 #include "server/families/json/text.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/commands/commands_harness.h"
 
 namespace server::json {
@@ -267,8 +267,7 @@ TEST_CASE("json: a deletion of neighbors stops at gaps and at the ends of contai
 }
 
 TEST_CASE("json: large containers follow a model, also through undo and encoding") {
-  const char* given = std::getenv("LOOM_SEED");
-  const uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   for (const bool named : {false, true}) {

@@ -3,8 +3,8 @@
 
 #include "server/call/command.h"
 #include "server/transfer/redis/aof_replay.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/interop/loading.h"
-#include "tests/unit/storage/random_seed.h"
 
 namespace server {
 namespace {
@@ -65,7 +65,7 @@ TEST_CASE("aof: what cannot be replayed is refused") {
 }
 
 TEST_CASE("aof: no write command with odd arguments leaves data that cannot be saved") {
-  const uint64_t seed = storage::TestSeed(1);
+  const uint64_t seed = tests::Seed(1);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   const std::vector<std::string> words = {"a",

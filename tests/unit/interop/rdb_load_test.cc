@@ -5,8 +5,8 @@
 #include "storage/rdb/listpack.h"
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/interop/loading.h"
-#include "tests/unit/storage/random_seed.h"
 
 namespace server {
 namespace {
@@ -217,7 +217,7 @@ TEST_CASE("rdb file: a forged length reads nothing more") {
 
 TEST_CASE("rdb file: the fast checksum and decompression agree with the plain ones") {
   namespace rdb = storage::rdb;
-  const uint64_t seed = storage::TestSeed(1);
+  const uint64_t seed = tests::Seed(1);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   for (size_t size = 0; size < 700; ++size) {

@@ -8,6 +8,7 @@
 #include "server/partition/host/slot_moves/slot_receiver.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/value_codec.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/commands/command_generator.h"
 #include "tests/unit/partition/host_fixture.h"
 
@@ -49,7 +50,7 @@ KeyChange PutOfA() {
 }
 
 TEST_CASE("slot copier: the target ends with the source's keys, whatever is written meanwhile") {
-  const uint64_t seed = Seed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Generator generator(seed);
   HostFixture source;

@@ -1,22 +1,17 @@
 #include <doctest/doctest.h>
 
 #include <cstdint>
-#include <cstdlib>
 #include <random>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "resp/parser.h"
+#include "tests/harness/seed.h"
 
 namespace {
 
 using resp::Parser;
-
-uint64_t Seed() {
-  const char* const given = std::getenv("LOOM_SEED");
-  return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
-}
 
 using Random = std::mt19937_64;
 
@@ -83,7 +78,7 @@ std::string Read(const std::string& wire, bool authenticated, Random* cuts, size
 }
 
 TEST_CASE("resp: a damaged stream reads the same however it is cut") {
-  const uint64_t seed = Seed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Random random(seed);
   for (int round = 0; round < 3000; ++round) {

@@ -11,7 +11,7 @@
 #include "storage/keyspace/value_codec.h"
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 
 namespace storage {
 namespace {
@@ -191,7 +191,7 @@ TEST_CASE("capture: a large value takes many slices, and survives a change betwe
 
 TEST_CASE("capture: checkpoints taken amid changes hold the state of when each began") {
   for (uint64_t round = 0; round < 12; ++round) {
-    const uint64_t seed = TestSeed(100) + round;
+    const uint64_t seed = tests::Seed(100) + round;
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     Keyspace keyspace(seed);
@@ -326,7 +326,7 @@ TEST_CASE("capture: no run of failed ones hides a key, wherever the epoch wraps"
 }
 
 TEST_CASE("loader: brings back what a capture took out, clean") {
-  const uint64_t seed = TestSeed(7);
+  const uint64_t seed = tests::Seed(7);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   Keyspace keyspace(seed);

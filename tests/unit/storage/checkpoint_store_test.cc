@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -13,6 +12,7 @@
 #include <vector>
 
 #include "storage/keyspace/database_numbers.h"
+#include "tests/simulation/random.h"
 #include "tests/unit/storage/temporary_directory.h"
 
 namespace {
@@ -203,12 +203,7 @@ TEST_CASE("checkpoint store: info and rows come back, also after a start") {
 }
 
 TEST_CASE("checkpoint store: checkpoints of all kinds add up to what a model says") {
-  uint64_t first = 1;
-  uint64_t last = 2;
-  if (const char* text = std::getenv("LOOM_SEED")) {
-    first = last = std::strtoull(text, nullptr, 10);
-  }
-  for (uint64_t seed = first; seed <= last; ++seed) {
+  for (const uint64_t seed : sim::Seeds(2)) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     TemporaryDirectory directory;

@@ -16,7 +16,7 @@
 #include "storage/keyspace/value_codec.h"
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/temporary_directory.h"
 
 namespace storage::chunked_rows_test {
@@ -101,7 +101,7 @@ std::string Changed(std::mt19937_64& random, std::string value) {
 }
 
 TEST_CASE("chunks: random checkpoints, failures and restarts match a model, and leak nothing") {
-  const uint64_t seed = TestSeed(1);
+  const uint64_t seed = tests::Seed(1);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   const TemporaryDirectory directory;

@@ -3,16 +3,10 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <random>
 #include <string>
 
 namespace storage {
-
-inline uint64_t TestSeed() {
-  const char* seed = std::getenv("LOOM_SEED");
-  return seed != nullptr ? std::strtoull(seed, nullptr, 10) : std::random_device{}();
-}
 
 class Chance {
  public:

@@ -12,7 +12,7 @@
 #include "storage/keyspace/undo_log.h"
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 
 namespace storage {
 namespace {
@@ -86,7 +86,7 @@ std::multiset<std::string> IndexedKeys(const Database& database) {
 }
 
 TEST_CASE("defragmenter: a keyspace that moves between its changes equals one that does not") {
-  std::mt19937_64 random(TestSeed(1));
+  std::mt19937_64 random(tests::Seed(1));
   Keyspace moved(1);
   Keyspace still(1);
   Mover mover(kEverything);

@@ -12,6 +12,7 @@
 
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace storage {
@@ -214,7 +215,7 @@ void ChangeSlightly(Value& value, Chance& chance) {
 }
 
 TEST_CASE("digest: keyspaces with equal contents are equal, however they were built") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   for (int round = 0; round < 20; ++round) {
@@ -243,7 +244,7 @@ TEST_CASE("digest: keyspaces with equal contents are equal, however they were bu
 }
 
 TEST_CASE("digest: any single change to a key shows, and is gone once it is undone") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   const DigestModel model = RandomModel(chance);

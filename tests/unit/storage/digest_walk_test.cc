@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/types/collections.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace storage {
@@ -91,7 +92,7 @@ void ChangeSomething(Keyspace& keyspace, Chance& chance, uint64_t variety, bool 
 }
 
 TEST_CASE("digest walk: gives the state when it began, whatever changes meanwhile") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   for (int round = 0; round < 12; ++round) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/types/field_deadlines.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace storage {
@@ -27,7 +28,7 @@ HashModel ModelOf(const Hash& hash) {
 }  // namespace
 
 TEST_CASE("hash: it agrees with a map through every change and encoding") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   for (const uint64_t variety : {5, 50, 400, 5000}) {
@@ -133,7 +134,7 @@ TEST_CASE("hash: a packed one encodes as a Packed in insertion order, at every s
 }
 
 TEST_CASE("hash: memory goes back to where it was") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Hash hash(seed);
   const std::string value(100, 'v');
@@ -146,7 +147,7 @@ TEST_CASE("hash: memory goes back to where it was") {
 }
 
 TEST_CASE("hash: a scan sees all fields that stay while others come and go") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   Hash hash(seed);
@@ -185,7 +186,7 @@ TEST_CASE("hash: a random pair is any of them") {
 }
 
 TEST_CASE("hash: no mutated encoding crashes, and what is taken can be encoded again") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   for (const int size : {0, 1, 40, 600}) {
     Chance chance(seed);
@@ -209,7 +210,7 @@ TEST_CASE("hash: no mutated encoding crashes, and what is taken can be encoded a
 }
 
 TEST_CASE("hash: a deadline is its field's until that is set, deleted or cleared") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   Hash hash(seed);

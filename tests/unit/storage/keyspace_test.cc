@@ -8,7 +8,7 @@
 #include <string>
 
 #include "storage/types/collections.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 
 namespace storage {
 namespace {
@@ -49,7 +49,7 @@ void CheckEqual(Keyspace& keyspace, const KeyspaceModel& model) {
 }
 
 TEST_CASE("keyspace: behaves as a map of strings with expiries while it grows and shrinks") {
-  const uint64_t seed = TestSeed(11);
+  const uint64_t seed = tests::Seed(11);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   Keyspace keyspace(seed);
@@ -138,7 +138,7 @@ TEST_CASE("keyspace: behaves as a map of strings with expiries while it grows an
 }
 
 TEST_CASE("keyspace: memory is what a recount finds") {
-  const uint64_t seed = TestSeed(12);
+  const uint64_t seed = tests::Seed(12);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   Keyspace keyspace(seed);
@@ -168,7 +168,7 @@ TEST_CASE("keyspace: memory is what a recount finds") {
 
 TEST_CASE("keyspace: a scan visits every key that stays, whatever comes and goes meanwhile") {
   for (uint64_t round = 0; round < 5; ++round) {
-    const uint64_t seed = TestSeed(20) + round;
+    const uint64_t seed = tests::Seed(20) + round;
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     Keyspace keyspace(seed);

@@ -4,6 +4,7 @@
 
 #include <deque>
 
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace storage {
@@ -69,7 +70,7 @@ void Change(List& list, ListModel& model, Chance& chance, const Thresholds& thre
 }  // namespace
 
 TEST_CASE("list: it agrees with a deque through every change") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   const Thresholds settings[] = {
@@ -153,7 +154,7 @@ TEST_CASE("list: it is packed up to the limit of a block, and again from half of
 }
 
 TEST_CASE("list: no mutated encoding crashes") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   for (const int size : {0, 1, 20, 600}) {
     Chance chance(seed);

@@ -8,13 +8,13 @@
 #include <tuple>
 
 #include "storage/keyspace/value_codec.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 
 namespace storage {
 namespace {
 
 TEST_CASE("preserved rows: come out in stored order, also those added between two reads") {
-  const uint64_t seed = TestSeed(1);
+  const uint64_t seed = tests::Seed(1);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   PreservedRows rows;

@@ -16,7 +16,7 @@
 #include "storage/types/collections.h"
 #include "storage/types/field_deadlines.h"
 #include "storage/types/stream.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 
 namespace storage::rdb {
 namespace {
@@ -180,7 +180,7 @@ TEST_CASE("rdb: a payload that has changed on its way is not opened") {
 }
 
 TEST_CASE("rdb: what is written reads the same") {
-  const uint64_t seed = TestSeed(std::random_device{}());
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Generator generator(seed);
   for (int round = 0; round < 500; ++round) {
@@ -195,7 +195,7 @@ TEST_CASE("rdb: what is written reads the same") {
 }
 
 TEST_CASE("rdb: a damaged value is refused, or taken as something that can be written again") {
-  const uint64_t seed = TestSeed(std::random_device{}());
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Generator generator(seed);
   for (int round = 0; round < 5000; ++round) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace storage {
@@ -27,7 +28,7 @@ std::string EncodingOf(const Set& set) { return set.encoding(); }
 }  // namespace
 
 TEST_CASE("set: it agrees with a std::set through every change and encoding") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   for (const uint64_t variety : {5, 30, 400, 5000}) {
@@ -100,7 +101,7 @@ TEST_CASE("set: a member may be removed by the view that Random gave") {
 }
 
 TEST_CASE("set: random members come up equally often") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   Set set(seed);
@@ -115,7 +116,7 @@ TEST_CASE("set: random members come up equally often") {
 }
 
 TEST_CASE("set: a scan sees all members that stay while others come and go") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Set set(seed);
   for (int i = 0; i < 20000; ++i) set.Add("member:" + std::to_string(i));
@@ -142,7 +143,7 @@ TEST_CASE("set: a million members fit into less than 64 bytes each and pop one b
 #endif
 
 TEST_CASE("set: no mutated encoding crashes") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   for (const int size : {0, 1, 20, 600}) {
     for (const bool integers : {true, false}) {

@@ -7,6 +7,7 @@
 #include <random>
 
 #include "storage/wal/shared_log.h"
+#include "tests/simulation/random.h"
 #include "tests/simulation/simulated_disk.h"
 
 namespace {
@@ -109,9 +110,10 @@ class CrashWorkload {
   }
 
   bool Matches() const {
+    const ModelPartition empty{};
     for (PartitionId id = 0; id < partitions_; ++id) {
       const auto found = model_.find(id);
-      const ModelPartition expected = found == model_.end() ? ModelPartition{} : found->second;
+      const ModelPartition& expected = found == model_.end() ? empty : found->second;
       if (log_->Last(id) != expected.last()) return false;
       const auto recovered = log_->TakeRecovered();
       const auto its = recovered.find(id);
@@ -134,7 +136,8 @@ class CrashWorkload {
   }
 
   ModelPartition Newest(PartitionId id) const {
-    LogModel newest = model_;
+    LogModel newest;
+    if (model_.contains(id)) newest[id] = model_.at(id);
     for (const Operation& operation : operations_) {
       if (operation.partition == id) Apply(newest, operation);
     }
@@ -303,14 +306,10 @@ std::map<PartitionId, std::vector<raft::Entry>> WriteMarkedLog(sim::SimulatedDis
 }  // namespace
 
 TEST_CASE("shared log: whatever is damaged, no partition is silently wrong") {
-  uint64_t first = 1;
-  uint64_t last = 150;
-  if (const char* text = std::getenv("LOOM_SEED")) {
-    first = last = std::strtoull(text, nullptr, 10);
-  }
   uint64_t corrupt = 0;
   uint64_t sound = 0;
-  for (uint64_t seed = first; seed <= last; ++seed) {
+  const std::vector<uint64_t> seeds = sim::Seeds(150);
+  for (const uint64_t seed : seeds) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     sim::SimulatedDisk disk;
@@ -346,6 +345,6 @@ TEST_CASE("shared log: whatever is damaged, no partition is silently wrong") {
       REQUIRE((*log)->Read(id, 1, SIZE_MAX).size() == expected.size());
     }
   }
-  CHECK((first == last || corrupt > 0));  // Otherwise the test is vacuous.
-  CHECK((first == last || sound > 0));
+  CHECK((seeds.size() == 1 || corrupt > 0));  // Otherwise the test is vacuous.
+  CHECK((seeds.size() == 1 || sound > 0));
 }

@@ -9,6 +9,7 @@
 #include <set>
 #include <vector>
 
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace storage {
@@ -73,7 +74,7 @@ void CheckAgainst(const SortedSet& set, const std::map<std::string, double>& mod
 }  // namespace
 
 TEST_CASE("sorted set: it agrees with a sorted map through every change and encoding") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   for (const uint64_t variety : {5, 60, 3000, 100000}) {
@@ -166,7 +167,7 @@ TEST_CASE("sorted set: what is to come decides its form, and with that what beco
 }
 
 TEST_CASE("sorted set: a scan sees all members that stay while others come") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   SortedSet set(seed);
   for (int i = 0; i < 3000; ++i) set.Set("stays:" + std::to_string(i), i);
@@ -185,7 +186,7 @@ TEST_CASE("sorted set: a scan sees all members that stay while others come") {
 }
 
 TEST_CASE("sorted set: no mutated encoding crashes") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   for (const int size : {0, 1, 40, 600}) {
     Chance chance(seed);

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory_resource>
 
+#include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
 
 namespace storage {
@@ -135,7 +136,7 @@ class Pair {
 };
 
 TEST_CASE("stream: it agrees with a map through every change") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   const StreamLimits settings[] = {
       {}, {.block_bytes = 100}, {.block_bytes = 0, .block_entries = 3}};
@@ -218,7 +219,7 @@ Pending PendingOf(const StreamGroup& group) {
 }
 
 TEST_CASE("stream: what is pending in a group agrees with a map through every change") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   Stream stream;
@@ -325,7 +326,7 @@ void ChangeProducers(Stream& stream, Chance& chance) {
 }
 
 TEST_CASE("stream: a journal takes back every change") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   Chance chance(seed);
   for (const StreamLimits& limits : {StreamLimits{}, StreamLimits{.block_entries = 3}}) {
@@ -369,7 +370,7 @@ TEST_CASE("stream: the journal of an append and a trim does not grow with the st
 }
 
 TEST_CASE("stream: no mutated encoding crashes") {
-  const uint64_t seed = TestSeed();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   for (const int size : {0, 1, 20, 400}) {
     Pair pair(seed, {});

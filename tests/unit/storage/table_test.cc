@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "storage/keyspace/key_hash.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 
 namespace storage {
 namespace {
@@ -92,7 +92,7 @@ TEST_CASE("table: its order is the order of hashes, at any size") {
 }
 
 TEST_CASE("table: dirty marks stay with their items through splits, merges and chains") {
-  const uint64_t seed = TestSeed(5);
+  const uint64_t seed = tests::Seed(5);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   size_t account = 0;

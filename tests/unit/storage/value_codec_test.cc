@@ -8,7 +8,7 @@
 
 #include "storage/types/collections.h"
 #include "storage/types/stream.h"
-#include "tests/unit/storage/random_seed.h"
+#include "tests/harness/seed.h"
 
 namespace storage {
 namespace {
@@ -64,7 +64,7 @@ TEST_CASE("value codec: what is encoded decodes to the same") {
 }
 
 TEST_CASE("value codec: a damaged value is refused or decodes to some value, and never crashes") {
-  const uint64_t seed = TestSeed(9);
+  const uint64_t seed = tests::Seed(9);
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   for (const ItemPtr& item : SomeItems()) {
