@@ -92,7 +92,7 @@ class Clusters(Copying):
                 self.assertIn("slots of the old cluster have moved", tool.ends(1))
 
     def migrate(self, key: str, giver: Server, taker: Server) -> None:
-        slot = slot_of(key.encode())
+        slot = slot_of(key)
         taker.call("CLUSTER", "SETSLOT", slot, "IMPORTING", giver.call("CLUSTER", "MYID"))
         run(giver, f"SET {key} 1", ["CLUSTER", "SETSLOT", slot, "MIGRATING", taker.call("CLUSTER", "MYID")],
             f"MIGRATE 127.0.0.1 {taker.port} {key} 0 9000")

@@ -1,6 +1,5 @@
 """What the tests of tools/copy-from-redis share. Each takes the program, then unittest's arguments."""
 
-import binascii
 import contextlib
 import os
 import pathlib
@@ -16,12 +15,13 @@ from typing import Any
 
 from loomtools import own_network, resp
 from loomtools.deployment import ELECTING, Deployment
+from loomtools.forwarding import slot_of
+from loomtools.interop import PEERS
 from loomtools.server import Server
 from loomtools.wait import wait_until
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 SEED = int(os.environ.get("SEED", random.randrange(1 << 30)))
-PEERS = ["redis-server", *filter(None, os.environ.get("REDIS_PEERS", "").split(":"))]
 WAIT_S = 90
 READ = {"string": ["GET"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"], "hash": ["HGETALL"],
         "zset": ["ZRANGE", "0", "-1", "WITHSCORES"], "stream": ["XRANGE", "-", "+"], "none": ["GET"]}
@@ -32,11 +32,6 @@ LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return {1} 
 def tool_beside(binary: str) -> pathlib.Path:
     """Returns the copy tool of the build that this server is from."""
     return pathlib.Path(binary).resolve().parent / "tools" / "loomcache-copy-from-redis"
-
-
-def slot_of(name: bytes) -> int:
-    """The tests' keys have no hash tags."""
-    return binascii.crc_hqx(name, 0) % 16384
 
 
 def wait(condition: Any, what: str) -> None:
@@ -67,7 +62,7 @@ def run_in_cluster(node: Server, commands: Sequence[str]) -> None:
     ports = owners(node)
     for port in set(ports.values()):
         with resp.Connection(port) as client:
-            pipeline(client, [each for each in commands if ports[slot_of(each.split()[1].encode())] == port])
+            pipeline(client, [each for each in commands if ports[slot_of(each.split()[1])] == port])
 
 
 def canonical(client: resp.Connection, key: bytes, kind: str, value: Any) -> Any:

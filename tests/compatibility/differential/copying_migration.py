@@ -32,7 +32,7 @@ def write(nodes: list[Server], stop: threading.Event) -> tuple[float, float]:
         shares: dict[int, list[bytes]] = {port: [] for port in clients}
         for pattern in chance.choices(WRITES, k=WRITES_AT_ONCE):
             line = pattern.format(chance.randrange(KEYS), chance.randrange(1000)).encode() + b"\r\n"
-            shares[ports[slot_of(line.split()[1])]].append(line)
+            shares[ports[slot_of(line.split()[1].decode())]].append(line)
         for port, lines in shares.items():
             clients[port].socket.sendall(b"".join(lines))
         for port, lines in shares.items():

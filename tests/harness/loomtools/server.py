@@ -1,5 +1,7 @@
 """Server processes: started, measured and ended by their own process id."""
 
+import contextlib
+import http.client
 import os
 import pathlib
 import shutil
@@ -13,7 +15,6 @@ from .wait import wait_until
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
-PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 
 
 class Server:
@@ -56,6 +57,21 @@ class Server:
 
     def info(self, *sections: str) -> dict[str, str]:
         return resp.parse_info(self.call("INFO", *sections))
+
+    def page(self, path: str) -> str:
+        """Gets the path from the HTTP port. Any status but 200 raises an OSError."""
+        with contextlib.closing(http.client.HTTPConnection(self.host, self.ports["http"], timeout=60)) as connection:
+            connection.request("GET", path)
+            with connection.getresponse() as answer:
+                if answer.status != 200:
+                    raise OSError(f"{self.name} answers {path} with {answer.status}")
+                return answer.read().decode()
+
+    def passes_readiness(self) -> bool:
+        with contextlib.suppress(OSError):
+            self.page("/readyz")
+            return True
+        return False
 
     def answers(self, *command):
         try:

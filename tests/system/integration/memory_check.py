@@ -11,8 +11,6 @@ import itertools
 import os
 import signal
 import sys
-import urllib.error
-import urllib.request
 
 from loomtools import forwarding, resp, server
 from loomtools.deployment import Deployment
@@ -72,14 +70,6 @@ class Writer:
                 self.route()
 
 
-def is_ready(node: server.Server) -> bool:
-    try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{node.ports['http']}/readyz", timeout=60):
-            return True
-    except (urllib.error.URLError, OSError):
-        return False
-
-
 def data_mb(node: server.Server) -> int:
     with resp.Connection(node.port, timeout=300) as connection:
         text = connection.call("INFO", "memory").decode()
@@ -107,7 +97,8 @@ def run_case(options: argparse.Namespace, partitions: int, appendonly: str, peer
             third.signal(signal.SIGCONT)
         if peer == "killed":
             third.start().wait_ready(300)
-        wait_until(lambda: all(is_ready(node) and abs(data_mb(node) - data_mb(nodes[0])) <= 1 for node in nodes),
+        wait_until(lambda: all(node.passes_readiness() and abs(data_mb(node) - data_mb(nodes[0])) <= 1
+                               for node in nodes),
                    600, "all nodes have the data")
         final_peaks = [node.peak_rss_bytes() // MB for node in nodes]
         for node in nodes:

@@ -6,7 +6,6 @@
 """
 
 import argparse
-import contextlib
 import http.client
 import os
 import re
@@ -98,16 +97,6 @@ def scrape(port):
     return text
 
 
-def wait_ready(port):
-    def is_ready() -> bool:
-        with contextlib.suppress(OSError):
-            connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5)
-            connection.request("GET", "/readyz")
-            return connection.getresponse().status == 200
-        return False
-    wait_until(is_ready, 60, "the node is ready")
-
-
 COMMANDS = [b"SET k v", b"GET k", b"GET none", b"INCR k", b"GET", b"SET gone x PX 1", b"NOSUCH"]
 EVICTING = [b"CONFIG SET maxmemory-policy allkeys-random maxmemory 1"]
 
@@ -163,8 +152,8 @@ def check_cluster(binary):
     """Each of three nodes reports both peers, and each group once. Its traffic counters survive a lost link."""
     with Deployment(binary, view="redis-cluster", partitions=4, serves=["cluster", "http"], until="answering") as fleet:
         first, *_ = http_ports = fleet.ports_of("http")
-        for http_port in http_ports:
-            wait_ready(http_port)
+        for node in fleet.servers:
+            wait_until(node.passes_readiness, 60, "the node is ready")
         texts = [scrape_when_complete(http_port) for http_port in http_ports]
         fleet.servers[2].kill()
         wait_connected(first, 1)
@@ -190,7 +179,7 @@ def check_cluster(binary):
 def check(binary):
     with Deployment(binary, ["--appendfsync", "always"], threads=1, serves=["http"], until="started") as fleet:
         [port], [http_port] = fleet.ports, fleet.ports_of("http")
-        wait_ready(http_port)  # A PING would count as a command.
+        wait_until(fleet.servers[0].passes_readiness, 60, "the node is ready")  # A PING would count as a command.
         talk(port, COMMANDS)
         text = scrape(http_port)
         again = scrape(http_port)

@@ -1,21 +1,17 @@
 """The filters of CLIENT LIST and CLIENT KILL, and CLIENT CAPA. Takes the program."""
 
-import sys
-import unittest
-
-from loomtools import resp
-from loomtools.deployment import Deployment
+from loomtools import case, resp
 from loomtools.ports import free_ports
 from loomtools.wait import wait_until
 
 
-class ClientFilters(unittest.TestCase):
+class ClientFilters(case.Case):
     def setUp(self) -> None:
-        [self.node] = self.enterContext(Deployment(sys.argv[1], threads=2)).servers
-        self.asker = self.connect("asker")
+        [self.node] = self.deploy(threads=2).servers
+        self.asker = self.named("asker")
 
-    def connect(self, name: str, *commands: str) -> resp.Connection:
-        client = self.enterContext(resp.Connection(self.node.port, timeout=60))
+    def named(self, name: str, *commands: str) -> resp.Connection:
+        client = self.connect(self.node)
         for command in (f"CLIENT SETNAME {name}", *commands):
             client.call(*command.split())
         return client
@@ -25,8 +21,8 @@ class ClientFilters(unittest.TestCase):
         return sorted(name for line in lines if (name := line.split()[4].removeprefix("name=")))
 
     def test_filters_select_and_combine(self) -> None:
-        first = self.connect("a", "SELECT 3", "CLIENT SETINFO LIB-NAME lib", "CLIENT CAPA redirect unknown")
-        self.connect("b", "CLIENT SETINFO LIB-VER 2", "CLIENT NO-TOUCH ON", "SUBSCRIBE news")
+        first = self.named("a", "SELECT 3", "CLIENT SETINFO LIB-NAME lib", "CLIENT CAPA redirect unknown")
+        self.named("b", "CLIENT SETINFO LIB-VER 2", "CLIENT NO-TOUCH ON", "SUBSCRIBE news")
         ids = f"{first.call('CLIENT', 'ID')} {self.asker.call('CLIENT', 'ID')}"
         for filters, expected in {
                 "NAME a": "a", "not-name a": "asker b", "DB 3": "a", "NOT-DB 3 SKIPME yes": "b", "LIB-NAME lib": "a",
@@ -40,24 +36,22 @@ class ClientFilters(unittest.TestCase):
         self.assertEqual(self.names(""), ["a", "asker"])
 
     def test_a_wrong_filter_kills_nobody(self) -> None:
-        self.connect("a")
+        self.named("a")
         for filters, error in {"MAXAGE 0": "greater than 0", "IDLE x": "not an integer", "DB 16": "between 0 and 15",
                                "FLAGS Z": "Unknown flags", "CAPA z": "Unknown capa", "NOT-USER x": "No such user",
                                "NOT-IDLE 1": "syntax", "NAME a DB": "syntax", "ID 0": "greater than 0"}.items():
-            with self.assertRaisesRegex(resp.ReplyError, error):
-                self.asker.call("CLIENT", "KILL", *filters.split())
+            self.refused(error, self.asker, "CLIENT", "KILL", *filters.split())
         self.assertEqual(self.names(""), ["a", "asker"])
 
     def test_a_replica_redirects_the_clients_that_ask_for_it(self) -> None:
-        client, master_port = self.connect("a", "CLIENT CAPA redirect"), free_ports(1)
+        client, master_port = self.named("a", "CLIENT CAPA redirect"), free_ports(1)
         self.assertEqual(client.call("SET", "a", 1), "OK")
         self.asker.call("REPLICAOF", "127.0.0.1", master_port)
         for command in (("SET", "a", 2), ("GET", "a")):
-            with self.assertRaisesRegex(resp.ReplyError, f"^REDIRECT 127.0.0.1:{master_port}$"):
-                client.call(*command)
+            self.refused(f"^REDIRECT 127.0.0.1:{master_port}$", client, *command)
         self.assertEqual((client.call("READONLY"), client.call("GET", "a")), ("OK", b"1"))
         self.assertEqual(self.asker.call("GET", "a"), b"1")
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    case.main()

@@ -5,7 +5,6 @@ import contextlib
 import signal
 import sys
 import unittest
-import urllib.request
 from collections.abc import Iterator
 from typing import Any
 
@@ -30,8 +29,7 @@ class OneServer(unittest.TestCase):
         return fields(self.call("CACHE.REPORT", *what))
 
     def metrics(self) -> dict[str, float]:
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.server.ports['http']}/metrics", timeout=60) as answer:
-            lines = [line.rsplit(" ", 1) for line in answer.read().decode().splitlines() if line[0] != "#"]
+        lines = [line.rsplit(" ", 1) for line in self.server.page("/metrics").splitlines() if line[0] != "#"]
         return {name: float(value) for name, value in lines}
 
     def test_the_curve_tells_how_much_memory_a_loop_needs(self) -> None:
@@ -88,7 +86,7 @@ class OneServer(unittest.TestCase):
 
     def test_an_http_request_counts_for_its_own_key_only(self) -> None:
         self.call("SET", "k", "v")
-        urllib.request.urlopen(f"http://127.0.0.1:{self.server.ports['http']}/v1/keys/k", timeout=60).close()
+        self.server.page("/v1/keys/k")
         self.assertEqual(column(self.report("HOT"), "keys", "key"), [b"k"])
 
     def test_hotkeys_counts_a_large_reply_in_full(self) -> None:

@@ -6,7 +6,6 @@ import pathlib
 import signal
 import sys
 import unittest
-import urllib.request
 
 from loomtools import memory_load, resp, server
 from loomtools.deployment import Deployment
@@ -100,8 +99,7 @@ class ProcessMemory(unittest.TestCase):
         writer.connection.call("CONFIG", "SET", "activedefrag", "yes")
         wait_until(lambda: max(holes()) < 6 * MB, 120, "all nodes have closed them")
         self.assertEqual(writer.connection.call("MGET", *keys[::8]), values)
-        with urllib.request.urlopen(f"http://127.0.0.1:{cluster.ports_of('http')[0]}/metrics") as page:
-            metrics = page.read().decode()
+        metrics = cluster.servers[0].page("/metrics")
         self.assertIn("\nloomcache_defrag_moves_total ", metrics)
         for name in ('loomcache_memory_use_bytes{use="data"}', "loomcache_memory_process_max_bytes",
                      "loomcache_memory_data_max_bytes"):

@@ -3,15 +3,11 @@
 import pathlib
 import shutil
 import signal
-import sys
-import unittest
-import urllib.request
 from collections.abc import Callable
 from typing import Any
 
 from loomtools import case, resp, server
-from loomtools.deployment import ELECTING, Deployment
-from loomtools.ports import free_ports
+from loomtools.deployment import ELECTING
 from loomtools.wait import wait_until
 
 WAIT_SECONDS = 90
@@ -55,31 +51,21 @@ def until(condition: Callable[[], bool], what: str) -> None:
     wait_until(condition, WAIT_SECONDS, what, pause_max=0.5)
 
 
-class Servers(unittest.TestCase):
+class Servers(case.Case):
     def start(self, count: int, *arguments: str) -> list[server.Server]:
-        if count > 1:
-            arguments += ("--partitions", "6", *ELECTING)
-        view = "redis-cluster" if count > 1 else "single"
-        return self.enterContext(Deployment(sys.argv[1], arguments, view=view, nodes=count, until="answering")).servers
-
-    def refused(self, error: str, call: Callable[..., Any], *command: object) -> None:
-        with self.assertRaisesRegex(resp.ReplyError, error):
-            call(*command)
+        if count == 1:
+            return self.deploy(*arguments, serves=["http"]).servers
+        return self.deploy(*arguments, *ELECTING, view="redis-cluster", nodes=count, partitions=6,
+                           until="answering").servers
 
     def test_single_server(self) -> None:
-        http_port = free_ports(1)
-        [node] = self.start(1, "--http-port", str(http_port), "--threads", "2", "--appendonly", "yes")
-
-        def metrics() -> str:
-            with urllib.request.urlopen(f"http://127.0.0.1:{http_port}/metrics", timeout=WAIT_SECONDS) as answer:
-                return str(answer.read().decode())
-
+        [node] = self.start(1, "--threads", "2", "--appendonly", "yes")
         node.call("SET", "secret-name", "1")
         node.call("MGET", "secret-name", "absent", "absent")
         status = overview(node, "STATUS")
         self.assertEqual((status["cluster"]["mode"], status["cluster"]["keys"]), ("single", 1))
         self.assertEqual([(each["slots"], each["state"]) for each in status["partitions"]], [([[0, 16383]], "ok")])
-        self.assertEqual(status["nodes"][0]["http-port"], http_port)
+        self.assertEqual(status["nodes"][0]["http-port"], node.ports["http"])
         self.assertNotIn("secret-name", str(status))
 
         until(lambda: sum(each["misses"] for each in overview(node, "HISTORY")["samples"]) == 2, "the misses")
@@ -87,37 +73,35 @@ class Servers(unittest.TestCase):
         self.assertTrue(all(each["time-ms"] > last_ms
                             for each in overview(node, "HISTORY", "SINCE", last_ms)["samples"]))
 
-        self.assertNotIn("last_backup", metrics())
+        self.assertNotIn("last_backup", node.page("/metrics"))
         self.assertIn("no-backup", codes(node))
         node.call("OVERVIEW", "BACKEDUP", 1234)
         node.stop()
         node.start().wait_ready()
         self.assertEqual(overview(node, "STATUS")["cluster"]["last-backup"]["bytes"], 1234)
-        self.assertIn("loomcache_last_backup_size_bytes 1234", metrics())
+        self.assertIn("loomcache_last_backup_size_bytes 1234", node.page("/metrics"))
 
-        self.refused("number of bytes", node.call, "OVERVIEW", "BACKEDUP", -1)
-        self.refused("SINCE must be an integer", node.call, "OVERVIEW", "HISTORY", "SINCE", "soon")
-        self.refused("Try OVERVIEW HELP", node.call, "OVERVIEW", "STATUS", "LONG")
-        self.refused("unknown command", node.call, "OVERVIEW.NODE", "x")
-        self.refused("cluster support disabled", node.call, "CLUSTER", "HANDOVER", "x")
+        self.refused("number of bytes", node, "OVERVIEW", "BACKEDUP", -1)
+        self.refused("SINCE must be an integer", node, "OVERVIEW", "HISTORY", "SINCE", "soon")
+        self.refused("Try OVERVIEW HELP", node, "OVERVIEW", "STATUS", "LONG")
+        self.refused("unknown command", node, "OVERVIEW.NODE", "x")
+        self.refused("cluster support disabled", node, "CLUSTER", "HANDOVER", "x")
 
         node.call("ACL", "SETUSER", "watcher", "on", ">word", "+overview|status", "+slowlog|get")
-        watcher = self.enterContext(resp.Connection(node.port, timeout=WAIT_SECONDS))
+        watcher = self.connect(node)
         watcher.call("AUTH", "watcher", "word")
         self.assertIn(b"verdict", watcher.call("OVERVIEW", "STATUS"))
         self.assertIn(b"entries", watcher.call("OVERVIEW", "SLOWLOG"))
         for command in (["CLIENTS"], ["EVENTS"], ["BACKEDUP", "1"]):
-            self.refused("NOPERM", watcher.call, "OVERVIEW", *command)
+            self.refused("NOPERM", watcher, "OVERVIEW", *command)
 
     def test_latency_includes_waiting_unless_the_client_asks_to_wait(self) -> None:
-        http_port = free_ports(1)
-        [node] = self.start(1, "--http-port", str(http_port))
+        [node] = self.start(1)
 
         def requests(part: str) -> float:
-            with urllib.request.urlopen(f"http://127.0.0.1:{http_port}/metrics", timeout=WAIT_SECONDS) as answer:
-                return float(answer.read().decode().split(f"request_duration_seconds_{part} ")[1].split()[0])
+            return float(node.page("/metrics").split(f"request_duration_seconds_{part} ")[1].split()[0])
 
-        client = self.enterContext(resp.Connection(node.port, timeout=WAIT_SECONDS))
+        client = self.connect(node)
         node.call("CLIENT", "PAUSE", WAIT_SECONDS * 1000, "WRITE")
         client.socket.sendall(b"SET a 1\r\n" * 100)
         until(lambda: resp.info(node.port)["blocked_clients"] == "1", "the paused client")
@@ -167,7 +151,7 @@ class Servers(unittest.TestCase):
 
     def test_an_index_that_has_no_memory_to_grow_is_a_finding(self) -> None:
         [node] = self.start(1, "--appendonly", "no", "--save", "")
-        client = self.enterContext(resp.Connection(node.port, timeout=WAIT_SECONDS))
+        client = self.connect(node)
         for number in range(600):
             client.call("HSET", number, "text", "word", "padding", "x" * 100_000)
         client.call("FT.CREATE", "built", "SCHEMA", "text", "TEXT")
@@ -187,7 +171,7 @@ class Servers(unittest.TestCase):
                           for node in nodes), "the preferred leaders")
         until(lambda: all(each["state"] == "ok" for each in overview(first, "STATUS")["partitions"]), "replicas")
         third.call("CONFIG", "SETLOCAL", "slowlog-log-slower-than", 0)
-        client = self.enterContext(resp.Connection(third.port, timeout=WAIT_SECONDS))
+        client = self.connect(third)
         client.call("CLIENT", "SETNAME", "far")
         client.call("ECHO", "slow")
         name = row(first, third)["name"]
@@ -205,8 +189,8 @@ class Servers(unittest.TestCase):
         # Events are differences between states, and the state that has this event knows all leaders.
         until(lambda: "backup" in events(first), "the event of the backup")
         node_id = row(first, second)["id"]
-        self.refused("Unknown node", first.call, "CLUSTER", "HANDOVER", "nobody")
-        self.refused("No such partition", first.call, "CLUSTER", "HANDOVER", node_id, "PARTITION", 6)
+        self.refused("Unknown node", first, "CLUSTER", "HANDOVER", "nobody")
+        self.refused("No such partition", first, "CLUSTER", "HANDOVER", node_id, "PARTITION", 6)
         self.assertGreater(first.call("CLUSTER", "HANDOVER", node_id, timeout=WAIT_SECONDS), 0)
         # The balancer would return a partition after two seconds, and two samples are five apart.
         since_ms = overview(first, "HISTORY")["time-ms"]

@@ -12,8 +12,6 @@ import sys
 import threading
 import time
 import unittest
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 
@@ -44,19 +42,6 @@ def repeating(steps: Sequence[Callable[[], object]]) -> Iterator[None]:
         finally:
             done.set()
             list(results)
-
-
-def is_ready(node: server.Server) -> bool:
-    port = node.ports["http"]
-    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    try:
-        with direct.open(f"http://127.0.0.1:{port}/readyz", timeout=WAIT_SECONDS):
-            return True
-    except urllib.error.HTTPError as refusal:
-        refusal.close()
-        return False
-    except OSError:
-        return False
 
 
 class Jobs:
@@ -96,7 +81,7 @@ class Planned(ThreeNodes):
 
     def start_again(self, node: server.Server) -> None:
         node.start().wait_ready()
-        self.eventually(partial(is_ready, node), True)
+        self.eventually(node.passes_readiness, True)
 
     def check_jobs(self, nodes: Sequence[server.Server], restarts: int, count: int) -> None:
         jobs = Jobs()
@@ -232,7 +217,7 @@ class Planned(ThreeNodes):
 
         def is_indexing() -> bool:
             reply = first.call("FT.INFO", indexes[-1])
-            return int(dict(zip(reply[::2], reply[1::2]))[b"indexing"]) != 0
+            return int(resp.fields(reply)["indexing"]) != 0
 
         self.eventually(is_indexing, False)
         second.start()

@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator
 
 from fixture import ThreeNodes
-from loomtools import forwarding, server
+from loomtools import forwarding, resp, server
 from loomtools.case import main
 from loomtools.deployment import STEADY
 
@@ -16,7 +16,7 @@ COUNTERS = [f"counter:{number}" for number in range(32)]
 
 
 def fields(node: server.Server, *command: str) -> dict[str, str]:
-    return dict(line.split(":", 1) for line in node.call("CLUSTER", *command).decode().splitlines())
+    return resp.parse_info(node.call("CLUSTER", *command))
 
 
 class Resizing(ThreeNodes):

@@ -1,8 +1,6 @@
 """Commands, transactions and scripts whose keys lie in several partitions."""
 
 import concurrent.futures
-import contextlib
-import http.client
 import itertools
 import signal
 from typing import Any
@@ -422,10 +420,10 @@ class Commands(Spanning):
         self.second.call("RENAME", A, C)
         transaction(self.second, f"INCR {A}", f"INCR {NEAR_A}")
         self.second.call("EVAL", TRANSFER, 2, A, NEAR_A, 1)
-        self.assertEqual([now - then for now, then in zip(counts(), before)], [0, 2, 0])
+        self.assertEqual([now - then for now, then in zip(counts(), before)], [0, 2] + [0] * (len(before) - 2))
         for node, count in zip(self.cluster.servers, counts()):
-            self.assertIn(f"\nloomcache_transactions_committed_total {count}\n", metrics(node))
-        self.assertEqual(self.cluster.total("transactions_enabled"), 3)
+            self.assertIn(f"\nloomcache_transactions_committed_total {count}\n", node.page("/metrics"))
+        self.assertEqual(self.cluster.total("transactions_enabled"), len(before))
         self.assertEqual(self.cluster.total("transactions_uncertain"), 0)
 
 
@@ -448,12 +446,6 @@ class KilledLeader(Spanning):
         client.call("RPUSH", queue, "x", "y")
         self.assertCountEqual([each.read()[1] for each in waiting], [b"x", b"y"])
         victim.start().wait_ready()
-
-
-def metrics(node: server.Server) -> str:
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.ports["http"])) as connection:
-        connection.request("GET", "/metrics")
-        return connection.getresponse().read().decode()
 
 
 def refusal(node: server.Server, *command: object) -> Any:

@@ -16,11 +16,7 @@ REST_SECONDS = 180
 
 def _status(node: Node) -> dict[str, str]:
     """Empty if the node does not answer."""
-    try:
-        text = node.call("CLUSTER", "STATUS" if node.one_redis else "INFO", timeout=2).decode()
-    except (OSError, resp.ReplyError):
-        return {}
-    return dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
+    return resp.parse_info(node.answers("CLUSTER", "STATUS" if node.one_redis else "INFO") or b"")
 
 
 class Reshaper:
