@@ -171,10 +171,6 @@ void ClientSession::Continue() {
   if (status_.closed()) return;
   if (replica && replica->on_sent && flow_.output_bytes() == 0)
     std::exchange(replica->on_sent, nullptr)();
-  if (status_.Has(Hold::kDrain) && replies_.awaited() == 0) {  // It waits for gates.
-    replies_.queue().Ready();  // Take has not done this if the socket is full.
-    if (!replies_.queue().waits()) status_.Release(Hold::kDrain);
-  }
   if (const OutputQueue::Blocked* blocked = replies_.queue().TakeBlocked()) {
     if (gated_since_ns_ == 0) gated_since_ns_ = context_.state.monotonic_ns;
     context_.hosts.Find(blocked->partition->id())
@@ -241,8 +237,8 @@ std::string_view ClientSession::BrokenInvariant() const {
   if (status_.ended()) return {};
 
   // Each hold needs an event that will release it.
-  const bool needs_reply = status_.Has(Hold::kAnswer) || status_.Has(Hold::kTransaction) ||
-                           (status_.Has(Hold::kDrain) && !replies_.queue().waits());
+  const bool needs_reply =
+      status_.Has(Hold::kAnswer) || status_.Has(Hold::kTransaction) || status_.Has(Hold::kDrain);
   if (needs_reply && replies_.awaited() == 0) return "it waits for a reply that is not due";
   if (status_.Has(Hold::kBlocked) && !key_wait) return "it is blocked without a command";
   if (status_.Has(Hold::kPause) && !context_.state.pause.active()) return "it is still paused";

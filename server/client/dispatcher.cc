@@ -193,28 +193,7 @@ inline bool Dispatcher::MustWait(const Command& command, Args args) {
     status_.Add(Hold::kDrain);
     return true;
   }
-  if (command.session != nullptr && MayOvertakeMessages(command)) {
-    status_.Add(Hold::kDrain);
-    status_.Activate();
-    return true;
-  }
   return false;
-}
-
-// The messages of the client's earlier transactions and scripts may wait for their commit.
-bool Dispatcher::MayOvertakeMessages(const Command& command) const {
-  if (!state_.clustered() || !replies_.queue().waits()) return false;
-  const auto is_publish = [](const Command* each) { return each->verb() == Verb::kPublish; };
-  const auto on_keys = [](const Command* each) { return each->session == nullptr; };
-  const MultiState& multi = session_.multi;
-  const bool publishes_here =
-      !multi.open ? is_publish(&command)
-                  : command.verb() == Verb::kExec &&
-                        std::ranges::any_of(multi.queued, is_publish, &QueuedCommand::command) &&
-                        std::ranges::none_of(multi.queued, on_keys, &QueuedCommand::command);
-  return publishes_here && std::ranges::any_of(context_.hosts.all(), [](const auto& host) {
-           return host->partition().notifier().has_messages();
-         });
 }
 
 // Postpones the command until the definitions are deleted, and rejects it if that has failed.
@@ -288,7 +267,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   const bool on_partition =
       command.session == nullptr ||
       (command.handler != nullptr && SeesOneRedis(state_, session_) && state_.partitions() == 1 &&
-       (replies_.forwarded_bytes() != 0 || !context_.services.channels.IsMaster()));
+       (replies_.forwarded_bytes() != 0 || !state_.Leads(0)));
   DispatchOutcome outcome = DispatchOutcome::kRan;
   if (on_partition) {
     const size_t queued_before = replies_.queue().size();

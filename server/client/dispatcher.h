@@ -35,7 +35,6 @@ class Dispatcher {
   bool MustWait(const Command& command, Args args);
   DispatchOutcome PrepareFlush(const Command& command);
   bool BypassesSequencer(const Command& command, Args args) const;
-  bool MayOvertakeMessages(const Command& command) const;
   bool MustDrainBefore(const Command& command) const;
   DispatchOutcome Run(const PreparedCommand& prepared);
   DispatchOutcome Enqueue(const Command& command, Args args);

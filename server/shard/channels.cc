@@ -235,11 +235,6 @@ void Channels::Deliver(ChannelKind kind, const Receivers& receivers, std::string
 }
 
 void Channels::Notify(uint32_t partition, const KeyNotification& notification) {
-  if (notification.message) {
-    PublishOnAllNodes(NextStamp(partition),
-                      {*notification.message, notification.key, notification.event});
-    return;
-  }
   const Settings& settings = loop_.settings();
   const std::string database = "@" + std::to_string(notification.database) + "__:";
   if ((settings.notify_keyspace_events & kNotifyKeyspace) != 0)

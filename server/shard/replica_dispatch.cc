@@ -136,7 +136,7 @@ void ReplicaDispatch::OnSlotsMoved(PartitionHost& host, discovery::SlotEpoch epo
 void ReplicaDispatch::OnNotifications(PartitionHost& host,
                                       const std::vector<KeyNotification>& all) {
   for (const KeyNotification& each : all) {
-    if (each.is_invalidation()) {
+    if (each.event.empty()) {
       shard_.tracking().OnChange(each, host.partition().serving());
     } else {
       shard_.channels().Notify(host.id(), each);

@@ -14,14 +14,6 @@
 namespace server {
 namespace {
 
-// After a handover, the old leader has this long to say whether it has run a PUBLISH.
-constexpr uint64_t kPublishReplyMs = 500;
-
-// A PUBLISH by itself is not logged, so the lack of a receipt says nothing about it.
-bool IsLonePublish(const Deferred& command) {
-  return command.command->verb() == Verb::kPublish && !command.call->transaction;
-}
-
 void KeepResolved(std::string_view encoded, const Deferred& command) {
   const std::optional<PartitionCall> call = DecodePartitionCall(encoded);
   if (!command.wait || !call || call->steps.front().command != command.command) return;
@@ -148,7 +140,6 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome ou
         ForEachCall([](Call& each) { each.command.forward_deadline_ms = 0; });
       [[fallthrough]];
     case Outcome::Status::kNotLeader:
-      call->may_have_published = false;
       return SetState(*call, State::kIdle);
     case Outcome::Status::kUnknown:
     case Outcome::Status::kNotExecuted:
@@ -210,8 +201,7 @@ void Forwarder::OnReceipts(uint32_t partition, CommittedReceipts committed) {
     const bool barred = call.id < barrier.first && call.term == barrier.second;
     if (!barred && call.term >= committed.term) return;
     // A deposed leader may still send the reply of a call that cannot be repeated.
-    call.may_have_published = IsLonePublish(call.command);
-    if (call.state == State::kSent && (!call.repeatable || call.may_have_published)) return;
+    if (call.state == State::kSent && !call.repeatable) return;
     if (barred && call.command.wait) SendEnd(call, KeyWait::End::kGone);
     SetState(call, State::kIdle);
     call.command.forward_deadline_ms = 0;
@@ -271,8 +261,6 @@ void Forwarder::CheckTimeouts(Call& call) {
   const bool undecided = call.state == State::kInDoubt && now_ms_ >= call.since_ms + timeout_ms_;
   if (undecided || end == KeyWait::End::kGone) {
     call.repeatable = false;
-    SetState(call, State::kIdle);
-  } else if (call.may_have_published && now_ms_ >= call.since_ms + kPublishReplyMs) {
     SetState(call, State::kIdle);
   } else if (end != KeyWait::End::kNone && !call.ended) {
     SendEnd(call, end);
@@ -375,10 +363,7 @@ void Forwarder::Tick(uint64_t now_ms) {
   for (Call& call : TakeRetries()) {
     assert(call.repeatable);  // TakeFailed has removed every call that may have run.
     Release(call);
-    if (call.may_have_published) {  // A message may be lost, but must not arrive twice.
-      call.command.answer(Outcome::Replied(":0\r\n"));
-    } else if (call.command.forward_deadline_ms != 0 &&
-               now_ms >= call.command.forward_deadline_ms) {
+    if (call.command.forward_deadline_ms != 0 && now_ms >= call.command.forward_deadline_ms) {
       call.command.answer(Outcome::Of(Outcome::Status::kNoLeader));
     } else {
       events_.again(call.partition, std::move(call.command));

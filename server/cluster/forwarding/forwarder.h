@@ -101,11 +101,10 @@ class Forwarder {
     raft::NodeId to = raft::kNobody;
     raft::Term term = 0;
     State state = State::kIdle;
-    uint64_t since_ms = 0;            // When it entered this state.
-    uint64_t seen_ms = 0;             // Monotonic: when PinSlowScripts first saw it sent.
-    bool repeatable = true;           // False: it may have run, or a later call of its client has.
-    bool ended = false;               // Events::end was called.
-    bool may_have_published = false;  // A PUBLISH whose term or link has ended.
+    uint64_t since_ms = 0;   // When it entered this state.
+    uint64_t seen_ms = 0;    // Monotonic: when PinSlowScripts first saw it sent.
+    bool repeatable = true;  // False: it may have run, or a later call of its client has.
+    bool ended = false;      // Events::end was called.
     Deferred command;
 
     bool failed() const { return state == State::kIdle && !repeatable; }

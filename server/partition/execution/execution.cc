@@ -7,7 +7,6 @@
 #include "discovery/partition_map.h"
 #include "server/call/errors.h"
 #include "server/call/ticks.h"
-#include "server/partition/execution/ledger.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/savepoint.h"
 #include "server/partition/execution/split_move.h"
@@ -136,10 +135,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   running_ = nullptr;
   if (request.caller.tracker != nullptr) [[unlikely]]
     notifier_.TrackReads(request);
-  if (wrote_) return Gate{.index = entry_.index()};
-  // The reply to PUBLISH must fail only if its message is dropped.
-  return (flags & kPubSub) != 0 ? Gate{.index = notifier_.index_of_messages()}
-                                : gates_.GateOfRead();
+  return wrote_ ? Gate{.index = entry_.index()} : gates_.GateOfRead();
 }
 
 void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply) {
@@ -214,7 +210,6 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   request.command = &command;
   request.args = args;
   request.raw = {};
-  request.is_nested = true;
   request.database = database;
   request.first_key.reset();
   request.block = nullptr;
@@ -234,19 +229,7 @@ void Execution::OnNested(const Command& command, uint64_t ticks, std::string_vie
                         : services_.OnNested(command, ticks, error);
 }
 
-// In a cluster, a transaction or script may yet fail or be repeated. Its message therefore counts
-// as a write, and leaves when the entry commits. A PUBLISH by itself only keeps behind those.
 int64_t Execution::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
-  const bool is_write = running_->is_nested && state_.options().clustered && state_.serving() &&
-                        state_.CanPropose() && !admission_.disk_full();
-  if (is_write) {
-    if (entry_.empty()) Ledger(state_, entry_).LogNothing();
-    wrote_ = true;
-  }
-  if (is_write || (!running_->is_nested && notifier_.has_messages())) {
-    notifier_.AddMessage(is_write ? entry_.index() : 0, kind, channel, message);
-    return services_.CountReceivers(kind, channel);
-  }
   if (savepoint_ != nullptr) return savepoint_->messages().Add(kind, channel, message);
   return services_.Publish(kind, channel, message);
 }

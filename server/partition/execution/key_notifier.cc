@@ -19,15 +19,6 @@ void KeyNotifier::OnKeyEvent(KeyEvent kind, std::string_view event, int database
        .readers = {}});
 }
 
-void KeyNotifier::AddMessage(raft::Index index, ChannelKind kind, std::string_view channel,
-                             std::string_view text) {
-  ++messages_;
-  Add({.index = index,
-       .message = static_cast<uint8_t>(kind),
-       .key = std::string(channel),
-       .event = std::string(text)});
-}
-
 // This runs after the command, so that the command's own changes do not invalidate its reads.
 void KeyNotifier::TrackReads(const Request& request) {
   const bool reads = request.command->Has(kRead) || request.command->verb() == Verb::kLeaseKey;
@@ -62,11 +53,9 @@ void KeyNotifier::Regate(size_t first, raft::Index index) {
 
 // A reader of a key is no longer tracked, so its invalidation must stay.
 void KeyNotifier::DropEventsFrom(size_t first) {
-  for (size_t i = first; i < queue_.size(); ++i) {
-    if (queue_[i].message) --messages_;
+  for (size_t i = first; i < queue_.size(); ++i)
     std::erase_if(queue_[i].readers, [](const auto& reader) { return !reader->prefixes.empty(); });
-  }
-  const auto is_event = [](const KeyNotification& each) { return !each.is_invalidation(); };
+  const auto is_event = [](const KeyNotification& each) { return !each.event.empty(); };
   queue_.erase(
       std::remove_if(queue_.begin() + static_cast<ptrdiff_t>(first), queue_.end(), is_event),
       queue_.end());
@@ -75,9 +64,7 @@ void KeyNotifier::DropEventsFrom(size_t first) {
 // Events of truncated entries never happened. Invalidations stay, since a needless one is harmless.
 void KeyNotifier::OnTruncated(raft::Index last_kept) {
   std::erase_if(queue_, [&](const KeyNotification& notification) {
-    if (notification.index <= last_kept) return false;
-    if (notification.message) --messages_;
-    return !notification.is_invalidation();
+    return notification.index > last_kept && !notification.event.empty();
   });
   // The new log may never grow as long as the old one was.
   for (KeyNotification& each : queue_) each.index = std::min(each.index, last_kept);
@@ -86,7 +73,6 @@ void KeyNotifier::OnTruncated(raft::Index last_kept) {
 void KeyNotifier::SendUpTo(raft::Index commit) {
   std::vector<KeyNotification> committed;
   while (!queue_.empty() && queue_.front().index <= commit) {
-    if (queue_.front().message) --messages_;
     committed.push_back(std::move(queue_.front()));
     queue_.pop_front();
   }

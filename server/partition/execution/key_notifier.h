@@ -1,5 +1,4 @@
-// Queues keyspace notifications, CLIENT TRACKING invalidations and published messages until their
-// entry is committed.
+// Queues keyspace notifications and CLIENT TRACKING invalidations until their entry is committed.
 #pragma once
 
 #include <cstdint>
@@ -26,12 +25,6 @@ class KeyNotifier final : public KeyEvents {
   void OnKeyEvent(KeyEvent kind, std::string_view event, int database,
                   std::string_view key) override;
 
-  void AddMessage(raft::Index index, ChannelKind kind, std::string_view channel,
-                  std::string_view text);
-  bool has_messages() const { return messages_ != 0; }
-  // No message waits for a later entry than this one.
-  raft::Index index_of_messages() const { return has_messages() ? queue_.back().index : 0; }
-
   // `keys` must outlive this object.
   void set_tracked_keys(TrackedKeys* keys) { tracked_keys_ = keys; }
   bool tracking() const { return tracked_keys_ != nullptr && !tracked_keys_->empty(); }
@@ -55,7 +48,6 @@ class KeyNotifier final : public KeyEvents {
   const OpenEntry& entry_;
   PartitionOwner& owner_;
   uint16_t event_classes_ = 0;
-  uint32_t messages_ = 0;  // In queue_.
   TrackedKeys* tracked_keys_ = nullptr;
   std::deque<KeyNotification> queue_;  // Sorted by index.
 };

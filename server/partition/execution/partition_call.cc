@@ -47,7 +47,6 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   request.command = step.command;
   request.args = views.span();
   request.database = step.database;
-  request.is_nested = call.transaction;
   request.block = block;
   request.caller = call.caller;
   if (call.session) call.session->Complete(request);

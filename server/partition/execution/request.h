@@ -17,7 +17,6 @@ struct Request {
   std::string_view raw;  // The received bytes, if they were an array of bulk strings.
   int database = 0;
   bool is_decided = false;  // It is a part of a transaction that has committed elsewhere too.
-  bool is_nested = false;   // In a transaction or script.
   std::optional<storage::HashedKey> first_key;
   BlockRequest* block = nullptr;  // Set if the command may block, and filled if it does.
   Caller caller = {};

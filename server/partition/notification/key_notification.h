@@ -1,10 +1,7 @@
-// A keyspace notification, a CLIENT TRACKING invalidation or a published message. It is sent once
-// its entry is committed.
+// A keyspace notification or CLIENT TRACKING invalidation. It is sent once its entry is committed.
 #pragma once
 
-#include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,14 +14,10 @@ namespace server {
 struct KeyNotification {
   raft::Index index = 0;  // The entry that must commit first.
   int database = 0;
-  // The ChannelKind of a published message. `key` is then its channel, and `event` its text.
-  std::optional<uint8_t> message = {};
   std::string key = {};
   std::string event = {};  // For example "lpush". Empty: an invalidation for `readers`.
   std::vector<std::shared_ptr<const Tracker>> readers = {};
   bool all_keys = false;  // The database was flushed, which concerns all tracking clients.
-
-  bool is_invalidation() const { return event.empty() && !message; }
 };
 
 }  // namespace server

@@ -102,26 +102,6 @@ TEST_CASE("channels: handovers lose no message, and PUBLISH does not overtake a 
   }
 }
 
-TEST_CASE("channels: a deposed leader delivers nothing of a script that does not commit") {
-  Newsroom room;
-  Client publisher(room.fleet.cluster, room.leader);
-  room.fleet.cluster.network.Isolate(room.leader);
-  CHECK(IsError(publisher.Call(Newsroom::Script(1))));
-  CHECK(room.received.empty());
-}
-
-TEST_CASE("channels: a forwarded command whose reply is lost publishes once") {
-  for (const auto publish : {Newsroom::Lone, Newsroom::Script}) {
-    Newsroom room;
-    for (const Seat seat : {room.second, room.third})
-      room.fleet.cluster.network.Cut(room.leader, seat);
-    CHECK_FALSE(IsError(Client(room.fleet.cluster, room.second).Call(publish(1))));
-    room.fleet.cluster.network.Heal();
-    room.fleet.Run(5 * kSecond);
-    for (const auto& [seat, numbers] : room.received) CHECK(numbers == std::vector{1});
-  }
-}
-
 TEST_CASE("channels: messages keep their order when a spare connection replaces a silent one") {
   SimCluster cluster(Plan{});
   cluster.Start();

@@ -23,6 +23,7 @@ class ChannelClients {
   enum class Kind { kPlain, kSharded, kNotification };
   struct Message {
     uint64_t source;  // Messages of one source keep their order.
+    bool may_repeat;
     bool refused = false;
     std::set<Seat> receivers = {};
   };
@@ -107,7 +108,7 @@ void ChannelClients::OnPush(Seat seat, const Reply& push) {
   Message& message = messages_.at(number);
   stage_.Count("channels: " + kind + "s received");
   if (!message.receivers.insert(seat).second) {
-    stage_.Violation(TextOf(push) + " arrives twice", seat);
+    if (!message.may_repeat) stage_.Violation(TextOf(push) + " arrives twice", seat);
     return;
   }
   const size_t before = std::exchange(subscriber.newest[message.source], number);
@@ -127,12 +128,17 @@ bool ChannelClients::Publish(SessionClient& client, Kind kind, uint64_t source) 
   const size_t first = messages_.size();
   const Plan& plan = stage_.plan;
   const bool in_transaction = kind == Kind::kNotification || source % 2 == 0;
-  // A slot that moves gets another partition as its source. One Redis publishes through its leader
-  // only while it has one partition.
-  const bool changes_source = plan.groups_max() != plan.partitions &&
-                              (in_transaction ? kind != Kind::kPlain : plan.Has("one-redis"));
-  const size_t count = changes_source && !in_transaction ? 1 : stage_.random.Between(1, 3);
-  messages_.resize(first + count, {changes_source ? ++sources_ : source});
+  const bool resizes = plan.groups_max() != plan.partitions;
+  // The only leader of one Redis publishes for all.
+  const bool by_master =
+      kind != Kind::kNotification && plan.Has("one-redis") && (plan.partitions == 1 || resizes);
+  const bool by_leader = kind == Kind::kSharded && in_transaction && !plan.Has("single");
+  const bool changes_source = by_master || kind == Kind::kNotification ? resizes : by_leader;
+  // Messages are not logged, so a deposed leader may publish one whose command is then repeated.
+  const bool may_repeat = by_master || by_leader;
+  const size_t count =
+      (changes_source || may_repeat) && !in_transaction ? 1 : stage_.random.Between(1, 3);
+  messages_.resize(first + count, {changes_source ? ++sources_ : source, may_repeat});
   std::vector<Words> commands;
   Words removal = {"DEL"};
   for (size_t number = first; number < messages_.size(); ++number) {
@@ -150,7 +156,7 @@ bool ChannelClients::Publish(SessionClient& client, Kind kind, uint64_t source) 
   for (size_t i = 0; i < count; ++i) {
     const Reply& reply = in_transaction ? replies.back() : replies[i];
     stage_.Note("channels: message " + std::to_string(first + i) + ": " + TextOf(reply));
-    messages_[first + i].refused = OutcomeOf(reply) == Outcome::kNotExecuted;
+    messages_[first + i].refused = !may_repeat && OutcomeOf(reply) == Outcome::kNotExecuted;
   }
   if (kind == Kind::kNotification) client.Call(removal);
   return std::ranges::none_of(replies, IsError);
