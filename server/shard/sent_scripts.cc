@@ -39,6 +39,10 @@ SentScripts::Completion SentScripts::Complete(uint32_t partition, const Partitio
     if (!call.transaction && digests_.contains(key)) continue;
     const scripting::Library::Source source = library.Find(step.args[1]);
     if (source == nullptr) continue;
+    if (call.pipeline) {  // It runs on one leader, so it needs each source once.
+      if (std::ranges::count(completed.sources, source) == 0) completed.sources.push_back(source);
+      continue;
+    }
     if (!call.transaction) {
       digests_.insert(std::move(key));
       completed.sources.push_back(source);

@@ -39,6 +39,12 @@ TEST_CASE("sent scripts: the source precedes the first EVALSHA for each partitio
   CHECK(sent.Complete(2, transaction, library).call == whole);
   CHECK(sent.Complete(2, call, library).sources == std::vector{source});  // EXEC may have aborted.
 
+  PartitionCall pipeline = transaction;
+  pipeline.pipeline = true;
+  pipeline.steps.push_back(call.steps[0]);
+  CHECK(sent.Complete(0, pipeline, library).sources == std::vector{source});
+  CHECK_FALSE(sent.Complete(0, pipeline, library).call);
+
   library.Forget();
   CHECK_FALSE(sent.Complete(0, transaction, library).call);
 }
