@@ -101,7 +101,8 @@ std::vector<Leadership> LeaderTable::Review(const NodeTable& nodes, const Regist
   std::vector<Leadership> accepted;
   for (const auto& [id, claim] : highest) {
     const auto& [lead, node] = claim;
-    if (Find(id) == nullptr || lead.term >= Find(id)->term) continue;
+    // A higher claim undoes a wrong replacement, because repeated announcements are ignored.
+    if (Find(id) == nullptr || lead.term == Find(id)->term) continue;
     hidden_[id] = before[id] + 1;
     if (hidden_[id] <= kHiddenReviewsMax) continue;
     (id == kControlGroup ? control_ : partitions_[id]).term = 0;
