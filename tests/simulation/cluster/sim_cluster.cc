@@ -56,7 +56,7 @@ void SimCluster::OnRegistry(NodeMachine& node) {
     const server::GroupPlacement& group = *registry.PlacementOf(partition);
     const auto has_founder = [&](const auto& ids) { return std::ranges::count(ids, node.self()); };
     if (is_first && group.since > 1 && (has_founder(group.replicas) || has_founder(group.past)))
-      lacking_founder_.insert(partition);
+      absent_founders_[partition].insert(node.self());
     const auto loss = registry.healing.losses.find(partition);
     const bool has_loss = loss != registry.healing.losses.end() &&
                           std::max({loss->second.recovered, loss->second.emptied,
@@ -66,7 +66,7 @@ void SimCluster::OnRegistry(NodeMachine& node) {
     if (restarted_.emplace(partition, group.founding.revision).second)
       Count("raft: groups restarted");
     // A founder that never got its replica and a damaged disk can be a majority.
-    if (lacking_founder_.contains(partition) && !plan.damaged.empty()) continue;
+    if (!absent_founders_[partition].empty() && !plan.damaged.empty()) continue;
     if (plan.keeps_data && !plan.Has("cache"))
       Report(node,
              "partition " + std::to_string(partition) + " is given up, though a majority is sound");
@@ -90,6 +90,15 @@ void SimCluster::OnSlotsMoved(NodeMachine& node, const server::PartitionHost& so
 }
 
 void SimCluster::Audit() {
+  for (auto& [id, founders] : absent_founders_) {
+    const NodeMachine* leader = LeaderOf(id);
+    if (leader == nullptr || NewestRegistry()->PlacementOf(id) == nullptr ||
+        NewestRegistry()->PlacementOf(id)->recreated != raft::kNobody)
+      continue;
+    const raft::Core& core = leader->replica(id)->host->core();
+    if (core.ConfigurationChanging()) continue;
+    std::erase_if(founders, [&](raft::NodeId each) { return !core.configuration().IsVoter(each); });
+  }
   for (const auto& each : nodes_) {
     if (!each->at_rest()) continue;
     for (const auto& [id, replica] : each->replicas()) {

@@ -69,9 +69,10 @@ class SimCluster final : public Stage, private NodeObserver {
   LockWatch locks_{*this, nodes_};
   SlotWatch slots_{*this, nodes_};
   std::vector<NodeObserver*> observers_ = {this, &locks_};
-  std::set<GroupId> restarted_;         // Groups that have continued without a majority.
-  std::set<raft::NodeId> informed_;     // Nodes that have had a registry.
-  std::set<uint32_t> lacking_founder_;  // Groups that changed before a founder knew of them.
+  std::set<GroupId> restarted_;      // Groups that have continued without a majority.
+  std::set<raft::NodeId> informed_;  // Nodes that have had a registry.
+  // By partition: voters that never got their replica, because they learned of the cluster late.
+  std::map<uint32_t, std::set<raft::NodeId>> absent_founders_;
 };
 
 }  // namespace sim
