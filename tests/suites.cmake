@@ -140,7 +140,7 @@ endforeach()
 
 loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.scenarios 600 scenarios)
-loom_test(simulation.seeds 600 simulator --first 1 --seeds $<IF:$<CONFIG:Debug>,10,100> --jobs 2)
+loom_test(simulation.seeds 600 simulator --seeds $<IF:$<CONFIG:Debug>,10,100> --jobs 2)
 loom_test(nightly.sessions 3600 env LOOM_RUNS=3000 $<TARGET_FILE:scenarios> "--test-case=session fuzzer:*")
 loom_test(nightly.simulation 3600 simulator --minutes 20 --jobs 2)
 loom_test(nightly.simulation_twice 3600 simulator --twice --minutes 2 --jobs 2)
