@@ -30,13 +30,15 @@ class Group {
       }
     }
     // The disks of all current replicas may be gone or empty. Past replicas may still hold data.
-    const auto has_data = [this](raft::NodeId replica) {
-      Furthest own;
-      return Compare(replica, own) && own.source.last.index != 0;
+    // A cache does not wait for those that it cannot reach.
+    const auto may_have_data = [this](raft::NodeId replica) {
+      if (Furthest own; Compare(replica, own)) return own.source.last.index != 0;
+      return !facts_.healing.may_lose_keys && !IsRemoved(replica) &&
+             (FactsOf(replica) == nullptr || HasReport(replica));
     };
     const bool uses_past = furthest.source.node == raft::kNobody ||
                            (!furthest.any_intact && furthest.source.last.index == 0 &&
-                            std::ranges::any_of(placement_.past, has_data));
+                            std::ranges::any_of(placement_.past, may_have_data));
     if ((uses_past || furthest.any_intact) && !AllPastNodesReported()) return std::nullopt;
     for (const raft::NodeId replica : placement_.past) {
       if (uses_past && HasReport(replica) && !Compare(replica, furthest)) return std::nullopt;

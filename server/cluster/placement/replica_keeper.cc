@@ -368,6 +368,7 @@ void ReplicaKeeper::OnWiped(uint32_t partition, bool ok) {
     // The replica is wiped but still placed here. The wipe began under a registry that this node no
     // longer has. Report the replica as lost.
     replica.record.state = State::kLost;
+    replica.last = {};
     unhealthy_.insert(partition);
     if (!Save()) {
       replica.record = wiped;
