@@ -73,6 +73,10 @@ TEST_CASE("remains: an outgoing replica with data is preferred to empty ones") {
   CHECK(cluster.Home() == 1);
   cluster.IsLost(4, kEarly);
   CHECK(cluster.Home() == 4);
+  cluster.Facts(4).connected = false;
+  CHECK(cluster.Home() == 0);
+  cluster.facts.healing.may_lose_keys = true;
+  CHECK(cluster.Home() == 1);
 }
 
 TEST_CASE("remains: nothing is given up while a majority is sound, or may be") {
