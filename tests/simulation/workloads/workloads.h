@@ -21,6 +21,7 @@ struct Workload {
 };
 
 extern const Workload kSaves;
+extern const Workload kShutdowns;
 extern const Workload kConversions;
 extern const Workload kReindexing;
 extern const Workload kMemory;
@@ -49,10 +50,10 @@ extern const Workload kHealth;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
-    &kSaves,     &kConversions,     &kReindexing, &kMemory, &kHeavySlot, &kBusyQueue, &kMoves,
-    &kRegisters, &kTransactions,    &kChains,     &kQueues, &kTags,      &kSessions,  &kUnnoticed,
-    &kJobs,      &kDefragmentation, &kMirror,     &kSearch, &kTracking,  &kChannels,  &kDefinitions,
-    &kBackups,   &kReplica,         &kObservers,  &kHealth, &kMisses,
+    &kSaves,       &kShutdowns, &kConversions,     &kReindexing, &kMemory, &kHeavySlot, &kBusyQueue,
+    &kMoves,       &kRegisters, &kTransactions,    &kChains,     &kQueues, &kTags,      &kSessions,
+    &kUnnoticed,   &kJobs,      &kDefragmentation, &kMirror,     &kSearch, &kTracking,  &kChannels,
+    &kDefinitions, &kBackups,   &kReplica,         &kObservers,  &kHealth, &kMisses,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
