@@ -335,6 +335,7 @@ ClusterEvents Membership::MakeEvents() {
 }
 
 bool Membership::Save(const Registry& registry) {
+  if (!replicas_.keeper()->LoseRecalled(registry)) return false;
   assert(shards_.IsCurrent(0));  // Concurrent edits of node.meta would undo each other.
   storage::NodeMeta changed = storage_.meta();
   changed.cluster_id = registry.cluster_id;

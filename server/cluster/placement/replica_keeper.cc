@@ -29,16 +29,13 @@ void ReplicaKeeper::Start() {
 
 void ReplicaKeeper::SetRegistry(const Registry& registry) {
   if (registry_ && registry_->revision >= registry.revision) return;
-  if (registry_) LoseRecalled(registry);
   registry_ = registry;
   removed_ = registry.IsRemoved(node_);
   if (started_) Reconcile();
 }
 
-// Round::Move may take back a move that has finished meanwhile. The wiped replica must not vote
-// again under its id.
-void ReplicaKeeper::LoseRecalled(const Registry& next) {
-  for (uint32_t id = 0; id <= next.placements.size(); ++id) {
+bool ReplicaKeeper::LoseRecalled(const Registry& next) {
+  for (uint32_t id = 0; registry_ && id <= next.placements.size(); ++id) {
     const uint32_t partition = id < next.placements.size() ? id : kControlGroup;
     const GroupPlacement* before = registry_->PlacementOf(partition);
     const raft::NodeId wanted = next.PlacementOf(partition)->ReplicaOn(node_);
@@ -48,8 +45,9 @@ void ReplicaKeeper::LoseRecalled(const Registry& next) {
     replicas_[partition] = {.record = {.partition = partition, .generation = GenerationOf(wanted)},
                             .last = {}};
     MarkLost(replicas_[partition], "it was wiped before its move was taken back");
-    Save();  // If saving fails, Tick retries.
+    unsaved_ = true;
   }
+  return !unsaved_ || Save();
 }
 
 void ReplicaKeeper::LoseAtStart(

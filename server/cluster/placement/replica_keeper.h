@@ -80,6 +80,9 @@ class ReplicaKeeper {
   // disk holds a registry.
   void Start();
 
+  // Round::Move may take back a move that has finished meanwhile. The wiped replica must not vote
+  // again, so it is recorded as lost. `next` may be saved only once this has returned true.
+  [[nodiscard]] bool LoseRecalled(const Registry& next);
   // The newest committed registry that the node has on its disk.
   void SetRegistry(const Registry& registry);
   // A replica has failed or could not be opened. Its host is closed or closing. `last` is the last
@@ -119,7 +122,6 @@ class ReplicaKeeper {
     bool unrecorded = false;                 // It is re-created, but saving its record has failed.
   };
 
-  void LoseRecalled(const Registry& next);
   void Reconcile();
   void Reconcile(uint32_t partition, const GroupPlacement& placement);
   bool IsDiscarded(const Record& record) const;

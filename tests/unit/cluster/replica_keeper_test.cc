@@ -41,6 +41,7 @@ TEST_CASE("membership: a replica that is called back after its wipe is lost") {
   CHECK(keeper.lost().empty());
   std::swap(registry.placements[0].replicas, registry.placements[0].past);
   registry.placements[0].since = ++registry.revision;
+  REQUIRE(keeper.LoseRecalled(registry));
   keeper.SetRegistry(registry);
   CHECK(keeper.lost() == std::vector<LostReplica>{{0, 2, {}}});
 }
