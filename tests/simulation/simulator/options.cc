@@ -76,6 +76,10 @@ bool TakeValue(std::string_view word, std::string_view value, Options& options, 
     ok = Faults(value, options.limits);
   } else if (word == "--with" || word == "--without") {
     ok = Traits(value, word == "--with", options.limits);
+  } else if (word == "--only") {
+    for (const sim::Workload* workload : sim::kWorkloads)
+      options.limits.traits.emplace(workload->name, false);
+    ok = Traits(value, /*wanted=*/true, options.limits);
   } else if (word == "--duration") {
     int64_t seconds = 0;
     ok = Number<int64_t>(value, 1, int64_t{1} << 30, seconds);
@@ -92,7 +96,9 @@ std::string Usage() {
   std::string text =
       "usage: simulator [--seed S | --minutes N | --seconds N | --seeds COUNT] [--first S]\n"
       "  [--jobs J] [--nodes N | MIN-MAX] [--fault KIND,... | none] [--with TRAIT,...]\n"
-      "  [--without TRAIT,...] [--duration SECONDS] [--twice] [--verbose] [--leaders]\n"
+      "  [--without TRAIT,...] [--only TRAIT,...] [--duration SECONDS] [--twice] [--verbose]\n"
+      "  [--leaders]\n"
+      "--only is like --with, and excludes all other workloads\n"
       "--twice runs each seed again, and compares the traces\n"
       "--leaders also reports a majority that hears each other and elects no leader\ntraits:";
   for (const std::string_view name : TraitNames()) text.append(" ").append(name);
