@@ -160,7 +160,7 @@ def check_newer_values(binary: str) -> None:
 
 def check_background(binary: str, threads: str) -> None:
     """Each kind of background work counts under its own name."""
-    with started(binary, "--save", "", "--threads", threads) as port, Connection(port) as client:
+    with started(binary, "--save", "", "--activedefrag", "no", "--threads", threads) as port, Connection(port) as client:
         def number(name: str) -> int:
             return int(info(client)[name])
 

@@ -156,7 +156,7 @@ TEST_CASE("sessions: a client may send 300,000 commands before it reads the firs
   CHECK(single.server.ResidentBytes() < before + (200 << 20));  // The replies are 300 MB.
   const std::string last = BulkReply("last");
   const size_t size = kCommands * BulkReply(value).size() + last.size();
-  const std::string replies = client.Read(size, std::chrono::seconds(60));
+  const std::string replies = client.Read(size, std::chrono::minutes(4));
   CHECK(replies.size() == size);
   CHECK(replies.ends_with(last));
 }

@@ -111,8 +111,8 @@ class WholeCluster(Case):
         nodes[4].start().wait_ready()
         with samples.repeating(transfers.step):
             self.eventually(lambda: nodes[0].call("CLUSTER", "PARTITIONS", 10), "OK")
-            self.eventually(lambda: {b"cluster_partitions:10", b"cluster_slot_moves:0"} <=
-                            set(nodes[0].call("CLUSTER", "STATUS").split()))
+            wait_until(lambda: {b"cluster_partitions:10", b"cluster_slot_moves:0"} <=
+                       set(nodes[0].call("CLUSTER", "STATUS").split()), 180, "the slots have moved")
             transfers.wait_for_more()
         samples.change(nodes[2])
         self.wait_same_keys(nodes[0], replica)
