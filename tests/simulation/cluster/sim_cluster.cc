@@ -9,6 +9,16 @@ namespace {
 
 constexpr raft::Index kEntriesBehindMax = 16;  // Of a replica that has caught up under load.
 
+// True if the node would still serve reads though `newer` accepts writes. Clients rarely read the
+// right key in that moment.
+bool HasStaleLease(const NodeMachine& node, const WatchedReplica& newer) {
+  const raft::Core& core = newer.host->core();
+  if (!core.OwnTermCommitted() || !node.Leads(newer.host->id())) return false;
+  const WatchedReplica& own = *node.replica(newer.host->id());
+  return own.group == newer.group && own.host->core().term() < core.term() &&
+         own.host->replica().HasReadLease(node.clock().monotonic_ms());
+}
+
 }  // namespace
 
 SimCluster::SimCluster(Plan given) : Stage(std::move(given)) {
@@ -80,7 +90,13 @@ bool SimCluster::HasOneHistory(const WatchedReplica& replica) const {
 }
 
 void SimCluster::OnFlushed(NodeMachine& node, WatchedReplica& replica) {
-  if (HasOneHistory(replica)) Report(node, invariants_.AfterFlush(node, replica));
+  if (HasOneHistory(replica)) {
+    Report(node, invariants_.AfterFlush(node, replica));
+    for (const auto& other : nodes_) {
+      if (HasStaleLease(*other, replica))
+        Report(*other, "keeps its read lease under a newer leader: " + StateOf(replica.host->id()));
+    }
+  }
   if (restarted_.empty()) Report(node, slots_.AfterFlush(node, replica));
 }
 
