@@ -107,6 +107,19 @@ TEST_CASE("host: a piece of a snapshot that comes twice is answered twice, and w
   CHECK(answers[3].sequence == 2);
 }
 
+TEST_CASE("host: a snapshot that lacks a chunk is refused") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  for (const uint64_t sequence : {0, 2}) {
+    fixture.From(2, Piece(1, sequence));
+    fixture.executor.RunAll();
+  }
+  const auto answers = fixture.transport.Of<raft::SnapshotReply>();
+  REQUIRE(answers.size() == 2);
+  CHECK(answers[0].accepted);
+  CHECK_FALSE(answers[1].accepted);
+}
+
 TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
