@@ -116,6 +116,9 @@ class OneServer(fixture.Backups):
                 self.assert_untouched(message)
 
     def test_the_backup_user_of_the_manual_reads_settings_but_no_password(self) -> None:
+        without_settings = {name: value for name, value in os.environ.items() if not name.startswith("LOOMCACHE_")}
+        with unittest.mock.patch.dict(os.environ, without_settings, clear=True):  # The backup would count them.
+            self.source = self.single()
         manual = pathlib.Path(server.ROOT, "docs/operate/backups.md").read_text()
         self.source.call("ACL", "SETUSER", *re.findall("^user (backup .*)", manual, re.MULTILINE)[0].split())
         self.source.call("CONFIG", "SET", "timeout", "777", "requirepass", "hidden")

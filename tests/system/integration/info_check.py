@@ -160,7 +160,8 @@ def check_newer_values(binary: str) -> None:
 
 def check_background(binary: str, threads: str) -> None:
     """Each kind of background work counts under its own name."""
-    with started(binary, "--save", "", "--activedefrag", "no", "--threads", threads) as port, Connection(port) as client:
+    arguments = ("--save", "", "--activedefrag", "no", "--threads", threads)
+    with started(binary, *arguments) as port, Connection(port) as client:
         def number(name: str) -> int:
             return int(info(client)[name])
 
