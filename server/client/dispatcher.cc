@@ -267,7 +267,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   const bool on_partition =
       command.session == nullptr ||
       (command.handler != nullptr && SeesOneRedis(state_, session_) && state_.partitions() == 1 &&
-       (replies_.forwarded_bytes() != 0 || !state_.Leads(0)));
+       (replies_.forwarded_bytes() != 0 || !context_.services.channels.IsMaster()));
   DispatchOutcome outcome = DispatchOutcome::kRan;
   if (on_partition) {
     const size_t queued_before = replies_.queue().size();
