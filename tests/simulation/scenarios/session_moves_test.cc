@@ -165,6 +165,16 @@ TEST_CASE("moves: pipelines get a single server's replies while slots keep movin
   }
 }
 
+TEST_CASE("moves: DBSIZE does not overtake a write that a move has turned into a transaction") {
+  MovingRig rig(ServerMode::kOneRedis, /*threads=*/3);
+  RawConnection& client = rig.Connect(1);
+  rig.Begin("c", 2);
+  rig.AwaitDecision();
+  CHECK(rig.Ask(client, "mset c 1 z 1;dbsize") == "");
+  rig.Finish();
+  CHECK(client.TakeOutput() == "+OK\r\n:2\r\n");
+}
+
 TEST_CASE("moves: commands wait from the decision until their node has the map") {
   MovingRig rig(ServerMode::kOneRedis, /*threads=*/3);
   RawConnection& client = rig.Connect(1);
