@@ -26,7 +26,6 @@ class HealthCheck {
     };
     const auto ask = [&] {
       for (; !cluster_.calm(); cluster_.Think(2 * kSecond)) Ask(cluster_.node(cluster_.AnySeat()));
-      for (const auto& node : cluster_.nodes()) RepeatFailedSave(*node);
       for (const auto& node : cluster_.nodes()) AwaitHealth(*node);
       ended = true;
     };
@@ -143,9 +142,11 @@ class HealthCheck {
   }
 
   // Checkpoints are retried by the node, and an RDB file by the operator who asked for it.
-  void RepeatFailedSave(const NodeMachine& node) {
-    if (node.log().find(" was not written: ") != std::string::npos)
-      Client(cluster_, node.seat()).Call({"SAVE"});
+  void RepeatFailedSaves() {
+    for (const auto& node : cluster_.nodes()) {
+      if (node->log().find(" was not written: ") != std::string::npos)
+        Client(cluster_, node->seat()).Call({"SAVE"});
+    }
   }
 
   // A merged partition stays until it has forgotten its transactions, which may take two minutes.
@@ -155,6 +156,7 @@ class HealthCheck {
       const std::string problem = WhatIsUnwell(node);
       if (problem.empty()) return problem;
       node.Note("is not well yet: " + problem);
+      if (problem.starts_with("[code save-failing")) RepeatFailedSaves();
       cluster_.Sleep(kSecond);
       return problem + "\n" + cluster_.WhatDiffers(/*under_load=*/true);
     });
