@@ -76,7 +76,9 @@ bool PrepareUnnoticed(Plan& plan, Random& /*random*/) {
 }
 
 void RunUnnoticed(Stage& stage) {
-  const bool searches = stage.plan.forwards() && stage.random.Percent(40);
+  // Under a tiny limit, the indexes of a few partitions would evict the documents.
+  const bool searches = stage.plan.forwards() && stage.random.Percent(40) &&
+                        !stage.plan.settings.contains("maxmemory");
   if (searches) {
     Client client(stage);
     client.Insist(
