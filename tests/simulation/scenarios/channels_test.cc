@@ -102,6 +102,16 @@ TEST_CASE("channels: handovers lose no message, and PUBLISH does not overtake a 
   }
 }
 
+TEST_CASE("channels: a command that was forwarded to a lost leader publishes through the next") {
+  for (const auto publish : {Newsroom::Lone, Newsroom::Script}) {
+    Newsroom room;
+    room.fleet.cluster.network.Isolate(room.leader);
+    CHECK_FALSE(IsError(Client(room.fleet.cluster, room.second).Call(publish(1))));
+    room.fleet.Run(kSecond);
+    CHECK(room.received[room.third] == std::vector{1});
+  }
+}
+
 TEST_CASE("channels: messages keep their order when a spare connection replaces a silent one") {
   SimCluster cluster(Plan{});
   cluster.Start();

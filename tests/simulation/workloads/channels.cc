@@ -1,4 +1,4 @@
-// Messages and keyspace notifications keep their order, and arrive at most once. When the faults
+// Messages and keyspace notifications keep their order, and rarely arrive twice. When the faults
 // have ended they reach the subscribers of every node, and a node that forwards counts them all.
 #include <algorithm>
 
@@ -135,7 +135,7 @@ bool ChannelClients::Publish(SessionClient& client, Kind kind, uint64_t source) 
   const bool by_leader = kind == Kind::kSharded && in_transaction && !plan.Has("single");
   const bool changes_source = by_master || kind == Kind::kNotification ? resizes : by_leader;
   // Messages are not logged, so a deposed leader may publish one whose command is then repeated.
-  const bool may_repeat = by_master || by_leader;
+  const bool may_repeat = (by_master || by_leader) && (resizes || !plan.undisturbed());
   const size_t count =
       (changes_source || may_repeat) && !in_transaction ? 1 : stage_.random.Between(1, 3);
   messages_.resize(first + count, {changes_source ? ++sources_ : source, may_repeat});
