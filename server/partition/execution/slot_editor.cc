@@ -32,6 +32,13 @@ void SlotEditor::Apply(std::span<const std::string_view> marker, raft::Index ind
 }
 
 bool SlotEditor::Run(const SlotEdit& edit, raft::Index index) {
+  // The watches that came with the last chunk end if the source continues or starts again.
+  const SlotRecord& before = state_.slot_record();
+  if (before.complete && (edit.kind == SlotEdit::Kind::kKeys ||
+                          (edit.record.epoch == before.epoch && !edit.record.complete))) {
+    watches_.list().ChangedIf(
+        [&](std::string_view key) { return state_.keyspace().IsForeign(key); });
+  }
   editing_ = true;
   bool is_valid = true;
   for (const KeyChange& change : edit.changes) is_valid = Change(change) && is_valid;

@@ -78,8 +78,9 @@ void Watches::LogHandover(raft::NodeId successor, OpenEntry& entry) const {
   WatchHandover handover{.successor = successor};
   size_t bytes = 0;
   list_.ForEach([&](int database, std::string_view key, const WatchState& state) {
-    // The keys of arriving slots change without notice to watches.
-    if (state.token == 0 || state_.keyspace().IsForeign(key)) return;
+    if (state.token == 0) return;
+    // Until their last chunk, the keys of arriving slots change without notice to watches.
+    if (state_.keyspace().IsForeign(key) && !state_.slot_record().complete) return;
     bytes += key.size() + sizeof(WatchToken);
     auto& watches = remote_.IsOwned(state.token) ? handover.owned : handover.unowned;
     if (bytes <= kBytesMax) watches.push_back({database, std::string(key), state.token});

@@ -6,6 +6,30 @@
 
 namespace sim {
 
+TEST_CASE("planned: a watch moves with its slot to a leader that is handing over") {
+  // The target has the last chunk, and has yet to hear of the decision.
+  struct AtDecision : NodeObserver {
+    void OnSlotsMoved(NodeMachine&, const server::PartitionHost&, discovery::SlotEpoch) override {
+      cluster.HandOverAll(target);
+    }
+    SimCluster cluster{{.traits = {"forwarding", "moves"}, .partitions = 2}};
+    Seat target = 0;
+  } rig;
+  SimCluster& cluster = rig.cluster;
+  cluster.Observe(rig);
+  cluster.Start();
+  cluster.Sleep(5 * kSecond);
+  rig.target = cluster.LeaderOf(0)->seat();
+  REQUIRE(rig.target != cluster.LeaderOf(1)->seat());
+  Client client(cluster, rig.target);
+  client.Insist({"WATCH", "a"});
+  Client(cluster).Insist({"CLUSTER", "PARTITIONS", "1"});
+  REQUIRE(cluster.WaitUntil([&] { return cluster.PartitionOf("a") == 0; }, Stage::kServesWithin));
+
+  CHECK(TextOf(client.Pipeline({{"MULTI"}, {"INCR", "a"}, {"EXEC"}}).back()) == "[1]");
+  CHECK(cluster.violation() == "");
+}
+
 TEST_CASE("planned: a watch moves with its slot, also after another node has restarted") {
   SimCluster cluster({.traits = {"forwarding", "moves"}, .partitions = 2});
   const auto await_all = [&] {
