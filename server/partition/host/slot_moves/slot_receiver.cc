@@ -41,6 +41,7 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk) {
       chunk.number > record.chunks + 1 || record.tallies != ForeignTalliesOf(partition.keyspace()))
     return ChunkStatus::kStartAgain;
   if (chunk.number <= record.chunks) return ChunkStatus::kStored;
+  // Even without changes, this ends the watches of an earlier last chunk on every replica.
   if (!partition.slots().Log({.changes = std::move(chunk.changes)})) record.arriving = 0;
   if (chunk.is_last) partition.watches().Adopt(move->slots, chunk.watches);
   record.chunks = chunk.number;
