@@ -30,7 +30,7 @@ set(about_commands admin console differential interop overview libraries upgrade
 loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb ${about_commands} backup replicated
               "integration.(cluster|handover|health|membership|repair|service|transactions|verify)")
 
-# Concurrent tests wait for each other's syncs. Those that need no real disk keep their files in memory if there is room.
+# Concurrent tests wait for each other's syncs. Those that need no real disk keep their files in a large /dev/shm.
 execute_process(COMMAND df --output=avail --block-size=1G /dev/shm OUTPUT_VARIABLE free_gb ERROR_QUIET)
 string(REGEX MATCH "[0-9]+" free_gb "${free_gb}")
 if(free_gb GREATER_EQUAL 6)

@@ -46,7 +46,7 @@ class MessageOrder {
 
   // `message` is null for the end of a term. If it returns true, call StopWaiting after `wait_ms`.
   [[nodiscard]] bool Add(raft::NodeId from, const MessageStamp& stamp, Message message);
-  // Gives up on the terms before `term`.
+  // Releases the messages that wait for the terms before `term`.
   void StopWaiting(uint32_t partition, raft::Term term);
   std::vector<Message> TakeReady() { return std::exchange(ready_, {}); }
 

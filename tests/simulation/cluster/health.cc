@@ -141,7 +141,7 @@ class HealthCheck {
     return "";
   }
 
-  // Checkpoints are retried by the node, and an RDB file by the operator who asked for it.
+  // A node retries its checkpoints. The operator must repeat a failed SAVE.
   void RepeatFailedSaves() {
     for (const auto& node : cluster_.nodes()) {
       if (node->log().find(" was not written: ") != std::string::npos)
