@@ -57,6 +57,13 @@ class Writer {
   // `value`, and the caller completes the reply before any key changes.
   void Borrow(std::string_view& value) { borrowed_ = &value; }
 
+  // Whether the reply has outgrown the memory budget. The writer then drops all further output, and
+  // the client gets an OOM error instead. A loop that a client can make endless must check it.
+  bool overflowed() const;
+  // Reserves memory for that many more bytes, so that they cannot overflow. A handler calls it
+  // before a change whose reply may be large. If it returns false, it has written an OOM error.
+  bool Expect(size_t bytes);
+
   int version() const { return version_; }
   void set_version(int version) { version_ = version; }
   std::string& out() { return *out_; }

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "base/memory_budget.h"
 #include "server/api/busy_scripts.h"
 #include "server/api/cursors.h"
 #include "server/api/definition_set.h"
@@ -65,6 +66,7 @@ struct ShardState {
   FeatureSet features = kDefaultFeatures;  // Those that the cluster has adopted.
   // Set while a script has occupied this thread for longer than busy-reply-threshold.
   std::optional<scripting::Kind> busy_with = {};
+  base::MemoryBudget* memory = nullptr;  // The process's. Null: there is no limit.
 
   bool loading() const { return counters.partitions_loading.load(std::memory_order_relaxed) != 0; }
   bool monitored() const { return counters.monitors.load(std::memory_order_relaxed) != 0; }

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "discovery/partition_map.h"
 #include "resp/writer.h"
 #include "server/call/command_runner.h"
@@ -110,8 +111,9 @@ class Call {
     // Thresholds are local to a node and select encodings. Commands whose result depends on the
     // encoding (XTRIM ~) must log that result.
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
-    int databases = storage::kDatabases;  // The number of databases that commands may name.
-    KeyTap* tap = nullptr;                // Null: nothing is sampled.
+    int databases = storage::kDatabases;   // The number of databases that commands may name.
+    KeyTap* tap = nullptr;                 // Null: nothing is sampled.
+    base::MemoryBudget* memory = nullptr;  // Null while applying, which cannot be refused.
   };
 
   // The part that may differ between commands.
@@ -230,6 +232,14 @@ class Call {
   void LogEffect(std::initializer_list<std::string_view> command);
   void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
   void LogEffectIn(int database, std::span<const std::string_view> command);
+
+  // For a base::Reservation. It may be null.
+  base::MemoryBudget* memory() const { return environment_.memory; }
+  // A handler calls these before it replies or changes data, if it needs much more memory than its
+  // arguments have. MayUse is for memory that the handler frees, and MayStore for memory that the
+  // keys keep, on all replicas. If they return false, they have replied with an OOM error.
+  bool MayUse(size_t bytes);
+  bool MayStore(size_t bytes);
 
   // Whether all replicas can apply effects that need this feature. See also Command::needs.
   bool MayLog(Feature feature) const {

@@ -21,12 +21,13 @@ enum class Feature : uint8_t {
   kSlots,         // Slots move between partitions, and their number changes.
   kHealing,       // The cluster replaces dead nodes by itself.
   kFamilies,      // Values of families: JSON, filters, sketches and vector sets.
+  kPieces,        // Large values are staged in pieces (storage/keyspace/staged_value.h).
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
 inline constexpr std::string_view kFeatureNames[] = {
-    "",          "drain", "calls", "transactions", "streams",
-    "databases", "cache", "slots", "healing",      "families"};
+    "",      "drain", "calls",   "transactions", "streams", "databases",
+    "cache", "slots", "healing", "families",     "pieces"};
 
 class FeatureSet {
  public:
@@ -62,9 +63,9 @@ class FeatureSet {
 // because each adopted feature bars the way back to the versions that lack it.
 inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
 // What an upgraded cluster adopts only once a client has tried to use it, or a setting needs it.
-inline constexpr FeatureSet kFeaturesOnDemand = {Feature::kStreams, Feature::kDatabases,
-                                                 Feature::kCache,   Feature::kSlots,
-                                                 Feature::kHealing, Feature::kFamilies};
+inline constexpr FeatureSet kFeaturesOnDemand = {
+    Feature::kStreams, Feature::kDatabases, Feature::kCache, Feature::kSlots,
+    Feature::kHealing, Feature::kFamilies,  Feature::kPieces};
 
 // Formats the lines of an announcement or a registry that list features:
 //   features=<level>  feature-names=<name>,...

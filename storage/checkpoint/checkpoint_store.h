@@ -34,11 +34,19 @@ struct CheckpointInfo {
 inline constexpr uint64_t kCheckpointValueBytesMax = uint64_t{3} << 30;
 
 // A key as a checkpoint holds it: `value` is opaque here (value_codec.h writes it).
+//
+// A large value is written and read as consecutive rows with the same key, each with a piece of the
+// value. The pieces may break anywhere.
 struct CheckpointRow {
   uint64_t hash = 0;
   int database = 0;
   std::string_view key;
   std::string_view value;
+  uint64_t offset = 0;     // Of this piece in the value.
+  bool continues = false;  // The next row has the value's next piece.
+  uint64_t size = 0;       // Of the whole value, unless is_whole(). A writer does not need it.
+
+  bool is_whole() const { return offset == 0 && !continues; }
 };
 
 // Collects one checkpoint in SST files beside the database. Rows (put or deleted) come in strictly

@@ -22,6 +22,9 @@ class ModuleWriter {
   void Double(double value);
   void String(std::string_view bytes);
   void StringOfPieces(std::span<const std::string_view> pieces);  // See AppendPieces.
+  // Writes a string that is not in memory at once. Calls of StringBytes must supply all its bytes.
+  void BeginString(uint64_t size);
+  void StringBytes(std::string_view bytes);
 
  private:
   std::string& out_;
@@ -38,6 +41,10 @@ class ModuleReader {
   int64_t Signed();
   double Double();
   std::string_view String();  // The view is valid until the next read.
+  // Reads a string without holding it whole. BeginString returns its size, and StringBytes returns
+  // its next piece, which is empty at the end and valid until the next read.
+  uint64_t BeginString();
+  std::string_view StringBytes();
 
  private:
   Reader& in_;

@@ -28,13 +28,53 @@ class FamilyValue;
 class Mover;
 using FamilyValuePtr = std::unique_ptr<FamilyValue>;
 
-// Both functions take untrusted input, and return null if it is malformed. They use at most a small
-// multiple of its size in memory.
+// Decodes a value chunk by chunk. No call's time depends on the size of the whole value.
+class FamilyBuilder {
+ public:
+  virtual ~FamilyBuilder() = default;
+  virtual bool Add(std::string_view chunk) = 0;  // False if it is malformed.
+  virtual FamilyValuePtr Finish() = 0;           // Null if the value is incomplete or malformed.
+  virtual size_t memory_bytes() const = 0;       // In constant time.
+  // Appends a chunk that was added, for a checkpoint of the unfinished value. The result must not
+  // depend on the chunks after it, and equals that of the finished value's EncodeChunk.
+  virtual void EncodeChunk(size_t index, std::string& out) const = 0;
+};
+
+// A value as it was at FamilyValue::Freeze. The value outlives it, and is not defragmented
+// meanwhile. A value may have many views, and preserves for each what a change overwrites.
+class FamilyView {
+ public:
+  enum class Kind {
+    kEncoding,  // The pieces are the head and the chunks.
+    kDigest,    // The pieces are those of FamilyValue::Digest.
+  };
+
+  virtual ~FamilyView() = default;
+  // Passes on the next few pieces. Returns true after the last.
+  virtual bool Next(base::FunctionRef<void(std::string_view piece)> add) = 0;
+  virtual size_t preserved_bytes() const = 0;
+};
+
+// The chunks of a large value, in a file.
+class StoredChunks {
+ public:
+  virtual ~StoredChunks() = default;
+  virtual size_t count() const = 0;
+  // Returns at most `size` bytes from `offset` of a chunk, or none after an error of the disk. The
+  // view is valid until the next call.
+  virtual std::string_view Read(size_t index, size_t offset, size_t size) = 0;
+};
+
+// The functions take untrusted input, and return null or false if it is malformed. They write at
+// most a small multiple of its size in memory.
 struct FamilyType {
   std::string_view name;  // Nine letters, as in TYPE, RDB files and checkpoints.
   uint16_t rdb_version;   // The one that WriteRdb writes.
-  FamilyValuePtr (*decode)(std::string_view head, std::span<const std::string_view> chunks);
+  std::unique_ptr<FamilyBuilder> (*build)(std::string_view head);
   FamilyValuePtr (*read_rdb)(rdb::ModuleReader& in, uint16_t version);
+  // FamilyValue::WriteRdb without the value in memory. Null for a type whose values are all small.
+  bool (*stored_to_rdb)(std::string_view head, StoredChunks& chunks,
+                        rdb::ModuleWriter& out) = nullptr;
 };
 
 // Returns null for an unknown name. It is defined with the list of families.
@@ -59,6 +99,8 @@ class FamilyValue {
   // Passes on the contents as pieces that are equal on all replicas, whatever their history. By
   // default these are the head and the chunks.
   virtual void Digest(base::FunctionRef<void(std::string_view piece)> add) const;
+  // The default copies all pieces at once, which suits only a small value.
+  virtual std::unique_ptr<FamilyView> Freeze(FamilyView::Kind kind) const;
   // See mover.h. It must not move the object itself.
   virtual uint64_t Defragment(uint64_t /*cursor*/, Mover& /*mover*/) { return 0; }
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/memory_budget.h"
 #include "raft/replica.h"
 #include "server/call/call.h"
 #include "server/partition/execution/claims.h"
@@ -39,6 +40,7 @@ struct PartitionOptions {
   bool clustered = false;
   // Without a leader, a gated reply fails with GateFailure::kUnknown after this time.
   int64_t unknown_after_ms = 1500;
+  base::MemoryBudget* memory = nullptr;  // The process's. Null: there is no limit.
 };
 
 class PartitionState {

@@ -1,0 +1,112 @@
+// Work whose size a client chooses reserves its memory before it allocates
+// (docs/internals/process-memory.md). A process has one budget, which any thread may use.
+//
+// The budget measures the process, and adds the reserved bytes that it cannot see yet. A request
+// costs a lock and sometimes a system call, so work below kUnreservedBytes does not reserve.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace base {
+
+inline constexpr size_t kUnreservedBytes = 64 << 10;
+
+enum class MemoryUse : uint8_t {
+  kWork,    // Replies, parsing, scripts, queries and copies. It displaces few keys.
+  kWrite,   // A large request and its copies in the log. It may displace more keys.
+  kData,    // Keys, values and indexes. It leaves a full store enough memory for work.
+  kUpkeep,  // Checkpoints, snapshots, loading and the log. It gets the last free bytes.
+};
+
+enum class Grant : uint8_t {
+  kYes,
+  kLater,  // Eviction or the end of other work may free enough.
+  kNever,
+};
+
+// Use it through a Reservation.
+class MemoryBudget {
+ public:
+  struct Request {
+    MemoryUse use;
+    size_t bytes;
+    size_t held_bytes;  // What the same reservation has already.
+    bool waits;         // The caller will ask again, so keys may be evicted for it.
+  };
+
+  virtual ~MemoryBudget() = default;
+  virtual Grant Take(const Request& request) = 0;
+  virtual void Settle(size_t bytes) = 0;                 // They are written, or never will be.
+  virtual void Return(MemoryUse use, size_t bytes) = 0;  // They must be settled.
+};
+
+// Reserved memory. Keep it as long as the memory, or until the memory has become part of the keys.
+class Reservation {
+ public:
+  Reservation() = default;
+  // A null budget grants everything. The budget must outlive the reservation.
+  Reservation(MemoryBudget* budget, MemoryUse use) : budget_(budget), use_(use) {}
+  ~Reservation() { ShrinkTo(0); }
+  Reservation(Reservation&& other) noexcept { *this = std::move(other); }
+  Reservation& operator=(Reservation&& other) noexcept {
+    ShrinkTo(0);
+    budget_ = other.budget_;
+    use_ = other.use_;
+    bytes_ = std::exchange(other.bytes_, 0);
+    unwritten_bytes_ = std::exchange(other.unwritten_bytes_, 0);
+    return *this;
+  }
+
+  // Reserves `more` bytes, or returns false and changes nothing.
+  [[nodiscard]] bool Grow(size_t more) { return Ask(more, /*waits=*/false) == Grant::kYes; }
+  // The same for a caller that can wait. After kLater, ask again at least every 100 ms, up to a
+  // deadline. A cache evicts for the request meanwhile.
+  [[nodiscard]] Grant GrowOrWait(size_t more) { return Ask(more, /*waits=*/true); }
+  // For memory that grows in small steps, each written before the next call. It asks once for each
+  // kUnreservedBytes of growth, so most calls only compare two numbers.
+  [[nodiscard]] bool Cover(size_t total_bytes) {
+    if (total_bytes <= bytes_ + kUnreservedBytes) return true;
+    Settle();
+    return Grow(total_bytes - bytes_);
+  }
+
+  // Call it once reserved memory has been written. Until then that memory counts twice.
+  void Settle(size_t written_bytes = SIZE_MAX) {
+    written_bytes = std::min(written_bytes, unwritten_bytes_);
+    if (written_bytes != 0 && budget_ != nullptr) budget_->Settle(written_bytes);
+    unwritten_bytes_ -= written_bytes;
+  }
+  void ShrinkTo(size_t total_bytes) {
+    if (total_bytes >= bytes_) return;
+    Settle(bytes_ - total_bytes);
+    if (budget_ != nullptr) budget_->Return(use_, bytes_ - total_bytes);
+    bytes_ = total_bytes;
+  }
+
+  size_t bytes() const { return bytes_; }
+
+ private:
+  Grant Ask(size_t more, bool waits) {
+    const Grant grant =
+        budget_ != nullptr ? budget_->Take({use_, more, bytes_, waits}) : Grant::kYes;
+    if (grant != Grant::kYes) return grant;
+    bytes_ += more;
+    unwritten_bytes_ += more;
+    return grant;
+  }
+
+  MemoryBudget* budget_ = nullptr;
+  size_t bytes_ = 0;
+  size_t unwritten_bytes_ = 0;
+  MemoryUse use_ = MemoryUse::kWork;
+};
+
+// For memory that the caller allocates and writes at once, and then frees or stores as keys.
+[[nodiscard]] inline bool MayAllocate(MemoryBudget* budget, MemoryUse use, size_t bytes) {
+  return bytes <= kUnreservedBytes || Reservation(budget, use).Grow(bytes);
+}
+
+}  // namespace base

@@ -1,0 +1,36 @@
+// A ValueBuilder for a value that arrives over several log entries. Its whole state is in keys of
+// the ledger, so checkpoints, snapshots, digests and the memory limit cover it like other data, and
+// all replicas that add the same pieces have the same digest.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/value_codec.h"
+
+namespace storage {
+
+// A handle without state of its own. No undo log may be active while it changes the value.
+class StagedValue {
+ public:
+  StagedValue(Keyspace& keyspace, std::string_view name);
+
+  // Whether a key of the ledger belongs to a staged value. Such a key may be of any type.
+  static bool OwnsKey(std::string_view key);
+  static std::vector<std::string> Names(const Keyspace& keyspace);
+
+  bool exists() const;
+  uint64_t added_bytes() const;
+
+  // Replaces an earlier value of this name. See ValueBuilder for `size`.
+  void Begin(uint64_t size);
+  // Both fail unless the value exists, and drop it if it is malformed.
+  Status Add(std::string_view bytes);
+  Result<ItemPtr> Take(std::string_view key);  // The caller inserts the item into this keyspace.
+  void Drop();
+};
+
+}  // namespace storage
