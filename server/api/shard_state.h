@@ -27,6 +27,7 @@ namespace server {
 struct NodeCounters {
   std::atomic<int> partitions_loading = 0;  // Commands get LOADING until it is zero.
   std::atomic<int> monitors = 0;            // Clients that have sent MONITOR, and peers with some.
+  std::atomic<int> shards_full = 0;  // Those that lead a partition that is full and evicts nothing.
   std::array<std::atomic<uint64_t>, 3> command_log_ids = {};  // By LogKind.
   std::array<std::atomic<uint64_t>, 5> denials = {};          // By acl::Denied.
   std::atomic<bool> master_link_up = false;                   // With `replicaof`.

@@ -313,7 +313,8 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
       !MaySpan(state_, ScopeOf(state_, session_)))
     return "ERR A transaction runs in one partition, and this command needs all of them";
   const bool may_grow = command.Has(kGrows) || (IsScript(command) && command.Has(kMayWrite));
-  if (may_grow && context_.hosts.OutOfMemory()) return kOutOfMemoryError;
+  if (may_grow && (context_.hosts.OutOfMemory() || state_.counters.shards_full != 0))
+    return kOutOfMemoryError;
   const size_t queued_bytes = session_.multi.queued_bytes;
   const size_t total_bytes = queued_bytes + QueuedBytes(args);
   // EXEC may copy the queue, for example to forward it.

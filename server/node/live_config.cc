@@ -18,6 +18,7 @@
 #include "server/platform/io/spare_memory.h"
 #include "server/platform/io/tls_context.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -73,6 +74,15 @@ int64_t RaiseFileLimit(const Settings& settings) {
   return static_cast<int64_t>(files.rlim_cur > 2 * reserved ? files.rlim_cur - reserved : reserved);
 }
 
+// Returns true if it has changed.
+bool FollowAvailableMemory(Config& config) {
+  const uint64_t container = ContainerMemoryBytes();
+  const auto bytes = static_cast<int64_t>(container != 0 ? container : MachineMemoryBytes());
+  if (bytes == config.settings().available_memory) return false;
+  config.SetAvailableMemory(bytes, /*in_container=*/container != 0);
+  return true;
+}
+
 }  // namespace
 
 bool Certificates::Load(std::string& error) {
@@ -121,7 +131,9 @@ void ApplyLogLevel(const Settings& settings) {
 }
 
 bool LiveConfig::Start() {
-  config_.SetAvailableMemory(static_cast<int64_t>(AvailableMemoryBytes()));
+  (void)FollowAvailableMemory(config_);
+  // Loading begins before the first tick.
+  shards_.shared().memory.reserved.Update({.limit = ReservationLimit(config_.settings())});
   ApplyLimits();
   (void)oom_score_.Apply(config_.settings());  // A failure is only logged, as in Redis.
   const std::string fault = ApplyRenames(config_.settings(), shards_.shared().command_names);
@@ -220,10 +232,8 @@ void LiveConfig::SetMaster(std::optional<MasterAddress> master) {
 }
 
 void LiveConfig::ReadAvailableMemory() {
-  const auto bytes = static_cast<int64_t>(AvailableMemoryBytes());
-  if (bytes == settings().available_memory) return;
-  logging::Info("the available memory has changed: bytes={}", bytes);
-  config_.SetAvailableMemory(bytes);
+  if (!FollowAvailableMemory(config_)) return;
+  logging::Info("the available memory has changed: bytes={}", config_.settings().available_memory);
   Publish();
 }
 

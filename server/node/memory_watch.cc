@@ -21,10 +21,10 @@ uint64_t HolesOf(const AllocatorMemory& memory) {
 }  // namespace
 
 void MemoryWatch::Tick(uint64_t now_ms) {
-  const Settings& settings = config_.settings();
   // A container's limit can change while it runs.
-  if (settings.maxmemory_process < 0 && now_ms / 2000 != ticked_ms_ / 2000)
+  if (config_.settings().maxmemory_process <= 0 && now_ms / 2000 != ticked_ms_ / 2000)
     config_.ReadAvailableMemory();
+  const Settings& settings = config_.settings();
   const uint64_t limit = settings.process_bytes_max();
   if (shards_.shared().limits.has_process_limit.exchange(limit != 0) != (limit != 0)) {
     // With huge pages, touching one byte may take 2 MB, and purging a part of one frees nothing.
@@ -34,6 +34,9 @@ void MemoryWatch::Tick(uint64_t now_ms) {
     UpdateBudget(now_ms, limit);
   } else {
     budget_ = {};
+    demand_ = MemoryPressure::kNone;
+    shards_.shared().memory.reserved.Update(
+        {.now_ms = now_ms, .limit = ReservationLimit(settings)});
     shards_.shared().memory.data_budget = 0;
     shards_.shared().memory.pressure = MemoryPressure::kNone;
     if (settings.activedefrag)
@@ -65,16 +68,32 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
     resident = ResidentBytes();
   }
   SharedState& shared = shards_.shared();
-  const uint64_t budget =
-      budget_.Update({.now_ms = now_ms,
-                      .limit = limit,
-                      .resident = resident,
-                      .data = data,
-                      .waste = HolesOf(allocator_) + allocator_.dirty,
-                      .copying = SumOverShards(shards_, &ShardMemory::copying) != 0,
-                      .freeing = shared.lazy_free.pending() != 0});
+  const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
+  const ProcessBudget::Sample sample{.now_ms = now_ms,
+                                     .limit = limit,
+                                     .resident = resident,
+                                     .data = data,
+                                     .waste = HolesOf(allocator_) + allocator_.dirty,
+                                     .copying = SumOverShards(shards_, &ShardMemory::copying) != 0,
+                                     .freeing = shared.lazy_free.pending() != 0,
+                                     .temporary = reserved.temporary + reserved.awaited,
+                                     .promised = reserved.unwritten + reserved.awaited};
+  const uint64_t budget = budget_.Update(sample);
   shared.memory.data_budget = budget;
-  shared.memory.pressure = ProcessBudget::PressureOf(limit, resident);
+  demand_ = ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample));
+  // Granted work may come close to the limit, and must not be slowed for that.
+  const uint64_t granted =
+      resident > limit ? 0 : std::min({reserved.temporary, limit / 32, resident});
+  shared.memory.pressure = ProcessBudget::PressureOf(limit, resident - granted);
+  const Settings& settings = config_.settings();
+  shared.memory.reserved.Update(
+      {.now_ms = now_ms,
+       .limit = limit,
+       .evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof,
+       .transient_bytes =
+           sample.freeing || sample.copying
+               ? resident - std::min(resident, data)
+               : SumOverShards(shards_, &ShardMemory::log_bytes) + HolesOf(allocator_) / 2});
   const bool is_short = resident > limit || budget < limit / 4;
   if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
   warned_ms_ = now_ms;
@@ -96,7 +115,7 @@ void MemoryWatch::UpdateDefrag(uint64_t now_ms) {
   defrag_.Update(config_.settings(), {.now_ms = now_ms,
                                       .allocated = allocator_.allocated,
                                       .holes = HolesOf(allocator_),
-                                      .pressure = memory.pressure,
+                                      .pressure = demand_,
                                       .pass_ended = ended});
   memory.defrag_pass = defrag_.pass();
   memory.defrag_effort = defrag_.effort();

@@ -25,6 +25,7 @@ class MemoryWatch {
   LiveConfig& config_;
   ShardGroup& shards_;
   ProcessBudget budget_;
+  MemoryPressure demand_ = MemoryPressure::kNone;  // With the memory that requests wait for.
   DefragSchedule defrag_;
   AllocatorMemory allocator_;
   // The moment at which `allocator_` was read.

@@ -19,6 +19,11 @@ uint64_t DataBudget(const ShardGroup& group, const Settings& settings) {
                     group.shared().memory.data_budget.load(std::memory_order_relaxed));
 }
 
+uint64_t ReservationLimit(const Settings& settings) {
+  const uint64_t process = settings.process_bytes_max();
+  return process != 0 ? process : static_cast<uint64_t>(settings.available_memory) / 32 * 31;
+}
+
 size_t LogMemoryOf(const Settings& settings) {
   if (settings.wal_memory_size != 0) return static_cast<size_t>(settings.wal_memory_size);
   const uint64_t process = settings.process_bytes_max();
@@ -34,7 +39,7 @@ uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure) {
   const uint64_t process = settings.process_bytes_max();
   if (limit == 0) limit = process / 8;
   // Eviction has not made room in time.
-  if (pressure == MemoryPressure::kOver) limit = LowerLimit(limit, process / 32);
+  if (pressure >= MemoryPressure::kOver) limit = LowerLimit(limit, process / 32);
   return limit == 0 ? 0 : std::max(limit, kLeast);
 }
 

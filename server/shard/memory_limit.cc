@@ -40,11 +40,25 @@ void MemoryLimit::Tick() {
   // A plan takes time in proportion to the number of partitions.
   const uint64_t interval_ms = tight_ ? loop_.state().partitions() / 16 : 100;
   const bool is_due = loop_.monotonic_ms() - shared_ms_ >= std::min<uint64_t>(interval_ms, 100);
-  if (is_due || (limited_ && !loop_.state().clustered())) Share();
+  if (is_due || full_ || exhausted_ != IsExhausted() || (limited_ && !loop_.state().clustered()))
+    Share();
   if (Evict(/*duration_ns=*/0)) loop_.background().Wake(BackgroundTask::kEviction);
 }
 
 void MemoryLimit::Share() {
+  SetAllowances();
+  // Clients of the other threads cannot ask these partitions while they queue a transaction.
+  const bool full = limited_ && loop_.state().clustered() && loop_.state().shards > 1 &&
+                    loop_.settings().maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
+                    std::ranges::any_of(hosts_.all(), [this](const auto& host) {
+                      return HasSlots(*host) && host->partition().serving() &&
+                             (UsesPlan() ? AccountOf(*host).plan.hopeless
+                                         : host->partition().eviction().over_memory());
+                    });
+  if (std::exchange(full_, full) != full) loop_.state().counters.shards_full += full ? 1 : -1;
+}
+
+void MemoryLimit::SetAllowances() {
   const ShardState& state = loop_.state();
   shared_ms_ = loop_.monotonic_ms();
   const bool was_limited = limited_;
@@ -53,10 +67,13 @@ void MemoryLimit::Share() {
                                  [](const ClusterNode& node) { return node.memory_level != 0; });
   if (limited_ || loop_.access_clock().kind == storage::AccessClock::Kind::kDensity) CountKeys();
   if (!limited_ && !was_limited) return;
+  exhausted_ = IsExhausted();
   const uint64_t budget =
       state.settings->replicaof ? 0 : DataBudget(loop_.group(), loop_.settings());
   for (const auto& host : hosts_.all()) {
-    if (HasSlots(*host)) host->partition().eviction().set_budget(budget);
+    if (!HasSlots(*host)) continue;
+    host->partition().eviction().set_budget(budget);
+    host->partition().eviction().set_exhausted(exhausted_);
   }
   if (state.clustered()) Report();
   // Without a limit this shard has reported no sizes, so the others have planned without them.
@@ -66,8 +83,26 @@ void MemoryLimit::Share() {
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
     AccountOf(*host).plan = {};
-    host->partition().eviction().SetAllowance({.bytes_max = FixedLimitOf(*host)});
+    const uint64_t limit = FixedLimitOf(*host);
+    const uint64_t free_bytes = limit - std::min(limit, host->keyspace().memory_bytes());
+    host->partition().eviction().SetAllowance(
+        {.bytes_max = limit, .growth_max = GrowthMax(limit, free_bytes)});
   }
+}
+
+bool MemoryLimit::IsExhausted() const {
+  return loop_.shared().memory.pressure == MemoryPressure::kExhausted;
+}
+
+// Takes the figures of the fullest node with a replica. This node's own reservation is more exact,
+// so the bound is for smaller peers. As in Redis, one command may exceed maxmemory.
+uint64_t MemoryLimit::GrowthMax(uint64_t budget, uint64_t free_bytes) const {
+  const Settings& settings = loop_.settings();
+  const auto maxmemory = static_cast<uint64_t>(settings.maxmemory);
+  const bool is_maxmemory = maxmemory != 0 && budget >= maxmemory - maxmemory / 32;
+  if (!loop_.state().clustered() || budget == UINT64_MAX || is_maxmemory) return UINT64_MAX;
+  if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction) return budget;
+  return free_bytes + budget / 64;
 }
 
 bool MemoryLimit::UsesPlan() const {
@@ -215,7 +250,11 @@ void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has
   }
   const uint64_t cut = std::min(plan.cut, bytes - std::min(bytes, account.bytes_min));
   partition.eviction().SetAllowance(
-      {.bytes_max = limit, .cut = cut, .others_make_room = plan.restores_reserve});
+      {.bytes_max = limit,
+       .cut = cut,
+       .others_make_room = plan.restores_reserve,
+       .growth_max =
+           GrowthMax(least_budget_, static_cast<uint64_t>(std::max<int64_t>(plan.room, 0)))});
 }
 
 // Lets a partition grow at the cost of colder ones, as fast as its clients write.

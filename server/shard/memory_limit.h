@@ -36,7 +36,10 @@ class MemoryLimit {
     bool overdrawn = false;  // It has stored a large value since its nodes last had room.
   };
 
+  void SetAllowances();
   bool UsesPlan() const;
+  bool IsExhausted() const;
+  uint64_t GrowthMax(uint64_t budget, uint64_t free_bytes) const;
   uint64_t FixedLimitOf(const PartitionHost& host) const;
   Account& AccountOf(const PartitionHost& host);
   void CountKeys();
@@ -54,6 +57,8 @@ class MemoryLimit {
   HostTable& hosts_;
   ShardOwner& node_;
   bool limited_ = true;
+  bool exhausted_ = false;
+  bool full_ = false;   // Counted in NodeCounters::shards_full.
   bool tight_ = false;  // The last plan left little room.
   uint64_t shared_ms_ = 0;
   uint64_t reported_bytes_ = 0;

@@ -5,12 +5,15 @@
 #include <cstdint>
 
 #include "server/client/shard_stats.h"
+#include "server/platform/io/spare_memory.h"
 #include "server/shard/process_budget.h"
+#include "server/shard/reserved_memory.h"
 
 namespace server {
 
 // The home shard writes it; see MemoryWatch.
 struct NodeMemory {
+  ReservedMemory reserved{SpareBytesBelow};
   std::atomic<uint64_t> data_budget = 0;  // What maxmemory-process leaves for keys. 0: no limit.
   std::atomic<MemoryPressure> pressure = MemoryPressure::kNone;
   std::atomic<uint64_t> defrag_pass = 0;  // See DefragSchedule, also for the next.

@@ -8,10 +8,16 @@ namespace server {
 MemoryPressure ProcessBudget::PressureOf(uint64_t limit, uint64_t resident) {
   const uint64_t target = TargetOf(limit);
   const uint64_t step = (limit - target) / 2;
+  if (resident > limit + step) return MemoryPressure::kExhausted;
   if (resident > limit) return MemoryPressure::kOver;
   if (resident > target + step) return MemoryPressure::kCritical;
   if (resident > target) return MemoryPressure::kHigh;
   return resident > target - step ? MemoryPressure::kNear : MemoryPressure::kNone;
+}
+
+uint64_t ProcessBudget::DemandOf(const Sample& sample) {
+  const uint64_t bytes = sample.resident + sample.promised;
+  return bytes - std::min({bytes, sample.temporary, sample.limit / 32});
 }
 
 // Eviction leaves holes, and the process shrinks only when defragmentation has closed them. To
@@ -23,12 +29,13 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
       std::min<uint64_t>(sample.now_ms - std::exchange(updated_ms_, sample.now_ms), 100));
   const auto target = static_cast<int64_t>(TargetOf(sample.limit));
   const auto data = static_cast<int64_t>(sample.data);
-  const int64_t excess = static_cast<int64_t>(sample.resident) - target;
+  const int64_t excess = static_cast<int64_t>(DemandOf(sample)) - target;
   const int64_t with_waste = data - excess;
   const int64_t without_waste = with_waste + static_cast<int64_t>(sample.waste);
 
   if (excess > 0 && !sample.freeing) {
-    const bool is_critical = PressureOf(sample.limit, sample.resident) >= MemoryPressure::kCritical;
+    const bool is_critical =
+        PressureOf(sample.limit, DemandOf(sample)) >= MemoryPressure::kCritical;
     // New values may not fit into the holes, so growth stops. While a replica is being loaded,
     // `data` is too low for that, and its leader would evict.
     if (is_critical && !sample.copying) bytes_ = std::min(bytes_, data);
@@ -37,6 +44,9 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
   if (!sample.copying && !sample.freeing) bytes_ = std::min(bytes_, without_waste);
   // Keys are not the cause below this, and one node's trouble must not empty the cluster.
   bytes_ = std::max({bytes_, with_waste, target / 8 + 1});
+  // The zeros of a sparse string or filter are not resident until they are written or loaded.
+  constexpr int64_t kProgramBytes = 16 << 20;
+  bytes_ = std::min(bytes_, target - std::min(kProgramBytes, target / 16));
   return static_cast<uint64_t>(bytes_);
 }
 

@@ -13,6 +13,7 @@ enum class MemoryPressure : uint8_t {
   kHigh,      // Above the target.
   kCritical,  // Half of the way from the target to the limit.
   kOver,
+  kExhausted,  // As far above the limit as kCritical is below. Nothing may grow.
 };
 
 class ProcessBudget {
@@ -26,12 +27,18 @@ class ProcessBudget {
     // Values are in memory that `data` lacks: a checkpoint is being loaded, or keeps copies of
     // deleted values. Eviction would not help.
     bool copying = false;
-    bool freeing = false;  // Deleted values are being freed in the background.
+    bool freeing = false;    // Deleted values are being freed in the background.
+    uint64_t temporary = 0;  // Reserved for work and writes, or awaited by them.
+    uint64_t promised = 0;   // Reserved or awaited, and not resident yet.
   };
 
   // The resident memory at which a full server settles.
   static uint64_t TargetOf(uint64_t limit) { return limit - limit / 16; }
   static MemoryPressure PressureOf(uint64_t limit, uint64_t resident);
+
+  // The memory that should be at the target. Some temporary memory lives above it, and evicts
+  // nothing.
+  static uint64_t DemandOf(const Sample& sample);
 
   // Returns the bytes that the keys may take, at least 1.
   uint64_t Update(const Sample& sample);

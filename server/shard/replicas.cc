@@ -103,7 +103,9 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .transport = peers_.TransportFor(id, options.partition.raft.id),
       // The control group writes little, and must never wait for the partitions.
       .limits = id == kControlGroup ? nullptr : &loop_.shared().limits};
-  PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
+  PartitionHost::Options budgeted = options;
+  if (id != kControlGroup) budgeted.partition.memory = loop_.state().memory;
+  PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(budgeted, environment));
   host.state().FollowTime(loop_.state().time);
   if (HasSlots(host)) host.SetMap(loop_.state().partition_map);
   if (HasSlots(host)) host.membership().SetDepartures(departures_);

@@ -238,7 +238,7 @@ void Shard::KeepAwake() {
 uint64_t Shard::RestMs() {
   // The failure detector, and INFO's rates of the last two seconds, need ten ticks a second.
   int64_t rest_ms = state().clustered() || schedule_.idle_ms() < 2000 ? 100 : 500;
-  if (settings().maxmemory_process != 0) rest_ms = 100;  // Other threads may fill the memory.
+  if (settings().process_bytes_max() != 0) rest_ms = 100;  // Other threads may fill the memory.
   if (maintenance_.expiry().has_deadlines()) rest_ms = std::min(rest_ms, 1000 / settings().hz);
   if (state().clustered()) {
     // A rest must not look like a stall, and each heartbeat interval must begin with a tick.

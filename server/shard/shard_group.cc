@@ -32,7 +32,8 @@ void ShardGroup::Create(const Options& options, const NodeEvents& node) {
                    .settings = options.settings,
                    .topology = options.topology,
                    .users = options.users,
-                   .shards = static_cast<size_t>(settings.threads) + first_with_tcp_clients()};
+                   .shards = static_cast<size_t>(settings.threads) + first_with_tcp_clients(),
+                   .memory = &shared_.memory.reserved};
   if (settings.cluster_enabled) {
     const auto kill = [this](scripting::Kind kind) {
       shared_.scripts.long_scripts.Kill(kind, [](std::string_view) {});

@@ -108,6 +108,7 @@ class StandIn;
 // Every member is thread-safe, has a mutex, or is constant once the shards exist.
 struct SharedState {
   Instruments* instruments = nullptr;
+  NodeMemory memory;  // The members below may hold reservations.
   CommandNames command_names;
   NodeCounters counters;
   ClientRegistry clients;
@@ -118,7 +119,6 @@ struct SharedState {
   Bandwidth move_bandwidth;  // rebalance-bandwidth
   MemoryBoard memory_board;
   NodeLimits limits;
-  NodeMemory memory;
   std::atomic<bool> expires_actively = true;
   Worker checkpoint_worker{"checkpoints", /*background=*/true};
   Worker rdb_worker{"rdb", /*background=*/true};

@@ -46,6 +46,9 @@ void AddProcessMemory(const InfoParts& parts, InfoSection& section) {
   const ShardGroup& group = parts.caller.group();
   section.AddBytes("maxmemory_process", settings.process_bytes_max());
   section.AddBytes("maxmemory_data", DataBudget(group, settings));
+  const ReservedMemory::Totals reserved = group.shared().memory.reserved.totals();
+  section.Add("memory_reserved", reserved.held);
+  section.Add("memory_refusals", reserved.refusals);
   const CountedBytes counted{.data = parts.memory.keyspace_bytes,
                              .clients = parts.memory.client_bytes,
                              .peers = parts.Sum(&ShardInfo::peer_queued_bytes)};
@@ -75,6 +78,10 @@ void AddMemoryMetrics(const ShardGroup& group, const Settings& settings, http::E
                              .peers = SumOverShards(group, &ShardMemory::peer_bytes)};
   for (const MemoryUse& use : MemoryUses(group, counted))
     out.Sample(use.bytes, {{"use", use.name}});
+  const ReservedMemory::Totals reserved = group.shared().memory.reserved.totals();
+  out.Gauge("memory_reserved_bytes", "Memory reserved for large requests, replies and other work.",
+            static_cast<double>(reserved.held));
+  out.Counter("memory_refusals_total", "Reservations that were refused.", reserved.refusals);
   out.Counter("defrag_moves_total", "Allocations that defragmentation has moved.",
               SumOverShards(group, &ShardMemory::defrag_hits, &Counter::total));
 }

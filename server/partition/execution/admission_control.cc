@@ -53,9 +53,9 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;
   if (!gates_.reads_by_round() && !replica.HasReadLease(monotonic_ms)) return Admission::kNoLeader;
   // Evict only before a script starts, so that no key disappears between its reads and writes.
-  if ((command.flags & (kGrows | kMayGrow | kMayWrite)) != 0 && eviction_.over_memory())
-      [[unlikely]] {
-    if (!nested) could_evict_ = eviction_.EvictSome();
+  if ((command.flags & (kGrows | kMayGrow | kMayWrite)) != 0 &&
+      (eviction_.over_memory() || eviction_.exhausted())) [[unlikely]] {
+    if (!nested) could_evict_ = eviction_.EvictSome() && !eviction_.exhausted();
     if ((command.flags & kGrows) != 0 && !could_evict_) return Admission::kOutOfMemory;
   }
   return Admission::kYes;

@@ -16,9 +16,10 @@ class Eviction {
  public:
   // It varies with the other data on the nodes that hold this partition's replicas.
   struct Allowance {
-    uint64_t bytes_max = UINT64_MAX;  // Above it, a command evicts before it stores more.
-    uint64_t cut = 0;                 // The bytes to give up to other partitions.
-    bool others_make_room = false;    // So writes go on if nothing here can be evicted.
+    uint64_t bytes_max = UINT64_MAX;   // Above it, a command evicts before it stores more.
+    uint64_t cut = 0;                  // The bytes to give up to other partitions.
+    bool others_make_room = false;     // So writes go on if nothing here can be evicted.
+    uint64_t growth_max = UINT64_MAX;  // What all replicas can take from one command.
   };
 
   Eviction(PartitionState& state, OpenEntry& entry, KeyNotifier& notifier)
@@ -41,6 +42,12 @@ class Eviction {
            policy_.order != storage::EvictionPolicy::Order::kNone;
   }
 
+  // Whether every replica's process has memory for a command that stores that much.
+  bool MayStore(size_t bytes) const { return bytes <= allowance_.growth_max && !CannotHold(bytes); }
+  // The process is far above its limit, and eviction has not helped in time.
+  void set_exhausted(bool exhausted) { exhausted_ = exhausted; }
+  bool exhausted() const { return exhausted_; }
+
   bool over_memory() const { return state_.keyspace().memory_bytes() > allowance_.bytes_max; }
   // Call it on a leader that is over its limit. Returns false if no room can be made.
   bool EvictSome();
@@ -61,6 +68,7 @@ class Eviction {
   KeyNotifier& notifier_;
   Allowance allowance_;
   uint64_t budget_ = 0;
+  bool exhausted_ = false;
   std::function<void()> on_limit_;
   storage::EvictionPolicy policy_;
   size_t keys_at_once_ = 0;

@@ -78,7 +78,10 @@ class Config {
   // Lowers maxclients to the system's limit.
   void LimitClients(int64_t possible) { settings_.maxclients = possible; }
 
-  void SetAvailableMemory(int64_t bytes) { settings_.available_memory = bytes; }
+  void SetAvailableMemory(int64_t bytes, bool in_container) {
+    settings_.available_memory = bytes;
+    settings_.in_container = in_container;
+  }
 
   void SetMaster(std::optional<MasterAddress> master);  // REPLICAOF
 

@@ -190,8 +190,9 @@ struct Settings {
   int64_t maxmemory_eviction_tenacity = 0;  // 0 to 100: how long commands wait for eviction.
   int64_t lfu_log_factor = 0;
   int64_t lfu_decay_time = 0;     // Minutes; 0: never.
-  int64_t maxmemory_process = 0;  // Bytes; negative: a percentage of the next; 0: no limit.
-  int64_t available_memory = 0;   // Of the control group or the machine. It is not a setting.
+  int64_t maxmemory_process = 0;  // Bytes; negative: a percentage of the next; 0: the default.
+  int64_t available_memory = 0;   // Of the container or the machine. It is not a setting.
+  bool in_container = false;      // Nor is this.
   bool activedefrag = false;
   int64_t active_defrag_ignore_bytes = 0;
   int64_t active_defrag_threshold_lower = 0;  // Percent, here and in the next three.
@@ -311,8 +312,10 @@ struct Settings {
 
   // maxmemory-process in bytes, or 0.
   uint64_t process_bytes_max() const {
-    return static_cast<uint64_t>(
-        maxmemory_process >= 0 ? maxmemory_process : available_memory / 100 * -maxmemory_process);
+    constexpr int64_t kPercentOfContainer = 90;
+    const int64_t value =
+        maxmemory_process == 0 && in_container ? -kPercentOfContainer : maxmemory_process;
+    return static_cast<uint64_t>(value >= 0 ? value : available_memory / 100 * -value);
   }
   bool forwards() const { return cluster_view != ClusterView::kRedisCluster; }
   bool one_redis() const { return cluster_view == ClusterView::kOneRedis; }

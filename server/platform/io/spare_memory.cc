@@ -4,7 +4,6 @@
 #include <jemalloc/jemalloc.h>
 #endif
 #include <sys/resource.h>
-#include <sys/sysinfo.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -32,12 +31,6 @@ uint64_t LowestLimitAlong(std::filesystem::path folder, const std::filesystem::p
   return lowest;
 }
 
-uint64_t MachineBytes(bool with_swap) {
-  struct sysinfo machine {};
-  if (sysinfo(&machine) != 0) return UINT64_MAX;
-  return (uint64_t{machine.totalram} + (with_swap ? machine.totalswap : 0)) * machine.mem_unit;
-}
-
 uint64_t ResourceLimit(decltype(RLIMIT_AS) resource) {
   rlimit limit{};
   return getrlimit(resource, &limit) == 0 ? limit.rlim_cur : UINT64_MAX;
@@ -46,17 +39,6 @@ uint64_t ResourceLimit(decltype(RLIMIT_AS) resource) {
 uint64_t Remainder(uint64_t whole, uint64_t part) { return whole - std::min(whole, part); }
 
 uint64_t MappedBytesMax() { return std::min(ResourceLimit(RLIMIT_AS), ResourceLimit(RLIMIT_DATA)); }
-
-uint64_t SpareBytes() {
-  uint64_t mapped_pages = 0;
-  uint64_t resident_pages = 0;
-  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
-  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  const uint64_t resident_max =
-      std::min(MachineBytes(/*with_swap=*/true), ControlGroupBytesMax("/"));
-  return std::min(Remainder(resident_max, resident_pages * page_bytes),
-                  Remainder(MappedBytesMax(), mapped_pages * page_bytes));
-}
 
 #ifdef LOOM_JEMALLOC
 // jemalloc normally reserves ever larger ranges of addresses and never returns one, which exhausts
@@ -69,14 +51,25 @@ void ReturnAddressesIfLimited(int /*count*/, char** /*arguments*/, char** /*envi
 
 }  // namespace
 
-bool HasSpareMemory(uint64_t bytes) {
-  if (SpareBytes() >= bytes) return true;
-  PurgeAllocator();
-  return SpareBytes() >= bytes;
+uint64_t SpareBytesBelow(uint64_t limit, bool purges) {
+  constexpr uint64_t kMappedMarginBytes = 32
+                                          << 20;  // The allocator maps more than it is asked for.
+  if (purges) PurgeAllocator();
+  uint64_t mapped_pages = 0;
+  uint64_t resident_pages = 0;
+  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
+  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  return std::min(Remainder(limit, resident_pages * page_bytes),
+                  Remainder(MappedBytesMax(), mapped_pages * page_bytes + kMappedMarginBytes));
 }
 
-uint64_t AvailableMemoryBytes() {
-  return std::min(MachineBytes(/*with_swap=*/false), ControlGroupBytesMax("/"));
+uint64_t MachineMemoryBytes() {
+  return static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
+}
+
+uint64_t ContainerMemoryBytes() {
+  const uint64_t bytes = ControlGroupBytesMax("/");
+  return bytes < MachineMemoryBytes() ? bytes : 0;
 }
 
 // A line of /proc/self/cgroup is "0::/path" for version 2, and "4:memory:/path" for version 1.
@@ -89,7 +82,10 @@ uint64_t ControlGroupBytesMax(const std::filesystem::path& root) {
     if (slash == std::string::npos) continue;
     const std::string group = line.substr(slash);
     line.resize(slash);
-    if (line == "0::") lowest = std::min(lowest, LowestLimitAlong(groups, group, "memory.max"));
+    if (line == "0::") {
+      lowest = std::min({lowest, LowestLimitAlong(groups, group, "memory.max"),
+                         LowestLimitAlong(groups, group, "memory.high")});
+    }
     if (line.ends_with(":memory:")) {
       lowest =
           std::min(lowest, LowestLimitAlong(groups / "memory", group, "memory.limit_in_bytes"));

@@ -6,15 +6,15 @@
 
 namespace server {
 
-// Considers the machine's memory, the control group's limit, `ulimit -v` and `ulimit -d`. It reads
-// several files of the kernel, so it is for large allocations only.
-bool HasSpareMemory(uint64_t bytes);
+// The bytes until the resident memory reaches `limit`, or the process nears `ulimit -v` or
+// `ulimit -d`. With `purges`, free pages first return to the system.
+uint64_t SpareBytesBelow(uint64_t limit, bool purges);
 
-// The control group's limit, or the machine's memory if that is less.
-uint64_t AvailableMemoryBytes();
+uint64_t MachineMemoryBytes();
+uint64_t ContainerMemoryBytes();  // 0 unless the control group has less than the machine.
 
 // Returns the lowest memory limit of this process's control group and its ancestors, or UINT64_MAX.
-// `root` holds proc and sys.
+// memory.high counts, because the kernel stalls a process above it. `root` holds proc and sys.
 uint64_t ControlGroupBytesMax(const std::filesystem::path& root);
 
 }  // namespace server

@@ -48,8 +48,11 @@ AllocatorMemory ReadAllocatorMemory() {
 }
 
 uint64_t ResidentBytes() { return ReadAllocatorMemory().resident; }
-uint64_t AvailableMemoryBytes() { return Machine::current().hardware.memory_bytes; }
-bool HasSpareMemory(uint64_t bytes) { return ResidentBytes() + bytes <= AvailableMemoryBytes(); }
+uint64_t MachineMemoryBytes() { return Machine::current().hardware.memory_bytes; }
+uint64_t ContainerMemoryBytes() { return 0; }
+uint64_t SpareBytesBelow(uint64_t limit, bool /*purges*/) {
+  return limit - std::min(limit, ResidentBytes());
+}
 std::string_view AllocatorName() { return "simulated"; }
 std::string DescribeAllocator() { return "simulated"; }
 void PurgeAllocator() {}

@@ -77,11 +77,13 @@ TEST_CASE("profile: REWRITE writes a return to the old default, and none of the 
 
 TEST_CASE("profile: maxmemory-process is a size, or a share of the available memory") {
   Config config = ConfigOf({});
-  config.SetAvailableMemory(1'000'000'000);
+  config.SetAvailableMemory(1'000'000'000, /*in_container=*/false);
   const auto set = [&config](std::string_view value) {
     return config.Set(std::vector<std::string_view>{"maxmemory-process", value}).has_value();
   };
   CHECK(config.settings().process_bytes_max() == 0);
+  config.SetAvailableMemory(1'000'000'000, /*in_container=*/true);
+  CHECK(config.settings().process_bytes_max() == 900'000'000);
   REQUIRE(set("512Mi"));
   CHECK(config.settings().process_bytes_max() == 512 << 20);
   REQUIRE(set("80%"));

@@ -23,6 +23,8 @@ TEST_CASE("spare memory: the lowest limit of a control group and its ancestors c
   CHECK(ControlGroupBytesMax(root) == UINT64_MAX);
   write("sys/fs/cgroup/system.slice/memory.max", "2000\n");
   CHECK(ControlGroupBytesMax(root) == 2000);
+  write("sys/fs/cgroup/system.slice/loomcache.service/memory.high", "1500\n");
+  CHECK(ControlGroupBytesMax(root) == 1500);
 
   // A container of version 1 sees its own group at the top, and the host's name for it.
   write("proc/self/cgroup", "5:cpu,cpuacct:/docker/1\n4:memory:/docker/1\n");

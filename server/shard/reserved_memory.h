@@ -1,0 +1,62 @@
+// The process's base::MemoryBudget (docs/internals/process-memory.md). It grants what fits beside
+// the measured memory and the reserved bytes that are not written yet. Any thread may use it.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <utility>
+
+#include "base/memory_budget.h"
+
+namespace server {
+
+class ReservedMemory : public base::MemoryBudget {
+ public:
+  // Returns how much more memory the process can take and stay below `limit`. With `purges`, it
+  // first returns free pages to the system.
+  using Measure = std::function<uint64_t(uint64_t limit, bool purges)>;
+
+  struct Conditions {
+    uint64_t now_ms = 0;
+    uint64_t limit = UINT64_MAX / 4;
+    bool evicts = false;
+    uint64_t transient_bytes = 0;  // Unreserved memory that will probably be freed soon.
+  };
+  struct Totals {
+    uint64_t held = 0;
+    uint64_t temporary = 0;  // The part of `held` for work and writes.
+    uint64_t unwritten = 0;
+    uint64_t awaited = 0;  // What eviction should free for the largest waiting request.
+    uint64_t refusals = 0;
+  };
+
+  explicit ReservedMemory(Measure measure) : measure_(std::move(measure)) {}
+
+  void Update(const Conditions& conditions);  // Call it in every tick.
+  Totals totals() const;
+
+  base::Grant Take(const Request& request) override;
+  void Settle(size_t bytes) override;
+  void Return(base::MemoryUse use, size_t bytes) override;
+
+ private:
+  bool Fits(const Request& request);
+  uint64_t MarginFor(const Request& request) const;
+  uint64_t ShareOf(base::MemoryUse use) const;
+  bool IsWithinShare(const Request& request) const;
+  bool MayFitLater(const Request& request) const;
+
+  const Measure measure_;
+  mutable std::mutex mutex_;
+  Conditions conditions_;
+  Totals totals_;
+  uint64_t spare_bytes_ = 0;    // At the last measurement.
+  uint64_t settled_bytes_ = 0;  // Since then.
+  bool is_exact_ = false;       // That measurement has purged, and nothing was freed since.
+  // The largest waiting requests of this period and of the last.
+  std::array<uint64_t, 2> awaited_bytes_ = {};
+};
+
+}  // namespace server

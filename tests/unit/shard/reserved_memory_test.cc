@@ -1,0 +1,107 @@
+#include "server/shard/reserved_memory.h"
+
+#include <doctest/doctest.h>
+
+#include <deque>
+
+#include "server/shard/process_budget.h"
+
+namespace server {
+namespace {
+
+using base::Grant;
+using base::MemoryUse;
+using base::Reservation;
+
+// A process at the target of its limit.
+struct FullProcess {
+  static constexpr uint64_t kUnit = 1 << 20;
+  static constexpr uint64_t kLimit = 640 * kUnit;
+
+  explicit FullProcess(bool is_cache) : evicts(is_cache) { Tick(); }
+
+  // A cache evicts down to its budget.
+  void Tick() {
+    now_ms += 10;
+    const ReservedMemory::Totals totals = memory.totals();
+    const uint64_t allowed = keys.Update({.now_ms = now_ms,
+                                          .limit = kLimit,
+                                          .resident = data + other,
+                                          .data = data,
+                                          .temporary = totals.temporary + totals.awaited,
+                                          .promised = totals.unwritten + totals.awaited});
+    if (evicts) data = std::min(data, allowed);
+    memory.Update({.now_ms = now_ms, .limit = kLimit, .evicts = evicts});
+  }
+
+  const bool evicts;
+  uint64_t now_ms = 0;
+  uint64_t data = 570 * kUnit;
+  uint64_t other = 30 * kUnit;
+  uint64_t unpurged = 0;
+  ProcessBudget keys;
+  ReservedMemory memory{[this](uint64_t limit, bool purges) {
+    if (purges) unpurged = 0;
+    return limit - std::min(limit, data + other + unpurged);
+  }};
+};
+
+TEST_CASE("reserved memory: bytes count once, before and after they are written") {
+  constexpr uint64_t kUnit = FullProcess::kUnit;
+  FullProcess store(/*is_cache=*/false);
+  store.unpurged = 30 * kUnit;
+  Reservation first(&store.memory, MemoryUse::kWork);
+  Reservation second(&store.memory, MemoryUse::kWork);
+  REQUIRE(first.Grow(20 * kUnit));
+  CHECK(second.GrowOrWait(11 * kUnit) == Grant::kLater);
+  CHECK(second.GrowOrWait(31 * kUnit) == Grant::kNever);
+  CHECK(second.GrowOrWait(SIZE_MAX) == Grant::kNever);
+
+  store.other += 20 * kUnit;
+  first.Settle();
+  CHECK_FALSE(second.Grow(11 * kUnit));
+  CHECK(second.Grow(10 * kUnit));
+  CHECK(base::MayAllocate(&store.memory, MemoryUse::kUpkeep, 10 * kUnit));
+
+  store.other -= 20 * kUnit;
+  first = {};
+  second = {};
+  CHECK(store.memory.totals().held == 0);
+  CHECK(store.memory.totals().unwritten == 0);
+  CHECK_FALSE(base::MayAllocate(&store.memory, MemoryUse::kData, 11 * kUnit));
+}
+
+TEST_CASE("reserved memory: endless work evicts a tenth of the limit at most") {
+  FullProcess cache(/*is_cache=*/true);
+  const uint64_t data = cache.data;
+  std::deque<Reservation> replies;
+  for (int tick = 0; tick < 500; ++tick, cache.Tick()) {
+    Reservation& reply = replies.emplace_back(&cache.memory, MemoryUse::kWork);
+    if (reply.GrowOrWait(FullProcess::kUnit) != Grant::kYes) continue;
+    cache.other += FullProcess::kUnit;
+    reply.Settle();
+    REQUIRE(cache.data + cache.other <= FullProcess::kLimit);
+    if (tick < 20) REQUIRE(cache.data == data);
+  }
+  CHECK(cache.memory.totals().held == FullProcess::kLimit / 8);
+  CHECK(data - cache.data <= FullProcess::kLimit / 10);
+}
+
+TEST_CASE("reserved memory: a cache evicts for a large write that waits, and for no hopeless one") {
+  FullProcess cache(/*is_cache=*/true);
+  const uint64_t data = cache.data;
+  Reservation write(&cache.memory, MemoryUse::kWrite);
+  CHECK(write.GrowOrWait(FullProcess::kLimit / 2 + 1) == Grant::kNever);
+  CHECK_FALSE(write.Grow(FullProcess::kLimit / 4));
+  cache.Tick();
+  CHECK(cache.data == data);
+
+  CHECK(write.GrowOrWait(FullProcess::kLimit / 4) == Grant::kLater);
+  cache.Tick();
+  CHECK(write.GrowOrWait(FullProcess::kLimit / 4) == Grant::kYes);
+  cache.Tick();
+  CHECK(data - cache.data < FullProcess::kLimit / 4);
+}
+
+}  // namespace
+}  // namespace server
