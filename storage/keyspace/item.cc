@@ -50,7 +50,7 @@ class StandInValue final : public FamilyValue {
 
  private:
   static constexpr FamilyType kType = {
-      .name = "stand-in-", .rdb_version = 0, .decode = nullptr, .read_rdb = nullptr};
+      .name = "stand-in-", .rdb_version = 0, .build = nullptr, .read_rdb = nullptr};
 };
 
 // Calls `visit` with the value of an item that is no string.

@@ -52,6 +52,8 @@ class FamilyView {
   virtual ~FamilyView() = default;
   // Passes on the next few pieces. Returns true after the last.
   virtual bool Next(base::FunctionRef<void(std::string_view piece)> add) = 0;
+  // Whether Next passes on fragments of one single piece, as for the digest of a JSON document.
+  virtual bool is_one_piece() const { return false; }
   virtual size_t preserved_bytes() const = 0;
 };
 

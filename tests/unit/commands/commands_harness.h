@@ -105,6 +105,7 @@ class Replica {
   int64_t now_ms = 1'700'000'000'000;
   RecordedEffects log;
   RecordedReads gate;
+  base::MemoryBudget* memory = nullptr;
 
  private:
   std::string Run(const Words& words, int version, int database, bool applying, bool may_expire) {
@@ -125,7 +126,8 @@ class Replica {
     const Call::Environment environment = {.applying = applying,
                                            .log = logs ? &log : nullptr,
                                            .gate = applying ? nullptr : &gate,
-                                           .random = logs ? &random : nullptr};
+                                           .random = logs ? &random : nullptr,
+                                           .memory = applying ? nullptr : memory};
     // A time of 0 exposes handlers that read the clock while applying.
     Call call(args, writer, environment,
               {.keyspace = keyspace,
