@@ -3,12 +3,37 @@
 #include <algorithm>
 #include <cassert>
 #include <cstring>
+#include <utility>
 
 #include "storage/rdb/module_data.h"
 #include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace server {
+
+class PagedValue::Builder final : public storage::FamilyBuilder {
+ public:
+  explicit Builder(std::unique_ptr<PagedValue> value) : value_(std::move(value)) {}
+
+  bool Add(std::string_view chunk) override {
+    return added_ < value_->chunk_count() && value_->LoadChunk(added_++, chunk);
+  }
+  storage::FamilyValuePtr Finish() override {
+    return added_ == value_->chunk_count() ? std::move(value_) : nullptr;
+  }
+  size_t memory_bytes() const override { return value_ != nullptr ? value_->memory_bytes() : 0; }
+  void EncodeChunk(size_t index, std::string& out) const override {
+    value_->EncodeChunk(index, out);
+  }
+
+ private:
+  std::unique_ptr<PagedValue> value_;
+  size_t added_ = 0;
+};
+
+std::unique_ptr<storage::FamilyBuilder> PagedValue::BuilderFor(std::unique_ptr<PagedValue> value) {
+  return value != nullptr ? std::make_unique<Builder>(std::move(value)) : nullptr;
+}
 
 std::optional<PagedValue::Position> PagedValue::Locate(uint64_t offset, size_t count) const {
   for (size_t table = 0; table < tables_.size(); ++table) {
@@ -44,14 +69,23 @@ void PagedValue::Write(Position to, std::string_view bytes) {
       OnUndo<PagedValue>(
           [to, old = journal()->Copy({target, step})](PagedValue& value) { value.Write(to, old); });
     }
+    if (!views_.empty())
+      views_.BeforeSplice(page, {pages_[page].view(), {target, step}, bytes.substr(0, step)});
     std::memcpy(target, bytes.data(), step);
     bytes.remove_prefix(step);
     to.offset += step;
   }
 }
 
-void PagedValue::EncodeChunk(size_t index, std::string& out) const {
-  out.append(pages_[index].data.get(), pages_[index].bytes);
+void PagedValue::EncodeChunk(size_t index, std::string& out) const { out += pages_[index].view(); }
+
+void PagedValue::TakePage(FrozenParts& parts, size_t index, std::string& out) const {
+  parts.Take(
+      index, [&](std::string& to) { to += pages_[index].view(); }, out);
+}
+
+std::unique_ptr<storage::FamilyView> PagedValue::Freeze(storage::FamilyView::Kind /*kind*/) const {
+  return FreezeChunks(*this, views_, pages_.size(), std::bind_front(&PagedValue::TakePage, this));
 }
 
 uint64_t PagedValue::Defragment(uint64_t cursor, storage::Mover& mover) {
@@ -74,60 +108,91 @@ bool AreValidTables(std::span<const uint64_t> sizes) {
   return !sizes.empty() && sizes.size() <= PagedValue::kTablesMax && total <= PagedValue::kBytesMax;
 }
 
-bool AreTablesFilledBy(std::span<const uint64_t> sizes, std::span<const std::string_view> chunks) {
-  size_t next = 0;
-  for (const uint64_t bytes : sizes) {
-    for (uint64_t offset = 0; offset < bytes; offset += PagedValue::kPageBytes, ++next) {
-      if (next == chunks.size()) return false;
-      if (chunks[next].size() != std::min(PagedValue::kPageBytes, bytes - offset)) return false;
-    }
-  }
-  return next == chunks.size();
-}
-
 bool PagedValue::HasRoomFor(uint64_t bytes) const {
   return bytes > 0 && bytes <= kTableBytesMax && total_bytes_ + bytes <= kBytesMax &&
          tables_.size() < kTablesMax;
 }
 
-void PagedValue::AddTable(size_t bytes) {
+void PagedValue::DeclareTable(size_t bytes) {
   assert(HasRoomFor(bytes));
   tables_.push_back({.first_page = pages_.size(), .bytes = bytes});
   pages_.reserve(pages_.size() + (bytes + kPageBytes - 1) / kPageBytes);
-  for (size_t offset = 0; offset < bytes; offset += kPageBytes) {
-    const size_t page_bytes = std::min(kPageBytes, bytes - offset);
-    // Unlike memset, calloc need not touch memory that is fresh from the kernel.
-    std::unique_ptr<char, Free> data(static_cast<char*>(std::calloc(page_bytes, 1)));
-    if (data == nullptr) std::abort();  // As everywhere in the keyspace.
-    pages_.push_back({std::move(data), page_bytes});
-    page_allocated_bytes_ += storage::AllocatedSize(page_bytes);
-  }
+  for (size_t offset = 0; offset < bytes; offset += kPageBytes)
+    pages_.push_back({nullptr, std::min(kPageBytes, bytes - offset)});
   total_bytes_ += bytes;
+}
+
+void PagedValue::Allocate(Page& page) {
+  constexpr size_t kKernelPageBytes = 4096;
+  page.data.reset(static_cast<char*>(std::calloc(page.bytes, 1)));
+  if (page.data == nullptr) std::abort();  // As everywhere in the keyspace.
+  // The budget sees only memory that was written, and would grant the rest a second time.
+  volatile char* data = page.data.get();
+  for (size_t offset = 0; offset < page.bytes; offset += kKernelPageBytes) data[offset] = 0;
+  page_allocated_bytes_ += storage::AllocatedSize(page.bytes);
+}
+
+void PagedValue::AllocatePages() {
+  for (Page& page : pages_) {
+    if (page.data == nullptr) Allocate(page);
+  }
+}
+
+void PagedValue::AddTable(size_t bytes) {
+  DeclareTable(bytes);
+  AllocatePages();
   OnUndo<PagedValue>([](PagedValue& value) { value.DropTable(); });
 }
 
 void PagedValue::DropTable() {
   const Table last = tables_.back();
-  for (; pages_.size() > last.first_page; pages_.pop_back())
+  for (; pages_.size() > last.first_page; pages_.pop_back()) {
+    views_.BeforeReplace(pages_.size() - 1, [&](std::string& out) { out += pages_.back().view(); });
     page_allocated_bytes_ -= storage::AllocatedSize(pages_.back().bytes);
+  }
   tables_.pop_back();
   total_bytes_ -= last.bytes;
   OnUndo<PagedValue>([last](PagedValue& value) { value.AddTable(last.bytes); });
 }
 
-void PagedValue::FillPages(std::span<const std::string_view> chunks) {
-  assert(chunks.size() == pages_.size());
-  for (size_t index = 0; index < chunks.size(); ++index)
-    chunks[index].copy(pages_[index].data.get(), pages_[index].bytes);
+bool PagedValue::LoadChunk(size_t index, std::string_view chunk) {
+  Page& page = pages_[index];
+  if (chunk.size() != page.bytes) return false;
+  Allocate(page);
+  chunk.copy(page.data.get(), page.bytes);
+  return true;
 }
 
-void PagedValue::WriteTable(size_t table, storage::rdb::ModuleWriter& out) const {
-  std::vector<std::string_view> pieces;
-  for (size_t offset = 0; offset < table_bytes(table); offset += kPageBytes) {
-    const Page& page = pages_[tables_[table].PageOf(offset)];
-    pieces.emplace_back(page.data.get(), page.bytes);
+bool PagedValue::ReadTable(storage::rdb::ModuleReader& in) {
+  const Table& table = tables_.back();
+  size_t offset = 0;
+  size_t next_page = table.first_page;
+  for (std::string_view piece = in.StringBytes(); !piece.empty(); piece = in.StringBytes()) {
+    if (piece.size() > table.bytes - offset) return false;
+    while (next_page <= table.PageOf(offset + piece.size() - 1)) Allocate(pages_[next_page++]);
+    Write({tables_.size() - 1, offset}, piece);
+    offset += piece.size();
   }
-  out.StringOfPieces(pieces);
+  return in.ok() && offset == table.bytes;
+}
+
+bool PagedValue::WriteTable(size_t table, storage::StoredChunks* stored,
+                            storage::rdb::ModuleWriter& out) const {
+  const size_t first = tables_[table].first_page;
+  const size_t last = tables_[table].PageOf(table_bytes(table) - 1);
+  if (stored == nullptr) {
+    std::vector<std::string_view> pieces;
+    for (size_t page = first; page <= last; ++page) pieces.push_back(pages_[page].view());
+    out.StringOfPieces(pieces);
+    return true;
+  }
+  out.BeginString(table_bytes(table));
+  for (size_t page = first; page <= last; ++page) {
+    const std::string_view chunk = ReadChunk(*stored, page);
+    if (chunk.size() != pages_[page].bytes) return false;
+    out.StringBytes(chunk);
+  }
+  return true;
 }
 
 size_t PagedValue::allocated_bytes() const {

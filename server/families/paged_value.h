@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/families/frozen_parts.h"
 #include "storage/types/family_value.h"
 
 namespace server {
@@ -39,17 +40,46 @@ class PagedValue : public storage::FamilyValue {
   std::string Read(Position from, size_t count_max) const;  // Stops at the end of the table.
   void Write(Position to, std::string_view bytes);
 
-  size_t chunk_count() const final { return pages_.size(); }
-  void EncodeChunk(size_t index, std::string& out) const final;
+  // A value that was made from a head has no pages yet. This gives it pages of zeros.
+  void AllocatePages();
+
+  size_t chunk_count() const override { return pages_.size(); }
+  void EncodeChunk(size_t index, std::string& out) const override;
+  std::unique_ptr<storage::FamilyView> Freeze(storage::FamilyView::Kind kind) const override;
+  void WriteRdb(storage::rdb::ModuleWriter& out) const final { Export(nullptr, out); }
   uint64_t Defragment(uint64_t cursor, storage::Mover& mover) final;
   bool uses_journal() const final { return true; }
 
  protected:
+  // The functions of FamilyType. `kFromHead` returns a value without pages, or null.
+  template <auto kFromHead>
+  static std::unique_ptr<storage::FamilyBuilder> Build(std::string_view head) {
+    return BuilderFor(kFromHead(head));
+  }
+  template <auto kFromHead>
+  static bool StoredToRdb(std::string_view head, storage::StoredChunks& chunks,
+                          storage::rdb::ModuleWriter& out) {
+    const std::unique_ptr<PagedValue> value = kFromHead(head);
+    return value != nullptr && value->chunk_count() == chunks.count() &&
+           value->Export(&chunks, out);
+  }
+  // WriteRdb. If `stored` is not null, it has the chunks, and the value has no pages.
+  virtual bool Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const = 0;
+  virtual bool LoadChunk(size_t index, std::string_view chunk);  // They come in order.
+
   bool HasRoomFor(uint64_t bytes) const;  // For one more table.
   void AddTable(size_t bytes);            // It is filled with zeros.
   void DropTable();                       // The last one, which must hold only zeros.
-  void FillPages(std::span<const std::string_view> chunks);
-  void WriteTable(size_t table, storage::rdb::ModuleWriter& out) const;
+  void DeclareTable(size_t bytes);        // It has no pages yet.
+  // Fills the last declared table from a string of its size, after ModuleReader::BeginString.
+  bool ReadTable(storage::rdb::ModuleReader& in);
+  bool WriteTable(size_t table, storage::StoredChunks* stored,
+                  storage::rdb::ModuleWriter& out) const;
+
+  // The pages are the first chunks, and the first parts of a view.
+  size_t page_count() const { return pages_.size(); }
+  PartViews& views() const { return views_; }
+  void TakePage(FrozenParts& parts, size_t index, std::string& out) const;
 
   // The bytes from here to the end of the page are contiguous.
   const char* At(Position position) const {
@@ -72,12 +102,15 @@ class PagedValue : public storage::FamilyValue {
   }
 
  private:
+  class Builder;
   struct Free {
     void operator()(char* data) const { std::free(data); }
   };
   struct Page {
     std::unique_ptr<char, Free> data;
     size_t bytes;
+
+    std::string_view view() const { return {data.get(), bytes}; }
   };
   struct Table {
     size_t first_page;
@@ -86,6 +119,10 @@ class PagedValue : public storage::FamilyValue {
     size_t PageOf(size_t offset) const { return first_page + offset / kPageBytes; }
   };
 
+  static std::unique_ptr<storage::FamilyBuilder> BuilderFor(std::unique_ptr<PagedValue> value);
+  void Allocate(Page& page);
+
+  mutable PartViews views_;
   std::vector<Table> tables_;
   std::vector<Page> pages_;
   size_t total_bytes_ = 0;
@@ -94,7 +131,5 @@ class PagedValue : public storage::FamilyValue {
 
 // Whether tables of these sizes are within the limits of a PagedValue.
 bool AreValidTables(std::span<const uint64_t> sizes);
-// Whether the chunks are the pages of such tables. Ask before allocating them.
-bool AreTablesFilledBy(std::span<const uint64_t> sizes, std::span<const std::string_view> chunks);
 
 }  // namespace server

@@ -7,6 +7,23 @@
 #include "storage/types/varint.h"
 
 namespace storage {
+namespace {
+
+class CopiedFamilyView final : public FamilyView {
+ public:
+  void Add(std::string_view piece) { bytes_ += pieces_.emplace_back(piece).size(); }
+  bool Next(base::FunctionRef<void(std::string_view piece)> add) override {
+    for (const std::string& piece : pieces_) add(piece);
+    return true;
+  }
+  size_t preserved_bytes() const override { return bytes_; }
+
+ private:
+  std::vector<std::string> pieces_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace
 
 void FamilyValue::Digest(base::FunctionRef<void(std::string_view piece)> add) const {
   std::string piece;
@@ -19,13 +36,24 @@ void FamilyValue::Digest(base::FunctionRef<void(std::string_view piece)> add) co
   }
 }
 
+std::unique_ptr<FamilyView> FamilyValue::Freeze(FamilyView::Kind kind) const {
+  auto view = std::make_unique<CopiedFamilyView>();
+  const auto add = [&](std::string_view piece) { view->Add(piece); };
+  kind == FamilyView::Kind::kDigest ? Digest(add) : FamilyValue::Digest(add);
+  return view;
+}
+
 FamilyValuePtr FamilyValue::Clone() const {
-  std::string bytes;
-  uint64_t cursor = 0;
-  do {
-    cursor = EncodeFamilyPart(*this, cursor, bytes);
-  } while (cursor != 0);
-  FamilyValuePtr clone = DecodeFamilyValue(bytes);
+  std::string piece;
+  EncodeHead(piece);
+  const std::unique_ptr<FamilyBuilder> builder = type().build(piece);
+  bool ok = builder != nullptr;
+  for (size_t index = 0; ok && index < chunk_count(); ++index) {
+    piece.clear();
+    EncodeChunk(index, piece);
+    ok = builder->Add(piece);
+  }
+  FamilyValuePtr clone = ok ? builder->Finish() : nullptr;
   assert(clone != nullptr);  // A type reads what it has written.
   return clone;
 }
@@ -49,13 +77,13 @@ FamilyValuePtr DecodeFamilyValue(std::string_view bytes) {
   const FamilyType* type = name ? FindFamilyType(*name) : nullptr;
   const std::optional<std::string_view> head = TakeString(bytes);
   if (type == nullptr || !head) return nullptr;
-  std::vector<std::string_view> chunks;
+  const std::unique_ptr<FamilyBuilder> builder = type->build(*head);
+  if (builder == nullptr) return nullptr;
   while (!bytes.empty()) {
     const std::optional<std::string_view> chunk = TakeString(bytes);
-    if (!chunk) return nullptr;
-    chunks.push_back(*chunk);
+    if (!chunk || !builder->Add(*chunk)) return nullptr;
   }
-  return type->decode(*head, chunks);
+  return builder->Finish();
 }
 
 }  // namespace storage

@@ -48,11 +48,21 @@ std::string_view ParseExpansion(std::string_view text, BloomFilter::Options& opt
   return {};
 }
 
-Found Create(Call& call, const storage::HashedKey& key, const BloomFilter::Options& options) {
+Found Create(Call& call, const storage::HashedKey& key, const BloomFilter::Options& options,
+             size_t items = 0) {
+  if (!call.MayStore(BloomFilter::BytesFor(options, items))) return {.ok = false};
   std::unique_ptr<BloomFilter> filter = BloomFilter::Create(options);
   if (filter != nullptr) return CreateValue(call, key, std::move(filter));
   call.reply.Error("ERR could not create filter: it would be larger than 512 MiB");
   return {.ok = false};
+}
+
+// Returns false after replying with an error.
+bool MayGrow(Call& call, const BloomFilter& filter, Items items) {
+  if (filter.GrowthFor(items.size()) == 0) return true;
+  const auto count = std::ranges::count_if(
+      items, [&](std::string_view item) { return !filter.Contains(BloomFilter::Hash(item)); });
+  return call.MayStore(filter.GrowthFor(static_cast<uint64_t>(count)));
 }
 
 // Creates a missing filter, unless `options` is empty. As in Redis, the first item that does not
@@ -64,7 +74,8 @@ void AddItems(Call& call, Items items, const std::optional<BloomFilter::Options>
   if (!found.ok) return;
   const bool creates = found.value == nullptr;
   if (creates && !options) return call.reply.Error(kNotFound);
-  if (creates) found = Create(call, key, *options);
+  if (!creates && !MayGrow(call, *found.value, items)) return;
+  if (creates) found = Create(call, key, *options, items.size());
   if (found.value == nullptr) return;
 
   BloomFilter& filter = *found.value;
@@ -247,6 +258,8 @@ void LoadChunk(Call& call) {
   if (*iterator != kDumpHeaderIterator) return call.reply.Error(kNotFound);
   std::unique_ptr<BloomFilter> filter = BloomFilter::FromDumpHeader(call.args[3]);
   if (filter == nullptr) return call.reply.Error(kBadData);
+  if (!call.MayStore(filter->total_bytes())) return;
+  filter->AllocatePages();
   if (!CreateValue(call, key, std::move(filter)).ok) return;
   call.LogAsIs();
   call.reply.Ok();

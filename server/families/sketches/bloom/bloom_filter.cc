@@ -26,8 +26,8 @@ double BitsPerItem(double error_rate) { return -std::log(error_rate) / kLn2Squar
 
 }  // namespace
 
-const storage::FamilyType BloomFilter::kType = {"MBbloom--", kRdbVersion, Decoder::Decode,
-                                                Decoder::ReadRdb};
+const storage::FamilyType BloomFilter::kType = {"MBbloom--", kRdbVersion, Build<FromDumpHeader>,
+                                                ReadRdb, StoredToRdb<FromDumpHeader>};
 
 BloomFilter::Hash::Hash(std::string_view item)
     : first(base::MurmurHash64A(item, 0xc6a4a7935bd1e995)),
@@ -38,9 +38,7 @@ std::unique_ptr<BloomFilter> BloomFilter::Create(const Options& options) {
   auto filter = std::make_unique<BloomFilter>();
   filter->expansion_ = options.expansion;
   filter->scales_ = options.scales;
-  // The error rates of all layers add up to less than twice that of the first.
-  const Plan plan = Plan::For(static_cast<double>(options.capacity),
-                              options.scales ? options.error_rate / 2 : options.error_rate);
+  const Plan plan = Plan::First(options);
   if (!filter->HasRoomFor(plan.bytes)) return nullptr;
   filter->AddLayer(plan);
   return filter;
@@ -57,9 +55,36 @@ BloomFilter::Plan BloomFilter::Plan::For(double capacity, double error_rate) {
           .bytes = (static_cast<uint64_t>(bits) + 63) / 64 * 8};
 }
 
-BloomFilter::Plan BloomFilter::PlanNextLayer() const {
-  const Layer& last = layers_.back();
-  return Plan::For(static_cast<double>(last.capacity) * expansion_, last.error_rate / 2);
+// The error rates of all layers add up to less than twice that of the first.
+BloomFilter::Plan BloomFilter::Plan::First(const Options& options) {
+  return For(static_cast<double>(options.capacity),
+             options.scales ? options.error_rate / 2 : options.error_rate);
+}
+
+BloomFilter::Plan BloomFilter::Plan::After(const Layer& last, uint32_t expansion) {
+  return For(static_cast<double>(last.capacity) * expansion, last.error_rate / 2);
+}
+
+// Sums the further layers that the items need, as far as such layers are possible.
+uint64_t BloomFilter::Plan::BytesAfter(Layer last, uint32_t expansion, uint64_t items) {
+  uint64_t bytes = 0;
+  while (last.capacity > 0 && items > last.capacity - last.items) {
+    items -= last.capacity - last.items;
+    const Plan next = After(last, expansion);
+    bytes += next.bytes;
+    last = next.layer;
+  }
+  return bytes;
+}
+
+uint64_t BloomFilter::BytesFor(const Options& options, uint64_t items) {
+  const Plan first = Plan::First(options);
+  return first.bytes +
+         (options.scales ? Plan::BytesAfter(first.layer, options.expansion, items) : 0);
+}
+
+uint64_t BloomFilter::GrowthFor(uint64_t items) const {
+  return scales_ ? Plan::BytesAfter(layers_.back(), expansion_, items) : 0;
 }
 
 void BloomFilter::AddLayer(const Plan& plan) {
@@ -87,11 +112,12 @@ bool BloomFilter::Contains(const Hash& hash) const {
 
 bool BloomFilter::CanAdd() const {
   if (layers_.back().items < layers_.back().capacity) return true;
-  return scales_ && HasRoomFor(PlanNextLayer().bytes);
+  return scales_ && HasRoomFor(Plan::After(layers_.back(), expansion_).bytes);
 }
 
 void BloomFilter::Add(const Hash& hash) {
-  if (layers_.back().items == layers_.back().capacity) AddLayer(PlanNextLayer());
+  if (layers_.back().items == layers_.back().capacity)
+    AddLayer(Plan::After(layers_.back(), expansion_));
   const size_t index = layers_.size() - 1;
   const uint64_t bits = table_bytes(index) * 8;
   for (uint64_t i = 0; i < layers_[index].hashes; ++i) {
@@ -167,14 +193,13 @@ std::string BloomFilter::DumpHeader() const {
   return header;
 }
 
-std::unique_ptr<BloomFilter> BloomFilter::Decoder::FromHeader(
-    std::string_view header, std::optional<std::span<const std::string_view>> chunks) {
+std::unique_ptr<BloomFilter> BloomFilter::FromDumpHeader(std::string_view header) {
   base::Reader in(header);
   auto filter = std::make_unique<BloomFilter>();
   const auto items = in.Take<uint64_t>();
   const auto count = in.Take<uint32_t>();
   const auto flags = in.Take<uint32_t>();
-  if (!filter->SetOptions(flags, in.Take<uint32_t>())) return nullptr;
+  if (!filter->SetOptions(flags, in.Take<uint32_t>()) || count > kTablesMax) return nullptr;
 
   std::vector<Plan> plans;
   std::vector<uint64_t> sizes;
@@ -193,26 +218,19 @@ std::unique_ptr<BloomFilter> BloomFilter::Decoder::FromHeader(
     sum += plan.layer.items;
   }
   if (!in.AtEnd() || sum != items || !AreValidTables(sizes)) return nullptr;
-  if (chunks && !AreTablesFilledBy(sizes, *chunks)) return nullptr;
 
-  for (const Plan& plan : plans) filter->AddLayer(plan);
-  if (chunks) filter->FillPages(*chunks);
+  for (const Plan& plan : plans) {
+    filter->DeclareTable(plan.bytes);
+    filter->layers_.push_back(plan.layer);
+  }
+  filter->items_ = items;
   return filter;
-}
-
-std::unique_ptr<BloomFilter> BloomFilter::FromDumpHeader(std::string_view header) {
-  return Decoder::FromHeader(header, std::nullopt);
-}
-
-storage::FamilyValuePtr BloomFilter::Decoder::Decode(std::string_view head,
-                                                     std::span<const std::string_view> chunks) {
-  return FromHeader(head, chunks);
 }
 
 // In RDB files:
 //   items | layers | flags | expansion | for each layer:
 //   capacity | error rate | hashes | bits per item | bits | 0 | bitmap | items
-void BloomFilter::WriteRdb(storage::rdb::ModuleWriter& out) const {
+bool BloomFilter::Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const {
   out.Unsigned(items_);
   out.Unsigned(layers_.size());
   out.Unsigned(flags());
@@ -225,13 +243,13 @@ void BloomFilter::WriteRdb(storage::rdb::ModuleWriter& out) const {
     out.Double(BitsPerItem(layer.error_rate));
     out.Unsigned(table_bytes(index) * 8);
     out.Unsigned(0);
-    WriteTable(index, out);
+    if (!WriteTable(index, stored, out)) return false;
     out.Unsigned(layer.items);
   }
+  return true;
 }
 
-storage::FamilyValuePtr BloomFilter::Decoder::ReadRdb(storage::rdb::ModuleReader& in,
-                                                      uint16_t version) {
+storage::FamilyValuePtr BloomFilter::ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
   if (version != kRdbVersion) return nullptr;
   auto filter = std::make_unique<BloomFilter>();
   const uint64_t items = in.Unsigned();
@@ -247,11 +265,10 @@ storage::FamilyValuePtr BloomFilter::Decoder::ReadRdb(storage::rdb::ModuleReader
     in.Double();
     const uint64_t bits = in.Unsigned();
     const uint64_t log2_bits = in.Unsigned();
-    const std::string_view bitmap = in.String();
-    plan.bytes = bitmap.size();
+    plan.bytes = in.BeginString();
     if (!filter->HasRoomFor(plan.bytes)) return nullptr;
-    filter->AddTable(plan.bytes);
-    filter->Write({index, 0}, bitmap);  // The next read ends the view.
+    filter->DeclareTable(plan.bytes);
+    if (!filter->ReadTable(in)) return nullptr;
     plan.layer.items = in.Unsigned();
     if (!plan.IsValid(bits, log2_bits)) return nullptr;
     filter->layers_.push_back(plan.layer);

@@ -5,8 +5,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,8 +32,12 @@ class BloomFilter final : public PagedValue {
 
   // These return null if the filter would be too large, or the header is malformed.
   static std::unique_ptr<BloomFilter> Create(const Options& options);
-  static std::unique_ptr<BloomFilter> FromDumpHeader(std::string_view header);  // No bit is set.
+  static std::unique_ptr<BloomFilter> FromDumpHeader(std::string_view header);  // Without pages.
   std::string DumpHeader() const;
+
+  // The bytes of a new filter with that many items, and the bytes that more items add to this one.
+  static uint64_t BytesFor(const Options& options, uint64_t items);
+  uint64_t GrowthFor(uint64_t items) const;
 
   bool Contains(const Hash& hash) const;
   bool CanAdd() const;
@@ -49,9 +51,10 @@ class BloomFilter final : public PagedValue {
   size_t memory_bytes() const override;
   size_t size() const override { return items_; }
   void EncodeHead(std::string& out) const override;
-  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
 
  private:
+  bool Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const override;
+
   // Its bitmap is the table with the same index.
   struct Layer {
     uint64_t capacity = 0;
@@ -64,10 +67,12 @@ class BloomFilter final : public PagedValue {
     uint64_t bytes = 0;  // 0: no such layer is possible.
 
     static Plan For(double capacity, double error_rate);
+    static Plan First(const Options& options);
+    static Plan After(const Layer& last, uint32_t expansion);
+    static uint64_t BytesAfter(Layer last, uint32_t expansion, uint64_t items);
     bool IsValid(uint64_t bits, uint64_t log2_bits) const;
   };
 
-  Plan PlanNextLayer() const;
   void AddLayer(const Plan& plan);
   bool LayerContains(size_t index, const Hash& hash) const;
 
@@ -75,13 +80,7 @@ class BloomFilter final : public PagedValue {
   bool SetOptions(uint64_t flags, uint64_t expansion);
   void EncodeHeader(std::string& out, bool for_dump) const;
 
-  struct Decoder {
-    static std::unique_ptr<BloomFilter> FromHeader(
-        std::string_view header, std::optional<std::span<const std::string_view>> chunks);
-    static storage::FamilyValuePtr Decode(std::string_view head,
-                                          std::span<const std::string_view> chunks);
-    static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
-  };
+  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
 
   std::vector<Layer> layers_;
   uint64_t items_ = 0;

@@ -27,6 +27,7 @@ Found FindExisting(Call& call, const storage::HashedKey& key) {
 void Create(Call& call, CountMinSketch::Shape shape) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   if (call.Find(key) != nullptr) return call.reply.Error("CMS: key already exists");
+  if (!call.MayStore(CountMinSketch::BytesOf(shape))) return;
   std::unique_ptr<CountMinSketch> sketch = CountMinSketch::Create(shape);
   if (sketch == nullptr)
     return call.reply.Error("CMS: a sketch can have at most 512 MiB and a depth of 1024");
@@ -143,6 +144,8 @@ void Merge(Call& call) {
   const Sources sources = FindSources(call, count, *found.value);
   if (sources.empty()) return;
   if (!found.value->CanMerge(sources)) return call.reply.Error("CMS: MERGE overflow");
+  // A script's undo log, or a checkpoint on any replica, may keep all the old counters.
+  if (!call.MayUse(found.value->total_bytes())) return;
   const Change change(call, found.item, key);
   found.value->Merge(sources);
   call.LogAsIs();

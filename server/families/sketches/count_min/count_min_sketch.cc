@@ -36,7 +36,8 @@ std::optional<uint64_t> SumTotals(std::span<const CountMinSketch::Source> source
 
 }  // namespace
 
-const storage::FamilyType CountMinSketch::kType = {"CMSk-TYPE", kRdbVersion, Decode, ReadRdb};
+const storage::FamilyType CountMinSketch::kType = {"CMSk-TYPE", kRdbVersion, Build<FromHead>,
+                                                   ReadRdb, StoredToRdb<FromHead>};
 
 uint64_t CountMinSketch::BytesOf(Shape shape) {
   if (shape.width > kTableBytesMax || shape.depth > kDepthMax) return 0;
@@ -44,11 +45,18 @@ uint64_t CountMinSketch::BytesOf(Shape shape) {
   return bytes <= kTableBytesMax ? bytes : 0;
 }
 
-std::unique_ptr<CountMinSketch> CountMinSketch::Create(Shape shape) {
+std::unique_ptr<CountMinSketch> CountMinSketch::WithoutPages(Shape shape, uint64_t total) {
   if (BytesOf(shape) == 0) return nullptr;
   auto sketch = std::make_unique<CountMinSketch>();
   sketch->shape_ = shape;
-  sketch->AddTable(BytesOf(shape));
+  sketch->total_ = total;
+  sketch->DeclareTable(BytesOf(shape));
+  return sketch;
+}
+
+std::unique_ptr<CountMinSketch> CountMinSketch::Create(Shape shape) {
+  std::unique_ptr<CountMinSketch> sketch = WithoutPages(shape, 0);
+  if (sketch != nullptr) sketch->AllocatePages();
   return sketch;
 }
 
@@ -131,35 +139,26 @@ void CountMinSketch::EncodeHead(std::string& out) const {
   for (const uint64_t field : {shape_.width, shape_.depth, total_}) base::PutInteger(field, out);
 }
 
-storage::FamilyValuePtr CountMinSketch::Decode(std::string_view head,
-                                               std::span<const std::string_view> chunks) {
+std::unique_ptr<CountMinSketch> CountMinSketch::FromHead(std::string_view head) {
   base::Reader in(head);
   const Shape shape = {.width = in.Take<uint64_t>(), .depth = in.Take<uint64_t>()};
   const uint64_t total = in.TakeAtMost(kTotalMax);
-  const uint64_t sizes[] = {BytesOf(shape)};
-  if (!in.AtEnd() || !AreValidTables(sizes) || !AreTablesFilledBy(sizes, chunks)) return nullptr;
-  std::unique_ptr<CountMinSketch> sketch = Create(shape);
-  sketch->total_ = total;
-  sketch->FillPages(chunks);
-  return sketch;
+  return in.AtEnd() ? WithoutPages(shape, total) : nullptr;
 }
 
 // In RDB files:
 //   width | depth | total | counters
-void CountMinSketch::WriteRdb(storage::rdb::ModuleWriter& out) const {
+bool CountMinSketch::Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const {
   for (const uint64_t field : {shape_.width, shape_.depth, total_}) out.Unsigned(field);
-  WriteTable(0, out);
+  return WriteTable(0, stored, out);
 }
 
 storage::FamilyValuePtr CountMinSketch::ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
   if (version != kRdbVersion) return nullptr;
   const Shape shape = {.width = in.Unsigned(), .depth = in.Unsigned()};
-  const uint64_t total = in.Unsigned();
-  const std::string_view counters = in.String();
-  if (counters.empty() || counters.size() != BytesOf(shape)) return nullptr;
-  std::unique_ptr<CountMinSketch> sketch = Create(shape);
-  sketch->total_ = std::min(total, kTotalMax);
-  sketch->Write({0, 0}, counters);
+  std::unique_ptr<CountMinSketch> sketch = WithoutPages(shape, std::min(in.Unsigned(), kTotalMax));
+  if (sketch == nullptr || in.BeginString() != BytesOf(shape) || !sketch->ReadTable(in))
+    return nullptr;
   return sketch;
 }
 

@@ -30,6 +30,7 @@ class CountMinSketch final : public PagedValue {
   };
 
   static std::unique_ptr<CountMinSketch> Create(Shape shape);  // Null beyond the limits.
+  static uint64_t BytesOf(Shape shape);                        // 0 beyond the limits.
 
   uint32_t Estimate(std::string_view item) const;
   uint32_t Increase(std::string_view item, uint64_t increment);  // Returns the new estimate.
@@ -43,16 +44,16 @@ class CountMinSketch final : public PagedValue {
   size_t memory_bytes() const override;
   size_t size() const override { return total_; }  // The sum of all increments.
   void EncodeHead(std::string& out) const override;
-  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
 
  private:
+  bool Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const override;
+
   Position CounterOf(std::string_view item, uint32_t row) const;
   void SetTotal(uint64_t total);
   bool SumPage(std::span<const Source> sources, size_t offset, std::string& page) const;
 
-  static uint64_t BytesOf(Shape shape);  // 0 beyond the limits.
-  static storage::FamilyValuePtr Decode(std::string_view head,
-                                        std::span<const std::string_view> chunks);
+  static std::unique_ptr<CountMinSketch> WithoutPages(Shape shape, uint64_t total);
+  static std::unique_ptr<CountMinSketch> FromHead(std::string_view head);
   static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
 
   Shape shape_;

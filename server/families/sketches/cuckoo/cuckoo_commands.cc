@@ -71,6 +71,8 @@ bool SetOption(Call& call, std::string_view name, std::string_view text,
 }
 
 Found Create(Call& call, const storage::HashedKey& key, const CuckooFilter::Shape& shape) {
+  const std::vector<uint64_t> sizes = shape.TableSizes(1);
+  if (!sizes.empty() && !call.MayStore(sizes[0])) return {.ok = false};
   std::unique_ptr<CuckooFilter> filter = CuckooFilter::Create(shape);
   if (filter != nullptr) return CreateValue(call, key, std::move(filter));
   call.reply.Error("ERR could not create filter: it would be larger than 512 MiB");
@@ -86,6 +88,8 @@ void ReplyOutcome(resp::Writer& reply, AddMode mode, int outcome) {
 }
 
 // Creates a missing filter, unless `shape` is empty.
+// Only an insertion shows whether the filter must grow. If that memory is refused after a change,
+// the filter counts as full for the remaining items, and the log does not get them.
 void AddItems(Call& call, Items items, const std::optional<CuckooFilter::Shape>& shape,
               AddMode mode) {
   const storage::HashedKey key = call.Hash(call.args[1]);
@@ -101,19 +105,32 @@ void AddItems(Call& call, Items items, const std::optional<CuckooFilter::Shape>&
     return call.reply.Error("Maximum expansions reached");
 
   std::optional<Change> change;
-  if (mode.as_array) call.reply.Array(items.size());
-  for (const std::string_view item : items) {
-    const auto hash = CuckooFilter::Hash::Of(item);
+  std::string replies;
+  resp::Writer reply(replies, call.reply.version());
+  if (mode.as_array) reply.Array(items.size());
+  base::Reservation memory(call.memory(), base::MemoryUse::kData);
+  size_t grown_bytes = 0;
+  for (; !items.empty(); items = items.subspan(1)) {
+    const auto hash = CuckooFilter::Hash::Of(items[0]);
     if (mode.only_new && filter.Find(hash)) {
-      ReplyOutcome(call.reply, mode, 0);
+      ReplyOutcome(reply, mode, 0);
       continue;
     }
     const std::optional<CuckooFilter::Insertion> insertion = filter.PlanInsertion(hash);
+    if (insertion) grown_bytes += filter.GrowthFor(*insertion);
+    if (!memory.Cover(grown_bytes)) break;
     if (insertion && !change) change.emplace(call, found.item, key);
     if (insertion) filter.Insert(*insertion);
-    ReplyOutcome(call.reply, mode, insertion ? 1 : -1);
+    ReplyOutcome(reply, mode, insertion ? 1 : -1);
   }
-  if (creates || change) call.LogAsIs();
+  if (!items.empty()) {
+    if (!change) return call.reply.Error(commands::kNoMemoryForCommand);
+    for (size_t i = 0; i < items.size(); ++i) ReplyOutcome(reply, mode, -1);
+    call.LogEffect(call.args.first(call.args.size() - items.size()));
+  } else if (creates || change) {
+    call.LogAsIs();
+  }
+  call.reply.Raw(replies);
 }
 
 void InsertItems(Call& call, bool only_new) {
@@ -265,6 +282,8 @@ void LoadChunk(Call& call) {
   if (*iterator != kDumpHeaderIterator) return call.reply.Error(kNotFound);
   std::unique_ptr<CuckooFilter> filter = CuckooFilter::FromDumpHeader(call.args[3]);
   if (filter == nullptr) return call.reply.Error("Invalid header");
+  if (!call.MayStore(filter->total_bytes())) return;
+  filter->AllocatePages();
   if (!CreateValue(call, key, std::move(filter)).ok) return;
   call.LogAsIs();
   call.reply.Ok();

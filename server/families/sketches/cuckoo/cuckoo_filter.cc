@@ -22,8 +22,8 @@ uint64_t OtherBucket(const CuckooFilter::Hash& hash) {
 
 }  // namespace
 
-const storage::FamilyType CuckooFilter::kType = {"MBbloomCF", kRdbVersion, Decoder::Decode,
-                                                 Decoder::ReadRdb};
+const storage::FamilyType CuckooFilter::kType = {"MBbloomCF", kRdbVersion, Build<FromHead>, ReadRdb,
+                                                 StoredToRdb<FromHead>};
 
 CuckooFilter::Hash CuckooFilter::Hash::Of(std::string_view item) {
   const uint64_t hash = base::MurmurHash64A(item, 0);
@@ -121,9 +121,14 @@ std::optional<CuckooFilter::Insertion> CuckooFilter::PlanDisplacement(Hash hash)
   return std::nullopt;
 }
 
+size_t CuckooFilter::GrowthFor(const Insertion& insertion) const {
+  const size_t table = insertion.slot.table;
+  return table == table_count() ? table_bytes(table - 1) * shape_.expansion : 0;
+}
+
 void CuckooFilter::Insert(const Insertion& insertion) {
   const size_t table = insertion.slot.table;
-  if (table == table_count()) AddTable(table_bytes(table - 1) * shape_.expansion);
+  if (table == table_count()) AddTable(GrowthFor(insertion));
   for (const auto& [offset, fingerprint] : insertion.replaced)
     SetByte({table, offset}, fingerprint);
   SetByte(insertion.slot, insertion.fingerprint);
@@ -189,9 +194,8 @@ void CuckooFilter::EncodeHead(std::string& out) const {
     base::PutInteger(static_cast<uint16_t>(field), out);
 }
 
-std::unique_ptr<CuckooFilter> CuckooFilter::Decoder::FromHeader(
-    std::string_view header, std::optional<std::span<const std::string_view>> chunks) {
-  base::Reader in(header);
+std::unique_ptr<CuckooFilter> CuckooFilter::FromHead(std::string_view head) {
+  base::Reader in(head);
   auto filter = std::make_unique<CuckooFilter>();
   filter->items_ = in.Take<uint64_t>();
   filter->shape_.buckets = in.Take<uint64_t>();
@@ -200,41 +204,35 @@ std::unique_ptr<CuckooFilter> CuckooFilter::Decoder::FromHeader(
   filter->shape_.bucket_size = in.Take<uint16_t>();
   filter->shape_.iterations = in.Take<uint16_t>();
   filter->shape_.expansion = in.Take<uint16_t>();
-  if (!chunks && in.rest() == 8) in.TakeBytes(8);  // Some versions of Redis append an address.
 
   const std::vector<uint64_t> sizes = filter->shape_.TableSizes(count);
-  if (!in.AtEnd() || sizes.empty() || (chunks && !AreTablesFilledBy(sizes, *chunks)))
-    return nullptr;
-  for (const uint64_t bytes : sizes) filter->AddTable(bytes);
-  if (chunks) filter->FillPages(*chunks);
+  if (!in.AtEnd() || sizes.empty()) return nullptr;
+  for (const uint64_t bytes : sizes) filter->DeclareTable(bytes);
   return filter;
 }
 
 std::unique_ptr<CuckooFilter> CuckooFilter::FromDumpHeader(std::string_view header) {
-  return Decoder::FromHeader(header, std::nullopt);
-}
-
-storage::FamilyValuePtr CuckooFilter::Decoder::Decode(std::string_view head,
-                                                      std::span<const std::string_view> chunks) {
-  return FromHeader(head, chunks);
+  constexpr size_t kHeadBytes = 38;
+  // Some versions of Redis append an address.
+  return FromHead(header.size() == kHeadBytes + 8 ? header.substr(0, kHeadBytes) : header);
 }
 
 // In RDB files:
 //   tables | buckets | items | deletions | bucket size | iterations | expansion |
 //   for each table: buckets | slots
-void CuckooFilter::WriteRdb(storage::rdb::ModuleWriter& out) const {
+bool CuckooFilter::Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const {
   for (const uint64_t field : {uint64_t{table_count()}, shape_.buckets, items_, deletions_,
                                shape_.bucket_size, shape_.iterations, shape_.expansion}) {
     out.Unsigned(field);
   }
   for (size_t table = 0; table < table_count(); ++table) {
     out.Unsigned(table_bytes(table) / shape_.bucket_size);
-    WriteTable(table, out);
+    if (!WriteTable(table, stored, out)) return false;
   }
+  return true;
 }
 
-storage::FamilyValuePtr CuckooFilter::Decoder::ReadRdb(storage::rdb::ModuleReader& in,
-                                                       uint16_t version) {
+storage::FamilyValuePtr CuckooFilter::ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
   if (version != kRdbVersion) return nullptr;
   auto filter = std::make_unique<CuckooFilter>();
   Shape& shape = filter->shape_;
@@ -245,12 +243,10 @@ storage::FamilyValuePtr CuckooFilter::Decoder::ReadRdb(storage::rdb::ModuleReade
   }
   const std::vector<uint64_t> sizes = shape.TableSizes(count);
   if (sizes.empty()) return nullptr;
-  for (size_t table = 0; table < sizes.size(); ++table) {
-    if (in.Unsigned() != sizes[table] / shape.bucket_size) return nullptr;
-    const std::string_view slots = in.String();
-    if (slots.size() != sizes[table]) return nullptr;
-    filter->AddTable(slots.size());
-    filter->Write({table, 0}, slots);
+  for (const uint64_t bytes : sizes) {
+    if (in.Unsigned() != bytes / shape.bucket_size || in.BeginString() != bytes) return nullptr;
+    filter->DeclareTable(bytes);
+    if (!filter->ReadTable(in)) return nullptr;
   }
   return filter;
 }

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,11 +45,12 @@ class CuckooFilter final : public PagedValue {
 
   // These return null if the filter would be too large, or the header is malformed.
   static std::unique_ptr<CuckooFilter> Create(const Shape& shape);
-  static std::unique_ptr<CuckooFilter> FromDumpHeader(std::string_view header);  // Slots are free.
+  static std::unique_ptr<CuckooFilter> FromDumpHeader(std::string_view header);  // Without pages.
 
   std::optional<Position> Find(const Hash& hash) const;
   uint64_t Count(const Hash& hash) const;
   std::optional<Insertion> PlanInsertion(const Hash& hash) const;  // Nullopt: the filter is full.
+  size_t GrowthFor(const Insertion& insertion) const;              // In bytes.
   void Insert(const Insertion& insertion);
   void Delete(Position slot);
   // Moves fingerprints to older tables and drops emptied tables, with a bounded amount of work.
@@ -63,22 +63,18 @@ class CuckooFilter final : public PagedValue {
   size_t memory_bytes() const override;
   size_t size() const override { return items_; }
   void EncodeHead(std::string& out) const override;  // Also the header of CF.SCANDUMP.
-  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
 
  private:
+  bool Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const override;
+
   std::optional<Position> FindInBucket(size_t table, uint64_t bucket, uint8_t wanted) const;
   std::optional<Position> FindInTable(size_t table, const Hash& hash, uint8_t wanted) const;
   std::optional<Insertion> PlanDisplacement(Hash hash) const;
   bool EmptyTable(size_t table, int64_t& budget);
   void SetCounts(uint64_t items, uint64_t deletions);
 
-  struct Decoder {
-    static std::unique_ptr<CuckooFilter> FromHeader(
-        std::string_view header, std::optional<std::span<const std::string_view>> chunks);
-    static storage::FamilyValuePtr Decode(std::string_view head,
-                                          std::span<const std::string_view> chunks);
-    static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
-  };
+  static std::unique_ptr<CuckooFilter> FromHead(std::string_view head);
+  static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
 
   Shape shape_;
   uint64_t items_ = 0;

@@ -78,6 +78,11 @@ Call::Found<Sketch> FindSketch(Call& call, const storage::HashedKey& key) {
 
 const Sketch* SketchToRead(Call& call) { return FindSketch(call, call.Hash(call.args[1])).value; }
 
+// A merge holds the centroids as they came, in sorted order, and as its result.
+bool MayMerge(Call& call, size_t centroids) {
+  return call.MayUse(3 * centroids * sizeof(Centroid));
+}
+
 void FinishWrite(Call& call, std::string_view event) {
   call.LogAsIs();
   call.Notify(KeyEvent::kModule, event, call.args[1]);
@@ -211,6 +216,7 @@ void Add(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   const Call::Found<Sketch> found = FindSketch(call, key);
   if (found.value == nullptr) return;
+  if (!MayMerge(call, found.value->size() + call.args.size())) return;
   Observations added;
   added.centroids.reserve(call.args.size() - 2);
   for (const std::string_view text : call.args.subspan(2)) {
@@ -241,6 +247,7 @@ void Merge(Call& call) {
   for (const std::string_view name : request->sources) {
     const Sketch* source = FindSketch(call, call.Hash(name)).value;
     if (source == nullptr) return;
+    if (!MayMerge(call, all.centroids.size() + source->size())) return;
     all.Add(source->observations());
     if (all.weight > kWeightMax) return Refuse(call, "overflow detected");
     if (all.centroids.size() > kMergedCentroidsMax)

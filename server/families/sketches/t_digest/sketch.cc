@@ -60,10 +60,24 @@ void Compress(std::vector<Centroid>& centroids, double total, double compression
   centroids.resize(last + 1);
 }
 
+// The head holds the whole sketch.
+class HeadBuilder final : public storage::FamilyBuilder {
+ public:
+  explicit HeadBuilder(storage::FamilyValuePtr value) : value_(std::move(value)) {}
+
+  bool Add(std::string_view /*chunk*/) override { return false; }
+  storage::FamilyValuePtr Finish() override { return std::move(value_); }
+  size_t memory_bytes() const override { return value_ != nullptr ? value_->memory_bytes() : 0; }
+  void EncodeChunk(size_t /*index*/, std::string& /*out*/) const override {}
+
+ private:
+  storage::FamilyValuePtr value_;
+};
+
 }  // namespace
 
 const storage::FamilyType Sketch::kType = {
-    .name = "TDIS-TYPE", .rdb_version = 0, .decode = Decode, .read_rdb = ReadRdb};
+    .name = "TDIS-TYPE", .rdb_version = 0, .build = Build, .read_rdb = ReadRdb};
 
 void Observations::Add(double value) {
   centroids.push_back({.mean = value, .weight = 1});
@@ -124,8 +138,7 @@ void Sketch::EncodeHead(std::string& out) const {
   for (const Centroid& centroid : observations_.centroids) base::PutInteger(centroid, out);
 }
 
-storage::FamilyValuePtr Sketch::Decode(std::string_view head,
-                                       std::span<const std::string_view> chunks) {
+std::unique_ptr<storage::FamilyBuilder> Sketch::Build(std::string_view head) {
   base::Reader in(head);
   const auto compression = in.Take<int64_t>();
   const auto merges = in.Take<int64_t>();
@@ -134,8 +147,9 @@ storage::FamilyValuePtr Sketch::Decode(std::string_view head,
   stored.max = in.Take<double>();
   stored.centroids.resize(in.rest() / sizeof(Centroid));
   for (Centroid& centroid : stored.centroids) centroid = in.Take<Centroid>();
-  if (!in.AtEnd() || !chunks.empty()) return nullptr;
-  return Load(compression, std::move(stored), merges);
+  if (!in.AtEnd()) return nullptr;
+  storage::FamilyValuePtr sketch = Load(compression, std::move(stored), merges);
+  return sketch != nullptr ? std::make_unique<HeadBuilder>(std::move(sketch)) : nullptr;
 }
 
 // In an RDB file:
@@ -168,6 +182,7 @@ storage::FamilyValuePtr Sketch::ReadRdb(storage::rdb::ModuleReader& in, uint16_t
   in.Double();
   const bool in_range = compression >= 1 && compression <= kCompressionMax;  // False for NaN.
   if (version != kType.rdb_version || !in_range || unmerged != 0) return nullptr;
+  if (std::cmp_greater(count, Sketch(kCompressionMax).capacity())) return nullptr;
 
   while (in.ok() && stored.centroids.size() < count)
     stored.centroids.push_back({.mean = in.Double()});

@@ -7,7 +7,7 @@
 
 #include <cstdint>
 #include <limits>
-#include <span>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -58,8 +58,7 @@ class Sketch final : public storage::FamilyValue {
   void WriteRdb(storage::rdb::ModuleWriter& out) const override;
 
  private:
-  static storage::FamilyValuePtr Decode(std::string_view head,
-                                        std::span<const std::string_view> chunks);
+  static std::unique_ptr<storage::FamilyBuilder> Build(std::string_view head);
   static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
   static storage::FamilyValuePtr Load(int64_t compression, Observations stored, int64_t merges);
 

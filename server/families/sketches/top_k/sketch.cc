@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <cstring>
 #include <utility>
 
 #include "base/little_endian.h"
@@ -16,7 +15,6 @@ namespace server::top_k {
 namespace {
 
 constexpr uint32_t kFingerprintSeed = 1919;
-constexpr size_t kBucketsPerChunk = 4096;
 constexpr size_t kEntriesPerChunk = 512;
 
 // An entry of the heap in an RDB file.
@@ -31,8 +29,17 @@ static_assert(sizeof(RdbEntry) == 24);
 
 uint32_t FingerprintOf(std::string_view item) { return base::MurmurHash2(item, kFingerprintSeed); }
 
-size_t BucketChunks(const Shape& shape) {
-  return (shape.width * shape.depth + kBucketsPerChunk - 1) / kBucketsPerChunk;
+using EntryVisitor = base::FunctionRef<void(std::string_view item, uint32_t count)>;
+
+// `index` counts only the chunks of entries. Returns false if the chunk is malformed.
+bool VisitEntries(const Shape& shape, size_t index, std::string_view chunk, EntryVisitor visit) {
+  base::Reader in(chunk);
+  for (size_t left = std::min<size_t>(kEntriesPerChunk, shape.k - index * kEntriesPerChunk);
+       left > 0; --left) {
+    const auto count = in.Take<uint32_t>();
+    visit(in.TakeBytes(in.Take<uint32_t>()), count);
+  }
+  return in.AtEnd();
 }
 
 size_t EntryChunks(const Shape& shape) {
@@ -48,17 +55,30 @@ Sketch& AsSketch(storage::FamilyValue& value) { return static_cast<Sketch&>(valu
 
 }  // namespace
 
-const storage::FamilyType Sketch::kType = {
-    .name = "TopK-TYPE", .rdb_version = 0, .decode = Decode, .read_rdb = ReadRdb};
+const storage::FamilyType Sketch::kType = {.name = "TopK-TYPE",
+                                           .rdb_version = 0,
+                                           .build = Build<FromHead>,
+                                           .read_rdb = ReadRdb,
+                                           .stored_to_rdb = StoredToRdb<FromHead>};
 
 bool Shape::IsValid() const {
   return k >= 1 && k <= kItemsMax && depth >= 1 && depth <= kDepthMax && width >= 1 &&
          width <= kBucketsMax / depth && decay > 0 && decay <= 1;
 }
 
-Sketch::Sketch(const Shape& shape)
-    : shape_(shape), buckets_(shape.width * shape.depth), heap_(shape.k) {
+Sketch::Sketch(const Shape& shape, Unloaded /*tag*/) : shape_(shape) {
   assert(shape.IsValid());
+  DeclareTable(shape.width * shape.depth * sizeof(Bucket));
+  heap_.reserve(shape.k);
+}
+
+Sketch::Sketch(const Shape& shape) : Sketch(shape, Unloaded()) {
+  AllocatePages();
+  heap_.resize(shape.k);
+}
+
+size_t Sketch::BytesFor(const Shape& shape) {
+  return shape.width * shape.depth * sizeof(Bucket) + shape.k * sizeof(Entry);
 }
 
 std::optional<Sketch::Entry> Sketch::Add(std::string_view item, uint32_t increment) {
@@ -82,7 +102,7 @@ uint32_t Sketch::Count(std::string_view item) const {
   const uint32_t fingerprint = FingerprintOf(item);
   uint32_t count = 0;
   for (uint32_t row = 0; row < shape_.depth; ++row) {
-    const Bucket& bucket = buckets_[BucketOf(item, row)];
+    const auto bucket = base::GetInteger<Bucket>(At(BucketOf(item, row)));
     if (bucket.fingerprint == fingerprint) count = std::max(count, bucket.count);
   }
   return count;
@@ -104,8 +124,9 @@ std::vector<const Sketch::Entry*> Sketch::List() const {
   return entries;
 }
 
-size_t Sketch::BucketOf(std::string_view item, uint32_t row) const {
-  return row * shape_.width + base::MurmurHash2(item, row) % static_cast<uint32_t>(shape_.width);
+PagedValue::Position Sketch::BucketOf(std::string_view item, uint32_t row) const {
+  const size_t column = base::MurmurHash2(item, row) % static_cast<uint32_t>(shape_.width);
+  return {0, (row * shape_.width + column) * sizeof(Bucket)};
 }
 
 // Returns the item's new estimate.
@@ -113,8 +134,8 @@ uint32_t Sketch::AddToBuckets(std::string_view item, uint32_t fingerprint, uint3
   uint64_t random = uint64_t{NextDraw()} << 32 | fingerprint;
   uint32_t estimate = 0;
   for (uint32_t row = 0; row < shape_.depth; ++row) {
-    const size_t index = BucketOf(item, row);
-    Bucket bucket = buckets_[index];
+    const Position position = BucketOf(item, row);
+    auto bucket = base::GetInteger<Bucket>(At(position));
     if (bucket.count == 0 || bucket.fingerprint == fingerprint) {
       bucket = {fingerprint, bucket.count + std::min(increment, UINT32_MAX - bucket.count)};
     } else {
@@ -124,7 +145,7 @@ uint32_t Sketch::AddToBuckets(std::string_view item, uint32_t fingerprint, uint3
       bucket.count = left.count;
       if (left.count == 0) bucket = {fingerprint, left.occurrences};
     }
-    SetBucket(index, bucket);
+    Write(position, BytesOf(&bucket, 1));
     if (bucket.fingerprint == fingerprint) estimate = std::max(estimate, bucket.count);
   }
   return estimate;
@@ -152,8 +173,10 @@ void Sketch::Sift(size_t index) {
   }
 }
 
-void Sketch::LoadEntry(size_t index, std::string_view item, uint32_t count) {
-  if (count > 0) Replace(index, {FingerprintOf(item), count, {item.begin(), item.end()}});
+void Sketch::LoadEntry(std::string_view item, uint32_t count) {
+  heap_.emplace_back();
+  if (count > 0)
+    Replace(heap_.size() - 1, {FingerprintOf(item), count, {item.begin(), item.end()}});
 }
 
 uint32_t Sketch::NextDraw() {
@@ -161,19 +184,19 @@ uint32_t Sketch::NextDraw() {
   return draws_++;
 }
 
-void Sketch::SetBucket(size_t index, Bucket bucket) {
-  const Bucket old = std::exchange(buckets_[index], bucket);
-  if (journal() != nullptr)
-    journal()->Add([index, old](FamilyValue& value) { AsSketch(value).SetBucket(index, old); });
+void Sketch::Preserve(size_t index) {
+  views().BeforeReplace(page_count() + index, [&](std::string& out) { EncodeEntry(index, out); });
 }
 
 void Sketch::SetCount(size_t index, uint32_t count) {
+  Preserve(index);
   const uint32_t old = std::exchange(heap_[index].count, count);
   if (journal() != nullptr)
     journal()->Add([index, old](FamilyValue& value) { AsSketch(value).SetCount(index, old); });
 }
 
 Sketch::Entry Sketch::Replace(size_t index, Entry entry) {
+  Preserve(index);
   if (entry.count > 0) ++listed_;
   item_bytes_ += storage::AllocatedSize(entry.bytes.size());
   Entry old = std::exchange(heap_[index], std::move(entry));
@@ -185,14 +208,15 @@ Sketch::Entry Sketch::Replace(size_t index, Entry entry) {
 }
 
 void Sketch::Swap(size_t index, size_t other) {
+  Preserve(index);
+  Preserve(other);
   std::swap(heap_[index], heap_[other]);
   if (journal() != nullptr)
     journal()->Add([index, other](FamilyValue& value) { AsSketch(value).Swap(index, other); });
 }
 
 size_t Sketch::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(Sketch)) +
-         storage::AllocatedSize(buckets_.size() * sizeof(Bucket)) +
+  return storage::AllocatedSize(sizeof(Sketch)) + allocated_bytes() +
          storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_bytes_;
 }
 
@@ -205,27 +229,43 @@ void Sketch::EncodeHead(std::string& out) const {
   base::PutInteger(draws_, out);
 }
 
-size_t Sketch::chunk_count() const { return BucketChunks(shape_) + EntryChunks(shape_); }
+size_t Sketch::chunk_count() const { return page_count() + EntryChunks(shape_); }
 
 // The chunks of buckets come first, and then those of the heap:
 //   for each bucket: fingerprint u32 | count u32
 //   for each entry:  count u32 | size u32 | item
 void Sketch::EncodeChunk(size_t index, std::string& out) const {
-  if (index < BucketChunks(shape_)) {
-    const size_t first = index * kBucketsPerChunk;
-    out += BytesOf(&buckets_[first], std::min(kBucketsPerChunk, buckets_.size() - first));
-    return;
-  }
-  const size_t first = (index - BucketChunks(shape_)) * kEntriesPerChunk;
-  for (size_t at = first; at < std::min(first + kEntriesPerChunk, heap_.size()); ++at) {
-    base::PutInteger(heap_[at].count, out);
-    base::PutInteger(static_cast<uint32_t>(heap_[at].bytes.size()), out);
-    out += heap_[at].item();
-  }
+  if (index < page_count()) return PagedValue::EncodeChunk(index, out);
+  const size_t first = (index - page_count()) * kEntriesPerChunk;
+  for (size_t at = first; at < std::min(first + kEntriesPerChunk, heap_.size()); ++at)
+    EncodeEntry(at, out);
 }
 
-storage::FamilyValuePtr Sketch::Decode(std::string_view head,
-                                       std::span<const std::string_view> chunks) {
+void Sketch::EncodeEntry(size_t index, std::string& out) const {
+  base::PutInteger(heap_[index].count, out);
+  base::PutInteger(static_cast<uint32_t>(heap_[index].bytes.size()), out);
+  out += heap_[index].item();
+}
+
+std::unique_ptr<storage::FamilyView> Sketch::Freeze(storage::FamilyView::Kind /*kind*/) const {
+  const auto encode = [this](FrozenParts& parts, size_t index, std::string& out) {
+    if (index < page_count()) return TakePage(parts, index, out);
+    const size_t first = (index - page_count()) * kEntriesPerChunk;
+    for (size_t at = first; at < std::min(first + kEntriesPerChunk, heap_.size()); ++at) {
+      parts.Take(
+          page_count() + at, [&](std::string& to) { EncodeEntry(at, to); }, out);
+    }
+  };
+  return FreezeChunks(*this, views(), page_count() + heap_.size(), encode);
+}
+
+bool Sketch::LoadChunk(size_t index, std::string_view chunk) {
+  if (index < page_count()) return PagedValue::LoadChunk(index, chunk);
+  return VisitEntries(shape_, index - page_count(), chunk,
+                      std::bind_front(&Sketch::LoadEntry, this));
+}
+
+std::unique_ptr<Sketch> Sketch::FromHead(std::string_view head) {
   base::Reader in(head);
   const Shape shape = {.k = in.Take<uint64_t>(),
                        .width = in.Take<uint64_t>(),
@@ -233,28 +273,8 @@ storage::FamilyValuePtr Sketch::Decode(std::string_view head,
                        .decay = in.Take<double>()};
   const auto draws = in.Take<uint32_t>();
   if (!in.AtEnd() || !shape.IsValid()) return nullptr;
-  if (chunks.size() != BucketChunks(shape) + EntryChunks(shape)) return nullptr;
-  size_t bytes = 0;
-  for (const std::string_view chunk : chunks) bytes += chunk.size();
-  // An entry takes no less than a bucket.
-  if (bytes < (shape.width * shape.depth + shape.k) * sizeof(Bucket)) return nullptr;
-
-  auto sketch = std::make_unique<Sketch>(shape);
+  auto sketch = std::make_unique<Sketch>(shape, Unloaded());
   sketch->draws_ = draws;
-  auto chunk = chunks.begin();
-  for (size_t first = 0; first < sketch->buckets_.size(); first += kBucketsPerChunk, ++chunk) {
-    const size_t count = std::min(kBucketsPerChunk, sketch->buckets_.size() - first);
-    if (chunk->size() != count * sizeof(Bucket)) return nullptr;
-    std::memcpy(&sketch->buckets_[first], chunk->data(), chunk->size());
-  }
-  for (size_t first = 0; first < shape.k; first += kEntriesPerChunk, ++chunk) {
-    base::Reader entries(*chunk);
-    for (size_t at = first; at < std::min<size_t>(first + kEntriesPerChunk, shape.k); ++at) {
-      const auto count = entries.Take<uint32_t>();
-      sketch->LoadEntry(at, entries.TakeBytes(entries.Take<uint32_t>()), count);
-    }
-    if (!entries.AtEnd()) return nullptr;
-  }
   return sketch;
 }
 
@@ -263,20 +283,30 @@ storage::FamilyValuePtr Sketch::Decode(std::string_view head,
 //
 // Redis has no field for the generator. It travels in the padding of the first entry, so that a
 // restored value continues exactly as the original does.
-void Sketch::WriteRdb(storage::rdb::ModuleWriter& out) const {
+bool Sketch::Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const {
   for (const uint64_t number : {shape_.k, shape_.width, shape_.depth}) out.Unsigned(number);
   out.Double(shape_.decay);
-  out.String(BytesOf(buckets_.data(), buckets_.size()));
+  if (!WriteTable(0, stored, out)) return false;
+  const auto for_each_entry = [&](EntryVisitor visit) {
+    for (const Entry& entry : heap_) visit(entry.item(), entry.count);
+    for (size_t index = 0; stored != nullptr && index < EntryChunks(shape_); ++index) {
+      if (!VisitEntries(shape_, index, ReadChunk(*stored, page_count() + index), visit))
+        return false;
+    }
+    return true;
+  };
   std::vector<RdbEntry> entries;
-  entries.reserve(heap_.size());
-  for (const Entry& entry : heap_) {
-    entries.push_back({.fingerprint = entry.fingerprint,
-                       .item_size = static_cast<uint32_t>(entry.bytes.size()),
-                       .count = entry.count,
+  entries.reserve(shape_.k);
+  const bool ok = for_each_entry([&](std::string_view item, uint32_t count) {
+    entries.push_back({.fingerprint = count > 0 ? FingerprintOf(item) : 0,
+                       .item_size = static_cast<uint32_t>(item.size()),
+                       .count = count,
                        .padding = entries.empty() ? draws_ : 0});
-  }
+  });
+  if (!ok) return false;
   out.String(BytesOf(entries.data(), entries.size()));
-  for (const Entry& entry : heap_) out.String(std::string(entry.item()) + '\0');
+  return for_each_entry(
+      [&](std::string_view item, uint32_t) { out.String(std::string(item) + '\0'); });
 }
 
 // The order of the heap is not checked: a wrong one only makes Add expel another item.
@@ -284,20 +314,18 @@ storage::FamilyValuePtr Sketch::ReadRdb(storage::rdb::ModuleReader& in, uint16_t
   const Shape shape = {
       .k = in.Unsigned(), .width = in.Unsigned(), .depth = in.Unsigned(), .decay = in.Double()};
   if (version != kType.rdb_version || !shape.IsValid()) return nullptr;
-  const std::string buckets(in.String());
+  auto sketch = std::make_unique<Sketch>(shape, Unloaded());
+  if (in.BeginString() != sketch->total_bytes() || !sketch->ReadTable(in)) return nullptr;
   const std::string entries(in.String());
-  if (buckets.size() != shape.width * shape.depth * sizeof(Bucket)) return nullptr;
   if (entries.size() != shape.k * sizeof(RdbEntry)) return nullptr;
 
-  auto sketch = std::make_unique<Sketch>(shape);
-  std::memcpy(sketch->buckets_.data(), buckets.data(), buckets.size());
   base::Reader reader(entries);
   for (size_t index = 0; index < shape.k; ++index) {
     const auto entry = reader.Take<RdbEntry>();
     if (index == 0) sketch->draws_ = entry.padding;
     std::string_view item = in.String();
     if (item.ends_with('\0')) item.remove_suffix(1);
-    sketch->LoadEntry(index, item, entry.count);
+    sketch->LoadEntry(item, entry.count);
   }
   if (!in.ok()) return nullptr;
   return sketch;

@@ -4,12 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
-#include <span>
 #include <string_view>
 #include <vector>
 
-#include "storage/types/family_value.h"
+#include "server/families/paged_value.h"
 
 namespace server::top_k {
 
@@ -26,7 +26,7 @@ struct Shape {
   bool IsValid() const;
 };
 
-class Sketch final : public storage::FamilyValue {
+class Sketch final : public PagedValue {
  public:
   static const storage::FamilyType kType;
 
@@ -39,7 +39,12 @@ class Sketch final : public storage::FamilyValue {
     std::string_view item() const { return {bytes.data(), bytes.size()}; }
   };
 
-  explicit Sketch(const Shape& shape);  // The shape must be valid.
+  struct Unloaded {};
+
+  // The shape must be valid.
+  explicit Sketch(const Shape& shape);
+  Sketch(const Shape& shape, Unloaded);  // Without pages and entries.
+  static size_t BytesFor(const Shape& shape);
 
   // Returns the entry that the item has expelled, if any. `increment` is at most kIncrementMax.
   std::optional<Entry> Add(std::string_view item, uint32_t increment);
@@ -54,35 +59,36 @@ class Sketch final : public storage::FamilyValue {
   void EncodeHead(std::string& out) const override;
   size_t chunk_count() const override;
   void EncodeChunk(size_t index, std::string& out) const override;
-  void WriteRdb(storage::rdb::ModuleWriter& out) const override;
-  bool uses_journal() const override { return true; }
+  std::unique_ptr<storage::FamilyView> Freeze(storage::FamilyView::Kind kind) const override;
 
  private:
+  bool Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const override;
+  bool LoadChunk(size_t index, std::string_view chunk) override;
+
   struct Bucket {
     uint32_t fingerprint = 0;
     uint32_t count = 0;
   };
 
-  static storage::FamilyValuePtr Decode(std::string_view head,
-                                        std::span<const std::string_view> chunks);
+  static std::unique_ptr<Sketch> FromHead(std::string_view head);
   static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
 
-  size_t BucketOf(std::string_view item, uint32_t row) const;
+  Position BucketOf(std::string_view item, uint32_t row) const;
   uint32_t AddToBuckets(std::string_view item, uint32_t fingerprint, uint32_t increment);
   std::optional<size_t> Find(std::string_view item, uint32_t fingerprint) const;
   void Sift(size_t index);
-  void LoadEntry(size_t index, std::string_view item, uint32_t count);
+  void LoadEntry(std::string_view item, uint32_t count);
+  void EncodeEntry(size_t index, std::string& out) const;
+  void Preserve(size_t index);  // The entries are the parts after the pages.
 
-  // All changes go through these, which write the journal.
+  // All changes outside the buckets go through these, which write the journal.
   uint32_t NextDraw();
-  void SetBucket(size_t index, Bucket bucket);
   void SetCount(size_t index, uint32_t count);
   Entry Replace(size_t index, Entry entry);
   void Swap(size_t index, size_t other);
 
   Shape shape_;
   uint32_t draws_ = 0;  // The state of the random generator.
-  std::vector<Bucket> buckets_;
   std::vector<Entry> heap_;
   size_t listed_ = 0;
   size_t item_bytes_ = 0;
