@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <utility>
 
 #include "base/little_endian.h"
 #include "storage/types/mover.h"
@@ -15,13 +16,12 @@ namespace {
 
 constexpr size_t kBlockBytes = 1024;  // What a split aims at.
 constexpr size_t kSmallBlockBytes = 256;
-constexpr size_t kBlocksPerChunk = 32;
 constexpr size_t kMaxUnindexedBlocks = 3;
 
 constexpr uint32_t kEmptySlot = 0;
 constexpr uint32_t kTombstone = 1;
 constexpr uint32_t kSlotBlockMask = (1 << 24) - 1;
-constexpr size_t kMaxBlocks = kSlotBlockMask - 2;
+static_assert(kMaxBlocks == kSlotBlockMask - 2);
 
 uint32_t SlotValue(uint64_t hash, uint32_t block) {
   return static_cast<uint32_t>(hash) << 24 | (block + 2);
@@ -88,7 +88,6 @@ void Bytes::Defragment(storage::Mover& mover) { data_.reset(mover.Block(data_.re
 
 size_t Blocks::Container::memory_bytes() const {
   return storage::AllocatedSize(sizeof(Container)) +
-         storage::AllocatedSize(chain.capacity() * sizeof(uint32_t)) +
          storage::AllocatedSize(slots.capacity() * sizeof(uint32_t));
 }
 
@@ -122,45 +121,31 @@ void Blocks::Container::RemoveNames(uint32_t block, std::string_view removed) {
 }
 
 std::optional<uint32_t> Blocks::next(uint32_t block) const {
-  if (blocks_[block].next == kLast) return std::nullopt;
+  if (blocks_[block].next == kNoBlock) return std::nullopt;
   return blocks_[block].next;
 }
 
-void Blocks::Number(const Container& container) const {
-  for (; container.numbered < container.chain.size(); ++container.numbered) {
-    const Block* before =
-        container.numbered == 0 ? nullptr : &blocks_[container.chain[container.numbered - 1]];
-    blocks_[container.chain[container.numbered]].first_position =
-        before == nullptr ? 0 : before->first_position + before->count;
-  }
+Blocks::Location Blocks::Locate(uint32_t id, uint32_t position) const {
+  return position == 0 ? Location{id, 0} : order_.Locate(blocks_[id].container->root, position);
 }
 
-Blocks::Location Blocks::Locate(uint32_t id, uint32_t position) const {
-  if (position == 0) return {0, id, 0};
-  const Container& container = *blocks_[id].container;
-  const Block* last =
-      container.numbered == 0 ? nullptr : &blocks_[container.chain[container.numbered - 1]];
-  if (last == nullptr || position >= last->first_position + last->count) Number(container);
-  const auto begin = container.chain.begin();
-  const auto after = std::partition_point(begin, begin + container.numbered, [&](uint32_t block) {
-    return blocks_[block].first_position <= position;
-  });
-  return {static_cast<size_t>(after - begin) - 1, after[-1], blocks_[after[-1]].first_position};
+std::optional<Child> Blocks::FindInBlock(uint32_t block, std::string_view name) const {
+  for (Cursor entry(entries(block), true, this); entry.Next();) {
+    if (entry.name() == name) return Child{entry.position(), entry.value()};
+  }
+  return std::nullopt;
 }
 
 std::optional<Child> Blocks::Find(uint32_t id, std::string_view name) const {
   const Container& container = *blocks_[id].container;
-  Number(container);
-  const auto search = [&](uint32_t block) -> std::optional<Child> {
-    for (Cursor entry(entries(block), true, this); entry.Next();) {
-      if (entry.name() != name) continue;
-      return Child{blocks_[block].first_position + entry.position(), entry.value()};
-    }
-    return std::nullopt;
+  const auto search = [&](uint32_t block) {
+    std::optional<Child> child = FindInBlock(block, name);
+    if (child) child->position += order_.FirstPosition(block);
+    return child;
   };
   const std::vector<uint32_t>& slots = container.slots;
   if (slots.empty()) {
-    for (const uint32_t block : container.chain) {
+    for (uint32_t block = container.id; block != kNoBlock; block = blocks_[block].next) {
       if (const std::optional<Child> child = search(block)) return child;
     }
     return std::nullopt;
@@ -179,37 +164,63 @@ uint32_t Blocks::Allocate() {
   if (free_.empty()) {
     assert(blocks_.size() < kMaxBlocks);  // The limit on a document's size is reached before.
     free_.push_back(static_cast<uint32_t>(blocks_.size()));
-    blocks_.emplace_back();
+    blocks_.Push({});
+    order_.AddBlock();
   }
   const uint32_t block = free_.back();
   free_.pop_back();
-  Link(block, kLast);
+  Link(block, kNoBlock);
   return block;
 }
 
 void Blocks::FreeBlock(uint32_t block) {
   Write(block, entries(block), {});
-  blocks_[block] = {};
+  Link(block, kFreeBlock);
+  order_.Reset(block);
   free_.push_back(block);
 }
 
 void Blocks::Write(uint32_t block, std::string_view part, std::string_view with) {
   Bytes& bytes = blocks_[block].bytes;
+  views_.BeforeSplice(2 * size_t{block} + 1, {bytes.view(), part, with});
   owned_bytes_ -= bytes.memory_bytes();
   bytes.Replace(part, with);
   owned_bytes_ += bytes.memory_bytes();
 }
 
-void Blocks::Link(uint32_t block, uint32_t next_block) { blocks_[block].next = next_block; }
+void Blocks::Link(uint32_t block, uint32_t next_block) {
+  uint32_t& link = blocks_[block].next;
+  if (link == next_block) return;
+  views_.BeforeReplace(2 * size_t{block}, [&](std::string& out) { base::PutInteger(link, out); });
+  link = next_block;
+}
 
-uint32_t Blocks::Create(Kind kind, std::string_view added) {
-  const uint32_t id = Allocate();
+uint32_t Blocks::TakeFrozen(FrozenParts& parts, uint32_t block, std::string& out) const {
+  const auto append_link = [&](std::string& to) { base::PutInteger(blocks_[block].next, to); };
+  const auto append_entries = [&](std::string& to) { to += entries(block); };
+  std::string link;
+  parts.Take(2 * size_t{block}, append_link, link);
+  parts.Take(2 * size_t{block} + 1, append_entries, out);
+  return base::GetInteger<uint32_t>(link.data());
+}
+
+void Blocks::SetCount(Container& container, uint32_t block, uint32_t count) {
+  container.count += count - order_.count(block);
+  order_.SetCount(block, count);
+}
+
+Blocks::Container& Blocks::AddContainer(Kind kind, uint32_t id) {
   blocks_[id].container = std::make_unique<Container>();
   Container& container = *blocks_[id].container;
   container.named = kind == Kind::kObject;
-  container.chain = {id};
+  container.id = container.root = id;
   owned_bytes_ += container.memory_bytes();
-  Rewrite(container, 0, 1, added);
+  return container;
+}
+
+uint32_t Blocks::Create(Kind kind, std::string_view added) {
+  const uint32_t id = Allocate();
+  Rewrite(AddContainer(kind, id), id, id, added);
   return id;
 }
 
@@ -229,13 +240,15 @@ std::optional<std::string> Blocks::DissolveIfSmall(uint32_t id) {
 void Blocks::FreeContainer(uint32_t id) {
   const std::unique_ptr<Container> container = std::move(blocks_[id].container);
   owned_bytes_ -= container->memory_bytes();
-  for (const uint32_t block : container->chain) FreeBlock(block);
+  for (uint32_t block = id; block != kNoBlock;)
+    FreeBlock(std::exchange(block, blocks_[block].next));
 }
 
 size_t Blocks::OffsetOf(const Container& container, const Location& location,
                         uint32_t position) const {
   const Block& block = blocks_[location.block];
-  if (position == location.first_position + block.count) return block.bytes.view().size();
+  if (position == location.first_position + order_.count(location.block))
+    return block.bytes.view().size();
   size_t offset = 0;
   Cursor entry(block.bytes.view(), container.named);
   for (uint32_t at = location.first_position; at < position && entry.Next(); ++at) {
@@ -260,77 +273,99 @@ void Blocks::Splice(uint32_t id, uint32_t position, uint32_t removed, std::strin
     const uint32_t added_count = CountEntries(added, container.named);
     container.RemoveNames(first.block, part);
     Write(first.block, part, added);
-    blocks_[first.block].count += added_count - removed;
-    container.count += added_count - removed;
-    container.numbered = std::min(container.numbered, static_cast<uint32_t>(first.index + 1));
+    SetCount(container, first.block, order_.count(first.block) + added_count - removed);
     if (!RebuildIndexIfDue(container, added_count)) container.AddNames(first.block, added);
     return;
   }
 
   std::string contents = std::string(before).append(added).append(after);
-  size_t end = last.index + 1;
-  if (size < kSmallBlockBytes && end < container.chain.size()) {
-    const std::string_view following = entries(container.chain[end]);
-    const bool first_is_empty = size == 0 && first.index == 0;
+  uint32_t through = last.block;
+  if (size < kSmallBlockBytes && blocks_[through].next != kNoBlock) {
+    const std::string_view following = entries(blocks_[through].next);
+    const bool first_is_empty = size == 0 && first.block == id;
     if (first_is_empty || (size > 0 && following.size() <= kBlockBytes)) {
       contents.append(following);
-      ++end;
+      through = blocks_[through].next;
     }
   }
-  Rewrite(container, first.index, end, contents);
+  Rewrite(container, first.block, through, contents);
 }
 
 void Blocks::ReplaceValue(uint32_t id, uint32_t position, std::string_view value,
                           std::string_view with) {
   const Location location = Locate(id, position);
   const std::string_view whole = entries(location.block);
-  if (blocks_[location.block].count == 1 ||
+  if (order_.count(location.block) == 1 ||
       whole.size() - value.size() + with.size() <= kMaxPackedBytes) {
     return Write(location.block, value, with);
   }
-  Rewrite(*blocks_[id].container, location.index, location.index + 1, Replaced(whole, value, with));
+  Rewrite(*blocks_[id].container, location.block, location.block, Replaced(whole, value, with));
 }
 
-// Replaces the blocks from `begin` to `end` of the chain by as many as `contents` needs.
-void Blocks::Rewrite(Container& container, size_t begin, size_t end, std::string_view contents) {
+// Replaces the blocks from `first` through `last` by as many as `contents` needs.
+void Blocks::Rewrite(Container& container, uint32_t first, uint32_t last,
+                     std::string_view contents) {
   std::vector<std::string_view> pieces = SplitEntries(contents, container.named);
-  if (pieces.empty() && begin == 0) pieces.emplace_back();
-  std::vector<uint32_t>& chain = container.chain;
-  const size_t new_end = begin + pieces.size();
-  for (size_t index = begin; index < end; ++index) {
-    container.RemoveNames(chain[index], entries(chain[index]));
-    container.count -= blocks_[chain[index]].count;
-    if (index >= new_end) FreeBlock(chain[index]);
-  }
-
-  owned_bytes_ -= container.memory_bytes();
-  const auto at = [&](size_t index) { return chain.begin() + static_cast<ptrdiff_t>(index); };
-  if (new_end < end) chain.erase(at(new_end), at(end));
-  if (new_end > end) chain.insert(at(end), new_end - end, kLast);
-  owned_bytes_ += container.memory_bytes();
+  if (pieces.empty() && first == container.id) pieces.emplace_back();
+  const uint32_t end = blocks_[last].next;
+  uint32_t previous =
+      pieces.empty() ? Locate(container.id, order_.FirstPosition(first) - 1).block : kNoBlock;
+  for (uint32_t block = first; block != end; block = blocks_[block].next)
+    container.RemoveNames(block, entries(block));
 
   size_t added_count = 0;
-  for (size_t index = begin; index < new_end; ++index) {
-    if (index >= end) chain[index] = Allocate();
-    Write(chain[index], entries(chain[index]), pieces[index - begin]);
-    const uint32_t count = CountEntries(pieces[index - begin], container.named);
-    blocks_[chain[index]].count = count;
-    container.count += count;
-    added_count += count;
+  uint32_t block = first;
+  for (const std::string_view piece : pieces) {
+    if (block == end) {
+      block = Allocate();
+      Link(previous, block);
+      Link(block, end);
+      order_.InsertAfter(container.root, previous, block);
+      ++container.block_count;
+    }
+    Write(block, entries(block), piece);
+    SetCount(container, block, CountEntries(piece, container.named));
+    added_count += order_.count(block);
+    previous = std::exchange(block, blocks_[block].next);
   }
-  for (size_t index = begin == 0 ? 0 : begin - 1; index < new_end; ++index) {
-    Link(chain[index], index + 1 < chain.size() ? chain[index + 1] : kLast);
+  for (; block != end; --container.block_count) {
+    container.count -= order_.count(block);
+    order_.Erase(container.root, block);
+    FreeBlock(std::exchange(block, blocks_[block].next));
   }
-  container.numbered = std::min(container.numbered, static_cast<uint32_t>(begin));
-  if (RebuildIndexIfDue(container, added_count)) return;
-  for (size_t index = begin; index < new_end; ++index) {
-    container.AddNames(chain[index], entries(chain[index]));
-  }
+  Link(previous, end);
+  if (RebuildIndexIfDue(container, added_count) || pieces.empty()) return;
+  for (block = first; block != end; block = blocks_[block].next)
+    container.AddNames(block, entries(block));
 }
 
 // The blocks already hold the added names. Returns false if the caller has to index them.
 bool Blocks::RebuildIndexIfDue(Container& container, size_t added_names) {
-  const size_t wanted = container.named && container.chain.size() > kMaxUnindexedBlocks
+  if (!ClearIndexIfDue(container, added_names)) return false;
+  for (uint32_t block = container.id; block != kNoBlock; block = blocks_[block].next)
+    container.AddNames(block, entries(block));
+  return true;
+}
+
+// Builds the first index of an object from outside. Returns false if two blocks share a name.
+bool Blocks::IndexDistinctNames(Container& container) {
+  ClearIndexIfDue(container, 0);
+  std::vector<std::string_view> unindexed;
+  for (uint32_t block = container.id; block != kNoBlock; block = blocks_[block].next) {
+    for (Cursor entry(entries(block), true); entry.Next();) {
+      if (container.slots.empty()) {
+        unindexed.push_back(entry.name());
+      } else if (Find(container.id, entry.name())) {
+        return false;
+      }
+    }
+    container.AddNames(block, entries(block));
+  }
+  return !HasDuplicates(unindexed);
+}
+
+bool Blocks::ClearIndexIfDue(Container& container, size_t added_names) {
+  const size_t wanted = container.named && container.block_count > kMaxUnindexedBlocks
                             ? size_t{container.count} * 4 / 3 + 8
                             : 0;
   const size_t size = container.slots.size();
@@ -338,18 +373,16 @@ bool Blocks::RebuildIndexIfDue(Container& container, size_t added_names) {
   if (size == 0 ? wanted == 0 : fits) return false;
 
   owned_bytes_ -= container.memory_bytes();
-  container.slots =
-      std::vector<uint32_t>(storage::AllocatedSize(wanted * sizeof(uint32_t)) / sizeof(uint32_t));
+  container.slots = std::vector<uint32_t>();  // The old table goes before the new one comes.
+  container.slots.resize(storage::AllocatedSize(wanted * sizeof(uint32_t)) / sizeof(uint32_t));
   container.used_slots = 0;
   owned_bytes_ += container.memory_bytes();
-  for (const uint32_t block : container.chain) container.AddNames(block, entries(block));
   return true;
 }
 
 size_t Blocks::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(Blocks)) + owned_bytes_ +
-         storage::AllocatedSize(blocks_.capacity() * sizeof(Block)) +
-         storage::AllocatedSize(free_.capacity() * sizeof(uint32_t));
+  return storage::AllocatedSize(sizeof(Blocks)) + owned_bytes_ + blocks_.memory_bytes() +
+         order_.memory_bytes() + storage::AllocatedSize(free_.capacity() * sizeof(uint32_t));
 }
 
 uint64_t Blocks::Defragment(uint64_t cursor, storage::Mover& mover) {
@@ -363,68 +396,13 @@ size_t Blocks::chunk_count() const {
 }
 
 // A chunk holds 32 consecutive blocks, and the last chunk may hold fewer. Each is:
-//   next block u32, or kLast, or kFree | varint size | entries
+//   next block u32, or kNoBlock, or kFreeBlock | varint size | entries
 void Blocks::EncodeChunk(size_t index, std::string& out) const {
   const size_t end = std::min((index + 1) * kBlocksPerChunk, blocks_.size());
   for (size_t block = index * kBlocksPerChunk; block < end; ++block) {
     base::PutInteger(blocks_[block].next, out);
     storage::AppendString(out, blocks_[block].bytes.view());
   }
-}
-
-bool Blocks::Decode(std::string_view root, std::span<const std::string_view> chunks) {
-  if (chunks.size() > kMaxBlocks / kBlocksPerChunk) return false;
-  for (size_t index = 0; index < chunks.size(); ++index) {
-    if (blocks_.size() != index * kBlocksPerChunk) return false;
-    for (std::string_view rest = chunks[index]; !rest.empty();) {
-      if (rest.size() < sizeof(uint32_t)) return false;
-      const auto block = static_cast<uint32_t>(blocks_.size());
-      blocks_.emplace_back().next = base::GetInteger<uint32_t>(rest.data());
-      rest.remove_prefix(sizeof(uint32_t));
-      const std::optional<std::string_view> contents = storage::TakeString(rest);
-      if (!contents || (blocks_[block].next == kFree && !contents->empty())) return false;
-      Write(block, entries(block), *contents);
-      if (blocks_[block].next == kFree) free_.push_back(block);
-    }
-  }
-  if (chunk_count() != chunks.size()) return false;
-  ShrinkToFit();
-
-  std::vector<bool> reached(blocks_.size());
-  for (const uint32_t block : free_) reached[block] = true;
-  const auto check = [&](Kind kind, uint32_t id, size_t depth) {
-    return DecodeContainer(kind, id, depth, reached);
-  };
-  return CheckEntries(root, 0, nullptr, check) == 1u &&
-         std::find(reached.begin(), reached.end(), false) == reached.end();
-}
-
-bool Blocks::DecodeContainer(Kind kind, uint32_t id, size_t depth, std::vector<bool>& reached) {
-  const auto check = [&](Kind inner_kind, uint32_t inner_id, size_t inner_depth) {
-    return DecodeContainer(inner_kind, inner_id, inner_depth, reached);
-  };
-  auto container = std::make_unique<Container>();
-  container->named = kind == Kind::kObject;
-  std::vector<std::string_view> names;
-  uint32_t block = id;
-  do {
-    if (block >= blocks_.size() || reached[block]) return false;
-    reached[block] = true;
-    const std::optional<uint32_t> count =
-        CheckEntries(entries(block), depth, container->named ? &names : nullptr, check);
-    if (!count || (*count == 0 && (block != id || next(block)))) return false;
-    blocks_[block].count = *count;
-    container->count += *count;
-    container->chain.push_back(block);
-    block = blocks_[block].next;
-  } while (block != kLast);
-  if (HasDuplicates(names)) return false;
-
-  container->chain.shrink_to_fit();
-  owned_bytes_ += container->memory_bytes();
-  RebuildIndexIfDue(*container, 0);
-  blocks_[id].container = std::move(container);
-  return true;
 }
 
 }  // namespace server::json

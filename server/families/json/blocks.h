@@ -7,11 +7,12 @@
 #include <cstdlib>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "server/families/frozen_parts.h"
+#include "server/families/json/block_order.h"
 #include "server/families/json/node.h"
 
 namespace storage {
@@ -22,6 +23,9 @@ namespace server::json {
 
 // A container with more bytes of entries becomes large, and a block with more is split.
 inline constexpr size_t kMaxPackedBytes = 2048;
+inline constexpr size_t kBlocksPerChunk = 32;
+inline constexpr size_t kMaxBlocks = (1 << 24) - 3;   // What an object's index can name.
+inline constexpr uint32_t kFreeBlock = kNoBlock - 1;  // As a block's successor.
 
 struct FreeBytes {
   void operator()(char* data) const { std::free(data); }
@@ -45,11 +49,7 @@ class Bytes {
 
 class Blocks {
  public:
-  struct Location {
-    size_t index;  // In the container's chain.
-    uint32_t block;
-    uint32_t first_position;
-  };
+  using Location = BlockOrder::Location;
 
   uint32_t Count(uint32_t id) const { return blocks_[id].container->count; }
   // Finds the block of a child. A position at the end belongs to the last block.
@@ -66,7 +66,10 @@ class Blocks {
   void ReplaceValue(uint32_t id, uint32_t position, std::string_view value, std::string_view with);
   // If the container has become small, frees it but not its children, and returns its entries.
   std::optional<std::string> DissolveIfSmall(uint32_t id);
-  void ShrinkToFit() { blocks_.shrink_to_fit(); }
+  void ShrinkToFit() {
+    blocks_.ShrinkToFit();
+    order_.ShrinkToFit();
+  }
 
   bool empty() const { return free_.size() == blocks_.size(); }
   size_t memory_bytes() const;
@@ -74,23 +77,25 @@ class Blocks {
 
   size_t chunk_count() const;
   void EncodeChunk(size_t index, std::string& out) const;
-  // Loads untrusted chunks, and checks them together with the root that refers to them.
-  bool Decode(std::string_view root, std::span<const std::string_view> chunks);
+
+  // For views. A block is two parts: its successor and its entries.
+  PartViews& views() const { return views_; }
+  size_t part_count() const { return 2 * blocks_.size(); }
+  uint32_t TakeFrozen(FrozenParts& parts, uint32_t block,
+                      std::string& out) const;  // Its successor.
 
  private:
-  static constexpr uint32_t kLast = UINT32_MAX;
-  static constexpr uint32_t kFree = UINT32_MAX - 1;
+  friend class DocumentBuilder;
 
   struct Container {
-    std::vector<uint32_t> chain;
     // An object of many blocks has a hash table with linear probing. A slot is 8 bits of a name's
     // hash and 24 bits that identify its block.
     std::vector<uint32_t> slots;
     uint32_t used_slots = 0;  // With the tombstones.
     uint32_t count = 0;
-    // So many blocks have a correct first_position. Lookups update the rest on demand, so that a
-    // command that removes many children does it once.
-    mutable uint32_t numbered = 0;
+    uint32_t id = 0;
+    uint32_t root = 0;  // In order_.
+    uint32_t block_count = 1;
     bool named = false;
 
     size_t memory_bytes() const;
@@ -101,9 +106,7 @@ class Blocks {
   struct Block {
     Bytes bytes;
     std::unique_ptr<Container> container;  // In the first block.
-    uint32_t next = kFree;
-    uint32_t count = 0;
-    mutable uint32_t first_position = 0;
+    uint32_t next = kFreeBlock;
   };
 
   uint32_t Allocate();
@@ -111,13 +114,19 @@ class Blocks {
   void FreeContainer(uint32_t id);
   void Write(uint32_t block, std::string_view part, std::string_view with);
   void Link(uint32_t block, uint32_t next_block);
-  void Number(const Container& container) const;
+  Container& AddContainer(Kind kind, uint32_t id);
+  void SetCount(Container& container, uint32_t block, uint32_t count);
+  // Returns the position within the block.
+  std::optional<Child> FindInBlock(uint32_t block, std::string_view name) const;
   size_t OffsetOf(const Container& container, const Location& location, uint32_t position) const;
-  void Rewrite(Container& container, size_t begin, size_t end, std::string_view contents);
+  void Rewrite(Container& container, uint32_t first, uint32_t last, std::string_view contents);
   bool RebuildIndexIfDue(Container& container, size_t added_names);
-  bool DecodeContainer(Kind kind, uint32_t id, size_t depth, std::vector<bool>& reached);
+  bool ClearIndexIfDue(Container& container, size_t added_names);
+  bool IndexDistinctNames(Container& container);
 
-  std::vector<Block> blocks_;
+  SegmentedArray<Block> blocks_;
+  BlockOrder order_;
+  mutable PartViews views_;
   std::vector<uint32_t> free_;
   size_t owned_bytes_ = 0;  // What the blocks point to.
 };

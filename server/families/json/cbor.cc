@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cmath>
 #include <iterator>
+#include <utility>
 
 #include "base/little_endian.h"
 #include "server/families/json/node.h"
@@ -43,9 +44,6 @@ class CborReader {
  public:
   CborReader(std::string_view bytes, std::string& out) : in_(bytes), out_(out) {}
 
-  bool Read() { return ReadItem(TakeHead(), 0) && in_.AtEnd(); }
-
- private:
   enum Major { kUnsigned, kNegative, kBytes, kText, kList, kMap, kTagged, kSimple };
   static constexpr int kIndefinite = 31;
   static constexpr uint64_t kBfloat16Tag = 65536;
@@ -96,6 +94,9 @@ class CborReader {
     }
   }
 
+  base::Reader& in() { return in_; }
+
+ private:
   bool ReadSimple(const Head& head) {
     if (head.info == 20 || head.info == 21) {
       PackBoolean(head.info == 21, out_);
@@ -157,16 +158,121 @@ class CborReader {
   std::string& out_;
 };
 
+// Adds the children of a large container to the document in batches. A child that is itself a large
+// container is added empty, and then filled in the same way.
+class CborPieceReader {
+ public:
+  CborPieceReader(base::FunctionRef<std::string_view()> next_piece, size_t batch_bytes)
+      : next_piece_(next_piece), batch_bytes_(batch_bytes) {}
+
+  std::unique_ptr<Document> Read() {
+    std::string root;
+    std::optional<Head> large;
+    if (!TakeEntry(false, root, large) || !CheckEntries(root, 0, nullptr, kFlat)) return nullptr;
+    document_ = std::make_unique<Document>(Node(root.data()));
+    if ((large && !ReadChildren(*large)) || !Peek(1).empty()) return nullptr;
+    return std::move(document_);
+  }
+
+ private:
+  using Head = CborReader::Head;
+  static constexpr auto kFlat = [](Kind, uint32_t, size_t) { return false; };
+
+  std::string_view Peek(size_t size) {  // Returns fewer bytes only at the end.
+    if (offset_ > batch_bytes_) buffer_.erase(0, std::exchange(offset_, 0));
+    while (buffer_.size() - offset_ < size && !ended_) {
+      if (piece_.empty()) piece_ = next_piece_();
+      ended_ = piece_.empty();
+      const std::string_view taken = piece_.substr(0, size);
+      buffer_ += taken;
+      piece_.remove_prefix(taken.size());
+    }
+    return std::string_view(buffer_).substr(offset_, size);
+  }
+
+  // Of a container that does not fit into a batch, it takes only the head, and sets `large`.
+  bool TakeEntry(bool named, std::string& out, std::optional<Head>& large) {
+    const size_t begin = out.size();
+    for (size_t size = batch_bytes_ + 1;; size *= 2) {
+      const std::string_view bytes = Peek(size);
+      CborReader reader(bytes, out);
+      Head head = reader.TakeHead();
+      if (named) {
+        if (head.major != CborReader::kText) return false;
+        PackName(reader.in().TakeBytes(head.value), out);
+        head = reader.TakeHead();
+      }
+      const base::Reader after_head = reader.in();
+      const size_t value_begin = out.size();
+      if (reader.ReadItem(head, 0) && reader.in().ok()) {
+        offset_ += bytes.size() - reader.in().rest();
+        return true;
+      }
+      if (reader.in().ok() || bytes.size() < size) return false;
+      if (after_head.ok() && (head.major == CborReader::kList || head.major == CborReader::kMap)) {
+        out.resize(value_begin);
+        EndContainer(
+            BeginContainer(head.major == CborReader::kMap ? Kind::kObject : Kind::kArray, out),
+            out);
+        offset_ += bytes.size() - after_head.rest();
+        large = head;
+        return true;
+      }
+      out.resize(begin);
+    }
+  }
+
+  // Fills the container at address_.
+  bool ReadChildren(const Head& head) {
+    const bool named = head.major == CborReader::kMap;
+    const bool indefinite = head.info == CborReader::kIndefinite;
+    std::string batch;
+    for (uint64_t i = 0; indefinite ? Peek(1) != "\xff" : i < head.value; ++i) {
+      std::optional<Head> large;
+      if (!TakeEntry(named, batch, large)) return false;
+      if ((large || batch.size() > batch_bytes_) && !Append(named, std::exchange(batch, {})))
+        return false;
+      if (!large) continue;
+      address_.push_back(static_cast<uint32_t>(i));
+      if (!ReadChildren(*large)) return false;
+      address_.pop_back();
+    }
+    if (indefinite) ++offset_;
+    return batch.empty() || Append(named, std::move(batch));
+  }
+
+  bool Append(bool named, std::string batch) {
+    Node container = document_->root();
+    for (const uint32_t position : address_) container = container.At(position);
+    std::vector<std::string_view> names;
+    // This finds invalid UTF-8, infinite numbers and duplicate names.
+    if (!CheckEntries(batch, address_.size() + 1, named ? &names : nullptr, kFlat) ||
+        HasDuplicates(names))
+      return false;
+    for (const std::string_view name : names) {
+      if (container.Find(name)) return false;
+    }
+    Edit edit = {.address = address_, .splices = true, .bytes = std::move(batch)};
+    edit.address.push_back(container.CountChildren());
+    document_->Apply(edit);
+    return true;
+  }
+
+  base::FunctionRef<std::string_view()> next_piece_;
+  size_t batch_bytes_;
+  std::string_view piece_;
+  bool ended_ = false;
+  std::string buffer_;
+  size_t offset_ = 0;
+  Address address_;
+  std::unique_ptr<Document> document_;
+};
+
 }  // namespace
 
-std::optional<std::string> ParseCbor(std::string_view bytes) {
-  std::string flat;
-  if (!CborReader(bytes, flat).Read()) return std::nullopt;
-  // This finds invalid UTF-8, infinite numbers and duplicate names.
-  if (!CheckEntries(flat, 0, nullptr, [](Kind, uint32_t, size_t) { return false; })) {
-    return std::nullopt;
-  }
-  return flat;
+std::unique_ptr<Document> ParseCborPieces(base::FunctionRef<std::string_view()> next_piece,
+                                          size_t batch_bytes) {
+  return CborPieceReader(next_piece, batch_bytes).Read();
 }
 
 }  // namespace server::json

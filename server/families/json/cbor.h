@@ -2,13 +2,17 @@
 // arrays (RFC 8746).
 #pragma once
 
-#include <optional>
-#include <string>
+#include <memory>
 #include <string_view>
+
+#include "base/function_ref.h"
+#include "server/families/json/document.h"
 
 namespace server::json {
 
-// Returns a flat node, or nothing if the bytes are malformed or hold something that JSON lacks.
-std::optional<std::string> ParseCbor(std::string_view bytes);
+// Returns null if the bytes are malformed or hold something that JSON lacks. An empty piece ends
+// them.
+std::unique_ptr<Document> ParseCborPieces(base::FunctionRef<std::string_view()> next_piece,
+                                          size_t batch_bytes = 64 << 10);
 
 }  // namespace server::json

@@ -2,28 +2,20 @@
 
 #include <utility>
 
-#include "server/families/json/cbor.h"
 #include "server/families/json/text.h"
-#include "storage/rdb/module_data.h"
 #include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace server::json {
 namespace {
 
-constexpr uint16_t kTextVersion = 3;
-constexpr uint16_t kCborVersion = 4;
-
-storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
-  if (version != kTextVersion && version != kCborVersion) return nullptr;
-  const std::string_view bytes = in.String();
-  if (!in.ok()) return nullptr;
-  if (version == kCborVersion) {
-    const std::optional<std::string> flat = ParseCbor(bytes);
-    return flat ? std::make_unique<Document>(Node(flat->data())) : nullptr;
-  }
-  const Parsed parsed = ParseText(bytes);
-  return parsed.error.empty() ? std::make_unique<Document>(parsed.node()) : nullptr;
+size_t BytesWithBlocks(Node node) {
+  size_t bytes = node.bytes().size();
+  if (!node.is_container()) return bytes;
+  if (!node.large_id()) bytes -= node.entries().size();
+  for (Cursor child(node); child.Next();)
+    bytes += child.entry().size() - child.value().bytes().size() + BytesWithBlocks(child.value());
+  return bytes;
 }
 
 // `target` is the node that the edit replaces, or the container that it splices.
@@ -44,9 +36,6 @@ Edit Reverse(const Edit& edit, Node target) {
 }
 
 }  // namespace
-
-constinit const storage::FamilyType Document::kType = {
-    .name = "ReJSON-RL", .rdb_version = kTextVersion, .decode = Decode, .read_rdb = ReadRdb};
 
 Document::Document(Node flat) {
   std::string node;
@@ -88,7 +77,19 @@ void Document::Release(Node node) {
 }
 
 void Document::DropBlocksIfEmpty() {
-  if (blocks_ != nullptr && blocks_->empty()) blocks_.reset();
+  if (blocks_ != nullptr && blocks_->empty() && blocks_->views().empty()) blocks_.reset();
+}
+
+size_t Document::BytesRemovedBy(const Edit& edit) const {
+  Node node = root();
+  const size_t depth = edit.address.size() - (edit.splices ? 1 : 0);
+  for (size_t level = 0; level < depth; ++level) node = node.At(edit.address[level]);
+  if (!edit.splices) return depth == 0 ? memory_bytes() : BytesWithBlocks(node);
+  size_t bytes = 0;
+  Cursor child(node, edit.address.back());
+  for (uint32_t i = 0; i < edit.removed && child.Next(); ++i)
+    bytes += child.name().size() + BytesWithBlocks(child.value());
+  return bytes;
 }
 
 void Document::Apply(const Edit& edit) {
@@ -179,20 +180,6 @@ size_t Document::memory_bytes() const {
 void Document::EncodeChunk(size_t index, std::string& out) const {
   blocks_->EncodeChunk(index, out);
 }
-
-storage::FamilyValuePtr Document::Decode(std::string_view head,
-                                         std::span<const std::string_view> chunks) {
-  std::string null;
-  PackNull(null);
-  auto document = std::make_unique<Document>(Node(null.data()));
-  document->blocks_ = std::make_unique<Blocks>();
-  if (!document->blocks_->Decode(head, chunks)) return nullptr;
-  document->DropBlocksIfEmpty();
-  document->SetRoot(head);
-  return document;
-}
-
-void Document::WriteRdb(storage::rdb::ModuleWriter& out) const { out.String(ToText(root())); }
 
 void Document::Digest(base::FunctionRef<void(std::string_view piece)> add) const {
   add(ToText(root()));

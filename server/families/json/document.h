@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,21 +38,24 @@ class Document final : public storage::FamilyValue {
   Node root() const { return Node(root_.get(), blocks_.get()); }
   // The caller has checked the depth, and that the names of an object stay distinct.
   void Apply(const Edit& edit);
+  size_t BytesRemovedBy(const Edit& edit) const;  // About what a journal keeps to undo it.
 
   const storage::FamilyType& type() const override { return kType; }
   size_t memory_bytes() const override;
   size_t size() const override { return root().is_container() ? root().CountChildren() : 1; }
   void EncodeHead(std::string& out) const override { out.append(root().bytes()); }
-  size_t chunk_count() const override { return blocks_ != nullptr ? blocks_->chunk_count() : 0; }
+  size_t chunk_count() const override {
+    return blocks_ != nullptr && !blocks_->empty() ? blocks_->chunk_count() : 0;
+  }
   void EncodeChunk(size_t index, std::string& out) const override;
   void WriteRdb(storage::rdb::ModuleWriter& out) const override;
   void Digest(base::FunctionRef<void(std::string_view piece)> add) const override;
+  std::unique_ptr<storage::FamilyView> Freeze(storage::FamilyView::Kind kind) const override;
   uint64_t Defragment(uint64_t cursor, storage::Mover& mover) override;
   bool uses_journal() const override { return true; }
 
  private:
-  static storage::FamilyValuePtr Decode(std::string_view head,
-                                        std::span<const std::string_view> chunks);
+  friend class DocumentBuilder;
 
   void Adopt(Node flat, std::string& out);
   void AdoptEntries(Cursor flat, bool named, std::string& out);
@@ -63,7 +67,7 @@ class Document final : public storage::FamilyValue {
   void SetRoot(std::string_view node);
 
   RawBytes root_;  // A node knows its size, and without one a Document fits into 32 bytes.
-  std::unique_ptr<Blocks> blocks_;  // Null while no container is large.
+  std::unique_ptr<Blocks> blocks_;  // Null without large containers and views.
 };
 
 }  // namespace server::json

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/families/json/allowance.h"
 #include "server/families/json/node.h"
 #include "server/families/json/pattern.h"
 
@@ -82,14 +83,14 @@ struct Path {
 bool IsLegacy(std::string_view text);
 Path ParsePath(std::string_view text);
 
-// Bounds the work of a command. A step is about one visit of a node.
+// Bounds the work and the memory of a command. A step is about one visit of a node.
 class Budget {
  public:
   static constexpr size_t kUnlimited = SIZE_MAX;
   static constexpr size_t kStepsPerByte = 8;
   static constexpr size_t StepsFor(size_t bytes) { return 4'000'000 + kStepsPerByte * bytes; }
 
-  explicit Budget(size_t steps) : steps_(steps) {}
+  explicit Budget(size_t steps, Allowance memory = Allowance()) : steps_(steps), memory_(memory) {}
 
   bool exhausted() const { return steps_ == 0; }
   bool Spend(size_t steps) {
@@ -100,8 +101,23 @@ class Budget {
   bool SpendOnLookup(Node container);
   void LimitMatches(size_t count);  // Exhausts a limited budget if there are too many.
 
+  // Counts memory that the command is about to take. A refusal exhausts the budget.
+  bool Use(size_t bytes) {
+    used_bytes_ += bytes;
+    return MayHold(0);
+  }
+  // The same for a buffer whose whole size the caller tells each time.
+  bool MayHold(size_t bytes) {
+    if (!memory_.Covers(used_bytes_ + bytes)) steps_ = 0;
+    return !lacks_memory();
+  }
+  size_t used_bytes() const { return used_bytes_; }
+  bool lacks_memory() const { return memory_.refused(); }
+
  private:
   size_t steps_;
+  Allowance memory_;
+  size_t used_bytes_ = 0;
 };
 
 struct Match {

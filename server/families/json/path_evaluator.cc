@@ -41,6 +41,7 @@ class Evaluator {
   Selection Select(std::span<const Segment> segments) {
     Selection selection;
     Walk(root_, segments, [&](Node node) {
+      if (!budget_.Use(sizeof(Match) + sizeof(uint32_t) * address_.size())) return;
       selection.matches.push_back({node, static_cast<uint32_t>(selection.positions.size()),
                                    static_cast<uint32_t>(address_.size())});
       selection.positions.insert(selection.positions.end(), address_.begin(), address_.end());

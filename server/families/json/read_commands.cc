@@ -11,6 +11,11 @@ namespace {
 
 using MatchReply = base::FunctionRef<void(Node node, resp::Writer& reply)>;
 
+// For a reply that is collected before it is sent. A refusal makes the target fail.
+bool MayReply(Budget& budget, resp::Writer& reply, size_t more_bytes) {
+  return budget.MayHold(reply.out().size() + more_bytes);
+}
+
 // Answers for the first match of a legacy path, which must have one, or else for all matches.
 void ReplyForMatches(Call& call, Target& target, MatchReply answer) {
   const size_t max_bytes = MaxReplyBytes(target.document()->memory_bytes());
@@ -40,20 +45,21 @@ void ReplyForKind(Call& call, Target& target, Kind kind, MatchReply answer) {
 }
 
 // For the commands with the arguments `key [path]`.
-void Inspect(Call& call, Kind kind, MatchReply answer) {
+void Inspect(Call& call, Kind kind,
+             base::FunctionRef<void(Node node, Budget& budget, resp::Writer& reply)> answer) {
   if (call.args.size() > 3) return call.reply.Error(commands::kSyntaxError);
   Target target(call, call.args[1]);
   if (!target.Open(PathArgument(call, 2))) return;
   if (target.document() != nullptr) {
     return ReplyForKind(call, target, kind, [&](Node node, resp::Writer& reply) {
       if (node.is_container()) target.budget().SpendOnLookup(node);
-      answer(node, reply);
+      answer(node, target.budget(), reply);
     });
   }
   target.legacy() ? call.reply.Null() : call.reply.Error(kNoDocument);
 }
 
-constexpr auto kReplyChildCount = [](Node node, resp::Writer& reply) {
+constexpr auto kReplyChildCount = [](Node node, Budget&, resp::Writer& reply) {
   reply.Integer(node.CountChildren());
 };
 
@@ -97,7 +103,8 @@ std::optional<GetRequest> ParseGet(Call& call) {
   return request;
 }
 
-void ReplyAsResp(Node node, resp::Writer& reply) {
+void ReplyAsResp(Node node, Budget& budget, resp::Writer& reply) {
+  if (!MayReply(budget, reply, node.bytes().size())) return;
   switch (node.kind()) {
     case Kind::kNull:
       return reply.Null();
@@ -115,9 +122,9 @@ void ReplyAsResp(Node node, resp::Writer& reply) {
   const bool named = node.kind() == Kind::kObject;
   reply.Array(1 + size_t{node.CountChildren()} * (named ? 2 : 1));
   reply.Simple(named ? "{" : "[");
-  for (Cursor child(node); child.Next();) {
+  for (Cursor child(node); child.Next() && MayReply(budget, reply, child.name().size());) {
     if (named) reply.Bulk(child.name());
-    ReplyAsResp(child.value(), reply);
+    ReplyAsResp(child.value(), budget, reply);
   }
 }
 
@@ -157,16 +164,18 @@ void Get(Call& call) {
 
   const bool legacy = std::all_of(request->paths.begin(), request->paths.end(), IsLegacy);
   std::string text;
-  Printer printer(text, request->format, MaxReplyBytes(target.document()->memory_bytes()));
+  Printer printer(text, request->format, MaxReplyBytes(target.document()->memory_bytes()),
+                  call.memory());
   if (request->has_several_paths) printer.Open('{');
   for (const std::string_view path : request->paths) {
     if (!target.Open(path)) return;
     if (legacy && target.matches().empty()) return call.reply.Error(NoSuchPath(path));
     if (request->has_several_paths) printer.Member(path);
     PrintMatches(target, legacy, printer);
-    if (printer.overflowed()) return call.reply.Error(kReplyTooLarge);
+    if (printer.overflowed()) return call.reply.Error(ErrorOfOverflow(printer));
   }
   if (request->has_several_paths) printer.Close('}');
+  if (printer.overflowed()) return call.reply.Error(ErrorOfOverflow(printer));
   call.reply.Bulk(text);
 }
 
@@ -178,7 +187,7 @@ void MGet(Call& call) {
   resp::Writer reply(bytes, call.reply.version());
   reply.Array(keys.size());
   size_t document_bytes = 0;  // The keys share their limits, so that many keys do not raise them.
-  Budget budget(Budget::StepsFor(0));
+  Budget budget(Budget::StepsFor(0), Allowance(call.memory()));
   for (const std::string_view key : keys) {
     Target target(call, key);
     if (target.document() == nullptr) {
@@ -196,9 +205,12 @@ void MGet(Call& call) {
       continue;
     }
     std::string text;
-    Printer printer(text, {}, MaxReplyBytes(target.document()->memory_bytes()));
+    Printer printer(text, {}, MaxReplyBytes(target.document()->memory_bytes()), call.memory());
     PrintMatches(target, path->legacy, printer);
-    if (printer.overflowed() || bytes.size() + text.size() > MaxReplyBytes(document_bytes)) {
+    if (printer.overflowed()) return call.reply.Error(ErrorOfOverflow(printer));
+    if (!MayReply(budget, reply, text.size()))
+      return call.reply.Error(commands::kNoMemoryForCommand);
+    if (bytes.size() + text.size() > MaxReplyBytes(document_bytes)) {
       return call.reply.Error(kReplyTooLarge);
     }
     reply.Bulk(text);
@@ -220,7 +232,7 @@ void TypeOf(Call& call) {
 }
 
 void StrLen(Call& call) {
-  Inspect(call, Kind::kString, [](Node node, resp::Writer& reply) {
+  Inspect(call, Kind::kString, [](Node node, Budget&, resp::Writer& reply) {
     reply.Integer(static_cast<int64_t>(node.string().size()));
   });
 }
@@ -230,9 +242,10 @@ void ArrLen(Call& call) { Inspect(call, Kind::kArray, kReplyChildCount); }
 void ObjLen(Call& call) { Inspect(call, Kind::kObject, kReplyChildCount); }
 
 void ObjKeys(Call& call) {
-  Inspect(call, Kind::kObject, [](Node node, resp::Writer& reply) {
+  Inspect(call, Kind::kObject, [](Node node, Budget& budget, resp::Writer& reply) {
     reply.Array(node.CountChildren());
-    for (Cursor child(node); child.Next();) reply.Bulk(child.name());
+    for (Cursor child(node); child.Next() && MayReply(budget, reply, child.name().size());)
+      reply.Bulk(child.name());
   });
 }
 
@@ -261,7 +274,9 @@ void Resp(Call& call) {
   if (target.legacy() && target.matches().empty()) {
     return call.reply.Error(NoSuchPath(PathArgument(call, 2)));
   }
-  ReplyForMatches(call, target, [](Node node, resp::Writer& reply) { ReplyAsResp(node, reply); });
+  ReplyForMatches(call, target, [&](Node node, resp::Writer& reply) {
+    ReplyAsResp(node, target.budget(), reply);
+  });
 }
 
 void DebugMemory(Call& call) {

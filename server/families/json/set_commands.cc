@@ -30,6 +30,7 @@ void PlanNewMember(Target& target, const Path& path, Node value, size_t depth) {
 void CheckNewDocument(Target& target, const Path& path, const Parsed& value) {
   if (!path.is_root()) target.Fail("ERR new objects must be created at the root");
   if (value.bytes.size() > kMaxDocumentBytes) target.Fail(kTooLarge);
+  target.PlanToStore(value.bytes.size());
 }
 
 // If the key is absent, this only checks that it can be created.
@@ -150,11 +151,19 @@ std::array<std::string_view, 4> TripletAsSet(const Call& call, size_t first) {
   return {"json.set", call.args[first], call.args[first + 1], call.args[first + 2]};
 }
 
+struct Triplet {
+  Parsed value;
+  size_t granted_bytes;  // Asking for them again could fail after other triplets are stored.
+};
+
 // Checks each triplet of JSON.MSET against the present documents. Returns their values, or nothing
 // after replying with an error. Compiled paths may be large, so they are not kept.
-std::optional<std::vector<Parsed>> CheckTriplets(Call& call) {
-  std::vector<Parsed> values;
+std::optional<std::vector<Triplet>> CheckTriplets(Call& call) {
+  std::vector<Triplet> values;
   size_t logged_bytes = 0;
+  size_t added_bytes = 0;
+  size_t most_bytes = 0;  // Of one triplet.
+  Allowance memory(call.memory());
   for (size_t i = 1; i < call.args.size(); i += 3) {
     const std::optional<Path> path = ParsePathOrReply(call, call.args[i + 1]);
     if (!path) return std::nullopt;
@@ -165,8 +174,13 @@ std::optional<std::vector<Parsed>> CheckTriplets(Call& call) {
     logged_bytes += target.PlanLog(TripletAsSet(call, i));
     if (logged_bytes > call.LogBytesLeft()) target.Fail(commands::kTooMuchAtOnce);
     if (target.failed()) return call.reply.Fail(target.error());
-    values.push_back(std::move(*value));
+    added_bytes += target.added_bytes();
+    most_bytes = std::max(most_bytes, target.budget().used_bytes());
+    if (!memory.Covers(added_bytes + most_bytes + values.size() * sizeof(Triplet)))
+      return call.reply.Fail(commands::kNoMemoryForCommand);
+    values.push_back({std::move(*value), target.budget().used_bytes()});
   }
+  if (!call.MayStore(added_bytes)) return std::nullopt;
   return values;
 }
 
@@ -194,12 +208,12 @@ void MSet(Call& call) {
   if (call.args.size() % 3 != 1) {
     return call.reply.Error("ERR wrong number of arguments for 'json.mset' command");
   }
-  const std::optional<std::vector<Parsed>> values = CheckTriplets(call);
+  const std::optional<std::vector<Triplet>> values = CheckTriplets(call);
   if (!values || !call.Require(kFamily.feature)) return;
   bool stored_all = true;
   for (size_t i = 1; i < call.args.size(); i += 3) {
-    const Parsed& value = (*values)[i / 3];
-    Target target(call, call.args[i], value.bytes.size());
+    const auto& [value, granted_bytes] = (*values)[i / 3];
+    Target target(call, call.args[i], value.bytes.size(), granted_bytes);
     PlanSet(target, ParsePath(call.args[i + 1]), value, Condition::kAlways);
     target.PlanLog(TripletAsSet(call, i));
     if (target.failed() || (target.document() != nullptr && !target.has_edits())) {

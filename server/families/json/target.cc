@@ -64,6 +64,7 @@ std::optional<Path> ParsePathOrReply(Call& call, std::string_view text) {
 std::optional<Parsed> ParseTextOrReply(Call& call, std::string_view text) {
   if (call.applying() && text.starts_with(kByteOrderMark))
     text.remove_prefix(kByteOrderMark.size());
+  if (!call.MayUse(BytesToParse(text))) return std::nullopt;
   Parsed parsed = ParseText(text);
   if (parsed.depth > MaxDepthFor(call)) parsed.error = kTooDeep;
   if (parsed.error.empty()) return parsed;
@@ -76,18 +77,28 @@ std::optional<int64_t> ParseIntegerOrReply(Call& call, std::string_view text) {
   return integer;
 }
 
+std::string_view ErrorOfOverflow(const Printer& printer) {
+  return printer.lacks_memory() ? commands::kNoMemoryForCommand : kReplyTooLarge;
+}
+
 // A stored byte takes up to six in text.
 size_t MaxReplyBytes(size_t document_bytes) { return kMaxAmplificationBytes + 8 * document_bytes; }
 
-Target::Target(Call& call, std::string_view key, size_t input_bytes)
-    : call_(call), key_(call.Hash(key)), item_(call.Find(key_)), input_bytes_(input_bytes) {
+Target::Target(Call& call, std::string_view key, size_t input_bytes, size_t granted_bytes)
+    : call_(call),
+      key_(call.Hash(key)),
+      item_(call.Find(key_)),
+      input_bytes_(input_bytes),
+      budget_(Budget::kUnlimited, Allowance(call.memory(), granted_bytes)) {
   if (item_ == nullptr) return;
   if (item_->type() != storage::Type::kFamily || &item_->family().type() != &Document::kType) {
     Fail(commands::kWrongType);
     return;
   }
   document_ = static_cast<Document*>(&item_->family());
-  if (!call.applying()) budget_ = Budget(Budget::StepsFor(document_->memory_bytes() + input_bytes));
+  if (!call.applying())
+    budget_ = Budget(Budget::StepsFor(document_->memory_bytes() + input_bytes),
+                     Allowance(call.memory(), granted_bytes));
 }
 
 bool Target::Open(std::string_view path_text) {
@@ -127,6 +138,7 @@ void Target::Fail(std::string_view error) {
 }
 
 std::string_view Target::error() const {
+  if (error_.empty() && budget_.lacks_memory()) return commands::kNoMemoryForCommand;
   return error_.empty() && budget_.exhausted() ? kTooMuchWork : std::string_view(error_);
 }
 
@@ -145,9 +157,15 @@ void Target::CheckDepth(size_t outer_levels, size_t depth) {
   if (depth != 0 && outer_levels + depth > MaxDepthFor(call_)) Fail(kTooDeep);
 }
 
+// The bytes are in an edit, in the entries that are cut into blocks, and in the blocks.
+void Target::PlanToStore(size_t bytes) {
+  added_bytes_ += bytes;
+  budget_.Use(3 * bytes);
+}
+
 void Target::Add(Edit edit, std::string_view bytes, size_t depth) {
   CheckDepth(edit.address.size(), depth);
-  added_bytes_ += bytes.size();
+  PlanToStore(bytes.size());
   if (!call_.applying() && !bytes.empty()) {
     const size_t present = document_->memory_bytes();
     if ((edit.address.empty() ? 0 : present) + added_bytes_ > kMaxDocumentBytes) Fail(kTooLarge);
@@ -155,6 +173,11 @@ void Target::Add(Edit edit, std::string_view bytes, size_t depth) {
       Fail(commands::kTooMuchAtOnce);
     }
   }
+  if (failed()) return;
+  const size_t edit_bytes = sizeof(Edit) + sizeof(uint32_t) * edit.address.size();
+  budget_.Use(2 * edit_bytes);  // Sorting takes a second copy.
+  if (call_.memory() != nullptr && call_.keyspace().has_undo_log())
+    budget_.Use(2 * (edit_bytes + document_->BytesRemovedBy(edit)));
   if (failed()) return;
   edit.bytes = bytes;
   edits_.push_back(std::move(edit));
@@ -166,6 +189,7 @@ void Target::AddEffect(const Match& match, std::string result, size_t command_by
   effect_bytes_ += command_bytes + LoggedBytes(path) + LoggedBytes(result);
   if (effect_bytes_ > call_.LogBytesLeft() || path.size() > kMaxPathBytes)
     Fail(commands::kTooMuchAtOnce);
+  budget_.Use(sizeof(Effect) + command_bytes + 2 * (path.size() + result.size()));
   effects_.push_back({std::move(path), std::move(result)});
 }
 
@@ -223,6 +247,7 @@ bool Target::Commit(std::string_view event) {
     call_.reply.Error(error());
     return false;
   }
+  if (!call_.MayStore(added_bytes_)) return false;
   if (!has_edits()) return true;
   Apply(event);
   effects_.empty() ? call_.LogAsIs() : Log(call_.args);

@@ -34,6 +34,8 @@ std::optional<Path> ParsePathOrReply(Call& call, std::string_view text);
 std::optional<Parsed> ParseTextOrReply(Call& call, std::string_view text);
 std::optional<int64_t> ParseIntegerOrReply(Call& call, std::string_view text);
 
+std::string_view ErrorOfOverflow(const Printer& printer);
+
 // How much a command on a document may reply.
 size_t MaxReplyBytes(size_t document_bytes);
 
@@ -47,7 +49,8 @@ size_t MaxReplyBytes(size_t document_bytes);
 class Target {
  public:
   // `input_bytes` is the size of the values that the command brings.
-  Target(Call& call, std::string_view key, size_t input_bytes = 0);
+  // `granted_bytes` is memory that the caller has asked for already.
+  Target(Call& call, std::string_view key, size_t input_bytes = 0, size_t granted_bytes = 0);
 
   // These return false after replying with an error. Open accepts a missing key.
   bool Open(std::string_view path_text);
@@ -71,6 +74,8 @@ class Target {
   void Replace(Address address, std::string_view bytes, size_t depth = 0);
   void Splice(Address container, uint32_t position, uint32_t removed, std::string_view bytes = {},
               size_t depth = 0);
+  void PlanToStore(size_t bytes);  // Replace and Splice call it themselves.
+  size_t added_bytes() const { return added_bytes_; }
   bool has_edits() const { return !edits_.empty(); }
   void CheckDepth(size_t outer_levels, size_t depth);  // Replace and Splice call it themselves.
 
@@ -102,7 +107,7 @@ class Target {
   Document* document_ = nullptr;
   bool legacy_ = false;
   bool pins_matches_ = false;
-  Budget budget_{Budget::kUnlimited};
+  Budget budget_;
   Selection selection_;
   std::vector<Edit> edits_;
   size_t added_bytes_ = 0;

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/families/json/allowance.h"
 #include "server/families/json/node.h"
 
 namespace server::json {
@@ -22,6 +23,7 @@ struct Parsed {
 
 // Of two members with one name, the first gives the position and the last the value.
 Parsed ParseText(std::string_view text);
+size_t BytesToParse(std::string_view text);  // A bound on the memory that ParseText writes.
 bool IsUtf8(std::string_view text);
 
 // Only some versions of simdjson skip it, so they never get to see one. Version 0.2.0 left the
@@ -34,13 +36,15 @@ struct Format {
   std::string_view space = {};
 };
 
-// Appends text to a string. It stops soon after the string has outgrown `max_bytes`.
+// Appends text to a string. It stops soon after the string has outgrown `max_bytes` or `memory`.
 class Printer {
  public:
-  explicit Printer(std::string& out, const Format& format = {}, size_t max_bytes = SIZE_MAX)
-      : out_(out), format_(format), max_bytes_(max_bytes) {}
+  explicit Printer(std::string& out, const Format& format = {}, size_t max_bytes = SIZE_MAX,
+                   base::MemoryBudget* memory = nullptr)
+      : out_(out), format_(format), max_bytes_(max_bytes), memory_(memory) {}
 
-  bool overflowed() const { return out_.size() > max_bytes_; }
+  bool overflowed() const { return out_.size() > max_bytes_ || lacks_memory(); }
+  bool lacks_memory() const { return memory_.refused(); }
   void Print(Node node);
 
   // For a container that is no node. Call Element or Member before each child.
@@ -51,10 +55,13 @@ class Printer {
 
  private:
   void BreakLine();
+  bool MayAppend(size_t bytes) { return memory_.Covers(out_.size() + bytes) && !overflowed(); }
+  void PrintString(std::string_view text);
 
   std::string& out_;
   Format format_;
   size_t max_bytes_;
+  Allowance memory_;
   size_t level_ = 0;
   bool has_children_ = false;  // Of the innermost open container.
 };

@@ -129,6 +129,21 @@ Parsed ParseText(std::string_view text) {
   return parsed;
 }
 
+// The text has a padded copy, its strings have another, and the result doubles as it grows. A token
+// takes its places in simdjson's index and tape, and a name one in the check for duplicates.
+size_t BytesToParse(std::string_view text) {
+  constexpr size_t kCopies = 4;
+  constexpr size_t kValueBytes = 32;
+  constexpr size_t kNameBytes = 96;
+  const size_t most = (kCopies + kNameBytes) * text.size();
+  if (most <= base::kUnreservedBytes) return most;
+  size_t bytes = kCopies * text.size();
+  for (const char c : text) {
+    bytes += kValueBytes * size_t{c == ',' || c == '[' || c == '{'} + kNameBytes * size_t{c == ':'};
+  }
+  return bytes;
+}
+
 bool IsUtf8(std::string_view text) {
   return text.empty() || simdjson::validate_utf8(text.data(), text.size());
 }

@@ -31,10 +31,9 @@ void PrintDouble(double value, std::string& out) {
   PrintInteger(*base::ParseNumber<int>(text.substr(sign + 1)), out);
 }
 
-void PrintString(std::string_view text, std::string& out) {
+void PrintEscaped(std::string_view text, std::string& out) {
   constexpr std::string_view kEscaped = "\"\\\b\f\n\r\t";
   constexpr std::string_view kEscapes = "\"\\bfnrt";
-  out.push_back('"');
   size_t copied = 0;
   for (size_t at = 0; at < text.size(); ++at) {
     const auto byte = static_cast<uint8_t>(text[at]);
@@ -47,13 +46,13 @@ void PrintString(std::string_view text, std::string& out) {
       out.append(byte < 0x10 ? "u000" : "u001").push_back("0123456789abcdef"[byte & 0xf]);
     }
   }
-  out.append(text.substr(copied)).push_back('"');
+  out.append(text.substr(copied));
 }
 
 }  // namespace
 
 void Printer::Print(Node node) {
-  if (overflowed()) return;
+  if (!MayAppend(0)) return;
   switch (node.kind()) {
     case Kind::kNull:
       out_.append("null");
@@ -67,7 +66,7 @@ void Printer::Print(Node node) {
     case Kind::kDouble:
       return PrintDouble(node.number(), out_);
     case Kind::kString:
-      return PrintString(node.string(), out_);
+      return PrintString(node.string());
     case Kind::kArray:
     case Kind::kObject:
       break;
@@ -79,6 +78,14 @@ void Printer::Print(Node node) {
     Print(child.value());
   }
   Close(named ? '}' : ']');
+}
+
+void Printer::PrintString(std::string_view text) {
+  constexpr size_t kSliceBytes = 8 << 10;  // Escapes can make it six times as long.
+  out_.push_back('"');
+  for (size_t at = 0; at < text.size() && MayAppend(0); at += kSliceBytes)
+    PrintEscaped(text.substr(at, kSliceBytes), out_);
+  out_.push_back('"');
 }
 
 void Printer::Open(char bracket) {
@@ -95,9 +102,9 @@ void Printer::Element() {
 
 void Printer::Member(std::string_view name) {
   Element();
-  PrintString(name, out_);
+  PrintString(name);
   out_.push_back(':');
-  if (!format_.space.empty() && !overflowed()) out_.append(format_.space);
+  if (!format_.space.empty() && MayAppend(format_.space.size())) out_.append(format_.space);
 }
 
 void Printer::Close(char bracket) {
@@ -108,9 +115,10 @@ void Printer::Close(char bracket) {
 }
 
 void Printer::BreakLine() {
-  if (!format_.newline.empty() && !overflowed()) out_.append(format_.newline);
+  if (!format_.newline.empty() && MayAppend(format_.newline.size())) out_.append(format_.newline);
   if (format_.indent.empty()) return;
-  for (size_t i = 0; i < level_ && !overflowed(); ++i) out_.append(format_.indent);
+  for (size_t i = 0; i < level_ && MayAppend(format_.indent.size()); ++i)
+    out_.append(format_.indent);
 }
 
 std::string ToText(Node node) {

@@ -40,6 +40,7 @@ void UpdateEach(Call& call, Target& target, const Update& update,
     if (target.failed()) break;
   }
   if (bytes.empty()) target.Fail(NoSuchPath(update.path, update.or_else));
+  if (!target.failed() && !call.reply.Expect(bytes.size())) return;
   if (target.Commit(update.event)) call.reply.Raw(bytes);
 }
 
@@ -48,9 +49,12 @@ void InsertValues(Call& call, std::string_view event, std::optional<int64_t> ind
                   std::span<const std::string_view> texts) {
   std::string entries;
   size_t depth = 0;
+  Allowance memory(call.memory());
   for (const std::string_view text : texts) {
     const std::optional<Parsed> value = ParseTextOrReply(call, text);
     if (!value) return;
+    if (!memory.Covers(entries.size() + value->bytes.size()))
+      return call.reply.Error(commands::kNoMemoryForCommand);
     entries.append(value->bytes);
     depth = std::max(depth, value->depth);
   }
@@ -196,7 +200,12 @@ void ArrPop(Call& call) {
     const uint32_t count = match.node.CountChildren();
     if (count == 0) return reply.Null();
     const uint32_t position = ClampedPosition(*index, count);
-    reply.Bulk(ToText(match.node.At(position)));
+    std::string text;
+    Printer printer(text, {}, SIZE_MAX, call.memory());
+    printer.Print(match.node.At(position));
+    if (printer.overflowed()) return target.Fail(ErrorOfOverflow(printer));
+    if (!target.budget().Use(2 * text.size())) return;
+    reply.Bulk(text);
     target.Splice(target.AddressOf(match), position, 1);
   });
 }
@@ -234,6 +243,7 @@ void StrAppend(Call& call) {
   const Update update = {"json.strappend", call.args.size() == 4 ? call.args[2] : ".",
                          Kind::kString, " or not a string"};
   UpdateEach(call, target, update, [&](const Match& match, resp::Writer& reply) {
+    if (!target.budget().MayHold(2 * (match.node.bytes().size() + suffix->bytes.size()))) return;
     const std::string joined = std::string(match.node.string()).append(suffix->node().string());
     std::string node;
     PackString(joined, node);
