@@ -20,6 +20,13 @@ Links::iterator FindLink(Links& links, Slot slot) {
   return found;
 }
 
+constexpr float kOpenLink = -1;  // The distance until the other end is checked.
+
+void NoteIfUnsorted(Slot slot, const Links& links, Adoption& adoption) {
+  if (std::ranges::find(links, kOpenLink, &Neighbor::distance) != links.end()) return;
+  if (!std::is_sorted(links.begin(), links.end())) adoption.unsorted.push_back(slot);
+}
+
 }  // namespace
 
 bool Graph::AreLinked(Slot a, Slot b, size_t layer) const {
@@ -72,15 +79,13 @@ void Graph::Swap(Slot a, Slot b, BeforeChange before) {
 
 void Graph::Push(Node node) {
   link_bytes_ += LinkBytes(node);
-  FitCapacity(nodes_);
-  nodes_.push_back(std::move(node));
+  nodes_.Push(std::move(node));
 }
 
 void Graph::Pop() {
   assert(nodes_.back().base.empty());
   link_bytes_ -= LinkBytes(nodes_.back());
-  nodes_.pop_back();
-  FitCapacity(nodes_);
+  nodes_.Pop();
 }
 
 void Graph::Set(Slot slot, Node node) {
@@ -88,22 +93,37 @@ void Graph::Set(Slot slot, Node node) {
   nodes_[slot] = std::move(node);
 }
 
-bool Graph::Adopt(base::FunctionRef<float(Slot a, Slot b)> distance) {
-  const auto same_slot = [](const Neighbor& a, const Neighbor& b) { return a.slot == b.slot; };
-  for (Slot slot = 0; slot < nodes_.size(); ++slot) {
+// The later end of a link closes it. A repeated link finds its reverse closed, or stays open.
+bool Graph::Adopt(Adoption& adoption, base::FunctionRef<float(Slot a, Slot b)> distance) {
+  for (Slot& slot = adoption.checked; slot < nodes_.size(); ++slot) {
     for (size_t layer = 0; layer <= nodes_[slot].level(); ++layer) {
-      Links& links = nodes_[slot].layer(layer);
-      for (Neighbor& link : links) {
-        if (link.slot >= nodes_.size() || link.slot == slot) return false;
-        if (nodes_[link.slot].level() < layer || !AreLinked(link.slot, slot, layer)) return false;
-        link.distance = link.slot > slot ? distance(slot, link.slot)
-                                         : FindLink(nodes_[link.slot].layer(layer), slot)->distance;
+      for (Neighbor& link : nodes_[slot].layer(layer)) {
+        if (link.slot > slot) {
+          link.distance = kOpenLink;
+          ++adoption.open_links;
+          continue;
+        }
+        if (link.slot == slot || nodes_[link.slot].level() < layer) return false;
+        Links& theirs = nodes_[link.slot].layer(layer);
+        const auto reverse = std::ranges::find(theirs, slot, &Neighbor::slot);
+        if (reverse == theirs.end() || reverse->distance != kOpenLink) return false;
+        link.distance = reverse->distance = distance(link.slot, slot);
+        --adoption.open_links;
+        NoteIfUnsorted(link.slot, theirs, adoption);
       }
-      std::sort(links.begin(), links.end());
-      if (std::adjacent_find(links.begin(), links.end(), same_slot) != links.end()) return false;
+      NoteIfUnsorted(slot, nodes_[slot].layer(layer), adoption);
     }
   }
   return true;
+}
+
+bool Graph::EndAdoption(const Adoption& adoption) {
+  assert(adoption.checked == nodes_.size());
+  for (const Slot slot : adoption.unsorted) {
+    for (size_t layer = 0; layer <= nodes_[slot].level(); ++layer)
+      std::sort(nodes_[slot].layer(layer).begin(), nodes_[slot].layer(layer).end());
+  }
+  return adoption.open_links == 0;
 }
 
 }  // namespace server::vectors

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "server/families/segmented_array.h"
 #include "server/families/vectors/graph/rows.h"
 
 namespace server::vectors {
@@ -37,10 +38,17 @@ struct Node {
 // Is called before the links of a node change, so that the owner can save them.
 using BeforeChange = base::FunctionRef<void(Slot slot)>;
 
+// How far the links that came from outside have been checked.
+struct Adoption {
+  Slot checked = 0;
+  size_t open_links = 0;       // They lead to nodes that are not checked yet.
+  std::vector<Slot> unsorted;  // Another processor or program may have ordered links differently.
+};
+
 class Graph {
  public:
   const Node& operator[](Slot slot) const { return nodes_[slot]; }
-  size_t memory_bytes() const { return link_bytes_ + HeapBytes(nodes_); }
+  size_t memory_bytes() const { return link_bytes_ + nodes_.memory_bytes(); }
   bool AreLinked(Slot a, Slot b, size_t layer) const;
 
   void Link(Slot from, Neighbor to, size_t layer, BeforeChange before);
@@ -53,13 +61,14 @@ class Graph {
   void Push(Node node);
   void Set(Slot slot, Node node);
 
-  // Checks links that came from outside, and gives them their distances and order.
-  [[nodiscard]] bool Adopt(base::FunctionRef<float(Slot a, Slot b)> distance);
+  // Checks the links of the nodes that were pushed since the last call, and gives them distances.
+  [[nodiscard]] bool Adopt(Adoption& adoption, base::FunctionRef<float(Slot a, Slot b)> distance);
+  [[nodiscard]] bool EndAdoption(const Adoption& adoption);  // Only this changes the links' order.
 
  private:
   void AddHalf(Slot from, Neighbor to, size_t layer);
 
-  std::vector<Node> nodes_;
+  SegmentedArray<Node> nodes_;
   size_t link_bytes_ = 0;
 };
 

@@ -188,9 +188,13 @@ void Index::Swap(Slot a, Slot b, BeforeChange before) {
 
 void Index::RestoreNode(Slot slot, Node node) { graph_.Set(slot, std::move(node)); }
 
-bool Index::Adopt(Slot entry) {
+bool Index::Adopt(Adoption& adoption) {
+  return graph_.Adopt(adoption, [&](Slot a, Slot b) { return Between(a, b); });
+}
+
+bool Index::EndAdoption(const Adoption& adoption, Slot entry) {
   entry_ = entry;
-  if (entry >= size() || !graph_.Adopt([&](Slot a, Slot b) { return Between(a, b); })) return false;
+  if (entry >= size() || !graph_.EndAdoption(adoption)) return false;
   if (!IsCopy(entry)) return true;
   std::vector<bool> seen(size());  // A search that starts at a copy would find only copies.
   WalkCopies(entry, seen, [&](Slot slot) {

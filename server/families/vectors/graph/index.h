@@ -62,8 +62,9 @@ class Index {
   void RestoreNode(Slot slot, Node node);
   void RestoreEntry(Slot slot) { entry_ = slot; }
 
-  // Call it after pushing nodes with links from outside. Returns false if they are inconsistent.
-  [[nodiscard]] bool Adopt(Slot entry);
+  // For nodes that were pushed with links from outside. See Graph::Adopt.
+  [[nodiscard]] bool Adopt(Adoption& adoption);
+  [[nodiscard]] bool EndAdoption(const Adoption& adoption, Slot entry);
 
  private:
   enum class Purpose : uint8_t { kQuery, kLink };

@@ -18,15 +18,6 @@ size_t HeapBytes(const std::vector<T>& items) {
   return storage::AllocatedSize(items.capacity() * sizeof(T));
 }
 
-// Makes room for one more item, and keeps the spare capacity small in both directions.
-template <typename T>
-void FitCapacity(std::vector<T>& items) {
-  if (items.capacity() > 2 * items.size() + 4) items.shrink_to_fit();
-  if (items.capacity() > items.size()) return;
-  const size_t wanted = items.size() + items.size() / 8 + 1;
-  items.reserve(storage::AllocatedSize(wanted * sizeof(T)) / sizeof(T));
-}
-
 class Rows {
  public:
   explicit Rows(size_t row_bytes);

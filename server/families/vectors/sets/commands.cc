@@ -7,6 +7,7 @@
 
 #include "server/call/numbers.h"
 #include "server/families/family_call.h"
+#include "server/families/json/text.h"
 #include "server/families/vectors/sets/family.h"
 #include "server/families/vectors/sets/filter.h"
 
@@ -94,6 +95,11 @@ void ReplyNeighbors(Call& call, const VectorSet& set, std::span<const vectors::N
     if (scores) call.reply.Double(Score(neighbor));
     if (attributes) ReplyAttributes(call, set.attributes(neighbor.slot));
   }
+}
+
+// A search has a bit for each node, and three growing heaps of the nodes that it keeps.
+size_t SearchBytes(const VectorSet& set, size_t kept) {
+  return set.size() / 8 + 6 * sizeof(vectors::Neighbor) * std::min(kept, set.size());
 }
 
 struct AddRequest {
@@ -258,6 +264,8 @@ void VAdd(Call& call) {
   VectorSet& set = found.value != nullptr ? *found.value : *created;
   error = CheckAdd(request, set);
   if (!error.empty()) return call.reply.Error(error);
+  const size_t projection_bytes = 2 * sizeof(double) * set.projection().inputs;
+  if (!call.MayUse(projection_bytes + SearchBytes(set, request.breadth))) return;
   if (request.reduce != 0) request.vector = set.projection().Apply(request.vector, request.reduce);
   const std::optional<std::string> row = set.index().space().Encode(request.vector);
   if (!row) return call.reply.Error(kNotFinite);
@@ -297,11 +305,20 @@ void VSim(Call& call) {
     query.visits_max = request.filter_visits != 0 ? request.filter_visits : 100 * query.count;
     request.exact = request.exact || query.visits_max >= set.size();
   }
+  // Nodes that a filter refuses do not narrow the search, so all their neighbors are kept.
+  const size_t refused = request.filter && !request.exact ? query.visits_max : 0;
+  if (!call.MayUse(
+          SearchBytes(set, std::max({query.count, query.breadth, refused * set.index().degree()}))))
+    return;
+  json::Allowance parsing(call.memory());
   const auto accepts = [&](Slot slot) {
-    return !request.filter || request.filter->Matches(set.attributes(slot));
+    if (!request.filter) return true;
+    const std::string_view attributes = set.attributes(slot);
+    return parsing.Covers(json::BytesToParse(attributes)) && request.filter->Matches(attributes);
   };
   std::vector<vectors::Neighbor> nearest =
       request.exact ? set.index().Scan(query, accepts) : set.index().Search(query, accepts);
+  if (parsing.refused()) return call.reply.Error(commands::kNoMemoryForCommand);
   while (!nearest.empty() && nearest.back().distance / 2 > request.epsilon) nearest.pop_back();
   ReplyNeighbors(call, set, nearest, request.scores, request.attributes);
 }
@@ -430,13 +447,18 @@ void VRandMember(Call& call) {
 
   std::vector<Slot> picked;
   size_t bytes = 0;
+  base::Reservation memory(call.memory(), base::MemoryUse::kWork);
   for (int64_t i = *count; i < 0; ++i) {
     bytes += set.name(picked.emplace_back(pick(set.size()))).size() + 16;
     if (bytes > kRepeatedBytesMax) return call.reply.Error(commands::kOutOfRange);
+    if (!memory.Cover(2 * sizeof(Slot) * picked.size()))
+      return call.reply.Error(commands::kNoMemoryForCommand);
   }
   // Floyd's algorithm for a sample without repetition.
   std::unordered_set<Slot> taken;
   const size_t distinct = *count > 0 ? std::min(static_cast<size_t>(*count), set.size()) : 0;
+  constexpr size_t kBytesPerTaken = 48;
+  if (!call.MayUse(distinct * kBytesPerTaken)) return;
   for (size_t last = set.size() - distinct; last < set.size(); ++last) {
     const Slot slot = pick(last + 1);
     taken.insert(picked.emplace_back(taken.contains(slot) ? static_cast<Slot>(last) : slot));
@@ -462,16 +484,17 @@ void VRange(Call& call) {
   if (found.value == nullptr) return call.reply.Array(0);
 
   const VectorSet::Names& names = found.value->names();
-  std::vector<std::string_view> listed;
-  auto entry =
+  size_t listed = 0;
+  auto first =
       (start[0] == '(') ? names.upper_bound(start.substr(1)) : names.lower_bound(start.substr(1));
-  for (; entry != names.end() && static_cast<int64_t>(listed.size()) != *count; ++entry) {
+  for (auto entry = first; entry != names.end() && static_cast<int64_t>(listed) != *count;
+       ++entry) {
     const int order = end == "+" ? -1 : entry->first.compare(end.substr(1));
     if (order > 0 || (order == 0 && end[0] == '(')) break;
-    listed.push_back(entry->first);
+    ++listed;
   }
-  call.reply.Array(listed.size());
-  for (const std::string_view name : listed) call.reply.Bulk(name);
+  call.reply.Array(listed);
+  for (; listed > 0; --listed, ++first) call.reply.Bulk(first->first);
 }
 
 }  // namespace server::vector_sets

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace server::vector_sets {
@@ -19,6 +20,8 @@ struct Projection {
   std::vector<float> Apply(std::span<const float> vector, uint32_t outputs) const;
 };
 
-std::string HadamardMatrix(uint32_t inputs, uint32_t outputs);
+// These take a range of the bytes of a Hadamard matrix.
+void AppendHadamard(uint32_t inputs, size_t offset, size_t size, std::string& out);
+bool IsHadamard(uint32_t inputs, size_t offset, std::string_view bytes);
 
 }  // namespace server::vector_sets

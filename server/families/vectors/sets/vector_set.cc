@@ -1,6 +1,5 @@
 #include "server/families/vectors/sets/vector_set.h"
 
-#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -29,11 +28,7 @@ VectorSet::VectorSet(const vectors::Space& space, uint32_t degree, Projection pr
 
 size_t VectorSet::memory_bytes() const {
   return storage::AllocatedSize(sizeof *this) + index_.memory_bytes() + element_bytes_ +
-         vectors::HeapBytes(slots_) + TextBytes(projection_.matrix);
-}
-
-size_t VectorSet::SlotsPerChunk() const {
-  return std::clamp<size_t>((64 << 10) / index_.space().row_bytes(), 1, 128);
+         slots_.memory_bytes() + TextBytes(projection_.matrix);
 }
 
 std::optional<Slot> VectorSet::Find(std::string_view name) const {
@@ -90,6 +85,7 @@ void VectorSet::SetAttributes(Slot slot, std::string_view text) {
       set.SetAttributes(slot, old);
     });
   }
+  PreserveElement(slot);
   std::unique_ptr<std::string>& stored = slots_[slot]->second.attributes;
   if (stored == nullptr) ++attribute_count_;
   if (text.empty()) --attribute_count_;
@@ -101,11 +97,11 @@ void VectorSet::SetAttributes(Slot slot, std::string_view text) {
 void VectorSet::Push(std::string_view name, std::string_view row, vectors::Node node) {
   if (journal() != nullptr) OnUndo([](VectorSet& set) { set.Pop(); });
   const Slot slot = index_.size();
+  PreserveName(name);
   const auto [entry, is_new] = names_.emplace(name, Element{slot, nullptr});
   assert(is_new);
   element_bytes_ += ElementBytes(*entry);
-  vectors::FitCapacity(slots_);
-  slots_.push_back(entry);
+  slots_.Push(entry);
   index_.Push(row, std::move(node));
 }
 
@@ -116,19 +112,22 @@ void VectorSet::Pop() {
     OnUndo([old_name = journal()->Copy(name(slot)), row = journal()->Copy(index_.row(slot)),
             node = index_.node(slot)](VectorSet& set) { set.Push(old_name, row, node); });
   }
+  PreserveElement(slot);
+  PreserveLinks(slot);
   element_bytes_ -= ElementBytes(*slots_.back());
   names_.erase(slots_.back());
-  slots_.pop_back();
-  vectors::FitCapacity(slots_);
+  slots_.Pop();
   index_.Pop();
 }
 
 void VectorSet::Swap(Slot a, Slot b) {
   if (journal() != nullptr) OnUndo([a, b](VectorSet& set) { set.Swap(a, b); });
+  PreserveElement(a);
+  PreserveElement(b);
   std::swap(slots_[a], slots_[b]);
   slots_[a]->second.slot = a;
   slots_[b]->second.slot = b;
-  index_.Swap(a, b, [](Slot) {});
+  index_.Swap(a, b, [this](Slot changed) { PreserveLinks(changed); });
 }
 
 void VectorSet::SetRow(Slot slot, std::string_view row) {
@@ -136,12 +135,17 @@ void VectorSet::SetRow(Slot slot, std::string_view row) {
     OnUndo(
         [slot, old = journal()->Copy(index_.row(slot))](VectorSet& set) { set.SetRow(slot, old); });
   }
+  PreserveElement(slot);
   index_.SetRow(slot, row);
 }
 
 void VectorSet::SaveLinks(Slot slot) {
+  PreserveLinks(slot);
   if (journal() == nullptr) return;
-  OnUndo([slot, node = index_.node(slot)](VectorSet& set) { set.index_.RestoreNode(slot, node); });
+  OnUndo([slot, node = index_.node(slot)](VectorSet& set) {
+    set.PreserveLinks(slot);
+    set.index_.RestoreNode(slot, node);
+  });
 }
 
 void VectorSet::SaveHead() {

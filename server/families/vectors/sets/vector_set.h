@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "server/families/frozen_parts.h"
+#include "server/families/segmented_array.h"
 #include "server/families/vectors/graph/index.h"
 #include "server/families/vectors/sets/projection.h"
 #include "storage/types/family_value.h"
@@ -50,20 +52,24 @@ class VectorSet final : public storage::FamilyValue {
   size_t size() const override { return slots_.size(); }
   bool uses_journal() const override { return true; }
 
-  // These are in codec.cc.
+  // These are in codec.cc and rdb_codec.cc.
   void EncodeHead(std::string& out) const override;
   size_t chunk_count() const override;
   void EncodeChunk(size_t index, std::string& out) const override;
   void WriteRdb(storage::rdb::ModuleWriter& out) const override;
   void Digest(base::FunctionRef<void(std::string_view piece)> add) const override;
+  std::unique_ptr<storage::FamilyView> Freeze(storage::FamilyView::Kind kind) const override;
 
  private:
-  static storage::FamilyValuePtr Decode(std::string_view head,
-                                        std::span<const std::string_view> chunks);
+  class Builder;
+  class DigestView;
+
   static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
 
-  // Chunk 0 is the projection. Each run of slots then has a chunk of elements and one of links.
-  size_t SlotsPerChunk() const;
+  // These precede a change, for the views. A slot is two parts: its element and its links.
+  void PreserveName(std::string_view name);
+  void PreserveElement(Slot slot);
+  void PreserveLinks(Slot slot);
 
   // Each of these steps records its reverse.
   void Push(std::string_view name, std::string_view row, vectors::Node node);
@@ -78,10 +84,12 @@ class VectorSet final : public storage::FamilyValue {
   vectors::Index index_;
   Projection projection_;
   Names names_;
-  std::vector<Names::iterator> slots_;
+  SegmentedArray<Names::iterator> slots_;
   uint64_t insertions_ = 0;  // Its hash gives a new node's level.
   size_t attribute_count_ = 0;
   size_t element_bytes_ = 0;
+  mutable PartViews views_;
+  mutable std::vector<DigestView*> digest_views_;
 };
 
 }  // namespace server::vector_sets
