@@ -7,25 +7,21 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/families/json/cbor.h"
 #include "server/families/json/document.h"
 #include "server/families/json/path.h"
 #include "server/families/json/text.h"
+#include "server/families/json/text_stream.h"
 #include "tests/fuzz/require.h"
 
 namespace server::json {
 namespace {
 
 void RequireDecodable(const Document& document) {
-  std::string head;
-  document.EncodeHead(head);
-  std::vector<std::string> chunks(document.chunk_count());
-  for (size_t i = 0; i < chunks.size(); ++i) document.EncodeChunk(i, chunks[i]);
-  const std::vector<std::string_view> views(chunks.begin(), chunks.end());
-  const storage::FamilyValuePtr copy = Document::kType.decode(head, views);
-  Require(copy != nullptr);
+  const storage::FamilyValuePtr copy = document.Clone();
   Require(ToText(static_cast<const Document&>(*copy).root()) == ToText(document.root()));
 }
 
@@ -79,11 +75,21 @@ void Run(std::string_view input) {
   const Path compiled = ParsePath(path);
   const Parsed parsed = ParseText(input);
   if (parsed.error.empty()) Exercise(compiled, parsed.node());
-  if (const auto flat = ParseCbor(input)) Exercise(compiled, Node(flat->data()));
+  std::string_view rest = input;
+  const auto pieced = ParseTextPieces([&] { return std::exchange(rest, {}); }, path.size());
+  if (pieced != nullptr)
+    Require(parsed.error.empty() && ToText(pieced->root()) == ToText(parsed.node()));
+  rest = input;
+  if (const auto cbor = ParseCborPieces([&] { return std::exchange(rest, {}); }, path.size())) {
+    std::string flat;
+    PackFlat(cbor->root(), flat);
+    Exercise(compiled, Node(flat.data()));
+  }
 
   // The same bytes as the head and the chunk of a checkpoint.
-  const storage::FamilyValuePtr value =
-      Document::kType.decode(path, {&input, input.empty() ? 0u : 1u});
+  const auto builder = Document::kType.build(path);
+  if (builder == nullptr || (!input.empty() && !builder->Add(input))) return;
+  const storage::FamilyValuePtr value = builder->Finish();
   if (value != nullptr) RequireDecodable(static_cast<const Document&>(*value));
 }
 

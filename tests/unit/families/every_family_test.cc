@@ -2,6 +2,7 @@
 // tests/compatibility/families/samples.
 #include <algorithm>
 #include <fstream>
+#include <random>
 #include <set>
 
 #include "base/ascii.h"
@@ -10,8 +11,11 @@
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/rdb/module_data.h"
 #include "storage/types/family_value.h"
+#include "tests/harness/seed.h"
 #include "tests/unit/commands/commands_harness.h"
+#include "tests/unit/fixed_budget.h"
 
 namespace server::every_family {
 namespace {
@@ -180,6 +184,190 @@ TEST_CASE("every family: no value is stored before the cluster has adopted the f
     CHECK(old.keyspace.size() == 0);
     CHECK(old.log.wanted.Has(FamilyOf(ItemOf(leader).family().type()).feature));
   });
+}
+
+using Kind = storage::FamilyView::Kind;
+
+Words PiecesOf(const storage::FamilyValue& value, Kind kind) {
+  Words pieces;
+  const auto add = [&](std::string_view piece) { pieces.emplace_back(piece); };
+  kind == Kind::kDigest ? value.Digest(add) : value.FamilyValue::Digest(add);
+  return pieces;
+}
+
+struct Reading {
+  Reading(const storage::FamilyValue& value, Kind kind)
+      : view(value.Freeze(kind)), expected(PiecesOf(value, kind)) {}
+
+  // Returns true after the last piece, and has then compared them.
+  bool Step() {
+    const bool done = view->Next([&](std::string_view piece) {
+      if (pieces.empty() || !view->is_one_piece()) pieces.emplace_back();
+      pieces.back() += piece;
+    });
+    if (done) REQUIRE((pieces == expected));
+    return done;
+  }
+  void Finish() {
+    while (!Step()) {
+    }
+  }
+
+  std::unique_ptr<storage::FamilyView> view;
+  Words expected;
+  Words pieces;
+};
+
+class ChunksInMemory final : public storage::StoredChunks {
+ public:
+  explicit ChunksInMemory(const Words& pieces) : pieces_(pieces) {}
+  size_t count() const override { return pieces_.size() - 1; }
+  std::string_view Read(size_t index, size_t offset, size_t size) override {
+    return last_ = pieces_.at(index + 1).substr(offset, size);
+  }
+
+ private:
+  const Words& pieces_;
+  std::string last_;
+};
+
+void CheckBuilderAndExport(const storage::FamilyValue& value) {
+  Words pieces = PiecesOf(value, Kind::kEncoding);
+  const auto builder = value.type().build(pieces[0]);
+  for (size_t added = 0; added < value.chunk_count(); ++added) {
+    REQUIRE(builder->Add(pieces[added + 1]));
+    for (const size_t index : {added / 2, added}) {
+      std::string chunk;
+      builder->EncodeChunk(index, chunk);
+      REQUIRE((chunk == pieces[index + 1]));
+    }
+  }
+  const storage::FamilyValuePtr built = builder->Finish();
+  REQUIRE((built != nullptr && PiecesOf(*built, Kind::kEncoding) == pieces));
+  if (value.type().stored_to_rdb == nullptr) return;
+
+  std::string bytes;
+  storage::rdb::ModuleWriter out(bytes, storage::rdb::Compression::kNone);
+  value.WriteRdb(out);
+  const std::string expected = std::exchange(bytes, {});
+  ChunksInMemory chunks(pieces);
+  REQUIRE(value.type().stored_to_rdb(pieces[0], chunks, out));
+  REQUIRE((bytes == expected));
+  pieces.back().pop_back();
+  CHECK_FALSE(value.type().stored_to_rdb(pieces[0], chunks, out));
+}
+
+TEST_CASE("every family: frozen views keep their moment through random commands and undo") {
+  const uint64_t seed = tests::Seed();
+  CAPTURE(seed);
+  std::mt19937_64 random(seed);
+  for (const Family* family : AllFamilies()) {
+    if (family->types.empty()) continue;
+    CAPTURE(family->category);
+    const Sample sample(*family);
+    Replica leader(1);
+    Succeed(leader, sample.First());
+    std::vector<Reading> readings;
+    for (int round = 1; round <= 200; ++round) {
+      const auto freeze = [&] {
+        const Kind kind = random() % 2 == 0 ? Kind::kEncoding : Kind::kDigest;
+        if (random() % 10 == 0) readings.emplace_back(ItemOf(leader).family(), kind);
+      };
+      freeze();
+      std::optional<storage::UndoLog> undo;
+      if (random() % 4 == 0) undo.emplace(leader.keyspace);
+      for (const Words& words : sample.Round(static_cast<int>(random() % 500))) {
+        if (random() % 4 != 0) (void)leader.Lead(words);
+      }
+      if (undo && random() % 4 == 0) (void)leader.Lead(sample.First());  // It may replace all.
+      freeze();
+      if (undo) undo->Undo();
+      std::erase_if(readings,
+                    [&](Reading& reading) { return random() % 3 == 0 && reading.Step(); });
+      if (round % 50 == 0) CheckBuilderAndExport(ItemOf(leader).family());
+    }
+    for (Reading& reading : readings) reading.Finish();
+  }
+}
+
+std::string ArrayOf(int count, const std::string& element) {
+  std::string text = "[";
+  for (int i = 0; i < count; ++i) text.append(element).push_back(i + 1 < count ? ',' : ']');
+  return text;
+}
+
+TEST_CASE("families: a view keeps about 100 bytes for a small write into a large value") {
+  const Words cases[][2] = {
+      {{"bf.reserve", "k", "0.01", "1000000"}, {"bf.add", "k"}},
+      {{"cf.reserve", "k", "1000000"}, {"cf.add", "k"}},
+      {{"cms.initbydim", "k", "100000", "4"}, {"cms.incrby", "k", "1"}},
+      {{"topk.reserve", "k", "10", "50000", "4", "0.9"}, {"topk.add", "k"}},
+      {{"json.set", "k", "$", ArrayOf(1000, "[0,\"" + std::string(1200, 'x') + "\"]")},
+       {"json.set", "k", "1000"}}};
+  for (const auto& [create, write] : cases) {
+    Replica leader(1);
+    Succeed(leader, create);
+    Reading reading(ItemOf(leader).family(), Kind::kDigest);
+    for (int i = 0; i < 1000; ++i) {
+      Words words = write;
+      words.insert(words.begin() + 2, std::string("$[").append(std::to_string(i)).append("][0]"));
+      Succeed(leader, words);
+    }
+    CHECK(reading.view->preserved_bytes() < 120'000);
+    reading.Finish();
+    CHECK(reading.view->preserved_bytes() == 0);
+    CheckBuilderAndExport(ItemOf(leader).family());
+    Replica restored(2);
+    Succeed(restored, {"restore", "k", "0", PayloadOf(leader)});
+    CHECK(DigestOf(restored) == DigestOf(leader));
+  }
+}
+
+TEST_CASE("families: a command that lacks memory is refused without a change") {
+  const std::string many = ArrayOf(50'000, "1");
+  const std::string wide = '"' + std::string(5000, 'x') + '"';
+  Replica leader(1);
+  Succeed(leader, {"bf.reserve", "bloom", "1e-9", "2", "expansion", "32768"});
+  Succeed(leader, {"cms.initbydim", "cms", "100000", "1"});
+  Succeed(leader, {"json.mset", "many", "$", many, "few", "$", ArrayOf(100, "[1]")});
+  Succeed(leader, {"vadd", "set", "values", "1", "1", "a", "setattr", many});
+  const std::string before = DigestOf(leader);
+  FixedBudget budget(100'000);
+  leader.memory = &budget;
+  const Words refused[] = {{"bf.reserve", "k", "0.01", "1000000"},
+                           {"bf.madd", "bloom", "a", "b", "c"},
+                           {"cf.reserve", "k", "1000000"},
+                           {"cms.initbydim", "k", "100000", "4"},
+                           {"cms.merge", "cms", "1", "cms", "weights", "2"},
+                           {"topk.reserve", "k", "100000"},
+                           {"json.set", "k", "$", many},
+                           {"json.set", "few", "$[*]", wide},
+                           {"json.mset", "k", "$", "1", "few", "$[*]", wide},
+                           {"json.arrappend", "few", "$[*]", wide},
+                           {"json.del", "many", "$[1:]"},
+                           {"json.get", "few", "indent", wide},
+                           {"json.mget", "many", "many", "$"},
+                           {"json.resp", "many"},
+                           {"vsim", "set", "ele", "a", "filter", ".a"},
+                           {"vrandmember", "set", "-100000"}};
+  for (const Words& words : refused)
+    CHECK_MESSAGE(leader.Lead(words).starts_with("-OOM"), words[0]);
+  const storage::UndoLog undo(leader.keyspace);
+  CHECK(leader.Lead({"json.clear", "many"}).starts_with("-OOM"));
+  CHECK(DigestOf(leader) == before);
+}
+
+TEST_CASE("families: a cuckoo filter that may not grow is full, on the follower too") {
+  Replica leader(1);
+  FixedBudget budget(100'000);
+  leader.memory = &budget;
+  Succeed(leader, {"cf.reserve", "k", "64", "bucketsize", "1", "expansion", "32768"});
+  CHECK(
+      Succeed(leader, {"cf.insert", "k", "items", "a", "a", "a", "b"}).ends_with(":-1\r\n:-1\r\n"));
+  CHECK(leader.Lead({"cf.add", "k", "a"}).starts_with("-OOM"));
+  Replica follower(2);
+  follower.Apply(leader.log.Take());
+  CHECK(DigestOf(follower) == DigestOf(leader));
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "server/families/json/cbor.h"
 #include "server/families/json/document.h"
 #include "server/families/json/text.h"
+#include "server/families/json/text_stream.h"
 #include "tests/harness/seed.h"
 #include "tests/unit/commands/commands_harness.h"
 
@@ -309,11 +310,7 @@ TEST_CASE("json: large containers follow a model, also through undo and encoding
       journal.Undo(document);
       model = before;
 
-      const std::vector<std::string> stored = ChunksOf(document);
-      std::string head;
-      document.EncodeHead(head);
-      const auto copy =
-          Document::kType.decode(head, std::vector<std::string_view>(stored.begin(), stored.end()));
+      const auto copy = document.Clone();
       REQUIRE((copy != nullptr));
       const std::string expected = "[" + Joined(open, model, close) + "]";
       REQUIRE((ToText(document.root()) == expected));
@@ -377,9 +374,44 @@ TEST_CASE("json: a damaged encoding is refused, or is a valid document") {
   for (size_t at = 0; at < chunk.size(); at += 3) {
     std::string damaged = chunk;
     damaged[at] = static_cast<char>(at * 37);
-    const std::string_view chunks[] = {damaged};
-    const auto value = Document::kType.decode(head, std::span(chunks));
+    const auto builder = Document::kType.build(head);
+    const auto value = builder->Add(damaged) ? builder->Finish() : nullptr;
     if (value) CHECK(ParseText(ToText(static_cast<Document&>(*value).root())).error.empty());
+  }
+}
+
+TEST_CASE("json: an encoding with one name in two blocks is refused") {
+  for (const size_t count : {250u, 2000u}) {  // Without and with an index.
+    std::vector<std::string> members(count);
+    for (size_t i = 0; i < count; ++i) members[i] = "\"name" + std::to_string(1000 + i) + "\":1";
+    const Document document(ParseText(Joined('{', members, '}')).node());
+    std::string chunk = ChunksOf(document).at(0);
+    chunk.replace(chunk.find("name1249"), 8, "name1000");
+    const auto builder = Document::kType.build(document.root().bytes());
+    REQUIRE(builder->Add(chunk));
+    CHECK((builder->Finish() == nullptr));
+  }
+}
+
+TEST_CASE("json: text in pieces is read or refused like the whole text") {
+  const uint64_t seed = tests::Seed();
+  CAPTURE(seed);
+  std::mt19937_64 random(seed);
+  for (int round = 0; round < 3000; ++round) {
+    std::string text =
+        R"( {"a":[1,[ ],{ },[[2,"],\\"]]] , "b\"{":{"c":1,"d":[3,4],"c":[5,6]},"e":[7,{"f":8}]} )";
+    for (int i = 0; i < round % 3; ++i) text[random() % text.size()] = "[]{},:\" a1"[random() % 10];
+    CAPTURE(text);
+    std::string_view rest = text;
+    const auto next = [&] {
+      const std::string_view piece = rest.substr(0, 1 + random() % 9);
+      rest.remove_prefix(piece.size());
+      return piece;
+    };
+    const auto document = ParseTextPieces(next, random() % 30);
+    const Parsed whole = ParseText(text);
+    REQUIRE((document != nullptr) == whole.error.empty());
+    if (document != nullptr) REQUIRE(ToText(document->root()) == ToText(whole.node()));
   }
 }
 
@@ -388,10 +420,17 @@ TEST_CASE("json: CBOR is read with its typed arrays") {
       "\xa4\x61k\x83\x20\xf6\xf9\x3e\x00\x61l\xd8\x55\x44\xcd\xcc\xcc\x3d\x61m\xd8\x4d\x44\xff\xff"
       "\x00\x01\x61n\xda\x00\x01\x00\x00\x42\xc0\x3f";
   const std::string_view bytes(kBytes, sizeof kBytes - 1);
-  const std::optional<std::string> flat = ParseCbor(bytes);
-  REQUIRE(flat.has_value());
-  CHECK(ToText(Node(flat->data())) == R"({"k":[-1,null,1.5],"l":[0.1],"m":[-1,256],"n":[1.5]})");
-  for (size_t size = 0; size < bytes.size(); ++size) CHECK(!ParseCbor(bytes.substr(0, size)));
+  for (size_t batch = 0; batch <= bytes.size(); ++batch) {
+    const auto parse = [&](std::string_view rest) {
+      const auto document = ParseCborPieces([&] { return std::exchange(rest, {}); }, batch);
+      return document != nullptr ? ToText(document->root()) : "";
+    };
+    CHECK(parse(bytes) == R"({"k":[-1,null,1.5],"l":[0.1],"m":[-1,256],"n":[1.5]})");
+    CHECK(parse("\x9f\xbf\x61k\x9f\xff\xff\x01\xff") == R"([{"k":[]},1])");
+    CHECK(parse("\xa2\x61k\x01\x61k\x02").empty());
+    CHECK(parse("\x81\x01\x01").empty());
+    for (size_t size = 0; size < bytes.size(); ++size) CHECK(parse(bytes.substr(0, size)).empty());
+  }
 }
 
 TEST_CASE("json: typical documents take at most 1.2 times their text") {

@@ -202,8 +202,10 @@ TEST_CASE("vector sets: a damaged encoding is refused, or gives a set that works
     std::vector<std::string> pieces = Pieces(set);
     std::string& piece = pieces[round % 3 == 0 ? 0 : 1 + static_cast<size_t>(round % 3)];
     piece[points.random() % piece.size()] = static_cast<char>(points.random() % 20);
-    const std::vector<std::string_view> chunks(pieces.begin() + 1, pieces.end());
-    const storage::FamilyValuePtr value = VectorSet::kType.decode(pieces[0], chunks);
+    const auto builder = VectorSet::kType.build(pieces[0]);
+    const auto add = [&](const std::string& chunk) { return builder->Add(chunk); };
+    if (builder == nullptr || !std::all_of(pieces.begin() + 1, pieces.end(), add)) continue;
+    const storage::FamilyValuePtr value = builder->Finish();
     if (value == nullptr || round % 5 != 0) continue;
     auto& loaded = static_cast<VectorSet&>(*value);
     loaded.Put("new", std::string(loaded.index().row(0)), 10);
