@@ -14,6 +14,7 @@
 #include "server/api/busy_scripts.h"
 #include "server/api/cursors.h"
 #include "server/api/definition_set.h"
+#include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
 #include "server/call/command_names.h"
 #include "server/partition/execution/partition.h"
@@ -34,6 +35,7 @@ struct NodeCounters {
   BusyScripts scripts;                                        // In a cluster.
   SharedDefinitions definitions;
   Cursors cursors;
+  StoppedIndexes stopped_indexes;
 };
 
 // CLIENT PAUSE
