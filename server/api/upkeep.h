@@ -3,6 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
 
 #include "server/api/services.h"
 
@@ -11,8 +14,11 @@ namespace server {
 struct Upkeep {
   Services& services;
   Partition& partition;
-  const DefinitionSet& definitions;
-  bool may_grow;  // False: the process is short of memory.
+  const DefinitionsPtr& definitions;
+  std::shared_ptr<const void>& shared;  // The family's own, for all replicas of this shard.
+  uint64_t data_bytes;                  // Of all keyspaces of the node.
+  uint64_t data_bytes_max;              // 0: no limit.
+  std::vector<std::string>& warnings;   // Lines for the log.
   // Unfinished work adds a number here that is not 0, and that changes when the work advances.
   uint64_t& progress;
 };

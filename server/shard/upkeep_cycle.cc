@@ -8,6 +8,8 @@
 #include "base/clock.h"
 #include "server/api/upkeep.h"
 #include "server/call/family.h"
+#include "server/platform/logging/logging.h"
+#include "server/shard/data_budget.h"
 
 namespace server {
 namespace {
@@ -37,13 +39,15 @@ UpkeepCycle::UpkeepCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts
 
 void UpkeepCycle::Tick(Services& services) {
   services_ = &services;
+  data_bytes_ = SumOverShards(loop_.group(), &ShardMemory::data_bytes);
+  data_bytes_max_ = DataBudget(loop_.group(), loop_.settings());
   if (!hosts_.all().empty()) loop_.background().Wake(BackgroundTask::kIndexing);
   // This tick judges the node's fitness before any step runs, so a new follower's work must be
   // known.
   for (const auto& host : hosts_.all()) {
     if (!host->indexing.pending && IsWorkOfLoading(*host, loop_.monotonic_ms()) &&
         host->partition().started() && !host->state().IsLeader())
-      Work(*host, *loop_.state().counters.definitions.Get());
+      Work(*host, loop_.state().counters.definitions.Get());
   }
 }
 
@@ -52,26 +56,31 @@ bool UpkeepCycle::Step(uint64_t deadline_ns) {
   const DefinitionsPtr definitions = loop_.state().counters.definitions.Get();
   const auto& all = hosts_.all();
   for (size_t finished = 0; finished < all.size();) {
-    const bool has_more = Work(*all[next_host_++ % all.size()], *definitions);
+    const bool has_more = Work(*all[next_host_++ % all.size()], definitions);
     finished = has_more ? 0 : finished + 1;
     if (has_more && base::ReadMonotonicNs() >= deadline_ns) return true;
   }
   return false;
 }
 
-bool UpkeepCycle::Work(PartitionHost& host, const DefinitionSet& definitions) {
+bool UpkeepCycle::Work(PartitionHost& host, const DefinitionsPtr& definitions) {
   if (IsBeingFilled(host)) host.indexing.filled_ms = loop_.monotonic_ms();
   host.indexing.progress = 0;
   if (!HasSlots(host) || !host.partition().started()) return false;
-  const Upkeep upkeep{.services = *services_,
-                      .partition = host.partition(),
-                      .definitions = definitions,
-                      .may_grow = loop_.shared().memory.pressure < MemoryPressure::kCritical,
-                      .progress = host.indexing.progress};
+  std::vector<std::string> warnings;
   bool has_more = false;
   for (const Family* family : AllFamilies()) {
-    if (family->upkeep != nullptr && family->upkeep(upkeep)) has_more = true;
+    if (family->upkeep == nullptr) continue;
+    has_more |= family->upkeep({.services = *services_,
+                                .partition = host.partition(),
+                                .definitions = definitions,
+                                .shared = shared_[family],
+                                .data_bytes = data_bytes_,
+                                .data_bytes_max = data_bytes_max_,
+                                .warnings = warnings,
+                                .progress = host.indexing.progress});
   }
+  for (const std::string& warning : warnings) logging::Warn("{}", warning);
   host.indexing.pending =
       has_more && !host.state().IsLeader() && IsWorkOfLoading(host, loop_.monotonic_ms());
   // A leadership could arrive before the statistics are published again.

@@ -9,6 +9,8 @@
 
 namespace storage {
 
+class Mover;
+
 class KeyIndex {
  public:
   virtual ~KeyIndex() = default;  // It may run on any thread.
@@ -16,6 +18,9 @@ class KeyIndex {
   // Eviction stops when enough is free, so it must see the key's share of the index go at once.
   virtual void BeforeEviction(std::string_view key) = 0;
   virtual void OnReplaced() = 0;  // All keys change: the database is cleared or swapped.
+  // Offers its next few allocations (storage/types/mover.h). Returns false after the last one, and
+  // then starts again.
+  virtual bool Defragment(Mover& mover) = 0;
 };
 
 }  // namespace storage

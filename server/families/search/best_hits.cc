@@ -40,7 +40,7 @@ void BestHits::Trim() {
 }
 
 void BestHits::Clear() {
-  hits_.clear();
+  hits_ = std::vector<queries::Hit>();
   bytes_ = total_ = 0;
 }
 

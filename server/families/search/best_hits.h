@@ -16,8 +16,11 @@ class BestHits {
   queries::Result<void> Take(StepReply& reply, StepRequest& request);
   void Clear();
 
-  uint64_t total() const;               // Of all matches. With KNN, at most k match.
-  std::vector<queries::Hit> Release();  // In the order of the reply.
+  // With the copy of the array when it grows.
+  size_t memory_bytes() const { return bytes_ + hits_.size() * sizeof(queries::Hit); }
+  uint64_t count() const { return count_; }  // Of the hits that it keeps.
+  uint64_t total() const;                    // Of all matches. With KNN, at most k match.
+  std::vector<queries::Hit> Release();       // In the order of the reply.
 
  private:
   void Trim();

@@ -1,8 +1,10 @@
 #include "server/families/search/gathering.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
+#include "discovery/slots.h"
 #include "server/api/scatter.h"
 #include "server/commands/session/session_call.h"
 
@@ -11,6 +13,9 @@ namespace {
 
 constexpr uint32_t kRoundWork = 500'000;  // Of one step in each partition together.
 constexpr uint32_t kStepWorkMin = 100'000;
+constexpr int64_t kMemoryPollMs = 20;
+constexpr int64_t kEvictsAfterMs = 1000;  // The end of other queries often frees enough.
+constexpr int64_t kMemoryWaitMsMax = 20'000;
 
 void AddCounts(const queries::TextCounts& part, queries::TextCounts& sum) {
   sum.documents += part.documents;
@@ -30,11 +35,20 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
  public:
   Rounds(Services& node, Gathering gathering)
       : Scatter(node, {.timeout_ms = gathering.timeout_ms, .tries_max = 3, .defers = true}),
-        clients_(node.clients),
-        gathering_(std::move(gathering)) {}
+        node_(node),
+        gathering_(std::move(gathering)) {
+    memory() = queries::QueryMemory(node.state.memory);
+  }
 
  private:
+  queries::QueryMemory& memory() const { return gathering_.receiver->memory; }
+
+  // Returns no partitions while it waits for memory.
   std::vector<uint32_t> Begin() override {
+    if (next_selection_) return BeginWithKeys(*std::exchange(next_selection_, std::nullopt));
+    keys_.clear();
+    if (first_selection_)
+      gathering_.request.selection = *std::exchange(first_selection_, std::nullopt);
     StepRequest& request = gathering_.request;
     request.task = gathering_.needs_counts ? Task::kCountText : task_;
     request.work = std::max(kRoundWork / map().partitions(), kStepWorkMin);
@@ -42,11 +56,38 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     request.bound.clear();
     counts_ = {};
     gathering_.receiver->Restart();
-    return AllPartitions();
+    const base::Grant grant = memory().Restart(/*may_evict=*/waited_ms_ >= kEvictsAfterMs);
+    if (grant == base::Grant::kNever) waited_ms_ = kMemoryWaitMsMax;
+    if (grant != base::Grant::kYes) return {};
+    const size_t bytes = base::EncodeFields(request).size() * map().partitions();
+    return memory().Hold(queries::QueryMemory::kRequests, bytes) ? AllPartitions()
+                                                                 : std::vector<uint32_t>();
+  }
+
+  std::vector<uint32_t> BeginWithKeys(queries::Selection selection) {
+    for (std::string& key : selection.in_keys) {
+      const uint32_t partition = map().PartitionOf(discovery::SlotOf(key));
+      keys_[partition].push_back(std::move(key));
+    }
+    first_selection_ = std::exchange(gathering_.request.selection, std::move(selection));
+    gathering_.request.bound.clear();
+    std::vector<uint32_t> partitions;
+    partitions.reserve(keys_.size());
+    for (const auto& [partition, keys] : keys_) partitions.push_back(partition);
+    return partitions;
+  }
+
+  void AwaitMemory() {
+    gathering_.receiver->Restart();
+    memory().Release();
+    waited_ms_ += kMemoryPollMs;
+    if (waited_ms_ > kMemoryWaitMsMax) return Answer(Timeout());
+    node_.scheduler.After(kMemoryPollMs, [this, self = shared_from_this()] { Start(); });
   }
 
   Deferred Ask(const Step& step) override {
     gathering_.request.cursor = step.cursor;
+    if (!keys_.empty()) gathering_.request.selection.in_keys = keys_.at(step.partition);
     const Command& row = *FindCommand(task_ == Task::kDelete ? "ft.deletion-step" : "ft.step");
     PartitionCall call = PeerCallOf(row, base::EncodeFields(gathering_.request));
     SetCaller(call, gathering_.caller, /*may_span=*/false);
@@ -61,34 +102,46 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     if (gathering_.request.task == Task::kCountText) {
       AddCounts(reply.counts, counts_);
     } else if (const auto taken = gathering_.receiver->Take(reply, gathering_.request); !taken) {
-      Answer(Outcome::Refused(taken.error()));
+      memory().refused() ? Restart() : Answer(Outcome::Refused(taken.error()));
     }
     return reply.state != StepReply::State::kDone ? Next(reply.next) : std::nullopt;
   }
 
   void EndRound() override {
+    if (memory().refused()) return AwaitMemory();
     if (std::exchange(gathering_.request.task, task_) != task_) {
       gathering_.request.counts = {counts_};
       return StartRound();
     }
     if (gathering_.sequel) return gathering_.sequel();
-    Answer(Outcome::Replied(gathering_.receiver->Finish()));
+    Receiver::Sequel sequel = gathering_.receiver->EndRound();
+    next_selection_ = std::move(sequel.selection);
+    if (sequel.restarts || next_selection_) return Start();
+    std::string reply = gathering_.receiver->Finish();
+    memory().refused() ? AwaitMemory() : Answer(Outcome::Replied(std::move(reply)));
   }
 
   bool IsCancelled() const override {
-    return gathering_.client != 0 && !clients_.AddressOf(gathering_.client);
+    return gathering_.client != 0 && !node_.clients.AddressOf(gathering_.client);
   }
 
   Outcome Timeout() const override {
+    if (memory().refused()) return Outcome::Refused(queries::NoMemory().value());
     return is_building_ ? Outcome::Refused("TRYAGAIN The index is still being built")
                         : Scatter::Timeout();
   }
 
-  const ClientsApi& clients_;
+  Services& node_;
   Gathering gathering_;
   const Task task_ = gathering_.request.task;
   queries::TextCounts counts_;
   bool is_building_ = false;
+  int64_t waited_ms_ = 0;  // For memory.
+
+  // For the round of Receiver::Sequel. If that round is abandoned, the first one is repeated too.
+  std::optional<queries::Selection> next_selection_;
+  std::optional<queries::Selection> first_selection_;
+  std::map<uint32_t, std::vector<std::string>> keys_;  // By partition.
 };
 
 }  // namespace

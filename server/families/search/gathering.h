@@ -6,7 +6,9 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "server/families/search/queries/query_memory.h"
 #include "server/families/search/step.h"
 #include "server/partition/execution/caller.h"
 
@@ -21,11 +23,20 @@ inline constexpr int64_t kDefaultTimeoutMs = 30'000;
 class Receiver {
  public:
   virtual ~Receiver() = default;
-  // Forgets all replies, because a leader has changed or slots have moved.
+  // Forgets all replies, because a leader has changed, slots have moved or memory was refused.
   virtual void Restart() = 0;
   // It may set `request.bound`. An error ends the gathering.
   virtual queries::Result<void> Take(StepReply& reply, StepRequest& request) = 0;
+  // What follows once all partitions have answered.
+  struct Sequel {
+    bool restarts = false;
+    // If set, a further round asks the partitions of its `in_keys`.
+    std::optional<queries::Selection> selection = {};
+  };
+  virtual Sequel EndRound() { return {}; }
   virtual std::string Finish() = 0;  // Returns the reply for the client.
+
+  queries::QueryMemory memory;  // A refusal overrides the results of these functions.
 };
 
 struct Gathering {
@@ -34,6 +45,7 @@ struct Gathering {
   Caller caller = {.forwards = true};
   uint64_t client = 0;  // The work ends with this client's session. 0: none.
   int64_t timeout_ms = kDefaultTimeoutMs;
+  base::Reservation parsed;  // For the schema and the options.
   std::shared_ptr<Receiver> receiver;
   std::function<void(std::string reply)> answer;
   std::function<void()> sequel;  // If set, a success runs it instead of Finish and `answer`.

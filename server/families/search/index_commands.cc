@@ -276,6 +276,7 @@ void Info(SessionCall& call) {
     figures.share_indexed =
         1 - static_cast<double>(status.unscanned) /
                 static_cast<double>(std::max({status.keys, status.unscanned, uint64_t{1}}));
+    figures.is_stopped = status.last_failure == kIndexStopped;
     figures.last_failure = status.last_failure;
     figures.last_failed_key = status.last_failed_key;
     std::string out;

@@ -15,7 +15,6 @@ namespace server::search {
 namespace {
 
 constexpr uint32_t kStepWorkMax = 10'000'000;
-constexpr size_t kBuildBytes = 4 << 20;  // More than a step of the build allocates.
 
 class StepRun {
  public:
@@ -61,10 +60,14 @@ bool StepRun::Admits(std::string_view key) const {
 int64_t StepRun::CatchUp() {
   constexpr int kRoundsMax = 16;
   const int64_t work = std::clamp(request_.work, 1U, kStepWorkMax);
-  int64_t left = index_.ApplyChanges(call_.now_ms, work);
+  // A large document that changes between all steps would never be finished in parts.
+  const bool is_overtaken =
+      request_.cursor.backlog != UINT64_MAX && index_.is_built() && index_.backlog() != 0;
+  const auto pace = is_overtaken ? LiveIndex::Pace::kWholeKeys : LiveIndex::Pace::kQuery;
+  int64_t left = index_.ApplyChanges(call_.now_ms, work, pace);
   for (int round = 1; round < kRoundsMax && left <= 0; ++round) {
     if (index_.backlog() < request_.cursor.backlog) break;
-    left = index_.ApplyChanges(call_.now_ms, work);
+    left = index_.ApplyChanges(call_.now_ms, work, pace);
   }
   reply_.next.backlog = index_.backlog();
   return std::max(index_.Build(call_.now_ms, left), work / 4);
@@ -78,6 +81,11 @@ void StepRun::Describe() {
                    .memory_bytes = index_.memory_bytes(),
                    .idle_ms = call_.now_ms - index_.used_ms,
                    .failures = table.failures()};
+  if (index_.is_stopped()) {
+    reply_.status.last_failure = kIndexStopped;
+    reply_.status.memory_bytes = 0;
+    reply_.status.idle_ms = 0;  // It does not see the writes.
+  }
   if (table.failures() == 0 || !Admits(table.last_failed_key())) return;
   reply_.status.last_failure = table.last_failure();
   reply_.status.last_failed_key = table.last_failed_key();
@@ -101,7 +109,8 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
                            .now_ms = call_.now_ms,
                            .work = static_cast<uint64_t>(work),
                            .find = find,
-                           .admits = restricts ? &admits : nullptr});
+                           .admits = restricts ? &admits : nullptr,
+                           .memory = call_.memory()});
   if (!found) return tl::unexpected(found.error());
   reply_.total = found->total;
   reply_.hits = std::move(found->hits);
@@ -124,10 +133,8 @@ queries::Result<StepReply> StepRun::Run() {
   const bool describes = request_.task == Task::kDescribe;
   if (!describes) index_.used_ms = call_.now_ms;
 
-  const bool may_build = index_.is_built() || call_.runner()->HasMemory(kBuildBytes);
-  if (!may_build && !describes)
-    return tl::unexpected<std::string>("OOM There is no memory to build the index");
-  const int64_t work = may_build ? CatchUp() : 0;
+  const int64_t work = CatchUp();
+  if (index_.is_stopped() && !describes) return tl::unexpected(std::string(kIndexStopped));
   if (!index_.is_built() && describes) {
     reply_.total = user_ == nullptr ? index_.table().size() : 0;
   } else if (!index_.IsCurrent(call_.now_ms)) {
@@ -145,20 +152,25 @@ queries::Result<StepReply> StepRun::Run() {
 }
 
 void RunRequest(Call& call, bool deletes) {
+  if (!call.MayUse(4 * call.args[1].size())) return;
   const std::optional<StepRequest> request = base::DecodeFields<StepRequest>(call.args[1]);
   if (!request || request->task > Task::kDelete || (request->task == Task::kDelete) != deletes ||
       call.database() != 0 || call.runner() == nullptr)
     return call.reply.Error(commands::kSyntaxError);
   call.ReadsWholeKeyspace();
   ReplicaIndexes& indexes = ReplicaIndexes::Of(call.keyspace());
+  indexes.memory.budget = call.memory();
   const queries::Result<LiveIndex*> index = indexes.Open(request->index, call.now_ms);
   if (!index) return call.reply.Error(index.error());
   if (indexes.HasMoved(request->alias, request->index.name))
     return call.reply.Error("TRYAGAIN The alias was changed during the query");
-  const queries::Result<StepReply> reply =
+  (*index)->used_ms = std::max((*index)->used_ms, indexes.followed_ms);
+  queries::Result<StepReply> reply =
       StepRun(call, *request, FindCommand(request->command), **index).Run();
-  indexes.AccountMemory();
-  reply ? call.reply.Bulk(base::EncodeFields(*reply)) : call.reply.Error(reply.error());
+  indexes.Close(**index);
+  if (!reply) return call.reply.Error(reply.error());
+  const std::string bytes = base::EncodeFields(std::exchange(*reply, {}));  // Frees the hits.
+  call.reply.Bulk(bytes);
 }
 
 }  // namespace

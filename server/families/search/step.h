@@ -44,6 +44,12 @@ struct StepRequest {
   }
 };
 
+// It is also a stopped index's `last_failure`, because 0.2.0 refuses a reply with further fields.
+// Nodes compare the text, so it must not change.
+inline constexpr std::string_view kIndexStopped =
+    "OOM The index has stopped, because it does not fit into memory: drop it, delete keys or add "
+    "memory";
+
 // For FT.INFO and TEMPORARY.
 struct IndexStatus {
   uint64_t keys = 0;  // Of the database.

@@ -30,7 +30,7 @@ class StatusReceiver final : public Receiver {
     sum_.memory_bytes += part.memory_bytes;
     sum_.idle_ms = std::min(sum_.idle_ms, part.idle_ms);
     sum_.failures += part.failures;
-    if (part.last_failure.empty()) return {};
+    if (part.last_failure.empty() || sum_.last_failure == kIndexStopped) return {};
     sum_.last_failure = std::move(part.last_failure);
     sum_.last_failed_key = std::move(part.last_failed_key);
     return {};

@@ -251,6 +251,23 @@ class Alone(Searching):
         run(client, "FT.DROPINDEX index")
         self.eventually(lambda: node.answers("SET", "key", 1), "OK")
 
+    def test_an_index_that_would_empty_a_cache_stops_and_resumes_with_more_memory(self) -> None:
+        node = self.start_alone("--appendonly", "no", "--maxmemory-policy", "allkeys-lru")
+        client, count = self.connect(node), 20_000
+        run_all(client, [("HSET", f"doc:{number}", "text", " ".join(f"w{number}x{word}" for word in range(10)),
+                          "rest", "x" * 500) for number in range(count)])
+        client.call("CONFIG", "SET", "maxmemory", used_bytes(node))
+        run(client, f"FT.CREATE index {SCHEMA}")
+
+        def status() -> object:
+            return pairs(described(client)["Index Errors"])["background indexing status"]
+        self.eventually(status, b"OOM failure")
+        self.refused("^OOM The index has stopped", client, "FT.SEARCH", "index", "*")
+        self.assertGreater(client.call("DBSIZE"), count // 2)
+        client.call("CONFIG", "SET", "maxmemory", 0)
+        self.eventually(status, b"OK")
+        self.assertEqual(client.call("FT.SEARCH", "index", "*", "LIMIT", 0, 0), [client.call("DBSIZE")])
+
     def test_the_slow_log_has_each_query_once(self) -> None:
         client = self.connect(self.start_alone("--slowlog-log-slower-than", "0"))
         run(client, f"FT.CREATE index {SCHEMA}", "FT.SEARCH index *")

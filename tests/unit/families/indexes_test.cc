@@ -13,7 +13,9 @@
 
 #include "base/field_codec.h"
 #include "server/families/search/replica_indexes.h"
+#include "storage/keyspace/defragmenter.h"
 #include "tests/unit/families/sketch_harness.h"
+#include "tests/unit/fixed_budget.h"
 
 namespace server::index_tests {
 namespace {
@@ -33,6 +35,17 @@ float SquaredDistance(const Point& a, const Point& b) {
   return sum;
 }
 
+search::ParsedCatalogPtr Parsed(const DefinitionSet& definitions) {
+  return std::make_shared<search::ParsedCatalog>(std::make_shared<DefinitionSet>(definitions),
+                                                 nullptr);
+}
+
+std::string ManyWords(int first, int end) {
+  std::string text;
+  for (int i = first; i < end; ++i) text += "w" + std::to_string(i) + " ";
+  return text;
+}
+
 class Table {
  public:
   explicit Table(const std::string& definition)
@@ -40,8 +53,20 @@ class Table {
                    .Open({"i", 1, base::EncodeFields(sketch_tests::SplitWords(definition))}, 0)
                    .value()) {}
 
+  search::ReplicaIndexes& all() { return search::ReplicaIndexes::Of(replica.keyspace); }
+  void Idle(int64_t ms = 0) {
+    replica.now_ms += ms;
+    while (all().Advance(replica.now_ms, 100'000)) continue;
+  }
+  void Defragment() {
+    const auto every = [](const void*) { return true; };
+    storage::Mover mover(every);
+    for (storage::Defragmenter walk; walk.Step(replica.keyspace, mover);) continue;
+  }
+
   queries::Result<indexes::Found> Step(const queries::Selection& selection,
                                        indexes::Position position, uint64_t work) {
+    (void)all().Open(index.definition(), replica.now_ms);
     index.Build(replica.now_ms, index.ApplyChanges(replica.now_ms, INT64_MAX));
     const auto query = ParseQuery(index.schema(), selection.query);
     REQUIRE_MESSAGE(query.has_value(), selection.query.text);
@@ -201,6 +226,7 @@ TEST_CASE("indexes: queries equal a brute-force model under writes and expiry") 
   for (const int changes : {50, 500, 9000, 1000}) {
     for (int i = 0; i < changes; ++i) model.Change(9000);
     for (int i = 0; i < 15; ++i) {
+      if (i == 7) model.table.Defragment();
       ++model.table.replica.now_ms;
       const Clause clause = model.NextClause(i % 4);
       CAPTURE(clause.text);
@@ -334,7 +360,7 @@ TEST_CASE("indexes: a replica notices that the client's node knows an outdated a
   definitions.revision = 5;
   definitions.all[search::IndexEntry("new")] = {base::EncodeFields(Words{"SCHEMA", "t", "TAG"}), 1};
   definitions.all[search::AliasEntry("alias")] = {"new", 5};
-  const auto& indexes = *search::ReplicaIndexes::Follow(replica.keyspace, definitions, 0);
+  const auto& indexes = *search::ReplicaIndexes::Follow(replica.keyspace, Parsed(definitions), 0);
   CHECK(indexes.HasMoved({"alias", 4}, "old"));
   CHECK(indexes.HasMoved({"deleted", 4}, "new"));
   CHECK_FALSE(indexes.HasMoved({"alias", 4}, "new"));
@@ -375,11 +401,103 @@ TEST_CASE("indexes: a replica notices that a query has used an outdated alias") 
   definitions.all[search::IndexEntry("new")].bytes =
       base::EncodeFields(Words{"SCHEMA", "t", "TAG"});
   definitions.all[search::AliasEntry("alias")].bytes = "new";
-  const auto& indexes = *search::ReplicaIndexes::Follow(replica.keyspace, definitions, 0);
+  const auto& indexes = *search::ReplicaIndexes::Follow(replica.keyspace, Parsed(definitions), 0);
   CHECK(indexes.HasMoved({"alias", 6}, "old"));
   CHECK(indexes.HasMoved({"deleted", 6}, "new"));
   CHECK_FALSE(indexes.HasMoved({"alias", 6}, "new"));
   CHECK_FALSE(indexes.HasMoved({"alias", 8}, "newer"));
+}
+
+TEST_CASE("indexes: the catalog finds exactly the indexes that cover a key") {
+  std::mt19937 random(kSeed);
+  const auto text = [&] {
+    std::string letters(random() % 6, 'a');
+    for (char& letter : letters) letter = "ab\xff"[random() % 3];
+    return letters;
+  };
+  DefinitionSet definitions;
+  for (int round = 0; round < 30; ++round) {
+    definitions.all[search::IndexEntry(std::to_string(round))].bytes =
+        base::EncodeFields(Words{"PREFIX", "2", text(), text(), "SCHEMA", "t", "TAG"});
+    const search::ParsedCatalogPtr catalog = Parsed(definitions);
+    for (int i = 0; i < 30; ++i) {
+      const std::string key = text();
+      std::set<size_t> found;
+      catalog->ForEachCovering(key, [&](size_t position) { found.insert(position); });
+      for (size_t each = 0; each < catalog->indexes().size(); ++each)
+        REQUIRE(found.contains(each) == catalog->indexes()[each]->schema->Covers(key));
+    }
+  }
+}
+
+TEST_CASE("indexes: strings cost an index nothing, unless they replace a document") {
+  Table table("SCHEMA x TEXT");
+  table.Idle();
+  for (int i = 0; i < 100; ++i) table.replica.Lead({"set", std::to_string(i), "v"});
+  CHECK(table.index.memory_bytes() == 0);
+  CHECK(table.index.DueMs() == INT64_MAX);
+  table.replica.Lead({"hset", "a", "x", "red"});
+  table.replica.Lead({"rename", "a", "1"});
+  CHECK(table.Find({"red"}) == Keys{"1"});
+  table.replica.Lead({"set", "1", "v"});
+  CHECK(table.Find({"*"}).empty());
+}
+
+TEST_CASE("indexes: a large document changes in steps, beside eviction and defragmentation") {
+  Table table("SCHEMA x TEXT");
+  table.replica.Lead({"hset", "small", "x", "w1 w19999"});
+  table.Idle();
+  table.replica.Lead({"hset", "large", "x", ManyWords(0, 20'000)});
+  CHECK(table.all().Advance(table.replica.now_ms, 200'000));
+  CHECK(table.index.table().is_changing());
+  table.all().BeforeEviction("small");
+  table.replica.Lead({"del", "small"});
+  table.Defragment();
+  for (int i = 0; i < 20'000; i += 100)
+    REQUIRE(table.Find({'"' + ManyWords(i, i + 100) + '"'}) == Keys{"large"});
+
+  table.replica.Lead({"hset", "large", "x", ManyWords(0, 10'000) + "red"});
+  table.Idle();
+  CHECK(table.index.backlog() == 1);  // It waits for further changes.
+  table.Idle(60'000);
+  CHECK(table.index.backlog() == 0);
+  CHECK(table.Find({"w1 red"}) == Keys{"large"});
+  CHECK(table.Find({"w10000"}).empty());
+  table.replica.Lead({"del", "large"});
+  table.replica.Lead({"hset", "next", "x", "blue"});
+  CHECK(table.Find({"w1|red"}).empty());
+}
+
+TEST_CASE("indexes: an index without memory waits, then stops and holds nothing, and resumes") {
+  FixedBudget budget(0);
+  Table table("SCHEMA x TEXT");
+  table.all().memory.budget = &budget;
+  SUBCASE("one document") { table.replica.Lead({"hset", "7", "x", ManyWords(0, 9000)}); }
+  SUBCASE("many documents") {
+    for (int i = 0; i < 2000; ++i)
+      table.replica.Lead({"hset", std::to_string(i), "x", ManyWords(i, i + 1)});
+  }
+  table.Idle();
+  CHECK_FALSE(table.index.IsCurrent(table.replica.now_ms));
+  CHECK_FALSE(table.index.is_stopped());
+  table.Idle(10'000);
+  REQUIRE(table.index.is_stopped());
+  table.replica.Lead({"hset", "late", "x", "w7"});
+  CHECK(table.index.memory_bytes() == 0);
+  CHECK(table.index.EstimateNeed() > 100'000);
+  budget.bytes_max = 1 << 30;
+  table.index.Resume(table.replica.now_ms);
+  CHECK(table.Find({"w7"}) == Keys{"7", "late"});
+  CHECK(budget.held_bytes == 0);
+}
+
+TEST_CASE("indexes: a step that delivers all matches is cut by its bytes") {
+  Table table("SCHEMA n NUMERIC");
+  for (int i = 0; i < 20; ++i)
+    table.replica.Lead({"hset", std::to_string(i), "x", std::string(100'000, 'x')});
+  const queries::Selection all = {.query = {"*"}, .count = queries::kAllHits, .loads_all = true};
+  CHECK(table.Step(all, {}, 1'000'000).value().total == 3);
+  CHECK(table.Hits(all).size() == 20);
 }
 
 }  // namespace

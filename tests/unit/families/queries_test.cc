@@ -11,7 +11,9 @@
 #include "server/families/search/queries/description.h"
 #include "server/families/search/queries/limits.h"
 #include "server/families/search/queries/query.h"
+#include "server/families/search/queries/query_memory.h"
 #include "server/families/search/queries/words.h"
+#include "tests/unit/fixed_budget.h"
 
 namespace server::queries {
 namespace {
@@ -129,6 +131,21 @@ std::string Described(std::string_view definition, const IndexFigures& figures, 
     flat += wire.substr(at, wire.find("\r\n", at) - at) + " ";
   }
   return flat;
+}
+
+TEST_CASE("queries: a query that is refused memory waits without holding any") {
+  FixedBudget budget(12 << 20);
+  QueryMemory first(&budget);
+  QueryMemory second(&budget);
+  CHECK(first.Hold(QueryMemory::kHits, 8 << 20).has_value());
+  CHECK(second.Hold(QueryMemory::kHits, 1 << 20).has_value());
+  CHECK_FALSE(second.Hold(QueryMemory::kReply, 2 << 20).has_value());
+  CHECK(second.Restart(true) == base::Grant::kLater);
+  first.Release();
+  CHECK(budget.held_bytes == 0);
+  CHECK(second.Restart(true) == base::Grant::kYes);
+  CHECK_FALSE(second.Hold(QueryMemory::kRows, 20 << 20).has_value());
+  CHECK(second.Restart(true) == base::Grant::kNever);
 }
 
 TEST_CASE("words: text is split at punctuation and folded") {
@@ -463,7 +480,8 @@ TEST_CASE("description: FT.INFO has its items where libraries look for them") {
       "last_run_time_ms :0 gc_numeric_trees_missed :0 gc_blocks_denied :0 "
       "cursor_stats *8 global_idle :0 global_total :0 index_capacity :0 index_total :5 "
       "stopwords_list *1 b total_index_memory_sz_mb 0.5 pending_keys :3 unlinked_vectors :4 "
-      "Index Errors *6 indexing failures :2 last indexing error why last indexing error key p1 ");
+      "Index Errors *8 indexing failures :2 last indexing error why last indexing error key p1 "
+      "background indexing status OK ");
 }
 
 TEST_CASE("description: RESP3 has maps, and a list of flags") {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "server/families/search/queries/schema.h"
+#include "server/families/search/queries/query_memory.h"
 
 namespace server::aggregation {
 
@@ -43,6 +43,9 @@ inline std::string Quoted(std::string_view word) {
 
 class Budget {
  public:
+  void set_memory(queries::QueryMemory& memory) { memory_ = &memory; }
+  void Clear() { rows_ = bytes_ = steps_ = 0; }
+
   void AllowSteps(size_t steps) {
     steps_ = 0;
     steps_max_ = steps;
@@ -52,6 +55,7 @@ class Budget {
   void Hold(size_t rows, size_t bytes) {
     rows_ += rows;
     bytes_ += bytes;
+    if (memory_ != nullptr) (void)memory_->Hold(queries::QueryMemory::kRows, bytes_);  // See Check.
   }
   void Release(size_t rows, size_t bytes) {
     rows_ -= rows;
@@ -59,16 +63,20 @@ class Budget {
   }
 
   bool exceeded() const {
-    return rows_ > kMaxHeldRows || bytes_ > kMaxHeldBytes || steps_ > steps_max_;
+    return rows_ > kMaxHeldRows || bytes_ > kMaxHeldBytes || steps_ > steps_max_ || lacks_memory();
   }
   Result<void> Check() const {
     if (!exceeded()) return {};
     if (rows_ > kMaxHeldRows) return Beyond(kMaxHeldRows, "rows in memory; use LIMIT or MAX");
     if (bytes_ > kMaxHeldBytes) return Beyond(kMaxHeldBytes, "bytes in memory");
+    if (lacks_memory()) return queries::NoMemory();
     return Beyond(steps_max_, "steps of work");
   }
 
  private:
+  bool lacks_memory() const { return memory_ != nullptr && memory_->refused(); }
+
+  queries::QueryMemory* memory_ = nullptr;
   size_t rows_ = 0;
   size_t bytes_ = 0;
   size_t steps_ = 0;

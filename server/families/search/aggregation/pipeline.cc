@@ -70,13 +70,13 @@ Result<Rows> Pipeline::Finish(uint64_t total) {
     if (!flushed) return tl::unexpected(flushed.error());
   }
   if (!program_.counted_stage) rows_.total = total;
-  budget_ = {};
+  budget_.Clear();
   return std::exchange(rows_, {});
 }
 
 void Pipeline::Restart() {
   for (const std::unique_ptr<Stage>& stage : program_.stages) stage->Clear();
-  budget_ = {};
+  budget_.Clear();
   rows_ = {};
 }
 

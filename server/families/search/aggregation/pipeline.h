@@ -39,6 +39,8 @@ class Pipeline {
   // they can do the work.
   queries::Result<void> Plan(const queries::Query& query, queries::Selection& selection);
 
+  void set_memory(queries::QueryMemory& memory) { budget_.set_memory(memory); }
+
   // Both fail if an expression does, or if the rows that it holds exceed a limit.
   queries::Result<void> Push(queries::Hit hit);
   // `total` is the number of matches, which may be more than were pushed.

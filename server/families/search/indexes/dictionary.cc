@@ -1,6 +1,7 @@
 #include "server/families/search/indexes/dictionary.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace server::indexes {
 namespace {
@@ -19,6 +20,10 @@ size_t Postings::BlockOf(uint32_t member) const {
       std::partition_point(blocks_.begin(), blocks_.end() - 1,
                            [&](const Block& block) { return block.back() < member; });
   return static_cast<size_t>(found - blocks_.begin());
+}
+
+bool Postings::Contains(uint32_t member) const {
+  return std::ranges::binary_search(blocks_[BlockOf(member)], member);
 }
 
 void Postings::AddTo(Window& window) const {
@@ -58,6 +63,11 @@ void Postings::Erase(uint32_t member) {
   } else if (block->capacity() > 4 * block->size()) {
     block->shrink_to_fit();
   }
+}
+
+void Postings::Defragment(storage::Mover& mover) {
+  mover.Elements(blocks_);
+  for (Block& block : blocks_) mover.Elements(block);
 }
 
 std::optional<TermId> Dictionary::Find(Realm realm, std::string_view text) const {
@@ -103,11 +113,21 @@ void Dictionary::Remove(TermId id, uint32_t member) {
   Postings& postings = by_id_[id]->second.postings;
   postings.Erase(member);
   if (postings.size() != 0) return;
-  terms_.erase(by_id_[id]);
+  terms_.erase(std::exchange(by_id_[id], terms_.end()));
   free_ids_.push_back(id);
   if (!terms_.empty()) return;
   by_id_.clear();
   free_ids_.clear();
+}
+
+void Dictionary::Defragment(TermId id, storage::Mover& mover) {
+  if (!Exists(id)) return;
+  Terms::iterator& term = by_id_[id];
+  term->second.postings.Defragment(mover);
+  if (!mover.Selects(&*term) && !mover.Selects(term->first.data())) return;
+  const auto next = std::next(term);
+  const auto old = terms_.extract(term);
+  term = terms_.emplace_hint(next, std::string_view(old.key()), std::move(old.mapped()));
 }
 
 }  // namespace server::indexes

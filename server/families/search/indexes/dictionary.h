@@ -13,6 +13,7 @@
 
 #include "base/function_ref.h"
 #include "server/families/search/indexes/window.h"
+#include "storage/types/mover.h"
 
 namespace server::indexes {
 
@@ -25,11 +26,13 @@ class Postings {
   explicit Postings(std::pmr::memory_resource& memory) : blocks_(&memory) {}
 
   uint32_t size() const { return size_; }
+  bool Contains(uint32_t member) const;
   void AddTo(Window& window) const;
   void AppendTo(std::vector<uint32_t>& members) const;
 
   void Insert(uint32_t member);  // It may be there.
   void Erase(uint32_t member);   // It must be there.
+  void Defragment(storage::Mover& mover);
 
  private:
   using Block = std::pmr::vector<uint32_t>;
@@ -61,10 +64,19 @@ class Dictionary {
   Added Add(Realm realm, std::string_view text, uint32_t member);
   void Remove(TermId id, uint32_t member);
 
+  // A term keeps one number for the caller.
+  void Stamp(TermId id, uint64_t stamp) { by_id_[id]->second.stamp = stamp; }
+  uint64_t stamp(TermId id) const { return by_id_[id]->second.stamp; }
+
+  TermId end() const { return static_cast<TermId>(by_id_.size()); }  // All ids are below it.
+  bool Exists(TermId id) const { return id < end() && by_id_[id] != terms_.end(); }
+  void Defragment(TermId id, storage::Mover& mover);  // The term need not exist.
+
  private:
   struct Entry {
     TermId id;
     Postings postings;
+    uint64_t stamp = 0;
   };
   using Terms = std::pmr::map<std::pmr::string, Entry, std::less<>>;  // By realm and text.
 

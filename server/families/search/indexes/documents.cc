@@ -3,6 +3,8 @@
 #include <bit>
 #include <cstring>
 
+#include "storage/types/mover.h"
+
 namespace server::indexes {
 namespace {
 
@@ -12,7 +14,7 @@ size_t NodeBytes(std::string_view key) {
 
 }  // namespace
 
-Documents::Documents(std::pmr::memory_resource& memory, uint64_t seed)
+Documents::Documents(storage::CountedMemory& memory, uint64_t seed)
     : memory_(memory),
       by_key_(seed, sizeof(Doc)),
       entries_(&memory),
@@ -82,6 +84,22 @@ void Documents::SetDeadline(Doc doc, int64_t at_ms) {
 std::optional<Doc> Documents::NextDue(int64_t now_ms) const {
   if (by_deadline_.empty() || by_deadline_.begin()->first > now_ms) return std::nullopt;
   return by_deadline_.begin()->second;
+}
+
+uint64_t Documents::Defragment(uint64_t cursor, storage::Mover& mover,
+                               base::FunctionRef<void(Doc doc)> visit) {
+  if (size() == 0) return 0;
+  return by_key_.Defragment(cursor, mover, [&](char* node) {
+    Doc doc = 0;
+    std::memcpy(&doc, node, sizeof doc);
+    visit(doc);
+    Entry& entry = entries_[doc];
+    const auto deadline = by_deadline_.find({entry.deadline_ms, doc});
+    if (deadline != by_deadline_.end() && mover.Selects(&*deadline))
+      by_deadline_.insert(by_deadline_.extract(deadline).value());
+    entry.node = mover.Block(node, NodeBytes(by_key_.KeyOf(node)));
+    return entry.node;
+  });
 }
 
 }  // namespace server::indexes

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "server/families/search/indexes/window.h"
+#include "storage/types/counted_memory.h"
 #include "storage/types/member_table.h"
 
 namespace server::indexes {
@@ -19,7 +20,7 @@ inline constexpr int64_t kNoDeadline = INT64_MAX;
 
 class Documents {
  public:
-  Documents(std::pmr::memory_resource& memory, uint64_t seed);
+  Documents(storage::CountedMemory& memory, uint64_t seed);
   ~Documents();
 
   size_t size() const { return by_key_.size(); }
@@ -37,6 +38,13 @@ class Documents {
 
   void SetDeadline(Doc doc, int64_t at_ms);  // The first moment at which it is outdated.
   std::optional<Doc> NextDue(int64_t now_ms) const;
+  int64_t first_deadline_ms() const {
+    return by_deadline_.empty() ? kNoDeadline : by_deadline_.begin()->first;
+  }
+
+  // See storage/types/mover.h. It also passes each document that it has offered to `visit`.
+  uint64_t Defragment(uint64_t cursor, storage::Mover& mover,
+                      base::FunctionRef<void(Doc doc)> visit);
 
  private:
   struct Entry {
@@ -48,7 +56,7 @@ class Documents {
   Doc TakeNumber();
   void Free(char* node);
 
-  std::pmr::memory_resource& memory_;
+  storage::CountedMemory& memory_;  // It uses malloc, as a Mover does.
   storage::MemberTable by_key_;
   std::pmr::deque<Entry> entries_;
   std::pmr::vector<uint64_t> used_;  // A bit for each number.

@@ -6,6 +6,7 @@
 #include "base/random.h"
 #include "server/families/search/indexes/hit_maker.h"
 #include "server/families/search/queries/limits.h"
+#include "server/families/search/queries/query_memory.h"
 
 namespace server::indexes {
 namespace {
@@ -16,6 +17,22 @@ constexpr uint64_t kHitWork = 1000;
 constexpr uint64_t kSamples = 64;
 // A search in a graph cannot be interrupted. A longer one gives way to an exact scan in steps.
 constexpr uint64_t kGraphWorkMax = 8'000'000;
+// A step that delivers all its matches ends at this size.
+constexpr size_t kStreamedBytes = 256 << 10;
+
+// Asks the budget for the small allocations of a step together. A refusal is final.
+struct StepMemory {
+  bool operator()(size_t bytes) {
+    unasked_bytes += bytes;
+    if (!refused && unasked_bytes > base::kUnreservedBytes)
+      refused = !base::MayAllocate(budget, base::MemoryUse::kWork, std::exchange(unasked_bytes, 0));
+    return !refused;
+  }
+
+  base::MemoryBudget* budget;
+  size_t unasked_bytes = 0;
+  bool refused = false;
+};
 
 class Finder {
  public:
@@ -50,6 +67,7 @@ class Finder {
   const uint64_t count_;
   const uint64_t began_;
   Matcher matcher_;
+  StepMemory memory_{step_.memory};
   const HitMaker maker_;
   const VectorColumn* column_ = nullptr;  // For KNN, like `row_`.
   std::string row_;
@@ -67,7 +85,7 @@ Finder::Finder(Contents& contents, const Step& step)
       count_(step.query.nearest ? step.query.nearest->count : step.selection.count),
       began_(step.position.next != 0 ? step.position.began : contents.documents.births()),
       matcher_(contents, step.query.filter, step.counts),
-      maker_(contents, step, matcher_) {
+      maker_(contents, step, matcher_, memory_) {
   if (step.query.nearest) {
     column_ = &contents.vectors.at(step.query.nearest->field);
     row_ = column_->space().Encode(step.query.nearest->vector).value();
@@ -132,6 +150,7 @@ bool Finder::Offer(Doc doc) {
   hit.key = contents_.documents.key(doc);
   if (worst != nullptr && !Precedes(order_, hit, *worst)) return true;
 
+  if (!memory_(hit.key.size() + (is_full ? 0 : sizeof(Candidate)))) return true;
   offered_.doc = doc;
   if (is_full) {
     std::pop_heap(best_.begin(), best_.end(), BetterFirst());
@@ -234,14 +253,22 @@ queries::Result<Found> Finder::Run() {
   Found found;
   if (!SearchGraph()) found.next = {.next = Scan(), .began = began_};
   found.total = std::max<uint64_t>(total_, best_.size());
+  const bool streams = count_ == queries::kAllHits && step_.bound == nullptr;
+  if (streams) std::ranges::sort(best_, {}, &Candidate::doc);
   size_t bytes = 0;
   for (Candidate& candidate : best_) {
+    if (streams && bytes > kStreamedBytes) {
+      found.next.next = candidate.doc;
+      found.total = found.hits.size();
+      break;
+    }
     if (const auto completed = Complete(candidate); !completed)
       return tl::unexpected(completed.error());
     bytes += BytesOf(candidate.hit);
     if (bytes > queries::kHitsBytesMax) return tl::unexpected(std::string(queries::kHitsTooLarge));
     found.hits.push_back(std::move(candidate.hit));
   }
+  if (!memory_(bytes)) return queries::NoMemory();  // For the encoded hits.
   return found;
 }
 

@@ -5,6 +5,8 @@
 #include <cmath>
 #include <utility>
 
+#include "server/families/search/queries/query_memory.h"
+
 namespace server::indexes {
 namespace {
 
@@ -21,10 +23,12 @@ queries::LoadedValue DistanceValue(const std::string& name, float distance) {
 
 }  // namespace
 
-HitMaker::HitMaker(const Contents& contents, const Step& step, const Matcher& matcher)
+HitMaker::HitMaker(const Contents& contents, const Step& step, const Matcher& matcher,
+                   MayAllocate may_allocate)
     : contents_(contents),
       step_(step),
       matcher_(matcher),
+      may_allocate_(may_allocate),
       distance_names_(step.query.DistanceNames()),
       sort_origin_(OriginOf(step.selection.sort_by)) {
   for (const queries::Load& load : step.selection.loads) origins_.push_back(OriginOf(load.source));
@@ -49,7 +53,7 @@ uint64_t HitMaker::sort_work() const {
 }
 
 Source HitMaker::SourceOf(Doc doc) const {
-  return {step_.find(contents_.documents.key(doc)), step_.now_ms};
+  return {step_.find(contents_.documents.key(doc)), step_.now_ms, may_allocate_};
 }
 
 std::optional<float> HitMaker::Distance(const std::string& name, Doc doc,
@@ -72,7 +76,7 @@ void HitMaker::SetSortValue(Doc doc, queries::Hit& hit) const {
 
   const queries::Field& field = *sort_origin_.field;
   const queries::Result<FieldValues> values = SourceOf(doc).Read(field);
-  if (!values || values->texts.empty()) return;
+  if (!values || values->texts.empty() || !may_allocate_(values->texts[0].size())) return;
   const std::string& text = values->texts[0];
   hit.has_sort_value = true;
   hit.sort_text = field.unnormalized || field.case_sensitive ? text : queries::FoldCase(text);
@@ -91,7 +95,7 @@ queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
     for (const std::string& name : distance_names_) {
       if (auto value = distance_value(name)) hit.values.push_back(std::move(*value));
     }
-    source.LoadAll(as_array, hit.values);
+    if (auto loaded = source.LoadAll(as_array, hit.values); !loaded) return loaded;
   }
 
   // A query may name the same large value many times.
@@ -116,6 +120,7 @@ queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
     bytes += value->text.size();
     if (bytes > bytes_max)
       return tl::unexpected<std::string>("ERR The values to return exceed 16 times their key");
+    if (!may_allocate_(sizeof *value + load.name.size())) return queries::NoMemory();
     value->name = load.name;
     value->is_number |=
         origin.field != nullptr && origin.field->type == queries::FieldType::kNumeric;

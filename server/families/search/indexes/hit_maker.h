@@ -12,7 +12,8 @@ namespace server::indexes {
 
 class HitMaker {
  public:
-  HitMaker(const Contents& contents, const Step& step, const Matcher& matcher);
+  HitMaker(const Contents& contents, const Step& step, const Matcher& matcher,
+           MayAllocate may_allocate);
 
   uint64_t sort_work() const;  // For one document.
 
@@ -35,6 +36,7 @@ class HitMaker {
   const Contents& contents_;
   const Step& step_;
   const Matcher& matcher_;
+  const MayAllocate may_allocate_;
   const std::vector<std::string> distance_names_;
   const Origin sort_origin_;
   const NumberColumn* sort_column_ = nullptr;

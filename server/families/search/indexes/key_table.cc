@@ -12,7 +12,6 @@ namespace {
 
 constexpr uint64_t kKeyWork = 300;
 constexpr uint64_t kFieldWork = 100;
-constexpr uint64_t kTermWork = 300;
 constexpr size_t kFailedKeyBytesMax = 1024;
 
 void ForgetUnfit(Contents& all, std::string_view key) {
@@ -36,15 +35,23 @@ KeyTable::KeyTable(std::shared_ptr<const queries::Schema> schema, uint64_t seed)
 
 KeyTable::~KeyTable() = default;
 
-uint64_t KeyTable::Put(const storage::Item& item, int64_t now_ms) {
+std::optional<uint64_t> KeyTable::Put(const storage::Item& item, int64_t now_ms,
+                                      MayAllocate may_allocate) {
   Contents& all = *contents_;
   if (!Source::Fits(*all.schema, item, now_ms)) return Remove(item.key());
-  const Source source(item, now_ms);
+  bool is_refused = false;
+  const auto may_read = [&](size_t bytes) {
+    is_refused = !may_allocate(bytes);
+    return !is_refused;
+  };
+  const Source source(item, now_ms, may_read);
+  size_t stored_bytes = item.key().size();
   uint64_t work = kKeyWork;
   std::vector<FieldValues> values;
   values.reserve(all.schema->fields.size());
   for (const queries::Field& field : all.schema->fields) {
     queries::Result<FieldValues> read = source.Read(field);
+    if (is_refused) return std::nullopt;
     if (!read) {
       ++failures_;
       last_failure_ = read.error();
@@ -56,8 +63,10 @@ uint64_t KeyTable::Put(const storage::Item& item, int64_t now_ms) {
     }
     work += kFieldWork + read->rows.size() + 10 * read->numbers.size();
     for (const std::string& text : read->texts) work += 20 + text.size() / 4;
+    stored_bytes += 2 * read->rows.size() + sizeof(double) * read->numbers.size();
     values.push_back(std::move(*read));
   }
+  if (!may_allocate(stored_bytes)) return std::nullopt;
 
   ForgetUnfit(all, item.key());
   const std::optional<Doc> found = all.documents.Find(item.key());
@@ -65,7 +74,34 @@ uint64_t KeyTable::Put(const storage::Item& item, int64_t now_ms) {
   all.documents.SetDeadline(doc, source.DeadlineMs(*all.schema));
   for (auto& [field, column] : all.numbers) column.Set(doc, values[field].numbers);
   for (auto& [field, column] : all.vectors) work += column.Set(doc, values[field].rows);
-  return work + kTermWork * all.terms.Set(doc, values);
+  all.terms.Set(doc, std::move(values));
+  return work;
+}
+
+std::optional<uint64_t> KeyTable::Continue(MayAllocate may_allocate) {
+  return contents_->terms.Continue(may_allocate);
+}
+
+bool KeyTable::is_changing() const { return contents_->terms.is_changing(); }
+
+void KeyTable::RemoveIfQuick(std::string_view key) {
+  const std::optional<Doc> doc = contents_->documents.Find(key);
+  if (!doc || contents_->terms.IsQuickToRemove(*doc)) Remove(key);
+}
+
+bool KeyTable::Defragment(storage::Mover& mover) {
+  Contents& all = *contents_;
+  const auto move_values = [&](Doc doc) {
+    all.terms.DefragmentRecord(doc, mover);
+    for (auto& [field, column] : all.numbers) column.Defragment(doc, mover);
+    for (auto& [field, column] : all.vectors) column.Defragment(doc, mover);
+  };
+  uint64_t& cursor = defrag_cursor_;
+  if (defrag_part_ == 0) cursor = all.documents.Defragment(cursor, mover, move_values);
+  if (defrag_part_ == 1) cursor = all.unfit.Defragment(cursor, mover, [](Doc) {});
+  if (defrag_part_ == 2) cursor = all.terms.DefragmentDictionary(cursor, mover);
+  if (cursor == 0) defrag_part_ = (defrag_part_ + 1) % 3;
+  return cursor != 0 || defrag_part_ != 0;
 }
 
 uint64_t KeyTable::Remove(std::string_view key) {
@@ -73,7 +109,7 @@ uint64_t KeyTable::Remove(std::string_view key) {
   ForgetUnfit(all, key);
   const std::optional<Doc> doc = all.documents.Find(key);
   if (!doc) return kFieldWork;
-  uint64_t work = kKeyWork + kTermWork * all.terms.Remove(*doc);
+  uint64_t work = kKeyWork + all.terms.Remove(*doc);
   for (auto& [field, column] : all.numbers) column.Set(*doc, {});
   for (auto& [field, column] : all.vectors) work += column.Set(*doc, {});
   all.documents.Remove(*doc);
@@ -96,6 +132,10 @@ std::optional<std::string> KeyTable::NextExpired(int64_t now_ms) const {
   return std::nullopt;
 }
 
+int64_t KeyTable::first_deadline_ms() const {
+  return std::min(contents_->documents.first_deadline_ms(), contents_->unfit.first_deadline_ms());
+}
+
 queries::TextCounts KeyTable::CountText(const queries::Query& query) {
   return Matcher(*contents_, query.filter).CountTerms();
 }
@@ -103,6 +143,8 @@ queries::TextCounts KeyTable::CountText(const queries::Query& query) {
 bool KeyTable::Contains(std::string_view key) const {
   return contents_->documents.Find(key).has_value();
 }
+
+bool KeyTable::is_unused() const { return contents_->documents.births() == 0 && failures_ == 0; }
 
 size_t KeyTable::size() const { return contents_->documents.size(); }
 

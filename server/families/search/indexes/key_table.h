@@ -14,13 +14,18 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/memory_budget.h"
 #include "server/families/search/queries/hits.h"
 
 namespace storage {
 class Item;
-}
+class Mover;
+}  // namespace storage
 
 namespace server::indexes {
+
+// Is asked before so many bytes are allocated.
+using MayAllocate = base::FunctionRef<bool(size_t bytes)>;
 
 // Where a query continues in one table. All zero is the start.
 struct Position {
@@ -40,6 +45,7 @@ struct Step {
   uint64_t work = 0;  // In units of about a nanosecond. A step always makes progress.
   base::FunctionRef<const storage::Item&(std::string_view key)> find;
   const base::FunctionRef<bool(std::string_view key)>* admits = nullptr;  // Null: all keys.
+  base::MemoryBudget* memory = nullptr;
 };
 
 struct Found {
@@ -58,20 +64,30 @@ class KeyTable {
   KeyTable(std::shared_ptr<const queries::Schema> schema, uint64_t seed);
   ~KeyTable();
 
-  // Each of these three returns its work, in the unit of Step::work.
+  // Each of these four returns its work, in the unit of Step::work, or nothing if it was refused
+  // memory and must be repeated.
+  //
   // Indexes the item as a reader sees it at `now_ms`, or removes its key if it has expired, is
   // hidden, has another type or has a value that does not fit the schema. Unchanged fields cost
   // little, and a new vector is not linked into a graph yet.
-  uint64_t Put(const storage::Item& item, int64_t now_ms);
+  std::optional<uint64_t> Put(const storage::Item& item, int64_t now_ms, MayAllocate may_allocate);
   uint64_t Remove(std::string_view key);  // The key need not be there.
   uint64_t LinkOne();                     // Returns 0 if all vectors are in their graphs.
+  // Put and Remove may leave work, which must be done before the next of them or a query.
+  std::optional<uint64_t> Continue(MayAllocate may_allocate);
+  bool is_changing() const;
+
+  void RemoveIfQuick(std::string_view key);  // It may be called at any time, like the next.
+  bool Defragment(storage::Mover& mover);    // See storage::KeyIndex.
 
   queries::Result<Found> Find(const Step& step);
   // Returns a key that must be put again or removed, because it or one of its fields has expired.
   std::optional<std::string> NextExpired(int64_t now_ms) const;
+  int64_t first_deadline_ms() const;  // When NextExpired will have a key.
   queries::TextCounts CountText(const queries::Query& query);
 
   bool Contains(std::string_view key) const;
+  bool is_unused() const;  // It is as it was created.
   size_t size() const;
   size_t unlinked() const;      // Vectors that wait for LinkOne. Queries find them all the same.
   size_t memory_bytes() const;  // As the allocator rounds it. Its time does not depend on the keys.
@@ -81,6 +97,8 @@ class KeyTable {
 
  private:
   const std::unique_ptr<Contents> contents_;
+  int defrag_part_ = 0;  // The documents, the unfit keys, or the dictionary.
+  uint64_t defrag_cursor_ = 0;
   uint64_t failures_ = 0;
   std::string last_failure_;
   std::string last_failed_key_;

@@ -11,8 +11,18 @@
 #include <vector>
 
 #include "server/families/search/indexes/window.h"
+#include "storage/types/mover.h"
 
 namespace server::indexes {
+
+// Offers a document's entry in a map of vectors, if it has one.
+template <typename Map>
+void DefragmentEntry(Map& map, Doc doc, storage::Mover& mover) {
+  const auto entry = map.find(doc);
+  if (entry == map.end()) return;
+  mover.Elements(entry->second);
+  if (mover.Selects(&*entry)) map.emplace(doc, std::move(map.extract(entry).mapped()));
+}
 
 class NumberColumn {
  public:
@@ -49,6 +59,8 @@ class NumberColumn {
     const std::span<const double> rest = numbers.subspan(width_);
     further_[doc].assign(rest.begin(), rest.end());
   }
+
+  void Defragment(Doc doc, storage::Mover& mover) { DefragmentEntry(further_, doc, mover); }
 
  private:
   const size_t width_;

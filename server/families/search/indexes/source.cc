@@ -8,6 +8,7 @@
 #include "server/families/json/document.h"
 #include "server/families/json/text.h"
 #include "server/families/search/indexes/documents.h"
+#include "server/families/search/queries/query_memory.h"
 #include "storage/keyspace/item.h"
 #include "storage/types/field_deadlines.h"
 #include "storage/types/hash.h"
@@ -63,9 +64,21 @@ Outcome AddBytes(const queries::Field& field, std::string bytes, FieldValues& va
   return {};
 }
 
-Outcome AddScalar(const queries::Field& field, json::Node node, FieldValues& values) {
+// The bytes that are copied if so many more elements do not fit.
+template <typename Array>
+size_t BytesToMove(const Array& array, size_t more) {
+  return array.size() + more > array.capacity() ? array.size() * sizeof(typename Array::value_type)
+                                                : 0;
+}
+
+Outcome AddScalar(const queries::Field& field, json::Node node, FieldValues& values,
+                  MayAllocate may_allocate) {
   const json::Kind kind = node.kind();
   if (kind == json::Kind::kNull) return {};
+  const size_t bytes =
+      sizeof(std::string) + (kind == json::Kind::kString ? node.string().size() : 0);
+  if (!may_allocate(bytes + BytesToMove(values.texts, 1) + BytesToMove(values.numbers, 2)))
+    return queries::NoMemory();
   if (field.type == FieldType::kNumeric) {
     if (!node.is_number()) return Unfit(field, "is not a number");
     values.numbers.push_back(node.number());
@@ -77,10 +90,13 @@ Outcome AddScalar(const queries::Field& field, json::Node node, FieldValues& val
   return AddBytes(field, std::string(node.string()), values);
 }
 
-Outcome AddNode(const queries::Field& field, json::Node node, FieldValues& values) {
+Outcome AddNode(const queries::Field& field, json::Node node, FieldValues& values,
+                MayAllocate may_allocate) {
   const bool is_array = node.kind() == json::Kind::kArray;
   if (field.type == FieldType::kVector) {
     if (!is_array) return Unfit(field, "is not an array of numbers");
+    const size_t bytes = SpaceOf(field.vector).row_bytes();
+    if (!may_allocate(bytes + BytesToMove(values.rows, bytes))) return queries::NoMemory();
     std::vector<float> vector;
     for (json::Cursor child(node); child.Next() && vector.size() <= field.vector.dimensions;) {
       if (!child.value().is_number()) return Unfit(field, "is not an array of numbers");
@@ -88,9 +104,9 @@ Outcome AddNode(const queries::Field& field, json::Node node, FieldValues& value
     }
     return AddVector(field, vector, values);
   }
-  if (!is_array) return AddScalar(field, node, values);
+  if (!is_array) return AddScalar(field, node, values, may_allocate);
   for (json::Cursor child(node); child.Next();) {
-    if (Outcome added = AddScalar(field, child.value(), values); !added) return added;
+    if (Outcome added = AddScalar(field, child.value(), values, may_allocate); !added) return added;
   }
   return {};
 }
@@ -130,10 +146,11 @@ int64_t Source::DeadlineMs(const queries::Schema& schema) const {
   return first_ms;
 }
 
-std::optional<std::string> Source::HashField(std::string_view name) const {
+queries::Result<std::optional<std::string>> Source::HashField(std::string_view name) const {
   storage::IntegerBuffer buffer;
   const std::optional<std::string_view> value = item_.hash().Get(name, buffer);
   if (!value || HasExpired(name)) return std::nullopt;
+  if (!may_allocate_(value->size())) return queries::NoMemory();
   return std::string(*value);
 }
 
@@ -148,7 +165,9 @@ std::optional<std::vector<json::Match>> Source::Select(const json::Path& path) c
 queries::Result<FieldValues> Source::Read(const queries::Field& field) const {
   FieldValues values;
   if (is_hash()) {
-    std::optional<std::string> bytes = HashField(field.path);
+    queries::Result<std::optional<std::string>> read = HashField(field.path);
+    if (!read) return tl::unexpected(read.error());
+    std::optional<std::string>& bytes = *read;
     values.is_present = bytes.has_value();
     const Outcome added = bytes ? AddBytes(field, std::move(*bytes), values) : Outcome();
     if (!added) return tl::unexpected(added.error());
@@ -159,7 +178,7 @@ queries::Result<FieldValues> Source::Read(const queries::Field& field) const {
   for (const json::Match& match : *matches) {
     if (match.node.kind() == json::Kind::kNull) continue;
     values.is_present = true;
-    if (const Outcome added = AddNode(field, match.node, values); !added)
+    if (const Outcome added = AddNode(field, match.node, values, may_allocate_); !added)
       return tl::unexpected(added.error());
     if (values.rows.size() > kRowGrowthMax * memory_bytes())
       return Unfit(field, "has a path that selects the same vectors too often");
@@ -169,13 +188,38 @@ queries::Result<FieldValues> Source::Read(const queries::Field& field) const {
 
 size_t Source::memory_bytes() const { return item_.memory_bytes(); }
 
+// The size of the text is unknown, so it tries again with more memory until the text fits.
+queries::Result<std::string> Source::Print(std::span<const json::Match> matches, bool as_array,
+                                           size_t bytes_max) const {
+  size_t bytes = 0;
+  for (const json::Match& match : matches) {
+    if (match.node.kind() == json::Kind::kString) bytes += match.node.string().size();
+    bytes += match.node.is_container() ? memory_bytes() : 32;
+  }
+  for (bytes = 2 * std::min(bytes, memory_bytes()); may_allocate_(bytes); bytes *= 2) {
+    std::string text;
+    json::Printer printer(text, {}, std::min(bytes, bytes_max));
+    if (as_array) printer.Open('[');
+    for (const json::Match& match : matches) {
+      if (printer.overflowed()) break;
+      if (as_array) printer.Element();
+      printer.Print(match.node);
+    }
+    if (as_array) printer.Close(']');
+    if (!printer.overflowed() || bytes >= bytes_max) return text;
+  }
+  return queries::NoMemory();
+}
+
 queries::Result<std::optional<queries::LoadedValue>> Source::Load(std::string_view hash_field,
                                                                   const json::Path& path,
                                                                   bool as_array,
                                                                   size_t bytes_max) const {
   queries::LoadedValue value;
   if (is_hash()) {
-    std::optional<std::string> bytes = HashField(hash_field);
+    queries::Result<std::optional<std::string>> read = HashField(hash_field);
+    if (!read) return tl::unexpected(read.error());
+    std::optional<std::string>& bytes = *read;
     if (!bytes) return std::nullopt;
     value.text = std::move(*bytes);
     return value;
@@ -184,39 +228,41 @@ queries::Result<std::optional<queries::LoadedValue>> Source::Load(std::string_vi
   if (!matches) return tl::unexpected<std::string>("ERR A path to return needs too much work");
   if (matches->empty()) return std::nullopt;
   const json::Node first = matches->front().node;
-  if (as_array) {
-    json::Printer printer(value.text, {}, bytes_max);
-    printer.Open('[');
-    for (const json::Match& match : *matches) {
-      if (printer.overflowed()) break;
-      printer.Element();
-      printer.Print(match.node);
-    }
-    printer.Close(']');
-  } else if (first.kind() == json::Kind::kString && !path.is_root()) {
+  if (as_array || path.is_root() || first.is_container() || first.is_number()) {
+    auto text =
+        Print(std::span(*matches).first(as_array ? matches->size() : 1), as_array, bytes_max);
+    if (!text) return tl::unexpected(text.error());
+    value.text = std::move(*text);
+    value.is_number = !as_array && first.is_number();
+  } else if (first.kind() == json::Kind::kString) {
+    if (!may_allocate_(first.string().size())) return queries::NoMemory();
     value.text = first.string();
-  } else if (first.kind() == json::Kind::kNull && !path.is_root()) {
-    return std::nullopt;
-  } else if (first.kind() == json::Kind::kBoolean && !path.is_root()) {
+  } else if (first.kind() == json::Kind::kBoolean) {
     value.text.push_back(first.boolean() ? '1' : '0');
     value.is_number = true;
   } else {
-    value.text = json::ToText(first);
-    value.is_number = first.is_number();
+    return std::nullopt;
   }
   return value;
 }
 
-void Source::LoadAll(bool as_array, std::vector<queries::LoadedValue>& values) const {
+queries::Result<void> Source::LoadAll(bool as_array,
+                                      std::vector<queries::LoadedValue>& values) const {
   if (is_hash()) {
+    const size_t count = values.size() + item_.hash().size();
+    if (!may_allocate_(memory_bytes() + count * sizeof(queries::LoadedValue)))
+      return queries::NoMemory();
+    values.reserve(count);
     item_.hash().ForEach([&](std::string_view field, std::string_view value) {
       if (!HasExpired(field)) values.push_back({std::string(field), std::string(value)});
     });
-  } else {
-    const std::string text =
-        json::ToText(static_cast<const json::Document&>(item_.family()).root());
-    values.push_back({"$", as_array ? "[" + text + "]" : text});
+    return {};
   }
+  const json::Match root{static_cast<const json::Document&>(item_.family()).root(), 0, 0};
+  queries::Result<std::string> text = Print({&root, 1}, as_array, SIZE_MAX);
+  if (!text) return tl::unexpected(text.error());
+  values.push_back({"$", std::move(*text)});
+  return {};
 }
 
 }  // namespace server::indexes

@@ -7,11 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/families/search/queries/hits.h"
-
-namespace storage {
-class Item;
-}
+#include "server/families/search/indexes/key_table.h"
 
 namespace server::indexes {
 
@@ -30,7 +26,9 @@ class Source {
   // Whether a reader sees the item as a value of the schema's type.
   static bool Fits(const queries::Schema& schema, const storage::Item& item, int64_t now_ms);
 
-  Source(const storage::Item& item, int64_t now_ms) : item_(item), now_ms_(now_ms) {}
+  // Reading and loading fail if `may_allocate` refuses. It must outlive the source.
+  Source(const storage::Item& item, int64_t now_ms, MayAllocate may_allocate)
+      : item_(item), now_ms_(now_ms), may_allocate_(may_allocate) {}
 
   queries::Result<FieldValues> Read(const queries::Field& field) const;
   int64_t DeadlineMs(const queries::Schema& schema) const;  // When the key or a field has expired.
@@ -40,17 +38,20 @@ class Source {
   queries::Result<std::optional<queries::LoadedValue>> Load(std::string_view hash_field,
                                                             const json::Path& path, bool as_array,
                                                             size_t bytes_max) const;
-  void LoadAll(bool as_array, std::vector<queries::LoadedValue>& values) const;
+  queries::Result<void> LoadAll(bool as_array, std::vector<queries::LoadedValue>& values) const;
   size_t memory_bytes() const;
 
  private:
   bool is_hash() const;
   bool HasExpired(std::string_view hash_field) const;
-  std::optional<std::string> HashField(std::string_view name) const;
+  queries::Result<std::optional<std::string>> HashField(std::string_view name) const;
+  queries::Result<std::string> Print(std::span<const json::Match> matches, bool as_array,
+                                     size_t bytes_max) const;
   std::optional<std::vector<json::Match>> Select(const json::Path& path) const;  // Unless too slow.
 
   const storage::Item& item_;
   const int64_t now_ms_;
+  const MayAllocate may_allocate_;
 };
 
 }  // namespace server::indexes

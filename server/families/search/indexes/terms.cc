@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "base/random.h"
 #include "base/text.h"
@@ -12,6 +13,19 @@ namespace server::indexes {
 namespace {
 
 constexpr size_t kWordsCell = 2;
+constexpr size_t kQuickCellsMax = 8192;
+constexpr uint64_t kTermWork = 300;
+constexpr uint64_t kKnownTermWork = 20;
+constexpr uint64_t kSliceWork = 100'000;
+
+// Returns about a kilobyte, and cuts neither a word nor an escape.
+std::string_view FirstWords(std::string_view text) {
+  size_t end = 1024;
+  while (end < text.size() &&
+         (queries::IsWordByte(text[end]) || text[end] == '\\' || text[end - 1] == '\\'))
+    ++end;
+  return text.substr(0, end);
+}
 
 }  // namespace
 
@@ -38,96 +52,177 @@ uint64_t Terms::Fingerprint(std::span<const FieldValues> values) const {
   return print;
 }
 
-void Terms::AddTags(Doc doc, uint32_t field, std::string_view text, std::vector<uint32_t>& cells) {
-  const queries::Field& options = schema_.fields[field];
-  const auto add = [&](std::string_view tag) {
-    if (tag.empty() && !options.index_empty) return;
-    const std::string term = options.case_sensitive ? std::string(tag) : queries::FoldCase(tag);
-    cells.push_back(dictionary_.Add(static_cast<Realm>(field), term, doc).id);
-  };
-  if (options.separator == 0) return add(text);
-  for (size_t begin = 0; begin <= text.size();) {
-    const size_t end = std::min(text.find(options.separator, begin), text.size());
-    add(base::Trim(text.substr(begin, end - begin)));
-    begin = end + 1;
-  }
-}
-
-void Terms::AddWords(Doc doc, uint32_t field, std::string_view text, std::vector<uint32_t>& cells) {
-  if (text.empty() && schema_.fields[field].index_empty)
-    cells.push_back(dictionary_.Add(kWordRealm, text, doc).id);
-  queries::SplitWords(text, [&](std::string_view word) {
-    if (schema_.IsStopWord(word)) return;
-    const Dictionary::Added added = dictionary_.Add(kWordRealm, word, doc);
-    cells.push_back(added.id);
-    ++cells[kWordsCell];
-    if (!added.is_new) return;
-    if (const std::string_view stem = Stem(word); stem != word)
-      dictionary_.Add(kStemRealm, stem, added.id);
-  });
-}
-
-size_t Terms::Set(Doc doc, std::span<const FieldValues> values) {
-  const uint64_t print = Fingerprint(values);
-  std::vector<uint32_t> cells = {static_cast<uint32_t>(print), static_cast<uint32_t>(print >> 32)};
-  if (doc >= records_.size()) records_.resize(doc + 1);
-  if (!records_[doc].empty() && std::equal(cells.begin(), cells.end(), records_[doc].begin()))
-    return 0;
-
-  cells.push_back(0);
-  for (uint32_t field = 0; field < values.size(); ++field) {
-    const queries::Field& options = schema_.fields[field];
-    const size_t first = cells.size() + 2;
-    cells.insert(cells.end(), {field, 0});
-    if (options.index_missing && !values[field].is_present)
-      cells.push_back(dictionary_.Add(kMissingRealm, options.name, doc).id);
-    for (const std::string& text : values[field].texts) {
-      if (options.no_index) break;
-      const bool is_text = options.type == queries::FieldType::kText;
-      if (is_text && cells.size() > first) cells.push_back(kGap);
-      is_text ? AddWords(doc, field, text, cells) : AddTags(doc, field, text, cells);
-    }
-    cells[first - 1] = static_cast<uint32_t>(cells.size() - first);
-    if (cells.size() == first) cells.resize(first - 2);
-  }
-  return Replace(doc, cells);
-}
-
-std::vector<TermId> Terms::DistinctTerms(Doc doc) const {
-  std::vector<TermId> ids;
-  if (doc >= records_.size() || records_[doc].empty()) return ids;
-  ForEachField(doc, [&](uint32_t, std::span<const TermId> terms) {
-    ids.insert(ids.end(), terms.begin(), terms.end());
-  });
-  std::sort(ids.begin(), ids.end());
-  ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
-  if (!ids.empty() && ids.back() == kGap) ids.pop_back();
-  return ids;
-}
-
-// The terms of `cells` are in the dictionary already.
-size_t Terms::Replace(Doc doc, std::span<const uint32_t> cells) {
-  const std::vector<TermId> before = DistinctTerms(doc);
-  Record& record = records_[doc];
-  total_words_ += cells.empty() ? 0 : cells[kWordsCell];
-  total_words_ -= record.empty() ? 0 : record[kWordsCell];
-  total_cells_ += cells.size() - record.size();
-  record = Record(cells.begin(), cells.end(), record.get_allocator());
+Terms::Record Terms::TakeRecord(Doc doc) {
+  Record record(records_.get_allocator());
+  if (doc < records_.size()) record.swap(records_[doc]);
   while (!records_.empty() && records_.back().empty()) records_.pop_back();
-  if (before.empty()) return cells.size();
+  total_words_ -= record.empty() ? 0 : record[kWordsCell];
+  total_cells_ -= record.size();
+  return record;
+}
 
-  const std::vector<TermId> after = DistinctTerms(doc);
-  for (const TermId id : before) {
-    if (std::binary_search(after.begin(), after.end(), id)) continue;
+void Terms::NextOldField(Change& change) {
+  change.known =
+      std::span(change.old).subspan(change.next_old + 2, change.old[change.next_old + 1]);
+  change.next_old += 2 + change.known.size();
+}
+
+void Terms::Set(Doc doc, std::vector<FieldValues> values) {
+  assert(!is_changing());
+  const uint64_t print = Fingerprint(values);
+  std::vector<uint32_t> head = {static_cast<uint32_t>(print), static_cast<uint32_t>(print >> 32),
+                                0};
+  if (doc < records_.size() && !records_[doc].empty() &&
+      std::equal(head.begin(), head.begin() + kWordsCell, records_[doc].begin()))
+    return;
+  ++stamp_;
+  change_ =
+      std::make_unique<Change>(Change{doc, TakeRecord(doc), std::move(values), std::move(head)});
+}
+
+bool Terms::IsQuickToRemove(Doc doc) const {
+  return !(is_changing() && change_->doc == doc) && records_[doc].size() <= kQuickCellsMax;
+}
+
+uint64_t Terms::Remove(Doc doc) {
+  const bool is_quick = IsQuickToRemove(doc);
+  assert(is_quick || !is_changing());
+  Change change{doc, TakeRecord(doc)};
+  if (ReleaseSome(change, is_quick ? UINT64_MAX : 0)) return change.work;
+  change_ = std::make_unique<Change>(std::move(change));
+  return 0;
+}
+
+// A term that has kept its position needs no lookup, so appending to a field is cheap.
+Dictionary::Added Terms::AddTerm(Realm realm, std::string_view text) {
+  Change& change = *change_;
+  const size_t position = change.cells.size() - change.first;
+  const TermId old = position < change.known.size() ? change.known[position] : kGap;
+  const bool stays =
+      old != kGap && dictionary_.realm(old) == realm && dictionary_.text(old) == text;
+  const auto added =
+      stays ? Dictionary::Added{old, false} : dictionary_.Add(realm, text, change.doc);
+  dictionary_.Stamp(added.id, stamp_);
+  change.cells.push_back(added.id);
+  change.work += stays ? kKnownTermWork : kTermWork;
+  return added;
+}
+
+void Terms::AddWord(std::string_view word) {
+  if (schema_.IsStopWord(word)) return;
+  const Dictionary::Added added = AddTerm(kWordRealm, word);
+  ++change_->cells[kWordsCell];
+  if (!added.is_new) return;
+  if (const std::string_view stem = Stem(word); stem != word)
+    dictionary_.Add(kStemRealm, stem, added.id);
+}
+
+// Adds the next tag or the next few words. Returns false if it was refused.
+bool Terms::AddPiece(std::string_view text, MayAllocate may_allocate) {
+  constexpr size_t kCopiesOfTerm = 5;
+  Change& change = *change_;
+  const queries::Field& options = schema_.fields[change.field];
+  const bool is_text = options.type == queries::FieldType::kText;
+  const bool splits = !is_text && options.separator != 0;
+  std::string_view piece = text.substr(change.offset);
+  if (is_text) piece = FirstWords(piece);
+  if (splits) piece = piece.substr(0, piece.find(options.separator));
+  if (!may_allocate(kCopiesOfTerm * piece.size())) return false;
+
+  if (is_text) {
+    if (change.offset == 0 && change.cells.size() > change.first) change.cells.push_back(kGap);
+    if (text.empty() && options.index_empty) AddTerm(kWordRealm, text);
+    queries::SplitWords(piece, [this](std::string_view word) { AddWord(word); });
+  } else if (const auto tag = splits ? base::Trim(piece) : piece;
+             !tag.empty() || options.index_empty) {
+    AddTerm(static_cast<Realm>(change.field),
+            options.case_sensitive ? std::string(tag) : queries::FoldCase(tag));
+  }
+  change.work += kKnownTermWork + 2 * piece.size();
+  change.offset += piece.size() + 1;
+  if (change.offset <= text.size()) return true;
+  change.offset = 0;
+  ++change.text;
+  return true;
+}
+
+void Terms::BeginField() {
+  Change& change = *change_;
+  change.cells.insert(change.cells.end(), {change.field, 0});
+  change.first = change.cells.size();
+  if (change.next_old < change.old.size() && change.old[change.next_old] == change.field)
+    NextOldField(change);
+  const queries::Field& options = schema_.fields[change.field];
+  if (options.index_missing && !change.values[change.field].is_present)
+    AddTerm(kMissingRealm, options.name);
+}
+
+void Terms::EndField() {
+  Change& change = *change_;
+  std::vector<uint32_t>& cells = change.cells;
+  cells[change.first - 1] = static_cast<uint32_t>(cells.size() - change.first);
+  if (cells.size() == change.first) cells.resize(change.first - 2);
+  change.first = change.text = 0;
+  change.known = {};
+  if (++change.field < change.values.size()) return;
+
+  if (change.doc >= records_.size()) records_.resize(change.doc + 1);
+  records_[change.doc].assign(cells.begin(), cells.end());
+  total_words_ += cells[kWordsCell];
+  total_cells_ += cells.size();
+  change.next_old = kHeadCells;
+}
+
+// Returns true at the end. No term is added meanwhile, so the id of a removed one stays unused.
+bool Terms::ReleaseSome(Change& change, uint64_t work_max) {
+  while (!change.known.empty() || change.next_old < change.old.size()) {
+    if (change.work >= work_max) return false;
+    if (change.known.empty()) NextOldField(change);
+    const TermId id = change.known.front();
+    change.known = change.known.subspan(1);
+    change.work += kKnownTermWork;
+    if (!dictionary_.Exists(id) || (!change.values.empty() && dictionary_.stamp(id) == stamp_) ||
+        !dictionary_.postings(id).Contains(change.doc))
+      continue;
     if (dictionary_.postings(id).size() == 1 && dictionary_.realm(id) == kWordRealm) {
       const std::string_view word = dictionary_.text(id);
       const std::string_view stem = Stem(word);
       const auto entry = stem != word ? dictionary_.Find(kStemRealm, stem) : std::nullopt;
       if (entry) dictionary_.Remove(*entry, id);
     }
-    dictionary_.Remove(id, doc);
+    dictionary_.Remove(id, change.doc);
+    change.work += kTermWork;
   }
-  return before.size() + cells.size();
+  return true;
+}
+
+std::optional<uint64_t> Terms::Continue(MayAllocate may_allocate) {
+  Change& change = *change_;
+  change.work = 0;
+  const auto adds = [&change] { return change.field < change.values.size(); };
+  // The cells are copied when their vector grows, and into the record.
+  if (adds() && !may_allocate(change.cells.size() * sizeof(uint32_t))) return std::nullopt;
+  while (adds()) {
+    if (change.work >= kSliceWork) return change.work;
+    if (change.first == 0) BeginField();
+    const std::vector<std::string>& texts = change.values[change.field].texts;
+    if (change.text == texts.size() || schema_.fields[change.field].no_index) {
+      EndField();
+    } else if (!AddPiece(texts[change.text], may_allocate)) {
+      return std::nullopt;
+    }
+  }
+  const bool has_ended = ReleaseSome(change, kSliceWork);
+  const uint64_t work = change.work;
+  if (has_ended) change_.reset();
+  return work;
+}
+
+uint64_t Terms::DefragmentDictionary(uint64_t cursor, storage::Mover& mover) {
+  constexpr uint64_t kTermsPerStep = 16;
+  const uint64_t end = cursor + kTermsPerStep;
+  for (; cursor < end; ++cursor) dictionary_.Defragment(static_cast<TermId>(cursor), mover);
+  return end < dictionary_.end() ? end : 0;
 }
 
 }  // namespace server::indexes

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <memory_resource>
 #include <span>
 #include <string_view>
@@ -43,26 +44,57 @@ class Terms {
       visit(rest[0], rest.subspan(2, rest[1]));
   }
 
-  // `values` has an element for each field of the schema. Both return the terms that they handled.
-  size_t Set(Doc doc, std::span<const FieldValues> values);
-  size_t Remove(Doc doc) { return Replace(doc, {}); }
+  // Set and Remove may only begin a change, so that a large document takes many short steps. While
+  // is_changing(), nothing may be read, and only documents that are quick to remove may change.
+  // Work is in the unit of Step::work. `values` has an element for each field of the schema.
+  void Set(Doc doc, std::vector<FieldValues> values);
+  uint64_t Remove(Doc doc);                                    // Returns its work.
+  std::optional<uint64_t> Continue(MayAllocate may_allocate);  // The same, unless it was refused.
+  bool is_changing() const { return change_ != nullptr; }
+  bool IsQuickToRemove(Doc doc) const;
+
+  void DefragmentRecord(Doc doc, storage::Mover& mover) {
+    if (doc < records_.size()) mover.Elements(records_[doc]);
+  }
+  uint64_t DefragmentDictionary(uint64_t cursor, storage::Mover& mover);
 
  private:
   // fingerprint (two cells) | words | for each field: index | count | terms
   using Record = std::pmr::vector<uint32_t>;
   static constexpr size_t kHeadCells = 3;
 
+  // It adds the terms of `values`, and then releases those of `old` that it has not added again.
+  struct Change {
+    Doc doc;
+    Record old;
+    std::vector<FieldValues> values = {};
+    std::vector<uint32_t> cells = {};  // The new record.
+    uint32_t field = 0;                // With the next two, the position in `values`.
+    size_t text = 0;
+    size_t offset = 0;
+    size_t first = 0;                    // The field's first term in `cells`. 0: it has not begun.
+    size_t next_old = kHeadCells;        // The next field in `old`.
+    std::span<const TermId> known = {};  // What is left of the current field in `old`.
+    uint64_t work = 0;
+  };
+
   uint64_t Fingerprint(std::span<const FieldValues> values) const;
-  void AddTags(Doc doc, uint32_t field, std::string_view text, std::vector<uint32_t>& cells);
-  void AddWords(Doc doc, uint32_t field, std::string_view text, std::vector<uint32_t>& cells);
-  std::vector<TermId> DistinctTerms(Doc doc) const;
-  size_t Replace(Doc doc, std::span<const uint32_t> cells);
+  Record TakeRecord(Doc doc);
+  static void NextOldField(Change& change);
+  Dictionary::Added AddTerm(Realm realm, std::string_view text);
+  void AddWord(std::string_view word);
+  bool AddPiece(std::string_view text, MayAllocate may_allocate);
+  void BeginField();
+  void EndField();
+  bool ReleaseSome(Change& change, uint64_t work_max);
 
   const queries::Schema& schema_;
   const uint64_t seed_;
   Dictionary dictionary_;
   std::pmr::deque<Record> records_;
   std::optional<queries::Stemmer> stemmer_;  // Made on first use.
+  std::unique_ptr<Change> change_;
+  uint64_t stamp_ = 0;  // Of the terms that the latest Set has added.
   uint64_t total_words_ = 0;
   uint64_t total_cells_ = 0;
 };

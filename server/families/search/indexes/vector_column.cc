@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "server/families/search/indexes/number_column.h"
 #include "server/families/search/indexes/source.h"
 
 namespace server::indexes {
@@ -136,6 +137,18 @@ uint64_t VectorColumn::LinkOne() {
   flat_.Pop();
   flat_owners_.pop_back();
   return SearchWork(std::min(options_.build_breadth, slot / options_.degree)) / 2;
+}
+
+// The rows lie without gaps in large blocks, so only the links leave holes.
+void VectorColumn::Defragment(Doc doc, storage::Mover& mover) {
+  DefragmentEntry(further_places_, doc, mover);
+  for (uint32_t i = 0, count = CountVectors(doc); i < count; ++i) {
+    const uint32_t place = PlaceOf({doc, i});
+    if (place < kInGraph) continue;
+    const vectors::Node& node = graph_.node(place - kInGraph);
+    if (mover.Selects(node.base.data()) || mover.Selects(node.upper.data()))
+      graph_.RestoreNode(place - kInGraph, node);
+  }
 }
 
 }  // namespace server::indexes

@@ -15,6 +15,7 @@
 #include "server/families/search/indexes/window.h"
 #include "server/families/search/queries/schema.h"
 #include "server/families/vectors/graph/index.h"
+#include "storage/types/mover.h"
 
 namespace server::indexes {
 
@@ -43,6 +44,8 @@ class VectorColumn {
   // Both return their work.
   uint64_t Set(Doc doc, std::string_view rows);  // Replaces all vectors of the document.
   uint64_t LinkOne();                            // Requires unlinked() > 0.
+
+  void Defragment(Doc doc, storage::Mover& mover);
 
  private:
   static constexpr uint32_t kNowhere = UINT32_MAX;

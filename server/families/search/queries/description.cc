@@ -125,7 +125,9 @@ void DescribeFailures(const IndexFigures& figures, resp::Writer& out) {
   ItemList items(out.version());
   items.AddCount("indexing failures", figures.failures);
   items.Add("last indexing error").Bulk(none ? "N/A" : figures.last_failure);
-  items.Add("last indexing error key").Bulk(none ? "N/A" : figures.last_failed_key);
+  items.Add("last indexing error key")
+      .Bulk(none || figures.is_stopped ? "N/A" : figures.last_failed_key);
+  items.Add("background indexing status").Bulk(figures.is_stopped ? "OOM failure" : "OK");
   items.WriteTo(out);
 }
 
@@ -148,7 +150,8 @@ void DescribeIndex(std::string_view name, const Schema& schema, const IndexFigur
                        "key_table_size_mb", "records_per_doc_avg", "bytes_per_record_avg",
                        "offsets_per_term_avg", "offset_bits_per_record_avg"});
   items.AddCount("hash_indexing_failures", figures.failures);
-  items.AddCount("indexing", figures.pending > 0 || figures.share_indexed < 1 ? 1 : 0);
+  const bool is_incomplete = figures.pending > 0 || figures.share_indexed < 1;
+  items.AddCount("indexing", is_incomplete && !figures.is_stopped ? 1 : 0);
   items.Add("percent_indexed").Double(figures.share_indexed);
   DescribeCollector(items.Add("gc_stats"));
   DescribeCursors(figures, items.Add("cursor_stats"));

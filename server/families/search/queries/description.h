@@ -21,6 +21,7 @@ struct IndexFigures {
   double share_indexed = 1;
   std::string last_failure = {};
   std::string last_failed_key = {};
+  bool is_stopped = false;
 };
 
 // Libraries read the reply by position, so it has items of Redis that mean nothing here. Those are
