@@ -28,6 +28,8 @@ bool Defragmenter::Step(Keyspace& keyspace, Mover& mover) {
       tags_ = database.notes().keys_.Defragment(*tags_, mover);
       return true;
     }
+    KeyIndex* index = keyspace.database(database_).key_index();
+    if (index != nullptr && index->Defragment(mover)) return true;
     const std::span<const int> databases = keyspace.databases_in_use();
     const auto next = std::ranges::upper_bound(databases, database_);
     if (next == databases.end()) return false;
