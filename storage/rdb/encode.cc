@@ -19,9 +19,19 @@ namespace {
 
 void AppendType(std::string& out, ValueType type) { out.push_back(static_cast<char>(type)); }
 
-void AppendDouble(std::string& out, double value) {
-  out.append(reinterpret_cast<const char*>(&value), sizeof(value));
-}
+class CountingOutput final : public Output {
+ public:
+  explicit CountingOutput(std::string& bytes) : Output(bytes, Compression::kNone) {}
+
+  void Drain() override {
+    dropped_bytes_ = size();
+    buffer().clear();
+  }
+  uint64_t size() const override { return dropped_bytes_ + Output::size(); }
+
+ private:
+  uint64_t dropped_bytes_ = 0;
+};
 
 // A score in a listpack, where an integer is kept as one.
 std::string ScoreText(double score) {
@@ -36,18 +46,12 @@ std::string ScoreText(double score) {
 }
 
 void EncodeList(const List& list, std::string& out, Compression compression) {
-  std::string nodes;
   uint64_t count = 0;
-  ListpackWriter node;
-  list.ForEachBlock([&](const Packed& block) {
-    node.AppendAll(block);
-    AppendLength(nodes, static_cast<uint64_t>(NodeContainer::kPacked));
-    AppendString(nodes, node.Finish(), compression);
-    ++count;
-  });
+  list.ForEachBlock([&](const Packed&) { ++count; });
   AppendType(out, ValueType::kListQuicklist2);
   AppendLength(out, count);
-  out += nodes;
+  Output output(out, compression);
+  list.ForEachBlock([&](const Packed& block) { WriteListNode(output, block); });
 }
 
 void AppendIntset(const Set& set, std::string& out, Compression compression) {
@@ -88,11 +92,9 @@ void EncodeHashWithDeadlines(const Hash& hash, std::string& out, Compression com
   AppendType(out, ValueType::kHashMetadata);
   out.append(reinterpret_cast<const char*>(&first_ms), sizeof(first_ms));
   AppendLength(out, hash.size());
+  Output output(out, compression);
   hash.ForEach([&](std::string_view field, std::string_view value) {
-    const std::optional<int64_t> at_ms = hash.Deadline(field);
-    AppendLength(out, at_ms ? static_cast<uint64_t>(*at_ms - first_ms) + 1 : 0);
-    AppendString(out, field, compression);
-    AppendString(out, value, compression);
+    WriteField(output, {field, value, hash.Deadline(field)}, first_ms);
   });
 }
 
@@ -130,10 +132,10 @@ void EncodeSortedSet(const SortedSet& set, std::string& out, Compression compres
   }
   AppendType(out, ValueType::kSortedSet2);
   AppendLength(out, set.size());
+  Output output(out, compression);
   // Write in descending order, so that Redis inserts each member at the head of its skip list.
   set.ForRange(0, set.size() - 1, /*reverse=*/true, [&](std::string_view member, double score) {
-    AppendString(out, member, compression);
-    AppendDouble(out, score);
+    WriteScoredMember(output, member, score);
     return true;
   });
 }
@@ -153,14 +155,29 @@ void EncodeItem(const Item& item, std::string& out, Compression compression) {
       return EncodeSortedSet(item.sorted_set(), out, compression);
     case Type::kHash:
       return EncodeHash(item.hash(), out, compression);
-    case Type::kFamily:
+    case Type::kFamily: {
       AppendType(out, ValueType::kModule);
-      return AppendModuleValue(item.family(), out, compression);
+      Output output(out, compression);
+      return AppendModuleValue(item.family(), output);
+    }
     case Type::kStream:
       if (!HasProducers(item)) return EncodeStreamWithoutProducers(item.stream(), out, compression);
       AppendType(out, ValueType::kStreamListpacks4);
       return EncodeStream(ValueType::kStreamListpacks4, item.stream(), out, compression);
   }
+}
+
+size_t EncodedBytesMax(const Item& item) {
+  size_t bytes = item.memory_bytes();
+  if (item.type() == Type::kString) bytes = item.string().size();
+  if (item.type() == Type::kStream) bytes *= 2;  // Listpacks are less compact than blocks.
+  if (item.type() == Type::kFamily) {            // Text may be many times larger than its value.
+    std::string buffer;
+    CountingOutput counted(buffer);
+    AppendModuleValue(item.family(), counted);
+    bytes = counted.size();
+  }
+  return bytes + bytes / 16 + 64;
 }
 
 bool HasProducers(const Item& item) {
@@ -177,11 +194,41 @@ void EncodeStreamWithoutProducers(const Stream& stream, std::string& out, Compre
 void EncodeHashForValkey(const Hash& hash, std::string& out, Compression compression) {
   AppendType(out, ValueType::kHashOfValkey);
   AppendLength(out, hash.size());
+  Output output(out, compression);
   hash.ForEach([&](std::string_view field, std::string_view value) {
-    AppendString(out, field, compression);
-    AppendString(out, value, compression);
-    AppendFixed<int64_t>(out, hash.Deadline(field).value_or(-1));
+    WriteFieldForValkey(output, {field, value, hash.Deadline(field)});
   });
+}
+
+// A large element is a plain node, which needs no copy.
+void WriteListNode(Output& out, const Packed& block) {
+  if (block.count() == 1 && block.bytes() > StringWriter::kBlockBytes) {
+    IntegerBuffer digits;
+    AppendLength(out.buffer(), static_cast<uint64_t>(NodeContainer::kPlain));
+    return out.String(Packed::Read(block.begin(), digits));
+  }
+  ListpackWriter node;
+  node.AppendAll(block);
+  AppendLength(out.buffer(), static_cast<uint64_t>(NodeContainer::kPacked));
+  out.String(node.Finish());
+}
+
+void WriteScoredMember(Output& out, std::string_view member, double score) {
+  out.String(member);
+  AppendFixed(out.buffer(), score);
+}
+
+void WriteField(Output& out, const ExpiringField& field, int64_t earliest_ms) {
+  AppendLength(out.buffer(),
+               field.at_ms ? static_cast<uint64_t>(*field.at_ms - earliest_ms) + 1 : 0);
+  out.String(field.name);
+  out.String(field.value);
+}
+
+void WriteFieldForValkey(Output& out, const ExpiringField& field) {
+  out.String(field.name);
+  out.String(field.value);
+  AppendFixed<int64_t>(out.buffer(), field.at_ms.value_or(-1));
 }
 
 }  // namespace storage::rdb

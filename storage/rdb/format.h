@@ -51,6 +51,13 @@ enum class ValueType : uint8_t {
   kStreamListpacks5 = 27,  // Pending entries may have no consumer.
 };
 
+// Returns the lowest version that a reader needs for a type that we write.
+constexpr uint16_t VersionFor(ValueType type) {
+  if (type == ValueType::kHashOfValkey) return kFirstOfValkey;
+  if (type == ValueType::kHashMetadata) return kVersionOfDeadlines;
+  return type == ValueType::kStreamListpacks4 ? kVersionOfProducers : kVersion;
+}
+
 enum class StringEncoding : uint8_t { kInt8 = 0, kInt16 = 1, kInt32 = 2, kLzf = 3 };
 
 // How a node of kListQuicklist2 holds its elements.

@@ -47,6 +47,7 @@ void ListpackWriter::Append(const PackedElement& element) {
 }
 
 void ListpackWriter::AppendAll(const ListpackWriter& other) {
+  bytes_.reserve(bytes_.size() + other.bytes_.size());  // Finish must not copy a large element.
   bytes_.append(other.bytes_, kHeaderBytes);
   count_ += other.count_;
 }

@@ -26,26 +26,41 @@ Reader& ExpectTag(Reader& in, ModuleTag tag) {
 }  // namespace
 
 void ModuleWriter::Unsigned(uint64_t value) {
-  AppendLength(out_, kUnsignedTag);
-  AppendLength(out_, value);
+  AppendLength(out_.buffer(), kUnsignedTag);
+  AppendLength(out_.buffer(), value);
+  out_.Drain();
 }
 
 // Redis tags signed numbers as unsigned ones too.
 void ModuleWriter::Signed(int64_t value) { Unsigned(static_cast<uint64_t>(value)); }
 
 void ModuleWriter::Double(double value) {
-  AppendLength(out_, kDoubleTag);
-  AppendFixed(out_, value);
+  AppendLength(out_.buffer(), kDoubleTag);
+  AppendFixed(out_.buffer(), value);
+  out_.Drain();
 }
 
 void ModuleWriter::String(std::string_view bytes) {
-  AppendLength(out_, kStringTag);
-  AppendString(out_, bytes, compression_);
+  AppendLength(out_.buffer(), kStringTag);
+  out_.String(bytes);
 }
 
 void ModuleWriter::StringOfPieces(std::span<const std::string_view> pieces) {
-  AppendLength(out_, kStringTag);
-  AppendPieces(out_, pieces, compression_);
+  uint64_t size = 0;
+  for (const std::string_view piece : pieces) size += piece.size();
+  BeginString(size);
+  for (const std::string_view piece : pieces) StringBytes(piece);
+}
+
+void ModuleWriter::BeginString(uint64_t size) {
+  AppendLength(out_.buffer(), kStringTag);
+  string_.emplace(out_, size);
+}
+
+// After an error of the disk, a caller may supply too many bytes before it fails.
+void ModuleWriter::StringBytes(std::string_view bytes) {
+  assert(string_);
+  string_->Add(bytes.substr(0, string_->missing_bytes()));
 }
 
 uint64_t ModuleReader::Unsigned() {
@@ -65,11 +80,20 @@ std::string ModuleName(uint64_t id) {
   return name;
 }
 
-void AppendModuleValue(const FamilyValue& value, std::string& out, Compression compression) {
-  AppendLength(out, ModuleId(value.type()));
-  ModuleWriter writer(out, compression);
+void AppendModuleValue(const FamilyValue& value, Output& out) {
+  AppendLength(out.buffer(), ModuleId(value.type()));
+  ModuleWriter writer(out);
   value.WriteRdb(writer);
-  AppendLength(out, kEndTag);
+  AppendLength(out.buffer(), kEndTag);
+}
+
+bool AppendStoredModuleValue(const FamilyType& type, std::string_view head, StoredChunks& chunks,
+                             Output& out) {
+  AppendLength(out.buffer(), ModuleId(type));
+  ModuleWriter writer(out);
+  if (!type.stored_to_rdb(head, chunks, writer)) return false;
+  AppendLength(out.buffer(), kEndTag);
+  return true;
 }
 
 FamilyValuePtr TakeModuleValue(uint64_t id, Reader& in) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,20 +16,24 @@ namespace storage::rdb {
 
 class ModuleWriter {
  public:
-  ModuleWriter(std::string& out, Compression compression) : out_(out), compression_(compression) {}
+  ModuleWriter(std::string& out, Compression compression)
+      : own_(std::in_place, out, compression), out_(*own_) {}
+  explicit ModuleWriter(Output& out) : out_(out) {}
+  ModuleWriter(const ModuleWriter&) = delete;
 
   void Unsigned(uint64_t value);
   void Signed(int64_t value);
   void Double(double value);
   void String(std::string_view bytes);
-  void StringOfPieces(std::span<const std::string_view> pieces);  // See AppendPieces.
+  void StringOfPieces(std::span<const std::string_view> pieces);
   // Writes a string that is not in memory at once. Calls of StringBytes must supply all its bytes.
   void BeginString(uint64_t size);
   void StringBytes(std::string_view bytes);
 
  private:
-  std::string& out_;
-  Compression compression_;
+  std::optional<Output> own_;
+  Output& out_;
+  std::optional<StringWriter> string_;
 };
 
 // An item of another kind makes ok() false permanently, and all later reads return empty or 0.
@@ -51,7 +56,10 @@ class ModuleReader {
 };
 
 std::string ModuleName(uint64_t id);
-void AppendModuleValue(const FamilyValue& value, std::string& out, Compression compression);
+void AppendModuleValue(const FamilyValue& value, Output& out);
+// The same for a type with `stored_to_rdb`. Returns false if the value is malformed.
+bool AppendStoredModuleValue(const FamilyType& type, std::string_view head, StoredChunks& chunks,
+                             Output& out);
 // Takes what follows the id. Returns null if the value is malformed or no family knows it.
 FamilyValuePtr TakeModuleValue(uint64_t id, Reader& in);
 void SkipModuleData(Reader& in);  // The items and the end tag.

@@ -9,18 +9,10 @@ namespace {
 
 constexpr size_t kFooterBytes = sizeof(uint16_t) + sizeof(uint64_t);
 
-// Returns the lowest format version that a reader needs.
-uint16_t VersionOf(std::string_view value) {
-  if (value.starts_with(static_cast<char>(ValueType::kHashMetadata))) return kVersionOfDeadlines;
-  if (value.starts_with(static_cast<char>(ValueType::kStreamListpacks4)))
-    return kVersionOfProducers;
-  return kVersion;
-}
-
 }  // namespace
 
 void SealPayload(std::string& payload) {
-  const uint16_t version = VersionOf(payload);
+  const uint16_t version = VersionFor(static_cast<ValueType>(payload[0]));
   payload.append(reinterpret_cast<const char*>(&version), sizeof(version));
   const uint64_t checksum = Crc64(payload);
   payload.append(reinterpret_cast<const char*>(&checksum), sizeof(checksum));

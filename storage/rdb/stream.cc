@@ -9,18 +9,6 @@
 namespace storage::rdb {
 namespace {
 
-std::string KeyOf(StreamId id) {
-  std::string key;
-  AppendFixed(key, __builtin_bswap64(id.ms));
-  AppendFixed(key, __builtin_bswap64(id.seq));
-  return key;
-}
-
-void AppendId(std::string& out, StreamId id) {
-  AppendLength(out, id.ms);
-  AppendLength(out, id.seq);
-}
-
 bool HasCounters(ValueType type) { return type != ValueType::kStreamListpacks; }
 bool HasActiveTimes(ValueType type) { return type >= ValueType::kStreamListpacks3; }
 
@@ -41,9 +29,7 @@ void EncodeGroup(ValueType type, std::string_view name, const StreamGroup& group
   AppendLength(out, static_cast<uint64_t>(group.entries_read()));
   AppendLength(out, group.pending().size());
   group.pending().ForEachFrom(kStreamIdMin, [&](const PendingEntry& entry) {
-    out += KeyOf(entry.id);
-    AppendFixed(out, entry.delivered_ms);
-    AppendLength(out, entry.deliveries);
+    AppendPending(out, entry);
     return true;
   });
   AppendLength(out, group.consumers().size());
@@ -195,29 +181,57 @@ bool TakeNodes(Reader& in, Stream& stream) {
 
 }  // namespace
 
+std::string KeyOf(StreamId id) {
+  std::string key;
+  AppendFixed(key, __builtin_bswap64(id.ms));
+  AppendFixed(key, __builtin_bswap64(id.seq));
+  return key;
+}
+
+void AppendId(std::string& out, StreamId id) {
+  AppendLength(out, id.ms);
+  AppendLength(out, id.seq);
+}
+
+void AppendPending(std::string& out, const PendingEntry& entry) {
+  out += KeyOf(entry.id);
+  AppendFixed(out, entry.delivered_ms);
+  AppendLength(out, entry.deliveries);
+}
+
+void StreamEntriesWriter::Add(const StreamEntry& entry) {
+  if (entries_++ == 0) first_id_ = entry.id;
+  node_.Append(entry);
+  if (!node_.HasCapacity()) WriteNode();
+}
+
+void StreamEntriesWriter::WriteNode() {
+  out_.String(KeyOf(node_.id()));
+  out_.String(node_.Finish());
+  ++nodes_;
+}
+
+uint64_t StreamEntriesWriter::Finish(const Counters& counters) {
+  if (node_.entries() > 0) WriteNode();
+  AppendLength(out_.buffer(), entries_);
+  for (const StreamId id : {counters.last_id, first_id_, counters.max_deleted_id})
+    AppendId(out_.buffer(), id);
+  AppendLength(out_.buffer(), counters.entries_added);
+  return nodes_;
+}
+
 void EncodeStream(ValueType type, const Stream& stream, std::string& out, Compression compression) {
-  std::string nodes;
-  uint64_t count = 0;
-  StreamNodeWriter node;
-  const auto finish = [&] {
-    if (node.entries() == 0) return;
-    AppendString(nodes, KeyOf(node.id()), compression);
-    AppendString(nodes, node.Finish(), compression);
-    ++count;
-  };
+  const size_t begin = out.size();
+  Output output(out, compression);
+  StreamEntriesWriter entries(output);
   stream.ForEach([&](const StreamEntry& entry) {
-    if (!node.HasCapacity()) finish();
-    node.Append(entry);
+    entries.Add(entry);
     return true;
   });
-  finish();
-  AppendLength(out, count);
-  out += nodes;
-  AppendLength(out, stream.size());
-  AppendId(out, stream.last_id());
-  AppendId(out, stream.first_id());
-  AppendId(out, stream.max_deleted_id());
-  AppendLength(out, stream.entries_added());
+  std::string nodes;
+  AppendLength(nodes,
+               entries.Finish({stream.last_id(), stream.max_deleted_id(), stream.entries_added()}));
+  out.insert(begin, nodes);
   AppendLength(out, stream.groups().size());
   for (const auto& [name, group] : stream.groups())
     EncodeGroup(type, name, group, out, compression);

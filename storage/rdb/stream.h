@@ -19,10 +19,39 @@
 
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
+#include "storage/rdb/stream_nodes.h"
 #include "storage/rdb/writer.h"
 #include "storage/types/stream.h"
 
 namespace storage::rdb {
+
+std::string KeyOf(StreamId id);  // The id in 16 bytes.
+void AppendId(std::string& out, StreamId id);
+void AppendPending(std::string& out, const PendingEntry& entry);
+
+// Writes the nodes without their count, and the counters that follow them.
+class StreamEntriesWriter {
+ public:
+  struct Counters {
+    StreamId last_id;
+    StreamId max_deleted_id;
+    uint64_t entries_added = 0;
+  };
+
+  explicit StreamEntriesWriter(Output& out) : out_(out) {}
+
+  void Add(const StreamEntry& entry);
+  uint64_t Finish(const Counters& counters);  // Returns the number of nodes.
+
+ private:
+  void WriteNode();
+
+  Output& out_;
+  StreamNodeWriter node_;
+  uint64_t nodes_ = 0;
+  uint64_t entries_ = 0;
+  StreamId first_id_;
+};
 
 // Writes all but the type, which is kStreamListpacks2, or kStreamListpacks4 if the stream tracks
 // producers. Released entries are written as those of kNoOwner.

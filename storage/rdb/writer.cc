@@ -2,7 +2,8 @@
 
 #include <liblzf/lzf.h>
 
-#include <cstring>
+#include <algorithm>
+#include <cassert>
 #include <optional>
 
 #include "storage/rdb/format.h"
@@ -47,28 +48,6 @@ bool AppendCompressed(std::string& out, std::string_view text) {
   return true;
 }
 
-// LZF has no header and refers only backwards, so the compressed pieces together are valid LZF.
-// Returns false, and leaves an unfinished string, unless compression saves anything.
-bool AppendCompressedPieces(std::string& out, std::span<const std::string_view> pieces,
-                            size_t size) {
-  AppendEncoding(out, StringEncoding::kLzf);
-  AppendLength(out, UINT32_MAX);  // The compressed size replaces these four bytes.
-  const size_t size_at = out.size() - sizeof(uint32_t);
-  AppendLength(out, size);
-  const size_t begin = out.size();
-  std::string buffer;
-  for (const std::string_view piece : pieces) {
-    buffer.resize(piece.size() + piece.size() / 16 + 16);  // LZF expands by at most 4 %.
-    const unsigned written = lzf_compress(piece.data(), static_cast<unsigned>(piece.size()),
-                                          buffer.data(), static_cast<unsigned>(buffer.size()));
-    if (written == 0 || out.size() - begin + written >= size) return false;
-    out.append(buffer, 0, written);
-  }
-  const uint32_t compressed_size = __builtin_bswap32(static_cast<uint32_t>(out.size() - begin));
-  std::memcpy(&out[size_at], &compressed_size, sizeof compressed_size);
-  return true;
-}
-
 }  // namespace
 
 void AppendLength(std::string& out, uint64_t length) {
@@ -89,6 +68,7 @@ void AppendLength(std::string& out, uint64_t length) {
 void AppendString(std::string& out, std::string_view text, Compression compression) {
   constexpr size_t kIntegerMax = 11;  // As in Redis: longer text fits no integer encoding.
   constexpr size_t kUncompressedMax = 20;
+  if (text.size() > StringWriter::kBlockBytes) return Output(out, compression).String(text);
   if (text.size() <= kIntegerMax && AppendAsInteger(out, text)) return;
   const bool compresses = compression == Compression::kLzf && text.size() > kUncompressedMax;
   if (compresses && AppendCompressed(out, text)) return;
@@ -96,18 +76,67 @@ void AppendString(std::string& out, std::string_view text, Compression compressi
   out.append(text);
 }
 
-void AppendPieces(std::string& out, std::span<const std::string_view> pieces,
-                  Compression compression) {
-  constexpr size_t kSpareBytes = 256;  // The few fields after the string must not cause a copy.
-  if (pieces.size() == 1) return AppendString(out, pieces[0], compression);
-  size_t size = 0;
-  for (const std::string_view piece : pieces) size += piece.size();
-  const size_t begin = out.size();
-  out.reserve(begin + size + kSpareBytes);
-  if (compression == Compression::kLzf && AppendCompressedPieces(out, pieces, size)) return;
-  out.resize(begin);
-  AppendLength(out, size);
-  for (const std::string_view piece : pieces) out.append(piece);
+std::string WideLength(uint64_t length) {
+  assert(length <= UINT32_MAX);
+  std::string bytes(1, '\x80');
+  AppendFixed(bytes, __builtin_bswap32(static_cast<uint32_t>(length)));
+  return bytes;
+}
+
+void Output::String(std::string_view text) {
+  if (text.size() > StringWriter::kBlockBytes) return StringWriter(*this, text.size()).Add(text);
+  AppendString(buffer_, text, compression_);
+  Drain();
+}
+
+uint64_t Output::Zeros(size_t count) {
+  buffer_.append(count, '\0');
+  return size() - count;
+}
+
+// Redis before 7 decompresses with sizes of 32 bits.
+StringWriter::StringWriter(Output& out, uint64_t size)
+    : out_(out),
+      size_(size),
+      missing_bytes_(size),
+      compresses_(out.compression() == Compression::kLzf && size <= INT32_MAX) {
+  if (size == 0) out.String("");
+}
+
+void StringWriter::Add(std::string_view bytes) {
+  assert(bytes.size() <= missing_bytes_);
+  while (!bytes.empty()) {
+    const size_t step = std::min(bytes.size(), kBlockBytes - block_.size());
+    block_.append(bytes, 0, step);
+    bytes.remove_prefix(step);
+    missing_bytes_ -= step;
+    if (block_.size() < kBlockBytes && missing_bytes_ > 0) return;
+    size_ <= kBlockBytes ? out_.String(block_) : WriteBlock();
+    block_.clear();
+  }
+}
+
+// LZF has no header and refers only backwards, so the compressed blocks together are valid LZF.
+void StringWriter::WriteBlock() {
+  if (compresses_) {
+    compressed_.resize(block_.size() + block_.size() / 16 + 16);  // LZF expands by at most 4 %.
+    compressed_.resize(lzf_compress(block_.data(), static_cast<unsigned>(block_.size()),
+                                    compressed_.data(), static_cast<unsigned>(compressed_.size())));
+    assert(!compressed_.empty());
+  }
+  if (written_bytes_ == 0) {
+    compresses_ = compresses_ && compressed_.size() < block_.size();
+    if (compresses_) {
+      AppendEncoding(out_.buffer(), StringEncoding::kLzf);
+      length_at_ = out_.Zeros(WideLength(0).size());
+    }
+    AppendLength(out_.buffer(), size_);
+  }
+  const std::string& bytes = compresses_ ? compressed_ : block_;
+  out_.buffer() += bytes;
+  written_bytes_ += bytes.size();
+  if (compresses_ && missing_bytes_ == 0) out_.FillIn(length_at_, WideLength(written_bytes_));
+  out_.Drain();
 }
 
 }  // namespace storage::rdb

@@ -160,22 +160,30 @@ void RdbWorker::CheckpointShards(const Maintenance::OnCheckpointed& done,
   });
 }
 
-ExportOptions RdbWorker::CurrentExportOptions(bool for_replica) const {
+ExportOptions RdbWorker::CurrentExportOptions(bool for_replica) {
   ExportOptions options{.now_s = loop_.state().time.wall_ms / 1000,
-                        .compresses = loop_.settings().rdbcompression};
+                        .compresses = loop_.settings().rdbcompression,
+                        .memory = loop_.state().memory,
+                        .new_file = FileFactory()};
   const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();
   for (const auto& [name, library] : functions->libraries) options.libraries[name] = library->code;
   options.definitions = ExportDefinitions(*loop_.state().counters.definitions.Get(), for_replica);
   return options;
 }
 
-RdbWorker::FilePtr RdbWorker::NewFile() {
+std::function<std::unique_ptr<storage::TemporaryFile>()> RdbWorker::FileFactory() {
   // The log must always be able to create its next segment.
   const Settings& settings = loop_.settings();
   const auto spare_bytes =
       static_cast<uint64_t>(settings.appendonly ? settings.wal_segment_size : 0);
-  auto file = std::make_shared<storage::TemporaryFile>(
-      directory_ + "/" + std::string(kTemporaryPrefix) + std::to_string(++files_), spare_bytes);
+  const std::string path =
+      directory_ + "/" + std::string(kTemporaryPrefix) + std::to_string(++files_);
+  return
+      [path, spare_bytes] { return std::make_unique<storage::TemporaryFile>(path, spare_bytes); };
+}
+
+RdbWorker::FilePtr RdbWorker::NewFile() {
+  FilePtr file = FileFactory()();
   // Removing a large file would stall the event loop.
   Worker& worker = loop_.shared().lazy_free.worker();
   return {file.get(), [&worker, file](storage::TemporaryFile*) mutable {

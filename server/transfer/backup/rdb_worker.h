@@ -61,7 +61,7 @@ class RdbWorker {
   // The same for some partitions, after one of those two.
   void CheckpointAgain(const std::vector<uint32_t>& partitions,
                        const std::function<void(const std::string& error)>& done);
-  ExportOptions CurrentExportOptions(bool for_replica = false) const;
+  ExportOptions CurrentExportOptions(bool for_replica = false);
 
   // Its last owner may be any thread.
   FilePtr NewFile();
@@ -77,6 +77,7 @@ class RdbWorker {
  private:
   void CheckpointShards(const Maintenance::OnCheckpointed& done,
                         const std::optional<std::vector<uint32_t>>& only = std::nullopt);
+  std::function<std::unique_ptr<storage::TemporaryFile>()> FileFactory();  // For one new name.
   std::string disposable_marker() const;
 
   Shard& home_;

@@ -19,8 +19,10 @@ storage::Result<std::optional<storage::CheckpointRow>> RemoteRows::Next() {
     if (const storage::Status status = TakeChunk(); !status) return tl::unexpected(status.error());
   }
   if (rows_.empty()) return std::nullopt;
-  const Row& row = rows_.front();
-  return storage::CheckpointRow{row.hash, row.database, row.key, row.value};
+  auto& [row, key, value] = rows_.front();
+  row.key = key;
+  row.value = value;
+  return row;
 }
 
 void RemoteRows::AskNext() {
@@ -54,7 +56,7 @@ storage::Status RemoteRows::TakeChunk() {
   if (has_ended_) return joiner_.whole() ? storage::Status() : fail("the last row is incomplete");
   AskNext();
   return joiner_.Add(reply.bytes, [this](const storage::CheckpointRow& row) {
-    rows_.push_back({row.hash, row.database, std::string(row.key), std::string(row.value)});
+    rows_.push_back({row, std::string(row.key), std::string(row.value)});
     return storage::Status();
   });
 }

@@ -1,4 +1,4 @@
-// Reads a checkpoint that another node serves in chunks. It holds two chunks and one row.
+// Reads a checkpoint that another node serves in chunks. It holds two chunks.
 #pragma once
 
 #include <cstdint>
@@ -29,8 +29,7 @@ class RemoteRows final : public storage::CheckpointReader {
 
  private:
   struct Row {
-    uint64_t hash;
-    int database;
+    storage::CheckpointRow row;  // Next points its views at the strings.
     std::string key;
     std::string value;
   };

@@ -26,7 +26,6 @@ class OwnRows final : public storage::CheckpointReader {
 
   const storage::CheckpointInfo& info() const override { return checkpoint_->info(); }
   storage::Result<std::optional<storage::CheckpointRow>> Next() override;
-  void ReleaseValue() override { checkpoint_->ReleaseValue(); }
 
  private:
   const std::unique_ptr<storage::CheckpointReader> checkpoint_;

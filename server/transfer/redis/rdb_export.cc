@@ -9,11 +9,15 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 
 #include "base/clock.h"
 #include "server/call/replies.h"
 #include "server/platform/config/version.h"
+#include "server/transfer/redis/load_errors.h"
 #include "server/transfer/redis/rdb_format.h"
+#include "server/transfer/redis/transcoding/transcoder.h"
+#include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/keyspace_state.h"
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/value_codec.h"
@@ -29,18 +33,24 @@ namespace server {
 namespace {
 
 // Writes a file through a buffer, and ends it with the CRC-64 of its contents.
-class RdbOutput {
+class RdbOutput final : public storage::rdb::Output {
  public:
-  explicit RdbOutput(storage::File& file) : file_(file) {}
+  RdbOutput(std::string& bytes, storage::rdb::Compression method, storage::File& file,
+            const ExportProgress& progress)
+      : Output(bytes, method), file_(file), progress_(progress) {}
 
-  std::string& buffer() { return buffer_; }  // Append to it, and flush when it is full.
-  bool full() const { return buffer_.size() >= kBufferBytes; }
-  uint64_t size() const { return written_ + buffer_.size(); }
-  storage::Status Flush();
-
-  // Overwrites flushed zero bytes, for values that are known only at the end.
-  storage::Status FillIn(uint64_t offset, std::string_view bytes);
-  storage::Status Finish();  // Call it after Flush.
+  void Drain() override {
+    YieldRegularly();
+    if (buffer().size() >= kBufferBytes) Flush();
+  }
+  uint64_t size() const override { return written_ + Output::size(); }
+  void FillIn(uint64_t offset, std::string_view bytes) override;
+  bool ok() const override { return status_ && !progress_.cancelled; }
+  storage::Error error() const {  // Requires !ok().
+    if (!status_) return status_.error();
+    return {storage::Code::kIo, "writing the RDB file was cancelled"};
+  }
+  storage::Status Finish();
 
  private:
   static constexpr size_t kBufferBytes = 256 << 10;
@@ -48,39 +58,57 @@ class RdbOutput {
   // once, and the log's syncs wait for them.
   static constexpr size_t kSyncBytes = 2 << 20;
 
+  void Flush();
+  void YieldRegularly();
+
   storage::File& file_;
-  std::string buffer_;
+  const ExportProgress& progress_;
+  storage::Status status_;
   uint64_t written_ = 0;
   uint64_t checksum_ = 0;  // Covers the written bytes.
+  uint64_t yielded_at_ = 0;
+  uint64_t next_yield_ns_ = 0;
 };
 
-storage::Status RdbOutput::Flush() {
-  checksum_ = storage::rdb::Crc64(buffer_, checksum_);
-  for (std::string_view rest = buffer_; !rest.empty();) {
+void RdbOutput::Flush() {
+  checksum_ = storage::rdb::Crc64(buffer(), checksum_);
+  for (std::string_view rest = buffer(); !rest.empty();) {
     const std::string_view piece = rest.substr(0, kSyncBytes - written_ % kSyncBytes);
-    if (storage::Status status = file_.WriteAt(written_, piece); !status) return status;
+    if (status_) status_ = file_.WriteAt(written_, piece);
     written_ += piece.size();
     rest.remove_prefix(piece.size());
-    if (written_ % kSyncBytes != 0) continue;
-    if (storage::Status status = file_.SyncData(); !status) return status;
+    if (status_ && written_ % kSyncBytes == 0) status_ = file_.SyncData();
   }
-  buffer_.clear();
-  return {};
+  buffer().clear();
+}
+
+// The scheduler may queue an event loop behind this thread for a whole time slice of some
+// milliseconds, whatever their priorities.
+void RdbOutput::YieldRegularly() {
+  constexpr uint64_t kYieldBytes = 8 << 10;
+  if (size() - yielded_at_ < kYieldBytes) return;
+  yielded_at_ = size();
+  const uint64_t before = base::ReadAwakeNs();
+  if (before < next_yield_ns_) return;
+  std::this_thread::yield();
+  // On a saturated machine each yield costs a whole time slice, and the export must still end.
+  next_yield_ns_ = before + 4 * (base::ReadAwakeNs() - before);
 }
 
 // The CRC is linear: it changes by the CRC of a file that has these bytes and otherwise zeros.
-storage::Status RdbOutput::FillIn(uint64_t offset, std::string_view bytes) {
+void RdbOutput::FillIn(uint64_t offset, std::string_view bytes) {
+  if (offset >= written_) return Output::FillIn(offset - written_, bytes);
   assert(offset + bytes.size() <= written_);
   checksum_ ^=
       storage::rdb::Crc64OfZeros(written_ - offset - bytes.size(), storage::rdb::Crc64(bytes));
-  return file_.WriteAt(offset, bytes);
+  if (status_) status_ = file_.WriteAt(offset, bytes);
 }
 
 storage::Status RdbOutput::Finish() {
-  assert(buffer_.empty());
-  storage::rdb::AppendFixed(buffer_, checksum_);
-  if (storage::Status status = Flush(); !status) return status;
-  return file_.SyncData();
+  Flush();
+  storage::rdb::AppendFixed(buffer(), checksum_);
+  Flush();
+  return status_ ? file_.SyncData() : status_;
 }
 
 constexpr std::string_view kOwnAuxField = "loomcache-ver";
@@ -94,11 +122,8 @@ struct DatabaseSizeHint {
   // Uses 32-bit lengths, so that the space can be reserved before the keys are counted.
   std::string Encode() const {
     std::string bytes;
-    for (const uint64_t count : {keys, expiring}) {
-      bytes += '\x80';
-      const auto capped = static_cast<uint32_t>(std::min<uint64_t>(count, UINT32_MAX));
-      storage::rdb::AppendFixed(bytes, __builtin_bswap32(capped));
-    }
+    for (const uint64_t count : {keys, expiring})
+      bytes += storage::rdb::WideLength(std::min<uint64_t>(count, UINT32_MAX));
     return bytes;
   }
 };
@@ -106,13 +131,13 @@ struct DatabaseSizeHint {
 // Writes in one pass. The version and the size hints depend on the keys, and are filled in last.
 class RdbExport {
  public:
-  RdbExport(const ExportOptions& options, storage::File& file)
-      : output_(file),
-        out_(output_.buffer()),
-        for_valkey_(options.for_valkey),
+  RdbExport(const ExportOptions& options, storage::File& file, ExportProgress& progress)
+      : options_(options),
+        progress_(progress),
         now_ms_(options.now_s * 1000),
         compression_(options.compresses ? storage::rdb::Compression::kLzf
-                                        : storage::rdb::Compression::kNone) {
+                                        : storage::rdb::Compression::kNone),
+        output_(out_, compression_, file, progress) {
     out_.append(kRdbHeaderBytes, '\0');
     AppendAuxFields(options);
     for (const std::vector<std::string>& command : options.definitions) AppendDefinition(command);
@@ -122,53 +147,83 @@ class RdbExport {
     }
   }
 
-  storage::Status Add(storage::CheckpointReader& checkpoint, ExportProgress& progress) {
-    while (!progress.cancelled) {
+  storage::Status Add(storage::CheckpointReader& checkpoint) {
+    while (output_.ok()) {
       const auto next = checkpoint.Next();
       if (!next) return tl::unexpected(next.error());
       const std::optional<storage::CheckpointRow>& row = *next;
+      if (transcoder_ && (!row || row->offset == 0))
+        return tl::unexpected(storage::Error{storage::Code::kCorrupt, "checkpoint value: cut off"});
       if (!row) return {};
       if (row->database == storage::kLedgerDatabase) continue;
-      const auto item = storage::DecodeValue(row->key, row->value, checkpoint.info().hash_seed);
-      if (!item) return tl::unexpected(item.error());
-      checkpoint.ReleaseValue();
-      if ((*item)->hidden()) continue;
-      if (row->database != database_) Select(row->database);
-      AppendKey(**item);
-      progress.keys.fetch_add(1, std::memory_order_relaxed);
-      YieldRegularly();
-      if (!output_.full()) continue;
-      if (storage::Status status = output_.Flush(); !status) return status;
+      const uint64_t seed = checkpoint.info().hash_seed;
+      const bool is_small = row->is_whole() && row->value.size() < storage::kLargeValueBytes;
+      storage::Status status = is_small ? AddSmall(*row, seed) : AddPiece(*row, seed);
+      if (!status && output_.ok()) {
+        status.error().what += ", in " + DescribeKey(row->key, row->database);
+        return status;
+      }
+      output_.Drain();
     }
-    return tl::unexpected(storage::Error{storage::Code::kIo, "writing the RDB file was cancelled"});
+    return tl::unexpected(output_.error());
   }
 
   storage::Status Finish() {
     storage::rdb::AppendFixed(out_, RdbOpcode::kEnd);
-    if (storage::Status status = output_.Flush(); !status) return status;
-    for (const auto& [index, hint] : hints_) {
-      if (storage::Status status = output_.FillIn(hint.offset, hint.Encode()); !status)
-        return status;
-    }
+    for (const auto& [index, hint] : hints_) output_.FillIn(hint.offset, hint.Encode());
     const char* const magic = version_ < storage::rdb::kFirstOfValkey ? "REDIS00" : "VALKEY0";
-    const storage::Status status = output_.FillIn(0, magic + std::to_string(version_));
-    return status ? output_.Finish() : status;
+    output_.FillIn(0, magic + std::to_string(version_));
+    return output_.Finish();
   }
 
   uint64_t size() const { return output_.size(); }
 
  private:
-  // The scheduler may queue an event loop behind this thread for a whole time slice of some
-  // milliseconds, whatever their priorities.
-  void YieldRegularly() {
-    constexpr uint64_t kYieldBytes = 8 << 10;
-    if (size() - yielded_at_ < kYieldBytes) return;
-    yielded_at_ = size();
-    const uint64_t before = base::ReadAwakeNs();
-    if (before < next_yield_ns_) return;
-    std::this_thread::yield();
-    // On a saturated machine each yield costs a whole time slice, and the export must still end.
-    next_yield_ns_ = before + 4 * (base::ReadAwakeNs() - before);
+  storage::Status AddSmall(const storage::CheckpointRow& row, uint64_t seed) {
+    const auto item = storage::DecodeValue(row.key, row.value, seed);
+    if (!item) return tl::unexpected(item.error());
+    if (!(*item)->hidden()) AppendKey(row.database, **item);
+    return {};
+  }
+
+  storage::Status AddPiece(const storage::CheckpointRow& row, uint64_t seed) {
+    if (row.offset == 0) BeginPieces(row, seed);
+    if (is_hidden_) return {};
+    assert(transcoder_);  // A reader begins each value with its first piece.
+    storage::Status added = transcoder_->Add(row.value);
+    if (is_hidden_) {
+      transcoder_.reset();
+      return {};
+    }
+    if (!added || row.continues) return added;
+    const auto type = std::exchange(transcoder_, nullptr)->Finish();
+    if (!type) return tl::unexpected(type.error());
+    output_.FillIn(type_at_, std::string(1, static_cast<char>(*type)));
+    version_ = std::max(version_, storage::rdb::VersionFor(*type));
+    return {};
+  }
+
+  void BeginPieces(const storage::CheckpointRow& row, uint64_t seed) {
+    is_hidden_ = false;
+    auto on_head = [this, database = row.database,
+                    key = std::string(row.key)](const storage::ValueHead& head) {
+      // An item without the value tells what the expiry and the note mean.
+      const storage::ItemPtr shell(storage::ItemFactory::WithNote(
+          storage::ItemFactory::NewString("", "", head.expire_at_ms), head.note));
+      is_hidden_ = shell->hidden();
+      if (is_hidden_) return false;
+      BeginKey(database, *shell);
+      type_at_ = output_.Zeros(1);
+      storage::rdb::AppendString(out_, key, storage::rdb::Compression::kNone);
+      return true;
+    };
+    transcoder_ = Transcoder::Create(output_, {.size = row.is_whole() ? row.value.size() : row.size,
+                                               .hash_seed = seed,
+                                               .now_ms = now_ms_,
+                                               .for_valkey = options_.for_valkey,
+                                               .memory = options_.memory,
+                                               .new_file = options_.new_file,
+                                               .on_head = std::move(on_head)});
   }
 
   void AppendAux(std::string_view name, std::string_view value) {
@@ -213,11 +268,13 @@ class RdbExport {
     const auto [hint, is_new] = hints_.try_emplace(database);
     if (!is_new) return;
     storage::rdb::AppendFixed(out_, RdbOpcode::kResizeDb);
-    hint->second.offset = output_.size();
-    out_.append(hint->second.Encode().size(), '\0');
+    hint->second.offset = output_.Zeros(hint->second.Encode().size());
   }
 
-  void AppendKey(const storage::Item& item) {
+  // Writes the records that precede a key.
+  void BeginKey(int database, const storage::Item& item) {
+    if (database != database_) Select(database);
+    progress_.keys.fetch_add(1, std::memory_order_relaxed);
     DatabaseSizeHint& hint = hints_[database_];
     ++hint.keys;
     if (item.has_note()) AppendTags(item.note().tags);
@@ -226,25 +283,25 @@ class RdbExport {
       storage::rdb::AppendFixed(out_, RdbOpcode::kDeadlineMs);
       storage::rdb::AppendFixed(out_, item.expire_at_ms());
     }
+  }
+
+  void AppendKey(int database, const storage::Item& item) {
+    BeginKey(database, item);
     const size_t key_at = out_.size();
     storage::rdb::AppendString(out_, item.key(), storage::rdb::Compression::kNone);
     const size_t type_at = out_.size();
-    if (item.type() == storage::Type::kHash && item.hash().deadlines() != nullptr) {
-      AppendHashWithDeadlines(item);
+    if (options_.for_valkey && item.type() == storage::Type::kHash &&
+        item.hash().deadlines() != nullptr) {
+      storage::rdb::EncodeHashForValkey(item.hash(), out_, compression_);
     } else if (storage::rdb::HasProducers(item)) {
       AppendStreamWithProducers(item);
     } else {
       AppendValue(item);
     }
+    const auto type = static_cast<storage::rdb::ValueType>(out_[type_at]);
+    version_ = std::max(version_, storage::rdb::VersionFor(type));
     // Move the type in front of the key.
     std::rotate(&out_[key_at], &out_[type_at], &out_[type_at + 1]);
-  }
-
-  void AppendHashWithDeadlines(const storage::Item& item) {
-    version_ = std::max(
-        version_, for_valkey_ ? storage::rdb::kFirstOfValkey : storage::rdb::kVersionOfDeadlines);
-    for_valkey_ ? storage::rdb::EncodeHashForValkey(item.hash(), out_, compression_)
-                : AppendValue(item);
   }
 
   // Only Redis 8.6 and later read producers, so they are left out if just their totals are lost.
@@ -252,10 +309,9 @@ class RdbExport {
     const storage::StreamProducers& producers = *item.stream().producers();
     const bool matter = producers.limits() != storage::StreamProducers::Limits() ||
                         producers.Count(now_ms_).messages > 0;
-    if (for_valkey_ || !matter) {
+    if (options_.for_valkey || !matter) {
       return storage::rdb::EncodeStreamWithoutProducers(item.stream(), out_, compression_);
     }
-    version_ = std::max(version_, storage::rdb::kVersionOfProducers);
     AppendValue(item);
   }
 
@@ -274,15 +330,17 @@ class RdbExport {
     failures = out_.size() < uncompressed_end ? 0 : failures + 1;
   }
 
-  RdbOutput output_;
-  std::string& out_;
-  const bool for_valkey_;
+  const ExportOptions& options_;
+  ExportProgress& progress_;
   const int64_t now_ms_;
   const storage::rdb::Compression compression_;
+  std::string out_;
+  RdbOutput output_;
+  std::unique_ptr<Transcoder> transcoder_;  // For a large value, like the next two.
+  uint64_t type_at_ = 0;
+  bool is_hidden_ = false;
   uint16_t version_ = storage::rdb::kVersion;
   int database_ = -1;
-  uint64_t yielded_at_ = 0;
-  uint64_t next_yield_ns_ = 0;
   std::map<int, DatabaseSizeHint> hints_;
   std::array<uint32_t, 33> uncompressed_in_a_row_ = {};  // By the bit width of the size.
 };
@@ -291,9 +349,9 @@ class RdbExport {
 
 storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportOptions& options,
                                     storage::File& file, ExportProgress& progress) {
-  RdbExport rdb(options, file);
+  RdbExport rdb(options, file, progress);
   for (std::unique_ptr<storage::CheckpointReader>& checkpoint : checkpoints) {
-    const storage::Status status = rdb.Add(*checkpoint, progress);
+    const storage::Status status = rdb.Add(*checkpoint);
     if (!status) return tl::unexpected(status.error());
     checkpoint.reset();  // Frees its read buffers.
   }

@@ -4,10 +4,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "discovery/partition_map.h"
 #include "server/call/family.h"
 #include "server/transfer/redis/library_codes.h"
@@ -33,6 +35,9 @@ struct ExportOptions {
   int64_t now_s = 0;
   bool for_valkey = false;  // It matters only for deadlines of fields and producers of streams.
   bool compresses = true;   // rdbcompression
+  base::MemoryBudget* memory = nullptr;
+  // Creates a temporary file for parts of a large value. Only one exists at a time.
+  std::function<std::unique_ptr<storage::File>()> new_file = nullptr;
 };
 
 // Writes the keys of all checkpoints to an empty file. Returns its size.

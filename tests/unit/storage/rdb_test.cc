@@ -149,7 +149,9 @@ TEST_CASE("rdb: pieces are read as one string, however many of them compress") {
       std::string joined;
       for (const std::string_view piece : pieces) joined += piece;
       std::string out = "before";
-      rdb::AppendPieces(out, pieces, compression);
+      rdb::Output output(out, compression);
+      rdb::StringWriter writer(output, joined.size());
+      for (const std::string_view piece : pieces) writer.Add(piece);
       CHECK((out.size() < joined.size()) ==
             (middle == zeros && compression == rdb::Compression::kLzf));
       rdb::Reader in(out);
