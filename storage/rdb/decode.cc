@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "storage/keyspace/value_builder.h"
 #include "storage/rdb/blobs.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/module_data.h"
@@ -22,6 +23,10 @@ namespace {
 using Visitor = ElementVisitor;
 // Calls a visitor for each element; false if they are malformed or the visitor returned false.
 using Elements = base::FunctionRef<bool(Visitor)>;
+
+struct FillOptions : DecodeOptions {
+  Reader& in;  // Each element reserves its memory here.
+};
 
 std::optional<Type> TypeOf(ValueType type, uint16_t version) {
   // From this type on, Valkey's numbers differ from Redis's.
@@ -117,15 +122,17 @@ bool ForEachElement(ValueType type, Reader& in, Visitor visit) {
   return in.ok();
 }
 
-bool FillList(List& list, Elements elements, const DecodeOptions& options) {
+bool FillList(List& list, Elements elements, const FillOptions& options) {
   return elements([&](std::string_view element) {
+    if (!options.in.Reserve(element.size())) return false;
     list.PushBack(element, options.thresholds);
     return true;
   });
 }
 
-bool FillSet(Set& set, Elements elements, const DecodeOptions& options) {
+bool FillSet(Set& set, Elements elements, const FillOptions& options) {
   return elements([&](std::string_view member) {
+    if (!options.in.Reserve(member.size())) return false;
     return set.Add(member, options.thresholds);  // False for a duplicate.
   });
 }
@@ -146,27 +153,29 @@ bool ForEachPair(Elements elements,
   return whole && !first;
 }
 
-bool FillHash(Hash& hash, Elements elements, const DecodeOptions& options) {
+bool FillHash(Hash& hash, Elements elements, const FillOptions& options) {
   return ForEachPair(elements, [&](std::string_view field, std::string_view value) {
-    return hash.Set(field, value, options.thresholds);
+    return options.in.Reserve(field.size() + value.size()) &&
+           hash.Set(field, value, options.thresholds);
   });
 }
 
 bool AddWithDeadline(Hash& hash, std::string_view field, std::string_view value, uint64_t at_ms,
-                     const DecodeOptions& options) {
+                     const FillOptions& options) {
+  if (!options.in.Reserve(2 * field.size() + value.size())) return false;
   if (at_ms > FieldDeadlines::kMaxMs || !hash.Set(field, value, options.thresholds)) return false;
   if (at_ms > 0) hash.SetDeadline(field, static_cast<int64_t>(at_ms));
   return true;
 }
 
 // See EncodeHashWithDeadlines.
-bool FillHashWithDeadlines(Hash& hash, Reader& in, const DecodeOptions& options) {
+bool FillHashWithDeadlines(Hash& hash, Reader& in, const FillOptions& options) {
   const auto first_ms = in.Take<uint64_t>();
   const uint64_t count = in.TakeLength();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
     const uint64_t later = in.TakeLength();
     const std::string field = in.TakeString();
-    const std::string value = in.TakeString();
+    const std::string_view value = in.TakeStringView();
     uint64_t at_ms = 0;
     if (later > 0 && __builtin_add_overflow(first_ms, later - 1, &at_ms)) return false;
     if (!in.ok() || !AddWithDeadline(hash, field, value, at_ms, options)) return false;
@@ -174,7 +183,7 @@ bool FillHashWithDeadlines(Hash& hash, Reader& in, const DecodeOptions& options)
   return in.ok();
 }
 
-bool FillHashOfValkey(Hash& hash, Reader& in, const DecodeOptions& options) {
+bool FillHashOfValkey(Hash& hash, Reader& in, const FillOptions& options) {
   constexpr int64_t kNone = -1;
   const uint64_t count = in.TakeLength();
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
@@ -191,7 +200,7 @@ bool FillHashOfValkey(Hash& hash, Reader& in, const DecodeOptions& options) {
 }
 
 // The deadlines are absolute; 0 means none.
-bool FillHashListpackEx(Hash& hash, Reader& in, const DecodeOptions& options) {
+bool FillHashListpackEx(Hash& hash, Reader& in, const FillOptions& options) {
   (void)in.Take<uint64_t>();  // The earliest deadline.
   std::vector<std::string> row;
   const bool whole = ForEachInListpack(in.TakeStringView(), [&](std::string_view element) {
@@ -207,18 +216,19 @@ bool FillHashListpackEx(Hash& hash, Reader& in, const DecodeOptions& options) {
   return whole && row.empty();
 }
 
-bool AddScore(SortedSet& set, std::string_view member, double score, const DecodeOptions& options) {
-  return !std::isnan(score) && set.Set(member, score, options.thresholds);
+bool AddScore(SortedSet& set, std::string_view member, double score, const FillOptions& options) {
+  return !std::isnan(score) && options.in.Reserve(member.size()) &&
+         set.Set(member, score, options.thresholds);
 }
 
-bool FillFromTextScores(SortedSet& set, Elements elements, const DecodeOptions& options) {
+bool FillFromTextScores(SortedSet& set, Elements elements, const FillOptions& options) {
   return ForEachPair(elements, [&](std::string_view member, std::string_view text) {
     const std::optional<double> score = ParseDouble(text);
     return score && AddScore(set, member, *score, options);
   });
 }
 
-bool FillSortedSet(SortedSet& set, ValueType type, Reader& in, const DecodeOptions& options) {
+bool FillSortedSet(SortedSet& set, ValueType type, Reader& in, const FillOptions& options) {
   if (type == ValueType::kSortedSetZiplist) {
     const auto elements = [&](Visitor visit) { return ForEachElement(type, in, visit); };
     return FillFromTextScores(set, elements, options);
@@ -232,7 +242,7 @@ bool FillSortedSet(SortedSet& set, ValueType type, Reader& in, const DecodeOptio
   return in.ok();
 }
 
-bool Fill(Item& item, ValueType type, Reader& in, const DecodeOptions& options) {
+bool Fill(Item& item, ValueType type, Reader& in, const FillOptions& options) {
   const auto elements = [&](Visitor visit) { return ForEachElement(type, in, visit); };
   switch (item.type()) {
     case Type::kList:
@@ -272,7 +282,8 @@ Thresholds ThresholdsFor(ValueType type, std::string_view value, Thresholds thre
 }
 
 ItemPtr DecodeListpackOfPairs(Type type, std::string_view key, std::string_view listpack,
-                              const DecodeOptions& options) {
+                              const FillOptions& options) {
+  if (!options.in.Reserve(3 * listpack.size())) return nullptr;
   if (ItemPtr whole = AdoptListpack(type, key, listpack, options)) return whole;
   const auto elements = [&](Visitor visit) { return ForEachInListpack(listpack, visit); };
   ItemPtr item(ItemFactory::NewCollection(key, type, options.hash_seed));
@@ -280,6 +291,21 @@ ItemPtr DecodeListpackOfPairs(Type type, std::string_view key, std::string_view 
                          ? FillHash(item->hash(), elements, options)
                          : FillFromTextScores(item->sorted_set(), elements, options);
   return valid ? ItemPtr(ItemFactory::WithExpiry(item.release(), options.expire_at_ms)) : nullptr;
+}
+
+ItemPtr DecodeString(std::string_view key, Reader& in, const DecodeOptions& options) {
+  const uint64_t size = in.BeginString();
+  if (size > Reader::kStringBytesMax) in.Fail();
+  if (!in.Reserve(key.size() + size)) return nullptr;
+  if (size <= Reader::kPieceBytes)
+    return ItemPtr(ItemFactory::NewString(key, in.StringBytes(), options.expire_at_ms));
+  std::string head;  // A string's bytes follow the encoding of an empty one.
+  EncodeValue(*ItemPtr(ItemFactory::NewString("", "", options.expire_at_ms)), head);
+  ValueBuilder builder(options.hash_seed, head.size() + size);
+  for (std::string_view piece = head; !piece.empty(); piece = in.StringBytes()) {
+    if (!builder.Add(piece)) return nullptr;
+  }
+  return in.ok() ? builder.Finish(key).value_or(nullptr) : nullptr;
 }
 
 }  // namespace
@@ -291,6 +317,7 @@ ItemPtr DecodeItem(std::string_view key, Reader& in, const DecodeOptions& option
 
 ItemPtr DecodeModuleItem(uint64_t id, std::string_view key, Reader& in,
                          const DecodeOptions& options) {
+  in.set_budget(options.memory, options.memory_use);
   FamilyValuePtr value = TakeModuleValue(id, in);
   if (value == nullptr) return nullptr;
   return ItemPtr(ItemFactory::NewFamily(key, value.release(), options.expire_at_ms));
@@ -300,13 +327,11 @@ ItemPtr DecodeItemOfType(ValueType value_type, std::string_view key, Reader& in,
                          const DecodeOptions& given) {
   const std::optional<Type> type = in.ok() ? TypeOf(value_type, given.version) : std::nullopt;
   if (!type) return nullptr;
-  if (*type == Type::kString) {
-    const std::string_view value = in.TakeStringView();
-    if (!in.ok()) return nullptr;
-    return ItemPtr(ItemFactory::NewString(key, value, given.expire_at_ms));
-  }
+  in.set_budget(given.memory, given.memory_use);
+  if (*type == Type::kString) return DecodeString(key, in, given);
+  if (!in.Reserve(key.size())) return nullptr;
   if (*type == Type::kFamily) return DecodeModuleItem(in.TakeLength(), key, in, given);
-  DecodeOptions options = given;
+  FillOptions options{given, in};
   options.thresholds = ThresholdsFor(value_type, in.rest(), given.thresholds);
   if (value_type == ValueType::kHashListpack || value_type == ValueType::kSortedSetListpack) {
     return DecodeListpackOfPairs(*type, key, in.TakeStringView(), options);

@@ -21,6 +21,9 @@ struct DecodeOptions {
   Thresholds thresholds;
   int64_t expire_at_ms = kNoExpiry;
   uint16_t version = kVersion;  // The payload's version. Some types differ in Valkey.
+  // It is asked as the value grows. After a refusal the result is null; see Reader::lacks_memory.
+  base::MemoryBudget* memory = nullptr;
+  base::MemoryUse memory_use = base::MemoryUse::kUpkeep;
 };
 
 // Takes a type and its value off `in`.

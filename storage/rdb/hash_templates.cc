@@ -41,7 +41,9 @@ bool HashTemplates::FillFromListpack(Hash& hash, Reader& in, const Thresholds& t
   const std::vector<std::string>* names = nullptr;
   const bool whole = ForEachInListpack(in.TakeStringView(), [&](std::string_view element) {
     if (names != nullptr) {
-      return hash.size() < names->size() && hash.Set((*names)[hash.size()], element, thresholds);
+      return hash.size() < names->size() &&
+             in.Reserve((*names)[hash.size()].size() + element.size()) &&
+             hash.Set((*names)[hash.size()], element, thresholds);
     }
     const auto id = base::ParseNumber<uint64_t>(element);
     if (id && fields_.contains(*id)) names = &fields_.at(*id);
@@ -55,7 +57,7 @@ bool HashTemplates::FillFromStrings(Hash& hash, Reader& in, const Thresholds& th
   if (found == fields_.end()) return false;
   return std::ranges::all_of(found->second, [&](const std::string& name) {
     const std::string_view value = in.TakeStringView();
-    return in.ok() && hash.Set(name, value, thresholds);
+    return in.Reserve(name.size() + value.size()) && hash.Set(name, value, thresholds);
   });
 }
 

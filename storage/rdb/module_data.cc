@@ -10,6 +10,7 @@ enum ModuleTag : uint64_t { kEndTag, kSignedTag, kUnsignedTag, kFloatTag, kDoubl
 constexpr std::string_view kModuleAlphabet =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 constexpr int kModuleVersionBits = 10;
+constexpr size_t kFamilyCopies = 3;  // What a family may allocate for each byte that it reads.
 
 uint64_t ModuleId(const FamilyType& type) {
   assert(type.name.size() == 9);
@@ -20,6 +21,7 @@ uint64_t ModuleId(const FamilyType& type) {
 
 Reader& ExpectTag(Reader& in, ModuleTag tag) {
   if (in.TakeLength() != tag) in.Fail();
+  in.Reserve(0);
   return in;
 }
 
@@ -66,12 +68,23 @@ void ModuleWriter::StringBytes(std::string_view bytes) {
 uint64_t ModuleReader::Unsigned() {
   const uint64_t tag = in_.TakeLength();
   if (tag != kUnsignedTag && tag != kSignedTag) in_.Fail();
+  in_.Reserve(0);
   return in_.TakeLength();
 }
 
 int64_t ModuleReader::Signed() { return static_cast<int64_t>(Unsigned()); }
 double ModuleReader::Double() { return ExpectTag(in_, kDoubleTag).Take<double>(); }
-std::string_view ModuleReader::String() { return ExpectTag(in_, kStringTag).TakeStringView(); }
+uint64_t ModuleReader::BeginString() { return ExpectTag(in_, kStringTag).BeginString(); }
+
+std::string_view ModuleReader::String() {
+  const std::string_view bytes = ExpectTag(in_, kStringTag).TakeStringView();
+  return in_.Reserve(kFamilyCopies * bytes.size()) ? bytes : std::string_view();
+}
+
+std::string_view ModuleReader::StringBytes() {
+  const std::string_view piece = in_.StringBytes();
+  return in_.Reserve(kFamilyCopies * piece.size()) ? piece : std::string_view();
+}
 
 std::string ModuleName(uint64_t id) {
   std::string name;
@@ -111,7 +124,9 @@ void SkipModuleData(Reader& in) {
     if (tag == kSignedTag || tag == kUnsignedTag) in.TakeLength();
     if (tag == kFloatTag) in.Take<float>();
     if (tag == kDoubleTag) in.Take<double>();
-    if (tag == kStringTag) in.TakeStringView();
+    if (tag == kStringTag) {
+      for (uint64_t left = in.BeginString(); left > 0 && in.ok();) left -= in.StringBytes().size();
+    }
     if (tag > kStringTag) in.Fail();
   }
 }

@@ -50,6 +50,8 @@ class ModuleReader {
   // its next piece, which is empty at the end and valid until the next read.
   uint64_t BeginString();
   std::string_view StringBytes();
+  // The reads reserve a small multiple of their size. Call this before any larger allocation.
+  bool Reserve(uint64_t bytes) { return in_.Reserve(bytes); }
 
  private:
   Reader& in_;

@@ -1,6 +1,7 @@
 #include "storage/rdb/stream.h"
 
 #include <algorithm>
+#include <deque>
 #include <vector>
 
 #include "storage/rdb/stream_nodes.h"
@@ -66,10 +67,10 @@ void EncodeProducers(const StreamProducers& producers, std::string& out, Compres
 }
 
 // Reads the group's pending entries in id order, without their consumers.
-std::vector<PendingEntry> TakePending(Reader& in) {
-  std::vector<PendingEntry> pending;
+std::deque<PendingEntry> TakePending(Reader& in) {
+  std::deque<PendingEntry> pending;
   const uint64_t count = in.TakeLength();
-  for (uint64_t i = 0; i < count && in.ok(); ++i) {
+  for (uint64_t i = 0; i < count && in.Reserve(sizeof(PendingEntry)); ++i) {
     PendingEntry entry{.id = TakeKey(in)};
     entry.delivered_ms = in.Take<int64_t>();
     entry.deliveries = in.TakeLength();
@@ -81,7 +82,7 @@ std::vector<PendingEntry> TakePending(Reader& in) {
 
 // Each entry belongs to exactly one consumer. Released entries become pending at once, in the order
 // of the list. The others follow by id, which decides between deliveries of the same time.
-bool GiveTo(NamedConsumer& consumer, StreamId id, std::vector<PendingEntry>& pending,
+bool GiveTo(NamedConsumer& consumer, StreamId id, std::deque<PendingEntry>& pending,
             StreamGroup& group) {
   const auto entry = std::ranges::lower_bound(pending, id, {}, &PendingEntry::id);
   if (entry == pending.end() || entry->id != id || entry->consumer != nullptr) return false;
@@ -90,16 +91,16 @@ bool GiveTo(NamedConsumer& consumer, StreamId id, std::vector<PendingEntry>& pen
   return true;
 }
 
-bool TakeConsumer(ValueType type, Reader& in, std::vector<PendingEntry>& pending,
+bool TakeConsumer(ValueType type, Reader& in, std::deque<PendingEntry>& pending,
                   StreamGroup& group) {
   const std::string name = in.TakeString();
-  if (!in.ok() || group.FindConsumer(name) != nullptr) return false;
+  if (!in.Reserve(name.size()) || group.FindConsumer(name) != nullptr) return false;
   NamedConsumer& consumer = group.FindOrAddConsumer(name);
   const auto seen_ms = in.Take<int64_t>();
   const int64_t active_ms = HasActiveTimes(type) ? in.Take<int64_t>() : seen_ms;
   group.SetTimes(consumer, {.seen_ms = seen_ms, .active_ms = active_ms});
   const uint64_t count = in.TakeLength();
-  for (uint64_t i = 0; i < count && in.ok(); ++i) {
+  for (uint64_t i = 0; i < count && in.Reserve(sizeof(PendingEntry)); ++i) {
     if (!GiveTo(consumer, TakeKey(in), pending, group)) return false;
   }
   return in.ok();
@@ -115,11 +116,11 @@ int64_t EntriesUpTo(const Stream& stream, StreamId id) {
 }
 
 // Reads the entries that XNACK has released.
-bool TakeReleased(Reader& in, std::vector<PendingEntry>& pending, StreamGroup& group) {
+bool TakeReleased(Reader& in, std::deque<PendingEntry>& pending, StreamGroup& group) {
   const uint64_t count = in.TakeLength();
   if (count == 0 || !in.ok()) return in.ok();
   NamedConsumer& consumer = group.FindOrAddConsumer(kNoOwner);
-  for (uint64_t i = 0; i < count && in.ok(); ++i) {
+  for (uint64_t i = 0; i < count && in.Reserve(sizeof(PendingEntry)); ++i) {
     if (!GiveTo(consumer, TakeKey(in), pending, group)) return false;
   }
   return in.ok();
@@ -127,13 +128,14 @@ bool TakeReleased(Reader& in, std::vector<PendingEntry>& pending, StreamGroup& g
 
 bool TakeGroup(ValueType type, Reader& in, Stream& stream) {
   const std::string name = in.TakeString();
-  StreamGroup* group = in.ok() ? stream.AddGroup(name) : nullptr;
+  StreamGroup* group =
+      in.Reserve(sizeof(StreamGroup) + name.size()) ? stream.AddGroup(name) : nullptr;
   if (group == nullptr) return false;
   const StreamId last = TakeId(in);
   const int64_t read =
       HasCounters(type) ? static_cast<int64_t>(in.TakeLength()) : EntriesUpTo(stream, last);
   group->SetProgress(last, std::max(read, StreamGroup::kUnknown));
-  std::vector<PendingEntry> pending = TakePending(in);
+  std::deque<PendingEntry> pending = TakePending(in);
   const uint64_t consumers = in.TakeLength();
   for (uint64_t i = 0; i < consumers && in.ok(); ++i) {
     if (!TakeConsumer(type, in, pending, *group)) return false;
@@ -141,8 +143,9 @@ bool TakeGroup(ValueType type, Reader& in, Stream& stream) {
   if (type == ValueType::kStreamListpacks5 && !TakeReleased(in, pending, *group)) {
     return false;
   }
-  for (const PendingEntry& entry : pending) {
-    if (entry.consumer == nullptr) return false;
+  for (; !pending.empty(); pending.pop_front()) {
+    const PendingEntry& entry = pending.front();
+    if (entry.consumer == nullptr || !in.Reserve(sizeof entry)) return false;
     if (!entry.released()) group->SetPending(entry);
   }
   return in.ok();
@@ -159,7 +162,7 @@ bool TakeProducers(Reader& in, Stream& stream) {
     const uint64_t messages = in.TakeLength();
     for (uint64_t j = 0; j < messages && in.ok(); ++j) {
       const std::string name = in.TakeString();
-      producers.Add({producer, name}, TakeId(in));
+      if (in.Reserve(producer.size() + name.size())) producers.Add({producer, name}, TakeId(in));
     }
   }
   producers.SetTotals({.added = in.TakeLength(), .duplicates = in.TakeLength()});
@@ -173,8 +176,8 @@ bool TakeNodes(Reader& in, Stream& stream) {
     const std::string key = in.TakeString();
     Reader id(key);
     const StreamId node = TakeKey(id);
-    const std::string listpack = in.TakeString();
-    if (!id.ok() || !id.rest().empty() || !ReadStreamNode(listpack, node, stream)) return false;
+    const std::string_view listpack = in.TakeStringView();
+    if (!id.ok() || !id.rest().empty() || !ReadStreamNode(listpack, node, stream, in)) return false;
   }
   return in.ok();
 }

@@ -1,6 +1,7 @@
 #include "storage/rdb/stream_nodes.h"
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 
 #include "storage/rdb/blobs.h"
@@ -15,7 +16,7 @@ constexpr int64_t kSameFields = 2;
 // Takes the elements of a node one after another.
 class NodeReader {
  public:
-  NodeReader(StreamId node, Stream& stream) : node_(node), stream_(stream) {}
+  NodeReader(StreamId node, Stream& stream, Reader& in) : node_(node), stream_(stream), in_(in) {}
 
   bool Take(std::string_view element) {
     if (expects_ != Expects::kName && expects_ != Expects::kOwnName &&
@@ -23,7 +24,7 @@ class NodeReader {
       const std::optional<int64_t> number = ParseInteger(element);
       return number && TakeNumber(*number);
     }
-    return TakeText(element);
+    return in_.Reserve(element.size()) && TakeText(element);
   }
   // Whether the node may end here.
   bool is_whole() const { return expects_ == Expects::kFlags && entries_ == entries_expected_; }
@@ -86,7 +87,6 @@ class NodeReader {
         texts_.emplace_back(text);
         return Next(Expects::kValue);
       case Expects::kValue:
-        if (!has_names()) texts_.push_back(names_[names_.size() - static_cast<size_t>(missing_)]);
         texts_.emplace_back(text);
         if (--missing_ == 0) return Next(Expects::kElements);
         return Next(has_names() ? Expects::kOwnName : Expects::kValue);
@@ -98,7 +98,15 @@ class NodeReader {
   bool FinishEntry() {
     if ((flags_ & kDeleted) != 0) return true;
     if (id_ <= stream_.last_id()) return false;
-    const std::vector<std::string_view> pairs(texts_.begin(), texts_.end());
+    if (!in_.Reserve(2 * texts_.size() * sizeof(std::string_view))) return false;
+    std::vector<std::string_view> pairs;
+    pairs.reserve(2 * texts_.size());
+    size_t bytes = 0;
+    for (size_t i = 0; i < texts_.size(); ++i) {
+      if (!has_names()) bytes += pairs.emplace_back(names_[i]).size();
+      bytes += pairs.emplace_back(texts_[i]).size();
+    }
+    if (!in_.Reserve(bytes + pairs.size())) return false;
     stream_.Append(id_, pairs);
     ++entries_;
     return true;
@@ -112,15 +120,16 @@ class NodeReader {
 
   const StreamId node_;
   Stream& stream_;
+  Reader& in_;
   Expects expects_ = Expects::kEntries;
   int64_t entries_expected_ = 0;
   int64_t entries_ = 0;
   int64_t missing_ = 0;  // Names or pairs.
-  std::vector<std::string> names_;
+  std::deque<std::string> names_;
 
   int64_t flags_ = 0;
   StreamId id_;
-  std::vector<std::string> texts_;  // Field, value, field, value ...
+  std::deque<std::string> texts_;  // The values, each after its own name if it has one.
 };
 
 void AppendNumber(ListpackWriter& out, uint64_t number) {
@@ -172,8 +181,8 @@ std::string StreamNodeWriter::Finish() {
   return node.Finish();
 }
 
-bool ReadStreamNode(std::string_view listpack, StreamId node, Stream& stream) {
-  NodeReader reader(node, stream);
+bool ReadStreamNode(std::string_view listpack, StreamId node, Stream& stream, Reader& in) {
+  NodeReader reader(node, stream, in);
   const auto take = [&reader](std::string_view element) { return reader.Take(element); };
   return ForEachInListpack(listpack, take) && reader.is_whole();
 }

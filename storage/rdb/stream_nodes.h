@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "storage/rdb/listpack.h"
+#include "storage/rdb/reader.h"
 #include "storage/types/stream.h"
 
 namespace storage::rdb {
@@ -33,7 +34,8 @@ class StreamNodeWriter {
   ListpackWriter listed_;  // The entries, without the counts that precede them.
 };
 
-// Appends the entries of a node to `stream`. False if they are malformed or out of order.
-bool ReadStreamNode(std::string_view listpack, StreamId node, Stream& stream);
+// Appends the entries of a node to `stream`. False if they are malformed or out of order, or if
+// `in` cannot reserve their memory.
+bool ReadStreamNode(std::string_view listpack, StreamId node, Stream& stream, Reader& in);
 
 }  // namespace storage::rdb

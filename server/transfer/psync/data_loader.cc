@@ -47,7 +47,8 @@ void DataLoader::Load() {
                             .corrupt_tail_bytes_max = static_cast<uint64_t>(
                                 loop_.settings().aof_load_corrupt_tail_max_size),
                             .checks_checksum = loop_.settings().rdbchecksum,
-                            .names = loop_.state().command_names};
+                            .names = loop_.state().command_names,
+                            .memory = loop_.state().memory};
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
   RunOn(

@@ -35,7 +35,8 @@ bool StreamApplier::Apply() {
   PartitionHost* host = hosts_.FindStarted(0);
   if (host == nullptr) return false;  // The log has failed, and the process is stopping.
   Partition& partition = host->partition();
-  if (!partition.CanPropose() || partition.admission().disk_full() || partition.state().paused()) {
+  if (!partition.CanPropose() || partition.admission().disk_full() || partition.state().paused() ||
+      WaitsForMemory()) {
     retry_.After(kRetryApplyMs);
     return false;
   }
@@ -52,6 +53,24 @@ bool StreamApplier::Apply() {
   partition.Seal();
   hosts_.Activate(*host);
   return unit_ == Unit::kNone;
+}
+
+// Only the master may evict, so the stream can wait only for other work to end. If that takes too
+// long, this sets the error.
+bool StreamApplier::WaitsForMemory() {
+  constexpr size_t kCopies = 3;  // In the keys, the entry and the log.
+  constexpr uint64_t kWaitMs = 10'000;
+  const size_t bytes = kCopies * (stream_.queued_bytes() + stream_.incomplete_bytes());
+  if (stream_.queued_bytes() == 0 ||
+      base::Reservation(loop_.state().memory, base::MemoryUse::kUpkeep).Grow(bytes)) {
+    memory_deadline_ms_.reset();
+    return false;
+  }
+  if (!memory_deadline_ms_) memory_deadline_ms_ = loop_.monotonic_ms() + kWaitMs;
+  if (loop_.monotonic_ms() < *memory_deadline_ms_) return true;
+  error_ =
+      "the data does not fit into memory; give the server more memory, or raise maxmemory-process";
+  return false;
 }
 
 // Returns true if the stream's unit can run.

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,6 +36,7 @@ class StreamApplier {
  private:
   enum class Unit { kNone, kChangingLibraries, kReady };
 
+  bool WaitsForMemory();
   bool PrepareUnit();
   void ChangeLibraries();
   std::string Run(const MasterStream::Step& step, Partition& partition);
@@ -51,6 +53,7 @@ class StreamApplier {
   std::string error_;
   std::string reply_;  // Reused between commands.
   bool ack_requested_ = false;
+  std::optional<uint64_t> memory_deadline_ms_;
   Timer retry_;
   base::Lifetime lifetime_;
 };

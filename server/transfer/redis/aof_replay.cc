@@ -9,6 +9,8 @@
 namespace server {
 namespace {
 
+constexpr uint64_t kAofArgumentBytesMax = 512 << 20;  // proto-max-bulk-len
+
 void ExpectAofByte(storage::rdb::Reader& in, char byte) {
   if (in.Take<char>() != byte) in.Fail();
 }
@@ -26,15 +28,25 @@ uint64_t TakeAofNumber(storage::rdb::Reader& in, uint64_t max) {
   return in.ok() ? number : 0;
 }
 
+void AppendAofBytes(storage::rdb::Reader& in, size_t size, std::string& out) {
+  constexpr size_t kPieceBytes = storage::rdb::Reader::kPieceBytes;
+  const size_t end = out.size() + size;
+  const bool moves = end > out.capacity();
+  if (!in.Expect(size) || !in.Reserve(moves ? end : size)) return;
+  if (moves) out.reserve(end + end / 16);  // Options after a large value must not cause a copy.
+  while (in.ok() && out.size() < end) out += in.TakeBytes(std::min(end - out.size(), kPieceBytes));
+}
+
 bool TakeAofArguments(storage::rdb::Reader& in, AofCommand& command) {
   const uint64_t count = TakeAofNumber(in, INT32_MAX);
   if (count == 0) in.Fail();
+  if (command.bytes.size() > storage::rdb::Reader::kPieceBytes) std::string().swap(command.bytes);
   command.bytes.clear();
   command.sizes.clear();
   while (in.ok() && command.sizes.size() < count) {
     ExpectAofByte(in, '$');
-    command.sizes.push_back(TakeAofNumber(in, storage::rdb::Reader::kStringBytesMax));
-    command.bytes += in.TakeBytes(command.sizes.back());
+    command.sizes.push_back(TakeAofNumber(in, kAofArgumentBytesMax));
+    AppendAofBytes(in, command.sizes.back(), command.bytes);
     ExpectAofByte(in, '\r');
     ExpectAofByte(in, '\n');
   }
@@ -76,12 +88,14 @@ AofReplay::AofReplay(const LoadOptions& options, LoadProgress& progress, RedisDa
     : options_(options), progress_(progress), data_(data), random_(options.hash_seed) {}
 
 storage::Status AofReplay::Replay(FileInput& input, bool is_last) {
+  input.reader().set_budget(options_.memory, base::MemoryUse::kUpkeep);
   AofCommand command;
   while (ReadAofCommand(input, command)) {
-    if (storage::Status status = Dispatch(command); !status) return status;
+    if (storage::Status status = Dispatch(command, input.reader()); !status) return status;
     progress_.keys.store(data_.keyspace->size(), std::memory_order_relaxed);
   }
   if (input.error()) return tl::unexpected(*input.error());
+  if (input.reader().lacks_memory()) return NoMemoryToLoad(command.offset, "a command");
   if (!input.reader().ok() && !input.truncated())
     return DropCorruptTail(command.offset, input.size() - command.offset, is_last);
   const uint64_t end = multi_offset_.value_or(command.offset);
@@ -109,27 +123,29 @@ storage::Status AofReplay::DropCorruptTail(uint64_t offset, uint64_t tail_bytes,
   return {};
 }
 
-storage::Status AofReplay::Dispatch(const AofCommand& command) {
+storage::Status AofReplay::Dispatch(AofCommand& command, storage::rdb::Reader& in) {
   const Verb verb = VerbOf(command.name());
   if (verb == Verb::kMulti) {
     // Old versions nested MULTI for scripts in transactions. Redis ignores the inner MULTI, and the
     // surplus EXEC.
     if (!multi_offset_) multi_offset_ = command.offset;
   } else if (verb == Verb::kExec) {
-    for (const AofCommand& queued : queued_) {
-      if (storage::Status status = Run(queued); !status) return status;
+    for (; !queued_.empty(); queued_.pop_front()) {
+      if (storage::Status status = Run(queued_.front(), in); !status) return status;
     }
-    queued_.clear();
     multi_offset_.reset();
   } else if (multi_offset_) {
-    queued_.push_back(command);
+    queued_.push_back(std::exchange(command, {}));
   } else {
-    return Run(command);
+    return Run(command, in);
   }
   return {};
 }
 
-storage::Status AofReplay::Run(const AofCommand& command) {
+storage::Status AofReplay::Run(const AofCommand& command, storage::rdb::Reader& in) {
+  constexpr size_t kBytesPerArgument = 64;
+  if (!in.Reserve(command.bytes.size() + command.sizes.size() * kBytesPerArgument))
+    return NoMemoryToLoad(command.offset, "the command " + QuotedExcerpt(command.name()));
   args_.clear();
   const char* next = command.bytes.data();
   for (const size_t size : command.sizes)
@@ -185,7 +201,8 @@ std::string AofReplay::CallHandler(const Command& command) {
   const Call::Environment environment{.applying = true,
                                       .random = &random_,
                                       .thresholds = &options_.thresholds,
-                                      .databases = options_.databases};
+                                      .databases = options_.databases,
+                                      .memory = options_.memory};
   reply_.clear();
   resp::Writer writer(reply_, 2);
   Call call(args_, writer, environment,

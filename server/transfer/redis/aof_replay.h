@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,8 +41,9 @@ class AofReplay {
 
  private:
   storage::Status DropCorruptTail(uint64_t offset, uint64_t tail_bytes, bool is_last);
-  storage::Status Dispatch(const AofCommand& command);
-  storage::Status Run(const AofCommand& command);
+  storage::Status Dispatch(AofCommand& command,
+                           storage::rdb::Reader& in);  // It may take the command.
+  storage::Status Run(const AofCommand& command, storage::rdb::Reader& in);
   storage::Status Select(uint64_t offset);
   // These two return why the command in args_ has failed, or an empty string.
   std::string Execute();
@@ -53,7 +55,7 @@ class AofReplay {
   uint64_t random_;
   int database_ = 0;
   std::optional<uint64_t> multi_offset_;  // Set within a transaction.
-  std::vector<AofCommand> queued_;
+  std::deque<AofCommand> queued_;
   std::vector<std::string_view> args_;
   std::string reply_;
 };

@@ -26,16 +26,18 @@ std::string FileInput::Peek() {
   return {bytes, read.value_or(0)};
 }
 
+bool FileInput::Has(size_t unread, uint64_t size) {
+  truncated_ = size > BytesLeft(unread);
+  return !truncated_;
+}
+
 std::string_view FileInput::Refill(size_t unread, uint64_t size) {
   constexpr uint64_t kBufferBytes = 256 << 10;  // It fits into a core's cache.
   if (storage::Failpoint("import.read")) error_ = {storage::Code::kIo, "failpoint import.read"};
   if (progress_.cancelled) error_ = {storage::Code::kIo, "loading was cancelled"};
-  if (error_) return {};
-  const uint64_t left = size_ - (buffer_offset_ + filled_ - unread);
-  truncated_ = size > left;
-  if (truncated_) return {};
+  if (error_ || !Has(unread, size)) return {};
 
-  const size_t wanted = std::min(std::max(size, kBufferBytes), left);
+  const size_t wanted = std::min(std::max(size, kBufferBytes), BytesLeft(unread));
   Compact(unread, wanted);
   const auto read = file_.ReadAt(buffer_offset_ + unread, buffer_.get() + unread, wanted - unread);
   if (!read) error_ = read.error();

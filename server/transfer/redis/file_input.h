@@ -1,5 +1,5 @@
-// Reads a file from start to end through a small buffer, which grows only for a longer string. It
-// computes the checksum, reports progress and notices cancellation.
+// Reads a file from start to end through a small buffer. It computes the checksum, reports progress
+// and notices cancellation.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +33,8 @@ class FileInput : private storage::rdb::Source {
 
  private:
   std::string_view Refill(size_t unread, uint64_t size) override;
+  bool Has(size_t unread, uint64_t size) override;
+  uint64_t BytesLeft(size_t unread) const { return size_ - (buffer_offset_ + filled_ - unread); }
   void Compact(size_t unread, size_t capacity);
 
   const storage::File& file_;

@@ -9,6 +9,15 @@
 #include "storage/keyspace/prefetch.h"
 
 namespace server {
+namespace {
+
+// An expired key is only counted, so its value need not wait in a batch.
+void DropValue(storage::ItemPtr& item) {
+  if (!item->is_empty_collection())
+    item.reset(storage::ItemFactory::NewString("", "", storage::kNoExpiry));
+}
+
+}  // namespace
 
 KeyInserter::KeyInserter(const storage::rdb::DecodeOptions& decoding, LoadProgress& progress,
                          RedisData& data)
@@ -24,6 +33,7 @@ storage::Status KeyInserter::AddEncoded(const RdbKeyInfo& info, std::string_view
 }
 
 storage::Status KeyInserter::AddDecoded(const RdbKeyInfo& info, storage::ItemPtr item) {
+  if (info.is_left_out) DropValue(item);
   return Add({.info = info, .item = std::move(item)});
 }
 
@@ -59,7 +69,9 @@ void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options) {
       options.expire_at_ms = entry.info.expire_at_ms;
       entry.item = storage::rdb::DecodeItemOfType(entry.info.type, in.TakeBytes(entry.key_size), in,
                                                   options);
+      batch.lacks_memory = in.lacks_memory();
       if (!entry.item) return;
+      if (entry.info.is_left_out) DropValue(entry.item);
     }
     entry.item->set_access(entry.info.access);
     entry.hash = storage::KeyHash(entry.item->key(), options.hash_seed);
@@ -99,10 +111,10 @@ storage::Status KeyInserter::Insert(Batch& batch, size_t index) {
   const std::string_view bytes = batch.bytes;
   const RdbKeyInfo& info = entry.info;
   if (!entry.item) {
-    return DamagedValue(info.offset,
-                        "the value of " +
-                            DescribeKey(bytes.substr(entry.key_at, entry.key_size), info.database) +
-                            " is damaged");
+    const std::string part =
+        "the value of " + DescribeKey(bytes.substr(entry.key_at, entry.key_size), info.database);
+    return batch.lacks_memory ? NoMemoryToLoad(info.offset, part)
+                              : DamagedValue(info.offset, part + " is damaged");
   }
   const storage::HashedKey key{.key = entry.item->key(), .hash = entry.hash};
   storage::Database& database = data_.keyspace->database(info.database);

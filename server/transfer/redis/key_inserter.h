@@ -53,6 +53,7 @@ class KeyInserter {
     std::string bytes;
     std::vector<Entry> entries;
     std::map<size_t, std::string> tags;  // By the index of the entry. Most keys have none.
+    bool lacks_memory = false;           // That is why an item is null.
   };
 
   static void Decode(Batch& batch, storage::rdb::DecodeOptions options);

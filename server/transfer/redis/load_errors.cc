@@ -19,6 +19,12 @@ tl::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
   return tl::unexpected(storage::Error{code, "offset " + std::to_string(offset) + ": " + what});
 }
 
+tl::unexpected<storage::Error> NoMemoryToLoad(uint64_t offset, const std::string& part) {
+  return LoadErrorAt(storage::Code::kInvalid, offset,
+                     "the data does not fit into memory, which ran out at " + part +
+                         "; give the server more memory, or raise maxmemory-process");
+}
+
 tl::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& what) {
   return LoadErrorAt(storage::Code::kCorrupt, offset,
                      what + "; restore the file from a backup, or save it again");

@@ -14,7 +14,8 @@ std::string QuotedExcerpt(std::string_view bytes, size_t bytes_max = 80);
 
 tl::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
                                            const std::string& what);
-// Both add the way out.
+// These add the way out.
+tl::unexpected<storage::Error> NoMemoryToLoad(uint64_t offset, const std::string& part);
 tl::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& what);
 tl::unexpected<storage::Error> DamagedValue(uint64_t offset, const std::string& what);
 

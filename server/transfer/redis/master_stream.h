@@ -30,6 +30,9 @@ class MasterStream {
 
   void Append(std::string_view bytes) { queued_ += bytes; }
   size_t queued_bytes() const { return queued_.size(); }
+  size_t incomplete_bytes() const {
+    return (in_transaction_ ? copied_bytes_ : 0) + parser_.buffered_bytes();
+  }
 
   // kFailed is final.
   [[nodiscard]] Outcome Next();

@@ -44,7 +44,11 @@ RdbWalker::RdbWalker(FileInput& input, const LoadOptions& options,
       in_(input.reader()),
       options_(options),
       warnings_(warnings),
-      decoding_{.hash_seed = options.hash_seed, .thresholds = options.thresholds} {}
+      decoding_{.hash_seed = options.hash_seed,
+                .thresholds = options.thresholds,
+                .memory = options.memory} {
+  in_.set_budget(decoding_.memory, decoding_.memory_use);
+}
 
 // Future versions are accepted, because they still write most of today's types.
 storage::Status RdbWalker::ReadHeader() {
@@ -239,6 +243,7 @@ bool RdbWalker::ReadAux() {
 
 void RdbWalker::ReadTags() {
   storage::rdb::Reader tags(text_);
+  tags.set_budget(decoding_.memory, decoding_.memory_use);
   key_.tags.clear();
   for (size_t count = 1; !tags.rest().empty(); ++count) {
     const std::string_view tag = tags.TakeStringView();
@@ -251,6 +256,7 @@ void RdbWalker::ReadTags() {
 void RdbWalker::ReadDefinition() {
   constexpr size_t kBytesMax = 1 << 20;  // More than any family accepts.
   storage::rdb::Reader words(text_);
+  words.set_budget(decoding_.memory, decoding_.memory_use);
   std::vector<std::string> command;
   for (size_t bytes = 0; !words.rest().empty();) {
     bytes += 1 + command.emplace_back(words.TakeString()).size();
@@ -270,9 +276,10 @@ void RdbWalker::Warn(std::string warning) {
 storage::Error RdbWalker::RefuseKey(const std::string& unknown) {
   const std::string key = DescribeKey(key_.name, key_.database);
   if (unknown.empty() || uses_template()) {
-    if (input_.error() || input_.truncated()) return Damaged("the value of " + key).value();
+    if (input_.error() || input_.truncated() || in_.lacks_memory())
+      return Damaged("the value of " + key).value();
     return DamagedValue(record_offset_,
-                        "the value of " + key + " is damaged, or has a string of more than 512 MB")
+                        "the value of " + key + " is damaged, or has a string of more than 2 GB")
         .value();
   }
   return LoadErrorAt(storage::Code::kInvalid, record_offset_,
@@ -284,10 +291,11 @@ storage::Error RdbWalker::RefuseKey(const std::string& unknown) {
 
 tl::unexpected<storage::Error> RdbWalker::Damaged(const std::string& part) const {
   if (input_.error()) return tl::unexpected(*input_.error());
+  if (in_.lacks_memory()) return NoMemoryToLoad(record_offset_, part);
   const std::string what = input_.truncated()
                                ? "the file is truncated or damaged: it ends after " +
                                      std::to_string(input_.size()) + " bytes, in " + part
-                               : part + " is damaged, or has a string of more than 512 MB";
+                               : part + " is damaged, or has a string of more than 2 GB";
   return DamagedRdb(record_offset_, what);
 }
 

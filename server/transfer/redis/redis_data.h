@@ -1,5 +1,6 @@
 // Loads Redis's RDB files and append-only files into a new keyspace. The functions block, and run
-// on any thread. Apart from the result, their memory use depends only on the largest value.
+// on any thread. Apart from the result, their memory use depends only on the largest element of a
+// collection, or the largest command or transaction.
 #pragma once
 
 #include <atomic>
@@ -9,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "server/call/command_names.h"
 #include "server/call/family.h"
 #include "server/transfer/redis/library_codes.h"
@@ -39,6 +41,7 @@ struct LoadOptions {
   uint64_t corrupt_tail_bytes_max = 0;  // aof-load-corrupt-tail-max-size
   bool checks_checksum = true;          // rdbchecksum
   CommandNames names = {};
+  base::MemoryBudget* memory = nullptr;
 };
 
 struct RedisData {
