@@ -8,6 +8,7 @@
 
 #include "base/system_random.h"
 #include "server/transfer/psync/feed_source.h"
+#include "server/transfer/psync/replica_link.h"
 #include "server/transfer/redis/encode_command.h"
 
 namespace server {
@@ -79,7 +80,8 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
                       base::RandomBits() >> 32)),
       previous_(std::move(previous)),
       events_(std::move(events)),
-      backlog_(previous_ ? previous_->offset : 0, *this, loop_.state().command_names),
+      backlog_(previous_ ? previous_->offset : 0, *this, loop_.state().command_names,
+               loop_.state().memory),
       merger_(loop_.state().partition_map, slots_),
       messages_(loop_, home.services().partitions, slots_, [this] { AddMessages(); }),
       remote_(loop_, calls, reader_,
@@ -144,11 +146,15 @@ void ChangeStream::OnEntries(uint32_t partition, std::vector<raft::Entry> entrie
     if (!broken_.empty()) return;
   }
   if (merger_.failed()) return Break("a partition has other slots now");
+  if (std::cmp_greater(merger_.waiting_bytes(), UnsentBytesMax(loop_.settings())))
+    return Break("the writes after a move of slots exceed client-output-buffer-limit");
   AddMessages();
   events_.on_changed();
 }
 
 void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
+  if (merged.counts && !backlog_.MayAdd(merged.entry.payload_bytes()))
+    return Break("this server lacks the memory to pass on a large write");
   const int64_t begin = backlog_.end();
   // Redis has no command that flushes only the keys of one partition.
   if (merged.counts &&
@@ -162,6 +168,8 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
 void ChangeStream::AddMessages() {
   const std::string commands = messages_.TakeReady(streamed_);
   if (commands.empty() || !broken_.empty()) return;
+  if (!backlog_.MayAdd(commands.size()))
+    return Break("this server lacks the memory to pass on published messages");
   backlog_.AddText(commands);
   events_.on_changed();
 }
@@ -170,8 +178,6 @@ void ChangeStream::OnSecond(int64_t waiting_bytes_max) {
   constexpr int kAwaitedSecondsMax = 10;
   if (std::cmp_greater(messages_.waiting_bytes(), waiting_bytes_max))
     return Break("published messages exceed client-output-buffer-limit");
-  if (std::cmp_greater(merger_.waiting_bytes(), waiting_bytes_max))
-    return Break("the writes after a move of slots exceed client-output-buffer-limit");
   const discovery::SlotEpoch before = std::exchange(awaited_, merger_.awaited());
   awaited_seconds_ = awaited_ != 0 && awaited_ == before ? awaited_seconds_ + 1 : 0;
   if (awaited_seconds_ == kAwaitedSecondsMax)

@@ -56,7 +56,8 @@ class FeedSource::Buffer final : public FeedSink {
   int64_t ReplicasWith(raft::Index) override { return 0; }
 
   // Drops what the reader has, and returns the next entries while `room` lasts.
-  ExportedPart Read(const ExportedPart& wanted, int64_t& room) {
+  ExportedPart Read(const ExportedPart& wanted, int64_t& room, base::MemoryBudget* memory) {
+    constexpr size_t kCopies = 3;  // The reply, its encoding and its frame.
     const std::lock_guard lock(mutex_);
     const raft::Index has = wanted.feed == ExportedPart::Feed::kNew ? dropped_ : wanted.index;
     while (!entries_.empty() && dropped_ < has) DropFirst();
@@ -66,6 +67,10 @@ class FeedSource::Buffer final : public FeedSink {
     if (!entries_.empty()) part.feed = ExportedPart::Feed::kRunning;  // They precede the gap.
     for (const raft::Entry& entry : entries_) {
       if (room <= 0 && !part.entries.empty()) break;
+      if (!base::MayAllocate(memory, base::MemoryUse::kUpkeep, kCopies * entry.payload_bytes())) {
+        if (part.entries.empty()) part.feed = ExportedPart::Feed::kEnded;
+        break;
+      }
       room -= static_cast<int64_t>(sizeof entry + entry.payload_bytes());
       part.entries.push_back({entry.kind, entry.payload ? *entry.payload : std::string()});
       part.seed_or_term = entry.term;
@@ -97,7 +102,7 @@ ExportReply FeedSource::Serve(const ExportRequest& request) {
     if (is_new) feed->second.buffer = Start(request.reader, wanted);
     feed->second.named_ms = loop_.state().time.slow_ms();
     int64_t room = kReplyBytes / std::ssize(request.parts);
-    reply.parts.push_back(feed->second.buffer->Read(wanted, room));
+    reply.parts.push_back(feed->second.buffer->Read(wanted, room, loop_.state().memory));
     if (reply.parts.back().feed == ExportedPart::Feed::kEnded) Stop(feed);
   }
   return reply;

@@ -8,6 +8,7 @@
 #include "discovery/partition_map.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/replica_count.h"
+#include "server/transfer/psync/replica_link.h"
 #include "server/transfer/redis/encode_command.h"
 
 namespace server {
@@ -25,14 +26,23 @@ std::vector<uint32_t> OwnersOf(const discovery::SlotSet& slots,
 // One queue for all shards keeps their order.
 struct MessageFeed::Inbox {
   // Returns true if the inbox was empty.
-  bool Add(std::string_view command) {
+  bool Add(std::string_view name, std::string_view channel, std::string_view message,
+           const ShardState& state) {
     const std::lock_guard lock(mutex);
+    const size_t bytes = channel.size() + message.size();
+    const size_t moved_bytes = commands.size() + bytes > commands.capacity() ? commands.size() : 0;
+    overflowed =
+        overflowed || std::cmp_greater(commands.size(), UnsentBytesMax(*state.settings)) ||
+        !base::MayAllocate(state.memory, base::MemoryUse::kUpkeep, 2 * bytes + moved_bytes);
+    if (overflowed) return false;
+    const std::string command = EncodeCommand({name, channel, message});
     commands += command;
     return commands.size() == command.size();
   }
 
   std::mutex mutex;
   std::string commands;
+  bool overflowed = false;
 };
 
 MessageFeed::MessageFeed(ShardLoop& loop, PartitionsApi& leaders, discovery::SlotSet slots,
@@ -55,7 +65,7 @@ MessageFeed::MessageFeed(ShardLoop& loop, PartitionsApi& leaders, discovery::Slo
       if (sharded && !served.ContainsKey(channel)) return;
       const std::string_view name = sharded ? "spublish" : "publish";
       const std::string_view renamed = state.command_names.NewNameOf(name);
-      if (inbox->Add(EncodeCommand({renamed.empty() ? name : renamed, channel, message})))
+      if (inbox->Add(renamed.empty() ? name : renamed, channel, message, state))
         shard.group().On(0, wake);
     });
   });
@@ -122,7 +132,7 @@ std::string MessageFeed::TakeReady(const PartitionIndexes& streamed) {
 
 size_t MessageFeed::waiting_bytes() const {
   const std::lock_guard lock(inbox_->mutex);
-  return batch_.size() + inbox_->commands.size();
+  return inbox_->overflowed ? SIZE_MAX : batch_.size() + inbox_->commands.size();
 }
 
 }  // namespace server

@@ -31,7 +31,7 @@ class MessageFeed {
   std::string TakeReady(const PartitionIndexes& streamed);
   // Call it every second. A leader may have been deposed before it committed its last write.
   void AskAgain();
-  size_t waiting_bytes() const;
+  size_t waiting_bytes() const;  // SIZE_MAX once a message was dropped, for its size or for memory.
 
  private:
   struct Inbox;

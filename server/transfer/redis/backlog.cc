@@ -134,7 +134,9 @@ bool Backlog::Read(int64_t from, int64_t to, std::string& out) {
 }
 
 bool Backlog::Rebuild(Block& block) {
+  if (!MayAdd(block.size)) return false;
   std::string bytes;
+  bytes.reserve(block.size);
   for (const Part& part : block.parts) {
     bytes += part.text;
     for (raft::Index next = part.first; next < part.end;) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "raft/core/types.h"
 #include "server/call/command_names.h"
 
@@ -43,9 +44,14 @@ class RetainedLogs {
 
 class Backlog {
  public:
-  Backlog(int64_t offset, const RetainedLogs& logs, CommandNames names = {})
-      : logs_(logs), names_(std::move(names)), end_(offset) {}
+  Backlog(int64_t offset, const RetainedLogs& logs, CommandNames names = {},
+          base::MemoryBudget* memory = nullptr)
+      : logs_(logs), names_(std::move(names)), memory_(memory), end_(offset) {}
 
+  // Whether there is memory for an entry or a text of that size. A block is copied as it grows.
+  bool MayAdd(size_t bytes) const {
+    return base::MayAllocate(memory_, base::MemoryUse::kUpkeep, 2 * bytes);
+  }
   EntryScope AddEntry(uint32_t partition, const raft::Entry& entry);
   void AddText(std::string_view commands);  // For commands that are in no log, such as PING.
 
@@ -88,6 +94,7 @@ class Backlog {
 
   const RetainedLogs& logs_;
   const CommandNames names_;
+  base::MemoryBudget* const memory_;
   std::deque<Block> blocks_;
   size_t released_ = 0;  // This many blocks at the front have no bytes.
   int64_t end_;
