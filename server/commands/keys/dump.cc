@@ -1,5 +1,6 @@
 #include "server/commands/keys/dump.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "server/call/call.h"
@@ -19,6 +20,7 @@ namespace server::commands {
 namespace {
 
 constexpr size_t kOtherWordsBytes = 200;
+constexpr size_t kLoggedCopies = 4;  // An effect, its entry, the log and a frame for the followers.
 
 struct RestoreOptions {
   bool replace = false;
@@ -67,17 +69,52 @@ void SetAccess(Call& call, storage::Item& item, const RestoreOptions& options) {
 storage::ItemPtr TakePayload(Call& call, const storage::rdb::Payload& payload, std::string_view key,
                              int64_t expire_at_ms) {
   storage::rdb::Reader in(payload.value);
-  storage::ItemPtr item = storage::rdb::DecodeItem(key, in,
-                                                   {.hash_seed = call.keyspace().hash_seed(),
-                                                    .thresholds = call.thresholds(),
-                                                    .expire_at_ms = expire_at_ms,
-                                                    .version = payload.version});
-  if (item != nullptr) return item;
+  storage::ItemPtr item =
+      storage::rdb::DecodeItem(key, in,
+                               {.hash_seed = call.keyspace().hash_seed(),
+                                .thresholds = call.thresholds(),
+                                .expire_at_ms = expire_at_ms,
+                                .version = payload.version,
+                                .memory = FromOwnLog(call) ? nullptr : call.memory(),
+                                .memory_use = base::MemoryUse::kData});
+  if (item != nullptr) {
+    constexpr uint64_t kOldStringBytesMax = 512 << 20;  // Version 0.2.0 refuses longer ones.
+    if (in.longest_string() > kOldStringBytesMax && !call.Require(Feature::kPieces)) return nullptr;
+    return item;
+  }
+  if (in.lacks_memory()) {
+    call.reply.Error(kNoMemoryForCommand);
+    return nullptr;
+  }
   const std::string type = storage::rdb::UnknownType(payload.value, payload.version);
   call.reply.Error(type.empty()
                        ? "ERR Bad data format"
                        : "ERR Bad data format: values of RDB type " + type + " are not known here");
   return nullptr;
+}
+
+// Returns the capacity for a value's payload, or nullopt after an error reply.
+std::optional<size_t> ReservePayload(Call& call, const storage::Item& item) {
+  if (item.memory_bytes() <= base::kUnreservedBytes) return 0;
+  // Measuring a family's value takes long, so a hopeless one is refused before that.
+  if (item.type() == storage::Type::kFamily && !call.MayUse(item.memory_bytes()))
+    return std::nullopt;
+  const size_t capacity = storage::rdb::EncodedBytesMax(item);
+  // A stream's node is built beside the payload, and one entry may be most of the stream.
+  const size_t node_bytes = item.type() == storage::Type::kStream ? item.memory_bytes() : 0;
+  return call.MayUse(capacity + node_bytes) ? std::optional(capacity) : std::nullopt;
+}
+
+// Each deadline is copied, and logged as a command with the key.
+bool MayDetachDeadlines(Call& call, const storage::Item& item) {
+  if (FromOwnLog(call) || item.type() != storage::Type::kHash || item.hash().deadlines() == nullptr)
+    return true;
+  constexpr size_t kCommandBytes = 80;
+  size_t bytes = 0;
+  item.hash().deadlines()->ForEach([&](std::string_view field, int64_t) {
+    bytes += kCommandBytes + item.key().size() + field.size();
+  });
+  return call.MayUse(kLoggedCopies * bytes);
 }
 
 struct FieldDeadline {
@@ -145,8 +182,9 @@ void LogRestore(Call& call, std::string_view key, int64_t expire_at_ms,
 
 }  // namespace
 
-std::string PayloadOf(const storage::Item& item) {
+std::string PayloadOf(const storage::Item& item, size_t capacity) {
   std::string payload;
+  payload.reserve(capacity);
   storage::rdb::EncodeItem(item, payload);
   storage::rdb::SealPayload(payload);
   return payload;
@@ -163,7 +201,8 @@ bool LogAsRestore(Call& call, std::string_view key, const storage::Item& item) {
 void Dump(Call& call) {
   const storage::Item* item = call.Find(call.args[1]);
   if (item == nullptr) return call.reply.Null();
-  call.reply.Bulk(PayloadOf(*item));
+  if (const std::optional<size_t> capacity = ReservePayload(call, *item))
+    call.reply.Bulk(PayloadOf(*item, *capacity));
 }
 
 void Restore(Call& call) {
@@ -190,6 +229,7 @@ void Restore(Call& call) {
   if (item->type() == storage::Type::kFamily &&
       !call.Require(FamilyOf(item->family().type()).feature))
     return;
+  if (!MayDetachDeadlines(call, *item)) return;
   const std::vector<FieldDeadline> deadlines = DetachDeadlines(call, *item);
   if (item->type() == storage::Type::kStream && !call.MayLog(Feature::kStreams))
     item->stream().ForgetProducers();
@@ -197,8 +237,18 @@ void Restore(Call& call) {
   // have had wrong counters, which 0.1.0 refuses.
   const bool is_portable = payload->version <= storage::rdb::kVersion && deadlines.empty() &&
                            item->type() != storage::Type::kStream;
-  const std::string own = is_portable || FromOwnLog(call) ? "" : PayloadOf(*item);
-  const std::string plain = FromOwnLog(call) ? "" : PayloadWithoutProducers(*item);
+  std::string own;
+  std::string plain;
+  if (!is_portable && !FromOwnLog(call)) {
+    const std::optional<size_t> capacity = ReservePayload(call, *item);
+    if (!capacity) return;
+    own = PayloadOf(*item, *capacity);
+    // The request has reserved the log's copies for a payload of its own size.
+    const size_t logged_bytes = own.size() * (storage::rdb::HasProducers(*item) ? 2 : 1);
+    if (!call.MayUse(kLoggedCopies * (logged_bytes - std::min(logged_bytes, call.args[3].size()))))
+      return;
+    plain = PayloadWithoutProducers(*item);
+  }
   if (!RestoreFitsLog(call, key.key, {plain, own}, deadlines))
     return call.reply.Error(kTooMuchAtOnce);
   if (exists) call.db().Delete(key);

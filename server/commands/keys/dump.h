@@ -17,8 +17,8 @@ void Restore(Call& call);
 void Migrate(SessionCall& call);  // migrate.cc
 bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
 
-// Serialises a value for DUMP and RESTORE.
-std::string PayloadOf(const storage::Item& item);
+// Serialises a value for DUMP and RESTORE. `capacity` spares a large payload its copies.
+std::string PayloadOf(const storage::Item& item, size_t capacity = 0);
 
 // clang-format off
 inline constexpr Command kDumpCommands[] = {

@@ -16,7 +16,6 @@
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/keys/dump.h"
-#include "server/http/protocol/reply_reader.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 
@@ -86,10 +85,31 @@ std::string Encoded(const std::vector<std::string>& words) {
   return command;
 }
 
-http::Reply Parsed(std::string_view reply) {
-  http::ReplyReader reader;
-  reader.Feed(reply);
-  return reader.Next().value_or(http::Reply());
+// Turns the replies to PTTL and DUMP into a RESTORE in the same buffer, or into nothing if there is
+// no such key. Returns false if it has turned them into an error reply.
+bool RewriteAsRestore(std::string& replies, std::string_view key, bool replace) {
+  const size_t ttl_at = replies.find('\n') + 1;
+  const size_t payload_at = replies.find('\n', ttl_at) + 1;
+  const std::string_view payload = std::string_view(replies).substr(payload_at);
+  if (resp::IsError(payload)) {
+    replies.erase(0, payload_at);
+    return false;
+  }
+  if (payload_at == 0 || resp::IsNull(payload)) {
+    replies.clear();
+    return true;
+  }
+  int64_t left_ms = -1;  // It does not expire.
+  std::from_chars(replies.data() + ttl_at + 1, replies.data() + payload_at, left_ms);
+  std::string head;
+  resp::Writer writer(head, 2);
+  writer.Array(replace ? 5 : 4);
+  writer.Bulk("RESTORE");
+  writer.Bulk(key);
+  writer.Bulk(left_ms < 0 ? 0 : std::max<int64_t>(left_ms, 1));
+  replies.replace(0, payload_at, head);
+  if (replace) replies += "$7\r\nREPLACE\r\n";
+  return true;
 }
 
 // One MIGRATE in progress. Its pending callbacks keep it alive.
@@ -123,10 +143,9 @@ class Migration : public std::enable_shared_from_this<Migration> {
  private:
   struct Key {
     std::string name;
-    std::string watch = {};  // The reply to WATCH.
-    std::string value = {};  // The replies to PTTL and DUMP.
-    bool sent = false;
-    bool changed = false;  // Modified in transit.
+    std::string watch = {};    // The reply to WATCH.
+    std::string restore = {};  // The command for the target.
+    bool changed = false;      // Modified in transit.
   };
 
   void Ask(PartitionCall call, OnOutcome answer) {
@@ -161,18 +180,32 @@ class Migration : public std::enable_shared_from_this<Migration> {
 
   // Reads each key in a transaction, so that its value and TTL are consistent.
   void ReadKeys() {
+    held_bytes_ = 0;
+    memory_.ShrinkTo(0);
     ForEachKey(
         [this](Key& key, OnOutcome done) {
+          if (lacks_memory_) return done(Outcome::Replied(ErrorReply(kNoMemoryForCommand)));
           PartitionCall call;
           call.transaction = true;
           for (const char* command : {"pttl", "dump"})
             call.steps.push_back({FindCommand(command), {command, key.name}, database_, {}});
-          Ask(std::move(call), [&key, done = std::move(done)](Outcome outcome) {
-            key.value = outcome.reply;
-            done(std::move(outcome));
+          Ask(std::move(call), [this, &key, done = std::move(done)](Outcome outcome) {
+            done(outcome.is_error() ? std::move(outcome) : Keep(key, std::move(outcome.reply)));
           });
         },
         &Migration::Send);
+  }
+
+  // The reservation also covers the copy that a command needs when it grows or is sent.
+  Outcome Keep(Key& key, std::string replies) {
+    held_bytes_ += replies.size();
+    lacks_memory_ = lacks_memory_ || !memory_.Cover(held_bytes_);
+    if (lacks_memory_) return Outcome::Replied(ErrorReply(kNoMemoryForCommand));
+    // The target already has an older value of a key that changed in transit.
+    if (!RewriteAsRestore(replies, key.name, options_.replace || key.changed))
+      return Outcome::Replied(std::move(replies));
+    key.restore = std::move(replies);
+    return Outcome::Replied(OkReply());
   }
 
   void Send() {
@@ -182,21 +215,8 @@ class Migration : public std::enable_shared_from_this<Migration> {
     call.timeout_ms = options_.timeout_ms;
     if (!options_.auth.empty()) call.greeting.push_back(Encoded(options_.auth));
     call.greeting.push_back(Encoded({"SELECT", std::to_string(options_.database)}));
-    for (size_t i = 0; i < keys_.size(); ++i) {
-      const http::Reply values = Parsed(std::exchange(keys_[i].value, {}));
-      if (values.elements.size() != 2) continue;
-      const http::Reply& payload = values.elements[1];
-      keys_[i].sent = payload.kind == http::Reply::Kind::kText;
-      if (!keys_[i].sent) continue;
-      const int64_t left_ms = values.elements[0].integer;  // -1: it does not expire.
-      const int64_t ttl_ms = left_ms < 0 ? 0 : std::max<int64_t>(left_ms, 1);
-      std::vector<std::string> restore = {"RESTORE", keys_[i].name, std::to_string(ttl_ms),
-                                          payload.text};
-      // The target already has an older value of a key that changed in transit.
-      if (options_.replace || keys_[i].changed) restore.emplace_back("REPLACE");
-      call.commands.push_back(Encoded(restore));
-    }
-    std::erase_if(keys_, [](const Key& key) { return !key.sent; });
+    std::erase_if(keys_, [](const Key& key) { return key.restore.empty(); });
+    for (Key& key : keys_) call.commands.push_back(std::exchange(key.restore, {}));
     if (keys_.empty()) return answer_(Outcome::Replied(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n"));
     node_.maintenance.CallForeign(
         std::move(call),
@@ -263,6 +283,9 @@ class Migration : public std::enable_shared_from_this<Migration> {
   std::vector<Key> keys_;
   Outcome outcome_;  // The reply to send after the deletions.
   int tries_ = 0;
+  base::Reservation memory_{node_.state.memory, base::MemoryUse::kWork};
+  size_t held_bytes_ = 0;
+  bool lacks_memory_ = false;
 };
 
 }  // namespace
