@@ -77,11 +77,12 @@ storage::ItemPtr TakePayload(Call& call, const storage::rdb::Payload& payload, s
                                 .version = payload.version,
                                 .memory = FromOwnLog(call) ? nullptr : call.memory(),
                                 .memory_use = base::MemoryUse::kData});
-  if (item != nullptr) {
-    constexpr uint64_t kOldStringBytesMax = 512 << 20;  // Version 0.2.0 refuses longer ones.
-    if (in.longest_string() > kOldStringBytesMax && !call.Require(Feature::kPieces)) return nullptr;
-    return item;
-  }
+  constexpr uint64_t kArgumentBytesMax = 512 << 20;
+  if (item != nullptr && (in.longest_string() <= kArgumentBytesMax || call.applying())) return item;
+  // A client may exceed that only with a string that holds many elements. Version 0.2.0 refuses it.
+  if (item != nullptr &&
+      (item->type() == storage::Type::kFamily || item->type() == storage::Type::kStream))
+    return call.Require(Feature::kPieces) ? std::move(item) : nullptr;
   if (in.lacks_memory()) {
     call.reply.Error(kNoMemoryForCommand);
     return nullptr;
@@ -229,6 +230,10 @@ void Restore(Call& call) {
   if (item->type() == storage::Type::kFamily &&
       !call.Require(FamilyOf(item->family().type()).feature))
     return;
+  // Followers must hold the value too, and its request has shown only the payload's size.
+  const size_t expansion =
+      item->memory_bytes() - std::min(item->memory_bytes(), call.args[3].size());
+  if (!call.applying() && !call.MayStore(expansion)) return;
   if (!MayDetachDeadlines(call, *item)) return;
   const std::vector<FieldDeadline> deadlines = DetachDeadlines(call, *item);
   if (item->type() == storage::Type::kStream && !call.MayLog(Feature::kStreams))
