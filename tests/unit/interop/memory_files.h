@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <string>
 #include <utility>
@@ -45,10 +46,12 @@ struct MemoryFile : storage::File {
   mutable size_t read_max = 0;
 };
 
-// Presents one of `parts` shares of a keyspace as a checkpoint.
+// Presents one of `parts` shares of a keyspace as a checkpoint, with values cut into pieces.
 class KeyspaceRows : public storage::CheckpointReader {
  public:
-  KeyspaceRows(const storage::Keyspace& keyspace, size_t part, size_t parts) {
+  KeyspaceRows(const storage::Keyspace& keyspace, size_t part, size_t parts,
+               size_t piece_bytes = SIZE_MAX)
+      : piece_bytes_(piece_bytes) {
     for (const int i : keyspace.databases_in_use()) {
       keyspace.database(i).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
         if (keyspace.Hash(item.key()).hash % parts == part) items_.emplace_back(i, &item);
@@ -57,15 +60,22 @@ class KeyspaceRows : public storage::CheckpointReader {
   }
   const storage::CheckpointInfo& info() const override { return info_; }
   storage::Result<std::optional<storage::CheckpointRow>> Next() override {
-    if (next_ == items_.size()) return std::optional<storage::CheckpointRow>();
-    const auto [database, item] = items_[next_++];
-    value_.clear();
-    storage::EncodeValue(*item, value_);
-    return std::optional(
-        storage::CheckpointRow{.database = database, .key = item->key(), .value = value_});
+    row_.offset += row_.value.size();
+    if (!row_.continues) {
+      if (next_ == items_.size()) return std::optional<storage::CheckpointRow>();
+      const auto [database, item] = items_[next_++];
+      value_.clear();
+      storage::EncodeValue(*item, value_);
+      row_ = {.database = database, .key = item->key(), .value = {}, .size = value_.size()};
+    }
+    row_.value = std::string_view(value_).substr(row_.offset, piece_bytes_);
+    row_.continues = row_.offset + row_.value.size() < row_.size;
+    return std::optional(row_);
   }
 
  private:
+  const size_t piece_bytes_;
+  storage::CheckpointRow row_;
   storage::CheckpointInfo info_;
   std::vector<std::pair<int, const storage::Item*>> items_;
   size_t next_ = 0;
@@ -73,11 +83,11 @@ class KeyspaceRows : public storage::CheckpointReader {
 };
 
 inline storage::Result<uint64_t> ExportKeyspace(const storage::Keyspace& keyspace, MemoryFile& file,
-                                                const ExportOptions& options = {},
-                                                size_t parts = 1) {
+                                                const ExportOptions& options = {}, size_t parts = 1,
+                                                size_t piece_bytes = SIZE_MAX) {
   CheckpointReaders readers;
   for (size_t i = 0; i < parts; ++i)
-    readers.push_back(std::make_unique<KeyspaceRows>(keyspace, i, parts));
+    readers.push_back(std::make_unique<KeyspaceRows>(keyspace, i, parts, piece_bytes));
   ExportProgress progress;
   return ExportRdb(std::move(readers), options, file, progress);
 }
@@ -90,11 +100,14 @@ inline storage::Result<RedisData> LoadBytes(std::string_view bytes,
 
 // Whether all keys get through a checkpoint's encoding and an RDB file.
 inline bool SurvivesExport(const RedisData& data) {
-  MemoryFile file;
-  if (!ExportKeyspace(*data.keyspace, file, {.libraries = data.libraries})) return false;
-  const auto again = LoadBytes(file.bytes);
-  return again && again->keyspace->size() == data.keyspace->size() &&
-         again->libraries == data.libraries;
+  return std::ranges::all_of(std::array<size_t, 2>{SIZE_MAX, 13}, [&](size_t piece_bytes) {
+    MemoryFile file;
+    if (!ExportKeyspace(*data.keyspace, file, {.libraries = data.libraries}, 1, piece_bytes))
+      return false;
+    const auto again = LoadBytes(file.bytes);
+    return again && again->keyspace->size() == data.keyspace->size() &&
+           again->libraries == data.libraries;
+  });
 }
 
 inline std::string AsResp(const std::vector<std::string>& args) {
