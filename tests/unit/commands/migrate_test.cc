@@ -51,6 +51,14 @@ class MigrateStage {
 const std::string kValue = "*2\r\n:-1\r\n$3\r\nabc\r\n";
 const std::string kRestore = "*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$3\r\nabc\r\n";
 
+TEST_CASE("migrate: a value that cannot be dumped is an error, and nothing is sent") {
+  MigrateStage stage;
+  stage.Migrate({"COPY"});
+  stage.Answer("*2\r\n:-1\r\n-OOM no\r\n");
+  CHECK(stage.idle());
+  CHECK(stage.TakeReply() == "-OOM no\r\n");
+}
+
 TEST_CASE("migrate: a key that changes on its way goes once more before it is deleted") {
   MigrateStage stage;
   CHECK(stage.Migrate() == "");
