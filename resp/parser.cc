@@ -103,6 +103,27 @@ size_t Parser::buffered_bytes() const {
   return pending_.size() + spans_.size() * sizeof(Span) + (is_kept ? input_.size() : 0);
 }
 
+Parser::Partial Parser::partial() const {
+  if (!has_partial()) return {};
+  const auto left = static_cast<size_t>(arguments_left_);
+  if (state_ == State::kBulkLength) return {pending_.size(), pending_.size(), spans_.size(), left};
+  return {pending_.size(), scan_ + bulk_bytes_ + 2, spans_.size() + 1, left - 1};
+}
+
+void Parser::DropPartial() {
+  if (!has_partial() || !error_.empty()) return;
+  if (state_ == State::kBulkData) {
+    const size_t dropped = std::min(pending_.size() - scan_, bulk_bytes_);
+    bulk_bytes_ -= dropped;
+    scan_ += dropped;
+  }
+  // One byte stays, because an empty buffer means that no command has begun.
+  pending_ =
+      std::vector<char>(pending_.begin() + static_cast<ptrdiff_t>(scan_ - 1), pending_.end());
+  scan_ = searched_ = 1;
+  std::vector<Span>().swap(spans_);
+}
+
 Parser::Outcome Parser::Next(Command& command) {
   if (!error_.empty()) return Outcome::kProtocolError;
   while (!input_.empty()) {

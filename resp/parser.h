@@ -67,6 +67,18 @@ class Parser {
   // The fed bytes behind the command that Next has just returned.
   size_t unread_bytes() const { return input_.size(); }
 
+  // The command whose end has not arrived. These need Next to have returned kNeedMore.
+  struct Partial {
+    size_t received_bytes = 0;
+    size_t announced_bytes = 0;  // Up to the end of the current argument.
+    size_t arguments = 0;        // Including the current one.
+    size_t later_arguments = 0;
+  };
+  bool has_partial() const { return state_ >= State::kBulkLength; }
+  Partial partial() const;
+  // Frees what has arrived of it. Next still finds its end, but returns meaningless arguments.
+  void DropPartial();
+
  private:
   enum class State { kStart, kInline, kCount, kBulkLength, kBulkData };
   enum class Step { kContinue, kWhole, kNothing, kNeedMore, kFailed };

@@ -1,10 +1,12 @@
 #include "resp/writer.h"
 
+#include <algorithm>
 #include <cassert>
 #include <charconv>
 #include <cstring>
 
 #include "resp/double_text.h"
+#include "resp/memory_errors.h"
 
 namespace resp {
 namespace {
@@ -14,6 +16,7 @@ constexpr size_t kIntegerCharsMax = 20;  // "-9223372036854775808"
 constexpr size_t kSmallBulkBytes = 128;
 // A borrowed value takes a system call of its own. At 16 kB, that costs as much as the copy.
 constexpr size_t kBorrowedBytesMin = 64'000;
+constexpr size_t kTouchedBytesMin = 4 << 20;
 
 size_t FormatInteger(int64_t value, char* out) {
   // Most lengths have one digit or two; to_chars would first count them.
@@ -27,18 +30,81 @@ size_t FormatInteger(int64_t value, char* out) {
 
 }  // namespace
 
+bool Writer::Grow(size_t bytes) {
+  if (memory_ == nullptr) return true;
+  if (overflowed()) {
+    wanted_bytes_ += bytes;
+    return false;
+  }
+  const size_t size = out_->size();
+  if (size + bytes <= begin_ + kShortReplyBytes) return true;
+
+  const size_t end = size + bytes + std::max(base::kUnreservedBytes / 4, size / 8);
+  // Short replies and errors do not ask, so they must find spare capacity.
+  const size_t capacity_min = end + end / 16;
+  const bool moves = capacity_min > out_->capacity();
+  const size_t capacity = std::max(capacity_min, size + size / 2);
+  const size_t needed = (moves ? capacity : end - size) + (is_copied_ ? end : 0);
+  base::Reservation reservation(memory_, base::MemoryUse::kWork);
+  if (!reservation.Grow(needed)) {
+    wanted_bytes_ = size - begin_ + needed;
+    granted_end_ = 0;
+    rest_ = Rest::kDropped;
+    return false;
+  }
+  if (moves) {
+    std::string larger;  // The old string would double its capacity.
+    larger.reserve(capacity);
+    out_->swap(larger.append(*out_));
+  }
+  // The budget must be able to measure the memory when the reservation ends.
+  if (bytes >= kTouchedBytesMin) out_->append(bytes, '\0').resize(size);
+  granted_end_ = end;
+  return true;
+}
+
+// Bulk asks for the longest header.
+bool Writer::Expect(size_t bytes) { return !overflowed() && HasRoom(bytes + kIntegerCharsMax); }
+
+void Writer::Replace(bool has_effects) {
+  const bool frees_most = out_->size() > 2 * begin_;
+  out_->resize(begin_);
+  if (frees_most) out_->shrink_to_fit();
+  rest_ = Rest::kReplaced;
+  error_at_ = begin_;
+  if (has_effects) {
+    out_->append(kLostReply);
+    return;
+  }
+  // This also makes a cache evict for a client that waits on another node.
+  const base::Grant grant =
+      base::Reservation(memory_, base::MemoryUse::kWork).GrowOrWait(wanted_bytes_);
+  out_->append(grant == base::Grant::kNever ? std::string(kRefusedReply)
+                                            : PostponedReply(wanted_bytes_));
+}
+
+bool Writer::LeavesElements(size_t count, size_t memory_bytes, bool with_scores) {
+  constexpr size_t kBytesMin = 2 << 20;
+  constexpr size_t kElementBytesMax = 16 << 10;  // Each reader buffers whole elements.
+  if (borrowed_ == nullptr || memory_bytes < kBytesMin || memory_bytes > count * kElementBytesMax)
+    return false;
+  rest_ = with_scores ? Rest::kScoredElements : Rest::kElements;
+  return true;
+}
+
 void Writer::Header(char sigil, int64_t value) {
   char buffer[kIntegerCharsMax + 3];
   buffer[0] = sigil;
   size_t size = 1 + FormatInteger(value, buffer + 1);
   buffer[size++] = '\r';
   buffer[size++] = '\n';
-  out_->append(buffer, size);
+  Append(buffer, size);
 }
 
-void Writer::Ok() { out_->append("+OK\r\n", 5); }
+void Writer::Ok() { Append("+OK\r\n", 5); }
 
 void Writer::Simple(std::string_view text) {
+  if (!HasRoom(text.size() + 3)) return;
   out_->push_back('+');
   out_->append(text);
   out_->append("\r\n", 2);
@@ -46,6 +112,7 @@ void Writer::Simple(std::string_view text) {
 
 void Writer::Error(std::string_view text) {
   while (text.ends_with('\r') || text.ends_with('\n')) text.remove_suffix(1);
+  if (!HasRoom(text.size() + 3)) return;
   error_at_ = out_->size();
   out_->push_back('-');
   for (const char c : text) out_->push_back(c == '\r' || c == '\n' ? ' ' : c);
@@ -67,9 +134,10 @@ void Writer::Bulk(std::string_view bytes) {
     at += bytes.size();
     *at++ = '\r';
     *at++ = '\n';
-    out_->append(buffer, static_cast<size_t>(at - buffer));
+    Append(buffer, static_cast<size_t>(at - buffer));
     return;
   }
+  if (!HasRoom(bytes.size() + kIntegerCharsMax + 5)) return;
   // Reserve once. Growing for the last two bytes would double the buffer and copy a large value.
   out_->reserve(out_->size() + bytes.size() + kIntegerCharsMax + 5);
   Header('$', static_cast<int64_t>(bytes.size()));
@@ -87,21 +155,22 @@ void Writer::StoredBulk(std::string_view bytes) {
   assert(borrowed_->empty());  // A reply has only one such value.
   Header('$', static_cast<int64_t>(bytes.size()));
   *borrowed_ = bytes;
+  rest_ = Rest::kBulk;
 }
 
 void Writer::Null() {
   if (version_ == 2) {
-    out_->append("$-1\r\n", 5);
+    Append("$-1\r\n", 5);
   } else {
-    out_->append("_\r\n", 3);
+    Append("_\r\n", 3);
   }
 }
 
 void Writer::NullArray() {
   if (version_ == 2) {
-    out_->append("*-1\r\n", 5);
+    Append("*-1\r\n", 5);
   } else {
-    out_->append("_\r\n", 3);
+    Append("_\r\n", 3);
   }
 }
 
@@ -124,6 +193,7 @@ void Writer::Double(double value) {
   const std::string_view text = digits.view();
   if (version_ == 2) return Bulk(text);
 
+  if (!HasRoom(text.size() + 3)) return;
   out_->push_back(',');
   out_->append(text);
   out_->append("\r\n", 2);
@@ -131,9 +201,9 @@ void Writer::Double(double value) {
 
 void Writer::Bool(bool value) {
   if (version_ == 2) {
-    out_->append(value ? ":1\r\n" : ":0\r\n", 4);
+    Append(value ? ":1\r\n" : ":0\r\n", 4);
   } else {
-    out_->append(value ? "#t\r\n" : "#f\r\n", 4);
+    Append(value ? "#t\r\n" : "#f\r\n", 4);
   }
 }
 
@@ -141,6 +211,7 @@ void Writer::Verbatim(std::string_view bytes, std::string_view format) {
   assert(format.size() == 3);  // The protocol fixes the separator's offset.
   if (version_ == 2) return Bulk(bytes);
 
+  if (!HasRoom(bytes.size() + kIntegerCharsMax + 9)) return;
   Header('=', static_cast<int64_t>(bytes.size() + 4));
   out_->append(format);
   out_->push_back(':');

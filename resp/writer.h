@@ -9,13 +9,25 @@
 #include <string>
 #include <string_view>
 
+#include "base/memory_budget.h"
 #include "resp/reply_type.h"
 
 namespace resp {
 
 class Writer {
  public:
-  Writer(std::string& out, int version) : out_(&out), version_(version) {}
+  // What the output lacks of the reply.
+  enum class Rest : uint8_t {
+    kNone,
+    kBulk,      // See Borrow for these three.
+    kElements,  // Of the command's first key.
+    kScoredElements,
+    kDropped,   // See overflowed.
+    kReplaced,  // By an error of memory_errors.h.
+  };
+
+  Writer(std::string& out, int version)
+      : out_(&out), granted_end_(out.size() + base::kUnreservedBytes), version_(version) {}
 
   void Ok();                           // +OK
   void Simple(std::string_view text);  // +text
@@ -37,6 +49,7 @@ class Writer {
   void Verbatim(std::string_view bytes,
                 std::string_view format);  // Bulk in RESP2. format has 3 letters.
   void Raw(std::string_view reply) {
+    if (!HasRoom(reply.size())) return;
     if (IsError(reply)) error_at_ = out_->size();
     out_->append(reply);
   }
@@ -56,12 +69,30 @@ class Writer {
   // Lets StoredBulk leave a large value where it is. It then writes only the header and sets
   // `value`, and the caller completes the reply before any key changes.
   void Borrow(std::string_view& value) { borrowed_ = &value; }
+  // For a handler that has written the header for all `count` elements of its first key. Returns
+  // true if it must not write them, because the borrower will.
+  bool LeavesElements(size_t count, size_t memory_bytes, bool with_scores = false);
+  Rest rest() const { return rest_; }
+
+  // These two surround a handler. Its reply asks `memory`, which may be null, as it grows. EndReply
+  // replaces a reply that has overflowed. `has_effects` means that it must not run again.
+  void BeginReply(base::MemoryBudget* memory) {
+    memory_ = memory;
+    begin_ = out_->size();
+  }
+  void EndReply(bool has_effects) {
+    if (overflowed()) Replace(has_effects);
+  }
+  std::string_view failure() const { return FailureAt(begin_); }  // Since BeginReply.
+  // For a command that must not fail, or whose reply other code depends on.
+  void NeverOverflow() { granted_end_ = SIZE_MAX; }
+  void set_is_copied(bool is_copied) { is_copied_ = is_copied; }  // The copy needs memory too.
 
   // Whether the reply has outgrown the memory budget. The writer then drops all further output, and
   // the client gets an OOM error instead. A loop that a client can make endless must check it.
-  bool overflowed() const;
+  bool overflowed() const { return rest_ == Rest::kDropped; }
   // Reserves memory for that many more bytes, so that they cannot overflow. A handler calls it
-  // before a change whose reply may be large. If it returns false, it has written an OOM error.
+  // before a change whose reply may be large. If it returns false, the reply is an OOM error.
   bool Expect(size_t bytes);
 
   int version() const { return version_; }
@@ -69,10 +100,22 @@ class Writer {
   std::string& out() { return *out_; }
 
  private:
+  bool HasRoom(size_t bytes) { return out_->size() + bytes <= granted_end_ || Grow(bytes); }
+  bool Grow(size_t bytes);
+  [[gnu::cold]] void Replace(bool has_effects);
+  void Append(const char* bytes, size_t size) {
+    if (HasRoom(size)) out_->append(bytes, size);
+  }
   void Header(char sigil, int64_t value);
 
   std::string* out_;
+  size_t granted_end_;  // The output may reach this size without asking.
   int version_;
+  Rest rest_ = Rest::kNone;
+  bool is_copied_ = false;
+  base::MemoryBudget* memory_ = nullptr;
+  size_t begin_ = 0;
+  size_t wanted_bytes_ = 0;  // After an overflow: estimates the memory for the whole reply.
   std::string_view* borrowed_ = nullptr;
   size_t error_at_ = SIZE_MAX;  // Where the last error starts.
 };

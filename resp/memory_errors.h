@@ -1,0 +1,34 @@
+// The errors that replace a reply for which there is no memory.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "base/parse_number.h"
+
+namespace resp {
+
+// An error would be about as long, so such a reply is never replaced.
+inline constexpr size_t kShortReplyBytes = 128;
+
+inline constexpr std::string_view kLostReply =
+    "-ERR The command was executed, but its reply is too large for the server's memory\r\n";
+// With these two, the command has changed nothing.
+inline constexpr std::string_view kRefusedReply =
+    "-OOM The server lacks the memory for this reply: ask for less at once\r\n";
+inline constexpr std::string_view kPostponedReplyPrefix =
+    "-OOM The server lacks the memory for this reply at the moment. Bytes needed: ";
+
+inline std::string PostponedReply(size_t wanted_bytes) {
+  return std::string(kPostponedReplyPrefix) + std::to_string(wanted_bytes) + "\r\n";
+}
+
+// Returns the argument of PostponedReply, or 0 for any other reply. A script can forge it.
+inline size_t WantedMemoryOf(std::string_view reply) {
+  if (!reply.starts_with(kPostponedReplyPrefix)) return 0;
+  reply.remove_prefix(kPostponedReplyPrefix.size());
+  return base::ParseNumber<size_t>(reply.substr(0, reply.find('\r'))).value_or(0);
+}
+
+}  // namespace resp

@@ -1,0 +1,71 @@
+// Replies and requests for which there is no memory.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "resp/memory_errors.h"
+#include "resp/parser.h"
+#include "resp/writer.h"
+#include "tests/unit/fixed_budget.h"
+
+TEST_CASE("writer: an endless reply becomes an error, and its neighbours stay") {
+  for (const bool has_effects : {false, true}) {
+    FixedBudget budget(1 << 20);
+    std::string out = "+before\r\n";
+    resp::Writer writer(out, 3);
+    writer.BeginReply(&budget);
+    while (!writer.overflowed()) {
+      writer.Bulk(std::string(200, 'x'));
+      writer.Double(1.5);
+    }
+    CHECK(out.capacity() <= budget.bytes_max);
+    writer.EndReply(has_effects);
+    const std::string error(has_effects ? resp::kLostReply : resp::kRefusedReply);
+    CHECK(writer.failure() == error);
+
+    budget.bytes_max = 0;
+    writer.BeginReply(&budget);
+    writer.Ok();
+    writer.EndReply(/*has_effects=*/true);
+    CHECK(out == "+before\r\n" + error + "+OK\r\n");
+    CHECK(budget.held_bytes == 0);
+  }
+}
+
+TEST_CASE("writer: a postponed reply names enough memory, and an expected one cannot overflow") {
+  const std::string value(500'000, 'x');
+  FixedBudget budget(1 << 20);
+  budget.held_bytes = budget.bytes_max;
+  std::string out;
+  resp::Writer writer(out, 2);
+  writer.BeginReply(&budget);
+  CHECK_FALSE(writer.Expect(value.size() + 11));
+  writer.EndReply(/*has_effects=*/false);
+
+  FixedBudget enough(resp::WantedMemoryOf(out));
+  out.clear();
+  writer.BeginReply(&enough);
+  REQUIRE(writer.Expect(value.size() + 11));
+  enough.bytes_max = 0;
+  writer.Bulk(value);
+  CHECK(out.size() == value.size() + 11);
+}
+
+TEST_CASE("resp: a dropped command ends where it would have, however it is cut") {
+  const std::string wire =
+      "*4\r\n$3\r\nSET\r\n$0\r\n\r\n$40\r\n" + std::string(40, '\r') + "\r\n$2\r\nNX\r\nPING\r\n";
+  for (size_t step = 1; step < wire.size(); ++step) {
+    CAPTURE(step);
+    resp::Parser parser({});
+    resp::Parser::Command command;
+    int commands = 0;
+    for (size_t at = 0; at < wire.size(); at += step) {
+      parser.Feed(std::string_view(wire).substr(at, step));
+      while (parser.Next(command) == resp::Parser::Outcome::kCommand) ++commands;
+      parser.DropPartial();
+      CHECK(parser.buffered_bytes() < 8);
+    }
+    REQUIRE(commands == 2);
+    CHECK(command.args[0] == "PING");
+  }
+}
