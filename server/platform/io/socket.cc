@@ -1,6 +1,8 @@
 #include "server/platform/io/socket.h"
 
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -262,6 +264,11 @@ size_t Socket::unsent_bytes() const {
   (void)ioctl(file_descriptor(), SIOCOUTQ, &in_kernel);
   return uv_stream_get_write_queue_size(stream_.get()) + (waiting_.size() - waiting_begin_) +
          static_cast<size_t>(in_kernel);
+}
+
+void Socket::LimitUnsent(size_t bytes) const {
+  const auto value = static_cast<int>(bytes);
+  (void)setsockopt(descriptor_, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &value, sizeof value);
 }
 
 bool Socket::Shutdown() {

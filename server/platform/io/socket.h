@@ -60,6 +60,8 @@ class Socket {
   bool Write(std::string bytes, size_t begin, OnWritten done);
   // Counts the unacknowledged bytes. The result changes as long as the other side reads.
   size_t unsent_bytes() const;
+  // Bounds what the kernel holds beyond the bytes in flight. 0 restores the default. For TCP only.
+  void LimitUnsent(size_t bytes) const;
   // Closes the sending direction after the pending writes.
   bool Shutdown();
 
