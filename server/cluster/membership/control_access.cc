@@ -11,6 +11,7 @@ namespace {
 Gate Run(Partition& partition, std::span<const std::string_view> words, bool stale,
          std::string& reply) {
   resp::Writer writer(reply, 2);
+  writer.NeverOverflow();
   Request request;
   request.command = FindCommand(words[0]);
   request.args = words;

@@ -39,15 +39,6 @@ class CommandServices {
                         std::string_view /*error*/) {}
   // A transaction that this shard has coordinated has looked up keys. Its participants count none.
   virtual void OnLookups(uint64_t /*hits*/, uint64_t /*misses*/) {}
-
-  // Call it after a transaction's command has appended its reply at `begin`. Replaces that reply
-  // by an error if the replies are about to exhaust the memory.
-  void LimitReplies(resp::Writer& replies, size_t begin) {
-    const size_t end = replies.out().size();
-    if (!PassesMemoryStep(begin, end) || HasMemory(kBufferCopies * end)) return;
-    replies.out().resize(begin);
-    replies.Error(kNoMemoryToReplyError);
-  }
 };
 
 }  // namespace server

@@ -122,11 +122,14 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   Call call(request.args, reply, environment_, ContextFor(request, flags));
   if (request.first_key) call.set_first_key(*request.first_key);
   const size_t queued = notifier_.size();
+  reply.BeginReply(environment_.memory);
   if (environment_.tap != nullptr && environment_.tap->IsDue()) [[unlikely]] {
     RunSampled(request, call);
   } else {
     request.command->handler(call);
   }
+  if (reply.overflowed()) [[unlikely]]
+    reply.EndReply(IsScript(*request.command) || (wrote_ && MayChangeKeys(*request.command)));
   AfterHandler(flags);
   // Without a write the open entry may never be proposed. Events such as a key miss then wait for
   // the data that the command has read.
@@ -139,6 +142,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
 }
 
 void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply) {
+  reply.NeverOverflow();
   environment_.applying = true;
   Execute(request, reply);
   environment_.applying = false;
@@ -217,7 +221,9 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   const size_t begin = reply.out().size();
   const uint64_t began = ReadTicks();
   Call call(args, reply, environment_, ContextFor(request, command.flags));
+  reply.BeginReply(environment_.memory);
   command.handler(call);
+  reply.EndReply(MayChangeKeys(command) && wrote_);
   AfterHandler(command.flags);
   running_ = outer;
   OnNested(command, ReadTicks() - began, reply.FailureAt(begin));

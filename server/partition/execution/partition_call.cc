@@ -5,6 +5,7 @@
 #include <cassert>
 #include <charconv>
 
+#include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
@@ -50,6 +51,7 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   request.block = block;
   request.caller = call.caller;
   if (call.session) call.session->Complete(request);
+  writer.set_is_copied(call.caller.remote);
   const size_t begin = writer.out().size();
   const uint64_t began = ReadTicks();
   const Gate gate = partition.Execute(request, writer);
@@ -58,10 +60,8 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   CommandServices& services = partition.services();
   const bool is_nested = call.transaction && !call.pipeline;
   if (!waits) services.OnRan(request, ticks, is_nested);
-  if (is_nested) {
-    partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
-    services.LimitReplies(writer, begin);
-  }
+  writer.BeginReply(nullptr);  // The session may write the next reply of a transaction.
+  if (is_nested) partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
   return gate;
 }
 
@@ -325,7 +325,8 @@ Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, Bloc
   }
   const Gate gate = RunCounted(call, partition, outcome, block);
   const std::string_view reply = outcome.reply;
-  if (term != 0 && partition.serving() && !reply.empty()) {
+  const bool may_run_again = block != nullptr && resp::WantedMemoryOf(reply) != 0;
+  if (term != 0 && partition.serving() && !reply.empty() && !may_run_again) {
     const Command* command = call.strictest();
     if (command == &commands::kBarrier) partition.barriers().Add(term, call.receipt);
     // A write that changed nothing needs a receipt only if its reply cannot leave at once.

@@ -1,0 +1,19 @@
+// What a large request costs, for the node that reads it and for its leader.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+namespace server {
+
+// How often its bytes are in memory at once: as the value, in the entry and in the log's buffer,
+// which follows the input's. Another thread needs a call, and a cluster a frame for each follower.
+constexpr size_t RequestCopies(bool clustered, size_t shards) {
+  if (clustered) return 6;
+  return shards > 1 ? 4 : 3;
+}
+
+inline constexpr std::string_view kNoMemoryForRequestError =
+    "OOM The server lacks the memory for so large a request";
+
+}  // namespace server
