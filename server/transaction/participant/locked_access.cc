@@ -265,6 +265,7 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       const Request request = RequestFor(holder, command, args);
       std::string& reply = replies.emplace_back();
       resp::Writer writer(reply, work.resp_version);
+      if (request.command->Has(kWrite)) writer.NeverOverflow();  // The other partitions go ahead.
       const uint64_t began = ReadTicks();
       partition.Execute(request, writer);
       // The client of such work may have been told OK already.

@@ -6,6 +6,7 @@
 
 #include "base/parse_number.h"
 #include "discovery/slots.h"
+#include "resp/memory_errors.h"
 #include "resp/writer.h"
 #include "server/call/key_positions.h"
 #include "server/partition/execution/command_batch.h"
@@ -54,7 +55,7 @@ void CommandRun::Clear() {
   options = {};
   taken_ = round_units_ = 0;
   window_ = SIZE_MAX;
-  has_separated_ = false;
+  has_separated_ = has_errors_ = false;
   way_ = Way::kBatches;
 }
 
@@ -89,7 +90,7 @@ void CommandRun::TakeAnswered(base::FunctionRef<void(const Unit&, std::string_vi
     if (unit.reply_size != 0) kept.append(reply_bytes_, unit.reply_begin, unit.reply_size);
     unit.reply_begin = kept.size() - unit.reply_size;
   }
-  reply_bytes_ = std::move(kept);
+  reply_bytes_.swap(kept);  // An assignment may keep the old memory.
 }
 
 std::string CommandRun::TakeReply(const Unit& unit) {
@@ -290,8 +291,47 @@ void CommandRun::SetReply(Piece& piece, std::string_view reply, Outcome::Status 
   piece.state = status == Outcome::Status::kReplied ? PieceState::kRan : PieceState::kFailed;
   piece.failure = status;
   piece.reply_begin = reply_bytes_.size();
-  piece.reply_size = reply.size();
-  reply_bytes_ += reply;
+  const size_t end = piece.reply_begin + reply.size();
+  const bool asks = end / base::kUnreservedBytes != piece.reply_begin / base::kUnreservedBytes;
+  if (asks && piece.state == PieceState::kRan && reply.size() > resp::kShortReplyBytes)
+      [[unlikely]] {
+    AppendIfMemory(CommandOf(piece), reply);
+  } else {
+    reply_bytes_ += reply;
+  }
+  piece.reply_size = reply_bytes_.size() - piece.reply_begin;
+  if (resp::IsError({&reply_bytes_[piece.reply_begin], 1})) has_errors_ = true;
+}
+
+// The earlier replies count, because they are copied when the buffer grows and when they are taken.
+void CommandRun::AppendIfMemory(const Command& command, std::string_view reply) {
+  const bool writes = command.Has(kWrite);
+  base::Reservation reserved(memory, writes ? base::MemoryUse::kUpkeep : base::MemoryUse::kWork);
+  if (reserved.Grow(reply_bytes_.size() + reply.size())) {
+    reply_bytes_ += reply;
+  } else if (writes) {
+    reply_bytes_ += resp::kLostReply;
+  } else {
+    reply_bytes_ += resp::PostponedReply(reply_bytes_.size() + 2 * reply.size());
+  }
+}
+
+CommandRun::Postponed CommandRun::FindPostponed() const {
+  Postponed first;
+  if (!has_errors_) return first;
+  for (size_t i = units_.size(); i-- > taken_;) {
+    const Unit& unit = units_[i];
+    if (unit.reply_size == 0) continue;
+    const size_t wanted = resp::WantedMemoryOf({&reply_bytes_[unit.reply_begin], unit.reply_size});
+    if (unit.is_transaction() || (wanted == 0 && unit.command->Has(kWrite))) break;
+    if (wanted != 0) first = {i - taken_, wanted};
+  }
+  return first;
+}
+
+void CommandRun::Reopen(size_t first) {
+  for (Unit& unit : std::span(units_).subspan(taken_ + first)) unit.reply_size = 0;
+  Narrow(1);
 }
 
 void CommandRun::FailWhere(base::FunctionRef<bool(const Piece&)> fails, const Outcome& failure) {

@@ -17,6 +17,7 @@
 
 #include "base/function_ref.h"
 #include "base/lifetime.h"
+#include "base/memory_budget.h"
 #include "raft/core/types.h"
 #include "server/partition/execution/caller.h"
 #include "server/partition/execution/command_batch.h"
@@ -151,7 +152,17 @@ class CommandRun {
     bool lost_read = false;
   } batches;
 
+  // The first unit whose reply has found no memory, and behind which no write has run.
+  struct Postponed {
+    size_t unit = 0;          // Among those that are not taken.
+    size_t wanted_bytes = 0;  // 0 if there is none.
+  };
+  Postponed FindPostponed() const;
+  void Reopen(size_t first);             // That unit and the later ones run again.
+  base::MemoryBudget* memory = nullptr;  // For the replies.
+
  private:
+  void AppendIfMemory(const Command& command, std::string_view reply);
   void FollowMap();
   size_t EndOf(size_t unit) const;
   bool IsSeparated(size_t unit) const;
@@ -168,6 +179,7 @@ class CommandRun {
   std::vector<Unit> units_;
   std::string reply_bytes_;
   uint64_t map_version_ = 0;
+  bool has_errors_ = false;
   bool has_separated_ = false;
   size_t taken_ = 0;
   size_t window_ = SIZE_MAX;  // The most units that a round takes.

@@ -69,7 +69,6 @@ std::string Workspace::Run() {
       RunNested(*step.command, step.views(), step.database, reply);
       uses_.Add(
           {step.command, step.views(), step.database, ReadTicks() - began, out.size() - begin});
-      env_.services.LimitReplies(reply, begin);
     }
   }
   return out;
@@ -134,7 +133,11 @@ void Workspace::RunHere(const Nested& nested) {
              .reads = command.Has(kRead) && !nested.is_probe,
              .events = this,
              .user = call_.caller.rights.get()});
+  // Effects and plans are derived from the replies of writes and probes.
+  nested.reply.BeginReply(command.Has(kWrite) || nested.is_probe ? nullptr : environment_.memory);
   command.handler(call);
+  nested.reply.EndReply(IsScript(command));
+  nested.reply.BeginReply(nullptr);
   if (!command.Has(kNeedsNoValue)) {
     for (const KeyName& name : changed_) keys_.OnOverwritten(name);
   }
@@ -175,7 +178,10 @@ void Workspace::Operate(const Nested& nested) {
 // A loop goes on if it gets the same reply again, so one run finds all of its operations.
 void Workspace::Guess(const Nested& nested, const KeyName& name) {
   if (const std::string* similar = operations_.FindSimilarReply(name)) {
+    nested.reply.BeginReply(environment_.memory);
     nested.reply.Raw(*similar);
+    nested.reply.EndReply(/*has_effects=*/true);
+    nested.reply.BeginReply(nullptr);
     return;
   }
   if (!guessed_) guessed_.emplace(env_.workspace.hash_seed);
