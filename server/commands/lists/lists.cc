@@ -52,7 +52,10 @@ void LRange(Call& call) {
   const auto range =
       found.value != nullptr ? ResolveRange(*first, *last, found.value->size()) : std::nullopt;
   if (!range) return call.reply.Array(0);
-  call.reply.Array(range->last - range->first + 1);
+  const size_t count = range->last - range->first + 1;
+  call.reply.Array(count);
+  if (count == found.value->size() && call.reply.LeavesElements(count, found.value->memory_bytes()))
+    return;
   found.value->ForRange(range->first, range->last,
                         [&call](std::string_view element) { call.reply.Bulk(element); });
 }

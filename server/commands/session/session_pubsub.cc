@@ -7,6 +7,7 @@
 #include "server/api/services.h"
 #include "server/call/call.h"
 #include "server/call/replies.h"
+#include "server/commands/session/kept_names.h"
 #include "server/partition/execution/errors.h"
 
 namespace server::commands {
@@ -81,6 +82,7 @@ void Begin(SessionCall& call, ChannelKind kind) {
   if (call.session.origin.sentinel && !FitsSentinelPort(call, kind)) {
     return call.reply.Error("ERR The Sentinel port allows 64 subscriptions of up to 128 bytes");
   }
+  if (!MayKeepNames(call, call.session.subscriptions.of(kind).size())) return;
   for (const std::string_view name : call.args.subspan(1)) {
     // A client of the Sentinel port must not get the application's messages.
     if (call.session.subscriptions.of(kind).emplace(name).second && !call.session.origin.sentinel) {

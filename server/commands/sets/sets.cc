@@ -116,6 +116,7 @@ void SMembers(Call& call) {
   if (!found.ok) return;
   if (found.value == nullptr) return call.reply.Set(0);
   call.reply.Set(found.value->size());
+  if (call.reply.LeavesElements(found.value->size(), found.value->memory_bytes())) return;
   found.value->ForEach([&call](std::string_view member) { call.reply.Bulk(member); });
 }
 

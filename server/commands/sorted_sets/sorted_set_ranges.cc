@@ -129,6 +129,9 @@ void ReplyRange(Call& call, const RangeQuery& query, const storage::SortedSet& s
   const size_t count = range->last - range->first + 1;
   const bool pairs = query.with_scores && call.reply.version() >= 3;
   call.reply.Array(query.with_scores && !pairs ? count * 2 : count);
+  if (count == set.size() && query.direction != Direction::kReverse &&
+      call.reply.LeavesElements(count, set.memory_bytes(), query.with_scores))
+    return;
   set.ForRange(range->first, range->last, query.direction == Direction::kReverse,
                [&](std::string_view member, double score) {
                  if (pairs) call.reply.Array(2);
