@@ -182,6 +182,7 @@ class Session {
 
   // Sends a message that is not a reply. It follows the replies to all earlier commands.
   virtual void Push(std::string_view message) = 0;
+  virtual void PushShared(const std::shared_ptr<const std::string>& message) { Push(*message); }
   // Postpones the running command's reply. Call the result once, on this thread, with the complete
   // reply. Replies keep their order, and the session may be gone by then.
   virtual std::function<void(std::string reply)> Defer() = 0;

@@ -32,7 +32,9 @@ struct NodeCounters {
   std::array<std::atomic<uint64_t>, 3> command_log_ids = {};  // By LogKind.
   std::array<std::atomic<uint64_t>, 5> denials = {};          // By acl::Denied.
   std::atomic<bool> master_link_up = false;                   // With `replicaof`.
-  BusyScripts scripts;                                        // In a cluster.
+  // While memory is short, one half-read request may grow. Several could wait for each other.
+  std::atomic<bool> request_has_priority = false;
+  BusyScripts scripts;  // In a cluster.
   SharedDefinitions definitions;
   Cursors cursors;
   StoppedIndexes stopped_indexes;

@@ -15,6 +15,7 @@ namespace {
 
 // After this time, other clients are served before the rest of a pipeline.
 constexpr uint64_t kRunNsMax = 10'000'000;
+constexpr int64_t kIdleMs = 2000;  // Then a client gives its buffers back.
 
 }  // namespace
 
@@ -24,7 +25,7 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
       replies_(context, *this, status_),
       flow_(context.state, context.stats.counters(), *this, status_, replies_),
       dispatcher_(context, *this, status_, replies_),
-      pipeline_(context, *this, status_, dispatcher_, flow_) {
+      pipeline_(context, *this, status_, dispatcher_, flow_, replies_) {
   const ShardState& state = context.state;
   id = identity.id;
   address = identity.address;
@@ -86,7 +87,7 @@ void ClientSession::RunCommands() {
     return CloseAfterReply();
   }
   if (!backlog_ && status_.input_ended()) return CloseAfterReply();
-  flow_.CheckInput(pipeline_.bytes());
+  flow_.CheckInput(pipeline_.bytes(), pipeline_.backlog_bytes());
 }
 
 // During a long script the partitions take no commands. Every session is flushed after it.
@@ -128,11 +129,14 @@ void ClientSession::OnGatesFailed(const GateError& error) {
 }
 
 ClientSession::Output ClientSession::Take() {
+  const bool produces = replies_.queue().source_bytes() != 0 && !sending() && !status_.closed();
+  if (produces) [[unlikely]]
+    replies_.queue().Produce();
   if (output_failed_) replies_.queue().Consume(replies_.queue().Ready().size());
   const bool dropped =
       status_.closed() && status_.reason().kind != CloseReason::Kind::kOutcomeUnknown;
   if (dropped || flow_.sending_bytes() > 0) return {{}, status_.closed()};
-  return {replies_.queue().Ready(), status_.closed()};
+  return {replies_.queue().Ready(), status_.closed(), produces};
 }
 
 void ClientSession::OnSent(size_t size) {
@@ -169,6 +173,12 @@ void ClientSession::Continue() {
   }
   flow_.CheckOutput();
   if (status_.closed()) return;
+  pipeline_.ReleaseAnswered();
+  if (replies_.queue().is_at_source() && !sending()) [[unlikely]] {
+    if (replies_.queue().source_failed())
+      return status_.Close({CloseReason::Kind::kLimit, "the rest of its large reply is lost"});
+    context_.owner.OnYielded(address.connection);
+  }
   if (replica && replica->on_sent && flow_.output_bytes() == 0)
     std::exchange(replica->on_sent, nullptr)();
   if (const OutputQueue::Blocked* blocked = replies_.queue().TakeBlocked()) {
@@ -186,15 +196,19 @@ void ClientSession::Resume() {
 }
 
 // An ended session reads in order to notice a disconnect.
-bool ClientSession::wants_input() const {
+bool ClientSession::wants_input() {
   return !status_.input_ended() &&
-         (!backlog_ || status_.ended() || pipeline_.bytes() < flow_.InputMax());
+         (!backlog_ || status_.ended() || flow_.TakesInput(pipeline_.bytes()));
 }
 
 void ClientSession::OnSecond(size_t unacknowledged) {
   // WAIT may never end, and a disconnect can no longer be noticed.
   if (status_.input_ended() && key_wait && !status_.Has(Hold::kBlocked)) return Close();
   if (output_failed_ && !backlog_ && replies_.queue().empty()) return Close();
+  const bool is_idle = !running_ && context_.state.time.wall_ms - info.last_active_ms > kIdleMs;
+  pipeline_.OnSecond(is_idle);
+  replies_.retry().Release();
+  if (is_idle) replies_.queue().Trim();
   const std::string_view broken = BrokenInvariant();
   if (status_.Require(broken.empty(), broken)) flow_.OnSecond(unacknowledged, backlog_);
 }
@@ -224,8 +238,10 @@ bool ClientSession::owes_replies() const {
          (key_wait && !key_wait->waits.load()) || (backlog_ && !status_.held());
 }
 
-size_t ClientSession::memory_bytes() const {
-  return sizeof *this + pipeline_.bytes() + flow_.output_bytes() + multi.queued_bytes;
+size_t ClientSession::memory_bytes(bool unsent_values) const {
+  const OutputQueue& queue = replies_.queue();
+  return sizeof *this + pipeline_.bytes() + multi.queued_bytes + flow_.output_bytes() -
+         queue.source_bytes() + (unsent_values ? queue.ShareOfSources() : queue.PinnedBytes());
 }
 
 std::string_view ClientSession::BrokenInvariant() const {

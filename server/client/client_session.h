@@ -25,6 +25,7 @@ class ClientSession final : public Session {
   struct Output {
     std::string_view bytes;  // Valid until the next call. Report what was sent with OnSent.
     bool close = false;      // Disconnect after one attempt to send them.
+    bool continues = false;  // Take has more at once when they are sent.
   };
 
   ClientSession(const SessionContext& context, Identity identity);
@@ -51,7 +52,7 @@ class ClientSession final : public Session {
   // Runs the commands that can stop waiting. If has_backlog(), read the clock first.
   void Continue();
   void Resume();  // After SessionOwner::OnYielded.
-  bool wants_input() const;
+  bool wants_input();
 
   // Checks timeouts and invariants. `unacknowledged` is the output that the client has yet to read.
   void OnSecond(size_t unacknowledged);
@@ -66,12 +67,17 @@ class ClientSession final : public Session {
   bool sending() const { return flow_.sending_bytes() > 0; }  // Between TakeRest and OnRestSent.
   bool has_backlog() const { return backlog_; }
   bool owes_replies() const;
-  size_t memory_bytes() const;
+  // With `unsent_values`, a value that is sent from its key counts as if it were copied. Otherwise
+  // only what it has preserved counts.
+  size_t memory_bytes(bool unsent_values = true) const;
   // Describes a broken invariant; empty if all hold. No command may be running.
   std::string_view BrokenInvariant() const;
 
   // Session
-  void Push(std::string_view message) override { replies_.Push(message); }
+  void Push(std::string_view message) override { replies_.Push(message, running_); }
+  void PushShared(const std::shared_ptr<const std::string>& message) override {
+    replies_.Push(message);
+  }
   Replies::Answer Defer() override { return dispatcher_.session_commands().Defer(); }
   OnOutcome DeferOutcome() override { return dispatcher_.session_commands().DeferOutcome(); }
   void Exec(SessionCall& call) override;
@@ -82,7 +88,7 @@ class ClientSession final : public Session {
   Activity activity() const override;
 
  private:
-  bool MayRun() const { return !status_.ended() && !yielded_ && flow_.MayRunMore(); }
+  bool MayRun() { return !status_.ended() && !yielded_ && flow_.MayRunMore(); }
   void RunCommands();
   void ContinueSequencer();
 

@@ -7,7 +7,6 @@
 #include "base/ascii.h"
 #include "server/call/family.h"
 #include "server/call/key_positions.h"
-#include "server/call/memory_steps.h"
 #include "server/client/flushed_definitions.h"
 #include "server/client/pause_rules.h"
 #include "server/client/transaction_plan.h"
@@ -116,7 +115,9 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
     context_.stats.OnLarge(kLargeRequestLog, command, prepared.parsed.args, bytes, session_);
   const bool queues = session_.multi.open && !command.Has(kNeverQueued);
   const DispatchOutcome outcome = queues ? Enqueue(command, prepared.parsed.args) : Run(prepared);
-  if (monitored && !shown_first && outcome != DispatchOutcome::kRejected) ShowToMonitors(prepared);
+  if (monitored && !shown_first && outcome != DispatchOutcome::kRejected &&
+      outcome != DispatchOutcome::kPostponed)
+    ShowToMonitors(prepared);
   return outcome;
 }
 
@@ -169,7 +170,6 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   return true;
 }
 
-// Always returns false.
 bool Dispatcher::Reject(const Command* command, std::string_view error) {
   if (restore_definitions_) std::exchange(restore_definitions_, nullptr)();
   if (command != nullptr && command->verb() == Verb::kExec) {
@@ -274,6 +274,7 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   if (on_partition) {
     const size_t queued_before = replies_.queue().size();
     outcome = keys_.Run(prepared);
+    if (outcome == DispatchOutcome::kPostponed) return outcome;
     const size_t bytes = replies_.queue().size() - queued_before +
                          static_cast<size_t>(session_.info.sent_bytes - sent_before);
     if (context_.stats.IsLargeReply(bytes) && outcome == DispatchOutcome::kRan) [[unlikely]]
@@ -317,8 +318,9 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
     return kOutOfMemoryError;
   const size_t queued_bytes = session_.multi.queued_bytes;
   const size_t total_bytes = queued_bytes + QueuedBytes(args);
-  // EXEC may copy the queue, for example to forward it.
-  if (PassesMemoryStep(queued_bytes, total_bytes) && !context_.owner.HasMemory(total_bytes))
+  // EXEC may copy the queue, for example to forward it. A large request has reserved its copies.
+  if (total_bytes / base::kUnreservedBytes != queued_bytes / base::kUnreservedBytes &&
+      !base::MayAllocate(state_.memory, base::MemoryUse::kWrite, queued_bytes))
     return kNoMemoryForTransactionError;
   if (command.handler == nullptr) return {};
   Destination to;

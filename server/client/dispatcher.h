@@ -25,13 +25,14 @@ class Dispatcher {
 
   // Replaces a container such as CONFIG by its subcommand.
   DispatchOutcome Dispatch(PreparedCommand& prepared);
+  // `command` is null if it is unknown. Always returns false.
+  [[gnu::cold]] bool Reject(const Command* command, std::string_view error);
 
   KeyCommands& keys() { return keys_; }
   SessionCommands& session_commands() { return session_commands_; }
 
  private:
   bool Admit(PreparedCommand& prepared);
-  [[gnu::cold]] bool Reject(const Command* command, std::string_view error);
   bool MustWait(const Command& command, Args args);
   DispatchOutcome PrepareFlush(const Command& command);
   bool BypassesSequencer(const Command& command, Args args) const;

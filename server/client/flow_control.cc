@@ -10,7 +10,6 @@ namespace {
 
 // No commands run while this much output waits,
 constexpr size_t kOutputPauseBytes = 64 << 20;
-constexpr size_t kOutputPauseBytesUnauthenticated = 16 << 10;  // CVE-2025-21605
 // or while this many replies, or those to this many bytes of commands, are still to come.
 constexpr size_t kAwaitedMax = 10'000;
 constexpr size_t kForwardedBytesMax = 4 << 20;
@@ -28,40 +27,71 @@ constexpr uint64_t kStalledMs = 5000;
 size_t OutputPauseBytes(const Settings& settings) {
   const uint64_t limit = settings.process_bytes_max();
   return limit == 0 ? kOutputPauseBytes
-                    : std::clamp<size_t>(limit / 512, FlowControl::kOutputPauseBytesMin,
-                                         kOutputPauseBytes);
+                    : std::clamp<size_t>(limit / 512, 256 << 10, kOutputPauseBytes);
 }
 
 }  // namespace
 
-bool FlowControl::MayRunMore() const {
+bool FlowControl::MayRunMore() {
   // A pipeline waits for its own replies, so nothing is refused and each client keeps advancing.
   if (state_.log_memory_full && replies_.queue().waits()) return false;
-  if (replies_.forwarded_bytes() >= kForwardedBytesMax) return false;
+  if (const size_t bytes = replies_.forwarded_bytes();
+      bytes >= kSmallBytes && (bytes >= kForwardedBytesMax || !CoverBuffers()))
+    return false;
   if (replies_.awaited() >= kForwardedCallsMax && state_.clustered() && Forwards(state_, session_))
     return false;
   return !status_.held() && !IsTooMuchOutput(replies_.queue().size()) &&
          replies_.awaited() < kAwaitedMax;
 }
 
-bool FlowControl::IsTooMuchOutput(size_t queued_bytes) const {
-  return queued_bytes + sending_bytes_ >= (IsTrusted(state_, session_)
-                                               ? OutputPauseBytes(*state_.settings)
-                                               : kOutputPauseBytesUnauthenticated);
+bool FlowControl::IsTooMuchOutput(size_t queued_bytes) {
+  const size_t bytes = queued_bytes + sending_bytes_;
+  if (bytes < kSmallBytes) return false;
+  if (!IsTrusted(state_, session_)) return true;  // CVE-2025-21605
+  if (bytes >= OutputPauseBytes(*state_.settings)) return true;
+  // Each piece of a source moves the replies behind it.
+  if (replies_.queue().source_bytes() != 0 && !session_.subscriptions.any() &&
+      BufferedBytes() > 4 * base::kUnreservedBytes)
+    return true;
+  return !session_.is_replica() && !CoverBuffers();
 }
 
-size_t FlowControl::InputMax() const {
+// Adjusts the reservation to the buffers. They exist already, so a refusal only stops their growth.
+bool FlowControl::CoverBuffers() {
+  constexpr size_t kStepBytesMax = 1 << 20;
+  const size_t bytes = BufferedBytes() + backlog_bytes_ + session_.multi.queued_bytes +
+                       std::min(replies_.forwarded_bytes(), kForwardedBytesMax);
+  if (bytes < kSmallBytes) {
+    memory_.ShrinkTo(0);
+    return true;
+  }
+  memory_.ShrinkTo(bytes + base::kUnreservedBytes);
+  while (memory_.bytes() < bytes) {
+    const size_t step = std::clamp(bytes - memory_.bytes(), base::kUnreservedBytes, kStepBytesMax);
+    if (memory_.GrowOrWait(step) != base::Grant::kYes) return false;
+    memory_.Settle();
+  }
+  return true;
+}
+
+bool FlowControl::TakesInput(size_t input_bytes) {
+  return !status_.Has(Hold::kRequestMemory) && input_bytes < InputMax() &&
+         (input_bytes < kSmallBytes || CoverBuffers());
+}
+
+size_t FlowControl::InputMax() {
   if (!IsTrusted(state_, session_)) return kInputUnauthenticatedMax;
   const auto limit = static_cast<size_t>(state_.settings->client_query_buffer_limit);
   if (stalled_) return limit + 1;  // CheckInput then closes the session.
   // Half of the limit leaves space for one more read.
   if (status_.held()) return std::min(kInputWhileHeldMax, limit / 2);
-  if (output_bytes() < OutputPauseBytes(*state_.settings)) return 0;
+  if (!IsTooMuchOutput(replies_.queue().size())) return 0;
   return std::min(kInputWhileOutputWaitsMax, limit / 2);
 }
 
 // As in Redis, the commands that are queued for EXEC count as input.
-void FlowControl::CheckInput(size_t input_bytes) {
+void FlowControl::CheckInput(size_t input_bytes, size_t backlog_bytes) {
+  backlog_bytes_ = backlog_bytes;
   const auto bytes = static_cast<int64_t>(input_bytes + session_.multi.queued_bytes);
   if (bytes <= state_.settings->client_query_buffer_limit) return;
   if (!status_.closed()) counters_.closed_for_input.Add();
@@ -72,6 +102,7 @@ void FlowControl::CheckOutput() {
   if (session_.is_replica()) return;  // Its unsent output is in the shared backlog.
   const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
   const auto bytes = static_cast<int64_t>(output_bytes());
+  if (output_bytes() + memory_.bytes() >= kSmallBytes) (void)CoverBuffers();
   bool exceeded = limit.hard_bytes != 0 && bytes > limit.hard_bytes;
   if (limit.soft_bytes == 0 || bytes <= limit.soft_bytes) {
     over_soft_limit_since_ms_ = 0;
@@ -85,12 +116,32 @@ void FlowControl::CheckOutput() {
   status_.Close({CloseReason::Kind::kLimit, "its replies exceed client-output-buffer-limit"});
 }
 
+// On a full node, other clients may be waiting for the memory that this one holds.
+void FlowControl::CloseIfHoarding(bool progressed) {
+  constexpr int kUnreadSecondsMax = 10;
+  constexpr int kPinnedSecondsMax = 30;
+  constexpr size_t kPinnedBytesMax = 1 << 20;
+  const bool pins = replies_.queue().PinnedBytes() > kPinnedBytesMax;
+  const bool holds = pins || BufferedBytes() + backlog_bytes_ > base::kUnreservedBytes;
+  unread_seconds_ = holds && !progressed && sending_bytes_ > 0 ? unread_seconds_ + 1 : 0;
+  pinned_seconds_ = pins ? pinned_seconds_ + 1 : 0;
+  if (unread_seconds_ < kUnreadSecondsMax && pinned_seconds_ < kPinnedSecondsMax) return;
+  const size_t spare = std::max<size_t>(state_.settings->process_bytes_max() / 8, 16 << 20);
+  if (status_.closed() || session_.is_replica() || session_.modes.no_evict ||
+      base::MayAllocate(state_.memory, base::MemoryUse::kWork, spare))
+    return;
+  counters_.evicted_clients.Add();
+  status_.Close({CloseReason::Kind::kLimit, "it reads too slowly while memory is short"});
+}
+
 void FlowControl::OnSecond(size_t unacknowledged, bool backlog) {
   CheckOutput();  // A soft limit expires without any event.
 
   const IterationTime& now = state_.time;
   const bool progressed = unacknowledged != std::exchange(unacknowledged_, unacknowledged);
   if (progressed) session_.info.last_active_ms = now.wall_ms;
+  if (!session_.is_replica()) (void)CoverBuffers();
+  CloseIfHoarding(progressed);
   const bool stuck = backlog && (sending_bytes_ > 0 || session_.key_wait);
   if (progressed || !stuck) progressed_at_ms_ = now.monotonic_ms;
   stalled_ = now.monotonic_ms - progressed_at_ms_ >= kStalledMs;

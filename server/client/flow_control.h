@@ -12,23 +12,24 @@ namespace server {
 
 class FlowControl {
  public:
-  static constexpr size_t kOutputPauseBytesMin = 256 << 10;  // Of an authenticated client.
+  static constexpr size_t kSmallBytes = 16 << 10;  // Smaller buffers reserve no memory.
 
   FlowControl(const ShardState& state, ShardStats& counters, Session& session,
               SessionStatus& status, const Replies& replies)
       : state_(state), counters_(counters), session_(session), status_(status), replies_(replies) {}
 
-  bool MayRunMore() const;
+  bool MayRunMore();
   // Whether that much output in the queue, and what waits for the socket, should stop commands.
-  bool IsTooMuchOutput(size_t queued_bytes) const;
+  bool IsTooMuchOutput(size_t queued_bytes);
   // Whether large replies should stop a batch of commands in its middle.
-  bool EndsBatch() const {
+  bool EndsBatch() {
     const size_t queued_bytes = replies_.queue().size();
-    return queued_bytes >= kOutputPauseBytesMin && IsTooMuchOutput(queued_bytes);
+    return queued_bytes >= kSmallBytes && IsTooMuchOutput(queued_bytes);
   }
-  // How much input is buffered while no commands run.
-  size_t InputMax() const;
-  void CheckInput(size_t input_bytes);
+  // Whether more input is buffered while no commands run.
+  bool TakesInput(size_t input_bytes);
+  // `backlog_bytes` is the part behind the request that is being read.
+  void CheckInput(size_t input_bytes, size_t backlog_bytes);
   void CheckOutput();
   // `unacknowledged` changes as long as the client reads. With `backlog`, commands wait to run.
   void OnSecond(size_t unacknowledged, bool backlog);
@@ -39,6 +40,11 @@ class FlowControl {
   size_t output_bytes() const { return replies_.queue().size() + sending_bytes_; }
 
  private:
+  size_t InputMax();
+  size_t BufferedBytes() const { return output_bytes() - replies_.queue().source_bytes(); }
+  bool CoverBuffers();
+  void CloseIfHoarding(bool progressed);
+
   const ShardState& state_;
   ShardStats& counters_;
   Session& session_;
@@ -49,6 +55,10 @@ class FlowControl {
   size_t unacknowledged_ = 0;
   uint64_t progressed_at_ms_ = state_.time.monotonic_ms;
   bool stalled_ = false;
+  base::Reservation memory_{state_.memory, base::MemoryUse::kWork};
+  size_t backlog_bytes_ = 0;
+  int unread_seconds_ = 0;
+  int pinned_seconds_ = 0;
 };
 
 }  // namespace server

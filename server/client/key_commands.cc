@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "resp/memory_errors.h"
 #include "server/api/rerouting.h"
 #include "server/call/key_positions.h"
 #include "server/client/fan_out.h"
@@ -209,9 +210,40 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
   resp::Writer reply = replies_.writer();
   reply.Borrow(value);
   const Gate gate = Execute(prepared, *host, stale, reply);
-  if (!value.empty()) [[unlikely]]
-    replies_.EndBulk(value, gate);
+  if (reply.rest() != resp::Writer::Rest::kNone) [[unlikely]]
+    return FinishLarge(prepared, *host, gate, reply, value);
   Finish(*host, gate);
+  return DispatchOutcome::kRan;
+}
+
+DispatchOutcome KeyCommands::FinishLarge(const PreparedCommand& prepared, PartitionHost& host,
+                                         const Gate& gate, const resp::Writer& reply,
+                                         std::string_view value) {
+  using Rest = resp::Writer::Rest;
+  const auto resume = [this] { status_.Release(Hold::kReplyMemory); };
+  if (replies_.retry().Wait(resp::WantedMemoryOf(reply.failure()), resume)) {
+    replies_.queue().Discard();
+    status_.Add(Hold::kReplyMemory);
+    return DispatchOutcome::kPostponed;
+  }
+  const bool is_bulk = reply.rest() == Rest::kBulk;
+  const size_t unsent = is_bulk ? replies_.EndBulk(value, gate) : 0;
+  const bool is_complete = is_bulk ? unsent == 0 : reply.rest() == Rest::kReplaced;
+  if (is_complete || session_.modes.reply != ReplyMode::kOn) {
+    Finish(host, gate);
+    return DispatchOutcome::kRan;
+  }
+  storage::Keyspace& keyspace = host.keyspace();
+  const storage::Item& item =
+      *keyspace.database(session_.database).Find(keyspace.Hash(prepared.parsed.args[1]));
+  const OutputSource::ValueOptions options{.rest = reply.rest(),
+                                           .resp_version = reply.version(),
+                                           .bytes = is_bulk ? value.size() : item.memory_bytes(),
+                                           .sent_bytes = value.size() - unsent,
+                                           .memory = state_.memory};
+  replies_.Finish(&host.partition(), gate);
+  replies_.queue().Push(OutputSource::OfValue(keyspace, item, options), /*continues=*/true);
+  host.deferred().ServeBlocked();
   return DispatchOutcome::kRan;
 }
 
@@ -227,7 +259,8 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
   std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
   Savepoint savepoint(host->partition());
-  const Gate gate = Execute(prepared, *host, stale, replies_.writer());
+  resp::Writer reply = replies_.writer();
+  const Gate gate = Execute(prepared, *host, stale, reply);
   if (!savepoint.abandoned()) {
     Finish(*host, gate, &savepoint);
     return DispatchOutcome::kRan;
@@ -238,7 +271,7 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
 }
 
 inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,
-                                 resp::Writer reply) {
+                                 resp::Writer& reply) {
   context_.hosts.Activate(host);
   // With designated initializers, g++ would first clear it with a slow `rep stos`.
   Request request;
@@ -315,6 +348,10 @@ void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command)
   Deferred attempt = command;
   const uint64_t version = state_.partition_map.version();
   attempt.answer = status_.lifetime().Guard([this, to, command, version](Outcome outcome) {
+    if (const size_t wanted = resp::WantedMemoryOf(outcome.reply);
+        wanted != 0 && replies_.retry().Wait(wanted, [=, this] { SubmitBlocking(to, command); }))
+      return;
+    replies_.retry().End();
     const bool is_misrouted = outcome.status == Outcome::Status::kMisrouted;
     if (!is_misrouted &&
         (!command.caller.any_slot || outcome.status != Outcome::Status::kRoleChanged))

@@ -54,7 +54,10 @@ class KeyCommands {
   DispatchOutcome RunAt(const PreparedCommand& prepared, const Destination& to);
   DispatchOutcome RunScript(const PreparedCommand& prepared, const Destination& to);
   Gate Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,
-               resp::Writer reply);
+               resp::Writer& reply);
+  [[gnu::noinline]] DispatchOutcome FinishLarge(const PreparedCommand& prepared,
+                                                PartitionHost& host, const Gate& gate,
+                                                const resp::Writer& reply, std::string_view value);
   DispatchOutcome OnNotAdmitted(const PreparedCommand& prepared, const Destination& to,
                                 PartitionHost& host, Admission admission);
   DispatchOutcome Fail(std::string_view error);

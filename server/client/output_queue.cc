@@ -39,7 +39,9 @@ void OutputQueue::Close(Partition* partition, const Gate& gate) {
       {.size = size, .blocked = {gated ? partition : nullptr, gate}, .order = last_reservation_});
 }
 
-void OutputQueue::EndBulk(std::string_view value, const Gate& gate, Send send) {
+size_t OutputQueue::EndBulk(std::string_view value, const Gate& gate, Send send,
+                            base::MemoryBudget* memory) {
+  constexpr size_t kCopiedBytesMax = 1 << 20;
   const std::string_view buffered = std::string_view(bytes_).substr(head_);
   std::array<std::string_view, 3> parts = {buffered, value, "\r\n"};
   if (size_t sent = gate.open() && !waits() ? send(parts) : 0; sent > 0) {
@@ -51,9 +53,76 @@ void OutputQueue::EndBulk(std::string_view value, const Gate& gate, Send send) {
       sent -= taken;
     }
   }
+  const size_t rest = parts[1].size();
+  if (rest > kCopiedBytesMax || !base::MayAllocate(memory, base::MemoryUse::kWork, rest))
+    return rest;
   // Growing for the last two bytes would double the buffer and copy the value again.
   bytes_.reserve(bytes_.size() + parts[1].size() + parts[2].size());
   bytes_.append(parts[1]).append(parts[2]);
+  return 0;
+}
+
+void OutputQueue::Push(std::string_view message, bool apart) {
+  if (source_bytes_ == 0 && (!apart || has_partial_reply())) {
+    bytes_ += message;
+    return Close(nullptr, {});
+  }
+  // In the buffer, it would move for each piece that is inserted before it.
+  const size_t last_bytes =
+      waits() && marks_.back().reservation == 0 ? marks_.back().reply.size() : 0;
+  if (last_bytes == 0 || last_bytes > OutputSource::kPieceBytes)
+    marks_.push_back({.order = last_reservation_});
+  marks_.back().reply += message;
+  outside_bytes_ += message.size();
+}
+
+void OutputQueue::Push(std::unique_ptr<OutputSource> source, bool continues) {
+  source_bytes_ += source->bytes_left();
+  outside_bytes_ += source->bytes_left();
+  marks_.push_back(
+      {.replies = continues ? 0U : 1U, .order = last_reservation_, .source = std::move(source)});
+}
+
+void OutputQueue::RemoveSourceBytes(size_t bytes) {
+  source_bytes_ -= bytes;
+  outside_bytes_ -= bytes;
+}
+
+void OutputQueue::Produce() {
+  std::string piece;
+  while (Ready().size() < OutputSource::kPieceBytes && is_at_source()) {
+    std::unique_ptr<OutputSource>& source = marks_[first_].source;
+    const size_t left_before = source->bytes_left();
+    piece.clear();
+    source_failed_ = source_failed_ || !source->Read(piece);
+    if (source_failed_) return;
+    RemoveSourceBytes(left_before - source->bytes_left());
+    if (source->bytes_left() == 0) source.reset();
+    bytes_.erase(0, head_);
+    ready_ -= head_;
+    closed_ -= std::exchange(head_, 0);
+    InsertReady(piece);
+  }
+}
+
+// The oldest message has the fewest readers left.
+size_t OutputQueue::ShareOfSources() const {
+  if (source_bytes_ == 0) return 0;
+  size_t oldest = first_;
+  while (!marks_[oldest].source) ++oldest;
+  return source_bytes_ / marks_[oldest].source->readers() + marks_.size() * sizeof(Mark);
+}
+
+size_t OutputQueue::PinnedBytes() const {
+  size_t bytes = 0;
+  for (const Mark& mark : marks_) bytes += mark.source ? mark.source->pinned_bytes() : 0;
+  return bytes;
+}
+
+void OutputQueue::Trim() {
+  if (!empty()) return;
+  bytes_.shrink_to_fit();
+  marks_.shrink_to_fit();
 }
 
 uint64_t OutputQueue::Reserve() {
@@ -75,8 +144,8 @@ bool OutputQueue::Fill(uint64_t reservation, std::string reply) {
   Mark* mark = FindUnfilled(reservation);
   if (mark == nullptr) return false;
   mark->filled = true;
-  filled_bytes_ += reply.size();
-  mark->reply = mark->reply.empty() ? std::move(reply) : mark->reply + reply;
+  outside_bytes_ += reply.size();
+  mark->reply.empty() ? mark->reply = std::move(reply) : mark->reply += reply;
   return true;
 }
 
@@ -92,7 +161,7 @@ bool OutputQueue::FillWithCopy(uint64_t reservation, std::string_view reply) {
 void OutputQueue::FillPart(uint64_t reservation, std::string_view part) {
   Mark* mark = FindUnfilled(reservation);
   if (mark == nullptr) return;
-  filled_bytes_ += part.size();
+  outside_bytes_ += part.size();
   mark->reply += part;
 }
 
@@ -118,7 +187,7 @@ std::string_view OutputQueue::Ready() {
     Mark& mark = marks_[first_];
     if (!mark.reply.empty()) {
       std::string reply = std::exchange(mark.reply, {});
-      filled_bytes_ -= reply.size();
+      outside_bytes_ -= reply.size();
       if (bytes_.empty() && reply.size() > kKeptCapacity) {
         bytes_ = std::move(reply);
         ready_ = closed_ = bytes_.size();
@@ -126,7 +195,7 @@ std::string_view OutputQueue::Ready() {
         InsertReady(reply);
       }
     }
-    if (!IsOpen(mark)) break;
+    if (!IsOpen(mark) || mark.source) break;
     ready_ += mark.size;
     PopMark();
   }
@@ -180,8 +249,11 @@ bool OutputQueue::WouldFail(const GateError& error) const {
 
 void OutputQueue::Fail(const GateError& error) {
   size_t offset = ready_;
+  bool fails = false;
   for (Mark& mark : marks()) {
-    const bool fails = Fails(mark, error);
+    if (fails && mark.source && mark.replies == 0)
+      RemoveSourceBytes(std::exchange(mark.source, nullptr)->bytes_left());
+    fails = Fails(mark, error);
     if (fails) {
       std::string replacement;
       for (uint32_t i = 0; i < mark.replies; ++i) replacement.append(error.reply);

@@ -6,12 +6,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/function_ref.h"
+#include "server/client/output_source.h"
 #include "server/partition/execution/partition.h"
 
 namespace server {
@@ -38,10 +40,25 @@ class OutputQueue {
   void Discard() { bytes_.resize(closed_); }
   // Completes a reply from Writer::StoredBulk, before Close or Discard. Unless this reply or an
   // earlier one waits, `send` may write all unsent output to the socket. It returns how many bytes
-  // it took, which must be 0 before Discard. Only the rest of the value is copied.
+  // it took, which must be 0 before Discard. Only the rest of the value is copied. If that is
+  // large, or `memory` refuses it, its size is returned instead, and a source must supply it.
   using Send = base::FunctionRef<size_t(std::span<const std::string_view> parts)>;
-  void EndBulk(std::string_view value, const Gate& gate, Send send);
+  size_t EndBulk(std::string_view value, const Gate& gate, Send send,
+                 base::MemoryBudget* memory = nullptr);
   bool has_partial_reply() const { return bytes_.size() != closed_; }
+
+  // With `apart`, the buffer stays as it is, because a running command may yet truncate it.
+  void Push(std::string_view message, bool apart = false);
+  // With `continues`, it is the rest of the reply that was just closed, and fails with it.
+  void Push(std::unique_ptr<OutputSource> source, bool continues);
+  bool is_at_source() const { return source_bytes_ != 0 && marks_[first_].source != nullptr; }
+  // Reads from the sources until a piece is ready.
+  void Produce();
+  bool source_failed() const { return source_failed_; }  // The output can never be completed.
+  size_t source_bytes() const { return source_bytes_; }  // A part of size().
+  size_t ShareOfSources() const;  // Estimates this client's part of that, if others share it.
+  size_t PinnedBytes() const;
+  void Trim();  // Frees the buffers of an empty queue.
 
   // Reserves the position of a reply that arrives later.
   uint64_t Reserve();
@@ -66,7 +83,7 @@ class OutputQueue {
   bool WouldFail(const GateError& error) const;
 
   bool empty() const { return !waits() && size() == 0; }
-  size_t size() const { return bytes_.size() - head_ + filled_bytes_; }
+  size_t size() const { return bytes_.size() - head_ + outside_bytes_; }
   bool waits() const { return !marks_.empty(); }
   // Every present reply may leave once `marks_released` has reached the present `marks_added`.
   uint64_t marks_added() const { return marks_released_ + marks_.size() - first_; }
@@ -86,6 +103,7 @@ class OutputQueue {
     bool filled = false;
     bool announced = false;
     std::string reply = {};
+    std::unique_ptr<OutputSource> source = nullptr;
   };
 
   static bool IsOpen(const Mark& mark);
@@ -94,12 +112,15 @@ class OutputQueue {
   Mark* FindUnfilled(uint64_t reservation);
   void InsertReady(std::string_view reply);
   void PopMark();
+  void RemoveSourceBytes(size_t bytes);
 
   std::string bytes_;
-  size_t head_ = 0;    // Bytes before it were sent.
-  size_t ready_ = 0;   // Bytes before it may leave.
-  size_t closed_ = 0;  // Bytes before it belong to complete replies.
-  size_t filled_bytes_ = 0;
+  size_t head_ = 0;           // Bytes before it were sent.
+  size_t ready_ = 0;          // Bytes before it may leave.
+  size_t closed_ = 0;         // Bytes before it belong to complete replies.
+  size_t outside_bytes_ = 0;  // In the marks.
+  size_t source_bytes_ = 0;
+  bool source_failed_ = false;
   uint64_t last_reservation_ = 0;
   // A queue that starts at `first_`. A deque would allocate for every few marks.
   std::vector<Mark> marks_;

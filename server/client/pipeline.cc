@@ -4,6 +4,7 @@
 
 #include "server/call/ticks.h"
 #include "server/client/user_checks.h"
+#include "server/partition/execution/request_copies.h"
 
 namespace server {
 namespace {
@@ -22,6 +23,8 @@ bool MayHold(const Command* command) {
 bool Pipeline::RunBatch(uint64_t& now_ns) {
   constexpr uint64_t kTimeAgeNsMax = 1'000'000;
   if (now_ns > context_.state.monotonic_ns + kTimeAgeNsMax) context_.owner.RefreshTime();
+  if (skips_) [[unlikely]]
+    return Skip();
   const bool resumes = has_postponed();
   bool more = true;
   if (resumes) {
@@ -37,12 +40,79 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
 
   if (resumes) {
     postponed_.resize(postponed_.size() - done);
+    if (done != 0) replies_.retry().End();
   } else if (!status_.ended()) {
     for (size_t i = size_; i-- > done;)
       postponed_.emplace_back(batch_[i].parsed.args.begin(), batch_[i].parsed.args.end());
   }
   if (size_ == kBatchMax) context_.owner.OnProgress();
-  return more || has_postponed() || status_.held();
+  if (has_postponed()) return true;
+  if (has_large_input_ || parser_.has_partial()) [[unlikely]]
+    more = ContinueLargeInput(more);
+  return more || status_.held();
+}
+
+void Pipeline::KeepForLater(std::string_view bytes) {
+  if (later_.empty() || later_.back().size() >= RequestMemory::kUnaskedBytes) later_.emplace_back();
+  later_.back() += bytes;
+  later_bytes_ += bytes.size();
+  has_large_input_ = true;
+}
+
+// `more` says whether the parser may have further commands. So does the result.
+bool Pipeline::ContinueLargeInput(bool more) {
+  if (size_ > 0 && memory_.reading()) {
+    memory_.KeepUntil(replies_.queue().marks_added());
+    batch_.front() = {};  // It may have had millions of arguments.
+  }
+  if (more || status_.ended() || !protocol_error().empty()) return more;
+  const bool feeds = MayReadOn() && !later_.empty();
+  if (feeds) {
+    parser_.Feed(later_.front());
+    parser_.KeepUnread();
+    later_bytes_ -= later_.front().size();
+    later_.pop_front();
+  }
+  has_large_input_ = memory_.reading() || !later_.empty();
+  return feeds;
+}
+
+// Holds the session if it returns false.
+bool Pipeline::MayReadOn() {
+  // The parser's limits keep the requests of unauthenticated clients small.
+  if (!skips_ && !IsTrusted(context_.state, session_)) return true;
+  const base::Grant grant = skips_ ? base::Grant::kNever : memory_.Cover(parser_.partial());
+  skips_ = grant == base::Grant::kNever;
+  if (skips_) parser_.DropPartial();
+  if (grant != base::Grant::kLater) return true;
+  status_.Add(Hold::kRequestMemory);
+  context_.services.scheduler.After(kMemoryPollMs, status_.lifetime().Guard([this] {
+    status_.Release(Hold::kRequestMemory);
+    status_.Activate();
+  }));
+  return false;
+}
+
+bool Pipeline::Skip() {
+  size_ = 0;
+  resp::Parser::Command ignored;
+  if (parser_.Next(ignored) != resp::Parser::Outcome::kCommand)
+    return ContinueLargeInput(/*more=*/false);
+  skips_ = false;
+  dispatcher_.Reject(nullptr, kNoMemoryForRequestError);
+  return true;
+}
+
+void Pipeline::DropInput() {
+  parser_.DropInput();
+  later_.clear();
+  later_bytes_ = 0;
+  memory_.Abandon();
+}
+
+void Pipeline::OnSecond(bool is_idle) {
+  memory_.OnSecond();
+  if (is_idle && !has_postponed()) std::vector<PreparedCommand>().swap(batch_);
 }
 
 void Pipeline::Suspend() {

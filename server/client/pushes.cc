@@ -1,16 +1,18 @@
 #include "server/client/pushes.h"
 
 #include <cstdint>
+#include <utility>
 
 #include "resp/writer.h"
 
 namespace server {
 
 void PushMessage(Session& session, const ChannelMessage& message,
-                 const Subscribers::Receiver& receiver, std::string& scratch) {
+                 const Subscribers::Receiver& receiver, PushBuffers& buffers) {
   // The client may have unsubscribed while the message came from another thread. In RESP2 it would
   // take the message for the reply to its next command.
   if (!session.subscriptions.any()) return;
+  std::string& scratch = buffers.scratch;
   scratch.clear();
   resp::Writer writer(scratch, session.resp_version);
   writer.Push(receiver.by_pattern ? 4 : 3);
@@ -20,9 +22,16 @@ void PushMessage(Session& session, const ChannelMessage& message,
   } else {
     writer.Bulk(message.kind == ChannelKind::kSharded ? "smessage" : "message");
   }
-  writer.Bulk(message.channel);
-  writer.Bulk(message.text);
+  const bool shares = message.channel.size() + message.text.size() >= kSharedPushBytesMin;
+  if (!buffers.shared) {
+    std::string shared;
+    resp::Writer rest(shares ? shared : scratch, session.resp_version);
+    rest.Bulk(message.channel);
+    rest.Bulk(message.text);
+    if (shares) buffers.shared = std::make_shared<const std::string>(std::move(shared));
+  }
   session.Push(scratch);
+  if (shares) session.PushShared(buffers.shared);
 }
 
 void PushInvalidation(Session& session, std::span<const std::string> keys, bool redirected) {

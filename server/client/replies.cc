@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "resp/memory_errors.h"
 #include "server/call/replies.h"
 #include "server/client/flushed_definitions.h"
 #include "server/client/transaction_plan.h"
@@ -22,14 +23,15 @@ std::vector<std::string_view> ArgsOf(const CommandRun& run, const CommandRun::Un
 
 }  // namespace
 
-void Replies::EndBulk(std::string_view value, const Gate& gate) {
-  queue_.EndBulk(value, gate, [&](std::span<const std::string_view> parts) -> size_t {
+size_t Replies::EndBulk(std::string_view value, const Gate& gate) {
+  const auto send = [&](std::span<const std::string_view> parts) -> size_t {
     if (session_.modes.reply != ReplyMode::kOn) return 0;
     // Output beyond the limit closes the client, even if its socket would take it.
     const auto limit = static_cast<size_t>(OutputLimitOf(context_.state, session_).hard_bytes);
     if (limit != 0 && queue_.size() + value.size() + parts.back().size() > limit) return 0;
     return context_.owner.SendNow(session_.address.connection, parts);
-  });
+  };
+  return queue_.EndBulk(value, gate, send, context_.state.memory);
 }
 
 void Replies::Reject(std::string_view error) {
@@ -44,10 +46,15 @@ void Replies::CountFailure(const Command& command, std::string_view reply) {
   if (undo_flush_ && MayFlush(command)) std::exchange(undo_flush_, nullptr)();
 }
 
-void Replies::Push(std::string_view message) {
+void Replies::Push(std::string_view message, bool during_command) {
   if (status_.ended()) return;
-  queue_.buffer() += message;
-  queue_.Close(nullptr, {});
+  queue_.Push(message, during_command);
+  status_.Activate();
+}
+
+void Replies::Push(std::shared_ptr<const std::string> message) {
+  if (status_.ended()) return;
+  queue_.Push(OutputSource::OfText(std::move(message)), /*continues=*/false);
   status_.Activate();
 }
 
@@ -73,7 +80,23 @@ void Replies::LogLarge(const Command& command, const PartitionCall* call, size_t
   context_.stats.OnLarge(kLargeReplyLog, command, args, bytes, session_);
 }
 
+// A reply from another node has not asked this node's budget. Returns the error that must
+// replace it, or nothing.
+std::string_view Replies::RefusalToRelay(const Command& command, size_t bytes) const {
+  if (bytes <= OutputSource::kPieceBytes / 4 || !context_.state.clustered() ||
+      queue_.size() + bytes <= base::kUnreservedBytes)
+    return {};
+  if (command.handler == nullptr && command.verb() != Verb::kExec) return {};
+  const bool only_reads = command.Has(kRead) && !MayChangeKeys(command);
+  base::Reservation spare(context_.state.memory,
+                          only_reads ? base::MemoryUse::kWork : base::MemoryUse::kUpkeep);
+  if (spare.Grow(1)) return {};  // The reply itself is measured already.
+  return only_reads ? resp::kRefusedReply : resp::kLostReply;
+}
+
 void Replies::OnReply(const RequestId& id, Outcome outcome) {
+  if (const auto error = RefusalToRelay(*id.command, outcome.reply.size()); !error.empty())
+    std::string(error).swap(outcome.reply);
   if (!Inspect(*id.command, outcome)) return Abandon();
   if (MayAskAllShards(*id.command)) status_.Release(Hold::kAnswer);
   OnFilled(queue_.Fill(id.reservation, id.discarded ? std::string() : std::move(outcome.reply)));
@@ -129,8 +152,17 @@ void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
     return status_.CloseAfterReply();  // See KeyCommands::RunBlocking.
   if (!Inspect(command, outcome)) return Abandon();
   LogLarge(command, &call, outcome.reply.size());
-  queue_.buffer() += outcome.reply;
-  Finish();
+  if (outcome.reply.size() > OutputSource::kPieceBytes && session_.modes.reply == ReplyMode::kOn) {
+    // The waiters of a lease or a stream get equal replies.
+    auto reply = context_.owner.Share(std::move(outcome.reply));
+    const std::string_view error =
+        reply.use_count() == 1 ? RefusalToRelay(command, reply->size()) : "";
+    error.empty() ? queue_.Push(OutputSource::OfText(std::move(reply)), /*continues=*/false)
+                  : queue_.Push(error);
+  } else {
+    queue_.buffer() += outcome.reply;
+    Finish();
+  }
   status_.Activate();
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/client/reply_retry.h"
 #include "server/client/session_status.h"
 
 namespace server {
@@ -53,10 +54,12 @@ class Replies {
     return true;
   }
   // Before Finish, for a value that the writer has borrowed. Sends it without a copy where it can.
-  void EndBulk(std::string_view value, const Gate& gate);
+  // See OutputQueue::EndBulk for the result.
+  size_t EndBulk(std::string_view value, const Gate& gate);
   // The whole reply to a command that did not run.
   void Reject(std::string_view error);
-  void Push(std::string_view message);
+  void Push(std::string_view message, bool during_command = false);
+  void Push(std::shared_ptr<const std::string> message);
 
   // Reserves the position of the command's reply. The result calls OnReply if the session is open.
   // `call` has the arguments for COMMANDLOG.
@@ -78,11 +81,13 @@ class Replies {
   // The size of the commands that were sent to a leader since no reply was awaited.
   size_t forwarded_bytes() const { return forwarded_bytes_; }
   void CountForwarded(size_t bytes) { forwarded_bytes_ += bytes; }
+  ReplyRetry& retry() { return retry_; }
   OutputQueue& queue() { return queue_; }
   const OutputQueue& queue() const { return queue_; }
 
  private:
   bool Inspect(const Command& command, Outcome& outcome);
+  std::string_view RefusalToRelay(const Command& command, size_t bytes) const;
   void OnFilled(bool was_awaited);
   void Abandon();
   void LogLarge(const Command& command, const PartitionCall* call, size_t bytes);
@@ -91,6 +96,7 @@ class Replies {
   Session& session_;
   SessionStatus& status_;
   OutputQueue queue_;
+  ReplyRetry retry_{context_, status_};
   std::string joined_;  // For TakeFrom. A member, so that its memory is reused.
   std::function<void()> undo_flush_;
   size_t awaited_ = 0;

@@ -99,6 +99,7 @@ void Sequencer::ReserveInRun(bool stale) {
     const RunPtr& run = waiting_.back().run = context_.coordinator.NewRun();
     run->options = std::move(options);
     run->on_round_ended = [this] { OnRoundEnded(); };
+    run->memory = state.memory;
     run->owner = status_.lifetime().token();
   }
   Waiting& last = waiting_.back();
@@ -189,7 +190,8 @@ void Sequencer::Continue(bool output_is_full) {
       // A command that only waits for its commit has run. But a run's replies pile up behind it.
       const bool ignores_gates = !first.begun && !first.run->options.ordered;
       const bool waits = ignores_gates ? replies_.awaited() > reserved_ : HasEarlier(reserved_);
-      if (exclusive_ == 0 && !output_is_full && !waits) StartRound(first);
+      if (exclusive_ == 0 && !output_is_full && !waits && !replies_.retry().waits())
+        StartRound(first);
       return;
     }
     if (!FollowMap(first.call)) {
@@ -217,6 +219,10 @@ void Sequencer::OnRoundEnded() {
       if (run.CommandOf(piece).Has(kWrite)) writes_.Note(piece.partition, 0);
     }
   }
+  const auto [unit, wanted_bytes] = run.FindPostponed();
+  if (unit != 0) replies_.retry().End();  // The run has advanced.
+  if (wanted_bytes != 0 && replies_.retry().Wait(wanted_bytes, [] {})) run.Reopen(unit);
+  replies_.retry().End();
   reserved_ -= replies_.TakeFrom(run);
   if (!run.complete()) return status_.Activate();
   context_.coordinator.Reuse(std::move(first.run));

@@ -18,7 +18,11 @@ void SessionCommands::Run(const Command& command, Args args) {
   unanswered_ = &command;
   if (command.verb() == Verb::kQuery) stop_timer_ = TimeQuery(command, args);
   const size_t begin = reply.out().size();
+  // Subscriptions and transactions bound their own replies, and an echo has its request's memory.
+  if (!command.Has(kPubSub | kTransaction) && args.back().size() < base::kUnreservedBytes / 2)
+    reply.BeginReply(context_.state.memory);
   command.session(call);
+  reply.EndReply(/*has_effects=*/true);
   if (std::exchange(unanswered_, nullptr) == nullptr) return;
   if (stop_timer_) std::exchange(stop_timer_, nullptr)();
   const size_t bytes = reply.out().size() - std::min(begin, reply.out().size());
@@ -40,7 +44,9 @@ void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answ
     done(std::move(answer));
   };
   session_.multi.executing = true;
+  if (!queued.command->Has(kPubSub)) reply.BeginReply(context_.state.memory);
   queued.command->session(call);
+  reply.EndReply(/*has_effects=*/true);
   session_.multi.executing = false;
   if (queued_answer_) std::exchange(queued_answer_, nullptr)(std::move(out));
 }

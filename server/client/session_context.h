@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
+#include <string>
 #include <string_view>
+#include <utility>
 
 #include "server/api/services.h"
 #include "server/client/command_stats.h"
@@ -29,7 +32,10 @@ class SessionOwner {
   // Updates the time in ShardState after a slow command. Otherwise the next command would compute
   // deadlines from the past. Virtual time needs nothing.
   virtual void RefreshTime() {}
-  virtual bool HasMemory(size_t /*bytes*/) { return true; }  // See CommandRunner.
+  // May return an equal text that other clients hold already.
+  virtual std::shared_ptr<const std::string> Share(std::string text) {
+    return std::make_shared<const std::string>(std::move(text));
+  }
   // Sends output ahead of Take, and returns how many bytes the socket took at once.
   virtual size_t SendNow(uint64_t /*connection*/, std::span<const std::string_view> /*parts*/) {
     return 0;

@@ -11,13 +11,19 @@ namespace server {
 
 // Why later commands must wait. Several reasons can apply at once, and each is released separately.
 enum class Hold : uint8_t {
-  kAnswer = 1,       // A command such as CONFIG SET has to take effect first.
-  kBlocked = 2,      // A command such as BLPOP waits for keys.
-  kTransaction = 4,  // EXEC may still change the session, or WATCH may have to be repeated.
-  kPause = 8,        // CLIENT PAUSE
-  kDrain = 16,       // Submitted commands have to be answered first.
-  kFlush = 32,       // A flush deletes definitions first.
+  kAnswer = 1,           // A command such as CONFIG SET has to take effect first.
+  kBlocked = 2,          // A command such as BLPOP waits for keys.
+  kTransaction = 4,      // EXEC may still change the session, or WATCH may have to be repeated.
+  kPause = 8,            // CLIENT PAUSE
+  kDrain = 16,           // Submitted commands have to be answered first.
+  kFlush = 32,           // A flush deletes definitions first.
+  kReplyMemory = 64,     // See ReplyRetry.
+  kRequestMemory = 128,  // See RequestMemory.
 };
+
+// A client that waits for memory asks this often, and gets an error after this time.
+inline constexpr int64_t kMemoryPollMs = 10;
+inline constexpr uint64_t kMemoryWaitMs = 30'000;
 
 struct CloseReason {
   enum class Kind {

@@ -9,6 +9,7 @@
 #include "server/api/rerouting.h"
 #include "server/api/services.h"
 #include "server/client/routing.h"
+#include "server/commands/session/kept_names.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server {
@@ -75,6 +76,7 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
 void WatchKeys(SessionCall& call, SessionStatus& status, Coordinator& coordinator) {
   const ShardState& state = call.node.state;
   Session& session = call.session;
+  if (!MayKeepNames(call, session.multi.watched.size())) return;
   const bool on_leader = state.clustered() && Forwards(state, session);
   if (!on_leader && !session.multi.watch) session.multi.watch = std::make_shared<WatchState>();
   auto result = std::make_shared<WatchReply>();

@@ -8,6 +8,7 @@
 #include "base/system_random.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/forwarding/call_codec.h"
+#include "server/partition/execution/errors.h"
 
 namespace server {
 namespace {
@@ -114,7 +115,9 @@ void CallSender::OnReply(uint32_t partition, std::string_view payload) {
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
   if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
-  Outcome outcome = DecodeOutcome(payload);
+  // PartJoiner leaves only the header of a reply that finds no memory.
+  Outcome outcome = payload.empty() ? Outcome::Of(Outcome::Status::kReplied, kReplyTooLargeError)
+                                    : DecodeOutcome(payload);
   // The leader may have flushed its scripts.
   if (outcome.reply.starts_with("-NOSCRIPT ")) sent_scripts_.clear();
   forwarder_.OnReply(partition, header, std::move(outcome));

@@ -225,12 +225,12 @@ void Channels::Deliver(const Publication& message) {
 
 void Channels::Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
                        std::string_view message, bool if_forwarded) {
-  std::string scratch;
+  PushBuffers buffers;
   for (const Subscribers::Receiver& receiver : receivers) {
     if (receiver.client.shard != loop_.index()) continue;
     Session* session = clients_.Find(receiver.client.connection);
     if (session != nullptr && (!if_forwarded || Forwards(loop_.settings(), session->origin)))
-      PushMessage(*session, {kind, channel, message}, receiver, scratch);
+      PushMessage(*session, {kind, channel, message}, receiver, buffers);
   }
 }
 

@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <memory>
 
 #include "base/clock.h"
 #include "resp/split_args.h"
 #include "server/call/client_id.h"
+#include "server/client/pushes.h"
 #include "server/commands/observing/secrets.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"
@@ -20,6 +22,7 @@ namespace {
 
 // maxmemory-process does not close such clients. maxclients bounds them.
 constexpr size_t kSmallClientBytes = 64 << 10;
+constexpr uint64_t kUnaskedClientsMax = 1024;  // An operator must be able to reach a full node.
 
 void LogClosing(const ClientSession& session) {
   const CloseReason& reason = session.status().reason();
@@ -59,7 +62,32 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
   });
   loop_.stats().connections.Add();
   connection.Start();
+  if (unsent_bytes_max_ != 0) connection.LimitUnsent(unsent_bytes_max_);
+  LimitSockets();
+  if (loop_.group().Sum(&ShardStats::connections) > kUnaskedClientsMax &&
+      !base::Reservation(loop_.state().memory, base::MemoryUse::kUpkeep).Grow(kSmallClientBytes)) {
+    connection.session().Push("-OOM The server lacks the memory for another client\r\n");
+    connection.session().CloseAfterReply();
+  }
   return !connection.session().status().closed();
+}
+
+// A container pays for the kernel's buffers, which the budget does not see.
+void Clients::LimitSockets() {
+  const uint64_t limit = loop_.settings().process_bytes_max();
+  const uint64_t share = limit / 32 / (loop_.group().Sum(&ShardStats::connections) + 1);
+  const size_t bytes =
+      limit == 0 ? 0 : std::bit_floor(std::clamp<size_t>(share, 16 << 10, 4 << 20));
+  // A number of clients that wavers must not cause a system call for each of them.
+  if (bytes == unsent_bytes_max_ || bytes == 2 * unsent_bytes_max_) return;
+  unsent_bytes_max_ = bytes;
+  connections_.ForEach([bytes](Connection& connection) { connection.LimitUnsent(bytes); });
+}
+
+std::shared_ptr<const std::string> Clients::Share(std::string text) {
+  std::shared_ptr<const std::string> shared = last_shared_.lock();
+  if (!shared || *shared != text) last_shared_ = shared = SessionOwner::Share(std::move(text));
+  return shared;
 }
 
 ClientSession* Clients::Find(uint64_t connection) const {
@@ -109,30 +137,38 @@ void Clients::Flush() {
 }
 
 void Clients::OnSecond() {
+  LimitSockets();
   connections_.ForEach([](Connection& connection) { connection.OnSecond(); });
 }
 
 void Clients::LimitMemory() {
   const uint64_t limit = ClientBudget(loop_.settings(), loop_.shared().memory.pressure);
-  std::vector<ClientSession*> candidates;
+  const bool is_explicit = loop_.settings().maxmemory_clients != 0;
+  const bool is_over = loop_.shared().memory.pressure >= MemoryPressure::kOver;
+  std::vector<std::pair<uint64_t, ClientSession*>> candidates;
   uint64_t bytes = 0;
   if (limit != 0) {
     ForEach([&](ClientSession& session) {
       if (session.is_replica()) return;
-      bytes += session.memory_bytes();
-      if (!session.modes.no_evict) candidates.push_back(&session);
+      // Requests and replies wait for the memory budget, but messages cannot.
+      const bool listens = session.subscriptions.any() || session.modes.monitors;
+      const bool may_grow = listens || session.tracking.tracker || is_over;
+      if (!is_explicit && !(may_grow && session.activity().output_bytes != 0)) return;
+      const size_t size = session.memory_bytes(/*unsent_values=*/is_explicit || listens);
+      bytes += size;
+      if (!session.modes.no_evict) candidates.emplace_back(size, &session);
     });
   }
   ShardStats& stats = loop_.stats();
   stats.client_bytes.Set(bytes);
   while (!candidates.empty()) {
-    const auto largest = std::ranges::max_element(candidates, {}, &ClientSession::memory_bytes);
-    ClientSession& session = **largest;
-    const uint64_t size = session.memory_bytes();
+    const auto largest =
+        std::ranges::max_element(candidates, {}, [](const auto& each) { return each.first; });
+    ClientSession& session = *largest->second;
+    const uint64_t size = largest->first;
     stats.largest_client_bytes.Set(size);
     if (loop_.group().Sum(&ShardStats::client_bytes) <= limit) return;
     if (size < loop_.group().Max(&ShardStats::largest_client_bytes)) return;
-    const bool is_explicit = loop_.settings().maxmemory_clients != 0;
     if (!is_explicit && size < kSmallClientBytes) return;
     logging::Info("evicting client {} at {}: its {} bytes are too many for maxmemory-{}",
                   session.id, session.origin.address, size, is_explicit ? "clients" : "process");
@@ -228,7 +264,10 @@ void Clients::ShowToMonitors(const Command& command, Args args, int database,
       fmt::format("+{}.{:06} [{} {}]", micros / 1'000'000, micros % 1'000'000, database, source);
   for (const std::string_view arg : commands::HideSecrets(command, args)) {
     line += ' ';
-    resp::AppendQuoted(arg, line);
+    // Quoting takes up to four bytes for one, and the line is copied as it grows.
+    const bool fits =
+        base::MayAllocate(loop_.state().memory, base::MemoryUse::kWork, 8 * arg.size());
+    resp::AppendQuoted(fits ? arg : "(too large)", line);
   }
   line += "\r\n";
   if (loop_.settings().one_redis()) loop_.group().relay()->ShowToMonitors(line);
@@ -236,10 +275,12 @@ void Clients::ShowToMonitors(const Command& command, Args args, int database,
 }
 
 void Clients::PushToMonitors(std::string line, bool is_remote) {
-  loop_.group().OnAll([line = std::move(line), is_remote](Shard& shard) {
+  const auto shared = std::make_shared<const std::string>(std::move(line));
+  loop_.group().OnAll([shared, is_remote](Shard& shard) {
     shard.clients().ForEach([&](ClientSession& session) {
       if (!session.modes.monitors || session.modes.reply != ReplyMode::kOn) return;
-      if (!is_remote || SeesOneRedis(shard.state(), session)) session.Push(line);
+      if (is_remote && !SeesOneRedis(shard.state(), session)) return;
+      shared->size() < kSharedPushBytesMin ? session.Push(*shared) : session.PushShared(shared);
     });
   });
 }

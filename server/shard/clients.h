@@ -11,8 +11,6 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "server/call/memory_steps.h"
-#include "server/platform/io/spare_memory.h"
 #include "server/shard/connection.h"
 #include "server/shard/slot_table.h"
 
@@ -70,12 +68,14 @@ class Clients final : public SessionOwner, public ClientsApi {
                       std::string_view source) override;
 
  private:
+  void LimitSockets();
+
   // SessionOwner
   void OnActive(uint64_t connection) override;
   void OnYielded(uint64_t connection) override { yielded_.push_back(connection); }
   void OnClosed(uint64_t connection) override;
   void OnProgress() override { events_.on_progress(); }
-  bool HasMemory(size_t bytes) override { return HasSpareMemory(bytes + kMemoryReserveBytes); }
+  std::shared_ptr<const std::string> Share(std::string text) override;
   size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
     Connection* found = connections_.Find(connection);
     return found != nullptr ? found->SendNow(parts) : 0;
@@ -92,6 +92,8 @@ class Clients final : public SessionOwner, public ClientsApi {
   std::vector<uint64_t> yielded_;
   std::deque<uint64_t> throttled_;  // See Connection::OnReceived.
   std::vector<char> busy_buffer_;   // The loop's read buffer holds the script's arguments.
+  std::weak_ptr<const std::string> last_shared_;
+  size_t unsent_bytes_max_ = 0;  // Of each socket; 0: no limit.
 };
 
 }  // namespace server

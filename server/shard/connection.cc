@@ -51,20 +51,24 @@ void Connection::SendInBatch() {
 
 void Connection::Flush() {
   flush_scheduled_ = false;
-  if (socket_) Send();
+  constexpr int kPiecesMax = 32;  // Then other clients are served.
+  for (int pieces = 1; socket_ && Send() && pieces < kPiecesMax;) ++pieces;
   if (!socket_) return;
   if (session_.has_backlog()) loop_.UpdateTime();
   session_.Continue();
   UpdateReading();
 }
 
-void Connection::Send() {
+// Returns true if the session and the socket are ready for another piece.
+bool Connection::Send() {
   const ClientSession::Output output = session_.Take();
   const std::optional<size_t> sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
   if (sent && *sent > 0) session_.OnSent(*sent);
-  if (output.close) return socket_.reset();
-  if (!sent) return session_.OnOutputFailed();
-  if (*sent == output.bytes.size()) return;
+  if (output.close || !sent) {
+    output.close ? socket_.reset() : session_.OnOutputFailed();
+    return false;
+  }
+  if (*sent == output.bytes.size()) return output.continues;
 
   size_t begin = 0;
   std::string rest = session_.TakeRest(begin);
@@ -72,6 +76,11 @@ void Connection::Send() {
     ok ? session_.OnRestSent() : session_.OnOutputFailed();
   };
   if (!socket_->Write(std::move(rest), begin, on_written)) session_.OnOutputFailed();
+  return false;
+}
+
+void Connection::LimitUnsent(size_t bytes) {
+  if (socket_ && !session_.origin.unix_socket && !session_.origin.http) socket_->LimitUnsent(bytes);
 }
 
 size_t Connection::SendNow(std::span<const std::string_view> parts) {

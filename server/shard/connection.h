@@ -38,6 +38,7 @@ class Connection final : public Socket::User {
   void ServeNow(std::span<char> buffer);
   void OnSecond();
   void EndThrottle();
+  void LimitUnsent(size_t bytes);  // In the kernel.
   // For a shutdown. The outcome of a command that meets a closed connection is unknown, so a client
   // is closed only when it is unlikely to be sending.
   void CloseIfSilent(int64_t silent_ms);
@@ -46,7 +47,7 @@ class Connection final : public Socket::User {
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End end) override;
   void OnBatchSent(size_t size) override { session_.OnSent(size); }
-  void Send();
+  bool Send();
   void UpdateReading();
 
   ShardLoop& loop_;

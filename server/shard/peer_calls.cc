@@ -6,9 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/cluster/forwarding/call_codec.h"
 #include "server/partition/execution/errors.h"
+#include "server/partition/execution/request_copies.h"
 #include "server/scripting/library.h"
 
 namespace server {
@@ -45,6 +47,8 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     counts_.Flush(from);
     peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome), has_origin));
   };
+  if (payload.empty())
+    return answer(Outcome::Refused(kNoMemoryForRequestError));  // See PartJoiner.
   if (!call) return answer(Outcome::Of(Outcome::Status::kUnsupported));
   if (IsScriptCall(*call)) {
     ApplyScriptCall(*call, loop_.shared().scripts.library);
@@ -80,6 +84,8 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
                               "ERR This node is no member of its cluster any more"));
   }
   command.answer = answer;
+  if (payload.size() > base::kUnreservedBytes && partition != kControlGroup && !Reserve(command))
+    return;
   if ((command.command->flags & kBlocking) != 0) {
     command.wait = std::make_shared<KeyWait>();
     if (command.call->origin) {
@@ -90,6 +96,33 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     waits_.Add(from, header, command.wait);
   }
   router_.Submit(partition, std::move(command));
+}
+
+// Reserves the copies of a client's large write until it is answered, or answers it. Its sender
+// repeats a throttled call, but holds back the partition's other calls, so the wait is short.
+bool PeerCalls::Reserve(Deferred& command) {
+  constexpr uint64_t kWaitMs = 3000;
+  const Command& row = *command.command;
+  if (!MayChangeKeys(row) || row.Has(kBlocking) || commands::IsTransactionStep(row) ||
+      &row == &commands::kSlotChunk)
+    return true;
+  auto memory = std::make_shared<base::Reservation>(loop_.state().memory, base::MemoryUse::kWrite);
+  const size_t copies = RequestCopies(/*clustered=*/true, loop_.state().shards) - 2;  // Two exist.
+  const base::Grant grant = memory->GrowOrWait(copies * command.bytes);
+  const uint64_t now_ms = loop_.monotonic_ms();
+  if (grant == base::Grant::kYes) {
+    throttle_until_ms_ = 0;
+    command.answer = [memory, answer = std::move(command.answer)](Outcome outcome) {
+      answer(std::move(outcome));
+    };
+    return true;
+  }
+  if (throttle_until_ms_ == 0 || now_ms > throttle_until_ms_ + kWaitMs)
+    throttle_until_ms_ = now_ms + kWaitMs;
+  const bool waits = grant == base::Grant::kLater && now_ms < throttle_until_ms_;
+  command.answer(waits ? Outcome::Of(Outcome::Status::kThrottled)
+                       : Outcome::Refused(kNoMemoryForRequestError));
+  return false;
 }
 
 // The call's header | KeyWait::End u8

@@ -35,6 +35,7 @@ class PeerCalls {
   uint64_t redirected_ms() const { return redirected_ms_; }
 
  private:
+  bool Reserve(Deferred& command);
   bool IsCongested(raft::NodeId to, uint32_t partition) const;
   void AdoptOrigin(raft::NodeId from, PartitionCall& call);
 
@@ -46,6 +47,7 @@ class PeerCalls {
   CountExchange& counts_;
   RefusedCalls refused_calls_;
   CalledWaits waits_;
+  uint64_t throttle_until_ms_ = 0;
   uint64_t redirected_ms_ = 0;
 };
 

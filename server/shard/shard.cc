@@ -15,7 +15,9 @@ namespace {
 void PublishBuffers(Shard& shard) {
   uint64_t client_bytes = 0;
   uint64_t peer_bytes = 0;
-  shard.clients().ForEach([&](const ClientSession& each) { client_bytes += each.memory_bytes(); });
+  shard.clients().ForEach([&](const ClientSession& each) {
+    client_bytes += each.memory_bytes(each.subscriptions.any());
+  });
   for (const LinkStatus& link : shard.peers().Status()) peer_bytes += link.queued_bytes;
   shard.maintenance().gauges().client_bytes.Set(client_bytes);
   shard.maintenance().gauges().peer_bytes.Set(peer_bytes);

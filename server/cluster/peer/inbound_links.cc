@@ -84,7 +84,7 @@ bool InboundLink::OnFrame(const Frame& frame) {
     case PeerFrame::kHeartbeatReplies:
       return OnHeartbeats(frame, kind == PeerFrame::kHeartbeatReplies);
     case PeerFrame::kPart:
-      if (const std::optional<Frame> whole = parts_.Add(frame)) {
+      if (const std::optional<Frame> whole = parts_.Add(frame, context_.env.state.memory)) {
         context_.router.OnFrame(announcement_->node, node_, *whole);
         parts_.Release();
       }

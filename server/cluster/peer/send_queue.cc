@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "server/cluster/forwarding/forwarder.h"
 #include "server/cluster/peer_frame.h"
 
 namespace server {
@@ -82,7 +83,9 @@ size_t SendQueue::memory() const {
   return bytes;
 }
 
-std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part) {
+std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part,
+                                                        base::MemoryBudget* memory) {
+  constexpr size_t kUnaskedBytes = 16 << 20;
   constexpr size_t kHeadBytes = 2;
   if (bad_ || part.payload.size() < kHeadBytes ||
       payload_.size() + part.payload.size() > payload_bytes_max_) {
@@ -91,8 +94,20 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   }
   const auto kind = static_cast<uint8_t>(part.payload[0]);
   const bool last = part.payload[1] != 0;
-  payload_.append(part.payload.substr(kHeadBytes));
-  if (!last) return std::nullopt;
+  const auto is = [kind](PeerFrame other) { return kind == static_cast<uint8_t>(other); };
+  const bool is_call = is(PeerFrame::kCall) || is(PeerFrame::kCallReply);
+  const bool may_drop = is_call || is(PeerFrame::kBatchResults) || is(PeerFrame::kPublish);
+  // The frame is copied when it grows, and when it is decoded.
+  if (may_drop && payload_.size() > kUnaskedBytes &&
+      base::Reservation(memory, base::MemoryUse::kWrite).GrowOrWait(payload_.size()) !=
+          base::Grant::kYes) {
+    std::string_view rest = payload_;
+    if (CallHeader header; is_call) (void)TakeCallHeader(rest, header);
+    payload_.substr(0, payload_.size() - rest.size()).swap(payload_);
+    drops_ = true;
+  }
+  if (!drops_) payload_.append(part.payload.substr(kHeadBytes));
+  if (!last || (std::exchange(drops_, false) && !is_call)) return std::nullopt;
   joined_ = std::exchange(payload_, {});
   raft::FrameReader::Frame whole = part;
   whole.header.kind = kind;

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "base/memory_budget.h"
 #include "raft/frame.h"
 
 namespace server {
@@ -69,8 +70,10 @@ class PartJoiner {
   explicit PartJoiner(size_t payload_bytes_max) : payload_bytes_max_(payload_bytes_max) {}
 
   // Returns the frame that this part completes, or nullopt. The frame is valid until the next call.
-  // A malformed part sets bad().
-  std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part);
+  // A malformed part sets bad(). If `memory` refuses a huge frame of a client, only the header of a
+  // call or of its reply is returned, and other frames are lost.
+  std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part,
+                                              base::MemoryBudget* memory = nullptr);
   // Frees the frame that Add has returned.
   void Release() { std::string().swap(joined_); }
   bool bad() const { return bad_; }
@@ -80,6 +83,7 @@ class PartJoiner {
   std::string payload_;
   std::string joined_;
   bool bad_ = false;
+  bool drops_ = false;
 };
 
 }  // namespace server

@@ -179,7 +179,10 @@ void HttpServer::LimitRequests() {
       largest = connection.get();
     }
   }
-  if (held > kHeldBytesMax && largest != nullptr) {
+  if (largest == nullptr) return;
+  // The body is copied when it grows, and into its command.
+  if (held > kHeldBytesMax || !base::MayAllocate(home_.state().memory, base::MemoryUse::kWrite,
+                                                 2 * largest->held_bytes())) {
     largest->Abort(503, "too much is being sent to this node at the same time");
   }
 }
@@ -192,7 +195,10 @@ bool HttpServer::CanBufferAnswer(uint64_t bytes) const {
     held += connection->held_bytes();
     alone = alone && connection->answer_bytes() <= http::kValueAtOnceBytes;
   }
-  return alone || held + bytes <= kHeldBytesMax;
+  if (!alone && held + bytes > kHeldBytesMax) return false;
+  // Expected responses are not measured yet. A cache evicts for the client's next attempt.
+  return base::Reservation(home_.state().memory, base::MemoryUse::kWork).GrowOrWait(held + bytes) ==
+         base::Grant::kYes;
 }
 
 bool HttpServer::CanRunCommand() const {

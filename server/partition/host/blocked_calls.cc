@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "resp/memory_errors.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/partition/execution/errors.h"
@@ -18,6 +19,8 @@ int DatabaseOf(const Deferred& command) { return command.call->steps.front().dat
 constexpr uint64_t kOfferMs = 100;
 constexpr uint64_t kRetryMs = 30;
 constexpr uint64_t kPollMs = 50;
+constexpr uint64_t kReplyMemoryWaitMs = 30'000;
+constexpr size_t kRemoteBytesAtOnce = 2 << 20;  // A link drops what exceeds its queue.
 
 bool OnlyAwaits(const Command& command) { return &command == &commands::kAwaitKeys; }
 
@@ -172,6 +175,9 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
   const storage::Keyspace& keyspace = partition_.keyspace();
   const storage::HashedKey hashed = keyspace.Hash(key.name);
   if (offered_.contains(key)) return;
+  base::Reservation memory(partition_.options().memory, base::MemoryUse::kWork);
+  size_t reply_bytes = 0;
+  size_t remote_bytes = 0;
   for (const uint64_t id : partition_.key_waits().On(key)) {
     // Once the key is drained, the remaining clients stay blocked without being checked.
     const storage::Item* item = keyspace.database(key.database).Find(hashed);
@@ -192,11 +198,29 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     Outcome outcome;
     const Gate gate = server::Run(*command.call, partition_, outcome, &request);
     if (!request.keys.empty()) continue;
+    if (WaitsForMemory(entry->second, outcome)) {
+      locked_out_.insert(key);
+      return;
+    }
+    reply_bytes += outcome.reply.size();
+    remote_bytes += command.caller.remote ? outcome.reply.size() : 0;
     const bool offers = item != nullptr && AwaitsElement(command);
     if (offers) offered_[key] = {.until_ms = partition_.monotonic_ms() + kOfferMs};
     replies_.AnswerWhenOpen(gate, std::move(outcome), Take(entry).answer);
     if (offers) return;
+    if (remote_bytes > kRemoteBytesAtOnce || !memory.Cover(reply_bytes)) {
+      locked_out_.insert(key);
+      return;
+    }
   }
+}
+
+bool BlockedCalls::WaitsForMemory(Blocked& blocked, Outcome& outcome) {
+  if (resp::WantedMemoryOf(outcome.reply) == 0) return false;
+  const uint64_t now_ms = partition_.monotonic_ms();
+  if (blocked.memory_deadline_ms == 0) blocked.memory_deadline_ms = now_ms + kReplyMemoryWaitMs;
+  outcome.reply = resp::kRefusedReply;  // Its session must not begin another wait.
+  return now_ms < blocked.memory_deadline_ms;
 }
 
 // All commands are polled at once, because a changed key reruns every command that waits for it.

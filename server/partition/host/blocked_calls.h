@@ -52,7 +52,8 @@ class BlockedCalls {
   struct Blocked {
     Deferred command;
     std::vector<std::string> keys;
-    uint64_t deadline_ms = 0;  // Monotonic; 0: none.
+    uint64_t deadline_ms = 0;         // Monotonic; 0: none.
+    uint64_t memory_deadline_ms = 0;  // Set once its reply has found no memory.
   };
   // A coordinator was woken for the key. The later clients wait until its command has run.
   struct Offer {
@@ -68,6 +69,7 @@ class BlockedCalls {
   void Poll(uint64_t monotonic_ms);
   bool MayRun(const Deferred& command) const;
   void Serve(const KeyWaits::Key& key);
+  bool WaitsForMemory(Blocked& blocked, Outcome& outcome);
   Deferred Take(Entry entry);
 
   Partition& partition_;
@@ -75,7 +77,7 @@ class BlockedCalls {
   std::map<uint64_t, Blocked> blocked_;  // By order of arrival.
   size_t waking_on_deletion_ = 0;        // Counts the commands for which WakesOnDeletion holds.
   WaitAlarms alarms_;
-  std::set<KeyWaits::Key> locked_out_;
+  std::set<KeyWaits::Key> locked_out_;  // Or short of memory. The next tick serves them.
   std::map<KeyWaits::Key, Offer> offered_;
   std::set<uint64_t> polling_;  // See BlockRequest::polls.
   uint64_t next_poll_ms_ = 0;

@@ -210,7 +210,7 @@ void CommandBatchRunner::RunOne(const Parsed& next) {
   host.deferred().AfterDirectCommand();
 }
 
-Gate CommandBatchRunner::Execute(const Parsed& next, const Client& client) {
+Gate CommandBatchRunner::Execute(const Parsed& next, Client& client) {
   request_.command = next.command;
   request_.args = next.parsed.args;
   request_.raw = next.item.raw;
@@ -220,12 +220,15 @@ Gate CommandBatchRunner::Execute(const Parsed& next, const Client& client) {
     request_.caller = client.caller;
   const size_t begin = results_.size();
   resp::Writer reply(results_, client.caller.resp_version);
+  reply.set_is_copied(true);
   const bool is_timed = is_single_ || env_.timer.Times(next.command, next.item.raw.size());
   const uint64_t began = is_timed ? ReadTicks() : 0;
   KeyCounts& counts = next.host->state().key_counts();
   if (client.caller.remote) counts.SwapLookups(lookups_);
   const Gate gate = next.host->partition().Execute(request_, reply);
   if (client.caller.remote) counts.SwapLookups(lookups_);
+  // The sender may repeat this command, so the later ones must not run first.
+  if (reply.rest() == resp::Writer::Rest::kReplaced) client.fate = Fate::kSkipped;
   if (is_timed) env_.on_timed(request_, ReadTicks() - began);
   if (results_.size() - begin > (header_.sender.remote() ? kForwardedReplyBytesMax : UINT32_MAX)) {
     results_.resize(begin);

@@ -72,7 +72,7 @@ class CommandBatchRunner {
   void Prepare(Parsed& next);
   void RunOne(const Parsed& next);
   BatchResult::Status Admit(const Parsed& next, const Client& client, std::string_view& refusal);
-  Gate Execute(const Parsed& next, const Client& client);
+  Gate Execute(const Parsed& next, Client& client);
   void Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset);
   void SendWhenOpen(Held held);
 

@@ -69,6 +69,39 @@ TEST_CASE_FIXTURE(QueueFixture, "output: of a stored value, what the socket leav
   }
 }
 
+TEST_CASE_FIXTURE(QueueFixture, "output: shared messages leave in pieces and in order") {
+  const auto text = std::make_shared<const std::string>(100'000, 'x');
+  for (int i = 0; i < 2; ++i) {
+    queue.Push("head");
+    queue.Push(OutputSource::OfText(text), /*continues=*/false);
+    Reply("reply", 0);
+  }
+  const std::string expected = "head" + *text + "replyhead" + *text + "reply";
+  std::string sent;
+  while (!queue.empty()) {
+    REQUIRE(queue.size() == expected.size() - sent.size());
+    queue.Produce();
+    CHECK(queue.buffer().size() < 3 * OutputSource::kPieceBytes);
+    const std::string_view some = queue.Ready().substr(0, 7001);
+    sent += some;
+    queue.Consume(some.size());
+  }
+  CHECK(sent == expected);
+  CHECK(text.use_count() == 1);
+}
+
+TEST_CASE_FIXTURE(QueueFixture,
+                  "output: the rest of a reply fails with its gate, a message stays") {
+  const auto text = std::make_shared<const std::string>("text");
+  Reply("head", 5);
+  queue.Push(OutputSource::OfText(text), /*continues=*/true);
+  queue.Push(OutputSource::OfText(text), /*continues=*/false);
+  queue.Fail({&partition, 0, "-error"});
+  queue.Produce();
+  CHECK(queue.Ready() == "-errortext");
+  CHECK(queue.source_bytes() == 0);
+}
+
 TEST_CASE_FIXTURE(QueueFixture, "output: a stored value does not pass a closed gate") {
   const Gate gate = {.index = 5, .read = 0};
   queue.buffer() += "$5\r\n";

@@ -1,0 +1,45 @@
+// Output that is copied into a client's queue piece by piece, as its socket drains.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+#include "resp/writer.h"
+
+namespace storage {
+class Item;
+class Keyspace;
+}  // namespace storage
+
+namespace server {
+
+class OutputSource {
+ public:
+  // Each slow client holds about one piece.
+  static constexpr size_t kPieceBytes = 16 << 10;
+
+  static std::unique_ptr<OutputSource> OfText(std::shared_ptr<const std::string> text);
+
+  struct ValueOptions {
+    resp::Writer::Rest rest;
+    int resp_version;
+    size_t bytes;           // Of a string's value, or an estimate for the elements.
+    size_t sent_bytes = 0;  // The part of a string that has left already.
+    base::MemoryBudget* memory = nullptr;
+  };
+  // The rest of a reply, from the value as it is now. Only the keyspace's thread may use it.
+  static std::unique_ptr<OutputSource> OfValue(storage::Keyspace& keyspace,
+                                               const storage::Item& item,
+                                               const ValueOptions& options);
+
+  virtual ~OutputSource() = default;
+  // Appends the next piece. Returns false if the output cannot be completed.
+  [[nodiscard]] virtual bool Read(std::string& out) = 0;
+  // It never grows, and may be an estimate. It is 0 only at the end.
+  virtual size_t bytes_left() const = 0;
+  virtual size_t readers() const { return 1; }       // Of the same memory.
+  virtual size_t pinned_bytes() const { return 0; }  // See FrozenValue::preserved_bytes.
+};
+
+}  // namespace server

@@ -1,0 +1,40 @@
+// Lets a command wait and run again if its reply has found no memory, here or on another node. The
+// command must have changed nothing (resp::WantedMemoryOf).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "base/memory_budget.h"
+#include "server/client/session_status.h"
+
+namespace server {
+
+class ReplyRetry {
+ public:
+  ReplyRetry(const SessionContext& context, SessionStatus& status)
+      : context_(context), status_(status), memory_(context.state.memory, base::MemoryUse::kWork) {}
+
+  // Calls `again` later, unless the session closes. Returns false if the client must get the error.
+  [[nodiscard]] bool Wait(size_t wanted_bytes, std::function<void()> again);
+  bool waits() const { return waits_; }
+  // Call it when a command that may have waited has its reply.
+  void End() {
+    if (attempts_ == 0 || waits_) return;
+    attempts_ = 0;
+    Release();
+  }
+  void Release() { memory_.ShrinkTo(0); }  // For an attempt that takes long.
+
+ private:
+  void AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<void()> again);
+
+  const SessionContext& context_;
+  SessionStatus& status_;
+  base::Reservation memory_;
+  uint64_t deadline_ms_ = 0;
+  int attempts_ = 0;
+  bool waits_ = false;
+};
+
+}  // namespace server
