@@ -133,6 +133,8 @@ enum class Verb : uint8_t {
   kHideKey,   // An effect, which a Redis replica gets as DEL.
   kNoteKey,   // An effect, of which a replica gets the tags; see tags_message.h.
 
+  kStoreStaged,  // An effect, after which a Redis replica needs a full sync.
+
   kQuery,      // It works after its handler has returned, so it is timed until its reply.
   kQueryStep,  // An internal read that runs as background work.
 };

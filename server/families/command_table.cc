@@ -17,6 +17,7 @@
 #include "server/commands/keys/expiry.h"
 #include "server/commands/keys/generic.h"
 #include "server/commands/keys/sort.h"
+#include "server/commands/keys/staging.h"
 #include "server/commands/keys/whole_keyspace.h"
 #include "server/commands/lists/lists.h"
 #include "server/commands/scripts.h"
@@ -50,29 +51,12 @@ constexpr const Family* kFamilies[] = {
 };
 
 constexpr std::span<const Command> kCoreRows[] = {
-    kStringCommands,
-    kGenericCommands,
-    kExpiryCommands,
-    kWholeKeyspaceCommands,
-    kHashCommands,
-    kListCommands,
-    kSetCommands,
-    kSortedSetCommands,
-    kCommandCommands,
-    kSessionCommands,
-    kHttpCommands,
-    kBitmapCommands,
-    kHyperLogLogCommands,
-    kGeoCommands,
-    kDumpCommands,
-    kSortCommands,
-    kDatabaseCommands,
-    kHashFieldCommands,
-    kStringConditionCommands,
-    kDefinitionCommands,
-    kScriptCommands,
-    kFunctionCommands,
-    kStreamCommands,
+    kStringCommands,      kGenericCommands,  kExpiryCommands,    kWholeKeyspaceCommands,
+    kHashCommands,        kListCommands,     kSetCommands,       kSortedSetCommands,
+    kCommandCommands,     kSessionCommands,  kHttpCommands,      kBitmapCommands,
+    kHyperLogLogCommands, kGeoCommands,      kDumpCommands,      kStagingCommands,
+    kSortCommands,        kDatabaseCommands, kHashFieldCommands, kStringConditionCommands,
+    kDefinitionCommands,  kScriptCommands,   kFunctionCommands,  kStreamCommands,
     kCacheCommands,
 };
 

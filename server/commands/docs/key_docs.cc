@@ -176,6 +176,11 @@ constexpr CommandDoc kKeyDocs[] = {
                   "[IDLETIME=seconds:integer@5.0.0] [FREQ=frequency:integer@5.0.0]",
      .keys = {OneKey(1, "OW update")},
      .history = "3.0.0 New: REPLACE; 5.0.0 New: ABSTTL; 5.0.0 New: IDLETIME, FREQ"},
+    {.name = "restore.finish", .arguments = "key id:integer bytes:integer",
+     .keys = {OneKey(1, "OW update")}},
+    {.name = "restore.piece", .complexity = "O(size of the piece)",
+     .arguments = "key id:integer offset:integer size:integer piece",
+     .keys = {OneKey(1, "OW update")}},
     {.name = "scan", .complexity = "O(count)",
      .arguments = "cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] "
                   "[TYPE=type@6.0.0]",
@@ -208,6 +213,10 @@ constexpr CommandDoc kKeyDocs[] = {
      .arguments = "key [BY=pattern:pattern#1] [LIMIT=offset_count(offset:integer count:integer)] "
                   "[GET=pattern:pattern#1...+] [order(ASC|DESC)] [ALPHA=sorting:pure-token]",
      .keys = {OneKey(1, "RO access"), UnknownKeys("RO access")}},
+    {.name = "staged.add", .arguments = "name offset:integer size:integer piece"},
+    {.name = "staged.drop", .arguments = "name"},
+    {.name = "staged.publish", .arguments = "key name [deadline:integer] [access:integer]",
+     .keys = {OneKey(1, "OW update")}},
     {.name = "strlen", .arguments = "key", .keys = {OneKey(1, "RO")}},
     {.name = "substr", .complexity = "O(bytes returned)",
      .arguments = "key start:integer end:integer", .keys = {OneKey(1, "RO access")},

@@ -1,0 +1,117 @@
+#include "server/commands/keys/staging.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/parse_number.h"
+#include "server/call/call.h"
+#include "server/call/errors.h"
+#include "server/call/staged_names.h"
+#include "storage/keyspace/note.h"
+#include "storage/keyspace/staged_value.h"
+
+namespace server::commands {
+namespace {
+
+constexpr std::string_view kBadStagedValue = "ERR Bad data format";
+
+// The name contains the key, so a user reaches only the staged values of permitted keys.
+std::string StagedNameOf(const Call& call, uint64_t id) {
+  return std::string(kStagedByClient) + std::to_string(id) + ":" + std::string(call.args[1]);
+}
+
+uint64_t StagedBytesOf(const storage::StagedValue& value) {
+  return value.exists() ? value.added_bytes() : 0;
+}
+
+storage::Item* StoreStaged(Call& call, const storage::HashedKey& key, storage::ItemPtr item) {
+  call.db().Delete(key);
+  return call.db().Insert(key, item.release());
+}
+
+}  // namespace
+
+void RestorePiece(Call& call) {
+  constexpr size_t kPieceBytesMax = 1 << 20;
+  constexpr size_t kStagedValuesMax = 64;
+  if (!call.Require(Feature::kPieces)) return;
+  const auto id = base::ParseNumber<uint64_t>(call.args[2]);
+  const auto offset = base::ParseNumber<uint64_t>(call.args[3]);
+  const auto size = base::ParseNumber<uint32_t>(call.args[4]);
+  const std::string_view bytes = call.args[5];
+  if (!id || !offset || !size) return call.reply.Error(kNotAnInteger);
+  if (bytes.empty() || bytes.size() > kPieceBytesMax)
+    return call.reply.Error("ERR A piece must have between 1 byte and 1 MiB");
+  call.Find(call.args[1]);    // An expired value gives up its memory first.
+  call.ReadsWholeKeyspace();  // The ledger has no gates of its own.
+  const std::string name = StagedNameOf(call, *id);
+  storage::StagedValue value(call.keyspace(), name);
+  if (*offset != StagedBytesOf(value))
+    return call.reply.Integer(static_cast<int64_t>(StagedBytesOf(value)));
+  if (*offset == 0) {
+    if (storage::StagedValue::Names(call.keyspace()).size() >= kStagedValuesMax)
+      return call.reply.Error("TRYAGAIN Too many values are being restored at once");
+    if (!call.MayStore(*size)) return;
+    value.Begin(*size);
+  }
+  if (!value.Add(bytes)) {
+    call.LogEffect({"staged.drop", name});
+    return call.reply.Error(kBadStagedValue);
+  }
+  call.LogEffect({"staged.add", name, call.args[3], call.args[4], bytes});
+  call.reply.Integer(static_cast<int64_t>(value.added_bytes()));
+}
+
+void RestoreFinish(Call& call) {
+  if (!call.Require(Feature::kPieces)) return;
+  const auto id = base::ParseNumber<uint64_t>(call.args[2]);
+  const auto bytes = base::ParseNumber<uint64_t>(call.args[3]);
+  if (!id || !bytes) return call.reply.Error(kNotAnInteger);
+  call.ReadsWholeKeyspace();
+  const std::string name = StagedNameOf(call, *id);
+  storage::StagedValue value(call.keyspace(), name);
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  const bool exists = call.Find(key) != nullptr;
+  if (!value.exists() || value.added_bytes() != *bytes) return call.reply.Integer(0);
+  auto item = value.Take(key.key);
+  const bool is_valid = item && !(*item)->has_note();  // A client must not invent a lease.
+  if (is_valid && !call.IsExpired(**item)) {
+    StoreStaged(call, key, std::move(*item));
+    call.LogEffect({"staged.publish", key.key, name});
+    call.Notify(KeyEvent::kGeneric, "restore", key.key);
+    return call.reply.Integer(1);
+  }
+  if (item) call.keyspace().AddGarbage(std::move(*item));
+  call.LogEffect({"staged.drop", name});
+  if (!is_valid) return call.reply.Error(kBadStagedValue);
+  if (exists) DeleteKey(call, key);
+  call.reply.Integer(1);
+}
+
+void ApplyStagedAdd(Call& call) {
+  const auto offset = base::ParseNumber<uint64_t>(call.args[2]);
+  const auto size = base::ParseNumber<uint32_t>(call.args[3]);
+  if (!offset || !size) return call.reply.Error(kNotAnInteger);
+  storage::StagedValue value(call.keyspace(), call.args[1]);
+  if (*offset == 0) value.Begin(*size);
+  if (*offset != StagedBytesOf(value) || !value.Add(call.args[4]))
+    call.reply.Error(kBadStagedValue);
+}
+
+void ApplyStagedDrop(Call& call) { storage::StagedValue(call.keyspace(), call.args[1]).Drop(); }
+
+// A transaction may have changed the deadline. It logs the note separately.
+void ApplyStagedPublish(Call& call) {
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  auto taken = storage::StagedValue(call.keyspace(), call.args[2]).Take(key.key);
+  if (!taken) return call.reply.Error(kBadStagedValue);
+  storage::Item* item = StoreStaged(call, key, std::move(*taken));
+  if (call.args.size() != 5) return;
+  const int64_t at_ms = base::ParseNumber<int64_t>(call.args[3]).value_or(storage::kNoExpiry);
+  if (item->has_note()) item = call.db().Annotate(item, key, {});
+  if (item->expire_at_ms() != at_ms) item = call.db().SetExpiry(item, key, at_ms);
+  item->set_access(base::ParseNumber<uint32_t>(call.args[4]).value_or(0));
+}
+
+}  // namespace server::commands

@@ -1,0 +1,39 @@
+// Commands that build a large value in pieces, and then give it to a key in one step
+// (docs/internals/transactions.md, "Staged values"). The effects are:
+//
+//   staged.add      name offset size bytes       Offset 0 begins the value; see StagedValue::Begin.
+//   staged.drop     name
+//   staged.publish  key name [deadline access]
+#pragma once
+
+#include "server/call/command.h"
+
+namespace server::commands {
+
+void RestorePiece(Call& call);
+void RestoreFinish(Call& call);
+void ApplyStagedAdd(Call& call);
+void ApplyStagedDrop(Call& call);
+void ApplyStagedPublish(Call& call);
+
+// No undo log covers a staged value, so scripts and transactions cannot change one.
+inline constexpr Flags kStagingCommand = kWrite | kDangerous | kNoScript | kNoMulti;
+inline constexpr Flags kStagingEffect = kWrite | kInternal | kOwnEffect;
+
+// clang-format off
+inline constexpr Command kStagingCommands[] = {
+    {"restore.piece", 6, kStagingCommand | kGrows, {1, 1, 1}, RestorePiece, nullptr,
+     "generic", "", "Stages the next piece of a large value"},
+    {"restore.finish", 4, kStagingCommand, {1, 1, 1}, RestoreFinish, nullptr,
+     "generic", "", "Stores a value that RESTORE.PIECE has staged"},
+
+    {"staged.add", 5, kStagingEffect, {}, ApplyStagedAdd, nullptr,
+     "generic", "", "Internal: adds a piece to a staged value"},
+    {"staged.drop", 2, kStagingEffect, {}, ApplyStagedDrop, nullptr,
+     "generic", "", "Internal: deletes a staged value"},
+    {"staged.publish", -3, kStagingEffect | Verb::kStoreStaged, {1, 1, 1}, ApplyStagedPublish,
+     nullptr, "generic", "", "Internal: gives a staged value to its key"},
+};
+// clang-format on
+
+}  // namespace server::commands
