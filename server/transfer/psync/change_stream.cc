@@ -156,10 +156,12 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
   if (merged.counts && !backlog_.MayAdd(merged.entry.payload_bytes()))
     return Break("this server lacks the memory to pass on a large write");
   const int64_t begin = backlog_.end();
+  const EntryScope scope = merged.counts
+                               ? backlog_.AddEntry(feeds_.at(merged.partition), merged.entry)
+                               : EntryScope::kKeys;
+  if (scope == EntryScope::kStaged) return Break("a large value has arrived in pieces");
   // Redis has no command that flushes only the keys of one partition.
-  if (merged.counts &&
-      backlog_.AddEntry(feeds_.at(merged.partition), merged.entry) == EntryScope::kDatabases &&
-      !merged.has_all_slots)
+  if (scope == EntryScope::kDatabases && !merged.has_all_slots)
     return Break("a database was flushed or swapped");
   if (cut_) cut_->Add({merged.partition, merged.entry.index, begin, backlog_.end(), merged.epoch});
   streamed_[merged.partition] = merged.entry.index;

@@ -31,6 +31,7 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
   EntryScope scope = EntryScope::kKeys;
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return scope;
 
+  const size_t begin = out.size();
   int selected = 0;
   const auto select = [&](int index) {
     if (std::exchange(selected, index) != index)
@@ -49,6 +50,10 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
     if (database == kMarkerDatabase || IsReceipt(effect.args)) continue;
     const Command* row = FindCommand(effect.args[0]);
     const Flags flags = row != nullptr ? row->flags : 0;
+    if (row != nullptr && row->verb() == Verb::kStoreStaged) {
+      out.resize(begin);  // Replicas must not see a part of the entry.
+      return EntryScope::kStaged;
+    }
     if (row != nullptr && row->verb() == Verb::kHideKey) {
       effect.args = {"DEL", effect.args[1]};
     } else if (row != nullptr && row->verb() == Verb::kNoteKey) {
