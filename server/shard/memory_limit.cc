@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "server/cluster/memory/memory_level.h"
 #include "server/shard/data_budget.h"
+#include "server/shard/replica_room.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -182,7 +183,7 @@ void MemoryLimit::Report() {
   }
   MemoryBoard& board = loop_.shared().memory_board;
   board.SetShard(loop_.index(), std::move(replicas));
-  own_ = {DataBudget(loop_.group(), loop_.settings()), board.OwnReplicas()};
+  own_ = OwnMemoryShares(loop_);
   uint64_t bytes = own_.budget;
   for (const ReplicaMemory& replica : own_.replicas) bytes += replica.bytes;
   if (std::exchange(reported_bytes_, bytes) != bytes) changed_ms_ = now_ms;

@@ -144,7 +144,8 @@ WorkspaceOptions WorkspaceOptionsOf(const ShardState& state, const storage::Acce
   return {.thresholds = ThresholdsOf(*state.settings),
           .databases = static_cast<int>(state.settings->databases),
           .hash_seed = storage::KeyHash(state.topology->cluster_id, 0),
-          .access_clock = &clock};
+          .access_clock = &clock,
+          .memory = state.memory};
 }
 
 }  // namespace server

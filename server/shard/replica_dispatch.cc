@@ -9,6 +9,7 @@
 #include "server/platform/io/spare_memory.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/memory_limit.h"
+#include "server/shard/replica_room.h"
 #include "server/shard/shard.h"
 #include "storage/disk/file.h"
 
@@ -232,6 +233,10 @@ bool ReplicaDispatch::TakeMoveBytes(size_t bytes) {
   if (!loop_.shared().move_bandwidth.Take(bytes, loop_.monotonic_ms())) return false;
   loop_.stats().move_bytes.Add(bytes);
   return true;
+}
+
+ReplicaRoom ReplicaDispatch::RoomOnReplicas(uint32_t partition, uint64_t bytes) {
+  return MeasureReplicaRoom(loop_, partition, bytes);
 }
 
 // A fifth of the disk is reserved for checkpoints, which need space before they free any.

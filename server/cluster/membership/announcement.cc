@@ -76,7 +76,9 @@ void DecodeMemory(std::string_view text, std::vector<ReplicaMemory>& replicas) {
 
 std::string MemoryText(const MemoryShares& memory) {
   if (memory == MemoryShares()) return "";
-  std::string text = "memory-budget=" + std::to_string(memory.budget) + "\nmemory=";
+  std::string text;
+  if (memory.capacity != 0) text = "memory-capacity=" + std::to_string(memory.capacity) + "\n";
+  text += "memory-budget=" + std::to_string(memory.budget) + "\nmemory=";
   for (const ReplicaMemory& replica : memory.replicas) {
     text += std::to_string(replica.partition) + (replica.leads ? ":1:" : ":0:") +
             std::to_string(replica.bytes);
@@ -336,6 +338,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     }
     if (key == "memory-budget")
       announcement.memory.budget = base::ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "memory-capacity")
+      announcement.memory.capacity = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "memory") DecodeMemory(value, announcement.memory.replicas);
     if (key == "forget") DecodeNames(value, announcement.forget);
     if (key == "drain") DecodeNames(value, announcement.drain);

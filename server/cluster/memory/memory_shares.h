@@ -16,9 +16,13 @@ struct ReplicaMemory {
   bool operator==(const ReplicaMemory&) const = default;
 };
 
+// Keys that are stored twice while they move may exceed a node's budget by this much.
+constexpr uint64_t OverdraftOf(uint64_t budget) { return budget / 16; }
+
 struct MemoryShares {
   uint64_t budget = 0;  // For all its replicas together. 0 means no limit.
   std::vector<ReplicaMemory> replicas;
+  uint64_t capacity = 0;  // What the budget would be without maxmemory, roughly. 0 means unknown.
   bool operator==(const MemoryShares&) const = default;
 };
 

@@ -22,10 +22,13 @@ struct WorkspaceOptions {
   int databases = storage::kDatabases;
   uint64_t hash_seed = 0;  // Equal on all nodes, so that a script's SCAN can continue on any.
   const storage::AccessClock* access_clock = nullptr;
+  base::MemoryBudget* memory = nullptr;
   // A value up to this size travels with its lock, because that costs less than another round trip.
   size_t small_bytes_max = 2 << 10;
   // A participant serves no other client while it encodes a piece of a value.
   size_t piece_bytes = 4 << 20;
+  // RENAME and COPY stage a value with this much memory, which costs Redis replicas a full sync.
+  size_t staged_bytes_min = 8 << 20;
 };
 
 struct CoordinatorEnvironment {

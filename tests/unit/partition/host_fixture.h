@@ -29,6 +29,8 @@ struct QuietOwner final : PartitionHost::Owner {
   void OnStranded(PartitionHost&, const std::optional<Stranded>& now) override { stranded = now; }
   void OnConcluded(PartitionHost&, const raft::Position& last) override { concluded = last; }
   scripting::Engine* scripts() override { return engine; }
+  ReplicaRoom RoomOnReplicas(uint32_t, uint64_t) override { return room; }
+  FeatureSet features() const override { return adopted; }
 
   std::vector<std::pair<raft::Index, GateFailure>> failures;
   std::vector<uint64_t> ready;
@@ -36,6 +38,8 @@ struct QuietOwner final : PartitionHost::Owner {
   std::optional<Stranded> stranded;
   std::optional<raft::Position> concluded;
   size_t active = 0;
+  ReplicaRoom room;
+  FeatureSet adopted = FeatureSet::All();
   scripting::Engine* engine = nullptr;
 };
 
