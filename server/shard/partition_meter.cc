@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/cluster/memory/memory_shares.h"
 #include "server/shard/data_budget.h"
 
 namespace server {
@@ -44,13 +45,15 @@ uint64_t PartitionMeter::LoadOf(PartitionHost& host) {
   return traffic.load;
 }
 
-// A cache is always full, so it may evict a small part of its keys for a move.
+// A full node has room for a small move: a cache evicts for it, and a store exceeds its budget.
 uint64_t PartitionMeter::Room() const {
   const uint64_t budget = DataBudget(loop_.group(), loop_.settings());
   if (budget == 0) return kUnlimitedRoom;
   const uint64_t used = loop_.group().Sum(&ShardStats::keyspace_bytes);
   const bool evicts = loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;
-  return std::max(budget - std::min(budget, used), evicts ? budget / 16 : 0);
+  const uint64_t overdrawn =
+      evicts ? 0 : std::min(used - std::min(used, budget), OverdraftOf(budget));
+  return std::max(budget - std::min(budget, used), OverdraftOf(budget) - overdrawn);
 }
 
 }  // namespace server

@@ -146,10 +146,20 @@ class RoomLedger {
     if (!bytes.is_known() && bytes.Of(offered.slots) > room) return {};
     const discovery::SlotSet movable = offered.slots.Without(bytes.HeavierThan(room));
     const uint64_t fitting = std::min<uint64_t>(count, room / bytes.usual());
-    if (movable.empty() || fitting <= count / kPiecesMax) {
+    const discovery::SlotSet alone =
+        offered.slots.Without(bytes.HeavierThan(RoomForOneSlot(offered)));
+    const discovery::SlotSet stuck = offered.slots.Without(alone);
+    // Half a merge would only leave the partitions uneven.
+    const bool cannot_end =
+        alone.empty() || (offered.from >= WantedPartitions(next) && !stuck.empty());
+    if (!cannot_end && movable.empty()) {
+      discovery::SlotSet slot = PickSlots(alone, {}, 1);
+      Charge(offered.to, bytes.Of(slot));
+      return slot;
+    }
+    if (cannot_end || fitting <= count / kPiecesMax) {
       refusal_ = "node " + next.Find(fullest)->name + " has no room for slots " +
-                 (movable.empty() ? offered.slots.ToString() + " of " : "of ") +
-                 PartitionName(offered.from);
+                 (cannot_end ? stuck.ToString() + " of " : "of ") + PartitionName(offered.from);
       return {};
     }
     const uint64_t pieces = (count + fitting - 1) / fitting;
@@ -163,10 +173,19 @@ class RoomLedger {
   const std::string& refusal() const { return refusal_; }
 
  private:
-  // Half of the room is left to the clients.
-  uint64_t RoomOf(raft::NodeId node) {
+  // A heavy slot that has to move may take most of the room of a node that does not hold it yet.
+  uint64_t RoomForOneSlot(const discovery::SlotMove& move) {
+    const auto holders = round_.next().NodesOf(move.from);
+    uint64_t room = UINT64_MAX;
+    for (const raft::NodeId node : round_.next().NodesOf(move.to))
+      room =
+          std::min(room, std::ranges::count(holders, node) != 0 ? RoomOf(node) : RoomOf(node, 7));
+    return room;
+  }
+  // Usually half of the room is left to the clients.
+  uint64_t RoomOf(raft::NodeId node, uint64_t eighths = 4) {
     const NodeFacts* facts = round_.FactsOf(*round_.next().Find(node));
-    const uint64_t room = facts == nullptr ? 0 : facts->room / 2;
+    const uint64_t room = facts == nullptr ? 0 : facts->room / 8 * eighths;
     return room - std::min(room, charged_[node]);
   }
   void Charge(uint32_t id, uint64_t bytes) {
@@ -327,6 +346,14 @@ ResizeProgress ResizeProgressOf(const Registry& registry, const ControlFacts& fa
   });
   progress.slot_moves = map.moves().size() + (misfits + 1) / 2;
   if (progress.slot_moves == 0 && is_purging) progress.slot_moves = 1;
+  for (const discovery::SlotMove& move : map.moves()) {
+    for (const raft::NodeId id : registry.NodesOf(move.to)) {
+      const auto node = std::ranges::find(facts.nodes, registry.Find(id)->name, &NodeFacts::name);
+      if (node != facts.nodes.end() && node->connected && node->room == 0)
+        progress.waiting =
+            "node " + node->name + " has no room for more keys of " + PartitionName(move.from);
+    }
+  }
   if (misfits == 0 || !map.moves().empty()) return progress;
   progress.waiting =
       facts.moves_max == 0 ? "rebalance-max-moves is 0" : PlanSlots(Round(registry, facts)).refusal;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "storage/keyspace/staged_value.h"
 
 namespace server {
 namespace {
@@ -45,6 +46,7 @@ void Ledger::ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)>
   const storage::Database& records = state_.keyspace().database(storage::kLedgerDatabase);
   records.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
     if (item.key() == kSlotRecordKey || item.key() == kSlotPiecesKey) return;
+    if (storage::StagedValue::OwnsKey(item.key())) return;
     visit(DecodeStored<TransactionId>(item.key()), DecodeRecord(item.string()));
   });
 }

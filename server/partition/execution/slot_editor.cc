@@ -6,6 +6,7 @@
 
 #include "base/field_codec.h"
 #include "server/partition/execution/transaction_messages.h"
+#include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -54,6 +55,8 @@ void SlotEditor::SetRecord(const SlotEdit& edit, raft::Index index) {
   const bool is_new_epoch = record.epoch != state_.slot_record().epoch;
   ledger.PutString(keyspace.Hash(kSlotRecordKey), base::EncodeFields(record));
   if (record.arriving == 0) ledger.Delete(keyspace.Hash(kSlotPiecesKey));
+  if (record.arriving == 0 || record.complete)
+    storage::StagedValue(keyspace, kSlotStagedName).Drop();
   state_.set_slot_record(record);
   MarkForeign();
   if (edit.kind == SlotEdit::Kind::kRecount) CountForeign();
@@ -112,6 +115,8 @@ bool SlotEditor::Change(const KeyChange& change) {
   bool is_valid = true;
   if (change.kind == KeyChange::Kind::kDelete) {
     database.Delete(key);
+  } else if (change.kind >= KeyChange::Kind::kBegin) {
+    is_valid = Stage(change, key);
   } else {
     is_valid = change.kind == KeyChange::Kind::kEffect ? RunEffect(change) : Put(change, key);
   }
@@ -138,6 +143,22 @@ bool SlotEditor::Put(const KeyChange& change, const storage::HashedKey& key) {
   database.Delete(key);
   database.Insert(key, item->release())->set_access(change.access);
   return true;
+}
+
+bool SlotEditor::Stage(const KeyChange& change, const storage::HashedKey& key) {
+  if (change.data.size() != 1 || change.kind > KeyChange::Kind::kPublish) return false;
+  storage::Database& database = state_.keyspace().database(change.database);
+  storage::StagedValue value(state_.keyspace(), kSlotStagedName);
+  database.Delete(key);
+  if (change.kind == KeyChange::Kind::kBegin) {
+    value.Begin(change.staged_size());
+    return true;
+  }
+  if (!value.Add(change.data[0])) return false;
+  if (change.kind == KeyChange::Kind::kAdd) return true;
+  auto item = value.Take(key.key);
+  if (item) database.Insert(key, item->release())->set_access(change.access);
+  return item.has_value();
 }
 
 bool SlotEditor::RunEffect(const KeyChange& change) {

@@ -34,6 +34,7 @@ class SlotEditor {
   void CountForeign();
   bool Change(const KeyChange& change);
   bool Put(const KeyChange& change, const storage::HashedKey& key);
+  bool Stage(const KeyChange& change, const storage::HashedKey& key);
   bool RunEffect(const KeyChange& change);
 
   PartitionState& state_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/parse_number.h"
 
 namespace server {
 
@@ -36,6 +37,11 @@ size_t KeyChange::bytes() const {
   size_t bytes = kOverhead + key.size();
   for (const std::string& each : data) bytes += each.size();
   return bytes;
+}
+
+uint64_t KeyChange::staged_size() const {
+  if (kind != Kind::kBegin || data.size() != 1) return 0;
+  return base::ParseNumber<uint32_t>(data[0]).value_or(0);
 }
 
 }  // namespace server

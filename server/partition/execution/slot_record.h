@@ -18,6 +18,8 @@ inline constexpr std::string_view kSlotsMarker = "slots";
 // Keys in the ledger's database: the SlotRecord, and the beginning of a value that is arriving.
 inline constexpr std::string_view kSlotRecordKey = "slots";
 inline constexpr std::string_view kSlotPiecesKey = "slots.pieces";
+// With Feature::kPieces, a large value arrives in the StagedValue of this name instead.
+inline constexpr std::string_view kSlotStagedName = "slots";
 
 // The foreign keys of one database.
 struct ForeignTally {
@@ -58,6 +60,10 @@ struct KeyChange {
     kPiece,   // `data` is the next piece of a large value.
     kPut,     // `data` is the value, or its last piece. See storage::EncodeValue.
     kEffect,  // `data` is a command on this key alone, which the source has logged at `now_ms`.
+    // The rest needs Feature::kPieces. Changes to other keys may come in between.
+    kBegin,    // Deletes the key, and begins the staged value. `data` is its `size` in decimal.
+    kAdd,      // `data` is its next piece.
+    kPublish,  // `data` is its last piece.
   };
   Kind kind = Kind::kDelete;
   int database = 0;
@@ -66,7 +72,8 @@ struct KeyChange {
   uint32_t access = 0;
   int64_t now_ms = 0;
 
-  size_t bytes() const;  // An estimate.
+  size_t bytes() const;          // An estimate.
+  uint64_t staged_size() const;  // 0 unless it is kBegin.
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.database, self.key, self.data, self.access, self.now_ms);
   }

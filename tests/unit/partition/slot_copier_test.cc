@@ -7,6 +7,7 @@
 #include "base/field_codec.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
 #include "storage/keyspace/digest.h"
+#include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/value_codec.h"
 #include "tests/harness/seed.h"
 #include "tests/unit/commands/command_generator.h"
@@ -38,7 +39,8 @@ struct MoveTarget : HostFixture {
 
 storage::KeyspaceDigest DigestOfSlots(HostFixture& fixture, const discovery::SlotSet& slots) {
   return Digest(fixture.host->keyspace(), [&slots](std::string_view key) {
-    return slots.ContainsKey(key) && key != kSlotRecordKey && key != kSlotPiecesKey;
+    return slots.ContainsKey(key) && key != kSlotRecordKey && key != kSlotPiecesKey &&
+           !storage::StagedValue::OwnsKey(key);
   });
 }
 
@@ -67,8 +69,12 @@ TEST_CASE("slot copier: the target ends with the source's keys, whatever is writ
   for (uint64_t attempt = 1; attempt <= 40; ++attempt) {
     const SlotChunk begin{.attempt = attempt, .replaces = attempt - 1};
     for (int i = 0; i < 100 && target.Receive(begin) != ChunkResult::kStored; ++i) continue;
+    source.owner.adopted =
+        attempt % 4 == 0 ? FeatureSet::All().Without({Feature::kPieces}) : FeatureSet::All();
     SlotCopier copier(source.host->partition(), target.slots,
-                      {.slice_bytes = 64, .large_bytes = generator.Below(60)});
+                      {.slice_bytes = 64,
+                       .large_bytes = generator.Below(60),
+                       .piece_bytes_min = generator.Below(150)});
     for (uint64_t number = 1; number < 50 || !copier.has_walked() || copier.backlog() > 0;
          ++number) {
       for (size_t i = number < 50 ? generator.Below(4) : 0; i > 0; --i) write();
@@ -142,6 +148,45 @@ TEST_CASE("slot copier: changes that nobody takes need a bounded memory") {
   CHECK_FALSE(copier.broken());
   for (int i = 0; i < 20; ++i) source.Submit({"set", std::to_string(i), "v"});
   CHECK(copier.broken());
+}
+
+TEST_CASE("slot copier: a value under constant writes is copied once, in small pieces") {
+  HostFixture source;
+  source.Lead();
+  MoveTarget target;
+  target.Receive({.attempt = 5});
+  auto writer = [&, count = 0](int field) mutable {
+    source.Submit({"hset", "a", std::to_string(field), std::to_string(++count).append(200, '.')});
+    source.Acknowledge();
+  };
+  for (int field = 0; field < 2000; ++field) writer(field);
+  SlotCopier copier(source.host->partition(), target.slots,
+                    {.slice_bytes = 4096, .effect_bytes_max = 100'000});
+  int64_t copies = 0;
+  int holds = 0;
+  for (uint64_t number = 1; !copier.has_walked() || copier.backlog() > 0; ++number) {
+    for (int i = 0; i < 50 && copier.KeysToHold().empty(); ++i) writer(i);
+    holds += copier.KeysToHold().empty() ? 0 : 1;
+    const std::vector<KeyChange> changes = copier.Next(/*walks=*/true);
+    copies += std::ranges::count(changes, KeyChange::Kind::kBegin, &KeyChange::kind);
+    for (const KeyChange& change : changes) REQUIRE(change.bytes() < 100'000);
+    REQUIRE(target.Receive({.attempt = 5, .number = number, .changes = changes}) ==
+            ChunkResult::kStored);
+    REQUIRE(copies == 1);
+  }
+  CHECK(holds > 0);
+  CHECK(DigestOfSlots(target, target.slots) == DigestOfSlots(source, target.slots));
+}
+
+TEST_CASE("slot receiver: a chunk waits until all replicas can hold it") {
+  MoveTarget target;
+  target.Receive({.attempt = 5});
+  const SlotChunk chunk{.attempt = 5, .number = 1, .changes = {PutOfA()}};
+  target.owner.room.in_process = 1;
+  CHECK(target.Receive(chunk) == ChunkResult::kNoRoom);
+  CHECK(target.host->keyspace().size() == 0);
+  target.owner.room = {};
+  CHECK(target.Receive(chunk) == ChunkResult::kStored);
 }
 
 TEST_CASE("slot receiver: a repeated chunk is stored once, and a deposed source has no effect") {

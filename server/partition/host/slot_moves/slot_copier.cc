@@ -1,6 +1,7 @@
 #include "server/partition/host/slot_moves/slot_copier.h"
 
 #include "server/call/key_positions.h"
+#include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -26,8 +27,12 @@ void SlotCopier::OnChange(int database, const storage::HashedKey& key) {
 
 void SlotCopier::StopFollowing(std::string_view name) {
   if (followed_.empty()) return;
+  if (frozen_ && frozen_->key.first == name) frozen_.reset();
   auto each = followed_.lower_bound(Key(name, 0));
-  while (each != followed_.end() && each->first == name) changed_.insert(followed_.extract(each++));
+  while (each != followed_.end() && each->first == name) {
+    if (huge_copies_.contains(*each)) changed_large_.insert(*each);  // It must delay the lock.
+    changed_.insert(followed_.extract(each++));
+  }
 }
 
 void SlotCopier::OnSealed(std::string_view payload) {
@@ -38,6 +43,8 @@ void SlotCopier::OnSealed(std::string_view payload) {
     if (database != kMarkerDatabase) OnEffect(database, effect.args, reader.now_ms());
   }
   changed_jointly_.clear();
+  if (frozen_ && (frozen_->value->lost() || frozen_->kept_bytes() > options_.effect_bytes_max))
+    StopFollowing(std::string(frozen_->key.first));
 }
 
 void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms) {
@@ -66,6 +73,12 @@ void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect
 }
 
 void SlotCopier::Add(KeyChange change) {
+  if (change.kind == KeyChange::Kind::kEffect && frozen_ &&
+      frozen_->key == Key(change.key, change.database)) {
+    frozen_->effect_bytes +=
+        sizeof change + change.bytes() + change.data.size() * sizeof(std::string);
+    return frozen_->effects.push_back(std::move(change));
+  }
   ready_bytes_ += change.bytes();
   if (change.kind == KeyChange::Kind::kEffect) effect_bytes_ += change.bytes();
   ready_.push_back(std::move(change));
@@ -92,6 +105,100 @@ void SlotCopier::Copy(int database, const storage::Item& item) {
   Add(std::move(change));
 }
 
+void SlotCopier::CopyOrPostpone(int database, const storage::Item& item) {
+  if (item.memory_bytes() < 2 * piece_bytes()) return Copy(database, item);
+  // Adopting the feature bars the way back to 0.2.0, which a small gain does not justify.
+  constexpr size_t kWantsPiecesBytes = 8 << 20;
+  if (item.memory_bytes() >= kWantsPiecesBytes &&
+      !partition_.services().features().Has(Feature::kPieces))
+    partition_.services().WantFeature(Feature::kPieces);
+  Key key(item.key(), database);
+  if (!walked_large_.contains(key))
+    (walk_.done() ? changed_large_ : walked_large_).insert(std::move(key));
+}
+
+// Returns false if the next value cannot be read now.
+bool SlotCopier::FreezeNext() {
+  const bool is_walked = !walked_large_.empty();
+  std::set<Key>& waiting = is_walked ? walked_large_ : changed_large_;
+  if (waiting.empty()) return false;
+  const Key key = *waiting.begin();
+  storage::Keyspace& keyspace = partition_.keyspace();
+  const storage::Item* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
+  const bool has_feature = partition_.services().features().Has(Feature::kPieces);
+  awaits_feature_ = !has_feature && item != nullptr &&
+                    !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork,
+                                       3 * item->memory_bytes());
+  if (awaits_feature_) {
+    partition_.services().WantFeature(Feature::kPieces);
+    return false;
+  }
+  waiting.erase(key);
+  // A change has deleted or shrunk the value, and is passed on like any other.
+  if (item == nullptr || (followed_.contains(key) && !changed_.contains(key))) return true;
+  changed_.erase(key);
+  if (!has_feature) {
+    Copy(key.second, *item);
+    return false;
+  }
+  databases_.insert(key.second);
+  followed_.insert(key);
+  // The target must free an earlier copy before it decides whether a string fits.
+  KeyChange begin{
+      .kind = KeyChange::Kind::kBegin, .database = key.second, .key = key.first, .data = {"0"}};
+  Add(begin);
+  begin.data[0] = std::to_string(storage::EncodedSizeIfKnown(*item));
+  if (begin.staged_size() != 0) Add(std::move(begin));
+  const bool is_flat =
+      item->type() == storage::Type::kString || item->type() == storage::Type::kList;
+  frozen_ = Frozen{.key = key,
+                   .value = storage::FrozenValue::Freeze(keyspace, *item),
+                   .is_walked = is_walked,
+                   .access = item->access(),
+                   .memory_bytes = item->memory_bytes(),
+                   .bytes_per_effort = is_flat ? 8U : 1U};
+  if (reads_huge_value()) ++huge_copies_[key];
+  return true;
+}
+
+void SlotCopier::ReadLarge(bool walks) {
+  for (size_t effort = 0; effort < piece_bytes() && (walks || has_walked());) {
+    if (!frozen_ && !FreezeNext()) return;
+    if (!frozen_) continue;
+    broken_ = broken_ || frozen_->value->lost();
+    if (broken_) return;
+    KeyChange piece{.database = frozen_->key.second,
+                    .key = frozen_->key.first,
+                    .data = {std::string()},
+                    .access = frozen_->access};
+    const bool is_last =
+        frozen_->value->Encode((piece_bytes() - effort) * frozen_->bytes_per_effort, piece.data[0]);
+    piece.kind = is_last ? KeyChange::Kind::kPublish : KeyChange::Kind::kAdd;
+    frozen_->read_bytes += piece.data[0].size();
+    effort += piece.bytes() / frozen_->bytes_per_effort;
+    Add(std::move(piece));
+    if (!is_last) return;
+    std::vector<KeyChange> effects = std::move(frozen_->effects);
+    frozen_.reset();
+    for (KeyChange& effect : effects) Add(std::move(effect));
+  }
+}
+
+std::vector<std::string> SlotCopier::KeysToHold() const {
+  constexpr int kFreeCopies = 2;
+  std::vector<std::string> keys;
+  for (const auto& [key, copies] : huge_copies_) {
+    if (copies > kFreeCopies) keys.push_back(key.first);
+  }
+  if (!frozen_ || frozen_->value->lost()) return keys;
+  // The allowance grows with each piece, so writers are slowed and not stopped.
+  const double progress = std::min(
+      1.0, static_cast<double>(frozen_->read_bytes) / static_cast<double>(frozen_->memory_bytes));
+  const double allowed = static_cast<double>(options_.effect_bytes_max) * (0.125 + progress / 2);
+  if (static_cast<double>(frozen_->kept_bytes()) > allowed) keys.push_back(frozen_->key.first);
+  return keys;
+}
+
 std::vector<KeyChange> SlotCopier::Next(bool walks) {
   // The changes of clients get more room than the walk, so that they cannot outrun the copy.
   const size_t bytes_max = 8 * options_.slice_bytes;
@@ -100,7 +207,8 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
   while (!changed_.empty() && ready_bytes_ < bytes_max) {
     auto [name, database] = std::move(changed_.extract(changed_.begin()).value());
     const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(name));
-    item != nullptr ? Copy(database, *item) : Add({.database = database, .key = std::move(name)});
+    item != nullptr ? CopyOrPostpone(database, *item)
+                    : Add({.database = database, .key = std::move(name)});
   }
   constexpr size_t kKeysAtOnce = 8;
   constexpr size_t kBytesPerKey = 32;  // Stands for the time that a key of another slot takes.
@@ -110,12 +218,17 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
     passed += kBytesPerKey;
     walk_.Next(keyspace, kKeysAtOnce, [&](int database, const storage::Item& item) {
       passed += kBytesPerKey;
-      if (slots_.ContainsKey(item.key())) Copy(database, item);
+      if (slots_.ContainsKey(item.key())) CopyOrPostpone(database, item);
     });
   }
+  if (walk_.done() && begin < 2 * bytes_max) ReadLarge(walks);
+  return TakeReady(2 * bytes_max);
+}
 
+std::vector<KeyChange> SlotCopier::TakeReady(size_t bytes_max) {
   std::vector<KeyChange> changes;
-  for (size_t bytes = 0; !ready_.empty() && bytes < 2 * bytes_max; ready_.pop_front()) {
+  for (size_t bytes = 0; !ready_.empty() && bytes < bytes_max; ready_.pop_front()) {
+    if (bytes != 0 && ready_.front().staged_size() > bytes_max) break;  // See FreezeNext.
     bytes += ready_.front().bytes();
     ready_bytes_ -= ready_.front().bytes();
     if (ready_.front().kind == KeyChange::Kind::kEffect) effect_bytes_ -= ready_.front().bytes();

@@ -2,11 +2,16 @@
 // keyspace that applies the sequence until it is exhausted has the same keys in those slots.
 //
 // A key that changes after it was copied is copied again. A large value would make that too slow,
-// so its effects are passed on instead.
+// so its effects are passed on instead. Values that need several slices come after the walk, one at
+// a time. Each is frozen and read in pieces, and its effects wait behind the last piece.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
+#include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,6 +21,7 @@
 #include "server/partition/execution/partition.h"
 #include "server/partition/execution/slot_record.h"
 #include "server/partition/host/slot_moves/key_walk.h"
+#include "storage/keyspace/frozen_value.h"
 
 namespace server {
 
@@ -27,6 +33,7 @@ class SlotCopier final : private ChangeListener {
     // These bound what collects while the target is slow or silent.
     size_t effect_bytes_max = 16 << 20;  // Beyond it, a large value is copied again.
     size_t changed_keys_max = 250'000;   // Beyond it, the sequence is broken.
+    size_t piece_bytes_min = 1024;       // For frozen values, whatever `slice_bytes` is.
   };
 
   // The partition must lead, and have no other copier.
@@ -37,14 +44,42 @@ class SlotCopier final : private ChangeListener {
   // the open entry.
   std::vector<KeyChange> Next(bool walks);
 
-  bool has_walked() const { return walk_.done(); }
-  size_t backlog() const { return changed_.size() + ready_.size(); }
+  // Every key has been copied once.
+  bool has_walked() const {
+    return walk_.done() && walked_large_.empty() && !(frozen_ && frozen_->is_walked);
+  }
+  size_t backlog() const { return changed_.size() + ready_.size() + large_backlog(); }
+  size_t large_backlog() const {
+    return changed_large_.size() + (frozen_ && !frozen_->is_walked ? 1 : 0);
+  }
+  // The current value takes too long for a lock on the partition.
+  bool reads_huge_value() const {
+    return frozen_ && frozen_->memory_bytes > options_.effect_bytes_max;
+  }
+  // The next value is too large to be copied whole, and the cluster lacks Feature::kPieces.
+  bool awaits_feature() const { return awaits_feature_; }
+  // The keys whose writers should wait now, or their values would be copied again and again.
+  std::vector<std::string> KeysToHold() const;
   // The sequence cannot continue: copied keys were cleared, databases were swapped, or too many
   // keys have changed.
   bool broken() const { return broken_ || partition_.keyspace().swaps() != swaps_; }
 
  private:
   using Key = std::pair<std::string, int>;  // With its database.
+
+  struct Frozen {
+    Key key;
+    std::unique_ptr<storage::FrozenValue> value;
+    bool is_walked;
+    uint32_t access;
+    size_t memory_bytes;
+    size_t bytes_per_effort;
+    size_t read_bytes = 0;
+    std::vector<KeyChange> effects = {};
+    size_t effect_bytes = 0;
+
+    size_t kept_bytes() const { return effect_bytes + value->preserved_bytes(); }
+  };
 
   // ChangeListener
   void OnChange(int database, const storage::HashedKey& key) override;
@@ -54,7 +89,12 @@ class SlotCopier final : private ChangeListener {
   void OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms);
   void StopFollowing(std::string_view name);
   void Copy(int database, const storage::Item& item);
+  size_t piece_bytes() const { return std::max(options_.slice_bytes, options_.piece_bytes_min); }
+  void CopyOrPostpone(int database, const storage::Item& item);
+  void ReadLarge(bool walks);
+  bool FreezeNext();
   void Add(KeyChange change);
+  std::vector<KeyChange> TakeReady(size_t bytes_max);
 
   Partition& partition_;
   const discovery::SlotSet slots_;
@@ -66,6 +106,11 @@ class SlotCopier final : private ChangeListener {
   std::set<Key> followed_;  // Their effects are passed on.
   // Followed keys that a command with several keys or databases has changed in the open entry.
   std::set<std::string, std::less<>> changed_jointly_;
+  std::set<Key> walked_large_;   // They wait to be frozen, like the next.
+  std::set<Key> changed_large_;  // Those that have changed since the walk.
+  std::optional<Frozen> frozen_;
+  std::map<Key, int> huge_copies_;  // How often each huge value has been frozen.
+  bool awaits_feature_ = false;
   std::deque<KeyChange> ready_;
   size_t ready_bytes_ = 0;
   size_t effect_bytes_ = 0;  // A part of those.

@@ -32,6 +32,7 @@ struct SlotChunkReply {
     kStored,
     kNotYet,      // Send the chunk again later.
     kStartAgain,  // The attempt cannot continue.
+    kNoRoom,      // Like kNotYet, because a replica lacks the memory. It needs Feature::kPieces.
   };
   Status status = Status::kStored;
   uint64_t attempt = 0;                    // The target's last one.

@@ -27,6 +27,23 @@ ChunkStatus BeginAttempt(Partition& partition, const SlotChunk& chunk,
   return is_clean ? ChunkStatus::kStored : ChunkStatus::kNotYet;
 }
 
+bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
+  uint64_t bytes = 0;
+  for (const KeyChange& change : chunk.changes) {
+    if (change.kind == KeyChange::Kind::kDelete) continue;
+    bytes += change.kind == KeyChange::Kind::kBegin ? change.staged_size() : change.bytes();
+  }
+  // Without staging, a value is decoded beside its pieces.
+  const storage::Keyspace& keyspace = partition.keyspace();
+  if (const auto* pieces =
+          keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotPiecesKey)))
+    bytes += pieces->string().size();
+  const ReplicaRoom room =
+      partition.services().RoomOnReplicas(partition.id(), keyspace.memory_bytes());
+  return bytes <= room.in_process &&
+         base::MayAllocate(partition.options().memory, base::MemoryUse::kUpkeep, bytes);
+}
+
 ChunkStatus Store(Partition& partition, SlotChunk chunk) {
   const discovery::SlotMove* move = partition.state().map().MoveOf(partition.id());
   if (move == nullptr || move->epoch != chunk.move || move->to != partition.id())
@@ -41,6 +58,10 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk) {
       chunk.number > record.chunks + 1 || record.tallies != ForeignTalliesOf(partition.keyspace()))
     return ChunkStatus::kStartAgain;
   if (chunk.number <= record.chunks) return ChunkStatus::kStored;
+  if (!ReplicasCanHold(partition, chunk)) {
+    return partition.services().features().Has(Feature::kPieces) ? ChunkStatus::kNoRoom
+                                                                 : ChunkStatus::kNotYet;
+  }
   // Even without changes, this ends the watches of an earlier last chunk on every replica.
   if (!partition.slots().Log({.changes = std::move(chunk.changes)})) record.arriving = 0;
   if (chunk.is_last) partition.watches().Adopt(move->slots, chunk.watches);

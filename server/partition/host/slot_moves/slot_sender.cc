@@ -67,18 +67,43 @@ void SlotSender::Continue() {
   SlotChunk chunk{
       .move = move_.epoch, .attempt = attempt_, .number = chunks_, .replaces = replaces_};
   if (chunks_ != 0) {
-    const bool walks = !copier_.has_walked() && env_.status.owner().TakeMoveBytes(unpaid_bytes_);
+    if (ticket_ == 0) HoldWriters(copier_.KeysToHold());
+    // The limit on bandwidth must not prolong the wait of writers.
+    const bool walks = !copier_.has_walked() &&
+                       (env_.status.owner().TakeMoveBytes(unpaid_bytes_) || !held_keys_.empty());
     if (walks) unpaid_bytes_ = 0;
-    if (!walks && copier_.backlog() == 0 && ticket_ == 0) return Pause(1);
+    const size_t postponed = copier_.has_walked() ? 0 : copier_.large_backlog();
+    if (!walks && copier_.backlog() == postponed && ticket_ == 0) return Pause(1);
     chunk.changes = copier_.Next(walks);
     for (const KeyChange& change : chunk.changes) unpaid_bytes_ += walks ? change.bytes() : 0;
-    chunks_since_walk_ += copier_.has_walked() ? 1 : 0;
+    if (chunk.changes.empty() && copier_.awaits_feature())
+      return WaitFor("a large value needs more memory, or the upgrade of all nodes");
+    CountChunk();
+    if (copier_.reads_huge_value() && std::exchange(ticket_, 0) != 0) Unlock();
   }
   is_last_ = chunk.is_last = ticket_ != 0 && copier_.backlog() == 0;
   if (is_last_) chunk.watches = env_.partition.watches().ListUnchanged(move_.slots);
   unsent_ = std::make_shared<const PartitionCall>(
       PeerCallOf(commands::kSlotChunk, base::EncodeFields(chunk)));
   SendChunk();
+}
+
+void SlotSender::CountChunk() {
+  if (!copier_.has_walked()) return;
+  const bool progresses =
+      copier_.reads_huge_value() || copier_.large_backlog() < large_backlog_min_;
+  large_backlog_min_ = std::min(large_backlog_min_, copier_.large_backlog());
+  chunks_since_walk_ = progresses ? 1 : chunks_since_walk_ + 1;
+}
+
+void SlotSender::WaitFor(std::string_view reason) {
+  constexpr uint64_t kAskAgainMs = 100;
+  constexpr uint64_t kReportEveryMs = 60'000;
+  Unlock();
+  Pause(kAskAgainMs);
+  if (env_.partition.monotonic_ms() < next_report_ms_) return;
+  next_report_ms_ = env_.partition.monotonic_ms() + kReportEveryMs;
+  env_.status.Report("waits with its move of slots: " + std::string(reason));
 }
 
 // A leader that commits an entry now was still the leader when it learned `replaces_`. So a deposed
@@ -109,6 +134,8 @@ void SlotSender::OnReply(const Outcome& outcome) {
     Unlock();
     return Pause(kRepeatChunkMs);
   }
+  if (reply->status == SlotChunkReply::Status::kNoRoom)
+    return WaitFor("a replica of partition " + std::to_string(move_.to) + " lacks the memory");
   replaces_ = reply->attempt;
   unsent_.reset();
   if (reply->status == SlotChunkReply::Status::kStored) {
@@ -124,8 +151,9 @@ void SlotSender::OnReply(const Outcome& outcome) {
 bool SlotSender::ShouldLock() const {
   constexpr size_t kBacklogMax = 256;
   constexpr int kChunksToCatchUpMax = 16;
-  if (!copier_.has_walked()) return false;
-  return copier_.backlog() <= kBacklogMax || chunks_since_walk_ > kChunksToCatchUpMax;
+  if (!copier_.has_walked() || copier_.awaits_feature()) return false;
+  return (copier_.backlog() <= kBacklogMax && copier_.large_backlog() == 0) ||
+         chunks_since_walk_ > kChunksToCatchUpMax;
 }
 
 void SlotSender::SubmitStep(const StepRequest& step, OnOutcome answer) {
@@ -152,11 +180,31 @@ void SlotSender::Lock() {
              }));
 }
 
+// Takes, renews or releases a read lock. Only the lock on the partition ranks lower, and revokes
+// it.
+void SlotSender::HoldWriters(std::vector<std::string> keys) {
+  constexpr uint32_t kHoldMs = 500;
+  const TransactionId id{attempt_, UINT64_MAX};
+  const bool holds = env_.deferred.participant().locks().holders().contains(id);
+  const bool renews = holds && !keys.empty() && keys == held_keys_;
+  held_keys_ = keys;
+  if (holds && !renews)
+    SubmitStep({.kind = StepRequest::Kind::kAbort, .id = id}, [](const Outcome&) {});
+  if (keys.empty()) return;
+  if (renews) keys.clear();
+  SubmitStep({.id = id,
+              .rank = {.began_ms = 1},
+              .lock_ttl_ms = kHoldMs,
+              .lock = {.claim = {.keys = std::move(keys)}}},
+             [](const Outcome&) {});
+}
+
 bool SlotSender::HoldsLock() const {
   return env_.deferred.participant().locks().holders().contains({attempt_, locks_});
 }
 
 void SlotSender::Unlock() {
+  HoldWriters({});
   if (!HoldsLock()) return;
   SubmitStep({.kind = StepRequest::Kind::kAbort, .id = {attempt_, locks_}}, [](const Outcome&) {});
 }

@@ -6,6 +6,9 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/lifetime.h"
 #include "server/partition/host/deferred_commands.h"
@@ -44,6 +47,9 @@ class SlotSender {
   void OnReply(const Outcome& outcome);
   bool ShouldLock() const;
   void Lock();
+  void HoldWriters(std::vector<std::string> keys);
+  void CountChunk();
+  void WaitFor(std::string_view reason);
   bool HoldsLock() const;
   void SubmitStep(const StepRequest& step, OnOutcome answer);
   void Leave();
@@ -65,7 +71,10 @@ class SlotSender {
   std::shared_ptr<const PartitionCall> unsent_;  // The next one, once it is made.
   size_t unpaid_bytes_ = 0;                      // For rebalance-bandwidth.
   bool is_last_ = false;                         // The newest chunk says so.
-  int chunks_since_walk_ = 0;
+  int chunks_since_walk_ = 0;  // Or since the large values have last made progress.
+  size_t large_backlog_min_ = SIZE_MAX;
+  std::vector<std::string> held_keys_;
+  uint64_t next_report_ms_ = 0;
   uint64_t locks_ = 0;   // Numbers the requests for the lock.
   uint64_t ticket_ = 0;  // 0 without the lock.
   std::vector<ForeignTally> tallies_;
