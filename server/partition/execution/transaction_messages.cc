@@ -93,7 +93,7 @@ bool IsValid(const StepRequest& request) {
 }
 
 const Command& RowOfStep(const StepRequest& request) {
-  const bool logs = request.kind > StepRequest::Kind::kRead;
+  const bool logs = request.kind > StepRequest::Kind::kRead || request.lock.staged;
   return logs ? commands::kTransactionWrite : commands::kTransactionRead;
 }
 
@@ -131,6 +131,7 @@ size_t OperationResult::bytes() const {
 PartitionCall CallOf(const StepRequest& request) {
   std::string message;
   PutMessage(request, message);
+  if (request.lock.staged) base::PutFields(*request.lock.staged, message);
   return PeerCallOf(RowOfStep(request), std::move(message));
 }
 
@@ -139,6 +140,7 @@ std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
   const PartitionCall::Step& step = call.steps.front();
   base::Reader in(step.args[1]);
   auto request = TakeMessage<StepRequest>(in);
+  if (!in.AtEnd()) base::TakeFields(in, request.lock.staged.emplace());
   if (!in.AtEnd() || !IsValid(request) || step.command != &RowOfStep(request)) return std::nullopt;
   return request;
 }

@@ -143,6 +143,20 @@ struct ValuePiece {
   static auto Fields(auto& self) { return std::tie(self.of, self.cursor, self.bytes); }
 };
 
+// A piece that the participant logs into a staged value. It needs Feature::kPieces.
+struct StagedPiece {
+  uint64_t number = 0;  // It rises within an attempt, from 1.
+  std::string name;
+  uint64_t offset = 0;
+  uint64_t size = 0;          // See storage::StagedValue::Begin.
+  uint64_t memory_bytes = 0;  // Of the whole value.
+  std::string bytes = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.number, self.name, self.offset, self.size, self.memory_bytes, self.bytes);
+  }
+};
+
 // A command on one large value.
 struct Operation {
   StoredCommand command;
@@ -217,6 +231,7 @@ struct LockRequest {
   uint64_t small_bytes_max = 0;  // Larger values are left out, unless they are wanted whole.
   // Once the reply is this large, the remaining values, pieces and operations are left out.
   uint64_t reply_bytes_max = 0;
+  std::optional<StagedPiece> staged = {};  // If it is set, it follows the extension.
 
   static auto Fields(auto& self) {
     return std::tie(self.claim, self.watches, self.probes, self.copies, self.listed);

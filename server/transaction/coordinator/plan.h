@@ -35,6 +35,7 @@ class Plan {
     std::string_view error = {};
     ByPartition<LockRequest> locks = {};  // If there are any, OnLocked is called again.
     ByPartition<Work> work = {};
+    bool relays = false;  // The round passes on a piece, and does not make later ones longer.
   };
 
   virtual ~Plan() = default;

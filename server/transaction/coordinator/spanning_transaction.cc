@@ -20,6 +20,7 @@ constexpr uint64_t kLockTtlMs = 500;
 // For a transaction of little effort. Commands that wait for its keys outlast this.
 constexpr uint64_t kLockTtlMsMax = 4000;
 constexpr size_t kBytesPerEffortMs = 1000;
+constexpr uint64_t kRelayEffortMs = 1000;
 // For attempts, and for learning the decision and the replies.
 constexpr uint64_t kPersistMs = 5000;
 constexpr int kAttemptsMin = 3;
@@ -169,6 +170,7 @@ void SpanningTransaction::OnRenewed(Replies replies) {
   const uint64_t before_ms = now_ms();
   Plan::Next next = plan_->OnLocked(std::exchange(granted_, {}));
   if (!next.error.empty()) return Fail(Refusal(next.error));
+  if (next.relays) effort_ms_ = std::min(effort_ms_, kRelayEffortMs);
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
   effort_ms_ += now_ms() - before_ms;  // Sending a step reads the clock.
 }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/call/command.h"
+#include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
@@ -26,13 +27,17 @@ namespace {
 // Without extensions a value is copied whole or not at all. This size costs less than a round trip.
 constexpr size_t kEagerCopyBytesMax = 32 << 10;
 
+// A reply is built, encoded, and then sent or decoded.
+constexpr size_t kStepReplyCopies = 3;
+
 class Copier {
  public:
   Copier(Call& call, StepReply& reply, const LockRequest& request)
       : call_(call), reply_(reply), request_(request) {}
 
+  bool lacks_memory() const { return lacks_memory_; }
   bool fits() const {
-    return bytes_ <= (reply_.extended ? kExtendedBytesMax : kTransactionBytesMax);
+    return !lacks_memory_ && bytes_ <= (reply_.extended ? kExtendedBytesMax : kTransactionBytesMax);
   }
   size_t bytes_left() const {
     return request_.reply_bytes_max - std::min<size_t>(bytes_, request_.reply_bytes_max);
@@ -41,7 +46,9 @@ class Copier {
   bool SendsValue(const storage::Item& item, bool whole) const {
     if (!reply_.extended) return whole || item.memory_bytes() <= kEagerCopyBytesMax;
     return item.memory_bytes() <=
-           std::min<size_t>(bytes_left(), whole ? SIZE_MAX : request_.small_bytes_max);
+               std::min<size_t>(bytes_left(), whole ? SIZE_MAX : request_.small_bytes_max) &&
+           base::MayAllocate(call_.memory(), base::MemoryUse::kWork,
+                             kStepReplyCopies * item.memory_bytes());
   }
 
   void Add(int database, const storage::Item& item, bool with_value) {
@@ -49,6 +56,7 @@ class Copier {
     constexpr size_t kMemoryRatioMax = 8;
     if (with_value && item.memory_bytes() / kMemoryRatioMax > kTransactionBytesMax)
       bytes_ += item.memory_bytes();
+    Reserve(with_value ? item.memory_bytes() : 0);
     if (!fits()) return;
     KeyCopy copy{.database = database,
                  .key = std::string(item.key()),
@@ -68,7 +76,8 @@ class Copier {
   }
 
   void AddPiece(ValuePiece piece, const storage::Item& item) {
-    if (bytes_left() == 0) return;
+    Reserve(std::min(bytes_left(), item.memory_bytes()));
+    if (bytes_left() == 0 || lacks_memory_) return;
     do {
       piece.cursor = storage::EncodeValuePart(item, piece.cursor, piece.bytes);
     } while (piece.cursor != 0 && piece.bytes.size() < bytes_left());
@@ -87,10 +96,18 @@ class Copier {
   }
 
  private:
+  void Reserve(size_t more) {
+    const size_t total =
+        kStepReplyCopies * (bytes_ + more) + reply_.copies.size() * sizeof(KeyCopy);
+    lacks_memory_ = lacks_memory_ || !memory_.Cover(total);
+  }
+
   Call& call_;
   StepReply& reply_;
   const LockRequest& request_;
   size_t bytes_ = 0;
+  base::Reservation memory_{call_.memory(), base::MemoryUse::kWork};
+  bool lacks_memory_ = false;
 };
 
 class Prober {
@@ -118,8 +135,9 @@ class Prober {
 
  private:
   void Read(const Command& command, std::span<const std::string_view> args, int database,
-            std::string& reply) {
-    const Call::Environment environment{.random = &partition_.state().random_state()};
+            std::string& reply, base::MemoryBudget* memory = nullptr) {
+    const Call::Environment environment{.random = &partition_.state().random_state(),
+                                        .memory = memory};
     resp::Writer writer(reply, 2);
     Call call(args, writer, environment,
               {.keyspace = partition_.keyspace(), .now_ms = now_ms_, .database = database});
@@ -132,8 +150,9 @@ class Prober {
         UsesUnnamedKeys(*command, args))
       return 0;
     if (!command->Has(kWrite)) {
+      if (!MayTry(*command, args, database)) return kCombinedReplyBytesMax + 1;
       discarded_.clear();
-      Read(*command, args, database, discarded_);
+      Read(*command, args, database, discarded_, partition_.options().memory);
       return discarded_.size();
     }
     // A write cannot be tried out. Without options it returns one element of a collection.
@@ -149,6 +168,19 @@ class Prober {
                (takes_one && !is_string ? std::max<size_t>(item->value_size(), 1) : 1);
     });
     return bytes;
+  }
+
+  // A read may return its whole values. A fast one returns few elements of a collection.
+  bool MayTry(const Command& command, std::span<const std::string_view> args, int database) const {
+    const storage::Keyspace& keyspace = partition_.keyspace();
+    size_t bytes = 0;
+    (void)ForEachKey(command, args, [&](std::string_view key) {
+      const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
+      if (item != nullptr && (!command.Has(kFast) || item->type() == storage::Type::kString))
+        bytes += item->memory_bytes();
+    });
+    return base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork,
+                             kStepReplyCopies * bytes);
   }
 
   bool IsAwaited(std::span<const std::string_view> keys, int database) const {
@@ -210,7 +242,7 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
   Prober prober(partition, holder.locked_ms);
   for (const StoredCommand& probe : request.probes) reply.replies.push_back(prober.Run(probe));
 
-  const Call::Environment environment{};
+  const Call::Environment environment{.memory = partition.options().memory};
   std::string unused;
   resp::Writer nowhere(unused, 2);
   Call call(
@@ -229,7 +261,7 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
     copier.Add(wanted.database, *item, copier.SendsValue(*item, wanted.whole));
     if (holder.caller.touches) partition.keyspace().Touch(*item, wanted.database);
   }
-  if (!copier.fits()) {
+  if (!copier.fits() && !copier.lacks_memory()) {
     return {.status = StepReply::Status::kFailed,
             .error = std::string(reply.extended ? kTooManyKeysError : kTooLargeToSpanError)};
   }
@@ -238,6 +270,9 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
     if (item == nullptr) return {.status = StepReply::Status::kAborted};
     copier.AddPiece(piece, *item);
   }
+  if (copier.lacks_memory())
+    return {.status = StepReply::Status::kFailed,
+            .error = std::string(commands::kNoMemoryForCommand)};
   TrialRunner runner(partition, holder, request.now_ms, copier.bytes_left());
   for (const Trial& trial : request.trials) {
     if (runner.is_full()) break;
@@ -256,6 +291,7 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
   replies.reserve(work.commands.size());
   std::vector<std::string_view> args;
   size_t reply_bytes = 0;
+  base::Reservation memory(partition.options().memory, base::MemoryUse::kWork);
   // A key that was live when it was locked stays live for the whole transaction.
   partition.state().RunAsOf(holder.locked_ms, [&] {
     for (const StoredCommand& command : work.commands) {
@@ -272,7 +308,7 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       assert(reply == "+OK\r\n" || !RepliesOk(*request.command, args) || !OnlyRepliesOk(work));
       services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);
       const size_t total = reply_bytes + reply.size();
-      if (PassesMemoryStep(reply_bytes, total) && !services.HasMemory(kBufferCopies * total))
+      if (reply.size() > kNoMemoryToReplyError.size() && !memory.Cover(kStepReplyCopies * total))
         reply = commands::ErrorReply(kNoMemoryToReplyError);
       reply_bytes += reply.size();
     }

@@ -21,7 +21,14 @@ constexpr Command kGrowingWrite = {"set", -3, kWrite | kGrows, {}, nullptr, null
 StepReply AbortedStep() { return {.status = StepReply::Status::kAborted}; }
 
 // Work is refused before the decision or never, because the other partitions run their shares.
-bool CannotHold(const Eviction& eviction, const Work& work) {
+bool CannotHold(Partition& partition, const Work& work) {
+  constexpr size_t kUnreservedWorkBytes = 1 << 20;  // A full node must still run deletions.
+  constexpr size_t kCopies = 3;  // The ledger or the keys, the entry, and the log.
+  const size_t work_bytes = work.bytes();
+  if (work_bytes > kUnreservedWorkBytes &&
+      !base::MayAllocate(partition.options().memory, base::MemoryUse::kWrite, kCopies * work_bytes))
+    return true;
+  const Eviction& eviction = partition.eviction();
   const auto is_too_large = [&eviction](const StoredCommand& command) {
     size_t bytes = 0;
     for (const std::string& arg : command.args) bytes += LoggedBytes(arg);
@@ -37,6 +44,7 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
   using Kind = StepRequest::Kind;
   assert(term_ != 0);
   const Kind kind = request.kind;
+  const bool logs = kind > Kind::kRead || request.lock.staged;
   StepReply reply;
   Gate gate;
   switch (kind) {
@@ -69,7 +77,7 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
       EndWatches(request.lock.watches);
       break;
   }
-  if (kind > Kind::kRead) gate.index = partition_.entry().last_write();
+  if (logs) gate.index = partition_.entry().last_write();
   out = EncodeStepReply(reply);
   return gate;
 }
@@ -88,6 +96,12 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   for (const WatchToken& watch : wanted.watches) {
     if (!partition_.watches().IsUnchanged(watch.database, watch.key, watch.token))
       return {.status = StepReply::Status::kWatchedChanged};
+  }
+  if (wanted.staged && wanted.staged->number > holder->last_piece) {
+    const bool may_write = reply.error.empty() || reply.error == kOutOfMemoryError;
+    const std::string_view error = may_write ? staging_.Add(*wanted.staged) : reply.error;
+    if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::string(error)};
+    holder->last_piece = wanted.staged->number;
   }
   return ReadLocked(partition_, *holder, wanted, std::move(reply));
 }
@@ -142,7 +156,7 @@ StepReply Participant::Read(const StepRequest& request, Gate& gate) {
 StepReply Participant::Prepare(StepRequest request) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
-  if (!holder->decider && CannotHold(partition_.eviction(), request.work)) {
+  if (!holder->decider && CannotHold(partition_, request.work)) {
     locks_.Release(request.id);
     return {.status = StepReply::Status::kFailed, .error = std::string(kOutOfMemoryError)};
   }
@@ -174,7 +188,7 @@ StepReply Participant::LockAndPrepare(StepRequest request, const PartitionCall& 
 StepReply Participant::Commit(const StepRequest& request) {
   const LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return RepeatOutcome(request.id);
-  if (CannotHold(partition_.eviction(), request.work))
+  if (CannotHold(partition_, request.work))
     return {.status = Resolve(request.id).status, .error = std::string(kOutOfMemoryError)};
   StepReply reply = RunAndRelease(*holder, request.work);
   KeepOutcome(request.id, request.prepared, reply);
@@ -283,6 +297,7 @@ std::vector<Overdue> Participant::Tick() {
     due_ms = now_ms + kCleanUpEveryMs;
     overdue.push_back({id, std::nullopt, ledger_.Find(id)->prepared});
   }
+  if (term_ != 0 && term_ == partition_.term()) staging_.DropAbandoned();
   return overdue;
 }
 

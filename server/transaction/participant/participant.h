@@ -10,6 +10,7 @@
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/partition.h"
 #include "server/transaction/participant/lock_table.h"
+#include "server/transaction/participant/staging_area.h"
 
 namespace server {
 
@@ -62,6 +63,7 @@ class Participant {
   Partition& partition_;
   Ledger ledger_;
   LockTable locks_;
+  StagingArea staging_{partition_};
   raft::Term term_ = 0;  // 0 unless this replica serves.
   // The committed records of the ledger, with the monotonic time at which each is overdue.
   std::map<TransactionId, uint64_t> outcomes_;

@@ -58,7 +58,8 @@ void TrialRunner::Operate(const Operation& operation) {
                                       .random = &state.random_state(),
                                       .counts = &counts,
                                       .thresholds = &state.thresholds(),
-                                      .databases = state.options().databases};
+                                      .databases = state.options().databases,
+                                      .memory = state.options().memory};
   const Command& command = *operation.command.row();
   const std::vector<std::string_view> args = operation.command.views();
   args_ = args;

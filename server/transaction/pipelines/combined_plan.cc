@@ -136,7 +136,10 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
   for (const auto& [partition, reply] : granted) context_.down.erase(partition);
   granted_.merge(granted);
   if (!later_locks_.empty()) return {.locks = std::exchange(later_locks_, {})};
-  replies_too_large_ = MeasuredBytes(granted_) > kCombinedReplyBytesMax;
+  constexpr size_t kCopies = 3;  // A step's reply, the run's, and the connection's.
+  const size_t bytes = MeasuredBytes(granted_);
+  replies_too_large_ = bytes > kCombinedReplyBytesMax ||
+                       !base::MayAllocate(context_.memory, base::MemoryUse::kWork, kCopies * bytes);
   if (replies_too_large_) return {.error = kTooLargeToSpanError};
   for (const auto& [partition, reply] : granted_) {
     if (!reply.error.empty()) Refuse(partition, reply.error);

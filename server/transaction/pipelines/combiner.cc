@@ -94,9 +94,10 @@ void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
   context_.counts.combined_runs += runs.size();
   const uint64_t version = std::ranges::min(runs, {}, &CommandRun::map_version)->map_version();
   const auto plan = std::make_shared<CombinedPlan>(
-      std::move(runs), CombinedPlan::Context{down_, [this](std::vector<RunPtr> part) {
-                                               Start(std::move(part), /*holds_back=*/false);
-                                             }});
+      std::move(runs),
+      CombinedPlan::Context{down_, context_.env.workspace.memory, [this](std::vector<RunPtr> part) {
+                              Start(std::move(part), /*holds_back=*/false);
+                            }});
   const auto answer = [this, plan, number, version](const Outcome& outcome) {
     OnAnswered(number);
     if (outcome.status != Outcome::Status::kMisrouted) return plan->End(outcome);

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "server/call/key_positions.h"
+#include "server/call/staged_names.h"
 #include "server/commands/keys/dump.h"
 #include "server/partition/execution/split_move.h"
 #include "server/transaction/coordinator/rewrites.h"
@@ -26,13 +27,15 @@ std::optional<uint32_t> FrequencyToKeep(const storage::AccessClock* clock,
 }  // namespace
 
 void EffectSplitter::Add(std::vector<StoredCommand> effects, const std::set<KeyName>& changed,
-                         std::string_view reply) {
+                         std::string_view reply, const Carry* carry) {
   const bool can_split = std::ranges::all_of(effects, [this](const StoredCommand& effect) {
     return PartitionOf(effect) || MovesElement(*effect.row()) ||
            (effect.row()->flags & kAllKeys) != 0;
   });
-  if (!can_split) {
-    for (const KeyName& name : changed) AddValue(name);
+  // Within one partition too, only staging can refuse a huge copy for lack of memory.
+  const bool copies_huge = carry != nullptr && !changed.contains(carry->from);
+  if (!can_split || copies_huge) {
+    for (const KeyName& name : changed) AddValue(name, carry);
     AddNotes(changed, effects);
     return;
   }
@@ -85,7 +88,7 @@ void EffectSplitter::AddMove(const StoredCommand& effect, std::string_view reply
   for (const auto& part : SplitMove(row, effect.views(), element)) Log(effect.database, part);
 }
 
-void EffectSplitter::AddValue(const KeyName& name) {
+void EffectSplitter::AddValue(const KeyName& name, const Carry* carry) {
   const auto& [database, key] = name;
   const Call::Environment environment{
       .applying = true, .log = this, .thresholds = &env_.workspace.thresholds};
@@ -96,6 +99,18 @@ void EffectSplitter::AddValue(const KeyName& name) {
   Call call({}, nowhere, environment, context);
   const storage::Item* item = call.Find(key);
   if (item == nullptr) return call.LogEffect({"del", key});
+  if (carry != nullptr) {
+    const std::string staged =
+        std::string(commands::kStagedByTransaction) + std::to_string(relayed_.size()) + ":" + key;
+    relayed_.push_back({carry->origin, env_.PartitionOf(key), staged});
+    return call.LogEffect({"staged.publish", key, staged, std::to_string(item->expire_at_ms()),
+                           std::to_string(item->access())});
+  }
+  // The payload is built, and then copied into the work.
+  lacks_memory_ =
+      lacks_memory_ ||
+      !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWrite, 2 * item->memory_bytes());
+  if (lacks_memory_) return;
   const std::string deadline = std::to_string(item->expires() ? item->expire_at_ms() : 0);
   const std::optional<uint32_t> frequency = FrequencyToKeep(keyspace_.access_clock(), *item);
   if (item->type() == storage::Type::kString && !frequency) {

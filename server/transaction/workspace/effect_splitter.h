@@ -14,6 +14,7 @@
 
 #include "server/transaction/coordinator/plan.h"
 #include "server/transaction/workspace/partial_keyspace.h"
+#include "server/transaction/workspace/value_relay.h"
 
 namespace server {
 
@@ -23,8 +24,9 @@ class EffectSplitter final : private EffectLog {
       : env_(env), keyspace_(keyspace) {}
 
   // Call it after each command that has logged `effects` and changed the keys `changed`.
+  // `carry` is null unless the command has run on a stub.
   void Add(std::vector<StoredCommand> effects, const std::set<KeyName>& changed,
-           std::string_view reply);
+           std::string_view reply, const Carry* carry);
   void Add(StoredEvent event);
   // Call it after a client with CLIENT TRACKING has read the key, and after each change.
   void OnRead(std::string_view key) { reads_[std::string(key)].is_current = true; }
@@ -32,7 +34,9 @@ class EffectSplitter final : private EffectLog {
   size_t bytes() const { return bytes_; }
   // Estimates the size of the largest partition's effects in its log.
   size_t largest_share_bytes() const { return largest_share_bytes_; }
+  bool lacks_memory() const { return lacks_memory_; }  // The work is incomplete then.
   ByPartition<Work> Take();
+  const std::vector<RelayedValue>& relayed() const { return relayed_; }  // The work publishes them.
 
  private:
   struct Reads {
@@ -46,7 +50,7 @@ class EffectSplitter final : private EffectLog {
 
   std::optional<uint32_t> PartitionOf(const StoredCommand& effect) const;
   void AddMove(const StoredCommand& effect, std::string_view reply);
-  void AddValue(const KeyName& name);
+  void AddValue(const KeyName& name, const Carry* carry);
   void AddNotes(const std::set<KeyName>& changed, const std::vector<StoredCommand>& effects);
   void AddTo(uint32_t partition, StoredCommand effect);
 
@@ -57,6 +61,8 @@ class EffectSplitter final : private EffectLog {
   size_t largest_share_bytes_ = 0;
   size_t bytes_ = 0;
   std::map<std::string, Reads> reads_;
+  std::vector<RelayedValue> relayed_;
+  bool lacks_memory_ = false;
 };
 
 }  // namespace server

@@ -10,6 +10,15 @@ namespace {
 constexpr size_t kTrialReplyBytesMax = 256 << 20;
 constexpr int kFreeRestarts = 4;
 
+// On a node that is short of memory, a smaller value counts too.
+bool IsHugeCopy(const KeyCopy& copy, const WorkspaceOptions& options) {
+  constexpr size_t kCopiesWithoutStaging = 10;
+  if (!copy.value.empty() || copy.memory_bytes < options.staged_bytes_min / 8) return false;
+  return copy.memory_bytes >= options.staged_bytes_min ||
+         !base::MayAllocate(options.memory, base::MemoryUse::kWork,
+                            kCopiesWithoutStaging * copy.memory_bytes);
+}
+
 }  // namespace
 
 KeyFetcher::KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs)
@@ -99,9 +108,15 @@ ByPartition<LockRequest> KeyFetcher::TakeRequests() {
 
 void KeyFetcher::Accept(StepReply reply) {
   received_bytes_ += reply.value_bytes();
+  if (reply.pieces.empty()) memory_bytes_ += 2 * reply.value_bytes();
   for (KeyCopy& copy : reply.copies) {
     const KeyName name{copy.database, copy.key};
     if (!copy.value.empty()) cursors_.erase(name);
+    // A huge value is fetched only once a run has found that its stub is not enough.
+    if (IsHugeCopy(copy, env_.workspace) && copies_.huge.insert(name).second) cursors_.erase(name);
+    // The pieces join in a string that doubles, and each run decodes it.
+    const size_t times = cursors_.contains(name) ? 3 : (copy.value.empty() ? 0 : 1);
+    memory_bytes_ += sizeof copy + times * copy.memory_bytes;
     std::optional<KeyCopy>& known = copies_.keys[name];
     if (!known || known->value.empty()) known = std::move(copy);
   }

@@ -25,7 +25,8 @@ class KeyFetcher {
 
   const Copies& copies() const { return copies_; }
   OperationLog& operations() { return operations_; }
-  size_t received_bytes() const { return received_bytes_; }
+  // Estimates the memory that a run needs for what has arrived, and for the pieces still to come.
+  size_t memory_bytes() const { return memory_bytes_; }
   // Whether a copy has replaced operations since the last call. A run cannot continue after that.
   bool TakeReplaced() { return std::exchange(replaced_, false); }
 
@@ -43,6 +44,7 @@ class KeyFetcher {
   ByPartition<LockRequest> requests_;
   std::map<KeyName, uint64_t> cursors_;  // Of the wanted values that have not fully arrived.
   size_t received_bytes_ = 0;
+  size_t memory_bytes_ = 0;
   bool replaced_ = false;
   int restarts_ = 0;             // The runs that have asked to replace a stub.
   uint64_t replaced_bytes_ = 0;  // The memory of the largest such value.

@@ -91,6 +91,9 @@ Way PartialKeyspace::Provide(const Command& command, std::span<const std::string
   bool has_stub = false;
   bool lacks_key = false;
   (void)ForEachKey(command, args, [&](std::string_view key) {
+    // Its partition does not have a carried value yet, so no operation can use it.
+    if (!carried_.empty() && carried_.contains(OriginalName(database, key)))
+      Provide(database, key, !command.Has(kNeedsNoValue) || command.handler == commands::Type);
     const State state = Load(database, key);
     has_stub = has_stub || state == State::kStub;
     lacks_key = lacks_key || state == State::kMissing;
@@ -120,11 +123,53 @@ void PartialKeyspace::ProvideValues(const Command& command, std::span<const std:
 void PartialKeyspace::Provide(int database, std::string_view key, bool needs_value) {
   if (Load(database, key) == State::kHere || !needs_value) return;
   const KeyName name = OriginalName(database, key);
-  missing_.keys[name] = true;
+  missing_.keys[HolderOf(name)] = true;
   if (std::exchange(loaded_[name], State::kMissing) == State::kMissing) return;
   keyspace_.set_observer(nullptr);
   keyspace_.database(database).Delete(keyspace_.Hash(key));
   keyspace_.set_observer(&observer_);
+}
+
+const KeyName& PartialKeyspace::HolderOf(const KeyName& name) const {
+  const auto carried = carried_.find(name);
+  return carried != carried_.end() ? carried->second : name;
+}
+
+std::optional<Carry> PartialKeyspace::FindCarry(const Command& command,
+                                                std::span<const std::string_view> args,
+                                                int database) {
+  const bool carries = command.handler == commands::Rename ||
+                       command.handler == commands::RenameNx || command.handler == commands::Copy;
+  if (!carries || !origins_.empty() || Load(database, args[1]) != State::kStub) return std::nullopt;
+  Load(database, args[2]);
+  const KeyName from(database, args[1]);
+  const KeyName& origin = HolderOf(from);
+  const storage::Item& stub = *keyspace_.database(database).Find(keyspace_.Hash(args[1]));
+  const bool is_stale = stub.hidden() || (stub.expires() && stub.expire_at_ms() <= now_ms_);
+  if (is_stale || !copies_.huge.contains(origin) || operated_.contains(origin)) return std::nullopt;
+  return Carry{from, origin, stub.type()};
+}
+
+void PartialKeyspace::EndCarry(const Carry& carry, const std::set<KeyName>& changed) {
+  SetStubType(carry.from, carry.type);
+  for (const KeyName& name : changed) {
+    if (!SetStubType(name, carry.type)) continue;
+    loaded_[name] = State::kStub;
+    carried_[name] = carry.origin;
+  }
+}
+
+// Returns false if the key is absent.
+bool PartialKeyspace::SetStubType(const KeyName& name, storage::Type type) {
+  const storage::Item* stub = keyspace_.database(name.first).Find(keyspace_.Hash(name.second));
+  if (stub == nullptr) return false;
+  Insert(name.first, {.database = name.first,
+                      .key = name.second,
+                      .type = type,
+                      .expire_at_ms = stub->expire_at_ms(),
+                      .access = stub->access(),
+                      .note = stub->note().Encode()});
+  return true;
 }
 
 PartialKeyspace::State PartialKeyspace::Load(int database, std::string_view key) {
@@ -192,6 +237,7 @@ void PartialKeyspace::OnOperated(int database, std::string_view key,
   storage::Database& in = keyspace_.database(database);
   const storage::HashedKey hashed = keyspace_.Hash(key);
   const storage::Item* stub = in.Find(hashed);
+  if (!result.effects.empty()) operated_.insert(OriginalName(database, key));
   if (!result.exists) {
     keyspace_.set_observer(nullptr);
     in.Delete(hashed);

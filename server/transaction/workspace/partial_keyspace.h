@@ -34,6 +34,14 @@ struct Copies {
   std::map<KeyName, std::optional<KeyCopy>> keys = {};  // Nullopt: the key is absent.
   std::set<int> listed = {};
   bool locks_all = false;
+  std::set<KeyName> huge = {};  // RENAME and COPY should stage these values.
+};
+
+// A RENAME or COPY that runs on a stub.
+struct Carry {
+  KeyName from;
+  KeyName origin;  // The key that has the value at its partition.
+  storage::Type type;
 };
 
 // How a command can run if a value that it uses is large.
@@ -66,6 +74,14 @@ class PartialKeyspace {
   // Call it for each key that a command looks up.
   void Provide(int database, std::string_view key, bool needs_value);
 
+  // Call it instead of Provide. It succeeds if the command renames or copies an unchanged huge
+  // value.
+  std::optional<Carry> FindCarry(const Command& command, std::span<const std::string_view> args,
+                                 int database);
+  // These surround its handler, which sees an empty string. The second follows OnOverwritten.
+  void BeginCarry(const Carry& carry) { SetStubType(carry.from, storage::Type::kString); }
+  void EndCarry(const Carry& carry, const std::set<KeyName>& changed);
+
   // The key's name at its partition. SWAPDB may have changed its database since.
   KeyName OriginalName(int database, std::string_view key) const {
     return {OriginOf(database), std::string(key)};
@@ -83,6 +99,8 @@ class PartialKeyspace {
   State Load(int database, std::string_view key);
   void LoadNames(int database);
   State Insert(int database, const KeyCopy& copy);
+  bool SetStubType(const KeyName& name, storage::Type type);
+  const KeyName& HolderOf(const KeyName& name) const;
   int OriginOf(int database) const;  // The index that it had at the start, or kFlushed.
 
   const Copies& copies_;
@@ -91,7 +109,9 @@ class PartialKeyspace {
   storage::Keyspace keyspace_;
   std::map<int, int> origins_;  // Of the databases that were swapped or flushed.
   bool flushed_all_ = false;
-  std::map<KeyName, State> loaded_;  // By their original names.
+  std::map<KeyName, State> loaded_;     // By their original names.
+  std::map<KeyName, KeyName> carried_;  // Stubs that RENAME or COPY have made; see Carry::origin.
+  std::set<KeyName> operated_;          // Operations have changed their values.
   std::set<int> listed_;
   CopyNeeds missing_;
 };

@@ -23,6 +23,15 @@ constexpr size_t kReplyBytesPerProgress = 32;
 
 constexpr size_t kEffectBytesMax = 960 << 20;  // As for one partition.
 
+// Effects are copied into a step and its frame, and from there into the log. None of these copies
+// exists before the run ends, so each question is about all effects.
+bool EffectsMayGrow(base::MemoryBudget* budget, size_t bytes_before, size_t bytes) {
+  constexpr size_t kStepBytes = 256 << 10;
+  constexpr size_t kCopies = 4;
+  return bytes / kStepBytes == bytes_before / kStepBytes ||
+         base::MayAllocate(budget, base::MemoryUse::kWrite, kCopies * bytes);
+}
+
 }  // namespace
 
 Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& env,
@@ -38,7 +47,8 @@ Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& en
                    .counts = &counts_,
                    .runner = this,
                    .thresholds = &env.workspace.thresholds,
-                   .databases = env.workspace.databases},
+                   .databases = env.workspace.databases,
+                   .memory = env.workspace.memory},
       keys_(fetched.copies(), env.workspace, conditions.now_ms, *this),
       splitter_(env, keys_.keyspace()),
       messages_(env.services) {
@@ -95,15 +105,21 @@ void Workspace::RunCommand(const Nested& nested) {
 void Workspace::Dispatch(const Nested& nested) {
   const size_t begin = nested.reply.out().size();
   Way way = Way::kHere;
+  std::optional<Carry> carry;
   do {
-    way = keys_.Provide(nested.command, nested.args, nested.database);
+    carry = keys_.FindCarry(nested.command, nested.args, nested.database);
+    if (carry && !features().Has(Feature::kPieces)) {
+      WantFeature(Feature::kPieces);
+      carry.reset();
+    }
+    way = carry ? Way::kHere : keys_.Provide(nested.command, nested.args, nested.database);
   } while (Await());
   if (way == Way::kRewritten && !RunRewritten(nested)) {
     keys_.ProvideValues(nested.command, nested.args, nested.database);
     way = Way::kHere;
   }
   if (way == Way::kOperation) Operate(nested);
-  if (way == Way::kHere) RunHere(nested);
+  if (way == Way::kHere) RunHere(nested, carry ? &*carry : nullptr);
   has_guessed_ = lacks();
   progress_.commands_after_guess += has_guessed_ ? 1 : 0;
   if (has_guessed_) return;
@@ -121,7 +137,7 @@ bool Workspace::Await() {
   return true;
 }
 
-void Workspace::RunHere(const Nested& nested) {
+void Workspace::RunHere(const Nested& nested, const Carry* carry) {
   const Command& command = nested.command;
   const size_t begin = nested.reply.out().size();
   const Nested* outer = std::exchange(running_, &nested);
@@ -135,14 +151,16 @@ void Workspace::RunHere(const Nested& nested) {
              .user = call_.caller.rights.get()});
   // Effects and plans are derived from the replies of writes and probes.
   nested.reply.BeginReply(command.Has(kWrite) || nested.is_probe ? nullptr : environment_.memory);
+  if (carry != nullptr) keys_.BeginCarry(*carry);
   command.handler(call);
   nested.reply.EndReply(IsScript(command));
   nested.reply.BeginReply(nullptr);
   if (!command.Has(kNeedsNoValue)) {
     for (const KeyName& name : changed_) keys_.OnOverwritten(name);
   }
+  if (carry != nullptr) keys_.EndCarry(*carry, changed_);
   if (command.Has(kAllKeys) && !effects_.empty()) keys_.OnDatabasesChanged(effects_.front());
-  AddEffects(std::string_view(nested.reply.out()).substr(begin));
+  AddEffects(std::string_view(nested.reply.out()).substr(begin), carry);
   running_ = outer;
 }
 
@@ -185,7 +203,7 @@ void Workspace::Guess(const Nested& nested, const KeyName& name) {
     return;
   }
   if (!guessed_) guessed_.emplace(env_.workspace.hash_seed);
-  const Call::Environment environment{.random = environment_.random};
+  const Call::Environment environment{.random = environment_.random, .memory = environment_.memory};
   Call call(nested.args, nested.reply, environment,
             {.keyspace = *guessed_, .now_ms = conditions_.now_ms, .database = nested.database});
   nested.command.handler(call);
@@ -223,17 +241,17 @@ bool Workspace::RunRewritten(const Nested& nested) {
 }
 
 // Passes the effects of a command on to the splitter.
-void Workspace::AddEffects(std::string_view reply) {
+void Workspace::AddEffects(std::string_view reply, const Carry* carry) {
   if (!effects_.empty() && !lacks()) {
     const Nested* outer = std::exchange(running_, nullptr);
     const size_t before = splitter_.bytes();
-    splitter_.Add(std::move(effects_), changed_, reply);
+    splitter_.Add(std::move(effects_), changed_, reply, carry);
     for (const auto& [database, key] : changed_) splitter_.OnChanged(key);
     running_ = outer;
     const size_t bytes = splitter_.bytes();
     if (bytes > kEffectBytesMax || splitter_.largest_share_bytes() > kExtendedBytesMax) {
       error_ = commands::kTooMuchAtOnce;
-    } else if (PassesMemoryStep(before, bytes) && !HasMemory(kEffectCopiesInCluster * bytes)) {
+    } else if (splitter_.lacks_memory() || !EffectsMayGrow(environment_.memory, before, bytes)) {
       error_ = kNoMemoryToWriteError;
     }
   }
@@ -262,8 +280,7 @@ std::string_view Workspace::RefusalOf(const Command& command) {
 std::string_view Workspace::WhyTooLarge(std::span<const std::string_view> args) {
   const size_t before = script_bytes_;
   script_bytes_ = std::max(before, splitter_.bytes()) + EffectBytesMax(args);
-  if (PassesMemoryStep(before, script_bytes_) && !HasMemory(kEffectCopiesInCluster * script_bytes_))
-    error_ = kNoMemoryToWriteError;
+  if (!EffectsMayGrow(environment_.memory, before, script_bytes_)) error_ = kNoMemoryToWriteError;
   return error_;
 }
 

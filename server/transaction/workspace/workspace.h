@@ -55,6 +55,7 @@ class Workspace final : private CommandRunner,
   void Abandon() { error_ = commands::kScriptKilled; }
 
   ByPartition<Work> TakeWork() { return splitter_.Take(); }
+  const std::vector<RelayedValue>& relayed() const { return splitter_.relayed(); }
   // Sends the messages, and counts the commands.
   void Publish();
 
@@ -76,11 +77,11 @@ class Workspace final : private CommandRunner,
   void RunCommand(const Nested& nested);
   void Dispatch(const Nested& nested);
   bool Await();
-  void RunHere(const Nested& nested);
+  void RunHere(const Nested& nested, const Carry* carry);
   void Operate(const Nested& nested);
   void Guess(const Nested& nested, const KeyName& name);
   bool RunRewritten(const Nested& nested);
-  void AddEffects(std::string_view reply);
+  void AddEffects(std::string_view reply, const Carry* carry = nullptr);
 
   // CommandRunner
   void RunNested(const Command& command, std::span<const std::string_view> args, int database,

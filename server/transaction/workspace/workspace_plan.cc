@@ -71,6 +71,8 @@ class WorkspacePlan final : public Plan {
   ByPartition<LockRequest> Begin() override {
     EndWaitingRun();
     workspace_.reset();
+    relay_.reset();
+    memory_.ShrinkTo(0);
     conditions_ = {};
     conditions_.seed = seed_;
     pace_ = {};
@@ -78,21 +80,25 @@ class WorkspacePlan final : public Plan {
   }
 
   Next OnLocked(ByPartition<StepReply> granted) override {
-    const size_t before = fetcher_->received_bytes();
+    if (relay_) return RelayOrCommit(std::move(granted));
     for (auto& [partition, reply] : granted) {
       if (conditions_.refusal.empty()) conditions_.refusal = reply.error;
       conditions_.event_classes |= reply.event_classes;
       fetcher_->Accept(std::move(reply));
     }
-    const size_t bytes = fetcher_->received_bytes();
-    if (PassesMemoryStep(before, bytes) && !env_.services.HasMemory(kBufferCopies * bytes))
+    const size_t more = fetcher_->memory_bytes() - memory_.bytes();
+    if (more > base::kUnreservedBytes && !memory_.Grow(more))
       return {.error = kNoMemoryToReadError};
     if (ByPartition<LockRequest> rest = fetcher_->TakeRequests(); !rest.empty())
       return {.locks = std::move(rest)};
 
+    memory_.Settle();
     Run();
     if (!workspace_->error().empty()) return {.error = workspace_->error()};
-    if (!workspace_->lacks()) return {.work = workspace_->TakeWork()};
+    if (!workspace_->lacks()) {
+      relay_.emplace(env_, fetcher_->copies(), workspace_->relayed());
+      return RelayOrCommit({});
+    }
     if (!fiber_) pace_.OnGuessed(workspace_->progress());
     if (pace_.is_hopeless()) return {.error = kOtherKeysError};
     fetcher_->Want(workspace_->missing());
@@ -110,6 +116,12 @@ class WorkspacePlan final : public Plan {
   }
 
  private:
+  Next RelayOrCommit(ByPartition<StepReply> replies) {
+    ByPartition<LockRequest> round = relay_->NextRound(std::move(replies));
+    if (round.empty()) return {.work = workspace_->TakeWork()};
+    return {.locks = std::move(round), .relays = true};
+  }
+
   void AddNeeds(const Command& command, std::span<const std::string_view> args, int database) {
     const auto need = [&](std::string_view key) -> bool& {
       return needs_.keys[{database, std::string(key)}];
@@ -177,6 +189,8 @@ class WorkspacePlan final : public Plan {
   std::optional<KeyFetcher> fetcher_;
   RunConditions conditions_;
   Pace pace_;
+  base::Reservation memory_{env_.workspace.memory, base::MemoryUse::kWork};
+  std::optional<ValueRelay> relay_;  // Set after the last run.
   // The current run.
   std::optional<Workspace> workspace_;
   std::string reply_;

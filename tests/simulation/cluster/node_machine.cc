@@ -183,6 +183,9 @@ void NodeMachine::Adjust(server::HostLiveOptions& options) {
 void NodeMachine::Adjust(server::WorkspaceOptions& options) {
   Lower(options.small_bytes_max, stage_.plan.limits.small_value_bytes);
   Lower(options.piece_bytes, stage_.plan.limits.small_value_bytes + 1);
+  // A Redis replica would need one full sync after another.
+  if (!stage_.plan.Has("replica"))
+    Lower(options.staged_bytes_min, stage_.plan.limits.small_value_bytes);
 }
 
 void NodeMachine::OnRegistry(const server::Registry& registry) {

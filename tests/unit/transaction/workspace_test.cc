@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "server/partition/notification/tracked_keys.h"
+#include "storage/keyspace/staged_value.h"
+#include "tests/unit/fixed_budget.h"
 #include "tests/unit/transaction/two_partitions.h"
 
 namespace server {
@@ -176,6 +178,48 @@ TEST_CASE("workspace: a value moves in pieces, and the one that it replaces stay
     CHECK(cluster.cost.reply_bytes_max < kBytes / 8);
     CHECK(cluster.cost.bytes < 3 * kBytes);
   }
+}
+
+TEST_CASE("workspace: staged values act as on a single server") {
+  const std::vector<Words> transactions = {
+      {"rename {a}list {b}set", "pexpireat {b}set 99999", "renamenx {a}set {b}zset"},
+      {"pexpireat {a}string 99999", "cache.tag {a}hash t", "copy {a}string {b}new",
+       "rename {a}hash {b}hash"},
+      {"rename {a}zset {b}spare", "rename {b}stream {a}zset", "rename {b}spare {b}stream"},
+      {"copy {a}hash {b}hash db 1", "hset {a}hash f v", "copy {a}set {a}list replace"},
+      {"rename {a}list {b}set", "lpop {b}set", "type {b}set"},
+      {"lpop {a}list", "rename {a}list {b}set", "rename {a}set {a}set"},
+      {"rename {a}list {b}list", "flushall", "dbsize"},
+  };
+  for (const Words& commands : transactions) {
+    CAPTURE(commands[1]);
+    TwoPartitions cluster;
+    AddLargeValues(cluster);
+    cluster.coordinator.workspace_options().piece_bytes = 1;
+    cluster.coordinator.workspace_options().staged_bytes_min = 0;
+    cluster.Compare(CallWith(commands));
+    for (HostFixture& each : cluster.hosts)
+      CHECK(storage::StagedValue::Names(each.host->keyspace()).empty());
+  }
+}
+
+TEST_CASE("workspace: a huge value needs memory only at its destination") {
+  FixedBudget budget(0);
+  TwoPartitions cluster;
+  WorkspaceOptions& options = cluster.coordinator.workspace_options();
+  options.memory = &budget;
+  options.piece_bytes = options.staged_bytes_min = 64 << 10;
+  cluster.Prepare({"set", "a", std::string(1 << 20, 'a')});
+  cluster.Prepare({"cache.tag", "a", "t"});
+  CHECK(cluster.Run(CallWith({"bitop not b a"})).starts_with("-OOM"));
+  for (const ReplicaRoom room : {ReplicaRoom{.in_budget = 1}, ReplicaRoom{.in_process = 1}}) {
+    cluster.hosts[0].owner.room = room;
+    CHECK(cluster.Run(CallWith({"rename a b"})).starts_with("-OOM"));
+    cluster.Pass(1000);
+    CHECK(storage::StagedValue::Names(cluster.hosts[0].host->keyspace()).empty());
+  }
+  cluster.hosts[0].owner.room = {};
+  CHECK(cluster.Compare(CallWith({"rename a b"})) == "+OK\r\n");
 }
 
 TEST_CASE("workspace: a reader starts again if a large value expires between its rounds") {
