@@ -4,6 +4,9 @@
 
 #include "tools/administration/frame/text.h"
 #include "tools/backup/fingerprint.h"
+#include "tools/backup/large_comparison.h"
+#include "tools/copier/payloads.h"
+#include "tools/copier/staged_restore.h"
 
 namespace backup {
 namespace {
@@ -59,6 +62,7 @@ Result<std::vector<client::Reply>> KeyTransfer::Run(
 }
 
 Status KeyTransfer::Load() {
+  has_loaded_ = true;
   return ForEachBatch("Loading", [this](Batch& batch) -> Status {
     std::vector<copier::KeyCommand> commands;
     for (copier::RdbKey& key : batch) {
@@ -81,10 +85,30 @@ Result<Comparison> KeyTransfer::Compare() {
   return comparison;
 }
 
+// Returns whether the values are equal, or nullopt if DUMP must tell.
+Result<std::optional<bool>> KeyTransfer::CompareLarge(const copier::RdbKey& key) {
+  if (key.payload.size() < copier::kStagedPayloadBytesMin || !target_.TakesPieces(key.name))
+    return std::optional<bool>();
+  const storage::ItemPtr item = copier::DecodePayload(key.payload);
+  // Before the load, a value that only looks equal would be overwritten.
+  if (!item || (!has_loaded_ && !ComparesElements(*item))) return std::optional<bool>();
+  const auto is_equal =
+      HoldsLargeValue(target_, {key.database, key.name}, *item, target_.NowMs() + kClockSkewMs);
+  if (!is_equal) return Fail(is_equal.error().what);
+  return std::optional(*is_equal);
+}
+
 Status KeyTransfer::CompareBatch(const Batch& batch, Comparison& comparison) {
   std::vector<copier::KeyCommand> commands;
+  static_assert(copier::kStagedPayloadBytesMin >= kBatchBytesMax);  // A large value ends its batch.
+  if (batch.empty()) return {};
+  const Result<std::optional<bool>> large = CompareLarge(batch.back());
+  if (!large) return tl::unexpected(large.error());
+  const auto is_compared = [&](const copier::RdbKey& key) {
+    return large->has_value() && &key == &batch.back();
+  };
   for (const copier::RdbKey& key : batch) {
-    commands.push_back({key.database, {"DUMP", key.name}});
+    commands.push_back({key.database, {is_compared(key) ? "EXISTS" : "DUMP", key.name}});
     commands.push_back({key.database, {"PEXPIRETIME", key.name}});
     if (!key.tags.empty()) commands.push_back({key.database, {"CACHE.TAGS", key.name}});
   }
@@ -102,7 +126,7 @@ Status KeyTransfer::CompareBatch(const Batch& batch, Comparison& comparison) {
       const bool has_expired = is_due || HasOnlyExpiredFields(key.payload, now_ms);
       count = has_expired ? &comparison.expired : &comparison.missing;
     } else if (std::max<int64_t>(deadline_ms, 0) != key.expire_at_ms ||
-               !HoldSameValue(key.payload, value.text, now_ms)) {
+               !(is_compared(key) ? **large : HoldSameValue(key.payload, value.text, now_ms))) {
       count = &comparison.different;
     } else if (tags != nullptr && !is_due && !HasTags(*tags, key.tags)) {
       count = tags->elements.empty() ? &comparison.untagged : &comparison.different;

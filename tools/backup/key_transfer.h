@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,11 +40,13 @@ class KeyTransfer {
 
   Status ForEachBatch(std::string_view title, base::FunctionRef<Status(Batch&)> handle);
   Result<std::vector<client::Reply>> Run(const std::vector<copier::KeyCommand>& commands);
+  Result<std::optional<bool>> CompareLarge(const copier::RdbKey& key);
   Status CompareBatch(const Batch& batch, Comparison& comparison);
 
   const storage::File& file_;
   copier::Target& target_;
   administration::Terminal& terminal_;
+  bool has_loaded_ = false;
 };
 
 }  // namespace backup

@@ -102,7 +102,9 @@ class Restoration {
       return Fail(selected.error().what);
     const auto memory = Everywhere({"INFO", "memory"});
     if (!memory) return tl::unexpected(memory.error());
-    Status status = CheckValueSizes(source_, present_settings_, *memory);
+    const bool in_pieces = source_.largest_unstaged_bytes < source_.largest_value_bytes &&
+                           target_.TakesPieces(source_.last_key);
+    Status status = CheckValueSizes(source_, in_pieces, present_settings_, *memory);
     if (status && !context_.arguments.Has("no-memory-check")) {
       const Result<client::Reply> overview = AskIfKnown({"OVERVIEW", "STATUS", "BRIEF"});
       if (!overview) return tl::unexpected(overview.error());

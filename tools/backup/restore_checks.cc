@@ -35,10 +35,10 @@ uint64_t ClientBytesMax(const client::Reply& settings, const client::Reply& memo
   return bytes != 0 ? bytes : FirstNumber(info["maxmemory_process"]) / 8;
 }
 
-Status CheckLimitsOf(const SourceFile& source, const client::Reply& settings,
+Status CheckLimitsOf(const SourceFile& source, bool in_pieces, const client::Reply& settings,
                      const client::Reply& memory) {
   constexpr uint64_t kFramingBytes = 64 << 10;
-  const uint64_t value = source.largest_value_bytes;
+  const uint64_t value = in_pieces ? source.largest_unstaged_bytes : source.largest_value_bytes;
   // The verification reads a whole batch back at once.
   const uint64_t batch = std::min<uint64_t>(source.value_bytes, value + kBatchBytesMax);
   const client::Reply& bulk = settings.Get("proto-max-bulk-len");
@@ -67,11 +67,13 @@ Status CheckLimitsOf(const SourceFile& source, const client::Reply& settings,
 
 }  // namespace
 
-Status CheckValueSizes(const SourceFile& source, const std::vector<client::Reply>& settings,
+Status CheckValueSizes(const SourceFile& source, bool in_pieces,
+                       const std::vector<client::Reply>& settings,
                        const std::vector<client::Reply>& memory) {
   const client::Reply unknown;
   for (size_t i = 0; i < memory.size(); ++i) {
-    Status status = CheckLimitsOf(source, i < settings.size() ? settings[i] : unknown, memory[i]);
+    Status status =
+        CheckLimitsOf(source, in_pieces, i < settings.size() ? settings[i] : unknown, memory[i]);
     if (!status) return status;
   }
   return {};

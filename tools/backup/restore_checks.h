@@ -10,7 +10,8 @@
 namespace backup {
 
 // `settings` and `memory` are the masters' replies to CONFIG GET * and INFO memory.
-Status CheckValueSizes(const SourceFile& source, const std::vector<client::Reply>& settings,
+Status CheckValueSizes(const SourceFile& source, bool in_pieces,
+                       const std::vector<client::Reply>& settings,
                        const std::vector<client::Reply>& memory);
 // `overview` is the reply to OVERVIEW STATUS, or null.
 Status CheckMemory(const SourceFile& source, const client::Reply& overview);

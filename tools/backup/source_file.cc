@@ -12,6 +12,7 @@
 #include "storage/rdb/payload.h"
 #include "tools/backup/setup.h"
 #include "tools/copier/rdb_file.h"
+#include "tools/copier/staged_restore.h"
 #include "tools/inspector/read_only_disk.h"
 
 namespace backup {
@@ -72,6 +73,9 @@ storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& th
   source.last_database = std::max(source.last_database, key.database);
   source.largest_value_bytes =
       std::max({source.largest_value_bytes, key.payload.size(), key.name.size()});
+  const bool is_staged = key.payload.size() >= copier::kStagedPayloadBytesMin;
+  source.largest_unstaged_bytes = std::max(
+      {source.largest_unstaged_bytes, is_staged ? 0 : key.payload.size(), key.name.size()});
   source.value_bytes += key.payload.size();
   source.last_key = key.name;
   source.has_tags = source.has_tags || !key.tags.empty();

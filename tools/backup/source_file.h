@@ -19,8 +19,9 @@ struct SourceFile {
   uint64_t keys = 0;
   int last_database = 0;
   size_t largest_value_bytes = 0;
-  uint64_t value_bytes = 0;   // All payloads.
-  uint64_t memory_bytes = 0;  // An estimate for one copy of the keys that have not expired.
+  size_t largest_unstaged_bytes = 0;  // The same without the values that can be sent in pieces.
+  uint64_t value_bytes = 0;           // All payloads.
+  uint64_t memory_bytes = 0;          // An estimate for one copy of the keys that have not expired.
   std::string last_key;
   bool has_tags = false;
   std::vector<std::string> libraries;

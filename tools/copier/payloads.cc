@@ -21,13 +21,18 @@ bool HasTypeOf(std::string_view payload, std::initializer_list<ValueType> types)
       types, [&](ValueType type) { return payload.starts_with(static_cast<char>(type)); });
 }
 
-storage::ItemPtr DecodeHash(const std::optional<storage::rdb::Payload>& payload) {
-  if (!payload) return nullptr;
-  storage::rdb::Reader in(payload->value);
-  return storage::rdb::DecodeItem("", in, {.thresholds = {}, .version = payload->version});
-}
-
 }  // namespace
+
+storage::ItemPtr DecodePayload(std::string_view payload, int64_t deadline_ms) {
+  const std::optional<storage::rdb::Payload> opened = storage::rdb::OpenPayload(payload);
+  if (!opened) return nullptr;
+  storage::rdb::Reader in(opened->value);
+  return storage::rdb::DecodeItem(
+      "", in,
+      {.thresholds = {},
+       .expire_at_ms = deadline_ms == 0 ? storage::kNoExpiry : deadline_ms,
+       .version = opened->version});
+}
 
 bool HoldsStream(std::string_view payload) {
   using enum ValueType;
@@ -42,14 +47,14 @@ bool HoldsFieldDeadlines(std::string_view payload) {
 
 int64_t EarliestFieldDeadline(std::string_view payload) {
   if (!HoldsFieldDeadlines(payload)) return 0;
-  const storage::ItemPtr item = DecodeHash(storage::rdb::OpenPayload(payload));
+  const storage::ItemPtr item = DecodePayload(payload);
   return item && item->hash().deadlines() != nullptr ? item->hash().deadlines()->first() : 0;
 }
 
 std::optional<std::string> WithFieldDeadlines(std::string_view payload,
                                               base::FunctionRef<int64_t(int64_t)> change) {
   const std::optional<storage::rdb::Payload> opened = storage::rdb::OpenPayload(payload);
-  const storage::ItemPtr item = DecodeHash(opened);
+  const storage::ItemPtr item = DecodePayload(payload);
   if (!opened || !item) return std::nullopt;
   storage::Hash& hash = item->hash();
   std::vector<std::string> fields;

@@ -7,8 +7,12 @@
 #include <string_view>
 
 #include "base/function_ref.h"
+#include "storage/keyspace/value_codec.h"
 
 namespace copier {
+
+// Returns null if the payload is damaged. A deadline of 0 is none.
+storage::ItemPtr DecodePayload(std::string_view payload, int64_t deadline_ms = 0);
 
 bool HoldsStream(std::string_view payload);
 bool HoldsFieldDeadlines(std::string_view payload);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
+#include "tools/copier/staged_restore.h"
 
 namespace copier {
 namespace {
@@ -137,6 +138,18 @@ Result<bool> Target::HoldsKeys() {
       *replies, [](const Reply& reply) { return reply.text.find("keys=") != std::string::npos; });
 }
 
+// An upgraded cluster answers TRYAGAIN for a moment, and one with older nodes always does.
+bool Target::TakesPieces(const std::string& key) {
+  constexpr int64_t kAdoptionMsMax = 15'000;
+  if (takes_pieces_.has_value() || !info_.contains("loomcache_version"))
+    return takes_pieces_.value_or(false);
+  const KeyCommand question{.words = {"restore.finish", key, "0", "0"}};
+  const int64_t usual_ms = std::exchange(options_.unavailable_ms_max, kAdoptionMsMax);
+  const Result<std::vector<Reply>> replies = Run({&question, 1});
+  options_.unavailable_ms_max = usual_ms;
+  return takes_pieces_.emplace(replies && !replies->front().is_error());
+}
+
 Status Target::UseDatabase(int database) {
   if (databases_.contains(database)) return {};
   const std::string number = std::to_string(database);
@@ -218,9 +231,15 @@ Status Target::Exchange(std::span<const Command> commands, const std::vector<siz
   for (const size_t index : indexes) {
     const Command& command = commands[index];
     TargetNode* const owner = owners_[SlotOf(command)];
-    if (std::ranges::any_of(command.words, [&](const std::string& word) {
-          return word.size() > value_bytes_max_;
-        })) {
+    if (IsLargeRestore(command) && TakesPieces(command.words[1])) {
+      if (Status sent = SendShares(commands, std::exchange(shares, {}), replies); !sent)
+        return sent;
+      Result<Reply> reply = RestoreInPieces(*this, command);
+      if (!reply) return tl::unexpected(reply.error());
+      replies[index] = std::move(*reply);
+    } else if (std::ranges::any_of(command.words, [&](const std::string& word) {
+                 return word.size() > value_bytes_max_;
+               })) {
       replies[index] = ErrorReply("larger than " + options_.name + "'s proto-max-bulk-len");
     } else if (!Spans(command)) {
       shares[owner].push_back(index);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -50,6 +51,8 @@ class Target {
   // Repeats an action until it has succeeded on all masters with no slot moving meanwhile.
   Status OnAllMasters(base::FunctionRef<Status(TargetNode&)> action);
   Result<bool> HoldsKeys();
+  // Whether a large RESTORE is sent in pieces. `key` is one that the user may write.
+  bool TakesPieces(const std::string& key);
   Status UseDatabase(int database);  // Checks that it exists.
 
   const Info& info() const { return info_; }  // Of the node that the URL names.
@@ -82,6 +85,7 @@ class Target {
   Info info_;
   bool is_cluster_ = false;
   bool is_one_redis_ = false;  // Several nodes, each of which serves all keys.
+  std::optional<bool> takes_pieces_;
   int64_t partitions_ = 1;
   size_t value_bytes_max_ = 0;
   int64_t clock_ahead_ms_ = 0;

@@ -77,6 +77,7 @@ class OneServer(fixture.Backups):
     def test_every_limit_of_the_target_is_checked_first(self) -> None:
         self.source.call("RPUSH", "list", *(os.urandom(1 << 20) for _ in range(17)))
         self.succeeds(self.source, "backup", self.file)
+        self.target.call("ACL", "SETUSER", "default", "-restore.finish")  # As a target without pieces.
         for name, value, message in (
                 ("maxmemory", "8mb", "--no-memory-check"), ("maxmemory-clients", "8mb", "maxmemory-clients"),
                 ("client-query-buffer-limit", "8mb", "client-query-buffer-limit"),
@@ -91,6 +92,19 @@ class OneServer(fixture.Backups):
             self.target.call("CONFIG", "SET", name, before)
         self.target.call("CONFIG", "SET", "maxmemory-clients", "18mb")
         self.succeeds(self.target, "restore", self.file, "--overwrite", "--yes")
+
+    def test_large_values_need_only_small_buffers(self) -> None:
+        parts = [os.urandom(100_000) for _ in range(90)]
+        pairs = [each for number, part in enumerate(parts) for each in (str(number).encode(), part)]
+        self.source.call("SET", "string", b"".join(parts), "EX", 9000)
+        for command, words in (("RPUSH", parts), ("SADD", parts), ("HSET", pairs), ("ZADD", pairs)):
+            self.source.call(command, command, *words)
+        self.succeeds(self.source, "backup", self.file)
+        self.target.call("CONFIG", "SET", "proto-max-bulk-len", "1mb", "maxmemory-clients", "4mb")
+        self.succeeds(self.target, "restore", self.file)
+        self.assertEqual(self.target.call("LINDEX", "RPUSH", -1), parts[-1])
+        self.target.call("LSET", "RPUSH", 50, "other")
+        self.fails("not in the backup", self.target, "restore", self.file)
 
     def test_missing_rights_are_found_first(self) -> None:
         self.source.call("SET", "other", "1")
