@@ -134,14 +134,17 @@ class Prober {
   }
 
  private:
-  void Read(const Command& command, std::span<const std::string_view> args, int database,
+  // Returns false if the reply has outgrown `memory`.
+  bool Read(const Command& command, std::span<const std::string_view> args, int database,
             std::string& reply, base::MemoryBudget* memory = nullptr) {
     const Call::Environment environment{.random = &partition_.state().random_state(),
                                         .memory = memory};
     resp::Writer writer(reply, 2);
     Call call(args, writer, environment,
               {.keyspace = partition_.keyspace(), .now_ms = now_ms_, .database = database});
+    writer.BeginReply(memory);
     command.handler(call);
+    return !writer.overflowed();
   }
 
   size_t ReplyBytes(std::span<const std::string_view> args, int database) {
@@ -150,10 +153,9 @@ class Prober {
         UsesUnnamedKeys(*command, args))
       return 0;
     if (!command->Has(kWrite)) {
-      if (!MayTry(*command, args, database)) return kCombinedReplyBytesMax + 1;
       discarded_.clear();
-      Read(*command, args, database, discarded_, partition_.options().memory);
-      return discarded_.size();
+      const bool fits = Read(*command, args, database, discarded_, partition_.options().memory);
+      return fits ? discarded_.size() : kCombinedReplyBytesMax + 1;
     }
     // A write cannot be tried out. Without options it returns one element of a collection.
     const bool takes_one =
@@ -168,19 +170,6 @@ class Prober {
                (takes_one && !is_string ? std::max<size_t>(item->value_size(), 1) : 1);
     });
     return bytes;
-  }
-
-  // A read may return its whole values. A fast one returns few elements of a collection.
-  bool MayTry(const Command& command, std::span<const std::string_view> args, int database) const {
-    const storage::Keyspace& keyspace = partition_.keyspace();
-    size_t bytes = 0;
-    (void)ForEachKey(command, args, [&](std::string_view key) {
-      const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
-      if (item != nullptr && (!command.Has(kFast) || item->type() == storage::Type::kString))
-        bytes += item->memory_bytes();
-    });
-    return base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork,
-                             kStepReplyCopies * bytes);
   }
 
   bool IsAwaited(std::span<const std::string_view> keys, int database) const {
@@ -270,9 +259,6 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
     if (item == nullptr) return {.status = StepReply::Status::kAborted};
     copier.AddPiece(piece, *item);
   }
-  if (copier.lacks_memory())
-    return {.status = StepReply::Status::kFailed,
-            .error = std::string(commands::kNoMemoryForCommand)};
   TrialRunner runner(partition, holder, request.now_ms, copier.bytes_left());
   for (const Trial& trial : request.trials) {
     if (runner.is_full()) break;
@@ -280,7 +266,9 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
       return {.status = StepReply::Status::kAborted};
     reply.trials.push_back(runner.Run(trial));
   }
-  return reply;
+  if (!copier.lacks_memory() && !runner.lacks_memory()) return reply;
+  return {.status = StepReply::Status::kFailed,
+          .error = std::string(commands::kNoMemoryForCommand)};
 }
 
 // Admission has left room for a whole transaction in the entry, and Participant has checked the

@@ -71,7 +71,10 @@ void TrialRunner::Operate(const Operation& operation) {
              .may_expire = holder_.claim.writes,
              .reads = command.Has(kRead),
              .events = this});
+  reply.set_is_copied(true);
+  reply.BeginReply(environment.memory);
   command.handler(call);
+  lacks_memory_ = lacks_memory_ || reply.overflowed();
   args_ = {};
   result_.hits = static_cast<uint32_t>(counts.hits);
   result_.misses = static_cast<uint32_t>(counts.misses);

@@ -22,7 +22,8 @@ class TrialRunner final : private EffectLog,
   // Runs operations until the key is gone or is_full().
   TrialResult Run(const Trial& trial);
   // Whether the results so far exceed `bytes_max`.
-  bool is_full() const { return bytes_ > bytes_max_; }
+  bool is_full() const { return bytes_ > bytes_max_ || lacks_memory_; }
+  bool lacks_memory() const { return lacks_memory_; }  // The last result is incomplete then.
 
  private:
   void Apply(const StoredCommand& effect);
@@ -47,6 +48,7 @@ class TrialRunner final : private EffectLog,
   const int64_t now_ms_;
   const size_t bytes_max_;
   size_t bytes_ = 0;
+  bool lacks_memory_ = false;
   const Trial* trial_ = nullptr;
   storage::HashedKey key_;
   // Of the running operation:

@@ -114,12 +114,15 @@ void Workspace::Dispatch(const Nested& nested) {
     }
     way = carry ? Way::kHere : keys_.Provide(nested.command, nested.args, nested.database);
   } while (Await());
+  nested.reply.BeginReply(nested.is_probe ? nullptr : environment_.memory);
   if (way == Way::kRewritten && !RunRewritten(nested)) {
     keys_.ProvideValues(nested.command, nested.args, nested.database);
     way = Way::kHere;
   }
   if (way == Way::kOperation) Operate(nested);
   if (way == Way::kHere) RunHere(nested, carry ? &*carry : nullptr);
+  if (nested.reply.overflowed()) error_ = commands::kNoMemoryForCommand;
+  nested.reply.EndReply(/*has_effects=*/true);
   has_guessed_ = lacks();
   progress_.commands_after_guess += has_guessed_ ? 1 : 0;
   if (has_guessed_) return;
@@ -158,6 +161,7 @@ void Workspace::RunHere(const Nested& nested, const Carry* carry) {
   if (!command.Has(kNeedsNoValue)) {
     for (const KeyName& name : changed_) keys_.OnOverwritten(name);
   }
+  if (nested.reply.overflowed()) effects_.clear();  // The call fails; see Dispatch.
   if (carry != nullptr) keys_.EndCarry(*carry, changed_);
   if (command.Has(kAllKeys) && !effects_.empty()) keys_.OnDatabasesChanged(effects_.front());
   AddEffects(std::string_view(nested.reply.out()).substr(begin), carry);
@@ -233,6 +237,10 @@ bool Workspace::RunRewritten(const Nested& nested) {
     if (is_move) std::ranges::reverse(work.commands);  // Redis reports the push before the pop.
     for (const StoredCommand& command : work.commands)
       replies[partition].push_back(run(command, work.resp_version, /*is_probe=*/false));
+  }
+  if (!error_.empty()) {
+    nested.reply.Error(error_);
+    return true;
   }
   const std::string reply = plan->Reply(std::move(replies));
   nested.reply.Raw(reply);
