@@ -233,6 +233,7 @@ class Keyspace {
   size_t memory_bytes() const { return state_.item_bytes + state_.table_bytes; }
   size_t size() const;
   uint64_t hash_seed() const { return state_.hash_seed; }
+  bool has_undo_log() const { return state_.undo != nullptr; }
   // The number of changes since the last successful save began.
   uint64_t changes() const { return state_.changes; }
   void CountChanges(uint64_t count) { state_.changes += count; }

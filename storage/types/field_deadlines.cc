@@ -24,11 +24,12 @@ int64_t FieldDeadlines::AtRank(size_t rank) const {
   return found_ms;
 }
 
-std::vector<std::string> FieldDeadlines::DueBy(int64_t now_ms) const {
+std::vector<std::string> FieldDeadlines::DueBy(
+    int64_t now_ms, base::FunctionRef<bool(std::string_view)> takes) const {
   std::vector<std::string> fields;
   if (size() == 0) return fields;
   by_time_.ForRange(0, size() - 1, /*reverse=*/false, [&](std::string_view field, double at_ms) {
-    if (at_ms > static_cast<double>(now_ms)) return false;
+    if (at_ms > static_cast<double>(now_ms) || !takes(field)) return false;
     fields.emplace_back(field);
     return true;
   });

@@ -26,7 +26,9 @@ class FieldDeadlines {
   // The earliest and the latest. Must not be empty.
   int64_t first() const { return AtRank(0); }
   int64_t last() const { return AtRank(size() - 1); }
-  std::vector<std::string> DueBy(int64_t now_ms) const;
+  // Stops before the first field that `takes` refuses.
+  std::vector<std::string> DueBy(int64_t now_ms,
+                                 base::FunctionRef<bool(std::string_view)> takes) const;
   // In order of time. The view lives until `visit` returns.
   void ForEach(base::FunctionRef<void(std::string_view field, int64_t at_ms)> visit) const;
 

@@ -247,7 +247,8 @@ TEST_CASE("hash: a deadline is its field's until that is set, deleted or cleared
   const auto least = std::min_element(
       model.begin(), model.end(), [](const auto& a, const auto& b) { return a.second < b.second; });
   CHECK(hash.deadlines()->first() == least->second);
-  CHECK(hash.deadlines()->DueBy(FieldDeadlines::kMaxMs).size() == model.size());
+  const auto any = [](std::string_view) { return true; };
+  CHECK(hash.deadlines()->DueBy(FieldDeadlines::kMaxMs, any).size() == model.size());
 
   std::string encoded;
   hash.EncodeTo(encoded);
