@@ -93,6 +93,7 @@ void ShardServices::ResetStats() {
     node_.shards.OnAll([](Shard& shard) { shard.ResetStats(); });
     node_.shards.shared().lazy_free.ResetStats();
     for (std::atomic<uint64_t>& count : node_.shards.shared().counters.denials) count = 0;
+    node_.shards.shared().scripts.library.ResetStats();
     node_.sampler.Reset();
     node_.saves.ResetStats();
     node_.replication->server().ResetStats();

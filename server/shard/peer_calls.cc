@@ -12,16 +12,19 @@
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/request_copies.h"
 #include "server/scripting/library.h"
+#include "server/shard/sent_scripts.h"
 
 namespace server {
 namespace {
 
 // A client of another node has sent SCRIPT LOAD or SCRIPT FLUSH.
-void ApplyScriptCall(const PartitionCall& call, scripting::Library& library) {
+void ApplyScriptCall(const PartitionCall& call, uint64_t id, scripting::Library& library) {
+  using Origin = scripting::Library::Origin;
   const std::vector<std::string>& sources = call.steps.front().args;
   if (sources.empty()) return library.Forget();
   for (const std::string& source : sources) {
-    library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source));
+    library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source),
+                id == kEvictableScriptId ? Origin::kEval : Origin::kLoad);
   }
 }
 
@@ -51,7 +54,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     return answer(Outcome::Refused(kNoMemoryForRequestError));  // See PartJoiner.
   if (!call) return answer(Outcome::Of(Outcome::Status::kUnsupported));
   if (IsScriptCall(*call)) {
-    ApplyScriptCall(*call, loop_.shared().scripts.library);
+    ApplyScriptCall(*call, header.id, loop_.shared().scripts.library);
     return answer(Outcome::Replied(commands::OkReply()));
   }
   if (!call->user.empty()) {

@@ -40,10 +40,9 @@ constexpr IdleField kIdleRewrite[] = {
     {"aof_last_bgrewrite_status", "ok"},   {"aof_rewrites"},
     {"aof_rewrites_consecutive_failures"},
 };
-// MIGRATE caches no connection, RESTORE validates while it reads, no timer resizes buffers, scripts
-// are never evicted, and there are no separate I/O threads.
+// MIGRATE caches no connection, RESTORE validates while it reads, no timer resizes buffers, and
+// there are no separate I/O threads.
 constexpr IdleField kIdleStats[] = {
-    {"evicted_scripts"},
     {"slave_expires_tracked_keys"},
     {"latest_fork_usec"},
     {"total_forks"},
@@ -351,6 +350,7 @@ std::string StatsSection(const InfoParts& parts) {
               background.ns_of(BackgroundTask::kExpiry) / 1'000'000);
   section.Add("evicted_keys", parts.Sum(&ShardInfo::evicted_keys));
   section.Add("evicted_clients", parts.Sum(&ShardInfo::evicted_clients));
+  section.Add("evicted_scripts", shared.scripts.library.evictions());
   section.Add("total_eviction_exceeded_time", sampled.over_memory_total_ms);
   section.Add("current_eviction_exceeded_time", sampled.over_memory_ms);
   section.Add("keyspace_hits", parts.Sum(&ShardInfo::keyspace_hits));
