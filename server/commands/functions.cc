@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "server/api/services.h"
+#include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/scripts.h"
@@ -26,6 +27,18 @@ using scripting::FunctionStore;
 
 const FunctionStore& StoreOf(const SessionCall& call) {
   return call.node.scripts.engine().functions().store();
+}
+
+// Estimates the size of the libraries, apart from one that is replaced.
+size_t FunctionBytes(const SessionCall& call, std::string_view replaced = {}) {
+  constexpr size_t kFunctionOverheadBytes = 256;
+  const FunctionSetPtr functions = StoreOf(call).Get();
+  size_t bytes = 0;
+  for (const auto& [name, library] : functions->libraries) {
+    if (name != replaced)
+      bytes += library->code.size() + library->functions.size() * kFunctionOverheadBytes;
+  }
+  return bytes;
 }
 
 // The cluster has one set of functions, but cluster clients send each change to every node, as
@@ -144,7 +157,9 @@ void FunctionLoad(SessionCall& call) {
   const std::string exists_error = "ERR Library '" + header->name + "' already exists";
   const bool clustered = IsSentToEveryNode(call);
   if (!clustered && exists(*StoreOf(call).Get())) return call.reply.Error(exists_error);
-  const auto library = call.node.scripts.engine().functions().Read(code, scripting::kLoadingMax);
+  if (!MayKeep(call, FunctionBytes(call, header->name) + code.size())) return;
+  const auto library = call.node.scripts.engine().functions().Read(code, scripting::kLoadingMax,
+                                                                   call.node.state.memory);
   if (!library) return call.reply.Error(library.error());
 
   std::string reply;
@@ -198,13 +213,20 @@ void FunctionRestore(SessionCall& call) {
     return call.reply.Error(
         "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
   }
+  size_t bytes = flush ? 0 : FunctionBytes(call);
+  constexpr size_t kLzfRatioMax = 88;
+  if (!base::MayAllocate(call.node.state.memory, base::MemoryUse::kWork,
+                         kLzfRatioMax * call.args[2].size()))
+    return call.reply.Error(kNoMemoryForCommand);
   const auto codes = scripting::DecodeFunctions(call.args[2]);
   if (!codes) return call.reply.Error(codes.error());
   std::vector<FunctionLibraryPtr> libraries;
   FunctionSet restored;
   for (const std::string& code : *codes) {
-    const auto library =
-        call.node.scripts.engine().functions().Read(code, scripting::kStoredLoadingMax);
+    bytes += code.size();
+    if (!MayKeep(call, bytes)) return;
+    const auto library = call.node.scripts.engine().functions().Read(
+        code, scripting::kStoredLoadingMax, call.node.state.memory);
     if (!library) return call.reply.Error(library.error());
     const std::string error = restored.Add({*library}, /*replace=*/false);
     if (!error.empty()) return call.reply.Error(error);

@@ -62,7 +62,11 @@ void KillLongScript(SessionCall& call, scripting::Kind kind) {
 void ScriptKill(SessionCall& call) { KillLongScript(call, scripting::Kind::kScript); }
 
 void ScriptLoad(SessionCall& call) {
-  const auto digest = call.node.scripts.engine().Load(call.args[2]);
+  const scripting::Library& library = call.node.scripts.shared().library;
+  const auto known = library.FindEntry(scripting::Digest(call.args[2]).hex());
+  const bool is_loaded = known && known->loaded;
+  if (!is_loaded && !MayKeep(call, library.loaded_bytes() + call.args[2].size())) return;
+  const auto digest = call.node.scripts.engine().Load(call.args[2], call.node.state.memory);
   if (!digest) return call.reply.Error(digest.error());
   std::string reply;
   resp::Writer(reply, call.reply.version()).Bulk(*digest);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "server/scripting/lua_memory.h"
+
 namespace server::scripting {
 namespace {
 
@@ -78,7 +80,11 @@ bool Compile(lua_State* lua, std::string_view text, const char* name) {
   Text parts{.first = IsBytecode(text) ? kNoBytecode : "", .rest = text};
   // Keep the name on the stack: Lua may collect its own copy while parsing (CVE-2025-49844).
   lua_pushstring(lua, name);
+  LuaMemory& memory = LuaMemory::Of(lua);
+  const bool was_limited = memory.limited();
+  memory.set_limited(true);  // lua_load is a protected call.
   const bool compiled = lua_load(lua, ReadText, &parts, name) == 0;
+  memory.set_limited(was_limited);
   lua_remove(lua, -2);
   return compiled;
 }

@@ -40,64 +40,88 @@ void Engine::Eval(Call& call, Given given, bool may_write) {
   if (!keys) return;
 
   FollowLibrary();
-  std::string error(kNoScript);
-  const Script* script = given == Given::kSource ? FindBySource(name, error) : FindByDigest(name);
-  if (script == nullptr) return call.reply.Error(error);
+  const Found found = given == Given::kSource
+                          ? FindBySource(name, Library::Origin::kEval, call.memory())
+                          : FindByDigest(name, call.memory());
+  if (!found) return call.reply.Error(found.error());
+  const Script* script = *found;
   Start(call,
-        {.name = script->digest,
+        {.name = script->entry->digest,
          .flags = script->flags,
          .function = script->function,
          .keys = *keys,
          .may_write = may_write},
         interpreter_);
+  if (script->entry->evicted) DropEvicted();
 }
 
-tl::expected<std::string, std::string> Engine::Load(std::string_view source) {
+tl::expected<std::string, std::string> Engine::Load(std::string_view source,
+                                                    base::MemoryBudget* budget) {
   FollowLibrary();
-  std::string error;
-  const Script* script = FindBySource(source, error);
-  if (script == nullptr) return tl::unexpected(std::move(error));
-  return script->digest;
+  const Found found = FindBySource(source, Library::Origin::kLoad, budget);
+  if (!found) return tl::unexpected(found.error());
+  const Library::Entry& entry = *(*found)->entry;
+  if (!entry.loaded) library_.Add(entry.digest, entry.source);  // EVAL has cached it.
+  return entry.digest;
 }
 
-const Engine::Script* Engine::FindBySource(std::string_view source, std::string& error) {
-  const auto known = by_source_.find(source);
-  if (known != by_source_.end()) return known->second;
-  return Add(std::make_shared<const std::string>(source), error);
+Engine::Found Engine::FindBySource(std::string_view source, Library::Origin origin,
+                                   base::MemoryBudget* budget) {
+  if (const auto known = by_source_.find(source); known != by_source_.end()) {
+    if (library_.Use(*known->second->entry)) return known->second;
+    DropEvicted();
+  }
+  if (!base::MayAllocate(budget, base::MemoryUse::kWork, source.size()))
+    return tl::unexpected(std::string(commands::kNoMemoryForCommand));
+  return Add(std::make_shared<const std::string>(source), origin, budget);
 }
 
-const Engine::Script* Engine::FindByDigest(std::string_view digest) {
+Engine::Found Engine::FindByDigest(std::string_view digest, base::MemoryBudget* budget) {
   const std::string name = base::ToLower(digest);
-  const auto known = by_digest_.find(name);
-  if (known != by_digest_.end()) return known->second.get();
-  Library::Source source = library_.Find(name);
-  std::string error;
-  return source ? Add(std::move(source), error) : nullptr;
+  if (const auto known = by_digest_.find(name); known != by_digest_.end()) {
+    if (library_.Use(*known->second->entry)) return known->second.get();
+    DropEvicted();
+  }
+  if (Library::Source source = library_.Find(name)) {
+    if (Found added = Add(std::move(source), Library::Origin::kEval, budget)) return added;
+  }
+  return tl::unexpected(std::string(kNoScript));
 }
 
-const Engine::Script* Engine::Add(Library::Source source, std::string& error) {
+Engine::Found Engine::Add(Library::Source source, Library::Origin origin,
+                          base::MemoryBudget* budget) {
   const tl::expected<Shebang, std::string> shebang = ReadShebang(*source);
-  if (!shebang) {
-    error = "ERR " + shebang.error();
-    return nullptr;
-  }
+  if (!shebang) return tl::unexpected("ERR " + shebang.error());
   const tl::expected<int, std::string> function =
-      interpreter_.Compile(std::string_view(*source).substr(shebang->size), "@user_script");
-  if (!function) {
-    error = "ERR Error compiling script (new function): " + function.error();
-    return nullptr;
-  }
+      interpreter_.Compile(std::string_view(*source).substr(shebang->size), "@user_script", budget);
+  if (!function)
+    return tl::unexpected("ERR Error compiling script (new function): " + function.error());
   const Digest digest(*source);
   auto script = std::make_unique<Script>(
-      Script{std::string(digest.hex()), std::move(source), shebang->flags, *function});
-  library_.Add(script->digest, script->source);
+      Script{library_.Add(digest.hex(), std::move(source), origin), shebang->flags, *function});
   const Script* added = script.get();
-  by_source_.emplace(*added->source, added);
-  by_digest_.emplace(added->digest, std::move(script));
+  by_source_.emplace(*added->entry->source, added);
+  by_digest_.emplace(digest.hex(), std::move(script));
   return added;
 }
 
+void Engine::DropEvicted() {
+  evicted_bytes_ = library_.evicted_bytes();
+  size_t bytes = 0;
+  std::erase_if(by_digest_, [&](const auto& known) {
+    const Script& script = *known.second;
+    if (!script.entry->evicted) return false;
+    bytes += script.entry->source->size();
+    by_source_.erase(*script.entry->source);
+    interpreter_.Release(script.function);
+    return true;
+  });
+  if (bytes > Library::kEvictableBytesMax / 4) interpreter_.Collect();
+}
+
 void Engine::FollowLibrary() {
+  // DropEvicted visits all scripts, so it waits for several evictions.
+  if (library_.evicted_bytes() > evicted_bytes_ + base::kUnreservedBytes) DropEvicted();
   const uint64_t generation = library_.generation();
   if (generation == generation_) return;
   generation_ = generation;

@@ -11,6 +11,7 @@
 #include <tl/expected.hpp>
 #include <unordered_map>
 
+#include "base/memory_budget.h"
 #include "server/scripting/functions.h"
 #include "server/scripting/host.h"
 #include "server/scripting/interpreter.h"
@@ -34,7 +35,8 @@ class Engine {
   void Eval(Call& call, Given given, bool may_write);
 
   // SCRIPT LOAD. Returns the digest, or the compilation error.
-  tl::expected<std::string, std::string> Load(std::string_view source);
+  tl::expected<std::string, std::string> Load(std::string_view source,
+                                              base::MemoryBudget* budget = nullptr);
 
   // An engine runs one script at a time, so a script that waits for other nodes needs its own.
   std::unique_ptr<Engine> NewSibling();
@@ -48,21 +50,24 @@ class Engine {
 
  private:
   struct Script {
-    std::string digest;
-    Library::Source source;
+    Library::EntryPtr entry;
     uint32_t flags = 0;
     int function = 0;  // In the interpreter.
   };
 
-  const Script* FindBySource(std::string_view source, std::string& error);
-  const Script* FindByDigest(std::string_view digest);
-  const Script* Add(Library::Source source, std::string& error);
+  using Found = tl::expected<const Script*, std::string>;
+
+  Found FindBySource(std::string_view source, Library::Origin origin, base::MemoryBudget* budget);
+  Found FindByDigest(std::string_view digest, base::MemoryBudget* budget);
+  Found Add(Library::Source source, Library::Origin origin, base::MemoryBudget* budget);
+  void DropEvicted();
   void FollowLibrary();
 
   Library& library_;
   Interpreter interpreter_;
   Functions functions_;
   uint64_t generation_ = 0;
+  uint64_t evicted_bytes_ = 0;  // Of the library, at the last DropEvicted.
   std::unordered_map<std::string, std::unique_ptr<Script>> by_digest_;
   // The same scripts by source, which is cheaper than computing SHA-1. Each key views its Script.
   std::unordered_map<std::string_view, const Script*> by_source_;

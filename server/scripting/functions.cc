@@ -30,10 +30,11 @@ void Functions::Call(server::Call& call, bool may_write) {
 }
 
 tl::expected<FunctionLibraryPtr, std::string> Functions::Read(std::string_view code,
-                                                              std::chrono::milliseconds limit) {
+                                                              std::chrono::milliseconds limit,
+                                                              base::MemoryBudget* budget) {
   const tl::expected<LibraryHeader, std::string> header = ReadLibraryHeader(code);
   if (!header) return tl::unexpected(header.error());
-  auto registered = interpreter_.Load(code.substr(header->size), limit);
+  auto registered = interpreter_.Load(code.substr(header->size), limit, budget);
   if (!registered) return tl::unexpected(std::move(registered.error()));
   auto library = std::make_shared<FunctionLibrary>();
   library->name = header->name;
@@ -79,8 +80,8 @@ void Functions::Load(const FunctionLibraryPtr& library) {
   const tl::expected<LibraryHeader, std::string> header = ReadLibraryHeader(library->code);
   if (!header) return;
   // The library has loaded before. Allow more time, because this thread may be busier.
-  auto registered =
-      interpreter_.Load(std::string_view(library->code).substr(header->size), kStoredLoadingMax);
+  auto registered = interpreter_.Load(std::string_view(library->code).substr(header->size),
+                                      kStoredLoadingMax, /*budget=*/nullptr);
   if (!registered) return;
   for (Interpreter::Registered& one : *registered) {
     std::string name = base::ToLower(one.function.name);

@@ -26,7 +26,8 @@ class Functions {
 
   // Returns the library that the code registers, or an error reply's text. See Interpreter::Load.
   tl::expected<FunctionLibraryPtr, std::string> Read(std::string_view code,
-                                                     std::chrono::milliseconds limit);
+                                                     std::chrono::milliseconds limit,
+                                                     base::MemoryBudget* budget = nullptr);
 
   void OnSuspended() { interpreter_.OnSuspended(); }
   const FunctionStore& store() const { return store_; }

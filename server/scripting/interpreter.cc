@@ -1,5 +1,6 @@
 #include "server/scripting/interpreter.h"
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -20,6 +21,9 @@ namespace {
 
 // About a millisecond of a script's work.
 constexpr int kInstructionsPerHook = 100'000;
+
+// Functions may keep variables between calls. Each call reserves what they have kept beyond this.
+constexpr size_t kFunctionHeapFreeBytes = 8 << 20;
 
 char interpreter_key;  // In the registry.
 
@@ -77,19 +81,51 @@ void Interpreter::Forget() {
   Open();
 }
 
-tl::expected<int, std::string> Interpreter::Compile(std::string_view text, const char* name) {
+void Interpreter::Collect() {
   lua_State* lua = state_->lua.get();
-  if (scripting::Compile(lua, text, name)) return luaL_ref(lua, LUA_REGISTRYINDEX);
-  std::string error = lua_tostring(lua, -1);
-  lua_pop(lua, 1);
-  return tl::unexpected(std::move(error));
+  if (kind_ == Kind::kScript) {
+    PushRealGlobals(lua);
+    for (const char* name : {"KEYS", "ARGV"}) {
+      lua_pushnil(lua);
+      lua_setfield(lua, -2, name);
+    }
+    lua_pop(lua, 1);
+  }
+  std::string().swap(reply_);
+  // Each collection only halves Lua's string table and its buffer for concatenation.
+  for (size_t before = SIZE_MAX; memory_bytes() + base::kUnreservedBytes < before - before / 8;) {
+    before = memory_bytes();
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+  }
+}
+
+// Lua collects only while scripts run, so the garbage of a large one might stay for ever.
+void Interpreter::EndWork(size_t bytes_before) {
+  const bool has_grown = memory_bytes() > bytes_before + bytes_before / 4 + (1 << 20);
+  if (state_->memory.TakeNeedsCollection() || has_grown) Collect();
+  state_->memory.SetBudget(nullptr, 0);
+}
+
+tl::expected<int, std::string> Interpreter::Compile(std::string_view text, const char* name,
+                                                    base::MemoryBudget* budget) {
+  lua_State* lua = state_->lua.get();
+  const size_t bytes_before = memory_bytes();
+  tl::expected<int, std::string> function;
+  state_->memory.SetBudget(budget, bytes_before);
+  if (scripting::Compile(lua, text, name)) {
+    function = luaL_ref(lua, LUA_REGISTRYINDEX);
+  } else {
+    function = tl::unexpected(std::string(lua_tostring(lua, -1)));
+    lua_pop(lua, 1);
+  }
+  EndWork(bytes_before);
+  return function;
 }
 
 void Interpreter::Run(scripting::Run& run, int function, std::span<const std::string_view> keys,
                       std::span<const std::string_view> args) {
   assert(run_ == nullptr && "a script cannot start another one");
   run_ = &run;
-  state_->memory.set_runner(run.call.runner());
   if (Repetition* repetition = run.call.runner()->repetition())
     state_->random.Seed(static_cast<int32_t>(base::NextRandom(repetition->random)));
   lua_State* lua = state_->lua.get();
@@ -112,6 +148,9 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
     arguments = 2;
   }
   lua_sethook(lua, OnHook, LUA_MASKCOUNT, kInstructionsPerHook);
+  const size_t excess =
+      kind_ == Kind::kFunction ? bytes_before - std::min(bytes_before, kFunctionHeapFreeBytes) : 0;
+  state_->memory.SetBudget(run.call.memory(), memory_bytes() - std::min(memory_bytes(), excess));
   state_->memory.set_limited(true);
   const int failed = lua_pcall(lua, arguments, 1, 1);
   state_->memory.set_limited(false);
@@ -123,11 +162,8 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
   lua_sethook(lua, nullptr, 0, 0);
   lua_settop(lua, 0);
   run_ = nullptr;
-  state_->memory.set_runner(nullptr);
   if (std::exchange(takes_long_, false)) host_->OnEnded();
-  // Lua collects only while scripts run, so the garbage of a large one might stay for ever.
-  const bool has_grown = state_->memory.used() > bytes_before + bytes_before / 4 + (1 << 20);
-  if (state_->memory.TakeNeedsCollection() || has_grown) lua_gc(lua, LUA_GCCOLLECT, 0);
+  EndWork(bytes_before);
   // Collect incrementally, to avoid one long pause.
   constexpr int kRunsPerStep = 50;
   if (++runs_ % kRunsPerStep == 0) lua_gc(lua, LUA_GCSTEP, kRunsPerStep);
@@ -169,12 +205,14 @@ void Interpreter::ReplyFailure(const scripting::Run& run) {
 }
 
 tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Load(
-    std::string_view text, std::chrono::milliseconds limit) {
+    std::string_view text, std::chrono::milliseconds limit, base::MemoryBudget* budget) {
   assert(kind_ == Kind::kFunction && run_ == nullptr);
   lua_State* lua = state_->lua.get();
   std::vector<Registered> registered;
   std::string error;
   const LoadGlobals globals(lua, *this);
+  const size_t bytes_before = memory_bytes();
+  state_->memory.SetBudget(budget, bytes_before);
   if (!scripting::Compile(lua, text, "@user_function")) {
     error = "ERR Error compiling function: ";
     error += lua_tostring(lua, -1);
@@ -192,6 +230,7 @@ tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Loa
     registered_ = nullptr;
   }
   lua_settop(lua, 0);
+  EndWork(bytes_before);
   if (error.empty()) return registered;
   for (const Registered& one : registered) Release(one.callback);
   return tl::unexpected(std::move(error));

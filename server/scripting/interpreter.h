@@ -11,6 +11,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "server/scripting/caller.h"
 #include "server/scripting/function_set.h"
 #include "server/scripting/run.h"
@@ -32,9 +33,11 @@ class Interpreter {
   ~Interpreter();
 
   // Returns a reference to the compiled function, or the error.
-  tl::expected<int, std::string> Compile(std::string_view text, const char* name);
+  tl::expected<int, std::string> Compile(std::string_view text, const char* name,
+                                         base::MemoryBudget* budget);
   void Release(int function);
-  void Forget();  // Releases all functions.
+  void Collect();  // Frees all garbage.
+  void Forget();   // Releases all functions.
 
   // Load runs a library's code and returns the functions that it registers, or an error. Running
   // longer than `limit` is an error.
@@ -43,7 +46,8 @@ class Interpreter {
     int callback = 0;
   };
   tl::expected<std::vector<Registered>, std::string> Load(std::string_view text,
-                                                          std::chrono::milliseconds limit);
+                                                          std::chrono::milliseconds limit,
+                                                          base::MemoryBudget* budget);
 
   // Calls the function and replies with its result. A script gets `keys` and `args` as the globals
   // KEYS and ARGV. A library function gets them as arguments.
@@ -73,6 +77,7 @@ class Interpreter {
   void CheckLoading(lua_State* lua) const;
   void End(lua_State* lua, const char* error) const;  // Raises the error. Does not return.
   void Open();
+  void EndWork(size_t bytes_before);
   void ReplyFailure(const scripting::Run& run);
 
   const Kind kind_;

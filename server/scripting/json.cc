@@ -18,6 +18,8 @@ namespace {
 constexpr int kOriginal = lua_upvalueindex(2);
 constexpr int kMarksArrays = lua_upvalueindex(3);  // Points to the instance's option.
 
+constexpr int kKeepBuffer = lua_upvalueindex(4);  // cjson.encode_keep_buffer
+
 constexpr int kDepthMax = 1000;  // cjson refuses deeper nesting.
 constexpr const char* kArrayMark = "__is_cjson_array";
 
@@ -142,6 +144,17 @@ int EncodeMarked(lua_State* lua) {
   return 1;
 }
 
+// cjson keeps its largest buffer, unless its option is turned off.
+void FreeJsonBuffer(lua_State* lua) {
+  lua_pushvalue(lua, kKeepBuffer);
+  lua_pushvalue(lua, kKeepBuffer);
+  lua_call(lua, 0, 1);  // The present value, which the last call restores.
+  lua_pushvalue(lua, kKeepBuffer);
+  lua_pushboolean(lua, 0);
+  lua_call(lua, 1, 0);
+  lua_call(lua, 1, 0);
+}
+
 // cjson counts its output bytes in an int without an overflow check (CVE-2022-24834).
 int Encode(lua_State* lua) {
   constexpr int64_t kJsonBytesMax = 1 << 30;
@@ -151,7 +164,9 @@ int Encode(lua_State* lua) {
   // cjson ends the process if its buffer cannot grow.
   if (!BufferLimit(lua).Allows(static_cast<size_t>(kJsonBytesMax - survey.bytes_left)))
     return luaL_error(lua, "not enough memory");
-  return survey.has_marks ? EncodeMarked(lua) : RunOriginal(lua);
+  const int results = survey.has_marks ? EncodeMarked(lua) : RunOriginal(lua);
+  if (lua_objlen(lua, -1) > base::kUnreservedBytes) FreeJsonBuffer(lua);
+  return results;
 }
 
 // Pushes the JSON text with one more element in each array, so that no array is empty.
@@ -186,6 +201,7 @@ void MarkPadded(lua_State* lua) {
 }
 
 int Decode(lua_State* lua) {
+  if (!BufferLimit(lua).AllowsValue(0, 1)) return luaL_error(lua, "not enough memory");
   if (!MarksArrays(lua) || lua_gettop(lua) != 1 || lua_type(lua, 1) != LUA_TSTRING) {
     return RunOriginal(lua);
   }
@@ -244,7 +260,8 @@ int OpenJson(lua_State* lua) {
     lua_pushvalue(lua, kSettings);
     lua_getfield(lua, kInstance, function.name);
     lua_pushvalue(lua, kOption);
-    lua_pushcclosure(lua, function.func, 3);
+    lua_getfield(lua, kInstance, "encode_keep_buffer");
+    lua_pushcclosure(lua, function.func, 4);
     lua_setfield(lua, kInstance, function.name);
   }
   lua_pushcfunction(lua, OpenJson);

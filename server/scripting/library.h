@@ -1,4 +1,4 @@
-// The sources of all scripts that this node has seen, by SHA-1. Each thread compiles scripts
+// The sources of the scripts that this node keeps, by SHA-1. Each thread compiles scripts
 // itself, and looks here only for unknown digests. Thread-safe.
 #pragma once
 
@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "base/ascii.h"
 #include "server/call/sha1.h"
@@ -39,12 +40,34 @@ class Library {
  public:
   using Source = std::shared_ptr<const std::string>;
 
-  void Add(std::string_view digest, Source source);
-  Source Find(std::string_view digest) const;  // Null if unknown.
+  // Scripts of SCRIPT LOAD stay. Those of EVAL are evicted, the least recently used first.
+  enum class Origin { kLoad, kEval };
+  static constexpr size_t kEvictableMax = 500;           // As in Redis 7.4.
+  static constexpr size_t kEvictableBytesMax = 4 << 20;  // A larger script is not kept at all.
 
+  // A thread may hold an entry, to use it without the lock.
+  struct Entry {
+    std::string digest;
+    Source source;
+    std::atomic<uint64_t> used_at = 0;
+    std::atomic<bool> loaded = false;
+    std::atomic<bool> evicted = false;
+  };
+  using EntryPtr = std::shared_ptr<Entry>;
+
+  // These three count as a use. The last two return null for an unknown digest.
+  EntryPtr Add(std::string_view digest, Source source, Origin origin = Origin::kLoad);
+  EntryPtr FindEntry(std::string_view digest) const;
+  Source Find(std::string_view digest) const;
+  // Counts a use, and returns false if the entry has been evicted.
+  bool Use(Entry& entry) const;
+  uint64_t evictions() const { return evictions_.load(); }
+  void ResetStats() { evictions_ = 0; }
+  uint64_t evicted_bytes() const { return evicted_bytes_.load(); }
+  size_t loaded_bytes() const;  // With an estimate of each script's overhead, like the above.
   size_t size() const {
     const std::lock_guard lock(mutex_);
-    return sources_.size();
+    return entries_.size();
   }
   size_t source_bytes() const;
 
@@ -53,8 +76,18 @@ class Library {
   uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
 
  private:
+  void MarkEvicted(Entry& entry);
+  void EvictOne();
+
   mutable std::mutex mutex_;
-  std::unordered_map<std::string, Source> sources_;
+  std::unordered_map<std::string, EntryPtr> entries_;
+  std::vector<EntryPtr> evictable_;
+  size_t evictable_bytes_ = 0;
+  size_t loaded_bytes_ = 0;
+  // Only Add advances it, so threads that run known scripts write no shared memory.
+  std::atomic<uint64_t> clock_ = 0;
+  std::atomic<uint64_t> evictions_ = 0;
+  std::atomic<uint64_t> evicted_bytes_ = 0;
   std::atomic<uint64_t> generation_ = 1;
 };
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/memory_budget.h"
 #include "server/call/call.h"
 
 namespace server::scripting {
@@ -23,10 +24,14 @@ bool LongScripts::OnProgress(int thread, const Run& run, uint64_t now_ms) {
     const auto [it, is_new] = entries_.try_emplace(thread);
     Entry& entry = it->second;
     if (is_new) {
-      entry.shown = {.kind = run.kind,
-                     .name = std::string(run.name),
-                     .command = {run.call.args.begin(), run.call.args.end()},
-                     .since_ms = now_ms};
+      entry.shown = {
+          .kind = run.kind, .name = std::string(run.name), .command = {}, .since_ms = now_ms};
+      size_t bytes = 0;
+      for (const std::string_view arg : run.call.args) {
+        bytes += sizeof(std::string) + arg.size();
+        if (bytes > base::kUnreservedBytes) break;
+        entry.shown.command.emplace_back(arg);
+      }
     }
     entry.has_written = run.has_written;
     kills = std::exchange(entry.kills, {});

@@ -1,10 +1,9 @@
 #include "server/scripting/lua_memory.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
-#include "server/call/command_runner.h"
-#include "server/call/memory_steps.h"
 #include "server/scripting/lua_api.h"
 
 namespace server::scripting {
@@ -17,8 +16,7 @@ void* LuaMemory::Allocate(void* self, void* block, size_t old_size, size_t size)
     return nullptr;
   }
   const bool may_fail = memory.limited_ && size > old_size;
-  void* moved =
-      may_fail && !memory.MayGrowBy(size - old_size) ? nullptr : std::realloc(block, size);
+  void* moved = may_fail && !memory.MayGrow(old_size, size) ? nullptr : std::realloc(block, size);
   if (moved == nullptr) {
     if (!may_fail) std::abort();  // Like every other allocation in this process.
     memory.has_refused_ = true;
@@ -34,14 +32,22 @@ LuaMemory& LuaMemory::Of(lua_State* lua) {
   return *static_cast<LuaMemory*>(self);
 }
 
-// A large string needs memory for one copy too, because commands and cjson copy without asking.
-bool LuaMemory::MayGrowBy(size_t bytes) const {
-  if (bytes > kBytesMax || used_ + bytes > kBytesMax) return false;
-  return !PassesMemoryStep(used_, used_ + bytes) || HasSpare(2 * bytes);
+void LuaMemory::SetBudget(base::MemoryBudget* budget, size_t free_bytes) {
+  budget_ = budget;
+  reservation_ = base::Reservation(budget, base::MemoryUse::kWork);
+  free_bytes_ = free_bytes;
 }
 
-bool LuaMemory::HasSpare(size_t bytes) const {
-  return runner_ == nullptr || runner_->HasMemory(bytes);
+bool LuaMemory::MayGrow(size_t old_size, size_t size) {
+  if (size > kBytesMax || used_ + size - old_size > kBytesMax) return false;
+  const size_t peak = used_ + size;  // The block may move.
+  if (peak <= free_bytes_ + base::kUnreservedBytes && reservation_.bytes() == 0) return true;
+  reservation_.Settle();
+  // Others may take the memory of collected garbage, so the heap must ask for it again.
+  constexpr size_t kSlackBytes = 1 << 20;
+  const size_t held = used_ - std::min(used_, free_bytes_);
+  if (held + kSlackBytes < reservation_.bytes()) reservation_.ShrinkTo(held);
+  return reservation_.Cover(peak - std::min(peak, free_bytes_));
 }
 
 bool LuaMemory::TakeNeedsCollection() {
@@ -49,9 +55,11 @@ bool LuaMemory::TakeNeedsCollection() {
 }
 
 bool BufferLimit::Allows(size_t bytes) {
-  if (!exceeded_ && PassesMemoryStep(std::exchange(allowed_bytes_, bytes), bytes)) {
-    exceeded_ =
-        bytes >= LuaMemory::kBytesMax || !LuaMemory::Of(lua_).HasSpare(kBufferCopies * bytes);
+  if (!exceeded_ && bytes > allowed_bytes_ + base::kUnreservedBytes) {
+    allowed_bytes_ = bytes;
+    // A buffer doubles its capacity beside the old one.
+    exceeded_ = bytes >= LuaMemory::kBytesMax ||
+                !base::MayAllocate(LuaMemory::Of(lua_).budget(), base::MemoryUse::kWork, 2 * bytes);
   }
   return !exceeded_;
 }

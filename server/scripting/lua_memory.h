@@ -3,11 +3,9 @@
 
 #include <cstddef>
 
-struct lua_State;
+#include "base/memory_budget.h"
 
-namespace server {
-class CommandRunner;
-}
+struct lua_State;
 
 namespace server::scripting {
 
@@ -19,22 +17,23 @@ class LuaMemory {
   static void* Allocate(void* self, void* block, size_t old_size, size_t size);
   static LuaMemory& Of(lua_State* lua);
 
-  // While limited, an allocation raises a Lua error if it exceeds kBytesMax or the spare memory.
+  // While limited, an allocation raises a Lua error if it exceeds kBytesMax or the budget.
   // Only protected calls expect such errors.
+  bool limited() const { return limited_; }
   void set_limited(bool limited) { limited_ = limited; }
-  // The runner knows the spare memory. It is null while no script runs.
-  void set_runner(CommandRunner* runner) { runner_ = runner; }
-
-  bool HasSpare(size_t bytes) const;
-
+  // Until the next call, the heap reserves what it takes beyond `free_bytes`. `budget` may be null.
+  void SetBudget(base::MemoryBudget* budget, size_t free_bytes);
+  base::MemoryBudget* budget() const { return budget_; }
   size_t used() const { return used_; }
   // Whether the last script has left so much garbage that the next one could fail.
   bool TakeNeedsCollection();
 
  private:
-  bool MayGrowBy(size_t bytes) const;
+  bool MayGrow(size_t old_size, size_t size);
 
-  CommandRunner* runner_ = nullptr;
+  base::MemoryBudget* budget_ = nullptr;
+  base::Reservation reservation_;
+  size_t free_bytes_ = 0;
   size_t used_ = 0;
   bool limited_ = false;
   bool has_refused_ = false;

@@ -3,6 +3,7 @@
 #include "discovery/slots.h"
 #include "server/call/call.h"
 #include "server/call/command.h"
+#include "server/call/command_memory.h"
 #include "server/call/numbers.h"
 #include "server/scripting/shebang.h"
 
@@ -45,6 +46,9 @@ void Start(Call& call, const Startable& what, Interpreter& interpreter) {
   const std::string_view why_not = WhyNot(call, what);
   if (!why_not.empty()) return call.reply.Error(why_not);
   const std::span<const std::string_view> values = call.args.subspan(3);
+  size_t bytes = 0;  // Lua copies the arguments.
+  for (const std::string_view value : values) bytes += CopyBytes(value) + kElementOverheadBytes;
+  if (!call.MayUse(bytes)) return;
   const auto keys = values.first(what.keys);
   const bool has_flags = (what.flags & kWithoutShebang) == 0;
   Run run{.call = call, .name = what.name, .slot = {}, .database = call.database()};

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "server/call/memory_steps.h"
+#include "server/call/command_memory.h"
 #include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
 
@@ -29,7 +29,7 @@ class ReplyWriter {
 
   void TakeWhole() {
     Take();
-    if (!limit_.exceeded()) return;
+    if (!limit_.exceeded() || reply_.overflowed()) return;
     reply_.out().resize(begin_);
     reply_.out().shrink_to_fit();
     reply_.Error(kNoMemoryToReplyError);
@@ -40,7 +40,7 @@ class ReplyWriter {
     // This limit stops the recursion on a cyclic table.
     if (lua_checkstack(lua_, kReplyStackPerLevel) == 0) {
       reply_.Error("ERR reached lua stack limit");
-    } else if (limit_.AllowsValue(reply_.out().size() - begin_, -1)) {
+    } else if (!reply_.overflowed() && limit_.AllowsValue(reply_.out().size() - begin_, -1)) {
       Write();
     }
     lua_pop(lua_, 1);

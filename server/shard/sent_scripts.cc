@@ -13,6 +13,13 @@ namespace {
 
 constexpr size_t kKeptMax = 10'000;
 
+// Counts a use. Returns false if this node has evicted the script, as the peer may have too.
+bool UseScript(const std::weak_ptr<scripting::Library::Entry>& known,
+               const scripting::Library& library) {
+  const scripting::Library::EntryPtr entry = known.lock();
+  return entry && library.Use(*entry);
+}
+
 }  // namespace
 
 bool SentScripts::Concern(const PartitionCall& call) {
@@ -36,15 +43,16 @@ SentScripts::Completion SentScripts::Complete(uint32_t partition, const Partitio
     std::string key;
     key.reserve(scripting::Digest::kSize + sizeof(partition));
     base::PutInteger(partition, key.append(step.args[1]));
-    if (!call.transaction && digests_.contains(key)) continue;
-    const scripting::Library::Source source = library.Find(step.args[1]);
+    const auto sent = digests_.find(key);
+    if (!call.transaction && sent != digests_.end() && UseScript(sent->second, library)) continue;
+    const scripting::Library::EntryPtr source = library.FindEntry(step.args[1]);
     if (source == nullptr) continue;
     if (call.pipeline) {  // It runs on one leader, so it needs each source once.
       if (std::ranges::count(completed.sources, source) == 0) completed.sources.push_back(source);
       continue;
     }
     if (!call.transaction) {
-      digests_.insert(std::move(key));
+      digests_.insert_or_assign(std::move(key), source);
       completed.sources.push_back(source);
       continue;
     }
@@ -53,15 +61,18 @@ SentScripts::Completion SentScripts::Complete(uint32_t partition, const Partitio
     PartitionCall::Step& whole = completed.call->steps[i];
     whole.command = FindCommand(step.command->Has(kMayWrite) ? "eval" : "eval_ro");
     whole.args[0] = whole.command->name;
-    whole.args[1] = *source;
+    whole.args[1] = *source->source;
   }
   return completed;
 }
 
 void SentScripts::Learn(const std::string& source, scripting::Library& library) {
   if (learnt_.size() >= kKeptMax) learnt_.clear();
-  if (!learnt_.insert(std::hash<std::string>()(source)).second) return;
-  library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source));
+  if (source.size() > scripting::Library::kEvictableBytesMax) return;
+  Known& known = learnt_[std::hash<std::string>()(source)];
+  if (UseScript(known, library)) return;
+  known = library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source),
+                      scripting::Library::Origin::kEval);
 }
 
 void SentScripts::Forget() {

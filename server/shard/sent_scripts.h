@@ -5,9 +5,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
-#include <unordered_set>
+#include <unordered_map>
 #include <vector>
 
 #include "server/partition/execution/partition_call.h"
@@ -15,11 +16,14 @@
 
 namespace server {
 
+// The call id of a source that the peer may evict. Nodes of 0.2.0 ignore it, and keep all sources.
+inline constexpr uint64_t kEvictableScriptId = UINT64_MAX;
+
 class SentScripts {
  public:
   struct Completion {
-    std::vector<scripting::Library::Source> sources;  // To be sent before the call.
-    std::optional<PartitionCall> call;                // To be sent instead of it.
+    std::vector<scripting::Library::EntryPtr> sources;  // To be sent before the call.
+    std::optional<PartitionCall> call;                  // To be sent instead of it.
   };
 
   // Whether the call contains EVAL, EVALSHA or their read-only variants.
@@ -28,12 +32,14 @@ class SentScripts {
   Completion Complete(uint32_t partition, const PartitionCall& call, scripting::Library& library);
 
  private:
+  using Known = std::weak_ptr<scripting::Library::Entry>;
+
   void Forget();
   void Learn(const std::string& source, scripting::Library& library);
 
-  uint64_t generation_ = 0;                  // The library's generation when it was last used.
-  std::unordered_set<std::string> digests_;  // Each is followed by a partition's id.
-  std::unordered_set<size_t> learnt_;        // Hashes of sources.
+  uint64_t generation_ = 0;  // The library's generation when it was last used.
+  std::unordered_map<std::string, Known> digests_;  // Each is followed by a partition's id.
+  std::unordered_map<size_t, Known> learnt_;        // Hashes of sources.
 };
 
 }  // namespace server

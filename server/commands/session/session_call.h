@@ -34,4 +34,8 @@ inline void ReplySubcommandSyntaxError(SessionCall& call) {
                    commands::UpperName(call.args[0]) + " HELP.");
 }
 
+// Scripts, functions and users stay in memory, in copies for each thread and node. Each kind may
+// take 1 MiB, or an eighth of the free memory. Returns false after an error reply.
+bool MayKeep(SessionCall& call, size_t total_bytes);
+
 }  // namespace server

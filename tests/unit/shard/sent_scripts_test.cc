@@ -26,8 +26,7 @@ TEST_CASE("sent scripts: the source precedes the first EVALSHA for each partitio
   SentScripts sent;
   CHECK(sent.Complete(0, call, library).sources.empty());  // Not known here either.
 
-  const auto source = std::make_shared<const std::string>(kEchoSource);
-  library.Add(digest, source);
+  const auto source = library.Add(digest, std::make_shared<const std::string>(kEchoSource));
   CHECK(sent.Complete(0, call, library).sources == std::vector{source});
   CHECK(sent.Complete(0, call, library).sources.empty());
   CHECK(sent.Complete(1, call, library).sources == std::vector{source});

@@ -1,0 +1,72 @@
+// Scripts under a small memory budget, and the eviction of their sources.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "server/scripting/engine.h"
+#include "tests/unit/fixed_budget.h"
+#include "tests/unit/partition/host_fixture.h"
+
+namespace server {
+namespace {
+
+struct ScriptedLeader {
+  ScriptedLeader() {
+    node.Lead();
+    node.owner.engine = &engine;
+  }
+  std::string Run(std::vector<std::string> args) {
+    const auto reply = node.Submit(std::move(args));
+    node.host->Flush();
+    node.Acknowledge();
+    return *reply;
+  }
+  std::string Eval(const std::string& source) { return Run({"EVAL", source, "0"}); }
+  std::string EvalSha(const std::string& source) {
+    return Run({"EVALSHA", std::string(scripting::Digest(source).hex()), "0"});
+  }
+
+  FixedBudget budget{8 << 20};
+  HostFixture node{{1, 2, 3}, false, nullptr, 0, 1, &budget};
+  scripting::Library library;
+  scripting::FunctionStore functions;
+  scripting::Engine engine{library, functions, nullptr};
+};
+
+}  // namespace
+
+TEST_CASE("script memory: growth ends with an error, and the heap shrinks") {
+  ScriptedLeader leader;
+  const std::string loop = "local s, t = string.rep('x', 1e4), {} for i = 1, 5000 do ";
+  CHECK(leader.Eval(loop + "redis.call('set', 'k', s) end").starts_with("-OOM "));
+  for (const char* rest :
+       {"t[i] = s .. i end", "t[i] = s end cmsgpack.pack(t)", "t[i] = s end cjson.encode(t)"}) {
+    CAPTURE(rest);
+    CHECK(leader.Eval(loop + rest).find("not enough memory") != std::string::npos);
+    CHECK(leader.engine.memory_bytes() < 1 << 20);
+  }
+  CHECK(leader.Eval(loop + "t = s .. i end return 1") == ":1\r\n");  // Garbage does not count.
+  CHECK(leader.Eval("return #cjson.encode(string.rep('x', 1e5)) + #cjson.encode(1)") ==
+        ":100003\r\n");
+  CHECK(leader.budget.held_bytes == 0);
+}
+
+TEST_CASE("script memory: EVAL keeps the 500 scripts used last, and SCRIPT LOAD keeps all") {
+  ScriptedLeader leader;
+  leader.Eval("return -1");
+  REQUIRE(leader.engine.Load("return -1"));
+  for (int i = 0; i < 700; ++i) {
+    leader.Eval("return " + std::to_string(i));
+    if (i % 100 == 0) CHECK(leader.EvalSha("return 0") == ":0\r\n");
+  }
+  CHECK(leader.library.size() == 501);
+  CHECK(leader.library.evictions() == 200);
+  CHECK(leader.EvalSha("return 200").starts_with("-NOSCRIPT "));
+  CHECK(leader.EvalSha("return 201") == ":201\r\n");
+  for (int i = 0; i < 6; ++i) leader.Eval("--" + std::string(1 << 20, 'x') + std::to_string(i));
+  CHECK(leader.library.size() == 4);
+  CHECK(leader.EvalSha("return -1") == ":-1\r\n");
+}
+
+}  // namespace server
