@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/notes.h"
 #include "storage/keyspace/change_count.h"
@@ -79,13 +80,15 @@ storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
 storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
                                        const storage::HashedKey& key) {
   if (applying() || !context_.may_expire || item->hash().deadlines()->first() > now_ms) return item;
-  std::vector<std::string> due = item->hash().deadlines()->DueBy(now_ms);
-  // Fields that do not fit into this entry are deleted in the next one.
+  // Fields that fit neither into this entry nor into memory are deleted later.
   const size_t bytes_left = LogBytesLeft();
   size_t bytes = LoggedBytes(key.key);
-  const auto too_many = std::ranges::find_if(
-      due, [&](const std::string& field) { return (bytes += LoggedBytes(field)) > bytes_left; });
-  due.erase(too_many, due.end());
+  CommandMemory memory(*this);
+  const std::vector<std::string> due =
+      item->hash().deadlines()->DueBy(now_ms, [&](std::string_view field) {
+        bytes += LoggedBytes(field);
+        return bytes <= bytes_left && memory.AllowsGrowing({.used = 3 * bytes, .logged = bytes});
+      });
   if (due.empty()) return item;
   const bool emptied = due.size() == item->hash().size();
   db(database).BeginChange(item, key);
@@ -143,6 +146,14 @@ void Call::LogEffectIn(int database, std::span<const std::string_view> command) 
   storage::CountChanges(context_.keyspace, 1);  // Expiry and eviction are not counted.
   environment_.log->Log(database, command);
 }
+
+base::MemoryBudget* Call::memory() const {
+  const bool is_decided = environment_.log != nullptr && environment_.log->IsDecided();
+  return applying() || is_decided ? nullptr : environment_.memory;
+}
+
+bool Call::MayUse(size_t bytes) { return CommandMemory(*this).Check({.used = bytes}); }
+bool Call::MayStore(size_t bytes) { return CommandMemory(*this).Check({.stored = bytes}); }
 
 bool Call::Require(Feature feature) {
   if (MayLog(feature)) return true;

@@ -62,6 +62,10 @@ class User;
 // Returns an upper bound for the size of an effect's argument in the log.
 constexpr size_t LoggedBytes(std::string_view arg) { return arg.size() + 24; }
 
+// Effects are copied into their entry and the log. A cluster adds the frames for the followers.
+inline constexpr size_t kEffectCopiesAlone = 3;
+inline constexpr size_t kEffectCopiesInCluster = 6;
+
 // Collects the effects of the running command.
 class EffectLog {
  public:
@@ -73,6 +77,11 @@ class EffectLog {
   virtual void KeepWatches() {}                                      // See Call::KeepWatches.
   virtual FeatureSet features() const { return FeatureSet::All(); }  // The cluster's.
   virtual void WantFeature(Feature /*feature*/) {}
+  // Estimates the memory that logging that many more bytes takes.
+  virtual size_t MemoryToLog(size_t bytes) const { return kEffectCopiesInCluster * bytes; }
+  virtual bool ReplicasMayHold(size_t /*more_bytes*/) const { return true; }
+  virtual bool IsDecided() const { return false; }    // The running command must not be refused.
+  virtual bool MayRunAgain() const { return false; }  // It is no script, and has logged nothing.
 };
 
 // Remembers the log index of each key's last write, so that no read reveals an uncommitted one.
@@ -233,8 +242,8 @@ class Call {
   void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
   void LogEffectIn(int database, std::span<const std::string_view> command);
 
-  // For a base::Reservation. It may be null.
-  base::MemoryBudget* memory() const { return environment_.memory; }
+  // For a base::Reservation. Null if there is no limit, or if the command must not be refused.
+  base::MemoryBudget* memory() const;
   // A handler calls these before it replies or changes data, if it needs much more memory than its
   // arguments have. MayUse is for memory that the handler frees, and MayStore for memory that the
   // keys keep, on all replicas. If they return false, they have replied with an OOM error.
@@ -288,6 +297,8 @@ class Call {
   void ReadsWholeKeyspace();  // Gates the reply on the newest write.
 
  private:
+  friend class CommandMemory;
+
   // Returns the item, or null if it has expired. It may delete expired fields of a hash.
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
   storage::Item* ExpireFieldsIfDue(int database, storage::Item* item,

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/commands/count_as.h"
 
 namespace server::commands {
@@ -55,6 +56,31 @@ void ReplySize(Call& call, const Call::Found<Collection>& found) {
   if (!found.ok) return;
   call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
 }
+
+// The elements that a command is about to remove. Each is copied in turn, and an undo log keeps
+// all.
+class Removal {
+ public:
+  // Returns true, to serve as a visitor.
+  bool Add(std::string_view element) {
+    constexpr size_t kFramingBytes = 16;
+    ++count_;
+    bytes_ += element.size() + kFramingBytes;
+    longest_ = std::max(longest_, element.size());
+    return true;
+  }
+  size_t bytes() const { return bytes_; }  // As bulk strings.
+  // Returns false after an error reply.
+  bool Check(Call& call) const {
+    const size_t kept = 2 * bytes_ + count_ * kElementOverheadBytes;
+    return call.MayUse(longest_ + (call.keyspace().has_undo_log() ? kept : 0));
+  }
+
+ private:
+  size_t count_ = 0;
+  size_t bytes_ = 0;
+  size_t longest_ = 0;
+};
 
 struct ResultKind {
   storage::Type type;

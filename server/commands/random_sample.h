@@ -8,6 +8,7 @@
 #include <unordered_set>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/commands/collections.h"
 
 namespace server::commands {
@@ -34,16 +35,18 @@ template <typename One, typename All, typename Emit>
 void TakeSample(Call& call, const SampleRequest& request, size_t size, const One& one,
                 const All& all, const Emit& emit) {
   if (!request.distinct || request.count == 1) {
-    for (size_t i = 0; i < request.count; ++i) {
+    for (size_t i = 0; i < request.count && !call.reply.overflowed(); ++i) {
       one(call.Random(), emit);
     }
     return;
   }
-  if (request.count < size / 3) {  // Duplicate draws are rare.
-    std::unordered_set<std::string, SecretHash> chosen(0, SecretHash{&call});
+  // Duplicate draws are rare in a small sample. The walk below is slower, but needs no memory.
+  if (request.count < size / 3 &&
+      CommandMemory(call).Allows({.used = request.count * kElementOverheadBytes})) {
+    std::unordered_set<uint64_t> chosen;  // Hashes, since the names may be large.
     while (chosen.size() < request.count) {
       one(call.Random(), [&](std::string_view name, const auto& value) {
-        if (chosen.emplace(name).second) emit(name, value);
+        if (chosen.insert(call.Hash(name).hash).second) emit(name, value);
       });
     }
     return;

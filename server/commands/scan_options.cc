@@ -36,7 +36,14 @@ std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, Scanned sc
   return options;
 }
 
-void ReplyScan(Call& call, uint64_t cursor, const CountedBulks& found) {
+bool CountedBulks::Reserve(size_t bytes) {
+  if (text_.size() + bytes > text_.capacity())
+    memory_->Allows({.used = 2 * (text_.size() + bytes)});
+  return memory_->Add(bytes);
+}
+
+void ReplyScan(Call& call, uint64_t cursor, CountedBulks& found) {
+  if (!found.Check()) return;
   call.reply.Array(2);
   call.reply.Bulk(std::to_string(cursor));
   found.SendTo(call.reply);

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 
@@ -30,22 +31,29 @@ std::optional<ScanOptions> ParseScanOptions(Call& call, size_t first, Scanned sc
 class CountedBulks {
  public:
   explicit CountedBulks(int version) : writer_(text_, version) {}
+  explicit CountedBulks(Call& call) : writer_(text_, call.reply.version()), memory_(call) {}
   void Add(std::string_view bulk) {
+    if (memory_ && !Reserve(LoggedBytes(bulk))) return;
     writer_.Bulk(bulk);
     ++count_;
   }
+  // Returns false after an error reply, if the call has lacked the memory for a string.
+  bool Check() { return memory_->Check(); }
   void SendTo(resp::Writer& reply) const {
     reply.Array(count_);
     reply.Raw(text_);
   }
 
  private:
+  bool Reserve(size_t bytes);
+
   std::string text_;
   resp::Writer writer_;
+  std::optional<CommandMemory> memory_;
   size_t count_ = 0;
 };
 
-void ReplyScan(Call& call, uint64_t cursor, const CountedBulks& found);
+void ReplyScan(Call& call, uint64_t cursor, CountedBulks& found);
 
 // HSCAN, SSCAN and ZSCAN. `find` is a function such as Call::FindHash. `add_value` gets the reply's
 // elements, the collection, and the value of a member if members have one.
@@ -54,7 +62,7 @@ void ScanCollection(Call& call, Scanned scanned, auto find, const auto& add_valu
   if (!cursor) return call.reply.Error(kInvalidCursor);
   const auto found = (call.*find)(call.Hash(call.args[1]));
   if (!found.ok) return;
-  CountedBulks bulks(call.reply.version());
+  CountedBulks bulks(call);
   // Redis looks for the key before it looks at the options.
   if (found.value == nullptr) return ReplyScan(call, 0, bulks);
   const std::optional<ScanOptions> options = ParseScanOptions(call, 3, scanned);

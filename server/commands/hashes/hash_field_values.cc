@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
@@ -19,6 +20,17 @@ std::optional<TimeUnit> ParseUnit(std::string_view word) {
   if (EqualsIgnoreCase(word, "exat")) return TimeUnit{.seconds = true};
   if (EqualsIgnoreCase(word, "pxat")) return TimeUnit{};
   return std::nullopt;
+}
+
+// Asks for the memory of ReplyValues. Returns false after an error reply.
+bool MayReplyValues(Call& call, const storage::Hash* hash,
+                    std::span<const std::string_view> fields) {
+  if (hash == nullptr) return true;
+  Removal values;
+  storage::IntegerBuffer digits;
+  for (const std::string_view field : fields) values.Add(hash->Get(field, digits).value_or(""));
+  return MayReply(call, values.bytes()) && call.MayUse(fields.size() * kElementOverheadBytes) &&
+         (!call.keyspace().has_undo_log() || values.Check(call));
 }
 
 // Replies with the values, or null for missing fields. Returns the existing fields, each once. If
@@ -116,7 +128,7 @@ void HGetDel(Call& call) {
   const auto found = call.FindHash(key);
   if (!found.ok) return;
   const auto fields = ParseFields(call, call.args.subspan(2));
-  if (!fields) return;
+  if (!fields || !MayReplyValues(call, found.value, *fields)) return;
   DeleteFields(call, found.item, key, ReplyValues(call, found.value, *fields, /*deletes=*/true));
 }
 
@@ -125,7 +137,7 @@ void HGetEx(Call& call) {
   const auto found = call.FindHash(key);
   if (!found.ok) return;
   const std::optional<FieldRequest> request = ParseFieldRequest(call, kGetSyntax);
-  if (!request) return;
+  if (!request || !MayReplyValues(call, found.value, request->fields)) return;
   const bool due = request->deadline_ms && *request->deadline_ms <= call.now_ms;
   const std::vector<std::string_view> present =
       ReplyValues(call, found.value, request->fields, due);

@@ -11,8 +11,7 @@
 #include "server/commands/count_as.h"
 #include "server/commands/type_name.h"
 #include "storage/keyspace/note_index.h"
-#include "storage/types/field_deadlines.h"
-#include "storage/types/stream.h"
+#include "storage/keyspace/value_builder.h"
 
 namespace server::commands {
 namespace {
@@ -23,113 +22,6 @@ int64_t CountPresent(Call& call) {
     if (call.Find(name) != nullptr) ++present;
   }
   return present;
-}
-
-// A copy of an item's value, expiry and note. COPY needs it, because any change of a database
-// invalidates the source item.
-struct Contents {
-  Contents(Call& call, storage::Item& from)
-      : type(from.type()), expire_at_ms(from.expire_at_ms()), limits(call.thresholds()) {
-    note = storage::Note{.stale_ms = from.note().stale_ms, .tags = from.note().tags}.Encode();
-    // As in Redis, a copy keeps the original's encoding, even if its members would fit a smaller
-    // one.
-    const std::string_view encoding = from.encoding();
-    grown = encoding == "raw";
-    if (encoding == "hashtable" || encoding == "skiplist") {
-      limits.hash_entries_max = limits.zset_entries_max = limits.set_packed_entries = 0;
-    }
-    if (encoding != "intset") limits.set_intset_max = 0;
-    switch (type) {
-      case storage::Type::kString:
-        first.emplace_back(from.string());
-        break;
-      case storage::Type::kList:
-        list = from.list().Clone();
-        break;
-      case storage::Type::kSet:
-        from.set().ForEach([&](std::string_view member) { first.emplace_back(member); });
-        break;
-      case storage::Type::kHash:
-        from.hash().ForEach([&](std::string_view field, std::string_view value) {
-          first.emplace_back(field);
-          second.emplace_back(value);
-        });
-        if (const storage::FieldDeadlines* of_fields = from.hash().deadlines()) {
-          of_fields->ForEach(
-              [&](std::string_view field, int64_t at_ms) { deadlines.emplace_back(field, at_ms); });
-        }
-        break;
-      case storage::Type::kFamily:
-        family = from.family().Clone();
-        break;
-      case storage::Type::kStream:
-        from.stream().EncodeTo(first.emplace_back());
-        break;
-      case storage::Type::kSortedSet:
-        from.sorted_set().ForRange(0, from.sorted_set().size() - 1, /*reverse=*/false,
-                                   [&](std::string_view member, double score) {
-                                     first.emplace_back(member);
-                                     scores.push_back(score);
-                                     return true;
-                                   });
-        break;
-    }
-  }
-
-  storage::Type type;
-  int64_t expire_at_ms;
-  storage::Thresholds limits;  // The encoding thresholds for the copy.
-  bool grown = false;          // The string was modified in place.
-  std::string note;            // Without a lease.
-  storage::List list;
-  storage::FamilyValuePtr family;
-  std::vector<std::string> first;   // The string, members or fields; a stream, encoded.
-  std::vector<std::string> second;  // Values of a hash.
-  std::vector<double> scores;
-  std::vector<std::pair<std::string, int64_t>> deadlines;  // For hash fields.
-};
-
-void Fill(storage::Item& item, Contents contents) {
-  const storage::Thresholds& limits = contents.limits;
-  if (contents.type == storage::Type::kStream) {
-    const bool copied = item.stream().DecodeFrom(contents.first[0]);
-    assert(copied);
-    return;
-  }
-  if (contents.type == storage::Type::kList) item.list() = std::move(contents.list);
-  if (contents.type == storage::Type::kSet)
-    item.set().Expect(contents.first[0], contents.first.size(), limits);
-  for (size_t i = 0; i < contents.first.size(); ++i) {
-    const std::string& element = contents.first[i];
-    if (contents.type == storage::Type::kSet) item.set().Add(element, limits);
-    if (contents.type == storage::Type::kHash) item.hash().Set(element, contents.second[i], limits);
-    if (contents.type == storage::Type::kSortedSet) {
-      item.sorted_set().Set(element, contents.scores[i], limits);
-    }
-  }
-  for (const auto& [field, at_ms] : contents.deadlines) item.hash().SetDeadline(field, at_ms);
-}
-
-void Put(storage::Database& database, const storage::HashedKey& key, Contents contents) {
-  const int64_t expire_at_ms = contents.expire_at_ms;
-  const std::string note = std::move(contents.note);
-  storage::Item* item = nullptr;
-  if (contents.type == storage::Type::kString) {
-    item = contents.grown ? database.WriteString(key, 0, contents.first[0])
-                          : database.PutString(key, contents.first[0]);
-  } else if (contents.family != nullptr) {
-    item = database.Insert(key, storage::ItemFactory::NewFamily(key.key, contents.family.release(),
-                                                                storage::kNoExpiry));
-  } else {
-    item = database.Create(key, contents.type);
-    database.BeginChange(item, key);
-    Fill(*item, std::move(contents));
-    database.EndChange(item, key);
-  }
-  if (expire_at_ms != storage::kNoExpiry) item = database.SetExpiry(item, key, expire_at_ms);
-  if (note.empty()) return;
-  database.notes().CountMove(
-      database.Annotate(item, key, storage::Note::Unpack(note))->note().tags);
 }
 
 void RenameKey(Call& call, const storage::HashedKey& from, const storage::HashedKey& to) {
@@ -211,17 +103,20 @@ void Copy(Call& call) {
   const auto target = static_cast<int>(to_database);
   if (from.key == to.key && target == call.database()) return call.reply.Error(kSameObject);
   call.set_reads(true);
-  storage::Item* source = call.Find(from);
-  if (source == nullptr) return call.reply.Integer(0);
-  Contents contents(call, *source);
+  if (call.Find(from) == nullptr) return call.reply.Integer(0);
   call.set_reads(false);
-  if (call.FindIn(target, to) != nullptr) {
-    if (!replace) return call.reply.Integer(0);
-    call.db(target).Delete(to);
+  const bool exists = call.FindIn(target, to) != nullptr;
+  if (exists && !replace) return call.reply.Integer(0);
+  // The second lookup may have deleted an expired key, which invalidates pointers.
+  const storage::Item& source = *call.db().Find(from);
+  if (!call.MayStore(source.memory_bytes())) return;
+  storage::ItemPtr clone = storage::CloneItem(source, to.key, call.keyspace().hash_seed());
+  if (exists) call.db(target).Delete(to);
+  const storage::Item& copy = *call.db(target).Insert(to, clone.release());
+  if (copy.has_note()) {
+    call.db().notes().CountMove(copy.note().tags);
+    call.db(target).notes().CountMove(copy.note().tags);
   }
-  if (!contents.note.empty())
-    call.db().notes().CountMove(storage::Note::Unpack(contents.note).tags);
-  Put(call.db(target), to, std::move(contents));
   call.LogAsIs();
   call.Notify(KeyEvent::kGeneric, "copy_to", to.key, target);
   call.reply.Integer(1);

@@ -12,6 +12,7 @@
 #include "server/call/access.h"
 #include "server/call/call.h"
 #include "server/call/command.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
@@ -141,10 +142,13 @@ Range Limit(const SortQuery& query, size_t available) {
 
 // Returns a non-empty range of elements in collection order. With keeps_order, DESC counts and
 // reads from the end.
-std::vector<Entry> Elements(storage::Item& item, const SortQuery& query, Range range) {
+std::vector<Entry> Elements(storage::Item& item, const SortQuery& query, Range range,
+                            CommandMemory& memory) {
   std::vector<Entry> entries;
+  if (!memory.Allows({.used = range.count * sizeof(Entry)})) return entries;
   entries.reserve(range.count);
   const auto add = [&](std::string_view element) {
+    if (!memory.AddTo(entries, element)) return false;
     entries.push_back({.element = std::string(element), .text = {}});
     return true;
   };
@@ -164,7 +168,7 @@ std::vector<Entry> Elements(storage::Item& item, const SortQuery& query, Range r
 }
 
 // Returns false if a numeric sort key is not a number.
-bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries) {
+bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries, CommandMemory& memory) {
   bool all_numbers = true;
   storage::IntegerBuffer digits;
   for (Entry& entry : entries) {
@@ -172,6 +176,8 @@ bool Weigh(Call& call, const SortQuery& query, std::vector<Entry>& entries) {
     const std::optional<std::string_view> weight =
         query.by ? LookUp(call, *query.by, entry.element, digits) : entry.element;
     if (!weight) continue;
+    const size_t bytes = CopyBytes(*weight);
+    if (!(query.by_text ? memory.Add(bytes) : memory.Allows({.used = bytes}))) break;
     if (query.by_text) {
       entry.text = *weight;
       continue;
@@ -199,6 +205,7 @@ void Reply(Call& call, const SortQuery& query, std::span<const Entry> entries) {
   call.reply.Array(entries.size() * std::max<size_t>(query.get.size(), 1));
   storage::IntegerBuffer digits;
   for (const Entry& entry : entries) {
+    if (call.reply.overflowed()) return;
     if (query.get.empty()) call.reply.Bulk(entry.element);
     for (const std::string_view pattern : query.get) {
       const std::optional<std::string_view> value = LookUp(call, pattern, entry.element, digits);
@@ -207,18 +214,28 @@ void Reply(Call& call, const SortQuery& query, std::span<const Entry> entries) {
   }
 }
 
-void Store(Call& call, const SortQuery& query, std::span<const Entry> entries) {
+void Store(Call& call, const SortQuery& query, std::span<const Entry> entries,
+           CommandMemory& memory) {
   std::vector<std::string> values;
+  size_t bytes = 0;
+  const auto add = [&](std::string_view value) {
+    if (memory.AddTo(values, value)) values.emplace_back(value);
+    bytes += LoggedBytes(value);
+  };
   storage::IntegerBuffer digits;
   for (const Entry& entry : entries) {
-    if (query.get.empty()) values.push_back(entry.element);
+    if (query.get.empty()) add(entry.element);
     for (const std::string_view pattern : query.get) {
-      values.emplace_back(LookUp(call, pattern, entry.element, digits).value_or(""));
+      add(LookUp(call, pattern, entry.element, digits).value_or(""));
     }
+    if (!memory.Check()) return;
   }
   // Redis leaves the order of equal texts to its sorting algorithm, so replicas get the result.
+  const bool logs_result = query.by_text && query.by && !query.keeps_order;
+  const size_t logged = logs_result ? bytes : 0;
+  if (!memory.Check({.used = logged, .stored = bytes, .logged = logged})) return;
   std::vector<std::string_view> effect;
-  if (query.by_text && query.by && !query.keeps_order) {
+  if (logs_result) {
     effect = {"rpush", *query.store};
     effect.insert(effect.end(), values.begin(), values.end());
     if (!EffectFitsLog(call, effect)) return call.reply.Error(kTooMuchAtOnce);
@@ -254,17 +271,20 @@ void RunSort(Call& call, bool may_store) {
   const size_t size = item != nullptr ? item->value_size() : 0;
   const Range limit = Limit(*query, size);
   const Range read = query->keeps_order ? limit : Range{0, size};
+  CommandMemory memory(call);
   std::vector<Entry> entries;
-  if (read.count > 0) entries = Elements(*item, *query, read);
+  if (read.count > 0) entries = Elements(*item, *query, read, memory);
+  if (!memory.Check()) return;
   std::span<const Entry> wanted = entries;
   if (!query->keeps_order) {
-    if (!Weigh(call, *query, entries)) {
+    if (!Weigh(call, *query, entries, memory)) {
       return call.reply.Error("ERR One or more scores can't be converted into double");
     }
+    if (!memory.Check({.used = entries.size() * sizeof(Entry) / 2})) return;  // For merging.
     OrderEntries(*query, is_set, entries);
     wanted = wanted.subspan(limit.first, limit.count);
   }
-  query->store ? Store(call, *query, wanted) : Reply(call, *query, wanted);
+  query->store ? Store(call, *query, wanted, memory) : Reply(call, *query, wanted);
 }
 
 }  // namespace

@@ -35,14 +35,14 @@ void DbSize(Call& call) {
 void Keys(Call& call) {
   call.ReadsWholeKeyspace();
   const ScanOptions options{.pattern = call.args[1]};
-  CountedBulks found(call.reply.version());
+  CountedBulks found(call);
   uint64_t cursor = 0;
   do {
     cursor = call.db().Scan(cursor, call.db().size(), [&](const storage::Item& item) {
       if (options.Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
     });
   } while (cursor != 0);
-  found.SendTo(call.reply);
+  if (found.Check()) found.SendTo(call.reply);
 }
 
 void Scan(Call& call) {
@@ -52,7 +52,7 @@ void Scan(Call& call) {
   if (!options) return;
   call.ReadsWholeKeyspace();
 
-  CountedBulks found(call.reply.version());
+  CountedBulks found(call);
   const std::string type = base::ToLower(options->type);
   const auto visit = [&](const storage::Item& item) {
     if (!type.empty() && !EqualsIgnoreCase(TypeName(item), type)) return;

@@ -8,6 +8,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
+#include "server/commands/lists/list_ends.h"
 #include "server/commands/lists/lists.h"
 
 namespace server::commands {
@@ -16,28 +17,45 @@ namespace {
 constexpr std::string_view kCannotNegate =
     "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
 
-// Returns the element's indexes, searching from the front or the back. Finds at most `matches_max`,
-// and compares at most `compared_max` elements.
-std::vector<size_t> FindAll(const storage::List& list, std::string_view element, bool from_back,
-                            size_t matches_max, size_t compared_max) {
-  const size_t size = list.size();
-  const size_t looked_at = std::min(size, compared_max);
-  std::vector<size_t> indexes;
-  if (looked_at == 0) return indexes;
-  const size_t first = from_back ? size - looked_at : 0;
-  size_t at = first;
-  list.ForRange(first, first + looked_at - 1, [&](std::string_view candidate) {
-    if (candidate == element && (from_back || indexes.size() < matches_max)) indexes.push_back(at);
-    ++at;
+constexpr size_t kAll = std::numeric_limits<size_t>::max();
+
+struct ListSearch {
+  std::string_view element;
+  bool from_back = false;
+  size_t begin = 0;  // Like `end`, it counts from where the search starts.
+  size_t end = kAll;
+};
+
+// Visits the element's indexes while `visit` returns true.
+void ForEachIndex(const storage::List& list, const ListSearch& search, const auto& visit) {
+  const size_t end = std::min(list.size(), search.end);
+  if (search.begin >= end) return;
+  const size_t first = search.from_back ? list.size() - end : search.begin;
+  const size_t last = first + (end - search.begin) - 1;
+  size_t at = search.from_back ? last : first;
+  list.ForRangeWhile(first, last, search.from_back, [&](std::string_view candidate) {
+    const size_t index = search.from_back ? at-- : at++;
+    return candidate != search.element || visit(index);
   });
-  if (from_back) {
-    std::reverse(indexes.begin(), indexes.end());
-    if (indexes.size() > matches_max) indexes.resize(matches_max);
-  }
-  return indexes;
 }
 
-constexpr size_t kAll = std::numeric_limits<size_t>::max();
+// Erases the first `count` matches, which must exist. It lists only a few at a time.
+void EraseMatches(storage::List& list, ListSearch search, size_t count) {
+  constexpr size_t kIndexesMax = 4096;
+  std::vector<size_t> indexes;
+  for (; count > 0; count -= indexes.size()) {
+    indexes.clear();
+    ForEachIndex(list, search, [&](size_t index) {
+      indexes.push_back(index);
+      return indexes.size() < std::min(count, kIndexesMax);
+    });
+    const size_t passed = search.from_back ? list.size() - indexes.back() : indexes.back() + 1;
+    search.begin = passed - indexes.size();
+    // Erase the highest index first, so that the others stay valid.
+    if (!search.from_back) std::ranges::reverse(indexes);
+    for (const size_t index : indexes) list.Erase(index, 1);
+  }
+}
 
 struct PositionOptions {
   int64_t rank = 1;
@@ -100,13 +118,16 @@ void LInsert(Call& call) {
   const auto found = call.FindList(key);
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Integer(0);
-  const std::vector<size_t> indexes =
-      FindAll(*found.value, call.args[3], /*from_back=*/false, 1, kAll);
-  if (indexes.empty()) return call.reply.Integer(-1);
+  std::optional<size_t> pivot;
+  ForEachIndex(*found.value, {.element = call.args[3]}, [&pivot](size_t index) {
+    pivot = index;
+    return false;
+  });
+  if (!pivot) return call.reply.Integer(-1);
   size_t size = 0;
   {
     const Change change(call, found.item, key);
-    found.value->InsertBefore(indexes[0] + (after ? 1 : 0), call.args[4], call.thresholds());
+    found.value->InsertBefore(*pivot + (after ? 1 : 0), call.args[4], call.thresholds());
     size = found.value->size();
   }
   call.LogAsIs();
@@ -128,23 +149,27 @@ void LRem(Call& call) {
   // -2^63 cannot be negated, and no list is that long.
   const bool all = *count == 0 || *count == std::numeric_limits<int64_t>::min();
   const size_t wanted = all ? kAll : static_cast<size_t>(from_back ? -*count : *count);
-  std::vector<size_t> indexes = FindAll(*found.value, call.args[3], from_back, wanted, kAll);
-  if (!indexes.empty()) {
-    // Erase the highest index first, so that the others stay valid.
-    if (!from_back) std::reverse(indexes.begin(), indexes.end());
-    const bool emptied = indexes.size() == found.value->size();
+  ListSearch rest{.element = call.args[3], .from_back = from_back};  // From the first match.
+  Removal removal;
+  size_t removed = 0;
+  ForEachIndex(*found.value, ListSearch(rest), [&](size_t index) {
+    if (removed == 0) rest.begin = from_back ? found.value->size() - 1 - index : index;
+    removal.Add(rest.element);
+    return ++removed < wanted;
+  });
+  if (removed > 0) {
+    if (call.keyspace().has_undo_log() && !removal.Check(call)) return;
+    const bool emptied = removed == found.value->size();
     {
       const Change change(call, found.item, key);
-      for (const size_t index : indexes) {
-        found.value->Erase(index, 1);
-      }
+      EraseMatches(*found.value, rest, removed);
       found.value->PackIfSmall(call.thresholds());
     }
     call.LogAsIs();
-    CountAs(call, indexes.size());
+    CountAs(call, removed);
     NotifyRemoved(call, KeyEvent::kList, "lrem", key.key, emptied);
   }
-  call.reply.Integer(static_cast<int64_t>(indexes.size()));
+  call.reply.Integer(static_cast<int64_t>(removed));
 }
 
 void LTrim(Call& call) {
@@ -159,6 +184,12 @@ void LTrim(Call& call) {
   const size_t size = found.value->size();
   const std::optional<IndexRange> kept = ResolveRange(*first, *last, size);
   const bool changes = !kept || kept->first > 0 || kept->last + 1 < size;
+  if (call.keyspace().has_undo_log()) {
+    Removal removal;
+    AddEnd(*found.value, End::kFront, kept ? kept->first : size, removal);
+    AddEnd(*found.value, End::kBack, kept ? size - kept->last - 1 : 0, removal);
+    if (!removal.Check(call)) return;
+  }
   if (changes) {
     const Change change(call, found.item, key);
     if (!kept) {
@@ -184,23 +215,27 @@ void LPos(Call& call) {
   std::vector<size_t> indexes;
   const bool from_back = options->rank < 0;
   const auto rank = static_cast<uint64_t>(options->rank);
-  const size_t skipped = (from_back ? 0 - rank : rank) - 1;
+  size_t skipped = (from_back ? 0 - rank : rank) - 1;
+  CommandMemory memory(call);
   if (found.value != nullptr) {
-    const auto wanted = static_cast<size_t>(options->count.value_or(1));
-    const size_t matches_max = wanted == 0 || wanted > kAll - skipped ? kAll : wanted + skipped;
-    const size_t compared_max =
+    const auto wanted = static_cast<size_t>(options->count.value_or(1));  // 0: all.
+    const size_t end =
         options->compared_max == 0 ? kAll : static_cast<size_t>(options->compared_max);
-    indexes = FindAll(*found.value, call.args[2], from_back, matches_max, compared_max);
+    const ListSearch search{.element = call.args[2], .from_back = from_back, .end = end};
+    ForEachIndex(*found.value, search, [&](size_t index) {
+      if (skipped > 0) {
+        --skipped;
+        return true;
+      }
+      if (!memory.AddTo(indexes)) return false;
+      indexes.push_back(index);
+      return indexes.size() != wanted;
+    });
   }
-  const size_t matches = indexes.size() > skipped ? indexes.size() - skipped : 0;
-  if (!options->count) {
-    if (matches == 0) return call.reply.Null();
-    return call.reply.Integer(static_cast<int64_t>(indexes[skipped]));
-  }
-  call.reply.Array(matches);
-  for (size_t i = skipped; i < indexes.size(); ++i) {
-    call.reply.Integer(static_cast<int64_t>(indexes[i]));
-  }
+  if (!memory.Check()) return;
+  if (!options->count && indexes.empty()) return call.reply.Null();
+  if (options->count) call.reply.Array(indexes.size());
+  for (const size_t index : indexes) call.reply.Integer(static_cast<int64_t>(index));
 }
 
 }  // namespace server::commands

@@ -1,12 +1,14 @@
 // The two ends of a list, as commands name them.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "server/call/call.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 
 namespace server::commands {
 
@@ -21,6 +23,23 @@ inline std::optional<End> ParseEnd(std::string_view word) {
 inline void PushOne(const Call& call, storage::List& list, End end, std::string_view element) {
   end == End::kFront ? list.PushFront(element, call.thresholds())
                      : list.PushBack(element, call.thresholds());
+}
+
+// Adds up to `count` elements at one end.
+inline void AddEnd(const storage::List& list, End end, size_t count, Removal& removal) {
+  count = std::min(count, list.size());
+  if (count == 0) return;
+  const size_t first = end == End::kFront ? 0 : list.size() - count;
+  list.ForRangeWhile(first, first + count - 1, end == End::kBack,
+                     [&](std::string_view element) { return removal.Add(element); });
+}
+
+// Returns false after an error reply.
+inline bool MayPop(Call& call, const storage::List& list, End end, size_t count) {
+  if (list.memory_bytes() <= base::kUnreservedBytes || call.applying()) return true;
+  Removal removal;
+  AddEnd(list, end, count, removal);
+  return MayReply(call, removal.bytes()) && removal.Check(call);
 }
 
 inline std::string PopOne(storage::List& list, End end) {

@@ -39,6 +39,7 @@ bool MoveElement(Call& call, const Ends& ends) {
   // afterwards.
   if (from.key != to.key && !call.FindList(to).ok) return false;
   source.item = call.db().Find(from);
+  if (!MayPop(call, source.item->list(), ends.from, 1)) return false;
 
   std::string element;
   bool emptied = false;

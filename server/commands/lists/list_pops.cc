@@ -49,6 +49,7 @@ void Pop(Call& call, End end) {
   if (!found.ok) return;
   if (found.item == nullptr) return has_count ? call.reply.NullArray() : call.reply.Null();
   if (wanted == 0) return call.reply.Array(0);
+  if (!MayPop(call, *found.value, end, wanted)) return;
   TakeOff(call, found.item, key, end, wanted, /*bare=*/!has_count);
   call.LogAsIs();
 }
@@ -61,6 +62,7 @@ void PopOrWait(Call& call, End end) {
   const FirstKey first = FindFirst(call, keys, storage::Type::kList);
   if (!first.ok) return;
   if (first.item == nullptr) return WaitForKeys(call, keys, *timeout_ms);
+  if (!MayPop(call, first.item->list(), end, 1)) return;
   call.reply.Array(2);
   call.reply.Bulk(first.key.key);
   TakeOff(call, first.item, first.key, end, 1, /*bare=*/true);
@@ -69,6 +71,7 @@ void PopOrWait(Call& call, End end) {
 
 void TakeSome(Call& call, const FirstKey& first, const PopRequest& request) {
   const End end = request.from_back ? End::kBack : End::kFront;
+  if (!MayPop(call, first.item->list(), end, request.count)) return;
   call.reply.Array(2);
   call.reply.Bulk(first.key.key);
   TakeOff(call, first.item, first.key, end, request.count, /*bare=*/false);

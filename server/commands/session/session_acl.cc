@@ -119,6 +119,17 @@ void AclGetUser(SessionCall& call) {
 }
 
 void AclSetUser(SessionCall& call) {
+  constexpr size_t kUserOverheadBytes = 256;
+  constexpr size_t kRuleOverheadBytes = 32;
+  const acl::Users& known = *call.node.state.users;
+  size_t bytes = 0;
+  for (const std::string_view word : call.args) bytes += word.size() + kRuleOverheadBytes;
+  for (const auto& [name, user] : known.all())
+    bytes += name.size() + user->Text().size() + kUserOverheadBytes;
+  // It is always possible to lock a user out.
+  const bool disables = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "off") &&
+                        known.Find(call.args[2]) != nullptr;
+  if (!disables && !MayKeep(call, bytes)) return;
   std::vector<std::string> words(call.args.begin() + 2, call.args.end());
   call.node.users.Change(
       [words = std::move(words)](acl::Users& users) {

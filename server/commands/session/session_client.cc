@@ -45,6 +45,7 @@ void ClientGetName(SessionCall& call) {
 }
 
 void ClientSetName(SessionCall& call) {
+  if (call.args[2].size() > kClientTextBytesMax) return call.reply.Error(kClientTextTooLong);
   if (!IsClientText(call.args[2])) return call.reply.Error(kBadClientName);
   call.session.info.name = call.args[2];
   call.reply.Ok();
@@ -57,6 +58,7 @@ void ClientSetInfo(SessionCall& call) {
   if (!is_name && !EqualsIgnoreCase(attribute, "lib-ver")) {
     return call.reply.Error("ERR Unrecognized option '" + attribute + "'");
   }
+  if (call.args[3].size() > kClientTextBytesMax) return call.reply.Error(kClientTextTooLong);
   if (!IsClientText(call.args[3])) {
     return call.reply.Error("ERR " + attribute +
                             " cannot contain spaces, newlines or special characters.");

@@ -10,6 +10,9 @@
 
 namespace server::commands {
 
+// Each connection keeps its names, and the slow log and the ACL log copy them.
+inline constexpr size_t kClientTextBytesMax = 4096;
+inline constexpr std::string_view kClientTextTooLong = "ERR The name is longer than 4096 bytes";
 // True if the text is printable and has no spaces, which separate the fields of CLIENT LIST.
 bool IsClientText(std::string_view text);
 inline constexpr std::string_view kBadClientName =

@@ -101,16 +101,22 @@ void DebugHelp(SessionCall& call) {
 void DescribeObject(Call& call) {
   const storage::Item* item = call.Find(call.args[1]);
   if (item == nullptr) return call.reply.Error(kNoSuchKey);
-  std::string value;
-  storage::EncodeValue(*item, value);
+  size_t size = 0;
+  std::string part;
+  uint64_t cursor = 0;
+  do {
+    part.clear();
+    cursor = storage::EncodeValuePart(*item, cursor, part);
+    size += part.size();
+  } while (cursor != 0);
   const storage::AccessClock* clock = call.keyspace().access_clock();
   const int64_t idle_s = clock == nullptr ? 0 : clock->IdleSeconds(item->access());
   char address[24];
   std::snprintf(address, sizeof address, "%p", static_cast<const void*>(item));
   call.reply.Simple(
       "Value at:" + std::string(address) + " refcount:1 encoding:" + item->encoding() +
-      " serializedlength:" + std::to_string(value.size()) +
-      " lru:" + std::to_string(item->access()) + " lru_seconds_idle:" + std::to_string(idle_s));
+      " serializedlength:" + std::to_string(size) + " lru:" + std::to_string(item->access()) +
+      " lru_seconds_idle:" + std::to_string(idle_s));
 }
 
 void Debug(SessionCall& call) {

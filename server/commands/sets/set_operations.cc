@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
@@ -55,24 +56,30 @@ void ForEachCommon(std::vector<const storage::Set*> sets, const Visit& visit) {
   } while (more && cursor != 0);
 }
 
-Members Intersect(const std::vector<const storage::Set*>& sets) {
+Members Intersect(const std::vector<const storage::Set*>& sets, CommandMemory& memory) {
   Members members;
   ForEachCommon(sets, [&](std::string_view member) {
+    if (!memory.AddTo(members, member)) return false;
     members.emplace_back(member);
     return true;
   });
   return members;
 }
 
-Members Unite(Call& call, const std::vector<const storage::Set*>& sets) {
+Members Unite(Call& call, const std::vector<const storage::Set*>& sets, CommandMemory& memory) {
   size_t size_max = 0;
   for (const storage::Set* set : sets) size_max += set != nullptr ? set->size() : 0;
+  if (!memory.Add(size_max * sizeof(void*))) return {};
   // Size the table up front, because rehashing would cause long pauses.
   std::unordered_set<std::string, SecretHash> members(size_max, SecretHash{&call});
   for (const storage::Set* set : sets) {
     if (set == nullptr) continue;
-    set->ForEach([&](std::string_view member) { members.emplace(member); });
+    set->ForEach([&](std::string_view member) {
+      const size_t bytes = CopyBytes(member) + kElementOverheadBytes;
+      if (memory.Allows({.used = bytes}) && members.emplace(member).second) memory.Add(bytes);
+    });
   }
+  if (!memory.Add(members.size() * sizeof(std::string))) return {};
   Members united;
   united.reserve(members.size());
   while (!members.empty()) {
@@ -81,26 +88,27 @@ Members Unite(Call& call, const std::vector<const storage::Set*>& sets) {
   return united;
 }
 
-Members Subtract(const std::vector<const storage::Set*>& sets) {
+Members Subtract(const std::vector<const storage::Set*>& sets, CommandMemory& memory) {
   Members members;
   if (sets[0] == nullptr) return members;
   sets[0]->ForEach([&](std::string_view member) {
     const bool elsewhere = std::any_of(sets.begin() + 1, sets.end(), [&](const storage::Set* set) {
       return set != nullptr && set->Contains(member);
     });
-    if (!elsewhere) members.emplace_back(member);
+    if (!elsewhere && memory.AddTo(members, member)) members.emplace_back(member);
   });
   return members;
 }
 
-Members Combine(Call& call, Operation operation, const std::vector<const storage::Set*>& sets) {
+Members Combine(Call& call, Operation operation, const std::vector<const storage::Set*>& sets,
+                CommandMemory& memory) {
   switch (operation) {
     case Operation::kInter:
-      return Intersect(sets);
+      return Intersect(sets, memory);
     case Operation::kUnion:
-      return Unite(call, sets);
+      return Unite(call, sets, memory);
     case Operation::kDiff:
-      return Subtract(sets);
+      return Subtract(sets, memory);
   }
   return {};
 }
@@ -108,7 +116,9 @@ Members Combine(Call& call, Operation operation, const std::vector<const storage
 void ReplyCombined(Call& call, Operation operation) {
   const auto sets = FindSets(call, call.args.subspan(1));
   if (!sets) return;
-  const Members members = Combine(call, operation, *sets);
+  CommandMemory memory(call);
+  const Members members = Combine(call, operation, *sets, memory);
+  if (!memory.Check()) return;
   call.reply.Set(members.size());
   for (const std::string& member : members) {
     call.reply.Bulk(member);
@@ -124,7 +134,11 @@ void StoreCombined(Call& call, Operation operation) {
   call.set_reads(true);
   const auto sets = FindSets(call, call.args.subspan(2));
   if (!sets) return;
-  const Members members = Combine(call, operation, *sets);
+  CommandMemory memory(call);
+  const Members members = Combine(call, operation, *sets, memory);
+  size_t bytes = 0;
+  for (const std::string& member : members) bytes += CopyBytes(member) + kElementOverheadBytes;
+  if (!memory.Check({.stored = bytes})) return;
   const ResultKind kind = {
       .type = storage::Type::kSet, .event_class = KeyEvent::kSet, .event = StoreEvent(operation)};
   StoreResult(call, call.args[1], kind, members.size(), [&](storage::Item& item) {

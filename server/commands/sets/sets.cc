@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
@@ -16,23 +17,33 @@
 namespace server::commands {
 namespace {
 
-// Pops random members and logs them by name. Stops early at the log entry's size limit.
+// Popped members are copied for the effect, the reply and an undo log.
+MemoryNeed NeedToPop(size_t logged_bytes) {
+  return {.used = 4 * logged_bytes, .logged = logged_bytes};
+}
+
+// Pops random members and logs them by name. Stops early at the log entry's size limit, or if the
+// members are so much larger than the average that memory runs out.
 void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, size_t count) {
   storage::Set& set = item->set();
-  std::vector<std::string> members;
-  members.reserve(count);
   storage::IntegerBuffer digits;
-  members.emplace_back(set.Random(call.Random(), digits));
-  size_t bytes = LoggedBytes(key.key) + LoggedBytes(members.back());
+  const std::string_view first = set.Random(call.Random(), digits);
+  size_t bytes = LoggedBytes(key.key) + LoggedBytes(first);
   const size_t bytes_max = call.LogBytesLeft();
   if (bytes > bytes_max) return call.reply.Error(kTooMuchAtOnce);
+  const size_t expected = bytes + (count - 1) * (set.memory_bytes() / set.size() + LoggedBytes({}));
+  CommandMemory memory(call);
+  if (!memory.Check(NeedToPop(expected)) || !MayReply(call, expected)) return;
+  std::vector<std::string> members;
+  members.reserve(count);
+  members.emplace_back(first);
   {
     const Change change(call, item, key);
     set.Remove(members.back());
     while (members.size() < count) {
       const std::string_view member = set.Random(call.Random(), digits);
       bytes += LoggedBytes(member);
-      if (bytes > bytes_max) break;
+      if (bytes > bytes_max || !memory.AllowsGrowing(NeedToPop(bytes))) break;
       members.emplace_back(member);
       set.Remove(members.back());
     }
@@ -47,6 +58,9 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
 }
 
 void PopAll(Call& call, const storage::HashedKey& key, const storage::Set& set) {
+  Removal all;
+  set.ForEach([&all](std::string_view member) { all.Add(member); });
+  if (!MayReply(call, all.bytes())) return;
   CountAs(call, set.size());
   call.reply.Set(set.size());
   set.ForEach([&call](std::string_view member) { call.reply.Bulk(member); });
@@ -142,7 +156,10 @@ void SPop(Call& call) {
   }
 
   storage::IntegerBuffer digits;
-  const std::string member(found.value->Random(call.Random(), digits));
+  const std::string_view chosen = found.value->Random(call.Random(), digits);
+  if (!CommandMemory(call).Check(NeedToPop(chosen.size())) || !MayReply(call, chosen.size()))
+    return;
+  const std::string member(chosen);
   if (LoggedBytes(key.key) + LoggedBytes(member) > call.LogBytesLeft()) {
     return call.reply.Error(kTooMuchAtOnce);
   }

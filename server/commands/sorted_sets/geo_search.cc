@@ -4,10 +4,12 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/sorted_sets/geo.h"
 #include "server/commands/sorted_sets/geo_area.h"
+#include "server/commands/sorted_sets/store_scored.h"
 
 namespace server::commands {
 namespace {
@@ -212,7 +214,7 @@ struct GeoMatch {
 
 // Returns the members in the area, in cell order. Stops at `enough` members, unless that is 0.
 std::vector<GeoMatch> FindGeoMatches(const storage::SortedSet& set, const GeoArea& area,
-                                     size_t enough) {
+                                     size_t enough, CommandMemory& memory) {
   std::vector<GeoMatch> matches;
   for (const GeoCell& cell : CellsOf(area)) {
     if (enough > 0 && matches.size() >= enough) break;
@@ -225,6 +227,7 @@ std::vector<GeoMatch> FindGeoMatches(const storage::SortedSet& set, const GeoAre
                  [&](std::string_view member, double score) {
                    if (score >= end) return false;
                    const std::optional<double> distance = area.DistanceTo(PointOf(score));
+                   if (distance && !memory.AddTo(matches, member)) return false;
                    if (distance) matches.push_back({std::string(member), score, *distance});
                    return enough == 0 || matches.size() < enough;
                  });
@@ -268,6 +271,9 @@ void StoreGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const Sea
   size_t bytes = 2 * LoggedBytes(to.key);
   for (const GeoMatch& match : matches) bytes += LoggedBytes(match.member) + 2 * LoggedBytes({});
   if (bytes > call.LogBytesLeft()) return call.reply.Error(kTooMuchAtOnce);
+  MemoryNeed need;
+  for (const GeoMatch& match : matches) AddScoredNeed(match.member, /*logs_result=*/true, need);
+  if (!CommandMemory(call).Check(need)) return;
   const bool existed = call.Find(to) != nullptr;
   if (existed) call.LogEffect({"del", to.key});
   call.reply.Integer(static_cast<int64_t>(matches.size()));
@@ -310,10 +316,12 @@ void Search(Call& call, size_t source_at, size_t options_at, SearchQuery query) 
   if (needs_circle && !TakeCircle(call, options_at - 2, query)) return;
   if (!TakeOptions(call, found.value, options_at, query) || !IsWhole(call, query)) return;
 
+  CommandMemory memory(call);
   std::vector<GeoMatch> matches;
   if (found.value != nullptr) {
     const size_t enough = query.any ? static_cast<size_t>(query.count) : 0;
-    matches = FindGeoMatches(*found.value, query.area, enough);
+    matches = FindGeoMatches(*found.value, query.area, enough, memory);
+    if (!memory.Check({.used = matches.size() * sizeof(GeoMatch) / 2})) return;  // For merging.
     SortGeoMatches(matches, query);
   }
   query.store_to ? StoreGeoMatches(call, matches, query) : ReplyGeoMatches(call, matches, query);

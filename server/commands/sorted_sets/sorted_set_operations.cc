@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
@@ -158,19 +159,24 @@ bool ParseOptions(Call& call, std::span<const std::string_view> words, Query& qu
   return true;
 }
 
-std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggregate aggregate) {
+std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggregate aggregate,
+                          CommandMemory& memory) {
   size_t size_max = 0;
   for (const Source& source : sources) size_max += source.size();
+  if (!memory.Add(size_max * sizeof(void*))) return {};
   // Size the table up front, because rehashing would cause long pauses.
   std::unordered_map<std::string, double, SecretHash> united(size_max, SecretHash{&call});
   for (const Source& source : sources) {
     source.ForEach([&](std::string_view member, double score) {
+      const size_t bytes = CopyBytes(member) + kElementOverheadBytes;
+      if (!memory.Allows({.used = bytes})) return false;
       const double weighed = NumberOrZero(source.Weigh(score, aggregate));
       const auto [entry, is_new] = united.try_emplace(std::string(member), weighed);
       if (!is_new) entry->second = Join(aggregate, entry->second, weighed);
-      return true;
+      return !is_new || memory.Add(bytes);
     });
   }
+  if (!memory.Add(united.size() * sizeof(Scored))) return {};
   std::vector<Scored> members;
   members.reserve(united.size());
   while (!united.empty()) {
@@ -180,9 +186,8 @@ std::vector<Scored> Unite(Call& call, const std::vector<Source>& sources, Aggreg
   return members;
 }
 
-// At most `count_max` members, if that is not 0.
-std::vector<Scored> Intersect(const std::vector<Source>& sources, const Query& query) {
-  std::vector<Scored> members;
+// Visits the intersection while `visit` returns true.
+void ForEachJoined(const std::vector<Source>& sources, const Query& query, const auto& visit) {
   sources[0].ForEach([&](std::string_view member, double score) {
     double joined = NumberOrZero(sources[0].Weigh(score, query.aggregate));
     for (size_t i = 1; i < sources.size(); ++i) {
@@ -190,32 +195,52 @@ std::vector<Scored> Intersect(const std::vector<Source>& sources, const Query& q
       if (!other) return true;
       joined = Join(query.aggregate, joined, sources[i].Weigh(*other, query.aggregate));
     }
-    members.emplace_back(member, joined);
-    return members.size() != query.count_max;
+    return visit(member, joined);
   });
-  return members;
 }
 
-std::vector<Scored> Subtract(const std::vector<Source>& sources) {
+std::vector<Scored> Intersect(const std::vector<Source>& sources, const Query& query,
+                              CommandMemory& memory) {
   std::vector<Scored> members;
-  sources[0].ForEach([&](std::string_view member, double score) {
-    const bool elsewhere =
-        std::any_of(sources.begin() + 1, sources.end(),
-                    [&](const Source& other) { return other.Score(member).has_value(); });
-    if (!elsewhere) members.emplace_back(member, score);
+  ForEachJoined(sources, query, [&](std::string_view member, double score) {
+    if (!memory.AddTo(members, member)) return false;
+    members.emplace_back(member, score);
     return true;
   });
   return members;
 }
 
-std::vector<Scored> Combine(Call& call, std::vector<Source> sources, const Query& query) {
-  if (query.operation == ScoredOperation::kDiff) return Subtract(sources);
+std::vector<Scored> Subtract(const std::vector<Source>& sources, CommandMemory& memory) {
+  std::vector<Scored> members;
+  sources[0].ForEach([&](std::string_view member, double score) {
+    const bool elsewhere =
+        std::any_of(sources.begin() + 1, sources.end(),
+                    [&](const Source& other) { return other.Score(member).has_value(); });
+    if (elsewhere) return true;
+    if (!memory.AddTo(members, member)) return false;
+    members.emplace_back(member, score);
+    return true;
+  });
+  return members;
+}
+
+std::vector<Scored> Combine(Call& call, std::vector<Source> sources, const Query& query,
+                            CommandMemory& memory) {
+  if (query.operation == ScoredOperation::kDiff) return Subtract(sources, memory);
   // Starting with the smallest set bounds the work. Redis sums in this order too, and another order
   // would round differently.
   std::stable_sort(sources.begin(), sources.end(),
                    [](const Source& a, const Source& b) { return a.size() < b.size(); });
-  return query.operation == ScoredOperation::kUnion ? Unite(call, sources, query.aggregate)
-                                                    : Intersect(sources, query);
+  return query.operation == ScoredOperation::kUnion ? Unite(call, sources, query.aggregate, memory)
+                                                    : Intersect(sources, query, memory);
+}
+
+size_t CountCommon(std::vector<Source> sources, const Query& query) {
+  std::ranges::iter_swap(sources.begin(), std::ranges::min_element(sources, {}, &Source::size));
+  size_t count = 0;
+  ForEachJoined(sources, query,
+                [&](std::string_view, double) { return ++count != query.count_max; });
+  return count;
 }
 
 void ReplyMembers(Call& call, std::vector<Scored>& members, bool with_scores) {
@@ -236,13 +261,15 @@ constexpr std::string_view ScoredStoreEvent(ScoredOperation operation) {
   return operation == ScoredOperation::kInter ? "zinterstore" : "zdiffstore";
 }
 
-void StoreMembers(Call& call, const Query& query, const std::vector<Scored>& members) {
+void StoreMembers(Call& call, const Query& query, const std::vector<Scored>& members,
+                  CommandMemory& memory) {
   size_t longest = 0;
   for (const auto& [member, score] : members) longest = std::max(longest, member.size());
   StoreScored(call, members,
               {.event = ScoredStoreEvent(query.operation),
                .longest = longest,
-               .logs_result = query.names_count});
+               .logs_result = query.names_count},
+              memory);
 }
 
 void RunScoredOperation(Call& call, std::string_view command, Query query) {
@@ -256,13 +283,18 @@ void RunScoredOperation(Call& call, std::string_view command, Query query) {
   if (static_cast<uint64_t>(*key_count) > rest.size()) return call.reply.Error(kSyntaxError);
 
   const auto keys_end = static_cast<size_t>(*key_count);
+  if (!call.MayUse(2 * keys_end * sizeof(Source))) return;
   call.set_reads(true);
   std::optional<std::vector<Source>> sources = FindSources(call, rest.first(keys_end));
   if (!sources || !ParseOptions(call, rest.subspan(keys_end), query, *sources)) return;
 
-  std::vector<Scored> members = Combine(call, *std::move(sources), query);
-  if (query.only_count) return call.reply.Integer(static_cast<int64_t>(members.size()));
-  query.store ? StoreMembers(call, query, members) : ReplyMembers(call, members, query.with_scores);
+  if (query.only_count)
+    return call.reply.Integer(static_cast<int64_t>(CountCommon(*std::move(sources), query)));
+  CommandMemory memory(call);
+  std::vector<Scored> members = Combine(call, *std::move(sources), query, memory);
+  if (!memory.Check()) return;
+  query.store ? StoreMembers(call, query, members, memory)
+              : ReplyMembers(call, members, query.with_scores);
 }
 
 }  // namespace

@@ -19,6 +19,16 @@ constexpr std::string_view PopName(Score which) {
   return which == Score::kLowest ? "zpopmin" : "zpopmax";
 }
 
+// Returns false after an error reply.
+bool MayPopMembers(Call& call, const storage::SortedSet& set, Score which, size_t count) {
+  if (set.memory_bytes() <= base::kUnreservedBytes || call.applying()) return true;
+  constexpr size_t kScoreBytesMax = 32;
+  Removal removal;
+  set.ForRange(0, count - 1, which == Score::kHighest,
+               [&](std::string_view member, double) { return removal.Add(member); });
+  return MayReply(call, removal.bytes() + count * kScoreBytesMax) && removal.Check(call);
+}
+
 // Pops `count` members, which must exist, and replies with each and its score. `pairs` wraps each
 // in an array.
 void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, Score which,
@@ -60,6 +70,7 @@ void Pop(Call& call, Score which) {
   if (found.item == nullptr || wanted == 0) return call.reply.Array(0);
 
   const size_t count = std::min(wanted, found.value->size());
+  if (!MayPopMembers(call, *found.value, which, count)) return;
   const bool pairs = has_count && call.reply.version() >= 3;
   call.reply.Array(pairs ? count : count * 2);
   TakeOff(call, found.item, key, which, count, pairs);
@@ -74,6 +85,7 @@ void PopOrWait(Call& call, Score which) {
   const FirstKey first = FindFirst(call, keys, storage::Type::kSortedSet);
   if (!first.ok) return;
   if (first.item == nullptr) return WaitForKeys(call, keys, *timeout_ms);
+  if (!MayPopMembers(call, first.item->sorted_set(), which, 1)) return;
   call.reply.Array(3);
   call.reply.Bulk(first.key.key);
   TakeOff(call, first.item, first.key, which, 1, /*pairs=*/false);
@@ -83,6 +95,7 @@ void PopOrWait(Call& call, Score which) {
 void TakeMembers(Call& call, const FirstKey& first, const PopRequest& request) {
   const Score which = request.from_back ? Score::kHighest : Score::kLowest;
   const size_t count = std::min(request.count, first.item->sorted_set().size());
+  if (!MayPopMembers(call, first.item->sorted_set(), which, count)) return;
   call.reply.Array(2);
   call.reply.Bulk(first.key.key);
   call.reply.Array(count);

@@ -151,11 +151,13 @@ double ScoreAtRank(const storage::SortedSet& set, size_t rank) {
 }
 
 void StoreRange(Call& call, const RangeQuery& query, const storage::SortedSet* set) {
+  CommandMemory memory(call);
   std::vector<Scored> found;
   const std::optional<IndexRange> range = set != nullptr ? Resolve(query, *set) : std::nullopt;
   if (range) {
     set->ForRange(range->first, range->last, query.direction == Direction::kReverse,
                   [&](std::string_view member, double score) {
+                    if (!memory.AddTo(found, member)) return false;
                     found.emplace_back(member, score);
                     return true;
                   });
@@ -163,7 +165,7 @@ void StoreRange(Call& call, const RangeQuery& query, const storage::SortedSet* s
   // A range of members depends on the encoding unless all scores are equal.
   const bool unspecified =
       range && query.by == By::kLex && ScoreAtRank(*set, 0) != ScoreAtRank(*set, set->size() - 1);
-  StoreScored(call, found, {.event = "zrangestore", .logs_result = unspecified});
+  StoreScored(call, found, {.event = "zrangestore", .logs_result = unspecified}, memory);
 }
 
 void RunRangeQuery(Call& call, RangeQuery query) {

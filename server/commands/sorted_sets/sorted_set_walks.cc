@@ -34,6 +34,22 @@ void Count(Call& call, std::string_view error) {
   call.reply.Integer(static_cast<int64_t>(count));
 }
 
+// Copies only a few members at a time.
+void RemoveRanks(storage::SortedSet& set, RankRange ranks) {
+  std::vector<std::string> members;
+  for (; ranks.size() > 0; ranks.end -= members.size()) {
+    members.clear();
+    size_t bytes = 0;
+    set.ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
+                 [&](std::string_view member, double) {
+                   members.emplace_back(member);
+                   bytes += sizeof(std::string) + member.size();
+                   return bytes < base::kUnreservedBytes;
+                 });
+    for (const std::string& member : members) set.Remove(member);
+  }
+}
+
 // `ranks_in` returns the ranks to remove.
 template <typename RanksIn>
 void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
@@ -44,19 +60,14 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   const RankRange ranks = ranks_in(*found.value);
   if (ranks.size() == 0) return call.reply.Integer(0);
 
-  std::vector<std::string> members;
-  members.reserve(ranks.size());
+  Removal removal;
   found.value->ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
-                        [&](std::string_view member, double) {
-                          members.emplace_back(member);
-                          return true;
-                        });
-  const bool emptied = members.size() == found.value->size();
+                        [&](std::string_view member, double) { return removal.Add(member); });
+  if (!removal.Check(call)) return;
+  const bool emptied = ranks.size() == found.value->size();
   {
     const Change change(call, found.item, key);
-    for (const std::string& member : members) {
-      found.value->Remove(member);
-    }
+    RemoveRanks(*found.value, ranks);
   }
   // Log the ranks, because a range of members depends on the encoding unless all scores are equal.
   const Decimal first(static_cast<int64_t>(ranks.begin));
@@ -64,9 +75,9 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   event == "zremrangebylex"
       ? call.LogEffect({"zremrangebyrank", key.key, first.view(), last.view()})
       : call.LogAsIs();
-  CountAs(call, members.size());
+  CountAs(call, ranks.size());
   NotifyRemoved(call, KeyEvent::kSortedSet, event, key.key, emptied);
-  call.reply.Integer(static_cast<int64_t>(members.size()));
+  call.reply.Integer(static_cast<int64_t>(ranks.size()));
 }
 
 // Only for packed sets does Redis's ZSCAN print the shortest form.

@@ -8,7 +8,11 @@
 
 namespace server::commands {
 
-void StoreScored(Call& call, std::span<const Scored> members, const ScoredStoreOptions& options) {
+void StoreScored(Call& call, std::span<const Scored> members, const ScoredStoreOptions& options,
+                 CommandMemory& memory) {
+  MemoryNeed need;
+  for (const auto& [member, score] : members) AddScoredNeed(member, options.logs_result, need);
+  if (!memory.Check(need)) return;
   std::vector<std::string> scores;
   std::vector<std::string_view> effect;
   if (options.logs_result) {

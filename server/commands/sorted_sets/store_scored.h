@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 
 namespace server::commands {
 
@@ -18,7 +19,16 @@ struct ScoredStoreOptions {
   bool logs_result = false;  // Logs ZADD instead of the command.
 };
 
-// Replies with the number of members.
-void StoreScored(Call& call, std::span<const Scored> members, const ScoredStoreOptions& options);
+// Adds what it takes to store one member. With `logs_result`, it becomes a part of a ZADD.
+inline void AddScoredNeed(std::string_view member, bool logs_result, MemoryNeed& need) {
+  need.stored += CopyBytes(member) + kElementOverheadBytes * 3 / 2;
+  if (!logs_result) return;
+  need.used += 2 * kElementOverheadBytes;
+  need.logged += LoggedBytes(member) + LoggedBytes({});
+}
+
+// Replies with the number of members, or with an error if `memory` has refused any.
+void StoreScored(Call& call, std::span<const Scored> members, const ScoredStoreOptions& options,
+                 CommandMemory& memory);
 
 }  // namespace server::commands

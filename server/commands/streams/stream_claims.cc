@@ -201,23 +201,26 @@ std::optional<AutoClaimRequest> ParseAutoClaim(Call& call) {
 struct Finds : Claims {
   StreamId next;  // The next cursor, or 0-0 at the end.
 };
-Finds FindClaims(Call& call, const FoundGroup& found, const AutoClaimRequest& request) {
+Finds FindClaims(Call& call, const FoundGroup& found, const AutoClaimRequest& request,
+                 DeliveryMemory& memory) {
   Finds finds;
   size_t attempts = request.count * 10;
   found.group->pending().ForEachFrom(request.first, [&](const PendingEntry& pending) {
-    if (attempts == 0 || finds.claimed.size() + finds.deleted.size() == request.count) {
-      finds.next = pending.id;
-      return false;
-    }
+    finds.next = pending.id;
+    if (attempts == 0 || finds.claimed.size() + finds.deleted.size() == request.count) return false;
     --attempts;
     if (!found.stream->Contains(pending.id)) {
+      if (!memory.AddIds(1)) return false;
       finds.deleted.push_back(pending.id);
     } else if (IsIdle(call, pending, request.idle_min_ms)) {
+      if (!(request.only_ids ? memory.AddIds(1) : memory.Add(*found.stream, pending.id)))
+        return false;
       PendingEntry entry = pending;
       entry.delivered_ms = call.now_ms;
       if (!request.only_ids) entry.deliveries = NextDelivery(entry.deliveries);
       finds.claimed.push_back(entry);
     }
+    finds.next = {};
     return true;
   });
   return finds;
@@ -229,6 +232,7 @@ void XClaim(Call& call) {
   call.set_reads(true);
   const FoundGroup found = RequireGroup(call);
   if (found.group == nullptr) return;
+  if (!call.MayUse(call.args.size() * 2 * kElementOverheadBytes)) return;
   const std::optional<ClaimRequest> request = ParseClaim(call);
   if (!request) return;
   const Claims claims = FindClaims(call, found, *request);
@@ -237,6 +241,10 @@ void XClaim(Call& call) {
       DeliveriesMax(call, name, call.args[3], /*alike=*/false)) {
     return call.reply.Error(kTooMuchAtOnce);
   }
+  DeliveryMemory memory(call, name, call.args[3], /*alike=*/false);
+  for (const PendingEntry& entry : claims.claimed)
+    request->only_ids ? memory.AddIds(1) : memory.Add(*found.stream, entry.id);
+  if (!memory.Check()) return;
   ApplyClaims(call, found, claims);
   if (found.group->last_id() < request->last_id) {
     const Change change(call, found.item, found.key);
@@ -260,10 +268,12 @@ void XAutoClaim(Call& call) {
     return call.reply.Error(
         "ERR Insufficient memory, failed allocating transient memory, COUNT too high.");
   }
-  // Claim only as many as the log can take. The cursor lets the client continue.
+  // Claim only as many as the log and the memory can take. The cursor lets the client continue.
   const size_t fit = DeliveriesMax(call, found.name(call), call.args[3], /*alike=*/false);
   request->count = std::min(request->count, std::max<size_t>(fit, 1));
-  const Finds finds = FindClaims(call, found, *request);
+  DeliveryMemory memory(call, found.name(call), call.args[3], /*alike=*/false);
+  const Finds finds = FindClaims(call, found, *request, memory);
+  if (finds.claimed.empty() && finds.deleted.empty() && !memory.Check()) return;
   ApplyClaims(call, found, finds);
   call.reply.Array(3);
   ReplyId(call, finds.next);

@@ -70,6 +70,7 @@ void DeleteEntries(Call& call, std::optional<std::string_view> group) {
   std::vector<DeleteOutcome> outcomes;
   for (const storage::StreamId id : *ids) {
     outcomes.push_back(group ? AcknowledgeAndDelete(removal, *group, id) : removal.Delete(id));
+    if (!removal.FitsMemory()) return call.reply.Error(kNoMemoryForCommand);
   }
   if (!removal.FitsLog()) return call.reply.Error(kTooMuchAtOnce);
   if (!removal.deletes_entries()) call.KeepWatches();

@@ -10,6 +10,13 @@ namespace {
 
 using storage::PendingEntry;
 
+size_t LoggedDeliveryBytes(const GroupName& name, std::string_view consumer, bool alike) {
+  if (alike) return kLoggedIdBytes;
+  constexpr size_t kOtherWords = 12;
+  return kLoggedIdBytes + kOtherWords * LoggedBytes("retrycount") + LoggedBytes(name.key) +
+         LoggedBytes(name.group) + LoggedBytes(consumer);
+}
+
 // Redis logs one XCLAIM per entry. Here, entries with the same delivery count share one.
 void LogClaim(Call& call, const GroupName& name, std::string_view consumer,
               std::span<const PendingEntry> entries) {
@@ -55,10 +62,35 @@ void LogReleased(Call& call, const GroupName& name, const storage::Stream& strea
 
 size_t DeliveriesMax(const Call& call, const GroupName& name, std::string_view consumer,
                      bool alike) {
-  constexpr size_t kOtherWords = 12;
-  const size_t each_bytes = kOtherWords * LoggedBytes("retrycount") + LoggedBytes(name.key) +
-                            LoggedBytes(name.group) + LoggedBytes(consumer);
-  return call.LogBytesLeft() / (alike ? kLoggedIdBytes : kLoggedIdBytes + each_bytes);
+  return call.LogBytesLeft() / LoggedDeliveryBytes(name, consumer, alike);
+}
+
+DeliveryMemory::DeliveryMemory(Call& call, const GroupName& name, std::string_view consumer,
+                               bool alike)
+    : memory_(call), logged_bytes_(LoggedDeliveryBytes(name, consumer, alike)) {}
+
+bool DeliveryMemory::AddIds(size_t count) {
+  constexpr size_t kDeliveryBytes = 384;
+  need_.used += count * kDeliveryBytes;
+  need_.logged += count * logged_bytes_;
+  return memory_.AllowsGrowing(need_);
+}
+
+bool DeliveryMemory::Add(const storage::StreamEntry& entry) {
+  constexpr size_t kCopies = 3;  // The reply doubles its capacity beside the old one.
+  entry.ForEach([this](std::string_view field, std::string_view value) {
+    need_.used += kCopies * (field.size() + LoggedBytes(value));
+  });
+  return AddIds(1);
+}
+
+bool DeliveryMemory::Add(const storage::Stream& stream, storage::StreamId id) {
+  bool exists = false;
+  stream.ForRange(id, id, /*reverse=*/false, [&](const storage::StreamEntry& entry) {
+    exists = true;
+    return Add(entry);
+  });
+  return AddIds(exists ? 0 : 1);
 }
 
 void LogAcknowledged(Call& call, const GroupName& name, std::span<const storage::StreamId> ids) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/commands/streams/stream_groups.h"
 #include "storage/types/stream.h"
 
@@ -25,6 +26,25 @@ void LogDelivered(Call& call, const GroupName& name, std::string_view consumer,
 // How many entries LogDelivered can still log. `alike`: all were delivered equally often.
 size_t DeliveriesMax(const Call& call, const GroupName& name, std::string_view consumer,
                      bool alike);
+
+// Asks for the memory of deliveries before they are made: for the reply, the pending entries and
+// the effects. All of it counts as work, so that consumers can drain a full store.
+class DeliveryMemory {
+ public:
+  DeliveryMemory(Call& call, const GroupName& name, std::string_view consumer, bool alike);
+
+  // Each returns whether the deliveries so far fit.
+  bool AddIds(size_t count);
+  bool Add(const storage::StreamEntry& entry);
+  bool Add(const storage::Stream& stream, storage::StreamId id);  // The entry may be deleted.
+  [[nodiscard]] bool Check() { return memory_.Check(); }  // Returns false after an error reply.
+
+ private:
+  CommandMemory memory_;
+  const size_t logged_bytes_;  // For each delivery.
+  MemoryNeed need_;
+};
+
 // Logs that these entries were released in this order: as an XCLAIM at time 0 for the empty name
 // (see storage/types/stream_group.h), which all replicas know. XCLAIM would drop a deleted entry,
 // so that is logged as XNACK, which needs Feature::kStreams.

@@ -210,10 +210,16 @@ void XGroupDelConsumer(Call& call) {
   if (consumer == nullptr) return call.reply.Integer(0);
   // The released entries go with the consumer that has the empty name, so release them again.
   std::vector<storage::PendingEntry> released;
-  if (call.args[4] == storage::kNoOwner && !call.applying()) released = group.Released();
+  if (call.args[4] == storage::kNoOwner && !call.applying()) {
+    if (!call.MayUse(2 * group.pending().size() * sizeof(storage::PendingEntry))) return;
+    released = group.Released();
+  }
   if (!call.MayLog(Feature::kStreams)) {
     std::erase_if(released, [&](const auto& entry) { return !found.stream->Contains(entry.id); });
   }
+  DeliveryMemory memory(call, found.name(call), storage::kNoOwner, /*alike=*/false);
+  memory.AddIds(released.size());
+  if (!memory.Check()) return;
   if (released.size() > DeliveriesMax(call, found.name(call), storage::kNoOwner, /*alike=*/false)) {
     return call.reply.Error(kTooMuchAtOnce);
   }

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
@@ -74,13 +75,15 @@ std::optional<PendingRequest> ParsePending(Call& call) {
   return request;
 }
 
-std::vector<PendingEntry> FindPending(Call& call, StreamGroup& group,
-                                      const PendingRequest& request) {
+std::vector<PendingEntry> FindPending(Call& call, StreamGroup& group, const PendingRequest& request,
+                                      CommandMemory& memory) {
   std::vector<PendingEntry> found;
   if (request.count == 0) return found;
   const auto take = [&](const PendingEntry& entry) {
     if (entry.id > request.last) return false;
-    if (IsIdle(call, entry, request.idle_min_ms)) found.push_back(entry);
+    if (!IsIdle(call, entry, request.idle_min_ms)) return true;
+    if (!memory.AddTo(found)) return false;
+    found.push_back(entry);
     return found.size() < request.count;
   };
   if (!request.consumer) {
@@ -127,7 +130,9 @@ void XPending(Call& call) {
   if (found.group == nullptr) return;
   if (!request) return ReplySummary(call, *found.group);
 
-  const std::vector<PendingEntry> entries = FindPending(call, *found.group, *request);
+  CommandMemory memory(call);
+  const std::vector<PendingEntry> entries = FindPending(call, *found.group, *request, memory);
+  if (!memory.Check()) return;
   call.reply.Array(entries.size());
   for (const PendingEntry& entry : entries) {
     call.reply.Array(4);

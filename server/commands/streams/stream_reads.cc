@@ -248,7 +248,7 @@ class Reader {
     std::string& out = call_.reply.out();
     const size_t begin = out.size();
     size_t streams = 0;
-    for (size_t i = 0; i < request_.keys.size(); ++i) {
+    for (size_t i = 0; i < request_.keys.size() && !call_.reply.overflowed(); ++i) {
       const storage::HashedKey key = call_.Hash(request_.keys[i]);
       storage::Item* item = call_.Find(key);
       if (item == nullptr) continue;
@@ -281,15 +281,42 @@ class Reader {
     return true;
   }
 
+  // Returns how many entries the log and the memory can take. The next read returns the rest.
+  size_t CountToDeliver(std::string_view key, const Stream& stream, StreamGroup& group,
+                        StreamId after) {
+    const GroupReader& reader = request_.reader;
+    const bool alike = after == kUndelivered && !reader.claim_ms;
+    const size_t wanted =
+        std::min(request_.count, DeliveriesMax(call_, {key, reader.group}, reader.consumer, alike));
+    if (wanted <= 1) return 1;
+    DeliveryMemory memory(call_, {key, reader.group}, reader.consumer, alike);
+    size_t count = 0;
+    const auto add = [&](const auto&... entry) {
+      return count < wanted && memory.Add(entry...) && ++count < wanted;
+    };
+    if (after == kUndelivered) {
+      if (reader.claim_ms) {
+        group.ForEachByDelivery([&](const PendingEntry& entry) {
+          return IdleMsOf(call_, entry) >= *reader.claim_ms &&
+                 (!stream.Contains(entry.id) || add(stream, entry.id));
+        });
+      }
+      if (group.last_id() < stream.last_id())
+        stream.ForRange(*group.last_id().Next(), storage::kStreamIdMax, /*reverse=*/false, add);
+    } else if (const storage::NamedConsumer* consumer = group.FindConsumer(reader.consumer)) {
+      consumer->second.pending.ForEachFrom(*after.Next(), [&](const storage::PendingId& pending) {
+        return add(stream, pending.id);
+      });
+    }
+    return std::max<size_t>(count, 1);
+  }
+
   bool ReplyFromGroup(storage::Item* item, const storage::HashedKey& key, StreamId after) {
     const GroupReader& reader = request_.reader;
     Stream& stream = item->stream();
     StreamGroup& group = *stream.FindGroup(reader.group);
     const bool reads_history = after != kUndelivered;
-    // Deliver only as many entries as the log can take. The next read returns the rest.
-    const size_t fit = DeliveriesMax(call_, {key.key, reader.group}, reader.consumer,
-                                     /*alike=*/!reads_history && !reader.claim_ms);
-    const size_t count = std::min(request_.count, std::max<size_t>(fit, 1));
+    const size_t count = CountToDeliver(key.key, stream, group, after);
     std::vector<StreamId> history;
     std::vector<PendingEntry> claimable;
     if (reads_history) {

@@ -72,6 +72,9 @@ void XNack(Call& call) {
   if (!request) return;
   const auto ids = ParseStreamIds(call, request->ids);
   if (!ids) return;
+  DeliveryMemory memory(call, found.name(call), kNoOwner, /*alike=*/false);
+  memory.AddIds(ids->size());
+  if (!memory.Check()) return;
   if (ids->size() > DeliveriesMax(call, found.name(call), kNoOwner, /*alike=*/false)) {
     return call.reply.Error(kTooMuchAtOnce);
   }

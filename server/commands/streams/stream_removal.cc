@@ -40,7 +40,7 @@ void StreamRemoval::Trim(const storage::Stream::Trim& trim) {
   stream_.ForEach([&](const storage::StreamEntry& entry) {
     const size_t removed = trimmed_ + deleted_.size();
     if (stream_.size() - removed <= trim.length_max && entry.id >= trim.first) return false;
-    if ((trim.limit > 0 && removed == trim.limit) || !FitsLog()) return false;
+    if ((trim.limit > 0 && removed == trim.limit) || !FitsLog() || !FitsMemory()) return false;
     if (references_ == References::kRespect && IsUnread(entry.id)) return false;
     if (!at_front) {
       Delete(entry.id);

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {
@@ -33,11 +34,14 @@ class StreamRemoval {
   // Returns false if the entry is not pending in the group, which must exist.
   bool Acknowledge(std::string_view group, storage::StreamId id);
   Outcome Delete(storage::StreamId id);
-  // Stops early when the log entry is full.
+  // Stops early when the log entry or the memory is full.
   void Trim(const storage::Stream::Trim& trim);
 
   bool deletes_entries() const { return trimmed_ > 0 || !deleted_.empty(); }
   bool FitsLog() const { return logged_bytes_ <= call_.LogBytesLeft(); }
+  bool FitsMemory() {
+    return memory_.AllowsGrowing({.used = 2 * logged_bytes_, .logged = logged_bytes_});
+  }
   // Makes and logs the collected changes. Returns the number of entries removed.
   size_t Apply();
 
@@ -57,6 +61,7 @@ class StreamRemoval {
   size_t trimmed_ = 0;  // The number of oldest entries to remove.
   std::set<storage::StreamId> deleted_;
   size_t logged_bytes_ = 0;
+  CommandMemory memory_{call_};
 };
 
 }  // namespace server::commands

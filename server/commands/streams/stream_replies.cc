@@ -36,7 +36,7 @@ void ReplyEntries(Call& call, const storage::Stream& stream, const EntryRange& r
   if (left == 0) return;
   stream.ForRange(range.first, range.last, range.reverse, [&](const storage::StreamEntry& entry) {
     ReplyEntry(call, entry);
-    return --left > 0;
+    return --left > 0 && !call.reply.overflowed();
   });
 }
 

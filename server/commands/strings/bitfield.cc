@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
@@ -183,6 +184,7 @@ bool RunOperation(Call& call, const storage::HashedKey& key, const FieldOperatio
 }
 
 void RunAll(Call& call, bool may_write) {
+  if (!call.MayUse(call.args.size() * sizeof(FieldOperation))) return;
   const std::optional<std::vector<FieldOperation>> operations = ParseOperations(call);
   if (!operations) return;
   int64_t last_written = -1;
@@ -202,6 +204,9 @@ void RunAll(Call& call, bool may_write) {
   // Grow the string for all fields first, including the ones that OVERFLOW FAIL skips.
   const auto bytes = static_cast<size_t>((last_written >> 3) + 1);
   const bool grows = bytes > found.value.size();
+  constexpr size_t kIntegerBytesMax = 23;
+  if (!MayReply(call, operations->size() * kIntegerBytesMax)) return;
+  if (!MayExtendString(call, found.item, bytes)) return;
   if (grows) call.db().WriteString(key, bytes, {});
 
   call.reply.Array(operations->size());

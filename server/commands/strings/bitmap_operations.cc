@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/strings/bitmaps.h"
@@ -164,6 +165,10 @@ void BitOp(Call& call) {
   if (given->is_newer && LoggedBytes(to.key) + size > call.LogBytesLeft()) {
     return call.reply.Error(kTooMuchAtOnce);
   }
+  MemoryNeed need{.stored = size, .logged = given->is_newer ? size : 0};
+  if (given->operation == BitOperation::kOne) need.used += size;
+  if (std::ranges::count(call.args.subspan(3), to.key) != 0) need.used += size;
+  if (!CommandMemory(call).Check(need)) return;
   const std::string_view result = StoreBits(call, given->operation, to, size);
   given->is_newer ? call.LogEffect({"set", to.key, result}) : call.LogAsIs();
   call.Notify(KeyEvent::kString, "set", to.key);

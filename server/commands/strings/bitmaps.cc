@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/strings/bits.h"
@@ -73,6 +74,7 @@ void SetBit(Call& call) {
 
   const auto at = static_cast<size_t>(*offset >> 3);
   const bool grows = at >= found.value.size();
+  if (grows && !MayExtendString(call, found.item, at + 1)) return;
   const bool before = BitAt(found.value, *offset);
   if (grows || before != (*bit == 1)) {
     const int mask = 0x80 >> (*offset & 7);

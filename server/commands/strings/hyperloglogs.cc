@@ -23,6 +23,9 @@ Call::FoundString FindHll(Call& call, const storage::HashedKey& key) {
     call.reply.Error(kNotAnHll);
     found.ok = false;
   }
+  // APPEND can make a sparse value of any size. Commands copy it, or list its runs as text.
+  if (found.ok && found.value.size() > base::kUnreservedBytes)
+    found.ok = call.MayUse(16 * found.value.size());
   return found;
 }
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/strings/strings.h"
@@ -19,6 +20,7 @@ void Append(Call& call) {
     // OBJECT ENCODING must not report a new key as grown.
     call.db().PutString(key, suffix);
   } else {
+    if (!MayExtendString(call, found.item, static_cast<size_t>(size))) return;
     call.db().WriteString(key, found.value.size(), suffix);
   }
   call.LogAsIs();
@@ -67,6 +69,7 @@ void SetRange(Call& call) {
 
   const auto begin = static_cast<size_t>(*offset);
   const size_t size = std::max(found.value.size(), begin + part.size());
+  if (!MayExtendString(call, found.item, size)) return;
   call.db().WriteString(key, begin, part);
   call.LogAsIs();
   call.Notify(KeyEvent::kString, "setrange", key.key);

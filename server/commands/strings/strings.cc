@@ -3,6 +3,7 @@
 #include "server/commands/strings/strings.h"
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
@@ -110,6 +111,7 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
     if (!found.ok) return;
     const std::string_view invalid = options->condition.WhyInvalid();
     if (found.item != nullptr && !invalid.empty()) return call.reply.Error(invalid);
+    if (options->get && !MayReply(call, found.value.size())) return;
     if (options->get) found.item == nullptr ? call.reply.Null() : call.reply.Bulk(found.value);
     old = found.item;
     lookup = ReuseLookup(call, key, old);
@@ -204,7 +206,7 @@ void GetSet(Call& call) {
   call.set_reads(true);
   const storage::HashedKey key = call.Hash(call.args[1]);
   const Call::FoundString found = call.FindString(key);
-  if (!found.ok) return;
+  if (!found.ok || !MayReply(call, found.value.size())) return;
   found.item == nullptr ? call.reply.Null() : call.reply.Bulk(found.value);
   call.db().PutStringAt(ReuseLookup(call, key, found.item), key, call.args[2], storage::kNoExpiry);
   call.LogAsIs();
@@ -217,6 +219,7 @@ void GetDel(Call& call) {
   const Call::FoundString found = call.FindString(key);
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Null();
+  if (!MayReply(call, found.value.size())) return;
   call.reply.Bulk(found.value);
   DeleteKey(call, key);
 }
@@ -246,6 +249,7 @@ void GetEx(Call& call) {
     deadline = expire.DeadlineMs(call.now_ms, "getex");
     if (!deadline.error.empty()) return call.reply.Error(deadline.error);
   }
+  if (!MayReply(call, item->string().size())) return;
   call.reply.Bulk(item->string());
 
   if (expire.given()) {

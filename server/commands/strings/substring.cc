@@ -142,11 +142,13 @@ void Lcs(Call& call) {
   const auto [a, b] = values;
   const std::optional<LcsOptions> options = ParseLcsOptions(call);
   if (!options) return;
-  if ((a.size() + 1) * (b.size() + 1) * sizeof(uint32_t) > kTableBytesMax) {
+  const size_t table_bytes = (a.size() + 1) * (b.size() + 1) * sizeof(uint32_t);
+  if (table_bytes > kTableBytesMax) {
     return call.reply.Error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
 
+  if (!call.MayUse(table_bytes)) return;
   const LengthTable table(a, b);
   const uint32_t length = table.At(a.size(), b.size());
   if (options->length_only) return call.reply.Integer(length);

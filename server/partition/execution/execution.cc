@@ -5,7 +5,9 @@
 #include <string>
 
 #include "discovery/partition_map.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
+#include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/savepoint.h"
@@ -44,12 +46,14 @@ KeyScope KeyScopeOf(const PartitionState& state, bool any_slot) {
 }  // namespace
 
 Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyNotifier& notifier,
-                     AdmissionControl& admission, CommandServices& services)
+                     AdmissionControl& admission, const Eviction& eviction,
+                     CommandServices& services)
     : state_(state),
       entry_(entry),
       gates_(gates),
       notifier_(notifier),
       admission_(admission),
+      eviction_(eviction),
       services_(services),
       environment_{.log = this,
                    .gate = &gates,
@@ -57,7 +61,8 @@ Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyN
                    .counts = &state.key_counts(),
                    .runner = this,
                    .thresholds = &state.thresholds(),
-                   .databases = state.options().databases},
+                   .databases = state.options().databases,
+                   .memory = state.options().memory},
       scopes_{KeyScopeOf(state, false), KeyScopeOf(state, true)} {}
 
 inline Call::Context Execution::ContextFor(const Request& request, Flags flags) {
@@ -96,6 +101,18 @@ inline void Execution::AfterHandler(Flags flags) {
                                 .reply = out.substr(std::min(begin, out.size()))});
 }
 
+// A large request has reserved its own bytes, but many small elements take far more than those.
+[[gnu::noinline]] std::string_view Execution::WhyNotStored(const Request& request,
+                                                           size_t bytes) const {
+  if (request.is_decided || !request.command->Has(kGrows)) return {};
+  if (admission_.CannotHold(bytes)) return kOutOfMemoryError;
+  const size_t overhead = request.args.size() * kElementOverheadBytes;
+  if (environment_.applying || bytes + overhead <= base::kUnreservedBytes) return {};
+  const bool fits = eviction_.MayStore(bytes + overhead) &&
+                    base::MayAllocate(environment_.memory, base::MemoryUse::kData, overhead);
+  return fits ? "" : commands::kNoMemoryForCommand;
+}
+
 Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   const Flags flags = request.command->flags;
   if ((flags & kWrite) != 0) {
@@ -105,8 +122,8 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
       return {};
     }
     if (bytes >= KeyTap::kLargeWriteBytes) [[unlikely]] {
-      if (!request.is_decided && (flags & kGrows) != 0 && admission_.CannotHold(bytes)) {
-        reply.Error(kOutOfMemoryError);
+      if (const std::string_view error = WhyNotStored(request, bytes); !error.empty()) {
+        reply.Error(error);
         return {};
       }
       if (environment_.tap != nullptr) environment_.tap->OnLargeWrite();
@@ -114,9 +131,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   }
   running_ = &request;
   wrote_ = false;
-  script_bytes_ = 0;
-  // Only the commands of one transaction continue a large entry.
-  others_bytes_ = entry_.large() ? 0 : entry_.bytes();
+  script_writes_.reset();
   gates_.BeginCommand();
 
   Call call(request.args, reply, environment_, ContextFor(request, flags));
@@ -244,6 +259,8 @@ bool Execution::MayRun(const Command& command, std::span<const std::string_view>
   return savepoint_ == nullptr || savepoint_->MayRun(command, args);
 }
 
+bool Execution::MayRunAgain() const { return !wrote_ && !IsScript(*running_->command); }
+
 bool Execution::IsAbandoned() { return savepoint_ != nullptr && savepoint_->abandoned(); }
 
 std::string_view Execution::RefusalOf(const Command& command) {
@@ -260,12 +277,9 @@ std::string_view Execution::RefusalOf(const Command& command) {
 std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) {
   const size_t bytes = EffectBytesMax(args);
   if (bytes > entry_.BytesLeft()) return commands::kTooMuchAtOnce;
-  // Earlier effects may have been larger than their commands.
-  const size_t total = std::max(script_bytes_, entry_.bytes() - others_bytes_) + bytes;
-  if (PassesMemoryStep(script_bytes_, total) && !HasMemory(bytes + entry_.MemoryFor(total)))
-    return kNoMemoryToWriteError;
-  script_bytes_ = total;
-  return {};
+  if (environment_.applying || IsDecided()) return {};
+  if (!script_writes_) script_writes_.emplace(state_, entry_, eviction_);
+  return script_writes_->Allows(bytes) ? "" : kNoMemoryToWriteError;
 }
 
 bool Execution::HasSlot(uint16_t slot) const {

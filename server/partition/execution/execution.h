@@ -15,6 +15,7 @@
 #include "server/partition/execution/key_notifier.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/request.h"
+#include "server/partition/execution/write_meter.h"
 
 namespace server {
 
@@ -23,7 +24,7 @@ class Savepoint;
 class Execution final : private CommandRunner, private EffectLog {
  public:
   Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyNotifier& notifier,
-            AdmissionControl& admission, CommandServices& services);
+            AdmissionControl& admission, const Eviction& eviction, CommandServices& services);
 
   // See Partition::Execute.
   Gate Execute(const Request& request, resp::Writer& reply);
@@ -65,6 +66,10 @@ class Execution final : private CommandRunner, private EffectLog {
   void LogAsIs(int database) override;
   void Log(int database, std::span<const std::string_view> command) override;
   size_t BytesLeft() const override { return entry_.BytesLeft(); }
+  size_t MemoryToLog(size_t bytes) const override { return entry_.MemoryFor(bytes); }
+  bool ReplicasMayHold(size_t more_bytes) const override { return eviction_.MayStore(more_bytes); }
+  bool IsDecided() const override { return running_ != nullptr && running_->is_decided; }
+  bool MayRunAgain() const override;
   void KeepWatches() override { added_flags_ = kKeepsWatches; }
   FeatureSet features() const override { return services_.features(); }
   void WantFeature(Feature feature) override { services_.WantFeature(feature); }
@@ -82,6 +87,7 @@ class Execution final : private CommandRunner, private EffectLog {
   scripting::Engine* scripts() override { return services_.scripts(); }
 
   Call::Context ContextFor(const Request& request, Flags flags);
+  std::string_view WhyNotStored(const Request& request, size_t bytes) const;
   void RunSampled(const Request& request, Call& call);
   void AfterHandler(Flags flags);
 
@@ -90,14 +96,14 @@ class Execution final : private CommandRunner, private EffectLog {
   Gates& gates_;
   KeyNotifier& notifier_;
   AdmissionControl& admission_;
+  const Eviction& eviction_;
   CommandServices& services_;
   Call::Environment environment_;
   std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
   const Request* running_ = nullptr;
-  Flags added_flags_ = 0;    // Until the running handler returns.
-  bool wrote_ = false;       // The running command has logged an effect.
-  size_t others_bytes_ = 0;  // The effects of other clients in the open entry.
-  size_t script_bytes_ = 0;  // The writes and messages of the running script.
+  Flags added_flags_ = 0;                    // Until the running handler returns.
+  bool wrote_ = false;                       // The running command has logged an effect.
+  std::optional<WriteMeter> script_writes_;  // From the running script's first write or message.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
 };

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "server/call/memory_steps.h"
+#include "server/call/call.h"
 
 namespace server {
 namespace {
@@ -31,7 +31,8 @@ OpenEntry::OpenEntry(PartitionState& state)
 
 size_t OpenEntry::MemoryFor(size_t bytes) const {
   if (!logs_effects_) return 0;
-  return bytes * (state_.options().clustered ? kEffectCopiesInCluster : kEffectCopiesAlone);
+  return (batch_.bytes() + bytes) *
+         (state_.options().clustered ? kEffectCopiesInCluster : kEffectCopiesAlone);
 }
 
 void OpenEntry::SetMasterPosition(std::string_view position) {

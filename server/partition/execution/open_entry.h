@@ -31,7 +31,7 @@ class OpenEntry {
   size_t BytesLeft() const {
     return logs_effects_ ? bytes_max_ - std::min(batch_.bytes(), bytes_max_) : SIZE_MAX;
   }
-  // Estimates the memory that logging and replicating effects of that size takes.
+  // Estimates the memory that logging and replicating this entry takes, with that many more bytes.
   size_t MemoryFor(size_t bytes) const;
 
   // Adds an effect. `raw` is its RESP encoding, if the caller has that.

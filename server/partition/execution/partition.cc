@@ -15,7 +15,7 @@ Partition::Partition(const Options& options, PartitionOwner& owner, CommandServi
       gates_(state_, owner),
       eviction_(state_, entry_, notifier_),
       admission_(state_, entry_, gates_, eviction_),
-      execution_(state_, entry_, gates_, notifier_, admission_, services),
+      execution_(state_, entry_, gates_, notifier_, admission_, eviction_, services),
       digests_(state_, entry_),
       watches_(state_, execution_, options.random_seed),
       slots_(state_, entry_, gates_, notifier_, watches_),

@@ -7,12 +7,14 @@
 
 #include "resp/memory_errors.h"
 #include "server/call/command.h"
+#include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/ticks.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/replica_count.h"
 #include "server/partition/execution/savepoint.h"
+#include "server/partition/execution/write_meter.h"
 
 namespace server {
 namespace {
@@ -87,12 +89,13 @@ size_t WrittenBytesMax(const PartitionCall& call) {
   return bytes;
 }
 
-std::string_view WhyTooLarge(const PartitionCall& call, Partition& partition) {
+std::string_view WhyTooLarge(const PartitionCall& call, const OpenEntry& entry,
+                             WriteMeter& writes) {
   const size_t bytes = WrittenBytesMax(call);
-  if (bytes > partition.entry().BytesLeft()) return kTransactionTooLargeError;
-  const bool fits = !PassesMemoryStep(0, bytes) ||
-                    partition.services().HasMemory(bytes + partition.entry().MemoryFor(bytes));
-  return fits ? "" : kNoMemoryForTransactionError;
+  if (bytes > entry.BytesLeft()) return kTransactionTooLargeError;
+  return writes.Admit(bytes, call.strictest() != nullptr && call.strictest()->Has(kGrows))
+             ? ""
+             : kNoMemoryForTransactionError;
 }
 
 Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
@@ -112,7 +115,8 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
     writer.NullArray();
     return last;
   }
-  if (const std::string_view error = WhyTooLarge(call, partition); !error.empty()) {
+  WriteMeter writes(partition.state(), partition.entry(), partition.eviction());
+  if (const std::string_view error = WhyTooLarge(call, partition.entry(), writes); !error.empty()) {
     writer.Error(error);
     return last;
   }
@@ -124,6 +128,11 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
     if (call.session && call.session->Take(i, step.args, writer)) continue;
     if (step.command == nullptr) {
       out += step.reply;
+      continue;
+    }
+    // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
+    if (MayChangeKeys(*step.command) && !writes.Allows(0)) {
+      writer.Error(commands::kNoMemoryForCommand);
       continue;
     }
     const Gate gate = RunStep(call, step, partition, writer);

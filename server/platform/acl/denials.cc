@@ -17,6 +17,10 @@ bool IsAlike(const Denial& a, const Denial& b) {
 }  // namespace
 
 void Denials::Add(Denial denial, size_t kept_max) {
+  constexpr size_t kNameBytesMax = 4096;
+  for (std::string* name : {&denial.object, &denial.user}) {
+    if (name->size() > kNameBytesMax) *name = name->substr(0, kNameBytesMax);
+  }
   const auto end = all_.begin() + static_cast<ptrdiff_t>(std::min(all_.size(), kSearchedMax));
   const auto alike =
       std::find_if(all_.begin(), end, [&](const Denial& other) { return IsAlike(other, denial); });

@@ -107,6 +107,8 @@ class Replica {
   RecordedReads gate;
   base::MemoryBudget* memory = nullptr;
 
+  base::MemoryBudget* memory = nullptr;
+
  private:
   std::string Run(const Words& words, int version, int database, bool applying, bool may_expire) {
     const std::vector<std::string_view> args(words.begin(), words.end());
@@ -127,7 +129,7 @@ class Replica {
                                            .log = logs ? &log : nullptr,
                                            .gate = applying ? nullptr : &gate,
                                            .random = logs ? &random : nullptr,
-                                           .memory = applying ? nullptr : memory};
+                                           .memory = memory};
     // A time of 0 exposes handlers that read the clock while applying.
     Call call(args, writer, environment,
               {.keyspace = keyspace,

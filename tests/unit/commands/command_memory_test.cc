@@ -1,0 +1,104 @@
+// Commands under a small memory budget.
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <random>
+#include <string>
+
+#include "tests/unit/commands/commands_harness.h"
+#include "tests/unit/fixed_budget.h"
+
+namespace server {
+namespace {
+
+struct ShortOfMemory : Replica {
+  ShortOfMemory() : Replica(1) {
+    Lead({"set", "string", std::string(1 << 20, 'x')});
+    Lead({"set", "short", std::string(500, 'x')});
+    for (int i = 1; i <= 600; ++i) {
+      const std::string member = std::string(1000, 'm') + std::to_string(i);
+      Lead({"rpush", "list", member});
+      Lead({"sadd", "set", member});
+      Lead({"geoadd", "zset", "1", "1", member});
+      Lead({"xadd", "stream", std::to_string(i), "field", member});
+    }
+    log.Take();
+    memory = &budget;
+  }
+
+  FixedBudget budget{256 << 10};
+};
+
+}  // namespace
+
+TEST_CASE("command memory: a command without room changes nothing, and runs with room") {
+  ShortOfMemory node;
+  for (const Words& words :
+       std::vector<Words>{{"setrange", "to", "1000000", "x"},
+                          {"setbit", "to", "8000000", "1"},
+                          {"bitfield", "to", "set", "u8", "8000000", "1"},
+                          {"bitop", "not", "to", "string"},
+                          {"lcs", "short", "short"},
+                          {"copy", "set", "to"},
+                          {"sort", "list", "alpha", "store", "to"},
+                          {"sunion", "set"},
+                          {"sdiff", "set"},
+                          {"sinterstore", "to", "set"},
+                          {"zunionstore", "to", "1", "zset"},
+                          {"zinter", "2", "zset", "set"},
+                          {"zdiff", "1", "zset"},
+                          {"zrangestore", "to", "zset", "0", "-1"},
+                          {"georadius", "zset", "1", "1", "9", "km", "store", "to"},
+                          {"sscan", "set", "0", "count", "9999"},
+                          {"spop", "set", "500"}}) {
+    CAPTURE(words[0]);
+    node.budget.bytes_max = 256 << 10;
+    CHECK(node.Lead(words).starts_with("-OOM "));
+    CHECK_FALSE(node.changes.any);
+    node.budget.bytes_max = 64 << 20;
+    CHECK(node.Lead(words)[0] != '-');
+    CHECK(node.budget.held_bytes == 0);
+    node.Lead({"del", "to"});
+  }
+}
+
+TEST_CASE("command memory: applying, counting and removing need no room") {
+  ShortOfMemory node;
+  node.budget.bytes_max = 0;
+  CHECK(node.Follow({"sunionstore", "to", "set"}) == ":600\r\n");
+  CHECK(node.Lead({"zintercard", "2", "zset", "set"}) == ":600\r\n");
+  CHECK(node.Lead({"zremrangebyrank", "zset", "1", "-2"}) == ":598\r\n");
+  CHECK(node.Lead({"zcard", "zset"}) == ":2\r\n");
+}
+
+TEST_CASE("command memory: a group gets a large stream in several reads") {
+  ShortOfMemory node;
+  node.Lead({"xgroup", "create", "stream", "g", "0"});
+  int reads = 0;
+  while (node.Lead({"xreadgroup", "group", "g", "c", "streams", "stream", ">"}) != "*-1\r\n")
+    REQUIRE(++reads < 100);
+  CHECK(reads > 1);
+  CHECK(node.Lead({"xpending", "stream", "g"}).starts_with("*4\r\n:600\r\n"));
+}
+
+TEST_CASE("command memory: LREM removes the same in batches as at once") {
+  std::mt19937 random(1);
+  for (const int count : {0, 1, -1, 4096, 9000, -9000}) {
+    CAPTURE(count);
+    Words push = {"rpush", "list"};
+    for (int i = 0; i < 15'000; ++i) push.push_back(random() % 3 != 0 ? "x" : std::to_string(i));
+    Replica node(1);
+    node.Lead(push);
+    node.Lead({"lrem", "list", std::to_string(count), "x"});
+
+    int left = count == 0 ? 15'000 : std::abs(count);
+    if (count < 0) std::ranges::reverse(push);
+    std::erase_if(push, [&](const std::string& word) { return word == "x" && left-- > 0; });
+    if (count < 0) std::ranges::reverse(push);
+    Replica model(1);
+    model.Lead(push);
+    CHECK(Dump(node.keyspace) == Dump(model.keyspace));
+  }
+}
+
+}  // namespace server
