@@ -38,8 +38,6 @@ class CommandRunner {
   // Returns the error reply if this write or message would exceed the outer command's size limit or
   // the spare memory. Otherwise counts the write, and returns an empty string.
   virtual std::string_view WhyTooLarge(std::span<const std::string_view> args) = 0;
-  // Whether the process can allocate that many more bytes. It is slow; see memory_steps.h.
-  virtual bool HasMemory(size_t bytes) = 0;
   // A script calls this regularly, so that IsAbandoned can limit its work.
   virtual void OnProgress() {}
   // In a cluster, whether this partition holds the slot.

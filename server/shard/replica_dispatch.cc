@@ -6,7 +6,6 @@
 #include "server/call/replies.h"
 #include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/refusals.h"
-#include "server/platform/io/spare_memory.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/memory_limit.h"
 #include "server/shard/replica_room.h"
@@ -100,10 +99,6 @@ void ReplicaDispatch::OnReady(const std::vector<uint64_t>& waiters) {
   for (const uint64_t waiter : waiters) {
     if (ClientSession* session = shard_.clients().Find(waiter)) session->OnGateOpened(now_ns);
   }
-}
-
-bool ReplicaDispatch::HasMemory(size_t bytes) {
-  return HasSpareMemory(bytes + kMemoryReserveBytes);
 }
 
 int64_t ReplicaDispatch::Publish(ChannelKind kind, std::string_view channel,

@@ -31,7 +31,6 @@ class ReplicaDispatch final : public Replicas::Owner {
   void OnGatesOpened(PartitionHost& host) override;
   void OnGatesFailed(PartitionHost& host, raft::Index above, GateFailure failure) override;
   void OnReady(const std::vector<uint64_t>& waiters) override;
-  bool HasMemory(size_t bytes) override;
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
   int64_t CountReceivers(ChannelKind kind, std::string_view channel) override;
   void OnOverdue(PartitionHost& host, const Overdue& transaction) override;

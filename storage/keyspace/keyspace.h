@@ -251,7 +251,6 @@ class Keyspace {
   bool IsForeign(std::string_view key) const { return is_foreign_ && is_foreign_(key); }
   bool may_have_foreign() const { return is_foreign_ != nullptr; }
   uint64_t swaps() const { return swaps_; }  // Counts the calls of Swap.
-  bool has_undo_log() const { return state_.undo != nullptr; }
 
   void set_observer(ChangeObserver* observer) { state_.observer = observer; }
   // The clock records accesses for eviction and must outlive this. Writing a whole value is an

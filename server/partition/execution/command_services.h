@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "server/call/call.h"
-#include "server/call/memory_steps.h"
 #include "server/partition/execution/request.h"
 
 namespace server {
@@ -22,7 +21,6 @@ class CommandServices {
  public:
   virtual ~CommandServices() = default;
   // See CommandRunner for these three.
-  virtual bool HasMemory(size_t /*bytes*/) { return true; }
   virtual int64_t Publish(ChannelKind /*kind*/, std::string_view /*channel*/,
                           std::string_view /*message*/) {
     return 0;

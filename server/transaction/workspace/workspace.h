@@ -91,7 +91,6 @@ class Workspace final : private CommandRunner,
   }
   std::string_view RefusalOf(const Command& command) override;
   std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
-  bool HasMemory(size_t bytes) override { return env_.services.HasMemory(bytes); }
   void OnProgress() override { ++(lacks() ? progress_.reports_after_guess : progress_.reports); }
   bool HasSlot(uint16_t /*slot*/) const override { return true; }
   void WantSlot(uint16_t /*slot*/) override {}

@@ -107,7 +107,6 @@ class Replica {
   RecordedReads gate;
   base::MemoryBudget* memory = nullptr;
 
-  base::MemoryBudget* memory = nullptr;
 
  private:
   std::string Run(const Words& words, int version, int database, bool applying, bool may_expire) {
