@@ -1,5 +1,7 @@
 #include "storage/checkpoint/capture.h"
 
+#include <cassert>
+#include <cstddef>
 #include <cstring>
 #include <utility>
 
@@ -16,15 +18,6 @@ struct RowHeader {
   uint8_t kind;
   uint16_t database;
 };
-
-std::string JoinPieces(const std::vector<std::string>& pieces) {
-  size_t size = 0;
-  for (const std::string& piece : pieces) size += piece.size();
-  std::string joined;
-  joined.reserve(size);
-  for (const std::string& piece : pieces) joined += piece;
-  return joined;
-}
 
 }  // namespace
 
@@ -48,15 +41,22 @@ void CaptureSlice::EndRow() {
   std::memcpy(rows_.data() + row_at_, &header, sizeof(header));
 }
 
-void CaptureSlice::PutLarge(int database, uint64_t hash, std::string_view key, Pieces value) {
-  BeginRow(Kind::kPutLarge, database, hash, key);
-  for (const std::string& piece : value) large_bytes_ += piece.size();
-  large_.push_back(std::move(value));
+size_t CaptureSlice::EndPiece(uint64_t offset, bool continues) {
+  assert(offset == 0 || row_at_ == 0);
+  EndRow();
+  if (offset != 0) first_offset_ = offset;
+  RowHeader header;
+  std::memcpy(&header, rows_.data() + row_at_, sizeof(header));
+  if (!continues) return header.value_size;
+  --count_;
+  rows_[row_at_ + offsetof(RowHeader, kind)] = static_cast<char>(Kind::kPutContinued);
+  if (header.value_size == 0) rows_.resize(row_at_);  // Only one piece may have the offset 0.
+  return header.value_size;
 }
 
 Status CaptureSlice::WriteTo(CheckpointWriter& writer) const {
   const std::string_view rows = rows_;
-  auto large = large_.begin();
+  uint64_t offset = first_offset_;
   for (size_t at = 0; at < rows.size();) {
     RowHeader header;
     std::memcpy(&header, rows.data() + at, sizeof(header));
@@ -65,17 +65,16 @@ Status CaptureSlice::WriteTo(CheckpointWriter& writer) const {
     const std::string_view value = rows.substr(at, header.value_size);
     at += header.value_size;
     Status status;
-    switch (static_cast<Kind>(header.kind)) {
+    switch (const auto kind = static_cast<Kind>(header.kind)) {
       case Kind::kPut:
-        status = writer.Put(
-            {.hash = header.hash, .database = header.database, .key = key, .value = value});
+      case Kind::kPutContinued:
+        status = writer.Put({.hash = header.hash,
+                             .database = header.database,
+                             .key = key,
+                             .value = value,
+                             .offset = std::exchange(offset, 0),
+                             .continues = kind == Kind::kPutContinued});
         break;
-      case Kind::kPutLarge: {
-        const std::string joined = JoinPieces(*large++);
-        status = writer.Put(
-            {.hash = header.hash, .database = header.database, .key = key, .value = joined});
-        break;
-      }
       case Kind::kDelete:
         status = writer.Delete(header.database, header.hash, key);
         break;
@@ -88,7 +87,7 @@ Status CaptureSlice::WriteTo(CheckpointWriter& writer) const {
   return {};
 }
 
-size_t CaptureSlice::bytes() const { return rows_.size() + large_bytes_; }
+size_t CaptureSlice::bytes() const { return rows_.size(); }
 size_t CaptureSlice::rows() const { return count_; }
 
 std::unique_ptr<Capture> Capture::Begin(Keyspace& keyspace, bool everything) {

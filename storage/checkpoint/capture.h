@@ -9,36 +9,35 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace storage {
 
+class ValueBuilder;
+
 // Rows that own their bytes, for a worker to write. They are in stored order across slices.
 class CaptureSlice {
  public:
   Status WriteTo(CheckpointWriter& writer) const;
   size_t bytes() const;
-  size_t rows() const;
+  size_t rows() const;  // Counts a large value with its last piece.
 
  private:
   friend class CaptureWalk;
-  enum class Kind : uint8_t { kPut = 0, kDelete = 1, kDeleteDatabase = 2, kPutLarge = 3 };
-  // A large value. The worker joins the pieces, so that the owner never copies all at once.
-  using Pieces = std::vector<std::string>;
+  enum class Kind : uint8_t { kPut, kPutContinued, kDelete, kDeleteDatabase };
 
   // Append the row's value to the returned string, then call EndRow.
   std::string& BeginRow(Kind kind, int database, uint64_t hash, std::string_view key);
   void EndRow();
-  void PutLarge(int database, uint64_t hash, std::string_view key, Pieces value);
+  // Instead of EndRow, for a piece at `offset` of its value. Returns the piece's size.
+  size_t EndPiece(uint64_t offset, bool continues);
 
   std::string rows_;   // See capture.cc for the encoding.
   size_t row_at_ = 0;  // The offset of the newest row.
   size_t count_ = 0;
-  std::vector<Pieces> large_;  // The values of the kPutLarge rows.
-  size_t large_bytes_ = 0;
+  uint64_t first_offset_ = 0;  // Only the first row can continue a value.
 };
 
 class Capture {
@@ -51,10 +50,14 @@ class Capture {
   // Without a call to Succeed the checkpoint counts as not ingested, and its keys are dirty again.
   virtual ~Capture() = default;
 
-  // Captures about `bytes_max` more bytes. A large value takes several calls, and its row is in the
-  // slice of the last.
+  // Captures about `bytes_max` more bytes. A large value takes several calls, with a piece in each
+  // slice.
   virtual CaptureSlice Next(size_t bytes_max) = 0;
   virtual bool done() const = 0;
+  // Whether the next slice has more of the last row, or of its hash, and needs the same writer.
+  virtual bool continues() const = 0;
+  // The memory that only the capture keeps. Reading it takes time for each frozen value.
+  virtual size_t preserved_bytes() const = 0;
   virtual void Succeed() = 0;  // Call once the checkpoint is the current one.
 };
 
@@ -63,15 +66,20 @@ class Capture {
 class Loader {
  public:
   explicit Loader(Keyspace& keyspace);
+  ~Loader();
   Status Add(const CheckpointRow& row);
+  size_t unfinished_bytes() const;  // The memory of the value whose last piece is still to come.
 
  private:
+  Status AddPiece(const CheckpointRow& row);
   bool IsAfterLast(const CheckpointRow& row) const;
 
   Keyspace& keyspace_;
   int last_database_ = -1;
   uint64_t last_hash_ = 0;
   std::string last_key_;
+  std::unique_ptr<ValueBuilder> builder_;  // Null between values.
+  uint64_t next_offset_ = 0;
 };
 
 }  // namespace storage

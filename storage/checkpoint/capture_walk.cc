@@ -5,27 +5,17 @@
 #include <span>
 #include <utility>
 
-#include "storage/keyspace/defragmenter.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace storage {
 namespace {
 
-constexpr size_t kLargeItemBytes = Defragmenter::kPinnedBytes;
+// A copy is cheaper than a frozen value, but a burst of small changes must not copy many values.
+bool PrefersCopy(size_t item_bytes, size_t copied_bytes) {
+  return item_bytes < (copied_bytes < (4 << 20) ? kLargeValueBytes : 16 << 10);
+}
 
 }  // namespace
-
-bool CaptureWalk::Unfinished::Continue(size_t bytes_max) {
-  constexpr size_t kPieceBytes = 1 << 20;
-  size_t bytes = 0;
-  do {
-    if (pieces.empty() || pieces.back().size() >= kPieceBytes) pieces.emplace_back();
-    const size_t before = pieces.back().size();
-    cursor = EncodeValuePart(*item, cursor, pieces.back());
-    bytes += pieces.back().size() - before;
-  } while (cursor != 0 && bytes < bytes_max);
-  return cursor == 0;
-}
 
 CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
     : keyspace_(keyspace),
@@ -46,6 +36,8 @@ CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
 
 CaptureWalk::~CaptureWalk() {
   state_.capture = nullptr;
+  queued_.clear();  // Frozen values may be in the cleared tables.
+  preserved_ = {};
   for (Part& each : parts_) state_.Release(each.cleared);
   if (succeeded_) return;
   // The set of captured keys is not recorded, so all keys count as dirty.
@@ -96,19 +88,33 @@ void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   const int database = StoredNumberOf(parts_[at].database);
   // The item has the current epoch from now on, so it is preserved only once.
   item.set_flag(Item::kPersisted, true);
-  const bool is_begun = unfinished_.item == &item;
-  if (!is_begun && item.memory_bytes() <= PreservedRows::kSmallItemBytes)
-    return preserved_.Add(database, hash, item);
-  Unfinished value = is_begun ? std::exchange(unfinished_, {}) : Unfinished{&item};
-  value.Continue(SIZE_MAX);
-  preserved_.AddPieces(database, hash, item.key(), std::move(value.pieces));
+  const size_t bytes = item.memory_bytes();
+  if (bytes <= PreservedRows::kSmallItemBytes) return preserved_.Add(database, hash, item);
+  PreservedRows::Value value;
+  if (PrefersCopy(bytes, preserved_.copied_bytes())) {
+    EncodeValue(item, value.encoded);
+  } else {
+    value.frozen = FrozenValue::Freeze(keyspace_, item);
+  }
+  preserved_.AddValue(database, hash, item.key(), std::move(value));
+}
+
+size_t CaptureWalk::preserved_bytes() const {
+  size_t bytes = preserved_.copied_bytes() + preserved_.FrozenBytes();
+  for (const Queued& row : queued_)
+    bytes += row.value.frozen ? row.value.frozen->preserved_bytes() : 0;
+  for (const Part& each : parts_) bytes += each.cleared ? each.cleared_bytes : 0;
+  return bytes;
 }
 
 void CaptureWalk::OnClear(int database_now, const std::shared_ptr<Table>& table) {
   const auto found = part_of_.find(database_now);
   if (found == part_of_.end() || found->second < part_ || table->size() == 0) return;
   // Items added after an earlier Clear have the current epoch and are not part of this capture.
-  if (!parts_[found->second].cleared) parts_[found->second].cleared = table;
+  Part& cleared = parts_[found->second];
+  if (cleared.cleared) return;
+  cleared.cleared = table;
+  cleared.cleared_bytes = keyspace_.database(database_now).item_bytes();
 }
 
 void CaptureWalk::OnClearUndone(const Table& table) {
@@ -126,7 +132,8 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
   const bool in_bulk = everything_ && std::min(bytes_max, keyspace_.memory_bytes()) >= kBulkBytes;
   if (in_bulk) slice.rows_.reserve(kBulkBytes + kBulkBytes / 8);
   size_t looked = 0;
-  while (!done_ && slice.bytes() + looked < bytes_max) {
+  while ((queued_.empty() || EmitQueued(slice, bytes_max)) && !done_ &&
+         slice.bytes() + looked < bytes_max) {
     if (entering_) EnterDatabase(slice);
     const size_t rows_bytes_max = bytes_max - looked;
     Table& table = CurrentTable();
@@ -147,7 +154,7 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
         if (next_hash != 0) Table::PrefetchItemsOf(table.BucketAt(next_hash).bucket);
       }
     }
-    if (!Advance(slice, next_hash, rows_bytes_max)) break;
+    if (!Advance(slice, next_hash, rows_bytes_max)) continue;
     if (segment_left) table.RefreshDirty(*segment_left);
     if (next_hash == 0) LeaveDatabase();
   }
@@ -199,7 +206,8 @@ void CaptureWalk::Collect(const Table& table, const Table::BucketRange& range) {
 }
 
 // Merges the table's wanted items, the preserved items and the tombstones below `next_hash` (0: the
-// end of the database), and advances to it. Returns false if the slice fills up first.
+// end of the database), and advances to it. Returns false if the slice fills up first, or a queued
+// row must come first.
 bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_bytes_max) {
   const uint64_t last_hash = next_hash - 1;
   std::optional<uint64_t> emitted;
@@ -221,11 +229,11 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     if (has_preserved) consider({preserved_.hash(), preserved_.key()});
     if (has_tombstone) consider({tombstone_->hash(), tombstone_->key()});
     // Stop only between two hashes: a key may be preserved later for any hash from position_ on.
-    if (slice.bytes() >= rows_bytes_max && emitted && *emitted != least.hash) {
+    if ((slice.bytes() >= rows_bytes_max || !queued_.empty()) && emitted &&
+        *emitted != least.hash) {
       position_ = least.hash;
       return false;
     }
-    const bool may_pause = emitted != least.hash;
     emitted = least.hash;
     const bool from_table = wanted != nullptr && RowKey{wanted->hash, wanted->key} == least;
     const bool from_preserved =
@@ -233,16 +241,12 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
     const bool is_deleted = has_tombstone && RowKey{tombstone_->hash(), tombstone_->key()} == least;
     assert(!(from_table && from_preserved));  // A preserved item has the current epoch.
     if (from_table) {
-      if (!EmitItem(slice, *wanted, may_pause ? rows_bytes_max : SIZE_MAX)) {
-        position_ = least.hash;
-        return false;
-      }
+      EmitItem(slice, *wanted);
       ++next_wanted;
     } else if (from_preserved) {
       EmitPreserved(slice);
     } else {
-      slice.BeginRow(CaptureSlice::Kind::kDelete, part().database, least.hash, least.key);
-      slice.EndRow();
+      EmitEncoded(slice, least, {});
     }
     // A key deleted and re-created before the capture has a row, which supersedes its tombstone.
     if (is_deleted) tombstone_->Advance();
@@ -251,38 +255,63 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
   return true;
 }
 
-// Returns false if the item is large, and `bytes_max` more bytes of it have not completed it.
-bool CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t bytes_max) {
+void CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted) {
   Item* item = wanted.ref.item();
-  if (item->memory_bytes() < kLargeItemBytes) {
+  if (item->memory_bytes() < kLargeValueBytes && queued_.empty()) {
     EncodeValue(*item,
                 slice.BeginRow(CaptureSlice::Kind::kPut, part().database, wanted.hash, wanted.key));
     slice.EndRow();
   } else {
-    assert(unfinished_.item == nullptr || unfinished_.item == item);  // The walk has waited here.
-    unfinished_.item = item;
-    if (!unfinished_.Continue(bytes_max)) return false;
-    slice.PutLarge(part().database, wanted.hash, wanted.key, std::exchange(unfinished_, {}).pieces);
+    Queue({wanted.hash, wanted.key}, {.frozen = FrozenValue::Freeze(keyspace_, *item)});
   }
   item->epoch_ = 0;
   item->set_flag(Item::kPersisted, true);
   wanted.ref.Clean();
-  return true;
 }
 
 void CaptureWalk::EmitPreserved(CaptureSlice& slice) {
   const uint64_t hash = preserved_.hash();
   if (const std::string_view value = preserved_.small_value(); !value.empty()) {
-    slice.BeginRow(CaptureSlice::Kind::kPut, part().database, hash, preserved_.key()) += value;
-    slice.EndRow();
+    EmitEncoded(slice, {hash, preserved_.key()}, value);
     preserved_.Pop();
     return;
   }
   const std::string key(preserved_.key());
-  CaptureSlice::Pieces value = preserved_.Pop();
-  if (value.size() > 1) return slice.PutLarge(part().database, hash, key, std::move(value));
-  slice.BeginRow(CaptureSlice::Kind::kPut, part().database, hash, key) += value.front();
+  PreservedRows::Value value = preserved_.Pop();
+  if (value.frozen) return Queue({hash, key}, std::move(value));
+  EmitEncoded(slice, {hash, key}, value.encoded);
+}
+
+// An empty value deletes the row.
+void CaptureWalk::EmitEncoded(CaptureSlice& slice, const RowKey& row, std::string_view value) {
+  using Kind = CaptureSlice::Kind;
+  if (!queued_.empty()) return Queue(row, {.encoded = std::string(value)});
+  slice.BeginRow(value.empty() ? Kind::kDelete : Kind::kPut, part().database, row.hash, row.key) +=
+      value;
   slice.EndRow();
+}
+
+void CaptureWalk::Queue(const RowKey& row, PreservedRows::Value value) {
+  queued_.push_back({part().database, row.hash, std::string(row.key), std::move(value)});
+}
+
+// Returns true once the queue is empty.
+bool CaptureWalk::EmitQueued(CaptureSlice& slice, size_t bytes_max) {
+  using Kind = CaptureSlice::Kind;
+  for (; !queued_.empty(); queued_.pop_front()) {
+    if (slice.bytes() >= bytes_max) return false;
+    const size_t piece_bytes = std::min(bytes_max - slice.bytes(), kCheckpointPieceBytes);
+    Queued& row = queued_.front();
+    const auto& [encoded, frozen] = row.value;
+    const Kind kind = frozen || !encoded.empty() ? Kind::kPut : Kind::kDelete;
+    std::string& out = slice.BeginRow(kind, row.database, row.hash, row.key);
+    out += encoded;
+    const bool continues = frozen && !frozen->Encode(piece_bytes, out);
+    row.offset += slice.EndPiece(row.offset, continues);
+    if (continues) return false;
+  }
+  if (part_ != 0) state_.Release(parts_[part_ - 1].cleared);
+  return true;
 }
 
 void CaptureWalk::EnterDatabase(CaptureSlice& slice) {
@@ -294,14 +323,14 @@ void CaptureWalk::EnterDatabase(CaptureSlice& slice) {
 }
 
 void CaptureWalk::LeaveDatabase() {
-  state_.Release(part().cleared);
+  if (queued_.empty()) state_.Release(part().cleared);
   done_ = ++part_ == parts_.size();
   position_ = 0;
   entering_ = true;
 }
 
 void CaptureWalk::Succeed() {
-  assert(done_);
+  assert(done());
   succeeded_ = true;
 }
 

@@ -8,6 +8,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -27,7 +28,9 @@ class CaptureWalk : public Capture, public CaptureSink {
   CaptureWalk& operator=(const CaptureWalk&) = delete;
 
   CaptureSlice Next(size_t bytes_max) override;
-  bool done() const override { return done_; }
+  bool done() const override { return done_ && queued_.empty(); }
+  bool continues() const override { return !queued_.empty(); }
+  size_t preserved_bytes() const override;
   void Succeed() override;
 
   void BeforeChange(int database, uint64_t hash, Item& item) override;
@@ -48,14 +51,13 @@ class CaptureWalk : public Capture, public CaptureSink {
     std::string_view key;
     auto operator<=>(const RowKey&) const = default;
   };
-  // The large item at the walk's position, while it is encoded over several slices.
-  struct Unfinished {
-    const Item* item = nullptr;
-    uint64_t cursor = 0;
-    CaptureSlice::Pieces pieces = {};
-
-    // Encodes about `bytes_max` more bytes. Returns true once the value is complete.
-    bool Continue(size_t bytes_max);
+  // A row that the walk has passed, and that is not yet complete in a slice.
+  struct Queued {
+    int database;
+    uint64_t hash;
+    std::string key;
+    PreservedRows::Value value;  // Empty for a deletion.
+    uint64_t offset = 0;
   };
 
   // A database that was in use when the walk began, or the ledger.
@@ -64,6 +66,7 @@ class CaptureWalk : public Capture, public CaptureSink {
     int now;       // Databases may be swapped during the walk.
     DatabaseChanges changes;
     std::shared_ptr<Table> cleared = {};  // Its table, if it was cleared before the walk had left.
+    size_t cleared_bytes = 0;
   };
 
   void BeginEpoch();
@@ -75,7 +78,10 @@ class CaptureWalk : public Capture, public CaptureSink {
   static void Prefetch(const Table& table, const Table::SegmentRange& segment);
   void Collect(const Table& table, const Table::BucketRange& range);
   bool Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_bytes_max);
-  bool EmitItem(CaptureSlice& slice, const Wanted& wanted, size_t bytes_max);
+  void EmitItem(CaptureSlice& slice, const Wanted& wanted);
+  void EmitEncoded(CaptureSlice& slice, const RowKey& row, std::string_view value);
+  void Queue(const RowKey& row, PreservedRows::Value value);
+  bool EmitQueued(CaptureSlice& slice, size_t bytes_max);
   void EmitPreserved(CaptureSlice& slice);
   void EnterDatabase(CaptureSlice& slice);
   void LeaveDatabase();
@@ -95,7 +101,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   std::optional<TombstoneReader> tombstone_;  // Reads the tombstones of `part_`.
   std::vector<Wanted> wanted_;                // Reused for each bucket.
   PreservedRows preserved_;                   // Its databases are stored numbers.
-  Unfinished unfinished_;
+  std::deque<Queued> queued_;                 // A frozen value, and the later rows with its hash.
 };
 
 }  // namespace storage

@@ -52,11 +52,11 @@ class FamilyReader : public CheckpointReader {
   const CheckpointInfo& info() const override { return info_; }
 
   Result<std::optional<CheckpointRow>> Next() override {
-    ReleaseValue();
+    if (piece_.continues) return NextPiece();
     if (!std::exchange(started_, true)) {
       iterator_->Seek(FirstRowKey(0));
-    } else if (!joined_key_.empty()) {
-      iterator_->Seek(std::exchange(joined_key_, {}) + '\0');
+    } else if (!chunked_key_.empty()) {
+      iterator_->Seek(std::exchange(chunked_key_, {}) + '\0');
     } else {
       iterator_->Next();
     }
@@ -71,20 +71,8 @@ class FamilyReader : public CheckpointReader {
       started_ = false;  // A call after the end would restart the iteration.
       return std::optional<CheckpointRow>();
     }
-    const std::string_view value = ViewOf(iterator_->value());
-    if (value.empty()) joined_key_ = key;
-    std::optional<CheckpointRow> row = DecodeRowKey(value.empty() ? joined_key_ : key);
-    if (!row) return tl::unexpected(Error{Code::kCorrupt, what_ + " has a key that is no row's"});
-    row->value = value;
-    if (!value.empty()) return row;
-    Result<std::string> joined = JoinChunks(*iterator_, *row, what_);
-    if (!joined) return tl::unexpected(joined.error());
-    joined_ = std::move(*joined);
-    row->value = joined_;
-    return row;
+    return FirstPiece();
   }
-
-  void ReleaseValue() override { std::string().swap(joined_); }
 
   Result<std::optional<std::string>> Find(int database, uint64_t hash,
                                           std::string_view key) override {
@@ -93,25 +81,59 @@ class FamilyReader : public CheckpointReader {
     iterator_->Seek(wanted);
     if (!iterator_->status().ok()) return tl::unexpected(RocksError(iterator_->status(), what_));
     std::optional<std::string> value;
-    if (iterator_->Valid() && iterator_->key() == wanted) value = iterator_->value().ToString();
-    if (value && value->empty()) {
-      Result<std::string> joined = JoinChunks(*iterator_, {hash, database, key, {}}, what_);
-      if (!joined) return tl::unexpected(joined.error());
-      value = std::move(*joined);
+    if (iterator_->Valid() && iterator_->key() == wanted) {
+      value.emplace();
+      for (auto row = FirstPiece();; row = NextPiece()) {
+        if (!row) return tl::unexpected(row.error());
+        *value += piece_.value;
+        if (!piece_.continues) break;
+      }
+      chunked_key_.clear();
     }
     iterator_->Seek("\xff\xff");
     return value;
   }
 
  private:
+  // Begins the row at the iterator.
+  Result<std::optional<CheckpointRow>> FirstPiece() {
+    const std::string_view key = ViewOf(iterator_->key());
+    const size_t size = iterator_->value().size();
+    if (size == 0) chunked_key_ = key;
+    const std::optional<CheckpointRow> row = DecodeRowKey(size == 0 ? chunked_key_ : key);
+    if (!row) return tl::unexpected(Error{Code::kCorrupt, what_ + " has a key that is no row's"});
+    piece_ = *row;
+    piece_.size = size;
+    if (size != 0) return NextPiece();
+    const Result<uint64_t> chunked_size = chunks_.Begin(*iterator_, piece_, what_);
+    if (!chunked_size) return tl::unexpected(chunked_size.error());
+    piece_.size = *chunked_size;
+    if (piece_.size == 0) return row;
+    return NextPiece();
+  }
+
+  Result<std::optional<CheckpointRow>> NextPiece() {
+    piece_.offset += piece_.value.size();
+    piece_.continues = false;
+    if (chunked_key_.empty()) {
+      piece_.value = ViewOf(iterator_->value()).substr(piece_.offset, kCheckpointPieceBytes);
+    } else {
+      const Result<std::string_view> chunk = chunks_.Next(*iterator_, what_);
+      if (!chunk) return tl::unexpected(chunk.error());
+      piece_.value = *chunk;
+    }
+    piece_.continues = piece_.offset + piece_.value.size() < piece_.size;
+    return std::optional(piece_);
+  }
+
   std::shared_ptr<CheckpointFamily> family_;
   std::string what_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
   CheckpointInfo info_;
   bool started_ = false;
-  // The current row, if joining its chunks has moved the iterator.
-  std::string joined_key_;
-  std::string joined_;
+  CheckpointRow piece_;      // The last one returned.
+  std::string chunked_key_;  // Of the current row, if reading its chunks has moved the iterator.
+  ChunkReader chunks_;
 };
 
 class RocksCheckpointStore : public CheckpointStore {
@@ -137,8 +159,8 @@ class RocksCheckpointStore : public CheckpointStore {
     const uint64_t number = next_writer_.fetch_add(1, std::memory_order_relaxed);
     std::string stem =
         staging_ + "/partition-" + std::to_string(partition) + "-" + std::to_string(number);
-    auto writer = std::make_unique<SstCheckpointWriter>(
-        *database_, partition, kind, std::move(stem), options_.file_bytes, allows_chunks());
+    auto writer = std::make_unique<SstCheckpointWriter>(*database_, partition, kind,
+                                                        std::move(stem), options_, allows_chunks());
     if (Status status = writer->Begin(); !status) return tl::unexpected(status.error());
     return writer;
   }

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/memory_budget.h"
 #include "raft/core/types.h"
 #include "storage/result.h"
 #include "storage/wal/shared_log.h"
@@ -30,8 +31,8 @@ struct CheckpointInfo {
   std::string master_position = {};  // See Keyspace.
 };
 
-// RocksDB keeps the size of a value in 32 bits, and advises against more than this.
-inline constexpr uint64_t kCheckpointValueBytesMax = uint64_t{3} << 30;
+// A reader returns a larger value in pieces of at most this size. It may also cut one of this size.
+inline constexpr size_t kCheckpointPieceBytes = 1 << 20;
 
 // A key as a checkpoint holds it: `value` is opaque here (value_codec.h writes it).
 //
@@ -54,7 +55,6 @@ struct CheckpointRow {
 class CheckpointWriter {
  public:
   virtual ~CheckpointWriter() = default;
-  // kInvalid for a value of more than kCheckpointValueBytesMax.
   virtual Status Put(const CheckpointRow& row) = 0;
   virtual Status Delete(int database, uint64_t hash, std::string_view key) = 0;
   // Deletes the database's rows of earlier checkpoints, but none of this one. Call it before
@@ -82,8 +82,7 @@ class CheckpointReader {
   virtual const CheckpointInfo& info() const = 0;
   // The next row, viewing memory of the reader until the next call; nullopt at the end.
   virtual Result<std::optional<CheckpointRow>> Next() = 0;
-  virtual void ReleaseValue() {}  // Ends the view of the row's value early, which may free it.
-  // Returns the value of one row, or nullopt if there is none. Call it before Next.
+  // Returns the whole value of one row, or nullopt if there is none. Call it before Next.
   virtual Result<std::optional<std::string>> Find(int /*database*/, uint64_t /*hash*/,
                                                   std::string_view /*key*/) {
     return tl::unexpected(Error{Code::kInvalid, "this checkpoint is read only in order"});
@@ -98,7 +97,8 @@ class CheckpointStore {
   };
 
   struct Options {
-    uint64_t file_bytes = 64 << 20;  // The approximate size of a checkpoint file.
+    uint64_t file_bytes = 64 << 20;        // The approximate size of a checkpoint file.
+    base::MemoryBudget* memory = nullptr;  // For a large value that cannot be stored as chunks.
   };
 
   // Opens or creates `<directory>`; removes files of checkpoints that were never ingested.

@@ -51,7 +51,9 @@ rocksdb::Options MakeOptions() {
   options.max_subcompactions = 1;
   options.rate_limiter.reset(rocksdb::NewGenericRateLimiter(kCompactionBytesPerSecond));
   options.bytes_per_sync = 1 << 20;
-  options.compaction_readahead_size = 1 << 20;
+  // Wait for a slow disk. Pages that it has not written count against a container's limit.
+  options.strict_bytes_per_sync = true;
+  options.compaction_readahead_size = 256 << 10;  // For each input file of level 0.
   options.target_file_size_base = 64 << 20;
   options.max_bytes_for_level_base = 256 << 20;
   options.level_compaction_dynamic_level_bytes = true;

@@ -16,18 +16,25 @@ Status FailedAt(const char* failpoint) {
   return tl::unexpected(Error{Code::kIo, std::string("failpoint ") + failpoint});
 }
 
+Status MissingPiece() {
+  return tl::unexpected(Error{Code::kInvalid, "a checkpoint lacks a piece of a value"});
+}
+
 }  // namespace
 
 SstCheckpointWriter::SstCheckpointWriter(CheckpointDatabase& database, PartitionId partition,
                                          CheckpointStore::Kind kind, std::string stem,
-                                         uint64_t file_bytes, bool allows_chunks)
+                                         const CheckpointStore::Options& options,
+                                         bool allows_chunks)
     : database_(database),
       partition_(partition),
       kind_(kind),
       stem_(std::move(stem)),
-      rows_(database.options(), stem_, file_bytes),
-      chunks_(database.options(), stem_ + "-chunks", file_bytes),
-      chunked_rows_(chunks_, allows_chunks) {}
+      options_(options),
+      rows_(database.options(), stem_, options.file_bytes),
+      chunks_(database.options(), stem_ + "-chunks", options.file_bytes),
+      late_deletions_(database.options(), stem_ + "-deleted", options.file_bytes),
+      chunked_rows_(chunks_, late_deletions_, allows_chunks) {}
 
 Status SstCheckpointWriter::Begin() {
   if (kind_ == CheckpointStore::Kind::kIncremental) base_ = database_.Find(partition_);
@@ -37,27 +44,59 @@ Status SstCheckpointWriter::Begin() {
 }
 
 Status SstCheckpointWriter::Put(const CheckpointRow& row) {
-  if (row.value.size() > kCheckpointValueBytesMax) {
-    state_ = State::kFailed;
-    return tl::unexpected(Error{Code::kInvalid, "a key's value takes " +
-                                                    std::to_string(row.value.size()) +
-                                                    " bytes, and a checkpoint can hold " +
-                                                    std::to_string(kCheckpointValueBytesMax)});
-  }
-  return Note(WriteRow(row, /*is_deleted=*/false));
+  if (Status status = MoveTo(row); !status) return Note(status);
+  return Note(WritePiece(row));
 }
 
 Status SstCheckpointWriter::Delete(int database, uint64_t hash, std::string_view key) {
-  return Note(WriteRow({hash, database, key, {}}, /*is_deleted=*/true));
+  const CheckpointRow row{hash, database, key, {}};
+  Status status = MoveTo(row);
+  if (status) status = chunked_rows_.Drop(row);
+  return Note(status ? rows_.Delete(key_) : status);
 }
 
-Status SstCheckpointWriter::WriteRow(const CheckpointRow& row, bool is_deleted) {
+Status SstCheckpointWriter::MoveTo(const CheckpointRow& row) {
   if (Status status = CheckWriting(); !status) return status;
-  const Result<bool> is_chunked = chunked_rows_.Put(row);
-  if (!is_chunked) return tl::unexpected(is_chunked.error());
-  EncodeRowKey(key_, row.database, row.hash, row.key);
-  if (is_deleted) return rows_.Delete(key_);
-  return rows_.Put(key_, *is_chunked ? "" : row.value);
+  if (row.offset != next_offset_) return MissingPiece();
+  next_offset_ = row.continues ? row.offset + row.value.size() : 0;
+  if (row.offset == 0) EncodeRowKey(key_, row.database, row.hash, row.key);
+  return {};
+}
+
+Status SstCheckpointWriter::WritePiece(CheckpointRow row) {
+  const size_t size = row.offset + row.value.size();
+  const bool is_large = size >= kChunkedValueBytesMin;
+  const bool is_chunked = chunked_rows_.in_value() || (is_large && chunked_rows_.MayChunk(row));
+  if (is_large && !is_chunked) {
+    if (Status status = CheckWholeFits(size); !status) return status;
+  }
+  if (row.continues && !is_chunked) {
+    begun_ += row.value;
+    return {};
+  }
+  std::string joined;
+  if (!begun_.empty()) {
+    joined.swap(begun_);
+    row.value = joined.append(row.value);
+  }
+  Status status = is_chunked ? chunked_rows_.Put(row) : chunked_rows_.Drop(row);
+  if (!status || row.continues) return status;
+  return rows_.Put(key_, is_chunked ? "" : row.value);
+}
+
+Status SstCheckpointWriter::CheckWholeFits(size_t size) const {
+  // RocksDB keeps the size of a value in 32 bits, and advises against more than this.
+  constexpr uint64_t kWholeBytesMax = uint64_t{3} << 30;
+  constexpr size_t kCopies = 3;  // RocksDB's block, which it reallocates, and the compressed one.
+  if (size <= kWholeBytesMax &&
+      base::MayAllocate(options_.memory, base::MemoryUse::kUpkeep, kCopies * size))
+    return {};
+  const char* cause = chunked_rows_.allows_chunks() ? "another large key has the same hash"
+                                                    : "the cluster can still go back to 0.1.0";
+  return tl::unexpected(Error{
+      Code::kInvalid, "a value of at least " + std::to_string(size) +
+                          " bytes is too large to be stored whole, and it cannot be cut because " +
+                          cause});
 }
 
 Status SstCheckpointWriter::DeleteDatabase(int database) {
@@ -77,7 +116,7 @@ Status SstCheckpointWriter::DeleteDatabase(int database) {
 Status SstCheckpointWriter::WritePart(Fill fill) {
   assert(kind_ == CheckpointStore::Kind::kFull);
   SstCheckpointWriter part(database_, partition_, kind_, stem_ + "-part" + std::to_string(parts_++),
-                           UINT64_MAX, chunked_rows_.allows_chunks());
+                           options_, chunked_rows_.allows_chunks());
   if (Status status = fill(part); !status) return status;
   if (Status status = part.CloseFiles(); !status) return status;
   const std::lock_guard lock(parts_mutex_);
@@ -87,6 +126,8 @@ Status SstCheckpointWriter::WritePart(Fill fill) {
 }
 
 Status SstCheckpointWriter::CloseFiles() {
+  if (next_offset_ != 0) return MissingPiece();
+  if (Status status = late_deletions_.Finish(); !status) return status;
   if (Status status = chunks_.Finish(); !status) return status;
   return rows_.Finish();
 }
@@ -130,7 +171,8 @@ Status SstCheckpointWriter::Ingest() {
         Error{Code::kInvalid, stem_ + ": the checkpoint that it adds to has been replaced"});
   }
   std::vector<std::string> paths = chunks_.paths();
-  paths.insert(paths.end(), rows_.paths().begin(), rows_.paths().end());
+  for (const SstFiles* files : {&late_deletions_, &rows_})
+    paths.insert(paths.end(), files->paths().begin(), files->paths().end());
   const Status status = kind_ == CheckpointStore::Kind::kFull
                             ? database_.Replace(partition_, paths)
                             : database_.IngestInto(partition_, paths);

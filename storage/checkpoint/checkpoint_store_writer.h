@@ -17,14 +17,16 @@ class SstCheckpointWriter : public CheckpointWriter {
  public:
   // `stem` is the path that the files' names begin with.
   SstCheckpointWriter(CheckpointDatabase& database, PartitionId partition,
-                      CheckpointStore::Kind kind, std::string stem, uint64_t file_bytes,
-                      bool allows_chunks);
+                      CheckpointStore::Kind kind, std::string stem,
+                      const CheckpointStore::Options& options, bool allows_chunks);
 
   Status Begin();  // Call it first.
   Status Put(const CheckpointRow& row) override;
   Status Delete(int database, uint64_t hash, std::string_view key) override;
   Status DeleteDatabase(int database) override;
-  uint64_t bytes() const override { return rows_.bytes() + chunks_.bytes(); }
+  uint64_t bytes() const override {
+    return rows_.bytes() + chunks_.bytes() + late_deletions_.bytes();
+  }
   Status WritePart(Fill fill) override;
   Status Finish(const CheckpointInfo& info) override;
   Status Ingest() override;
@@ -32,7 +34,9 @@ class SstCheckpointWriter : public CheckpointWriter {
  private:
   enum class State { kWriting, kFinished, kIngested, kFailed };
 
-  Status WriteRow(const CheckpointRow& row, bool is_deleted);
+  Status MoveTo(const CheckpointRow& row);
+  Status WritePiece(CheckpointRow row);
+  Status CheckWholeFits(size_t size) const;
   Status CloseFiles();
   Status CheckWriting() const;
   Status Note(Status status);  // Remembers a failure.
@@ -42,6 +46,7 @@ class SstCheckpointWriter : public CheckpointWriter {
   const PartitionId partition_;
   const CheckpointStore::Kind kind_;
   const std::string stem_;
+  const CheckpointStore::Options options_;
   State state_ = State::kWriting;
   std::atomic<size_t> parts_ = 0;
   std::mutex parts_mutex_;  // Guards rows_, chunks_ and chunked_rows_ in WritePart.
@@ -52,8 +57,11 @@ class SstCheckpointWriter : public CheckpointWriter {
 
   SstFiles rows_;  // With the lists of chunks and the info.
   SstFiles chunks_;
+  SstFiles late_deletions_;
   ChunkedRowWriter chunked_rows_;
-  std::string key_;  // The last row key written.
+  std::string key_;           // The last row key written.
+  uint64_t next_offset_ = 0;  // In that row's value, or 0 if it is complete.
+  std::string begun_;         // That value, until it is known to become chunks.
   bool deletes_database_ = false;
 };
 

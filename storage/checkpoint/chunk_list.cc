@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <map>
 #include <utility>
 
 #include "storage/checkpoint/checkpoint_store.h"
@@ -66,14 +65,12 @@ bool TakeBytesOf(std::string_view& bytes, Fixed& value) {
 bool TakeStoredChunks(std::string_view& bytes, std::vector<StoredChunk>& chunks) {
   const std::optional<uint64_t> count = TakeVarint(bytes);
   if (!count) return false;
-  uint64_t total = 0;
   for (uint64_t i = 0; i < *count; ++i) {
     const std::optional<uint64_t> number = TakeVarint(bytes);
     const std::optional<uint64_t> size = TakeVarint(bytes);
     ChunkDigest digest;
     if (!number || !size || !TakeBytesOf(bytes, digest)) return false;
-    total += *size;
-    if (total > kCheckpointValueBytesMax) return false;
+    if (*size > kCheckpointPieceBytes) return false;
     chunks.push_back({*number, *size, digest});
   }
   return true;
@@ -125,46 +122,48 @@ std::optional<ChunkList> ChunkList::Decode(std::string_view bytes) {
   return list;
 }
 
-ChunkChanges UpdateChunkList(ChunkList& list, std::string_view value) {
-  struct Known {
-    StoredChunk chunk;
-    bool is_used = false;
-  };
-  std::map<ChunkDigest, Known> known;
-  uint64_t next_number = 0;
-  for (auto* chunks : {&list.used, &list.unused}) {
+Chunker::Chunker(ChunkList earlier) : list_(std::move(earlier)) {
+  for (auto* chunks : {&list_.used, &list_.unused}) {
     for (const StoredChunk& chunk : std::exchange(*chunks, {})) {
-      known[chunk.digest].chunk = chunk;
-      next_number = std::max(next_number, chunk.number + 1);
+      known_[chunk.digest].chunk = chunk;
+      next_number_ = std::max(next_number_, chunk.number + 1);
     }
   }
+}
 
-  ChunkChanges changes;
-  for (std::string_view rest = value; !rest.empty();) {
+void Chunker::Add(std::string_view piece, bool is_last, std::vector<Added>& added) {
+  size_ += piece.size();
+  uncut_ += piece;
+  std::string_view rest = uncut_;
+  while (rest.size() >= (is_last ? 1 : kChunkBytesMax)) {
     const std::string_view bytes = rest.substr(0, SizeOfFirstChunk(rest));
     rest.remove_prefix(bytes.size());
-    const ChunkDigest digest = DigestOfChunk(bytes, list.seed);
-    const auto [found, is_new] = known.try_emplace(digest);
+    const ChunkDigest digest = DigestOfChunk(bytes, list_.seed);
+    const auto [found, is_new] = known_.try_emplace(digest);
     if (is_new) {
-      found->second.chunk = {next_number, bytes.size(), digest};
-      changes.added.push_back({next_number++, bytes});
+      found->second.chunk = {next_number_, bytes.size(), digest};
+      added.push_back({next_number_++, std::string(bytes)});
     }
     found->second.is_used = true;
-    list.used.push_back(found->second.chunk);
+    list_.used.push_back(found->second.chunk);
   }
+  uncut_.erase(0, uncut_.size() - rest.size());
+}
 
+std::vector<uint64_t> Chunker::Finish() {
   uint64_t unused_bytes = 0;
-  for (const auto& [digest, each] : known) {
+  for (const auto& [digest, each] : std::exchange(known_, {})) {
     if (each.is_used) continue;
-    list.unused.push_back(each.chunk);
+    list_.unused.push_back(each.chunk);
     unused_bytes += each.chunk.size;
   }
-  if (unused_bytes > value.size() / kUnusedChunksDivisor || list.unused.size() > kUnusedChunksMax) {
-    for (const StoredChunk& chunk : std::exchange(list.unused, {}))
-      changes.deleted.push_back(chunk.number);
-    std::ranges::sort(changes.deleted);
+  std::vector<uint64_t> deleted;
+  if (unused_bytes > size_ / kUnusedChunksDivisor || list_.unused.size() > kUnusedChunksMax) {
+    for (const StoredChunk& chunk : std::exchange(list_.unused, {}))
+      deleted.push_back(chunk.number);
+    std::ranges::sort(deleted);
   }
-  return changes;
+  return deleted;
 }
 
 }  // namespace storage

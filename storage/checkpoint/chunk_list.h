@@ -6,6 +6,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -43,17 +44,35 @@ struct ChunkList {
   static std::optional<ChunkList> Decode(std::string_view bytes);
 };
 
-struct ChunkChanges {
+// Makes a list describe a new value, which arrives in pieces. The chunks do not depend on where the
+// pieces break.
+class Chunker {
+ public:
   struct Added {
-    uint64_t number;
-    std::string_view bytes;
+    uint64_t number;  // Ascending, and above all numbers of the earlier list.
+    std::string bytes;
   };
-  std::vector<uint64_t> deleted;  // Ascending.
-  std::vector<Added> added;       // Ascending, and above all earlier numbers.
-};
 
-// Makes `list` describe `value`, and returns what must be written for that. The result views
-// `value`.
-ChunkChanges UpdateChunkList(ChunkList& list, std::string_view value);
+  explicit Chunker(ChunkList earlier);
+
+  // Appends the chunks that must be written to `added`.
+  void Add(std::string_view piece, bool is_last, std::vector<Added>& added);
+  // After the last piece. Completes the list, and returns the chunks to delete, ascending.
+  std::vector<uint64_t> Finish();
+  const ChunkList& list() const { return list_; }
+  uint64_t size() const { return size_; }  // Of the value so far.
+
+ private:
+  struct Known {
+    StoredChunk chunk;
+    bool is_used = false;
+  };
+
+  ChunkList list_;
+  std::map<ChunkDigest, Known> known_;
+  uint64_t next_number_ = 0;
+  uint64_t size_ = 0;
+  std::string uncut_;
+};
 
 }  // namespace storage

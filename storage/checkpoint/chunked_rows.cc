@@ -13,6 +13,7 @@ namespace {
 // The chunks of such a value get files of their own. A file with only new chunks then overlaps no
 // older file, and causes no compaction.
 constexpr size_t kOwnFilesBytesMin = 16 << 20;
+constexpr size_t kWaitingChunkBytesMax = 4 << 20;
 
 std::string AddressOf(const CheckpointRow& row) {
   std::string address;
@@ -36,6 +37,14 @@ Result<bool> StepOrSeek(rocksdb::Iterator& iterator, const std::string& key,
   return is_there();
 }
 
+Status DeleteChunks(SstFiles& files, const std::string& address,
+                    const std::vector<uint64_t>& numbers) {
+  for (const uint64_t number : numbers) {
+    if (Status status = files.Delete(ChunkKey(address, number)); !status) return status;
+  }
+  return {};
+}
+
 }  // namespace
 
 Status ChunkedRowWriter::ReadBase(const CheckpointFamily& base) {
@@ -56,29 +65,65 @@ Status ChunkedRowWriter::ReadBase(const CheckpointFamily& base) {
   return {};
 }
 
-Result<bool> ChunkedRowWriter::Put(const CheckpointRow& row) {
-  const bool is_large = allows_chunks_ && row.value.size() >= kChunkedValueBytesMin;
-  if (!is_large && owners_.empty()) return false;
+bool ChunkedRowWriter::MayChunk(const CheckpointRow& row) const {
+  const auto owner = owners_.find(AddressOf(row));
+  return allows_chunks_ && (owner == owners_.end() || owner->second == row.key);
+}
+
+Status ChunkedRowWriter::Put(const CheckpointRow& row) {
+  if (Status status = value_ ? Status() : BeginValue(row); !status) return status;
+  value_->chunker.Add(row.value, !row.continues, value_->added);
+  if (!row.continues) return EndValue();
+  if (value_->has_earlier_chunks && !value_->has_written) {
+    size_t bytes = 0;
+    for (const Chunker::Added& chunk : value_->added) bytes += chunk.bytes.size();
+    if (bytes <= kWaitingChunkBytesMax) return {};
+    files_.StartNewFile();
+  }
+  return WriteAdded();
+}
+
+Status ChunkedRowWriter::BeginValue(const CheckpointRow& row) {
+  const std::string address = AddressOf(row);
+  const bool is_new = owners_.emplace(address, row.key).second;
+  Result<ChunkList> list =
+      is_new ? Result<ChunkList>(ChunkList{std::string(row.key), base::RandomBits()})
+             : ReadList(address);
+  if (!list) return tl::unexpected(list.error());
+  value_ = std::make_unique<Value>(Value{address, !is_new, Chunker(std::move(*list))});
+  return {};
+}
+
+Status ChunkedRowWriter::WriteAdded() {
+  value_->has_written = true;
+  for (const Chunker::Added& chunk : std::exchange(value_->added, {})) {
+    if (Status status = files_.Put(ChunkKey(value_->address, chunk.number), chunk.bytes); !status)
+      return status;
+  }
+  return {};
+}
+
+Status ChunkedRowWriter::EndValue() {
+  const bool has_own_files = value_->chunker.size() >= kOwnFilesBytesMin;
+  SstFiles& deletions = value_->has_written ? late_deletions_ : files_;
+  if (has_own_files || value_->has_written) deletions.StartNewFile();
+  Status status = DeleteChunks(deletions, value_->address, value_->chunker.Finish());
+  if (status) status = WriteAdded();
+  if (has_own_files) files_.StartNewFile();
+  lists_[value_->address] = value_->chunker.list().Encode();
+  value_.reset();
+  return status;
+}
+
+Status ChunkedRowWriter::Drop(const CheckpointRow& row) {
+  if (owners_.empty()) return {};
   const std::string address = AddressOf(row);
   const auto owner = owners_.find(address);
-  const bool has_owner = owner != owners_.end();
-  if (has_owner ? owner->second != row.key : !is_large) return false;
-  if (has_owner && (base_ == nullptr || lists_.contains(address)))
-    return tl::unexpected(Error{Code::kInvalid, "a checkpoint has the same row twice"});
-
-  Result<ChunkList> list =
-      has_owner ? ReadList(address)
-                : Result<ChunkList>(ChunkList{std::string(row.key), base::RandomBits()});
+  if (owner == owners_.end() || owner->second != row.key) return {};
+  const Result<ChunkList> list = ReadList(address);
   if (!list) return tl::unexpected(list.error());
-  const ChunkChanges changes =
-      is_large ? UpdateChunkList(*list, row.value) : ChunkChanges{list->Numbers(), {}};
-  const bool has_own_files = row.value.size() >= kOwnFilesBytesMin;
-  if (has_own_files) files_.StartNewFile();
-  if (Status status = Write(address, changes); !status) return tl::unexpected(status.error());
-  if (has_own_files) files_.StartNewFile();
-  owners_.emplace(address, row.key);
-  lists_[address] = is_large ? list->Encode() : "";
-  return is_large;
+  lists_[address].clear();
+  return DeleteChunks(files_, address, list->Numbers());
 }
 
 void ChunkedRowWriter::DeleteDatabase(int database) {
@@ -115,6 +160,8 @@ bool ChunkedRowWriter::has_chunks() const {
 }
 
 Result<ChunkList> ChunkedRowWriter::ReadList(const std::string& address) const {
+  if (base_ == nullptr || lists_.contains(address))
+    return tl::unexpected(Error{Code::kInvalid, "a checkpoint has the same row twice"});
   const std::string& what = base_->handle()->GetName();
   std::string bytes;
   const rocksdb::Status status =
@@ -123,50 +170,31 @@ Result<ChunkList> ChunkedRowWriter::ReadList(const std::string& address) const {
   return DecodeStoredList(bytes, what);
 }
 
-Status ChunkedRowWriter::Write(const std::string& address, const ChunkChanges& changes) {
-  for (const uint64_t number : changes.deleted) {
-    if (Status status = files_.Delete(ChunkKey(address, number)); !status) return status;
-  }
-  for (const ChunkChanges::Added& chunk : changes.added) {
-    if (Status status = files_.Put(ChunkKey(address, chunk.number), chunk.bytes); !status)
-      return status;
-  }
-  return {};
+Result<uint64_t> ChunkReader::Begin(rocksdb::Iterator& iterator, const CheckpointRow& row,
+                                    const std::string& what) {
+  address_ = AddressOf(row);
+  next_ = 0;
+  uint64_t size = 0;
+  const Result<bool> has_list = StepOrSeek(iterator, ChunkListKey(address_), what);
+  if (!has_list) return tl::unexpected(has_list.error());
+  if (!*has_list) return size;
+  Result<ChunkList> list = DecodeStoredList(iterator.value().ToStringView(), what);
+  if (!list) return tl::unexpected(list.error());
+  if (list->key != row.key) return size;
+  list_ = std::move(*list);
+  for (const StoredChunk& chunk : list_.used) size += chunk.size;
+  return size;
 }
 
-Result<std::string> JoinChunks(rocksdb::Iterator& iterator, const CheckpointRow& row,
-                               const std::string& what) {
-  const std::string address = AddressOf(row);
-  const Result<bool> has_list = StepOrSeek(iterator, ChunkListKey(address), what);
-  if (!has_list) return tl::unexpected(has_list.error());
-  if (!*has_list) return std::string();
-  const Result<ChunkList> list = DecodeStoredList(iterator.value().ToStringView(), what);
-  if (!list) return tl::unexpected(list.error());
-  if (list->key != row.key) return std::string();
-
-  struct Placed {
-    const StoredChunk* chunk;
-    size_t offset;
-  };
-  std::vector<Placed> placed;
-  size_t size = 0;
-  for (const StoredChunk& chunk : list->used) {
-    placed.push_back({&chunk, size});
-    size += chunk.size;
-  }
-  // Read in the order of the files.
-  std::ranges::sort(placed, {}, [](const Placed& each) { return each.chunk->number; });
-  std::string value(size, '\0');
-  for (const auto& [chunk, offset] : placed) {
-    const Result<bool> found = StepOrSeek(iterator, ChunkKey(address, chunk->number), what);
-    if (!found) return tl::unexpected(found.error());
-    if (!*found) return tl::unexpected(Error{Code::kCorrupt, what + " lacks a chunk"});
-    const std::string_view bytes = iterator.value().ToStringView();
-    if (bytes.size() != chunk->size || DigestOfChunk(bytes, list->seed) != chunk->digest)
-      return tl::unexpected(Error{Code::kCorrupt, what + " has a wrong chunk"});
-    bytes.copy(value.data() + offset, bytes.size());
-  }
-  return value;
+Result<std::string_view> ChunkReader::Next(rocksdb::Iterator& iterator, const std::string& what) {
+  const StoredChunk& chunk = list_.used[next_++];
+  const Result<bool> found = StepOrSeek(iterator, ChunkKey(address_, chunk.number), what);
+  if (!found) return tl::unexpected(found.error());
+  if (!*found) return tl::unexpected(Error{Code::kCorrupt, what + " lacks a chunk"});
+  const std::string_view bytes = iterator.value().ToStringView();
+  if (bytes.size() != chunk.size || DigestOfChunk(bytes, list_.seed) != chunk.digest)
+    return tl::unexpected(Error{Code::kCorrupt, what + " has a wrong chunk"});
+  return bytes;
 }
 
 }  // namespace storage

@@ -9,7 +9,9 @@
 #include <rocksdb/iterator.h>
 
 #include <map>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/checkpoint/checkpoint_store_database.h"
@@ -19,16 +21,23 @@
 namespace storage {
 
 // Sees every row of one checkpoint, in order, and writes chunks to `files`.
+//
+// A value's deleted chunks sort before its new ones, but are known only at its end. So the new ones
+// wait in memory. If they are too many, they begin a file, and the deletions get a file of
+// `late_deletions`, which fits into the gap before it.
 class ChunkedRowWriter {
  public:
-  ChunkedRowWriter(SstFiles& files, bool allows_chunks)
-      : files_(files), allows_chunks_(allows_chunks) {}
+  ChunkedRowWriter(SstFiles& files, SstFiles& late_deletions, bool allows_chunks)
+      : files_(files), late_deletions_(late_deletions), allows_chunks_(allows_chunks) {}
 
   // For an incremental checkpoint, before any row. `base` must outlive this writer.
   Status ReadBase(const CheckpointFamily& base);
-  // Returns true if the value was stored as chunks. Otherwise the row's earlier chunks are deleted.
-  // A deleted row is passed with an empty value.
-  Result<bool> Put(const CheckpointRow& row);
+  bool MayChunk(const CheckpointRow& row) const;
+  // Stores the next piece of a value for which MayChunk holds.
+  Status Put(const CheckpointRow& row);
+  bool in_value() const { return value_ != nullptr; }
+  // Deletes the earlier chunks of a row that is deleted or stored whole.
+  Status Drop(const CheckpointRow& row);
   void DeleteDatabase(int database);
   Status Adopt(ChunkedRowWriter& part);     // Takes over the lists of a part of a full checkpoint.
   Status WriteLists(SstFiles& rows) const;  // After the last row.
@@ -37,10 +46,22 @@ class ChunkedRowWriter {
   bool has_chunks() const;  // Whether the store will hold any after this checkpoint.
 
  private:
+  struct Value {
+    std::string address;
+    bool has_earlier_chunks;
+    Chunker chunker;
+    std::vector<Chunker::Added> added = {};
+    bool has_written = false;
+  };
+
   Result<ChunkList> ReadList(const std::string& address) const;
-  Status Write(const std::string& address, const ChunkChanges& changes);
+  Status BeginValue(const CheckpointRow& row);
+  Status WriteAdded();
+  Status EndValue();
 
   SstFiles& files_;
+  SstFiles& late_deletions_;
+  std::unique_ptr<Value> value_;  // Null between values.
   const bool allows_chunks_;
   const CheckpointFamily* base_ = nullptr;
   // By address, the keys of the rows whose chunks exist or were deleted one by one.
@@ -49,9 +70,19 @@ class ChunkedRowWriter {
   std::map<std::string, std::string> lists_;
 };
 
-// Returns the value of a row that is stored empty: its joined chunks, or nothing if it has none.
-// It moves the iterator, so `row` must not view the iterator's memory.
-Result<std::string> JoinChunks(rocksdb::Iterator& iterator, const CheckpointRow& row,
-                               const std::string& what);
+// Reads the value of a row that is stored empty. Both functions move the iterator.
+class ChunkReader {
+ public:
+  // Returns the value's size, or 0 if it has no chunks. `row` must not view the iterator's memory.
+  Result<uint64_t> Begin(rocksdb::Iterator& iterator, const CheckpointRow& row,
+                         const std::string& what);
+  // The result views the iterator's memory.
+  Result<std::string_view> Next(rocksdb::Iterator& iterator, const std::string& what);
+
+ private:
+  std::string address_;
+  ChunkList list_;
+  size_t next_ = 0;
+};
 
 }  // namespace storage

@@ -17,7 +17,6 @@ class CountedReader final : public CheckpointReader {
       : rows_(std::move(rows)), partition_(partition) {}
 
   const CheckpointInfo& info() const override { return rows_->info(); }
-  void ReleaseValue() override { rows_->ReleaseValue(); }
   Result<std::optional<std::string>> Find(int database, uint64_t hash,
                                           std::string_view key) override {
     return rows_->Find(database, hash, key);
@@ -27,7 +26,7 @@ class CountedReader final : public CheckpointReader {
     Result<std::optional<CheckpointRow>> next = rows_->Next();
     if (!next) return next;
     if (const std::optional<CheckpointRow>& row = *next) {
-      keys_ += row->database != kLedgerDatabase ? 1 : 0;
+      keys_ += row->database != kLedgerDatabase && !row->continues ? 1 : 0;
       return next;
     }
     const uint64_t keys = std::exchange(keys_, 0);  // A further call starts again.

@@ -9,8 +9,10 @@
 namespace storage {
 
 // Replaces the partition's checkpoint, durably and atomically. All keys are clean afterwards. On an
-// error, which `cancelled` causes too, they all remain dirty.
+// error, which `cancelled` causes too, they all remain dirty. It uses only this thread while
+// `memory` is short.
 Status WriteFullCheckpoint(Keyspace& keyspace, CheckpointStore& store, PartitionId partition,
-                           const CheckpointInfo& info, const std::atomic<bool>& cancelled);
+                           const CheckpointInfo& info, const std::atomic<bool>& cancelled,
+                           base::MemoryBudget* memory = nullptr);
 
 }  // namespace storage

@@ -3,6 +3,7 @@
 
 #include "storage/checkpoint/capture.h"
 #include "storage/keyspace/key_hash.h"
+#include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace storage {
@@ -16,19 +17,40 @@ Status Corrupt(const char* what) {
 }  // namespace
 
 Loader::Loader(Keyspace& keyspace) : keyspace_(keyspace) { assert(keyspace.size() == 0); }
+Loader::~Loader() = default;
+
+size_t Loader::unfinished_bytes() const { return builder_ ? builder_->memory_bytes() : 0; }
 
 // Rows come from disk and are untrusted. The order check also rules out duplicate keys.
 Status Loader::Add(const CheckpointRow& row) {
+  if (builder_ || row.offset != 0) return AddPiece(row);
   if (row.database < 0 || row.database >= kStoredDatabases) return Corrupt("no such database");
   if (row.hash != KeyHash(row.key, keyspace_.hash_seed())) return Corrupt("hash is another");
   if (!IsAfterLast(row)) return Corrupt("out of order");
-  Result<ItemPtr> item = DecodeValue(row.key, row.value, keyspace_.hash_seed());
-  if (!item) return tl::unexpected(item.error());
-
-  keyspace_.database(row.database).AddLoaded(row.hash, item->release());
+  if (row.continues) {
+    builder_ = std::make_unique<ValueBuilder>(keyspace_.hash_seed(), row.size);
+    next_offset_ = 0;
+  } else {
+    Result<ItemPtr> item = DecodeValue(row.key, row.value, keyspace_.hash_seed());
+    if (!item) return tl::unexpected(item.error());
+    keyspace_.database(row.database).AddLoaded(row.hash, item->release());
+  }
   last_database_ = row.database;
   last_hash_ = row.hash;
   last_key_.assign(row.key);
+  return row.continues ? AddPiece(row) : Status();
+}
+
+Status Loader::AddPiece(const CheckpointRow& row) {
+  if (!builder_ || row.offset != next_offset_ || row.database != last_database_ ||
+      row.key != last_key_)
+    return Corrupt("a piece is missing");
+  next_offset_ += row.value.size();
+  if (Status status = builder_->Add(row.value); !status || row.continues) return status;
+  Result<ItemPtr> item = builder_->Finish(row.key);
+  builder_.reset();
+  if (!item) return tl::unexpected(item.error());
+  keyspace_.database(row.database).AddLoaded(last_hash_, item->release());
   return {};
 }
 

@@ -23,16 +23,25 @@ void PreservedRows::Add(int database, uint64_t hash, const Item& item) {
   bin.bytes += item.key();
   EncodeValue(item, bin.bytes);
   bin.Push(hash, offset, item.key().size());
+  Recount(bin);
 }
 
-void PreservedRows::AddPieces(int database, uint64_t hash, std::string_view key, Pieces value) {
-  assert(!value.empty());
+void PreservedRows::AddValue(int database, uint64_t hash, std::string_view key, Value value) {
+  copied_bytes_ += value.encoded.size();
+  if (value.frozen) frozen_.insert(value.frozen.get());
   Bin& bin = BinOf(database, hash);
   const size_t offset = bin.bytes.size();
   bin.bytes += key;
   bin.Push(hash, offset, key.size());
   bin.bytes += '\0';  // Otherwise the row after an empty key would have the same offset.
-  bin.pieces.emplace(offset, std::move(value));
+  bin.values.emplace(offset, std::move(value));
+  Recount(bin);
+}
+
+size_t PreservedRows::FrozenBytes() const {
+  size_t bytes = 0;
+  for (const FrozenValue* value : frozen_) bytes += value->preserved_bytes();
+  return bytes;
 }
 
 std::string_view PreservedRows::small_value() const {
@@ -41,15 +50,22 @@ std::string_view PreservedRows::small_value() const {
   return std::string_view(bin.bytes).substr(row.offset + row.key_size, row.value_size);
 }
 
-PreservedRows::Pieces PreservedRows::Pop() {
+PreservedRows::Value PreservedRows::Pop() {
   Bin& bin = bins_.begin()->second;
   std::ranges::pop_heap(bin.heap, std::bind_front(&Bin::IsAfter, &bin));
   const Row row = bin.heap.back();
   bin.heap.pop_back();
   assert(bin.heap.empty() || bin.IsAfter(bin.heap.front(), row));  // No key was added twice.
-  Pieces value;
-  if (row.value_size == 0) value = std::move(bin.pieces.extract(row.offset).mapped());
-  if (bin.heap.empty()) bins_.erase(bins_.begin());
+  Value value;
+  if (row.value_size == 0) {
+    value = std::move(bin.values.extract(row.offset).mapped());
+    copied_bytes_ -= value.encoded.size();
+    frozen_.erase(value.frozen.get());
+  }
+  if (bin.heap.empty()) {
+    copied_bytes_ -= bin.counted_bytes;
+    bins_.erase(bins_.begin());
+  }
   return value;
 }
 

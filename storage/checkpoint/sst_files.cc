@@ -54,7 +54,8 @@ Status SstFiles::MoveTo(std::string_view key) {
 Status SstFiles::OpenFile() {
   paths_.push_back(stem_ + "-" + std::to_string(paths_.size()) + ".sst");
   rocksdb::EnvOptions file_options;
-  file_options.bytes_per_sync = options_.bytes_per_sync;   // Keeps the last sync short.
+  file_options.bytes_per_sync = options_.bytes_per_sync;  // Keeps the last sync short.
+  file_options.strict_bytes_per_sync = options_.strict_bytes_per_sync;
   file_options.writable_file_max_buffer_size = 256 << 10;  // Many writers may be open at once.
   file_ = std::make_unique<rocksdb::SstFileWriter>(file_options, options_);
   return Check(file_->Open(paths_.back()));

@@ -1,6 +1,7 @@
 // A checkpoint store in memory. Ingested checkpoints survive the crash of a simulated node.
 #pragma once
 
+#include <cassert>
 #include <functional>
 #include <map>
 #include <memory>
@@ -77,6 +78,8 @@ class MemoryStore final : public storage::CheckpointStore {
   }
 
  private:
+  static constexpr size_t kPieceBytes = 20'000;  // Small, so that more tests meet pieces.
+
   class Writer final : public storage::CheckpointWriter {
    public:
     Writer(MemoryStore& store, storage::PartitionId partition, Image start)
@@ -84,7 +87,10 @@ class MemoryStore final : public storage::CheckpointStore {
 
     storage::Status Put(const storage::CheckpointRow& row) override {
       if (auto status = store_.Check("put"); !status) return status;
-      image_.rows[{row.database, row.hash, std::string(row.key)}] = row.value;
+      std::string& value = image_.rows[{row.database, row.hash, std::string(row.key)}];
+      if (row.offset == 0) value.clear();
+      assert(row.offset == value.size());
+      value += row.value;
       bytes_ += row.key.size() + row.value.size();
       store_.bytes_written_ += row.key.size() + row.value.size();
       return {};
@@ -132,17 +138,25 @@ class MemoryStore final : public storage::CheckpointStore {
     storage::Result<std::optional<storage::CheckpointRow>> Next() override {
       if (auto status = store_.Check("read"); !status) return tl::unexpected(status.error());
       if (next_ == image_.rows.end()) return std::optional<storage::CheckpointRow>();
-      const auto& [key, value] = *next_++;
-      return std::optional(storage::CheckpointRow{.hash = std::get<1>(key),
-                                                  .database = std::get<0>(key),
-                                                  .key = std::get<2>(key),
-                                                  .value = value});
+      const auto& [key, value] = *next_;
+      const std::string_view piece = std::string_view(value).substr(offset_, kPieceBytes);
+      const storage::CheckpointRow row{.hash = std::get<1>(key),
+                                       .database = std::get<0>(key),
+                                       .key = std::get<2>(key),
+                                       .value = piece,
+                                       .offset = offset_,
+                                       .continues = offset_ + piece.size() < value.size(),
+                                       .size = value.size()};
+      offset_ = row.continues ? offset_ + piece.size() : 0;
+      if (!row.continues) ++next_;
+      return std::optional(row);
     }
 
    private:
     MemoryStore& store_;
     const Image image_;
     Rows::const_iterator next_;
+    size_t offset_ = 0;
   };
 
   storage::Status Check(std::string_view operation) const {

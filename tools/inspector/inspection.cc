@@ -149,8 +149,10 @@ void ReadRows(storage::CheckpointReader& reader, const std::string& what, const 
       return;
     }
     if (!*row) break;
+    out.bytes += (*row)->value.size();
+    if ((*row)->continues) continue;
     if ((*row)->database != storage::kLedgerDatabase) ++out.rows;
-    out.bytes += (*row)->key.size() + (*row)->value.size();
+    out.bytes += (*row)->key.size();
     if (options.progress && out.rows % kShownEvery == 0) {
       options.progress(what, out.rows, reader.info().keys);
     }

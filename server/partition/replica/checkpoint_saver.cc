@@ -88,7 +88,7 @@ bool CheckpointSaver::Advance(size_t bytes_max) {
   if (!running_->capture->done()) {
     if (running_->slices_in_flight >= kSlicesInFlightMax) return false;
     storage::CaptureSlice slice = running_->capture->Next(bytes_max);
-    if (slice.rows() > 0) WriteSlice(std::move(slice));
+    if (slice.bytes() > 0) WriteSlice(std::move(slice));
     return true;
   }
   // Wait for the captured entry to commit: until then another leader may replace it.

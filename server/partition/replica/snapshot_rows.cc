@@ -1,7 +1,6 @@
 #include "server/partition/replica/snapshot_rows.h"
 
 #include <algorithm>
-#include <cassert>
 
 #include "base/little_endian.h"
 #include "storage/keyspace/database_numbers.h"
@@ -11,20 +10,25 @@ namespace {
 
 constexpr size_t kRowHeaderBytes = 8 + 1 + 4 + 4;
 constexpr uint8_t kWideTag = 255;
+constexpr uint32_t kLongTag = UINT32_MAX;
 
-void AppendHeader(const storage::CheckpointRow& row, std::string& out) {
-  assert(row.value.size() <= storage::kCheckpointValueBytesMax);  // The store refuses larger ones.
+void AppendHeader(const storage::CheckpointRow& row, uint64_t size, std::string& out) {
   base::PutInteger(row.hash, out);
   const int number = storage::StoredNumberOf(row.database);
   const bool wide = number > storage::kLowDatabases;
   base::PutInteger(wide ? kWideTag : static_cast<uint8_t>(number), out);
   base::PutInteger(static_cast<uint32_t>(row.key.size()), out);
-  base::PutInteger(static_cast<uint32_t>(row.value.size()), out);
+  base::PutInteger(static_cast<uint32_t>(std::min<uint64_t>(size, kLongTag)), out);
   if (wide) base::PutInteger(static_cast<uint16_t>(number), out);
+  if (size >= kLongTag) base::PutInteger(size, out);
 }
 
 bool IsWide(std::string_view row) { return base::GetInteger<uint8_t>(row.data() + 8) == kWideTag; }
-size_t KeyOffset(std::string_view row) { return kRowHeaderBytes + (IsWide(row) ? 2 : 0); }
+uint32_t ShortSize(std::string_view row) { return base::GetInteger<uint32_t>(row.data() + 13); }
+bool ComesInPieces(std::string_view row) { return ShortSize(row) > storage::kCheckpointPieceBytes; }
+size_t KeyOffset(std::string_view row) {
+  return kRowHeaderBytes + (IsWide(row) ? 2 : 0) + (ShortSize(row) == kLongTag ? 8 : 0);
+}
 
 void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
   const size_t bytes = std::min(from.size(), bytes_max - std::min(out.size(), bytes_max));
@@ -32,11 +36,11 @@ void MoveSome(std::string_view& from, std::string& out, size_t bytes_max) {
   from.remove_prefix(bytes);
 }
 
-// Returns the size of the header until that is complete, then the size of the whole row.
+// Returns the size of the header until that is complete, then that of the row without any pieces.
 size_t BytesWanted(std::string_view row) {
   if (row.size() < kRowHeaderBytes) return kRowHeaderBytes;
   return KeyOffset(row) + size_t{base::GetInteger<uint32_t>(row.data() + 9)} +
-         base::GetInteger<uint32_t>(row.data() + 13);
+         (ComesInPieces(row) ? 0 : ShortSize(row));
 }
 
 storage::CheckpointRow RowOf(std::string_view whole) {
@@ -46,7 +50,10 @@ storage::CheckpointRow RowOf(std::string_view whole) {
   return {.hash = base::GetInteger<uint64_t>(whole.data()),
           .database = storage::DatabaseStoredAs(number),
           .key = whole.substr(KeyOffset(whole), key_size),
-          .value = whole.substr(KeyOffset(whole) + key_size)};
+          .value = whole.substr(KeyOffset(whole) + key_size),
+          .size = ShortSize(whole) == kLongTag
+                      ? base::GetInteger<uint64_t>(whole.data() + KeyOffset(whole) - 8)
+                      : ShortSize(whole)};
 }
 
 }  // namespace
@@ -58,10 +65,13 @@ storage::Status SnapshotRowCutter::Fill(std::string& out, size_t bytes_max) {
       if (!row) return tl::unexpected(row.error());
       done_ = !*row;
       if (done_) break;
-      AppendHeader(**row, out);
-      key_ = (*row)->key;
       value_ = (*row)->value;
-      largest_value_ = std::max(largest_value_, value_.size());
+      if ((*row)->offset == 0) {
+        const size_t size = (*row)->is_whole() ? value_.size() : (*row)->size;
+        AppendHeader(**row, size, out);
+        key_ = (*row)->key;
+        largest_value_ = std::max(largest_value_, size);
+      }
     }
     MoveSome(key_, out, bytes_max);
     MoveSome(value_, out, bytes_max);
@@ -73,7 +83,7 @@ storage::Status SnapshotRowJoiner::Add(std::string_view bytes, const Put& put) {
   while (!bytes.empty()) {
     // Most rows arrive complete and need no copy.
     const size_t wanted = BytesWanted(begun_.empty() ? bytes : begun_);
-    if (begun_.empty() && wanted <= bytes.size()) {
+    if (begun_.empty() && wanted <= bytes.size() && !ComesInPieces(bytes)) {
       if (auto status = put(RowOf(bytes.substr(0, wanted))); !status) return status;
       bytes.remove_prefix(wanted);
       continue;
@@ -82,12 +92,27 @@ storage::Status SnapshotRowJoiner::Add(std::string_view bytes, const Put& put) {
     begun_.append(bytes.substr(0, taken));
     bytes.remove_prefix(taken);
     if (begun_.size() < kRowHeaderBytes || begun_.size() < BytesWanted(begun_)) continue;
-    auto status = put(RowOf(begun_));
-    begun_.clear();
-    begun_.shrink_to_fit();
-    if (!status) return status;
+    if (auto status = PutBegun(bytes, put); !status) return status;
   }
   return {};
+}
+
+storage::Status SnapshotRowJoiner::PutBegun(std::string_view& bytes, const Put& put) {
+  storage::CheckpointRow row = RowOf(begun_);
+  if (ComesInPieces(begun_)) {
+    if (bytes.empty()) return {};
+    row.offset = offset_;
+    row.value =
+        bytes.substr(0, std::min<uint64_t>(row.size - offset_, storage::kCheckpointPieceBytes));
+    bytes.remove_prefix(row.value.size());
+    offset_ += row.value.size();
+    row.continues = offset_ < row.size;
+  }
+  storage::Status status = put(row);
+  if (row.continues) return status;
+  std::string().swap(begun_);
+  offset_ = 0;
+  return status;
 }
 
 }  // namespace server

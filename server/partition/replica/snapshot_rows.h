@@ -4,6 +4,7 @@
 //   row, little-endian:  hash u64 | database u8 | key size u32 | value size u32 | key | value
 //
 // The database is its stored number. One above 128 is written as 255, and as a u16 before the key.
+// A value size from 2^32 - 1 on is written as 2^32 - 1, and as a u64 directly before the key.
 #pragma once
 
 #include <functional>
@@ -32,18 +33,22 @@ class SnapshotRowCutter {
   bool done_ = false;
 };
 
-// Reassembles rows from chunks. It buffers at most one incomplete row.
+// Reassembles rows from chunks. It passes on a value above storage::kCheckpointPieceBytes in
+// pieces as they arrive, and buffers a smaller one.
 class SnapshotRowJoiner {
  public:
   using Put = std::function<storage::Status(const storage::CheckpointRow& row)>;
 
-  // Calls `put` for each completed row, and stops at the first error.
+  // Calls `put` for each row or piece, and stops at the first error.
   storage::Status Add(std::string_view bytes, const Put& put);
   // Whether the stream may end here.
   bool whole() const { return begun_.empty(); }
 
  private:
-  std::string begun_;
+  storage::Status PutBegun(std::string_view& bytes, const Put& put);
+
+  std::string begun_;    // An incomplete row, without the value if that is large.
+  uint64_t offset_ = 0;  // In a large value.
 };
 
 }  // namespace server

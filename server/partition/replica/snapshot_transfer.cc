@@ -11,7 +11,7 @@ namespace server {
 namespace {
 
 constexpr uint64_t kChunksInFlight = 8;
-// The follower writes a value in one step once it is complete, and acknowledges no chunk meanwhile.
+// A follower of 0.2.0 writes a complete value in one step, and acknowledges no chunk meanwhile.
 constexpr uint64_t kValueBytesPerMs = 8 << 10;
 
 }  // namespace
@@ -136,7 +136,7 @@ struct SnapshotReceiver::Writing {
   void Write(std::string_view bytes) {
     if (!status) return;
     status = rows.Add(bytes, [this](const storage::CheckpointRow& row) {
-      if (row.database != storage::kLedgerDatabase) ++keys;
+      if (row.database != storage::kLedgerDatabase && !row.continues) ++keys;
       return writer->Put(row);
     });
   }

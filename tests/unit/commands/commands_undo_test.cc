@@ -101,7 +101,10 @@ class Readers : public storage::ChangeObserver, public storage::CheckpointWriter
   }
 
   storage::Status Put(const storage::CheckpointRow& row) override {
-    const auto item = storage::DecodeValue(row.key, row.value, 0);
+    value_.resize(row.offset);
+    value_ += row.value;
+    if (row.continues) return {};
+    const auto item = storage::DecodeValue(row.key, value_, 0);
     REQUIRE(item);
     writing_[{row.database, std::string(row.key)}] = storage::Digest(row.database, **item);
     return {};
@@ -135,6 +138,7 @@ class Readers : public storage::ChangeObserver, public storage::CheckpointWriter
   }
 
   storage::Keyspace& keyspace_;
+  std::string value_;
   std::unique_ptr<storage::Capture> capture_;
   std::unique_ptr<storage::DigestWalk> walk_;
   storage::KeyspaceDigest captured_;

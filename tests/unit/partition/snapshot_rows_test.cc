@@ -72,6 +72,41 @@ TEST_CASE("snapshot rows: the ledger and high databases keep their numbers") {
   }
 }
 
+TEST_CASE("snapshot rows: a large value is passed on in pieces, also from 4 GiB") {
+  struct OneValue final : storage::CheckpointReader {
+    const storage::CheckpointInfo& info() const override { return about; }
+    storage::Result<std::optional<storage::CheckpointRow>> Next() override {
+      row.offset += row.value.size();
+      row.value = std::string_view(piece).substr(0, row.size - row.offset);
+      row.continues = row.offset + row.value.size() < row.size;
+      return row.value.empty() ? std::nullopt : std::optional(row);
+    }
+    storage::CheckpointInfo about;
+    std::string piece = std::string(100'000, 'v');
+    storage::CheckpointRow row{.database = 200, .key = "key", .value = {}};
+  };
+  for (const uint64_t size : {uint64_t{2} << 20, uint64_t{UINT32_MAX}, uint64_t{5} << 30}) {
+    OneValue reader;
+    reader.row.size = size;
+    SnapshotRowCutter cutter(reader);
+    SnapshotRowJoiner joiner;
+    uint64_t offset = 0;
+    while (!cutter.done() && offset < 3 << 20) {
+      std::string bytes;
+      REQUIRE(cutter.Fill(bytes, offset == 0 ? 1 : 70'000));
+      REQUIRE(joiner.Add(bytes, [&](const storage::CheckpointRow& row) {
+        CHECK((row.key == "key" && row.database == 200 && row.size == size));
+        CHECK(row.offset == offset);
+        offset += row.value.size();
+        CHECK(row.continues == (offset < size));
+        return storage::Status();
+      }));
+    }
+    CHECK(offset >= 2 << 20);
+    CHECK(joiner.whole() == (offset == size));
+  }
+}
+
 TEST_CASE("snapshot rows: a stream that ends within a row is not whole") {
   sim::MemoryStore store;
   Fill(store);

@@ -6,6 +6,7 @@
 #include <random>
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "storage/keyspace/change_count.h"
 #include "storage/keyspace/value_codec.h"
@@ -26,8 +27,11 @@ class ShadowWriter : public CheckpointWriter {
   explicit ShadowWriter(Rows& rows) : rows_(rows) {}
 
   Status Put(const CheckpointRow& row) override {
-    Rise({row.database, row.hash, std::string(row.key)});
-    rows_[last_] = row.value;
+    if (row.offset == 0) Rise({row.database, row.hash, std::string(row.key)});
+    REQUIRE(row.offset == begun_.size());
+    begun_ += row.value;
+    if (row.continues) return {};
+    rows_[last_] = std::exchange(begun_, {});
     ++puts;
     return {};
   }
@@ -59,6 +63,7 @@ class ShadowWriter : public CheckpointWriter {
   }
 
   Rows& rows_;
+  std::string begun_;
   RowId last_ = {-1, 0, ""};
   bool may_repeat_last_ = false;
 };
@@ -186,6 +191,33 @@ TEST_CASE("capture: a large value takes many slices, and survives a change betwe
       REQUIRE((stored == expected));
       CHECK(DecodeValue("large", stored[row], /*hash_seed=*/1));
     }
+  }
+}
+
+TEST_CASE("capture: a large value that changes before the walk reaches it is not copied") {
+  for (const int index : {0, kLedgerDatabase}) {
+    Keyspace keyspace(1);
+    Database& database = keyspace.database(index);
+    const HashedKey key = keyspace.Hash("large");
+    PutLargeValue(database, key, Type::kList);
+    Item* item = database.Find(key);
+    Rows expected;
+    EncodeValue(*item, expected[{index, key.hash, "large"}]);
+    const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/false);
+    database.BeginChange(item, key);
+    item->list().PushBack("later");
+    database.EndChange(item, key);
+    CHECK(capture->preserved_bytes() < 100'000);
+
+    Rows stored;
+    ShadowWriter writer(stored);
+    while (!capture->done()) {
+      const CaptureSlice slice = capture->Next(16 << 10);
+      CHECK(slice.bytes() < 200'000);
+      REQUIRE(slice.WriteTo(writer));
+    }
+    CHECK((stored == expected));
+    CHECK(capture->preserved_bytes() == 0);
   }
 }
 

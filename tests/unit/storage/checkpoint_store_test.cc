@@ -157,11 +157,12 @@ TEST_CASE("checkpoint store: the ledger lies between low and high databases, and
   }
 }
 
-TEST_CASE("checkpoint store: a value that is too large for it is refused, and costs no more") {
+TEST_CASE("checkpoint store: a value that is too large to be stored whole is refused at once") {
   const TemporaryDirectory directory;
   const auto store = Open(directory.path());
+  store->set_allows_chunks(false);
   auto writer = *store->NewWriter(0, Kind::kFull);
-  const size_t size = storage::kCheckpointValueBytesMax + 1;
+  const size_t size = (size_t{3} << 30) + 1;
   const std::unique_ptr<char[]> untouched(new char[size]);  // Untouched pages use no memory.
   const auto status = writer->Put({.hash = 1, .key = "a", .value = {untouched.get(), size}});
   REQUIRE_FALSE(status);

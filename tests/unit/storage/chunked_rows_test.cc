@@ -35,8 +35,14 @@ std::string RandomBytes(std::mt19937_64& random, size_t size) {
 // An empty value deletes.
 Status WriteRow(CheckpointWriter& writer, const RowId& id, const std::string& value) {
   const auto& [database, hash, key] = id;
-  return value.empty() ? writer.Delete(database, hash, key)
-                       : writer.Put({hash, database, key, value});
+  if (value.empty()) return writer.Delete(database, hash, key);
+  const size_t step = value.size() % 3 == 0 ? value.size() : 1000 + value.size() % 300'000;
+  Status status;
+  for (size_t at = 0; status && at < value.size(); at += step) {
+    status = writer.Put({hash, database, key, std::string_view(value).substr(at, step), at,
+                         at + step < value.size()});
+  }
+  return status;
 }
 
 std::unique_ptr<CheckpointWriter> Prepare(CheckpointStore& store, Kind kind, const Rows& rows,
@@ -50,8 +56,13 @@ std::unique_ptr<CheckpointWriter> Prepare(CheckpointStore& store, Kind kind, con
 
 Rows ReadAll(CheckpointReader& reader) {
   Rows rows;
-  while (const std::optional<CheckpointRow> row = reader.Next().value())
-    REQUIRE(rows.emplace(RowId(row->database, row->hash, row->key), row->value).second);
+  while (const std::optional<CheckpointRow> row = reader.Next().value()) {
+    std::string& value = rows[RowId(row->database, row->hash, row->key)];
+    REQUIRE(row->offset == value.size());
+    REQUIRE(row->value.size() <= kCheckpointPieceBytes);
+    value += row->value;
+    REQUIRE(row->continues == (value.size() < row->size));
+  }
   return rows;
 }
 
@@ -150,6 +161,45 @@ TEST_CASE("chunks: random checkpoints, failures and restarts match a model, and 
   CHECK(Audit(directory.path(), {}) == 1);
 }
 
+TEST_CASE("chunks: they do not depend on where the pieces break") {
+  std::mt19937_64 random(1);
+  const std::string value = RandomBytes(random, 1 << 20) + std::string(1 << 20, 'x');
+  std::set<std::string> lists;
+  for (const size_t step : {999, 256 << 10, 2 << 20}) {
+    Chunker chunker(ChunkList{"key"});
+    std::vector<Chunker::Added> added;
+    for (size_t at = 0; at < value.size(); at += step)
+      chunker.Add(value.substr(at, step), false, added);
+    chunker.Add("", true, added);
+    lists.insert(chunker.list().Encode());
+  }
+  CHECK(lists.size() == 1);
+}
+
+TEST_CASE("chunks: a value whose new ones cannot wait in memory still loses its old ones") {
+  std::mt19937_64 random(1);
+  const TemporaryDirectory directory;
+  Rows rows;
+  for (int round = 0; round < 2; ++round) {
+    for (const int database : {0, 1, 2, 3, 4})
+      rows[{database, 1, "a"}] = RandomBytes(random, database % 2 == 0 ? 1 << 20 : 5 << 20);
+    {
+      const auto store = CheckpointStore::Open(directory.path()).value();
+      REQUIRE(Prepare(*store, Kind::kIncremental, rows, {0, 4})->Ingest());
+      CHECK(Holds(*store, rows));
+    }
+    Audit(directory.path(), rows);
+  }
+}
+
+TEST_CASE("chunks: a checkpoint that ends within a value is refused") {
+  const TemporaryDirectory directory;
+  const auto store = CheckpointStore::Open(directory.path()).value();
+  const auto writer = store->NewWriter(0, Kind::kFull).value();
+  REQUIRE(writer->Put({.key = "a", .value = "begun", .continues = true}));
+  CHECK(!writer->Finish({}));
+}
+
 TEST_CASE("chunks: the parts of a full checkpoint have them too") {
   std::mt19937_64 random(1);
   const TemporaryDirectory directory;
@@ -193,7 +243,7 @@ TEST_CASE("chunks: a list that is cut off or too large is refused") {
   CHECK(ChunkList::Decode(bytes).value().Encode() == bytes);
   for (size_t size = 0; size < bytes.size(); ++size)
     CHECK(!ChunkList::Decode(bytes.substr(0, size)));
-  list.used[0].size = kCheckpointValueBytesMax;
+  list.used[0].size = kCheckpointPieceBytes + 1;
   CHECK(!ChunkList::Decode(list.Encode()));
 }
 

@@ -31,7 +31,7 @@ TEST_CASE("preserved rows: come out in stored order, also those added between tw
     std::string& value = row->second;
     EncodeValue(*item, value);
     if (random() % 2 == 0) return rows.Add(database, hash, *item);
-    rows.AddPieces(database, hash, key, {value.substr(0, 1), value.substr(1)});
+    rows.AddValue(database, hash, key, {value});
   };
 
   for (int i = 0; i < 1000; ++i) add();
@@ -40,11 +40,12 @@ TEST_CASE("preserved rows: come out in stored order, also those added between tw
     REQUIRE_FALSE(rows.empty());
     REQUIRE((std::tuple(rows.database(), rows.hash(), std::string(rows.key())) == first.key()));
     std::string value(rows.small_value());
-    for (const std::string& piece : rows.Pop()) value += piece;
+    value += rows.Pop().encoded;
     REQUIRE(value == first.mapped());
     if (random() % 2 == 0) add();
   }
   CHECK(rows.empty());
+  CHECK(rows.copied_bytes() == 0);
 }
 
 }  // namespace
