@@ -187,10 +187,12 @@ void Replica::Execute() {
   constexpr size_t kBytesPerRead = 32 << 10;  // Each read is executed completely.
   const bool leads = core_.role() == Role::kLeader;
   size_t done_bytes = 0;
-  more_to_apply_ = false;
-  while (!rebuilding_) {
+  more_to_apply_ = postponed_ = false;
+  while (!rebuilding_ && !postponed_) {
     const Index limit = leads ? core_.last().index : core_.commit();
     if (executed_ >= limit) return;
+    postponed_ = machine_.IsPaused();
+    if (postponed_) return;
     // Yield, so that heartbeats and other work do not wait for the whole backlog.
     if (done_bytes >= kBytesPerFlush) {
       more_to_apply_ = true;
@@ -205,7 +207,7 @@ void Replica::Execute() {
       return machine_.OnEntryGone(executed_ + 1);
     }
     for (const Entry& entry : read_) {
-      if (entry.index <= limit) done_bytes += ExecuteOne(entry);
+      if (entry.index <= limit && !postponed_) done_bytes += ExecuteOne(entry);
     }
   }
 }
@@ -216,6 +218,8 @@ size_t Replica::ExecuteOne(const Entry& entry) {
   // iteration, and their acknowledgements wait until it ends.
   constexpr size_t kEntryBytes = 512;
   assert(entry.index == executed_ + 1);  // In order, none twice.
+  postponed_ = entry.kind == EntryKind::kCommands && !machine_.HasRoomFor(entry);
+  if (postponed_) return 0;
   executed_ = entry.index;
   if (entry.kind == EntryKind::kCommands) {
     executed_command_ = entry.index;
@@ -270,18 +274,29 @@ void Replica::SnapshotInstalled(const SnapshotInfo& info) {
   executed_ = info.last.index;
   // If the log was kept, replies may still wait for later entries.
   executed_command_ = std::max(executed_command_, info.last.index);
+  complete_at_ = 0;
   rebuilding_ = false;
   core_.SetMayLead(true);
 }
 
 void Replica::Unload() {
-  assert(core_.role() == Role::kFollower);
   rebuilding_ = true;
-  core_.SetMayLead(false);
+  core_.StepDown();
 }
 
-void Replica::Rebuilt(Index executed) {
-  if (!rebuilding_) return;  // A snapshot came in the meantime.
+std::optional<Index> Replica::ProposeUnloaded(Payload payload) {
+  assert(rebuilding_);
+  if (!core_.OwnTermCommitted() || !core_.CanPropose()) return std::nullopt;
+  const std::optional<Index> index = core_.Propose(EntryKind::kCommands, std::move(payload));
+  if (index) executed_command_ = *index;  // Its reply must learn of a truncation.
+  return index;
+}
+
+void Replica::Rebuilt(Index executed, Index complete_at) {
+  if (!rebuilding()) return;  // A snapshot came in the meantime.
+  // A leader would serve before it has applied what it proposed while it was unloaded.
+  if (core_.role() == Role::kLeader) core_.StepDown();
+  complete_at_ = complete_at;
   assert(executed <= core_.commit());
   executed_ = executed;  // executed_command_ stays: replies may still wait for entries above.
   rebuilding_ = false;

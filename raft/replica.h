@@ -51,6 +51,9 @@ class StateMachine {
   // once for each entry, except for this state machine's own proposals, which it has already
   // executed.
   virtual void Apply(const Entry& entry) = 0;
+  // Either of these postpones applying to a later Flush, which the state machine must cause.
+  virtual bool IsPaused() { return false; }
+  virtual bool HasRoomFor(const Entry& /*entry*/) { return true; }
 
   // Everything up to `commit` is committed, so gated replies may be sent.
   virtual void OnCommitted(Index commit) = 0;
@@ -136,18 +139,27 @@ class Replica {
   bool WantsSnapshot(const SnapshotInfo& info) const;
   void SnapshotInstalled(const SnapshotInfo& info);  // The state machine now equals this snapshot.
   // After OnTruncated: the state machine reflects entries up to here, and only committed ones.
-  void Rebuilt(Index executed);
-  // A follower's state machine has dropped its state. It is rebuilding, as after OnTruncated.
+  // If it lacks data that the entries up to `complete_at` delete, it is rebuilding until then.
+  void Rebuilt(Index executed, Index complete_at = 0);
+  // The state machine has dropped its state. It is rebuilding, as after OnTruncated. A leader or
+  // candidate steps down.
   void Unload();
+  // Lets an unloaded replica campaign. As leader it serves nothing, but may append entries.
+  void SetMayLeadUnloaded(bool may_lead) { core_.SetMayLead(may_lead); }
+  std::optional<Index> ProposeUnloaded(Payload payload);
   void CommitAll() { core_.CommitAll(); }  // See Core. Flush applies the remaining entries.
   bool LeadAlone(Term term) { return !rebuilding_ && core_.LeadAlone(term); }
   // Releases entries up to `up_to` from memory, until at most `bytes_max` are left. Entries stay
   // until they are stored, committed and applied; during a rebuild they need not be applied.
   void TrimWindow(Index up_to, size_t bytes_max = 0);
+  // Releases the entries whose applying is postponed. The log must be able to read them back.
+  void ReleasePostponed() {
+    if (postponed_) core_.TrimWindow(core_.commit());
+  }
 
   const Core& core() const { return core_; }
   Index executed() const { return executed_; }
-  bool rebuilding() const { return rebuilding_; }
+  bool rebuilding() const { return rebuilding_ || executed_ < complete_at_; }
   // The last Flush left work for the next: a long backlog is applied in pieces.
   bool HasMoreToApply() const { return more_to_apply_; }
 
@@ -179,7 +191,9 @@ class Replica {
   Index executed_ = 0;
   Index executed_command_ = 0;  // The last entry that changed the state machine, or may have.
   Index notified_commit_ = 0;
+  Index complete_at_ = 0;
   bool rebuilding_ = false;
+  bool postponed_ = false;
   bool more_to_apply_ = false;
   bool keep_alives_changed_ = false;
 

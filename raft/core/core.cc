@@ -128,9 +128,13 @@ bool Core::SnapshotInstalled(const SnapshotInfo& info) {
   return !keeps_log;
 }
 
-void Core::CommitAll() {
+void Core::StepDown() {
   if (role_ != Role::kFollower) BecomeFollower(term_);
   may_lead_ = false;
+}
+
+void Core::CommitAll() {
+  StepDown();
   CommitTo(log_.last().index);
 }
 

@@ -140,6 +140,7 @@ class Core {
   // For quorum loss recovery, when the majority is permanently lost and this member is the chosen
   // source. Treats its whole log as committed, and stops it from campaigning.
   void CommitAll();
+  void StepDown();  // Becomes a follower, which may not lead.
   // Makes this member the leader and only voter, in `term`, which must be newer. That is safe only
   // if every quorum includes this member, and no other member does the same. Returns false while a
   // leader may hold a lease on it.
