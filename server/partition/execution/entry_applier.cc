@@ -83,8 +83,11 @@ void EntryApplier::Apply(const raft::Entry& entry) {
   uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
   EffectBatchReader reader(*entry.payload);
   EffectsAhead effects(reader, state_.keyspace());
+  const bool is_incomplete = entry.index <= omissions_.last_index();
+  EffectPosition at{entry.index, 0};
   while (const std::optional<EffectsAhead::Effect> effect = effects.Next()) {
     const auto [database, args] = *effect;
+    ++at.number;
     if (database == kMarkerDatabase && args[0] == kPositionMarker) {
       state_.keyspace().set_master_position(args.back());
       continue;
@@ -100,11 +103,12 @@ void EntryApplier::Apply(const raft::Entry& entry) {
     if (database == kMarkerDatabase) {
       const std::optional<DigestMarker> marker = DigestMarker::Decode(args);
       assert(marker && "unknown marker in the log");
-      digests_.Start(*marker, {.term = entry.term, .index = entry.index});
+      if (!is_incomplete) digests_.Start(*marker, {.term = entry.term, .index = entry.index});
       continue;
     }
     if (watches_.ApplyHandover(args, entry.term) || receipts_.Read(args, entry.index)) continue;
     if (storage::Failpoint("partition.skip_effect")) continue;
+    if (is_incomplete && omissions_.OmitsEffect(at, database, args)) continue;
     RunEffect(args, database, reader.now_ms());
   }
   assert(reader.valid() && "an effect in the log does not parse");

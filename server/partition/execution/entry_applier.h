@@ -5,9 +5,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "server/partition/execution/digest_task.h"
 #include "server/partition/execution/gates.h"
+#include "server/partition/execution/omissions.h"
 #include "server/partition/execution/partition_owner.h"
 #include "server/partition/execution/partition_state.h"
 #include "server/partition/execution/receipts.h"
@@ -25,10 +27,16 @@ class EntryApplier {
   bool applying() const { return applying_; }
   // Returns the index of the entry being applied if it is uncommitted, else 0.
   raft::Index uncommitted_index() const { return uncommitted_index_; }
+  // For a keyspace that was loaded without this data. It holds until OnGap.
+  void set_omissions(Omissions omissions) { omissions_ = std::move(omissions); }
+  const Omissions& omissions() const { return omissions_; }
 
   // See ReceiptReader.
   void set_receipt_sender(uint64_t sender) { receipts_.set_sender(sender); }
-  void OnGap() { receipts_.OnGap(); }
+  void OnGap() {
+    receipts_.OnGap();
+    omissions_ = {};
+  }
   CommittedReceipts TakeReceipts();
 
  private:
@@ -44,6 +52,7 @@ class EntryApplier {
   bool applying_ = false;
   raft::Index uncommitted_index_ = 0;
   ReceiptReader receipts_;
+  Omissions omissions_;
   std::string reply_;  // Reused between effects.
 };
 

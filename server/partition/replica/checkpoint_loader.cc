@@ -1,5 +1,6 @@
 #include "server/partition/replica/checkpoint_loader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/checkpoint/capture.h"
@@ -7,15 +8,63 @@
 #include "storage/disk/failpoint.h"
 
 namespace server {
+namespace {
 
-void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done) {
+// Builds the keyspace as long as it fits. After that it only measures the remaining rows.
+class BoundedLoad {
+ public:
+  BoundedLoad(LoadedCheckpoint& out, base::MemoryBudget* memory)
+      : out_(out),
+        loader_(std::make_unique<storage::Loader>(*out.keyspace)),
+        reservation_(memory, base::MemoryUse::kUpkeep) {}
+
+  storage::Status Add(const storage::CheckpointRow& row) {
+    const uint64_t size = row.is_whole() ? row.value.size() : row.size;
+    if (row.offset == 0) NoteLargeKey(out_.largest, row.database, row.key, size);
+    if (!loader_) {
+      if (row.offset == 0) out_.needed_bytes += row.key.size() + size;
+      return {};
+    }
+    const uint64_t total =
+        out_.keyspace->memory_bytes() + std::max<uint64_t>(size, loader_->unfinished_bytes());
+    if (total > reservation_.bytes() + kStepBytes && !Reserve(total)) {
+      out_.needed_bytes = total + kClientBytes;
+      loader_.reset();
+      out_.keyspace.reset();
+      reservation_.ShrinkTo(0);
+      return {};
+    }
+    if (!row.is_whole()) reservation_.Settle(row.value.size());
+    return loader_->Add(row);
+  }
+
+ private:
+  static constexpr size_t kStepBytes = 256 << 10;
+  static constexpr size_t kClientBytes = 2 << 20;  // Loading leaves them free.
+
+  bool Reserve(size_t total) {
+    // A collection may outgrow its encoding. That part has been written already.
+    reservation_.Settle();
+    const base::Grant grant = reservation_.GrowOrWait(total - reservation_.bytes() + kClientBytes);
+    reservation_.ShrinkTo(total);
+    return grant == base::Grant::kYes;
+  }
+
+  LoadedCheckpoint& out_;
+  std::unique_ptr<storage::Loader> loader_;
+  base::Reservation reservation_;
+};
+
+}  // namespace
+
+void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done, LoadTerms terms) {
   auto loaded = std::make_shared<LoadedCheckpoint>();
   // Loaded keys count as accessed now. The executor's thread needs its own copy of the clock.
   const storage::AccessClock* clock = state_.keyspace().access_clock();
   const storage::AccessClock now = clock == nullptr ? storage::AccessClock() : *clock;
   ++shared_->loads;
-  executor_.Run([loaded, store = store_, id = state_.id(), now,
-                 shared = shared_] { *loaded = Read(*store, id, now, *shared); },
+  executor_.Run([loaded, store = store_, id = state_.id(), now, terms = std::move(terms),
+                 shared = shared_] { *loaded = Read(*store, id, now, terms, *shared); },
                 [loaded, done = std::move(done), shared = shared_] {
                   --shared->loads;
                   if (shared->alive) done(*loaded);
@@ -23,7 +72,8 @@ void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done) {
 }
 
 LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage::PartitionId id,
-                                        const storage::AccessClock& now, Shared& shared) {
+                                        const storage::AccessClock& now, const LoadTerms& terms,
+                                        Shared& shared) {
   if (storage::Failpoint("checkpoint.load")) return {.error = "failpoint checkpoint.load"};
   auto reader = storage::NewCountedReader(store, id);
   if (!reader && reader.error().code == storage::Code::kNotFound) return {};
@@ -33,20 +83,24 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   auto keyspace = std::make_unique<storage::Keyspace>(info.hash_seed);
   keyspace->set_access_clock(&now);
   keyspace->set_master_position(info.master_position);
-  storage::Loader loader(*keyspace);
+  LoadedCheckpoint loaded{.keyspace = std::move(keyspace), .snapshot = info.snapshot};
+  BoundedLoad loader(loaded, terms.memory);
   uint64_t keys = 0;
   while (true) {
     auto row = (*reader)->Next();
     if (!row) return {.error = row.error().what};
     if (!*row) break;
+    if (terms.omissions.OmitsKey({info.snapshot.last.index}, (*row)->database, (*row)->key))
+      continue;
     if (const storage::Status added = loader.Add(**row); !added) {
       return {.error = added.error().what};
     }
-    if (++keys % 1024 == 0) shared.loaded_keys.store(keys, std::memory_order_relaxed);
+    if (!(*row)->continues && ++keys % 1024 == 0)
+      shared.loaded_keys.store(keys, std::memory_order_relaxed);
   }
-  keyspace->set_access_clock(nullptr);
+  if (loaded.keyspace) loaded.keyspace->set_access_clock(nullptr);
   shared.loaded_keys.store(keys);
-  return {.keyspace = std::move(keyspace), .snapshot = info.snapshot};
+  return loaded;
 }
 
 }  // namespace server

@@ -6,7 +6,9 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "server/partition/execution/omissions.h"
 #include "server/partition/execution/partition_state.h"
 #include "server/partition/replica/executor.h"
 #include "storage/checkpoint/checkpoint_store.h"
@@ -14,10 +16,17 @@
 namespace server {
 
 struct LoadedCheckpoint {
-  // Null if the checkpoint is missing or unreadable. Only the latter sets `error`.
+  // Null if the checkpoint is missing, unreadable (`error`) or too large (`needed_bytes`).
   std::unique_ptr<storage::Keyspace> keyspace = nullptr;
   raft::SnapshotInfo snapshot = {};
   std::string error = {};
+  uint64_t needed_bytes = 0;  // At least.
+  std::vector<LargeKey> largest = {};
+};
+
+struct LoadTerms {
+  base::MemoryBudget* memory = nullptr;  // Null: there is no limit.
+  Omissions omissions = {};
 };
 
 class CheckpointLoader {
@@ -27,7 +36,7 @@ class CheckpointLoader {
   ~CheckpointLoader() { shared_->alive = false; }
 
   // Requires a store. Calls `done` on this thread, unless the loader is destroyed first.
-  void Load(std::function<void(LoadedCheckpoint&)> done);
+  void Load(std::function<void(LoadedCheckpoint&)> done, LoadTerms terms = {});
   bool busy() const { return shared_->loads != 0; }
   uint64_t loaded_keys() const { return shared_->loaded_keys.load(std::memory_order_relaxed); }
   uint64_t keys_to_load() const { return shared_->keys_to_load.load(std::memory_order_relaxed); }
@@ -42,7 +51,8 @@ class CheckpointLoader {
   };
 
   static LoadedCheckpoint Read(storage::CheckpointStore& store, storage::PartitionId id,
-                               const storage::AccessClock& now, Shared& shared);
+                               const storage::AccessClock& now, const LoadTerms& terms,
+                               Shared& shared);
 
   const PartitionState& state_;
   storage::CheckpointStore* const store_;

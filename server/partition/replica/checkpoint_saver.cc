@@ -1,15 +1,22 @@
 #include "server/partition/replica/checkpoint_saver.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/clock.h"
 #include "server/partition/execution/partition.h"
+#include "server/partition/replica/node_limits.h"
 
 namespace server {
 namespace {
 
 // The limit keeps the worker busy and bounds memory.
 constexpr int kSlicesInFlightMax = 4;
+constexpr size_t kHurriedSliceBytes = 512 << 10;
+// What a node's captures may preserve before they hurry, and before changes wait for them.
+constexpr size_t kHurriedBytes = 4 << 20;
+constexpr size_t kBehindBytes = 12 << 20;
+constexpr size_t kNegligibleBytes = 256 << 10;  // For one capture.
 
 }  // namespace
 
@@ -30,8 +37,12 @@ struct CheckpointSaver::Running {
 };
 
 CheckpointSaver::CheckpointSaver(Partition& partition, storage::CheckpointStore& store,
-                                 Executor& executor)
-    : partition_(partition), state_(partition.state()), store_(store), executor_(executor) {}
+                                 Executor& executor, NodeLimits* limits)
+    : partition_(partition),
+      state_(partition.state()),
+      store_(store),
+      executor_(executor),
+      limits_(limits) {}
 
 CheckpointSaver::~CheckpointSaver() { Abort(); }
 
@@ -83,8 +94,25 @@ void CheckpointSaver::WriteSlice(storage::CaptureSlice slice) {
       });
 }
 
+// The captures may always preserve as much as they leave free.
+void CheckpointSaver::SetPreserved(size_t bytes) {
+  const size_t growth = bytes - std::exchange(preserved_bytes_, bytes);
+  size_t total = bytes;
+  if (limits_ != nullptr) total = limits_->preserved_bytes += growth;
+  const bool was_behind = is_behind();
+  pace_ = Pace::kUsual;
+  if (bytes > kNegligibleBytes && total > kHurriedBytes &&
+      !base::MayAllocate(state_.options().memory, base::MemoryUse::kData, total))
+    pace_ = total > kBehindBytes ? Pace::kBehind : Pace::kHurried;
+  if (limits_ != nullptr && was_behind != is_behind())
+    limits_->checkpoints_behind += was_behind ? -1 : 1;
+}
+
 bool CheckpointSaver::Advance(size_t bytes_max) {
   if (running_ == nullptr || running_->finishing) return false;
+  SetPreserved(running_->capture->preserved_bytes());
+  if (pace_ != Pace::kUsual)
+    bytes_max = std::max(bytes_max, std::min(4 * bytes_max, kHurriedSliceBytes));
   if (!running_->capture->done()) {
     if (running_->slices_in_flight >= kSlicesInFlightMax) return false;
     storage::CaptureSlice slice = running_->capture->Next(bytes_max);
@@ -150,6 +178,7 @@ void CheckpointSaver::AbortUncommitted() {
 void CheckpointSaver::Discard(std::string reason) {
   running_->aborted = true;
   running_->capture.reset();
+  SetPreserved(0);
   // Delete the writer's files on the worker, after the steps that may still use them.
   executor_.Run([run = running_] { run->writer.reset(); }, [] {});
   running_.reset();

@@ -15,12 +15,14 @@
 
 namespace server {
 
+struct NodeLimits;
 class Partition;
 class PartitionState;
 
 class CheckpointSaver {
  public:
-  CheckpointSaver(Partition& partition, storage::CheckpointStore& store, Executor& executor);
+  CheckpointSaver(Partition& partition, storage::CheckpointStore& store, Executor& executor,
+                  NodeLimits* limits = nullptr);
   ~CheckpointSaver();
 
   // Starts a checkpoint unless one is running. The partition must be sealed.
@@ -33,7 +35,11 @@ class CheckpointSaver {
   Progress progress() const;
 
   // Captures about `bytes_max` more bytes. Returns true if it should be called again soon.
+  // It captures more while the node's captures preserve much.
   bool Advance(size_t bytes_max);
+  // Whether the captures preserve too much, so that changes to this partition should wait.
+  bool is_behind() const { return pace_ == Pace::kBehind; }
+  size_t preserved_bytes() const { return preserved_bytes_; }  // At the last Advance.
 
   // Discards the running checkpoint, because a truncation or snapshot has replaced its state.
   void Abort();
@@ -67,7 +73,9 @@ class CheckpointSaver {
 
  private:
   struct Running;
+  enum class Pace { kUsual, kHurried, kBehind };
 
+  void SetPreserved(size_t bytes);
   void WriteSlice(storage::CaptureSlice slice);
   void FinishAndIngest();
   void End(Result result);
@@ -77,6 +85,9 @@ class CheckpointSaver {
   PartitionState& state_;
   storage::CheckpointStore& store_;
   Executor& executor_;
+  NodeLimits* const limits_;
+  size_t preserved_bytes_ = 0;
+  Pace pace_ = Pace::kUsual;
   std::shared_ptr<Running> running_;  // Shared with the worker during a step.
   std::optional<Result> result_;
   raft::Position newest_;

@@ -84,6 +84,12 @@ bool CheckpointSchedule::Start() {
   return saver_->Start();
 }
 
+bool CheckpointSchedule::Advance(size_t bytes_max) {
+  if (!saver_) return false;
+  if (saver_->is_behind()) status_.RequestFlush();  // Replies or entries wait for this step.
+  return saver_->Advance(bytes_max);
+}
+
 void CheckpointSchedule::OnEnded(const CheckpointSaver::Result& result) {
   ticket_.Return();
   if (result.outcome == CheckpointSaver::Outcome::kFailed) {

@@ -33,10 +33,11 @@ class CheckpointSchedule {
   // Until that monotonic time, the size of the log starts no checkpoint.
   void PostponeUntil(uint64_t until_ms) { postponed_until_ms_ = until_ms; }
   // See CheckpointSaver::Advance.
-  bool Advance(size_t bytes_max) { return saver_ && saver_->Advance(bytes_max); }
+  bool Advance(size_t bytes_max);
   // Prepares quorum loss recovery, in which a new group continues from this replica's data. Commits
   // the whole log, takes a checkpoint and calls HostOwner::OnConcluded.
   void Conclude();
+  bool concluding() const { return concluding_; }
 
   // Returns the log position of the newest checkpoint known to be on disk, or {0, 0}.
   raft::Position newest() const { return saver_ ? saver_->newest() : raft::Position(); }

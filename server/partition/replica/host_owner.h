@@ -16,6 +16,7 @@
 
 namespace server {
 
+class MemoryShortage;
 class PartitionHost;
 
 class HostOwner : public CommandServices {
@@ -65,6 +66,8 @@ class HostOwner : public CommandServices {
   virtual void OnLost(PartitionHost& host, const std::string& reason) {
     Report(host, true, reason);
   }
+  // The replica's data does not fit into memory. `cause` is for clients, and empty at the end.
+  virtual void OnShortage(PartitionHost& /*host*/, const std::string& /*cause*/) {}
   // Whether a snapshot should be sent to this node now. OnBulkEnded reports the result.
   virtual bool AdmitBulk(raft::NodeId /*node*/) { return true; }
   virtual void OnBulkEnded(raft::NodeId /*node*/, bool /*ok*/) {}
@@ -92,6 +95,8 @@ class HostStatus {
     if (!std::exchange(lost_, true)) owner_.OnLost(host_, reason);
   }
   bool lost() const { return lost_; }
+  MemoryShortage& shortage() const { return *shortage_; }
+  void set_shortage(MemoryShortage& shortage) { shortage_ = &shortage; }
 
   // A component clears the flag when it gets work that needs a full Tick.
   void set_quiet(bool quiet) { quiet_ = quiet; }
@@ -100,6 +105,7 @@ class HostStatus {
  private:
   PartitionHost& host_;
   HostOwner& owner_;
+  MemoryShortage* shortage_ = nullptr;
   bool quiet_ = false;
   bool lost_ = false;
 };

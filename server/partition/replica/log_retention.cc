@@ -41,6 +41,7 @@ void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held,
   const raft::Log& log = core.log();
   Needs needs = NeedsOfFollowers(core);
   needs.follower = std::min(needs.follower, held.value_or(raft::kIndexMax));
+  if (logged_) replica.ReleasePostponed();
   if (logged_ || core.role() == raft::Role::kLeader) {
     replica.TrimWindow(std::min(needs.follower, needs.reserve));
   } else if (!replica.rebuilding()) {  // A rebuild applies the entries in memory again.

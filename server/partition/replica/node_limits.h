@@ -118,16 +118,21 @@ class JobLimit {
 
 struct NodeLimits {
   LogBudget log{0};
-  JobLimit checkpoints;  // Those that the growth of the log starts.
-  JobLimit snapshots;    // Those that this node sends to restore a replica.
+  JobLimit checkpoints;                     // Those that the growth of the log starts.
+  JobLimit snapshots;                       // Those that this node sends to restore a replica.
+  std::atomic<size_t> preserved_bytes = 0;  // By the captures of all running checkpoints.
+  std::atomic<int> checkpoints_behind = 0;  // See CheckpointSaver::is_behind.
   // With maxmemory-process, a replica frees its keyspace before it loads the replacement.
   std::atomic<bool> has_process_limit = false;
+
+  // Whether pipelines must wait for their replies.
+  bool slows_clients() const { return log.exhausted() || checkpoints_behind != 0; }
 
   // Call it before the first replica starts, and whenever one is added.
   void Resize(size_t log_bytes) {
     constexpr size_t kLogBytesPerSnapshot = 8 << 20;
     log.set_bytes(log_bytes);
-    // A checkpoint copies the values that change while it runs, at worst its whole partition.
+    // Each checkpoint has buffers, and copies the values that change while it runs.
     checkpoints.set_jobs_max(std::clamp<size_t>(log.replicas() / 8, 2, 16));
     snapshots.set_jobs_max(std::max<size_t>(log_bytes / kLogBytesPerSnapshot, 2));
   }

@@ -6,31 +6,35 @@
 
 namespace server {
 
-ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition, storage::SharedLog* log,
-                                 PartitionLog* partition_log, CheckpointSaver* saver,
-                                 CheckpointLoader& loader, Snapshots& snapshots,
-                                 const HostOptions& options)
+ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition,
+                                 const HostEnvironment& environment, PartitionLog* partition_log,
+                                 CheckpointSaver* saver, CheckpointLoader& loader,
+                                 Snapshots& snapshots, const HostOptions& options)
     : status_(status),
       partition_(partition),
-      log_(log),
+      log_(environment.log),
       partition_log_(partition_log),
       saver_(saver),
       loader_(loader),
       snapshots_(snapshots),
       initial_(options.initial),
       recreated_(options.recreated),
-      recovered_(options.recovered) {}
+      recovered_(options.recovered),
+      shortage_(status, partition, saver, environment) {}
 
 void ReplicaRecovery::Load(const Start& start) {
   if (saver_ == nullptr) return Restore({.last = {}, .configuration = initial_}, start);
-  loader_.Load([this, start](LoadedCheckpoint& loaded) {
+  const auto on_loaded = [this, start](LoadedCheckpoint& loaded) {
     // Starting without the checkpoint would lose acknowledged writes.
     if (!loaded.error.empty()) return status_.Lose("cannot load its checkpoint: " + loaded.error);
     if (loaded.keyspace) partition_.ReplaceKeyspace(std::move(loaded.keyspace));
     if (loaded.snapshot.last.index == 0 || recreated_) loaded.snapshot.configuration = initial_;
     saver_->set_newest(loaded.snapshot.last);
     Restore(loaded.snapshot, start);
-  });
+    if (loaded.needed_bytes != 0 && state_.started())
+      shortage_.Begin(loaded.needed_bytes, std::move(loaded.largest));
+  };
+  loader_.Load(on_loaded, {shortage_.memory()});
 }
 
 void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& start) {
@@ -91,25 +95,42 @@ void ReplicaRecovery::Rebuild() {
     return;
   }
   if (state_.replica().rebuilding()) snapshots_.UnloadIfLimited();
-  loader_.Load([this](LoadedCheckpoint& loaded) {
-    rebuilding_ = false;
-    if (std::exchange(rebuild_again_, false)) return Rebuild();
-    if (!loaded.error.empty()) {
-      return status_.Lose("cannot load its checkpoint: " + loaded.error);
-    }
-    if (!state_.replica().rebuilding()) return;  // A snapshot was installed meanwhile.
-    if (!loaded.keyspace) {
-      loaded.keyspace = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
-    }
-    // The loaded checkpoint may be a received snapshot that is not installed yet.
-    if (loaded.snapshot.last.index > state_.core().commit()) {
-      snapshots_.Install(std::move(loaded.keyspace), loaded.snapshot);
-    } else {
-      partition_.ReplaceKeyspace(std::move(loaded.keyspace));
-      state_.replica().Rebuilt(loaded.snapshot.last.index);
-    }
-    status_.RequestFlush();
-  });
+  const Omissions& omissions = shortage_.omissions();
+  loader_.Load([this, omissions](LoadedCheckpoint& loaded) { OnReloaded(loaded, omissions); },
+               {shortage_.memory(), omissions});
+}
+
+void ReplicaRecovery::OnReloaded(LoadedCheckpoint& loaded, const Omissions& omissions) {
+  rebuilding_ = false;
+  if (std::exchange(rebuild_again_, false)) return Rebuild();
+  if (!loaded.error.empty()) {
+    return status_.Lose("cannot load its checkpoint: " + loaded.error);
+  }
+  if (!state_.replica().rebuilding()) return;  // A snapshot was installed meanwhile.
+  if (loaded.needed_bytes != 0)
+    return shortage_.Begin(loaded.needed_bytes, std::move(loaded.largest));
+  if (!loaded.keyspace) {
+    loaded.keyspace = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
+  }
+  // The loaded checkpoint may be a received snapshot that is not installed yet.
+  if (loaded.snapshot.last.index > state_.core().commit()) {
+    snapshots_.Install(std::move(loaded.keyspace), loaded.snapshot);
+  } else {
+    partition_.ReplaceKeyspace(std::move(loaded.keyspace));
+    partition_.applier().set_omissions(omissions);
+    state_.replica().Rebuilt(loaded.snapshot.last.index, omissions.last_index());
+    shortage_.End();
+    has_omitted_ = omissions.last_index() > loaded.snapshot.last.index;
+    if (has_omitted_) saver_->set_full_next(true);  // Omitted rows leave no tombstones.
+  }
+  status_.RequestFlush();
+}
+
+void ReplicaRecovery::Tick(bool concludes) {
+  if (shortage_.Tick({.loads = loader_.busy() || snapshots_.receiving(), .concludes = concludes}))
+    Rebuild();
+  if (!state_.replica().rebuilding() && std::exchange(has_omitted_, false))
+    snapshots_.WantCheckpoint();
 }
 
 bool ReplicaRecovery::CheckLogReadable() {

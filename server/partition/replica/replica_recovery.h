@@ -8,6 +8,7 @@
 #include "server/partition/replica/checkpoint_saver.h"
 #include "server/partition/replica/host_options.h"
 #include "server/partition/replica/host_owner.h"
+#include "server/partition/replica/memory_shortage.h"
 #include "server/partition/replica/partition_log.h"
 #include "server/partition/replica/snapshots.h"
 
@@ -16,7 +17,7 @@ namespace server {
 class ReplicaRecovery {
  public:
   // Pointers are null if the partition runs without the corresponding files.
-  ReplicaRecovery(HostStatus& status, Partition& partition, storage::SharedLog* log,
+  ReplicaRecovery(HostStatus& status, Partition& partition, const HostEnvironment& environment,
                   PartitionLog* partition_log, CheckpointSaver* saver, CheckpointLoader& loader,
                   Snapshots& snapshots, const HostOptions& options);
 
@@ -26,11 +27,14 @@ class ReplicaRecovery {
   // Reloads the newest checkpoint. The replica then applies the log above it again.
   void Rebuild();
   bool rebuilding() const { return rebuilding_; }
+  // Tries to end a MemoryShortage. `concludes`: see CheckpointSchedule::Conclude.
+  void Tick(bool concludes);
   // Reports the replica as lost and returns false if a read of its log has failed.
   bool CheckLogReadable();
 
  private:
   void Restore(const raft::SnapshotInfo& snapshot, const Start& start);
+  void OnReloaded(LoadedCheckpoint& loaded, const Omissions& omissions);
   bool LogContinues(const raft::Position& checkpoint) const;
 
   HostStatus& status_;
@@ -44,6 +48,8 @@ class ReplicaRecovery {
   const raft::Configuration initial_;
   const bool recreated_;
   storage::SharedLog::Recovered recovered_;
+  MemoryShortage shortage_;
+  bool has_omitted_ = false;  // No checkpoint has been requested since.
   bool rebuilding_ = false;
   bool rebuild_again_ = false;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/partition/replica/memory_shortage.h"
 #include "server/partition/replica/replica_id.h"
 
 namespace server {
@@ -55,7 +56,8 @@ bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
   const auto& followers = state_.core().followers();
   const auto found = std::ranges::find(followers, follower, &raft::Progress::id);
   return state_.IsLeader() && found != followers.end() &&
-         found->state != raft::Progress::State::kReplicate;
+         (found->state != raft::Progress::State::kReplicate ||
+          status_.shortage().IsFollowerShort(follower));
 }
 
 // Without a log on disk, the entries after a checkpoint exist only in a bounded window in memory.
@@ -136,7 +138,30 @@ void Snapshots::OnSent(raft::NodeId follower, bool ok) {
 }
 
 void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
+  if (reply.transfer == MemoryShortage::kNoTransfer) return OnFollowerShort(from, reply.sequence);
   if (sender_ && sender_->follower() == from) sender_->OnReply(reply);
+}
+
+// The follower cannot apply the entries that have shrunk the data, so it gets their result. It
+// repeats its report every second.
+void Snapshots::OnFollowerShort(raft::NodeId follower, uint64_t free_bytes) {
+  constexpr uint64_t kRetryMs = 10'000;
+  status_.shortage().OnFollowerShort(follower);
+  if (saver_ == nullptr || sender_ || !state_.serving() || !MayNeedSnapshot(follower)) return;
+  const bool has_just_sent = delivered_ms_ != 0 && state_.monotonic_ms() < delivered_ms_ + kRetryMs;
+  if (has_just_sent || state_.keyspace().memory_bytes() >= free_bytes) return;
+  if (fitting_index_ == 0 || fitting_index_ > state_.executed()) fitting_index_ = state_.executed();
+  if (saver_->newest().index < fitting_index_) {
+    if (!saver_->running()) WantCheckpoint();
+    return;
+  }
+  SendTo(follower);
+  if (sender_) fitting_index_ = 0;
+}
+
+// Without a keyspace, any snapshot that is newer than the checkpoint may fit.
+raft::Index Snapshots::UselessUpTo() const {
+  return status_.shortage().active() ? saver_->newest().index : partition_.commit();
 }
 
 void Snapshots::OnLinkBroken(raft::NodeId node) {
@@ -156,10 +181,12 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   if (receiver_ && receiver_->Continues(chunk)) return receiver_->OnChunk(chunk);
   // Ignore a resend of the snapshot being loaded. A refusal would trigger another resend at once.
   if (loading_index_ != 0 && chunk.info.last.index == loading_index_) return;
+  // The same holds for one that did not fit.
+  if (chunk.info.last.index > partition_.commit() && chunk.info.last.index <= UselessUpTo()) return;
   if (chunk.sequence != 0 || (receiver_ && receiver_->Replaces(chunk))) return reply(0, false);
   // A snapshot must not roll state back. That includes the snapshot being loaded, which is already
   // on disk.
-  if (chunk.info.last.index <= std::max(partition_.commit(), loading_index_)) {
+  if (chunk.info.last.index <= std::max(UselessUpTo(), loading_index_)) {
     return reply(0, false);
   }
   status_.Report("receives a snapshot index=" + std::to_string(chunk.info.last.index));
@@ -174,9 +201,8 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
 }
 
 bool Snapshots::UnloadIfLimited() {
-  if (limits_ == nullptr || !limits_->has_process_limit ||
-      state_.core().role() != raft::Role::kFollower)
-    return false;
+  if (status_.shortage().active()) return true;
+  if (limits_ == nullptr || !limits_->has_process_limit || state_.IsLeader()) return false;
   saver_->Abort();
   state_.replica().Unload();
   auto empty = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
@@ -187,10 +213,16 @@ bool Snapshots::UnloadIfLimited() {
 
 void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
   loading_index_ = info.last.index;
-  loader_.Load([this, info, unloaded = UnloadIfLimited()](LoadedCheckpoint& loaded) {
+  const auto on_loaded = [this, info, unloaded = UnloadIfLimited()](LoadedCheckpoint& loaded) {
     if (loading_index_ == info.last.index) loading_index_ = 0;
     // A newer transfer may have begun, and it must continue.
     if (receiver_ && receiver_->last() == info.last) receiver_.reset();
+    if (loaded.needed_bytes != 0) {
+      saver_->set_newest(loaded.snapshot.last);
+      if (state_.replica().rebuilding() || state_.replica().WantsSnapshot(loaded.snapshot))
+        status_.shortage().Begin(loaded.needed_bytes, std::move(loaded.largest));
+      return;
+    }
     if (!loaded.error.empty() || !loaded.keyspace) {
       return status_.Lose("cannot load a received snapshot: " + loaded.error);
     }
@@ -202,10 +234,12 @@ void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
       if (unloaded && state_.replica().rebuilding()) {
         partition_.ReplaceKeyspace(std::move(loaded.keyspace));
         state_.replica().Rebuilt(loaded.snapshot.last.index);
+        status_.shortage().End();
       }
     }
     status_.RequestFlush();
-  });
+  };
+  loader_.Load(on_loaded, {status_.shortage().memory()});
 }
 
 // Drops a transfer that has failed, that the log has overtaken, or whose leader is gone. It would
@@ -217,7 +251,7 @@ void Snapshots::DropLateReceiver() {
       receiver_->term() == state_.term() && partition_.leader() != raft::kNobody;
   const bool is_orphan = !has_sender && receiver_->awaits_chunk() &&
                          state_.monotonic_ms() > chunk_ms_ + kOrphanTimeoutMs;
-  if (is_orphan || receiver_->failed() || receiver_->last().index <= partition_.commit())
+  if (is_orphan || receiver_->failed() || receiver_->last().index <= UselessUpTo())
     receiver_.reset();
 }
 
@@ -229,6 +263,7 @@ void Snapshots::Install(std::unique_ptr<storage::Keyspace> keyspace,
     saver_->set_full_next(receiver_ != nullptr);
   }
   partition_.InstallSnapshot(std::move(keyspace), info);
+  status_.shortage().End();
 }
 
 }  // namespace server

@@ -33,6 +33,7 @@ class Snapshots {
   raft::NodeId sending_to() const { return sender_ ? sender_->follower() : raft::kNobody; }
   // Whether a follower needs a newer checkpoint than the newest one.
   bool checkpoint_wanted() const { return checkpoint_wanted_; }
+  void WantCheckpoint() { checkpoint_wanted_ = true; }
   bool TakeCheckpointWanted() { return std::exchange(checkpoint_wanted_, false); }
 
   // The follower's side.
@@ -51,6 +52,8 @@ class Snapshots {
   bool MayNeedSnapshot(raft::NodeId follower) const;
   bool IsMove(raft::NodeId follower) const;
   void OnSent(raft::NodeId follower, bool ok);
+  void OnFollowerShort(raft::NodeId follower, uint64_t free_bytes);
+  raft::Index UselessUpTo() const;
   void DropFinishedSender();
   void RetryUnserved();
   void InstallReceived(const raft::SnapshotInfo& info);
@@ -75,6 +78,7 @@ class Snapshots {
   std::unique_ptr<SnapshotSender> sender_;
   uint64_t last_transfer_ = 0;
   bool checkpoint_wanted_ = false;
+  raft::Index fitting_index_ = 0;  // A follower that lacks memory awaits a checkpoint of this.
   std::unique_ptr<SnapshotReceiver> receiver_;
   uint64_t chunk_ms_ = 0;  // When the last chunk arrived.
   raft::Index loading_index_ = 0;
