@@ -14,6 +14,7 @@
 #include "server/api/busy_scripts.h"
 #include "server/api/cursors.h"
 #include "server/api/definition_set.h"
+#include "server/api/shortages.h"
 #include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
 #include "server/call/command_names.h"
@@ -38,6 +39,7 @@ struct NodeCounters {
   SharedDefinitions definitions;
   Cursors cursors;
   StoppedIndexes stopped_indexes;
+  Shortages shortages;
 };
 
 // CLIENT PAUSE
@@ -67,7 +69,7 @@ struct ShardState {
   PauseState pause = {};
   // cluster-require-full-coverage is on, and a partition has lacked a leader for too long.
   bool cluster_is_down = false;
-  bool log_memory_full = false;            // See LogBudget::exhausted.
+  bool log_memory_full = false;            // See NodeLimits::slows_clients.
   FeatureSet features = kDefaultFeatures;  // Those that the cluster has adopted.
   // Set while a script has occupied this thread for longer than busy-reply-threshold.
   std::optional<scripting::Kind> busy_with = {};

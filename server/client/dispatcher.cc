@@ -153,8 +153,11 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = ReplicationRefusal(state_, session_, command);
     if (!error.empty()) return Reject(&command, error);
   }
-  if (state_.loading() && (command.flags & kLoading) == 0) [[unlikely]]
-    return Reject(&command, kLoadingError);
+  if (state_.loading() && (command.flags & kLoading) == 0) [[unlikely]] {
+    const std::string cause = state_.counters.shortages.FirstCause();
+    if (cause.empty()) return Reject(&command, kLoadingError);
+    if (!MendsShortage(command)) return Reject(&command, "LOADING " + cause);
+  }
 
   std::optional<scripting::Kind> script = state_.busy_with;
   // The script's thread refuses the commands on keys. A single server must refuse PING, too.

@@ -12,9 +12,10 @@ bool HasCaughtUp(const raft::Core& core, const raft::Progress& follower) {
          follower.match + kEntriesBehindMax >= core.last().index;
 }
 
-// Null if all other voters are stopping too.
-const raft::Progress* BestSuccessor(const raft::Core& core, const Topology& topology,
+// Null if all other voters are stopping too, or lack memory.
+const raft::Progress* BestSuccessor(const PartitionHost& host, const Topology& topology,
                                     bool prefer_fit) {
+  const raft::Core& core = host.core();
   const auto unfit = [&](const raft::Progress& follower) {
     const ClusterNode* node = topology.Find(NodeOf(follower.id));
     return node == nullptr ? Unfit::kNo : node->unfit;
@@ -26,6 +27,7 @@ const raft::Progress* BestSuccessor(const raft::Core& core, const Topology& topo
   const raft::Progress* best = nullptr;
   for (const raft::Progress& follower : core.followers()) {
     if (!core.configuration().IsVoter(follower.id) || unfit(follower) == Unfit::kStopping) continue;
+    if (host.shortage().IsFollowerShort(follower.id)) continue;
     if (best == nullptr || rank(follower) < rank(*best)) best = &follower;
   }
   return best;
@@ -45,6 +47,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
   // Writes wait during a transfer, so it must not include a long catch-up.
   for (const raft::Progress& follower : core.followers()) {
     if (NodeOf(follower.id) != NodeOf(to) || !HasCaughtUp(core, follower)) continue;
+    if (host->shortage().IsFollowerShort(follower.id)) continue;
     BeginTransfer(host->partition(), follower.id);
     hosts.Activate(*host);
     return true;
@@ -54,7 +57,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
 
 bool HandOver(HostTable& hosts, PartitionHost& host, const Topology& topology, bool prefer_fit) {
   if (!host.partition().started() || !host.state().IsLeader()) return false;
-  const raft::Progress* best = BestSuccessor(host.core(), topology, prefer_fit);
+  const raft::Progress* best = BestSuccessor(host, topology, prefer_fit);
   if (best != nullptr) TransferLeadership(hosts, host.id(), best->id);
   return best != nullptr;
 }

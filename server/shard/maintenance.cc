@@ -153,6 +153,7 @@ void Maintenance::StartNextCheckpoint() {
   for (; !round_.remaining.empty(); round_.remaining.pop_front()) {
     PartitionHost* host = hosts_.Find(round_.remaining.front());
     if (host == nullptr) continue;
+    if (host->shortage().active()) round_.errors.aborted = host->shortage().cause();
     round_.repeat_first = host->checkpoints().running();
     if (round_.repeat_first || host->checkpoints().Start()) return hosts_.Activate(*host);
   }

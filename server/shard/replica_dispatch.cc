@@ -186,7 +186,8 @@ void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
     --loop_.state().counters.partitions_loading;
   }
   const raft::Core& core = state.core();
-  const raft::NodeId leader = serves || !state.IsLeader() ? core.leader() : raft::kNobody;
+  const bool is_known = serves || !state.IsLeader() || host.shortage().active();
+  const raft::NodeId leader = is_known ? core.leader() : raft::kNobody;
   node_.OnLeader(host.id(), NodeOf(leader), core.term());
 
   if (serves == std::exchange(host.served_mark, serves)) return;
@@ -198,6 +199,10 @@ void ReplicaDispatch::OnRoleChanged(PartitionHost& host) {
   logging::Info("partition {} {} term={} log={}/{}", host.id(),
                 serves ? "became leader" : "ceased to lead", core.term(), core.last().term,
                 core.last().index);
+}
+
+void ReplicaDispatch::OnShortage(PartitionHost& host, const std::string& cause) {
+  loop_.state().counters.shortages.Set(host.id(), cause);
 }
 
 void ReplicaDispatch::OnSettled(PartitionHost& host) {

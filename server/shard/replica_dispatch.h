@@ -52,6 +52,7 @@ class ReplicaDispatch final : public Replicas::Owner {
 
   // Roles and membership.
   void OnRoleChanged(PartitionHost& host) override;
+  void OnShortage(PartitionHost& host, const std::string& cause) override;
   void OnSettled(PartitionHost& host) override;
   void OnRecreated(PartitionHost& host) override { node_.OnRecreated(host.id()); }
   void OnStranded(PartitionHost& host, const std::optional<Stranded>& stranded) override {

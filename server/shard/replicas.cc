@@ -209,7 +209,7 @@ void Replicas::Flush() {
   do {
     hosts_.ForEachActive([this](PartitionHost& host) { FlushHost(host); });
   } while (log_.writer().Write() && hosts_.has_active());
-  loop_.state().log_memory_full = loop_.shared().limits.log.exhausted();
+  loop_.state().log_memory_full = loop_.shared().limits.slows_clients();
   hosts_.ServeWaiters();
 }
 

@@ -97,6 +97,7 @@ void ShardHealth::LogLoading() {
   if (!loop_.state().loading()) return;
   for (const auto& host : hosts_.all()) {
     if (host->ready_mark || loop_.monotonic_ms() - host->load_began_ms <= 1000) continue;
+    if (host->shortage().active()) continue;
     if (host->partition().started()) {
       logging::Info("partition {} replays its log", host->id());
     } else {

@@ -262,6 +262,8 @@ std::string PersistenceSection(const InfoParts& parts) {
   InfoSection section("Persistence");
   section.Add("loading", loading ? 1 : 0);
   section.Add("async_loading", 0);
+  const std::string shortage = parts.caller.state().counters.shortages.FirstCause();
+  if (!shortage.empty()) section.Add("loading_blocked_by", shortage);
   const LoadStatus& load = parts.home.replication.load;
   if (load.running) {
     const auto elapsed_s = static_cast<uint64_t>(std::max<int64_t>(now_s - load.began_s, 0));

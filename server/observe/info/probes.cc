@@ -12,7 +12,7 @@ namespace {
 PartitionReport ReportOf(const PartitionHost& host, bool control) {
   PartitionReport report{.id = host.id(), .replica = host.replica_id(), .control = control};
   const PartitionState& state = host.state();
-  report.loaded = state.started() && !host.lost();
+  report.loaded = state.started() && !host.lost() && !host.shortage().active();
   if (!report.loaded) return report;
   const raft::Replica& replica = state.replica();
   const raft::Core& core = replica.core();

@@ -9,6 +9,7 @@
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
+#include "server/partition/replica/memory_shortage.h"
 
 namespace server {
 namespace {
@@ -24,6 +25,18 @@ bool NamesOnlyPartitionsBelow(uint32_t count, const StepRequest& request) {
 bool DependsOnSlots(const Command& command) {
   return &command != &commands::kBarrier && &command != &commands::kCountReplicas &&
          &command != &commands::kSlotChunk && !commands::IsTransactionStep(command);
+}
+
+// For a leader without a keyspace.
+void MendOrRefuse(Deferred command, MemoryShortage& shortage, GatedReplies& replies) {
+  Outcome outcome;
+  std::optional<Gate> gate;
+  if (command.call && !command.call->transaction && MendsShortage(*command.command)) {
+    const PartitionCall::Step& step = command.call->steps.front();
+    gate = shortage.Mend(step.database, step.views(), outcome.reply);
+  }
+  if (gate) return replies.AnswerWhenOpen(*gate, std::move(outcome), std::move(command.answer));
+  command.answer(Outcome::Of(Outcome::Status::kRefused, "LOADING " + shortage.cause()));
 }
 
 }  // namespace
@@ -62,6 +75,8 @@ Admission DeferredCommands::Admit(const Deferred& command) {
 
 void DeferredCommands::Submit(Deferred command) {
   status_.set_quiet(false);
+  if (status_.shortage().active() && partition_.state().IsLeader()) [[unlikely]]
+    return MendOrRefuse(std::move(command), status_.shortage(), replies_);
   const Admission admission = Admit(command);
   if (waiting_.empty() && admission != Admission::kNoLeader) return Run(std::move(command));
   // Queue behind waiting commands to keep the arrival order.

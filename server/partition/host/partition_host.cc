@@ -29,13 +29,13 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
       saver_(environment.store == nullptr
                  ? nullptr
                  : std::make_unique<CheckpointSaver>(partition_, *environment.store,
-                                                     environment.executor)),
+                                                     environment.executor, environment.limits)),
       loader_(partition_.state(), environment.store, environment.executor),
       membership_(status_, partition_, options),
       retention_(status_, partition_, environment, saver_.get(), membership_, options),
       snapshots_(status_, partition_, saver_.get(), loader_, retention_, environment,
                  options.snapshot_chunk_bytes),
-      recovery_(status_, partition_, environment.log, log_.get(), saver_.get(), loader_, snapshots_,
+      recovery_(status_, partition_, environment, log_.get(), saver_.get(), loader_, snapshots_,
                 options),
       checkpoints_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_,
                    membership_, environment.limits, options.checkpoint_log_bytes),
@@ -78,6 +78,7 @@ void PartitionHost::SetMap(const discovery::PartitionMap& map) {
 std::vector<Deferred> PartitionHost::Close() {
   if (partition_.started()) replies_.ServeWaiters();
   verifier_.Abandon();
+  shortage().End();
   partition_.feed().OnGap();
   replies_.FailAll();
   return deferred_.Close();
@@ -85,7 +86,7 @@ std::vector<Deferred> PartitionHost::Close() {
 
 uint64_t PartitionHost::entries_to_apply() const {
   if (lost()) return 0;
-  if (!partition_.started() || indexing.pending) return UINT64_MAX;
+  if (!partition_.started() || indexing.pending || shortage().active()) return UINT64_MAX;
   const raft::Index last = core().last().index;
   return last - std::min(state().executed(), last);
 }
@@ -108,8 +109,9 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
   verifier_.Tick(monotonic_ms);
   deferred_.Tick(monotonic_ms);
   retention_.Tick(monotonic_ms, snapshots_.sending_to());
+  recovery_.Tick(checkpoints_.concluding());
   checkpoints_.Tick();
-  leader_watch_.Tick(monotonic_ms, snapshots_.loading());
+  leader_watch_.Tick(monotonic_ms, snapshots_.loading() || shortage().active());
   membership_.Reconfigure(monotonic_ms);
   status_.set_quiet(HasNothingToWaitFor());
   quiet_last_ = core().last().index;
@@ -119,8 +121,8 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
 bool PartitionHost::HasNothingToWaitFor() const {
   return HasStableLeader(state()) && membership_.idle() && partition_.idle() && deferred_.idle() &&
          !snapshots_.transferring() && !snapshots_.checkpoint_wanted() && !checkpoints_.running() &&
-         !checkpoints_.waiting() && !recovery_.rebuilding() && !verifier_.running() &&
-         !verifier_.digesting() && (slots_.idle() || !state().IsLeader());
+         !checkpoints_.waiting() && !recovery_.rebuilding() && !shortage().WantsTick() &&
+         !verifier_.running() && !verifier_.digesting() && (slots_.idle() || !state().IsLeader());
 }
 
 bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
@@ -131,7 +133,8 @@ bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
 }
 
 bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
-  if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring())
+  if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring() ||
+      shortage().WantsTick())
     return true;
   return core().WantsTick(monotonic_ms) || (state().serving() && !slots_.idle());
 }

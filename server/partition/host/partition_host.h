@@ -82,6 +82,7 @@ class PartitionHost final : private PartitionOwner {
   const SlotKeeper& slots() const { return slots_; }
   GatedReplies& replies() { return replies_; }
   CheckpointLoader& loader() { return loader_; }
+  MemoryShortage& shortage() const { return status_.shortage(); }
 
   storage::PartitionId id() const { return partition_.id(); }
   raft::NodeId replica_id() const { return partition_.options().raft.id; }

@@ -54,6 +54,8 @@ void RaftDriver::OnStored(uint64_t ticket) {
 void RaftDriver::Flush() {
   if (!state_.started()) return;
   entry_.Seal();
+  if (held_commit_ != 0 && !HoldsReplies()) [[unlikely]]
+    OpenGates(held_commit_);
   state_.replica().Flush();
   gates_.CloseRound();
   if (const bool serves = state_.replica().IsServing(); serves != state_.serving()) {
@@ -78,9 +80,33 @@ void RaftDriver::TrimWindow() {
   if (state_.replica().HasMoreToApply()) status_.RequestFlush();
 }
 
+bool RaftDriver::IsPaused() {
+  return status_.shortage().IsPaused() || (saver_ != nullptr && saver_->is_behind() &&
+                                           !state_.IsLeader() && !retention_.window_overdrawn());
+}
+
+bool RaftDriver::HasRoomFor(const raft::Entry& entry) {
+  return status_.shortage().HasRoomFor(entry,
+                                       !retention_.has_log() && retention_.window_overdrawn());
+}
+
+// Writers wait for a checkpoint as they would for a slow log, wherever they are connected.
+bool RaftDriver::HoldsReplies() const {
+  constexpr uint64_t kHeldMsMax = 100;
+  return saver_ != nullptr && saver_->is_behind() && state_.replica().IsServing() &&
+         state_.monotonic_ms() < opened_ms_ + kHeldMsMax;
+}
+
 void RaftDriver::OnCommitted(raft::Index commit) {
-  gates_.OnCommitted(commit);
+  held_commit_ = commit;
   if (partition_.feed().active()) partition_.feed().OnCommitted(state_.core().log(), commit);
+  if (!HoldsReplies()) OpenGates(commit);
+}
+
+void RaftDriver::OpenGates(raft::Index commit) {
+  held_commit_ = 0;
+  opened_ms_ = state_.monotonic_ms();
+  gates_.OnCommitted(commit);
   notifier_.SendUpTo(gates_.commit());
   if (gates_.has_waiters()) status_.owner().OnGatesOpened(status_.host());
 }

@@ -40,6 +40,8 @@ class RaftDriver final : public raft::StateMachine {
  private:
   // raft::StateMachine
   void Apply(const raft::Entry& entry) override { partition_.applier().Apply(entry); }
+  bool IsPaused() override;
+  bool HasRoomFor(const raft::Entry& entry) override;
   void OnCommitted(raft::Index commit) override;
   void OnTruncated(const raft::Core::Truncation& truncation) override;
   void OnReplacedStored() override;
@@ -52,6 +54,8 @@ class RaftDriver final : public raft::StateMachine {
   }
 
   void AnnounceRole();
+  bool HoldsReplies() const;
+  void OpenGates(raft::Index commit);
 
   HostStatus& status_;
   Partition& partition_;
@@ -65,6 +69,8 @@ class RaftDriver final : public raft::StateMachine {
   Snapshots& snapshots_;
   ReplicaRecovery& recovery_;
   DeferredCommands& deferred_;
+  raft::Index held_commit_ = 0;  // The gates have not learned it yet.
+  uint64_t opened_ms_ = 0;
 };
 
 }  // namespace server
