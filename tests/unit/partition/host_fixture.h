@@ -24,7 +24,7 @@ struct QuietOwner final : PartitionHost::Owner {
     ready.insert(ready.end(), connections.begin(), connections.end());
   }
   std::string MovedError(uint16_t, raft::NodeId, bool) const override { return "MOVED"; }
-  void Report(PartitionHost&, bool, const std::string&) override {}
+  void Report(PartitionHost&, bool error, const std::string& event) override { if (error) errors += event; }
   void OnLost(PartitionHost&, const std::string& reason) override { lost.push_back(reason); }
   void OnStranded(PartitionHost&, const std::optional<Stranded>& now) override { stranded = now; }
   void OnConcluded(PartitionHost&, const raft::Position& last) override { concluded = last; }
@@ -37,6 +37,7 @@ struct QuietOwner final : PartitionHost::Owner {
   std::vector<std::string> lost;
   std::optional<Stranded> stranded;
   std::optional<raft::Position> concluded;
+  std::string errors;
   size_t active = 0;
   ReplicaRoom room;
   FeatureSet adopted = FeatureSet::All();
