@@ -42,7 +42,7 @@ void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held,
   Needs needs = NeedsOfFollowers(core);
   needs.follower = std::min(needs.follower, held.value_or(raft::kIndexMax));
   if (logged_) replica.ReleasePostponed();
-  if (logged_ || core.role() == raft::Role::kLeader) {
+  if (logged_ || (core.role() == raft::Role::kLeader && !replica.rebuilding())) {
     replica.TrimWindow(std::min(needs.follower, needs.reserve));
   } else if (!replica.rebuilding()) {  // A rebuild applies the entries in memory again.
     ReleaseOld(replica, monotonic_ms);

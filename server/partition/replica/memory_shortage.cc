@@ -14,10 +14,10 @@ namespace {
 constexpr uint64_t kShortageCheckMs = 1000;
 constexpr uint64_t kShortageReportHoldsMs = 3 * kShortageCheckMs;
 
-// Finds the largest amount that the budget grants now, up to a bound.
-uint64_t GrantableBytes(base::MemoryBudget* memory, uint64_t bytes_max) {
+// Finds the largest amount that the budget grants now.
+uint64_t GrantableBytes(base::MemoryBudget* memory) {
   uint64_t bytes = 0;
-  for (uint64_t step = bytes_max / 2; step > base::kUnreservedBytes; step /= 2) {
+  for (uint64_t step = uint64_t{1} << 40; step > base::kUnreservedBytes; step /= 2) {
     if (base::MayAllocate(memory, base::MemoryUse::kUpkeep, bytes + step)) bytes += step;
   }
   return bytes;
@@ -137,7 +137,7 @@ void MemoryShortage::OnFreed(std::vector<LargeKey> largest) {
   omissions_.ForgetUpTo(saver_->newest().index);
   std::string event =
       "does not fit into memory, and stays on disk needed_bytes=" + std::to_string(needed_bytes_) +
-      " free_bytes=" + std::to_string(GrantableBytes(memory_, 2 * needed_bytes_));
+      " free_bytes=" + std::to_string(GrantableBytes(memory_));
   for (const LargeKey& key : largest_) {
     event += " key=";
     resp::AppendQuoted(key.name.substr(0, kNameBytesShown), event);
@@ -167,7 +167,7 @@ bool MemoryShortage::Tick(Activity activity) {
   checked_ms_ = now_ms;
 
   // needed_bytes_ is a lower bound, so an attempt may fail again. The next one needs a new reason.
-  const uint64_t free_bytes = activity.loads ? 0 : GrantableBytes(memory_, 4 * needed_bytes_);
+  const uint64_t free_bytes = activity.loads ? 0 : GrantableBytes(memory_);
   const bool has_more_memory =
       free_bytes >= needed_bytes_ &&
       (free_bytes > tried_free_bytes_ + tried_free_bytes_ / 16 || now_ms - tried_ms_ > kRetryMs);

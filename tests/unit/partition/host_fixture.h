@@ -24,7 +24,9 @@ struct QuietOwner final : PartitionHost::Owner {
     ready.insert(ready.end(), connections.begin(), connections.end());
   }
   std::string MovedError(uint16_t, raft::NodeId, bool) const override { return "MOVED"; }
-  void Report(PartitionHost&, bool error, const std::string& event) override { if (error) errors += event; }
+  void Report(PartitionHost&, bool error, const std::string& event) override {
+    if (error) errors += event;
+  }
   void OnLost(PartitionHost&, const std::string& reason) override { lost.push_back(reason); }
   void OnStranded(PartitionHost&, const std::optional<Stranded>& now) override { stranded = now; }
   void OnConcluded(PartitionHost&, const raft::Position& last) override { concluded = last; }
@@ -82,10 +84,9 @@ class HostFixture {
  public:
   explicit HostFixture(std::vector<raft::NodeId> voters = {1, 2, 3}, bool reads_by_round = false,
                        storage::CheckpointStore* store = nullptr, size_t entry_bytes_max = 0,
-                       uint32_t partitions = 1, base::MemoryBudget* memory = nullptr) {
+                       uint32_t partitions = 1) {
     PartitionHost::Options options;
     options.partition.entry_bytes_max = entry_bytes_max;
-    options.partition.memory = memory;
     options.partition.raft.id = 1;
     options.partition.reads_by_round = reads_by_round;
     options.initial.voters = std::move(voters);

@@ -1,0 +1,209 @@
+#include <doctest/doctest.h>
+
+#include "server/partition/execution/partition_call.h"
+#include "tests/simulation/memory_store.h"
+#include "tests/simulation/simulated_disk.h"
+#include "tests/unit/fixed_budget.h"
+#include "tests/unit/partition/host_fixture.h"
+
+namespace server::host_memory_test {
+namespace {
+
+using Words = std::vector<std::string>;
+constexpr size_t kAmple = 100 << 20;
+constexpr size_t kScarce = 3 << 20;
+
+// Replicas with logs in memory, and a budget each.
+struct Group {
+  struct Member {
+    FixedBudget budget{kAmple};
+    sim::MemoryStore store;
+    sim::SimulatedDisk disk{1};
+    std::unique_ptr<storage::SharedLog> log;
+    QuietOwner owner;
+    HeldExecutor executor;
+    SentMessages transport;
+    std::unique_ptr<PartitionHost> host;
+  };
+
+  explicit Group(size_t count, bool has_logs = true) : members(count), logged(has_logs) {
+    Restart(kAmple);
+  }
+  ~Group() {
+    for (const Member& member : members) CHECK(member.owner.lost.empty());
+  }
+
+  void Restart(size_t budget_bytes) {
+    for (size_t i = 0; i < members.size(); ++i) {
+      Member& member = members[i];
+      member.host.reset();
+      member.log.reset();
+      member.budget.bytes_max = budget_bytes;
+      HostOptions options;
+      if (logged) {
+        member.log =
+            storage::SharedLog::Open(
+                member.disk,
+                {.directory = "wal", .segment_bytes = 1 << 20, .cluster_id = "c", .node_id = "n"},
+                nullptr)
+                .value();
+        options.recovered = member.log->TakeRecovered()[0];
+      }
+      options.partition.raft.id = options.partition.raft.seed = i + 1;
+      options.partition.memory = &member.budget;
+      for (size_t id = 1; id <= members.size(); ++id) options.initial.voters.push_back(id);
+      member.host = std::make_unique<PartitionHost>(
+          options, HostEnvironment{member.owner, member.executor, &member.store, member.log.get(),
+                                   member.transport});
+      member.host->SetMap(discovery::PartitionMap(1));
+      member.host->Load();
+    }
+    Run(15'000);
+  }
+
+  void Run(uint64_t ms) {
+    for (const uint64_t end_ms = now_ms + ms; now_ms < end_ms; now_ms += 10) {
+      for (Member& member : members) member.host->state().SetTime(1, now_ms);
+      for (Member& member : members) Step(member);
+    }
+  }
+  void Step(Member& member) {
+    PartitionHost& host = *member.host;
+    if (!is_worker_stuck) member.executor.RunAll();
+    host.Tick(now_ms);
+    host.checkpoints().Advance(128 << 10);
+    host.Flush();
+    while (auto job = logged ? member.log->TakeJob(true) : nullptr) {
+      job->Run();
+      REQUIRE(member.log->Complete(std::move(job)));
+      host.OnLogSafe(member.log->durable_sequence());
+    }
+    for (const auto& [to, message] : std::exchange(member.transport.sent, {}))
+      members[to - 1].host->OnMessage(host.replica_id(), message);
+  }
+
+  Member& Find(bool leads) {
+    const auto found = std::ranges::find(
+        members, leads, [](const Member& each) { return each.host->state().IsLeader(); });
+    REQUIRE((found != members.end()));
+    return *found;
+  }
+  std::string Ask(Words args) {
+    auto call = std::make_shared<PartitionCall>();
+    Deferred deferred;
+    deferred.command = FindCommand(args[0]);
+    call->steps.push_back({deferred.command, std::move(args), 0, {}});
+    deferred.call = call;
+    const auto reply = std::make_shared<std::string>();
+    deferred.answer = [reply](const Outcome& outcome) { *reply = outcome.reply; };
+    Find(true).host->Submit(std::move(deferred));
+    for (int i = 0; i < 100 && reply->empty(); ++i) Run(10);
+    return *reply;
+  }
+  void Fill() {
+    Ask({"set", "small", "1"});
+    Ask({"set", "large", std::string(kScarce, 'x')});
+    Run(200);
+  }
+  void Save() {
+    for (Member& member : members) REQUIRE(member.host->checkpoints().Start());
+    Run(1000);
+  }
+
+  std::deque<Member> members;
+  const bool logged;
+  bool is_worker_stuck = false;
+  uint64_t now_ms = 1;
+};
+
+TEST_CASE("shortage: data that no replica can load waits for memory or a deletion") {
+  struct Case {
+    size_t members;
+    bool logged;
+    bool saved;
+  };
+  for (const Case each :
+       {Case{1, false, true}, {1, true, true}, {1, true, false}, {3, true, true}}) {
+    for (const std::string_view cure : {"memory", "del", "flushall"}) {
+      INFO(each.members, each.logged, each.saved, std::string(cure));
+      Group group(each.members, each.logged);
+      group.Fill();
+      if (each.saved) group.Save();
+      group.Ask({"append", "large", "x"});
+      group.Ask({"incr", "small"});
+      group.Restart(kScarce);
+      CHECK(group.members[0].owner.errors.find("key=\"large\"") != std::string::npos);
+      CHECK(group.Ask({"get", "small"}).starts_with("-LOADING partition 0 does not fit"));
+      CHECK(group.Ask({"del", "small"}).starts_with("-LOADING"));
+
+      const size_t budget_bytes = cure == "memory" ? kAmple : kScarce;
+      for (auto& member : group.members) member.budget.bytes_max = budget_bytes;
+      if (cure == "del") CHECK(group.Ask({"del", "large"}) == ":1\r\n");
+      if (cure == "flushall") CHECK(group.Ask({"flushall"}) == "+OK\r\n");
+      group.Run(10'000);
+      for (const bool restarts : {false, true}) {
+        group.members[0].owner.errors.clear();
+        if (restarts) group.Restart(budget_bytes);
+        const std::string small = each.logged ? "$1\r\n2\r\n" : "$1\r\n1\r\n";
+        CHECK(group.Ask({"get", "small"}) == (cure == "flushall" ? "$-1\r\n" : small));
+        CHECK(group.Ask({"exists", "large"}) == (cure == "memory" ? ":1\r\n" : ":0\r\n"));
+        CHECK(group.members[0].owner.errors.empty());
+      }
+    }
+  }
+}
+
+TEST_CASE("shortage: a key that another was made from is not omitted") {
+  Group group(1);
+  group.Fill();
+  group.Save();
+  group.Ask({"rename", "large", "other"});
+  group.Ask({"set", "large", "1"});
+  group.Ask({"del", "large"});
+  group.Restart(kScarce);
+  CHECK(group.Ask({"del", "large"}).starts_with("-LOADING"));
+  group.Restart(kAmple);
+  CHECK(group.Ask({"exists", "other"}) == ":1\r\n");
+}
+
+TEST_CASE("shortage: a small follower continues once its leader's data has shrunk") {
+  for (const bool logged : {true, false}) {
+    for (const Words& shrink : {Words{"del", "large"}, Words{"set", "large", "1"}}) {
+      INFO(logged, shrink[0]);
+      Group group(3, logged);
+      Group::Member& follower = group.Find(false);
+      follower.budget.bytes_max = kScarce;
+      group.Fill();
+      group.Run(5000);
+      REQUIRE(follower.host->shortage().active());
+      group.Ask(shrink);
+      group.Run(5000);
+      CHECK_FALSE(follower.host->replica().rebuilding());
+      CHECK(follower.host->state().executed() == group.Find(true).host->state().executed());
+      CHECK(follower.host->keyspace().size() == group.Find(true).host->keyspace().size());
+    }
+  }
+}
+
+TEST_CASE("host: changes wait for a checkpoint that preserves too much") {
+  Group group(3);
+  for (int i = 0; i < 5; ++i) group.Ask({"setrange", std::to_string(i), "3000000", "x"});
+  group.Run(200);
+  for (auto& member : group.members) member.budget.bytes_max = kScarce;
+  group.is_worker_stuck = true;
+  group.Save();
+  group.Ask({"flushall"});
+  group.Run(200);
+  const uint64_t began_ms = group.now_ms;
+  for (int i = 0; i < 5; ++i) CHECK(group.Ask({"set", "key", "1"}) == "+OK\r\n");
+  CHECK(group.now_ms - began_ms >= 400);  // Of the simulated clock.
+  CHECK(group.Find(false).host->keyspace().size() == 0);
+
+  group.is_worker_stuck = false;
+  group.Run(2000);
+  CHECK(group.Find(true).store.Find(0)->rows.size() == 5);
+  CHECK(group.Find(false).host->keyspace().size() == 1);
+}
+
+}  // namespace
+}  // namespace server::host_memory_test
