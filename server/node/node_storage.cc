@@ -116,8 +116,9 @@ bool NodeStorage::OpenStore() {
       if (!store) return tl::unexpected(store.error());
       return storage::CheckpointStore::Opened{.store = std::move(*store), .replaced = {}};
     }
-    if (has_peers) return storage::CheckpointStore::OpenOrReplace(directory, {});
-    auto store = storage::CheckpointStore::Open(directory);
+    const storage::CheckpointStore::Options options{.memory = &shards_.shared().memory.reserved};
+    if (has_peers) return storage::CheckpointStore::OpenOrReplace(directory, options);
+    auto store = storage::CheckpointStore::Open(directory, options);
     if (!store) return tl::unexpected(store.error());
     return storage::CheckpointStore::Opened{.store = std::move(*store), .replaced = {}};
   };

@@ -20,7 +20,7 @@ struct ReplicaRoom {
 class CommandServices {
  public:
   virtual ~CommandServices() = default;
-  // See CommandRunner for these three.
+  // See CommandRunner for these two.
   virtual int64_t Publish(ChannelKind /*kind*/, std::string_view /*channel*/,
                           std::string_view /*message*/) {
     return 0;

@@ -81,12 +81,12 @@ void DataLoader::OnLoaded(storage::Result<RedisData> data) {
 
 void DataLoader::WriteCheckpoint() {
   const auto write = [&store = worker_.store(), data = data_, snapshot = snapshot_,
-                      progress = progress_] {
+                      progress = progress_, memory = loop_.state().memory] {
     storage::Keyspace& keyspace = *data->keyspace;
     return storage::WriteFullCheckpoint(
         keyspace, store, 0,
         {snapshot, keyspace.hash_seed(), keyspace.size(), keyspace.master_position()},
-        progress->cancelled);
+        progress->cancelled, memory);
   };
   // Without a log, only a checkpoint of the control group makes the definitions durable.
   worker_.Checkpoint([this, write](const std::string& error) {
