@@ -2,7 +2,9 @@
 
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/note_index.h"
+#include "storage/keyspace/string_buffer.h"
 #include "storage/keyspace/undo_log.h"
+#include "storage/keyspace/value_pins.h"
 #include "storage/types/hash.h"
 
 namespace storage {
@@ -11,6 +13,14 @@ namespace {
 // Collections above this many elements are freed as garbage, not in the command that deletes them.
 constexpr size_t kElementsFreedAtOnce = 128;
 constexpr size_t kFamilyBytesFreedAtOnce = 64 << 10;
+
+bool IsSlowToFree(const Item& item) {
+  if (item.type() == Type::kString) return item.string().size() > kHeapStringBytesMax;
+  if (item.type() != Type::kFamily && item.value_size() > kElementsFreedAtOnce) return true;
+  // The groups of a stream, like a family's value, may be many allocations.
+  return item.memory_bytes() >
+         (item.type() >= Type::kFamily ? kFamilyBytesFreedAtOnce : kHeapStringBytesMax);
+}
 
 // As in Redis, a scan of a sparse table may return an empty page instead of walking the whole
 // table.
@@ -120,7 +130,8 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   const bool had_expiry = item->expires();
   const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
   const bool is_kept = state_.undo != nullptr && !item->has_flag(Item::kCovered);
-  if (expiry_fits && !is_kept && ItemFactory::Overwrite(item, value)) {
+  if (expiry_fits && !is_kept && !(state_.pins && state_.pins->Has(*item)) &&
+      ItemFactory::Overwrite(item, value)) {
     if (!had_expiry && expire_at_ms == kNoExpiry) return item;
     ItemFactory::WithExpiry(item, expire_at_ms);
     if (had_expiry != item->expires()) TrackExpiry(key.hash, item, had_expiry, item);
@@ -156,6 +167,11 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   const bool owns_buffer =
       state_.undo == nullptr || !state_.undo->BeforeWrite({this, key}, *item, offset, bytes.size());
 
+  const void* frozen = nullptr;
+  if (state_.pins) [[unlikely]] {
+    state_.pins->BeforeWrite(*item, offset, bytes.size());
+    frozen = item->value_address();
+  }
   const size_t bytes_before = item->memory_bytes();
   const Item* before = item;
   const bool expires = item->expires();
@@ -164,6 +180,7 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   if (!bytes.empty()) {
     std::memcpy(ItemFactory::MutableString(item) + offset, bytes.data(), bytes.size());
   }
+  if (frozen != nullptr) state_.pins->OnMoved(frozen, *item);
   AccountResize(*item, bytes_before);
   if (item != before) {
     at.Replace(item);
@@ -198,6 +215,7 @@ Item* Database::Insert(const HashedKey& key, Item* item) {
   assert(Find(key) == nullptr);
   Notify(key);
   AddNew(key, item);
+  if (state_.pins) state_.pins->OnMoved(item->value_address(), *item);
   TrackFields(key.hash, item);
   return item;
 }
@@ -211,6 +229,15 @@ bool Database::Delete(const HashedKey& key) {
   return true;
 }
 
+Item* Database::Take(const HashedKey& key) {
+  assert(index_ == kLedgerDatabase);
+  assert(state_.undo == nullptr);
+  if (Find(key) == nullptr) return nullptr;
+  Item* item = Extract(key);
+  item->set_flag(Item::kPersisted, false);  // The key has a tombstone now.
+  return item;
+}
+
 void Database::Rename(const HashedKey& from, const HashedKey& to) {
   Notify(from);
   if (from.key == to.key) return;
@@ -222,7 +249,8 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, from}, {this, to}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
   state_.access.OnModified(*item);
-  AddUsed(to, ItemFactory::Rekey(item, to.key));
+  item = AddUsed(to, ItemFactory::Rekey(item, to.key));
+  if (state_.pins) state_.pins->OnMoved(item->value_address(), *item);
 }
 
 void Database::MoveTo(Database& target, const HashedKey& key) {
@@ -330,10 +358,8 @@ void Database::Discard(Item* item, uint64_t hash) {
 }
 
 void Database::Free(Item* item) {
-  const bool large = item->type() == Type::kFamily ? item->memory_bytes() > kFamilyBytesFreedAtOnce
-                                                   : item->type() != Type::kString &&
-                                                         item->value_size() > kElementsFreedAtOnce;
-  if (large) {
+  if (state_.pins && state_.pins->Take(item)) return;
+  if (IsSlowToFree(*item)) {
     state_.garbage_bin().AddItem(item);
   } else {
     ItemFactory::Destroy(item);

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "storage/keyspace/note_index.h"
+#include "storage/keyspace/string_buffer.h"
+#include "storage/keyspace/value_pins.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"
@@ -19,7 +21,7 @@ bool Defragmenter::Step(Keyspace& keyspace, Mover& mover) {
   if (!unfinished_.empty()) {
     Unfinished& value = unfinished_.back();
     Item* item = keyspace.database(database_).Find(keyspace.Hash(value.key));
-    value.cursor = item == nullptr ? 0 : MoveValue(*item, value.cursor, mover);
+    value.cursor = item == nullptr ? 0 : MoveValue(keyspace.state_, *item, value.cursor, mover);
     if (value.cursor == 0) unfinished_.pop_back();
     return true;
   }
@@ -64,7 +66,7 @@ void Defragmenter::MoveItem(Database& database, const Table::SlotRef& ref, Mover
   Mover::Counts& counts = mover.counts();
   const uint64_t hits_before = counts.hits;
   Item* item = ref.item();
-  if (const uint64_t cursor = MoveValue(*item, 0, mover); cursor != 0)
+  if (const uint64_t cursor = MoveValue(database.state_, *item, 0, mover); cursor != 0)
     unfinished_.push_back({std::string(item->key()), cursor});
   if (item->has_note()) {
     const std::string_view note = item->packed_note();
@@ -84,7 +86,9 @@ void Defragmenter::MoveItem(Database& database, const Table::SlotRef& ref, Mover
   ++(counts.hits != hits_before ? counts.key_hits : counts.key_misses);
 }
 
-uint64_t Defragmenter::MoveValue(Item& item, uint64_t cursor, Mover& mover) {
+uint64_t Defragmenter::MoveValue(const KeyspaceState& state, Item& item, uint64_t cursor,
+                                 Mover& mover) {
+  if (state.pins && state.pins->Has(item)) return 0;  // Views point into it.
   const auto move = [&](auto& collection) {
     auto* moved = cursor == 0 ? mover.Object(&collection) : &collection;
     item.Store<void*>(item.pointer_offset(), moved);
@@ -92,7 +96,7 @@ uint64_t Defragmenter::MoveValue(Item& item, uint64_t cursor, Mover& mover) {
   };
   switch (item.type()) {
     case Type::kString:
-      if (item.has_flag(Item::kExternal)) {
+      if (item.has_flag(Item::kExternal) && !IsMappedBuffer(item.external_capacity())) {
         const size_t capacity = item.external_capacity();
         item.set_external(mover.Block(static_cast<char*>(item.pointer()), capacity), capacity);
       }

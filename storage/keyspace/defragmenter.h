@@ -33,7 +33,7 @@ class Defragmenter {
 
   void StepInTable(Database& database, Mover& mover);
   void MoveItem(Database& database, const Table::SlotRef& ref, Mover& mover);
-  static uint64_t MoveValue(Item& item, uint64_t cursor, Mover& mover);
+  static uint64_t MoveValue(const KeyspaceState& state, Item& item, uint64_t cursor, Mover& mover);
 
   int database_ = 0;
   size_t table_ = 0;  // The keys come first, then the tables of deadlines.

@@ -19,9 +19,14 @@ constexpr size_t kHurryKeys = 16;
 constexpr size_t kKeyCost = 64;
 constexpr size_t kElementCost = 32;
 constexpr size_t kKeysAtOnce = 16;
+constexpr size_t kFrozenSliceBytes = 16 << 10;
+constexpr size_t kFreezeCost = 4 << 10;  // Freezing is of no use for a cheaper value.
+// Above this number, changes help to read the frozen values, which may keep deleted ones alive.
+constexpr size_t kFrozenValuesMax = 4;
 
 size_t CostOf(const Item& item) {
-  return kKeyCost + item.value_size() * (item.type() == Type::kString ? 1 : kElementCost);
+  if (item.type() == Type::kString) return kKeyCost + item.value_size();
+  return kKeyCost + std::max(item.value_size() * kElementCost, item.memory_bytes());
 }
 
 }  // namespace
@@ -31,9 +36,10 @@ DigestWalk::DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of
       databases_(keyspace.databases_in_use().begin(), keyspace.databases_in_use().end()),
       range_of_(std::move(range_of)),
       digests_(ranges) {
-  // The ledger is small, and its changes are not reported.
-  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [this](const Item& item) {
-    Add(kLedgerDatabase, item);
+  // The ledger has few keys, and its changes are not reported.
+  size_t cost = 0;
+  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const Item& item) {
+    Add(kLedgerDatabase, item, cost);
   });
 }
 
@@ -48,15 +54,34 @@ bool DigestWalk::IsPassed(int database, uint64_t hash) const {
   return hash < Database::HashAt(cursor_);
 }
 
-void DigestWalk::Add(int database, const Item& item) {
-  digests_[range_of_(item.key())].Add(Digest(database, item));
+void DigestWalk::Add(int database, const Item& item, size_t& cost) {
+  const size_t range = range_of_(item.key());
+  const size_t own_cost = CostOf(item);
+  if (own_cost > kFreezeCost && cost + own_cost >= kLargeValueBytes) {
+    frozen_.push_back({range, FrozenDigest::Freeze(keyspace_, database, item)});
+    return;
+  }
+  digests_[range].Add(Digest(database, item));
+  cost += own_cost;
+}
+
+// Returns the cost.
+size_t DigestWalk::ReadFrozen() {
+  if (const std::optional<KeyspaceDigest> digest = frozen_.back().digest->Step(kFrozenSliceBytes)) {
+    digests_[frozen_.back().range].Add(*digest);
+    frozen_.pop_back();
+  }
+  return kFrozenSliceBytes;
 }
 
 void DigestWalk::BeforeChange(int database, const HashedKey& key) {
   if (done() || lost_) return;
   if (!IsPassed(database, key.hash) && !cleared_[static_cast<size_t>(database)] &&
       known_.insert(IdOf(database, key.key)).second) {
-    if (const Item* item = keyspace_.database(database).Find(key)) Add(database, *item);
+    size_t cost = 0;
+    const size_t frozen_max = std::max(frozen_.size(), kFrozenValuesMax);
+    if (const Item* item = keyspace_.database(database).Find(key)) Add(database, *item, cost);
+    while (frozen_.size() > frozen_max && cost < 2 * kLargeValueBytes) cost += ReadFrozen();
   }
   if (known_.size() > kKnownKeysMax) ReadSome(kHurryKeys);
 }
@@ -69,12 +94,14 @@ void DigestWalk::BeforeClear(int database) {
   if (keyspace_.database(database).size() > kKeysReadBeforeClear) {
     lost_ = true;
     known_.clear();
+    frozen_.clear();
     return;
   }
+  size_t cost = 0;
   keyspace_.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
     const HashedKey key = keyspace_.Hash(item.key());
     if (!IsPassed(database, key.hash) && !known_.contains(IdOf(database, key.key))) {
-      Add(database, item);
+      Add(database, item, cost);
     }
   });
 }
@@ -85,6 +112,7 @@ void DigestWalk::Step(size_t cost_max) {
 
 // Advances by about `keys` keys and returns the cost.
 size_t DigestWalk::ReadSome(size_t keys) {
+  if (!frozen_.empty()) return ReadFrozen();
   if (done()) return 0;
   size_t cost = kKeyCost;  // Empty buckets cost time too.
   if (!cleared_[static_cast<size_t>(database_)]) {
@@ -93,8 +121,7 @@ size_t DigestWalk::ReadSome(size_t keys) {
       // After segments have merged, a bucket may begin before the cursor.
       if (IsPassed(database, keyspace_.Hash(item.key()).hash)) return;
       if (!known_.empty() && known_.contains(IdOf(database, item.key()))) return;
-      Add(database, item);
-      cost += CostOf(item);
+      Add(database, item, cost);
     });
   } else {
     cursor_ = 0;
@@ -102,7 +129,7 @@ size_t DigestWalk::ReadSome(size_t keys) {
   if (cursor_ != 0) return cost;
   const auto next = std::ranges::upper_bound(databases_, database_);
   database_ = next != databases_.end() ? *next : kDatabases;
-  if (done()) known_ = {};
+  if (database_ == kDatabases) known_ = {};
   return cost;
 }
 

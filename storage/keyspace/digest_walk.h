@@ -9,11 +9,13 @@
 #include <bitset>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string_view>
 #include <unordered_set>
 #include <vector>
 
 #include "storage/keyspace/digest.h"
+#include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace storage {
@@ -29,9 +31,9 @@ class DigestWalk {
   void BeforeChange(int database, const HashedKey& key);
   void BeforeClear(int database);
 
-  // Reads keys that cost about `cost_max` bytes of work; a large collection is read whole.
+  // Reads keys that cost about `cost_max` bytes of work. A large value takes several steps.
   void Step(size_t cost_max);
-  bool done() const { return database_ == kDatabases; }
+  bool done() const { return database_ == kDatabases && frozen_.empty(); }
   // True if a database was cleared that was too large to read first. The walk has no result then.
   bool lost() const { return lost_; }
   const std::vector<KeyspaceDigest>& digests() const { return digests_; }  // Once it is done.
@@ -48,9 +50,16 @@ class DigestWalk {
   };
   static KeyId IdOf(int database, std::string_view key);
 
+  struct Frozen {
+    size_t range;
+    std::unique_ptr<FrozenDigest> digest;
+  };
+
   bool IsPassed(int database, uint64_t hash) const;
   size_t ReadSome(size_t keys);
-  void Add(int database, const Item& item);
+  size_t ReadFrozen();
+  // Reads or freezes the item. `cost` is the work of the caller so far, and grows.
+  void Add(int database, const Item& item, size_t& cost);
 
   const Keyspace& keyspace_;
   const std::vector<int> databases_;  // The others were unused when the walk began.
@@ -64,6 +73,7 @@ class DigestWalk {
   std::bitset<kDatabases> cleared_;  // Their current keys are newer than the walk.
   // Keys ahead of the cursor to skip: they are new, or were read before a change.
   std::unordered_set<KeyId, LowBits> known_;
+  std::vector<Frozen> frozen_;  // They are read before further keys.
 };
 
 }  // namespace storage

@@ -7,6 +7,7 @@
 
 #include "storage/keyspace/allocation.h"
 #include "storage/keyspace/note.h"
+#include "storage/keyspace/string_buffer.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"
 #include "storage/types/number.h"
@@ -25,6 +26,8 @@ char* Allocate(size_t bytes, bool zeros = false) {
   if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
   return static_cast<char*>(memory);
 }
+
+constexpr size_t kZeroedBufferBytes = 1 << 20;  // A string that grows to this gets zeroed memory.
 
 using NoteSize = uint16_t;
 static_assert(kTagsMax * (kTagBytesMax + 2) + 64 <= UINT16_MAX);
@@ -170,6 +173,10 @@ bool Item::is_packed() const {
   return false;
 }
 
+const void* Item::value_address() const {
+  return type_ != Type::kFamily && (is_inline() || is_packed()) ? nullptr : pointer();
+}
+
 size_t Item::allocated_bytes() const {
   if (allocated_units_ != 0) return size_t{allocated_units_} * 16;
   return AllocationBytes(size_t{key_offset_} + key_size_);  // Such a long key has no inline value.
@@ -221,8 +228,9 @@ Item* ItemFactory::NewString(std::string_view key, std::string_view value, int64
   Item* item = NewShell(key, Type::kString, flags, is_inline ? value.size() : 0);
   if (expiry_flag != 0) item->set_expiry(expire_at_ms);
   if (!is_inline) {
-    const size_t capacity = AllocationBytes(value.size());
-    item->set_external(Allocate(capacity), capacity);
+    const size_t capacity = BufferCapacity(value.size());
+    item->set_external(IsMappedBuffer(capacity) ? MapBuffer(capacity) : Allocate(capacity),
+                       capacity);
   }
   item->value_size_ = static_cast<uint32_t>(value.size());
   if (!value.empty()) std::memcpy(MutableString(item), value.data(), value.size());
@@ -296,8 +304,9 @@ Item* ItemFactory::CloneSmall(const Item& item) {
 void ItemFactory::FreeValue(Item* item) {
   switch (item->type_) {
     case Type::kString:
-      if (item->has_flag(Item::kExternal)) std::free(item->pointer());
-      return;
+      if (item->is_inline()) return;
+      if (!IsMappedBuffer(item->external_capacity())) return std::free(item->pointer());
+      return UnmapBuffer(MutableString(item), item->external_capacity());
     case Type::kList:
       delete &item->list();
       return;
@@ -352,42 +361,73 @@ bool ItemFactory::Overwrite(Item* item, std::string_view value) {
   return true;
 }
 
+size_t ItemFactory::CapacityOf(const Item& string) {
+  if (!string.is_inline()) return string.external_capacity();
+  return std::min(kInlineValueBytes,
+                  string.allocated_bytes() - string.key_offset_ - string.key_size_);
+}
+
+size_t ItemFactory::GrowthBytes(const Item* or_null, size_t new_size) {
+  const size_t capacity =
+      or_null != nullptr && or_null->type_ == Type::kString ? CapacityOf(*or_null) : 0;
+  if (new_size <= capacity) return 0;
+  return GrownCapacity(new_size) - (IsMappedBuffer(capacity) ? capacity : 0);
+}
+
+Item* ItemFactory::Reserve(Item* item, size_t capacity, bool owns_buffer) {
+  if (IsMappedBuffer(CapacityOf(*item))) {
+    assert(owns_buffer);
+    item->set_external(RemapBuffer(MutableString(item), CapacityOf(*item), capacity), capacity);
+    return item;
+  }
+  char* grown = IsMappedBuffer(capacity) ? MapBuffer(capacity)
+                                         : Allocate(capacity, capacity >= kZeroedBufferBytes);
+  std::memcpy(grown, MutableString(item), item->value_size_);
+  if (item->is_inline()) {
+    const auto flags = static_cast<uint8_t>(item->flags_ | Item::kExternal);
+    Item* moved = NewShell(item->key(), Type::kString, flags, 0);
+    if (item->has_flag(Item::kExpirySlot)) moved->set_expiry(item->expire_at_ms());
+    if (item->has_flag(Item::kNoteSlot)) moved->set_note_pointer(item->note_pointer());
+    moved->epoch_ = item->epoch_;
+    moved->set_access(item->access());
+    moved->value_size_ = item->value_size_;
+    std::free(std::exchange(item, moved));
+  } else if (owns_buffer) {
+    std::free(item->pointer());
+  }
+  item->set_external(grown, capacity);
+  return item;
+}
+
 Item* ItemFactory::Resize(Item* item, size_t size, bool owns_buffer) {
   assert(item->type_ == Type::kString);
   assert(size <= UINT32_MAX);
   const size_t old_size = item->value_size_;
-  const bool external = item->has_flag(Item::kExternal);
-  const size_t inline_end = size_t{item->key_offset_} + item->key_size_ + size;
-  const bool fits = external ? size <= item->external_capacity()
-                             : size <= kInlineValueBytes && inline_end <= item->allocated_bytes();
-  bool is_zero = false;  // True if the bytes after the old value are already zero.
-  if (!fits) {
-    constexpr size_t kLargeBytes = 1 << 20;
-    // Grow by half, so that appending n bytes one by one copies O(n) bytes in total.
-    const size_t capacity = AllocationBytes(size + size / 2);
-    is_zero = capacity >= kLargeBytes;
-    char* grown = Allocate(capacity, is_zero);
-    std::memcpy(grown, MutableString(item), old_size);
-    if (external) {
-      if (owns_buffer) std::free(item->pointer());
-      item->set_external(grown, capacity);
-    } else {
-      const auto flags = static_cast<uint8_t>(item->flags_ | Item::kExternal);
-      Item* moved = NewShell(item->key(), Type::kString, flags, 0);
-      if (item->has_flag(Item::kExpirySlot)) moved->set_expiry(item->expire_at_ms());
-      if (item->has_flag(Item::kNoteSlot)) moved->set_note_pointer(item->note_pointer());
-      moved->epoch_ = item->epoch_;
-      moved->set_access(item->access());
-      moved->set_external(grown, capacity);
-      std::free(item);
-      item = moved;
-    }
+  size_t dirty_end = size;  // The bytes from here on are already zero.
+  if (const size_t capacity = CapacityOf(*item); size > capacity) {
+    item = Reserve(item, GrownCapacity(size), owns_buffer);
+    if (item->external_capacity() >= kZeroedBufferBytes) dirty_end = capacity;
   }
-  if (size > old_size && !is_zero) {
-    std::memset(MutableString(item) + old_size, 0, size - old_size);
-  }
+  if (dirty_end > old_size) std::memset(MutableString(item) + old_size, 0, dirty_end - old_size);
   item->value_size_ = static_cast<uint32_t>(size);
   item->set_flag(Item::kGrown, true);
+  return item;
+}
+
+Item* ItemFactory::AppendPiece(Item* item, std::string_view bytes, size_t final_size) {
+  const size_t size = item->value_size_ + bytes.size();
+  if (item->is_inline() && size <= kInlineValueBytes) {
+    Item* longer = NewString(item->key(), std::string(item->string()).append(bytes), kNoExpiry);
+    Destroy(item);
+    return longer;
+  }
+  if (size > CapacityOf(*item)) {
+    const size_t wanted = std::max(size, std::min(final_size, kHeapStringBytesMax + 1));
+    item = Reserve(item, final_size < size ? GrownCapacity(size) : BufferCapacity(wanted),
+                   /*owns_buffer=*/true);
+  }
+  bytes.copy(MutableString(item) + item->value_size_, bytes.size());
+  item->value_size_ = static_cast<uint32_t>(size);
   return item;
 }
 

@@ -98,6 +98,8 @@ class Item {
   size_t value_size() const;
   // True for a list, set, sorted set or hash without elements. A keyspace must not hold one.
   bool is_empty_collection() const;
+  // Identifies the value while the item moves. Null for an inline string or a packed collection.
+  const void* value_address() const;
 
  private:
   friend class Database;
@@ -203,9 +205,14 @@ class ItemFactory {
   // Writes a string's new value where the old one is; false if it does not fit or would waste much.
   static bool Overwrite(Item* item, std::string_view value);
   // Truncates or zero-pads a string to `size`, with spare capacity. The item may move. Without
-  // `owns_buffer`, an outgrown buffer is not freed.
+  // `owns_buffer`, an outgrown buffer is not freed, and must not be mapped.
   static Item* Resize(Item* item, size_t size, bool owns_buffer = true);
   static char* MutableString(Item* item);
+  // The bytes that Database::WriteString allocates to give a string, or a missing key, this size.
+  static size_t GrowthBytes(const Item* or_null, size_t new_size);
+  // Appends to a string that is being decoded, and has no expiry or note. The item may move.
+  // `final_size` is untrusted, and 0 if it is unknown.
+  static Item* AppendPiece(Item* item, std::string_view bytes, size_t final_size);
 
   // Change the key or expiry and keep the value, access bits and flags. The old item is freed
   // unless it is changed in place. That invalidates references to an inline string or a Hash.
@@ -221,6 +228,8 @@ class ItemFactory {
   static Item* CloneSmall(const Item& item);  // An inline string or a packed collection.
   static Item* NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes);
   static Item* Reshape(Item* item, std::string_view key, bool expiry_slot, bool note_slot = false);
+  static size_t CapacityOf(const Item& string);
+  static Item* Reserve(Item* item, size_t capacity, bool owns_buffer);
   static void FreeValue(Item* item);
 };
 

@@ -5,6 +5,7 @@
 
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/undo_log.h"
+#include "storage/keyspace/value_pins.h"
 
 namespace storage {
 
@@ -29,11 +30,20 @@ void Garbage::AddTable(Table& table) {
   tables_.push_back(std::move(taken));
 }
 
+void KeyspaceState::Release(std::shared_ptr<Table>& table) {
+  if (table.use_count() == 1 && table->size() != 0) {
+    if (pins) pins->TakeFrom(*table);
+    garbage_bin().AddTable(*table);
+  }
+  table.reset();
+}
+
 Keyspace::Keyspace(uint64_t hash_seed) : state_(hash_seed) {}
 
 Keyspace::~Keyspace() {
   assert(state_.capture == nullptr);  // A capture would read freed memory.
   assert(state_.undo == nullptr);
+  state_.pins.reset();
   if (ledger_) state_.garbage_bin().AddTable(ledger_->table_);
   for (const auto& database : databases_) {
     if (database) state_.garbage_bin().AddTable(database->table_);

@@ -82,6 +82,9 @@ class Database {
   // Takes an item that was made elsewhere (RESTORE), under a key that does not exist.
   Item* Insert(const HashedKey& key, Item* item);
   bool Delete(const HashedKey& key);
+  // Removes a key of the ledger and returns its item, or null. It cannot be undone. The value may
+  // be frozen, so the caller must Insert it again.
+  Item* Take(const HashedKey& key);
   // Moves the value and its expiry to `to`, replacing what was there. `from` must exist.
   void Rename(const HashedKey& from, const HashedKey& to);
   // Moves the key to another database, where it must not exist.
@@ -266,6 +269,7 @@ class Keyspace {
   friend class Defragmenter;
   friend class Loader;
   friend class UndoLog;
+  friend class ValuePins;
 
   Database& At(int index) const {
     const auto at = static_cast<size_t>(index);

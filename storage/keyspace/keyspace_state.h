@@ -15,6 +15,10 @@
 namespace storage {
 
 class UndoLog;
+class ValuePins;
+struct DeleteValuePins {
+  void operator()(ValuePins* pins) const;
+};
 
 // A key with its hash under the keyspace's seed, computed once per command.
 struct HashedKey {
@@ -84,6 +88,7 @@ struct KeyspaceState {
   ChangeObserver* observer = nullptr;
   UndoLog* undo = nullptr;
   std::unique_ptr<Garbage> garbage;
+  std::unique_ptr<ValuePins, DeleteValuePins> pins;  // Null unless a value is frozen.
   AccessRecorder access;
 
   // Each capture begins a new epoch, and an item carries the epoch of its last change. An item of
@@ -99,10 +104,7 @@ struct KeyspaceState {
     return *garbage;
   }
   // Drops a share of a cleared table. With the last share, its items become garbage.
-  void Release(std::shared_ptr<Table>& table) {
-    if (table.use_count() == 1 && table->size() != 0) garbage_bin().AddTable(*table);
-    table.reset();
-  }
+  void Release(std::shared_ptr<Table>& table);
 };
 
 }  // namespace storage

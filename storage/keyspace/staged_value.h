@@ -29,8 +29,13 @@ class StagedValue {
   void Begin(uint64_t size);
   // Both fail unless the value exists, and drop it if it is malformed.
   Status Add(std::string_view bytes);
-  Result<ItemPtr> Take(std::string_view key);  // The caller inserts the item into this keyspace.
+  // The caller must insert the item into this keyspace at once, because it may be frozen.
+  Result<ItemPtr> Take(std::string_view key);
   void Drop();
+
+ private:
+  Keyspace& keyspace_;
+  std::string name_;
 };
 
 }  // namespace storage

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "storage/keyspace/note_index.h"
+#include "storage/keyspace/string_buffer.h"
+#include "storage/keyspace/value_pins.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"
@@ -89,11 +91,12 @@ void UndoLog::BeforeMove(const Key& from, const Key& to, Item& item) {
   }
   steps_.Add([old = Copy(from), now = Copy(to), expire_at_ms = item.expire_at_ms(),
               had_slot = item.has_flag(Item::kExpirySlot),
-              persisted = item.has_flag(Item::kPersisted)](Keyspace&) {
+              persisted = item.has_flag(Item::kPersisted)](Keyspace& keyspace) {
     Item* moved = ItemFactory::Reshape(now.database->Extract(now.name), old.name.key, had_slot);
     moved = ItemFactory::WithExpiry(moved, expire_at_ms);
     moved->set_flag(Item::kPersisted, persisted);
     old.database->AddUsed(old.name, moved);
+    ValuePins::OnMoved(keyspace, moved->value_address(), *moved);
   });
 }
 
@@ -103,15 +106,18 @@ bool UndoLog::BeforeWrite(const Key& key, Item& item, size_t offset, size_t size
     CoverBy(ItemFactory::CloneSmall(item), key, item);
     return false;
   }
-  if (offset + size > item.external_capacity()) {
+  if (offset + size > item.external_capacity() && !IsMappedBuffer(item.external_capacity())) {
     CoverBy(ItemFactory::CloneShell(item), key, item);
     return true;
   }
   const std::string_view value = item.string();
   const size_t begin = std::min(offset, value.size());
   steps_.Add([at = Copy(key), begin, bytes = steps_.Copy(value.substr(begin, size)),
-              old_size = item.value_size_, grown = item.has_flag(Item::kGrown)](Keyspace&) {
+              old_size = item.value_size_,
+              grown = item.has_flag(Item::kGrown)](Keyspace& keyspace) {
     Item* written = at.database->WriteString(at.name, begin, bytes);
+    if (const auto& pins = keyspace.state_.pins)
+      pins->BeforeWrite(*written, old_size, written->value_size_ - old_size);
     written->value_size_ = old_size;
     written->set_flag(Item::kGrown, grown);
   });

@@ -16,8 +16,14 @@ struct ItemDeleter {
 };
 using ItemPtr = std::unique_ptr<Item, ItemDeleter>;
 
+inline constexpr uint8_t kValueHasExpiry = 0x10;
+inline constexpr uint8_t kValueHasNote = 0x20;
+
+Error MalformedValue();
+
 // Appends the item's type, expiry, note and value; not its key.
 void EncodeValue(const Item& item, std::string& out);
+void EncodeValueHead(const Item& item, std::string& out);  // Without the value.
 // EncodeValue in parts, with the contract of storage/types/encode_parts.h.
 uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out);
 

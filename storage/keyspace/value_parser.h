@@ -1,10 +1,15 @@
 // Reads an encoded value (value_codec.h) from pieces that may break anywhere, and passes on its
-// elements. It buffers at most one element or block. The input is untrusted.
+// elements. It buffers at most one element or block. The input is untrusted. Only a visitor can
+// find duplicate members, deadlines without a field, and stream blocks that are out of order.
 #pragma once
 
+#include <bit>
 #include <cstdint>
+#include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "storage/keyspace/item.h"
 #include "storage/result.h"
@@ -12,6 +17,19 @@
 #include "storage/types/stream.h"
 
 namespace storage {
+
+// What precedes the payload of every value.
+struct ValuePrefix {
+  Type type = Type::kString;
+  int64_t expire_at_ms = kNoExpiry;
+  std::string_view note = {};
+};
+
+// These return nullopt for malformed input.
+std::optional<ValuePrefix> TakeValuePrefix(std::string_view& bytes);
+std::optional<Packed> DecodeListBlock(std::string_view bytes);
+// The first byte of the payload of an unpacked set, sorted set or hash. Lower kinds are compact.
+int UnpackedKindOf(Type type);
 
 struct ValueHead {
   Type type = Type::kString;
@@ -35,11 +53,14 @@ class ValueVisitor {
  public:
   virtual ~ValueVisitor() = default;
   virtual bool OnHead(const ValueHead& head) = 0;
+  // Gets a compact payload when the parser finishes. By default, it passes on the elements.
+  virtual bool OnCompact(Type type, std::string_view payload);
 
   virtual bool OnStringBytes(std::string_view /*bytes*/) { return false; }
   virtual bool OnListBlock(Packed&& /*block*/) { return false; }
   virtual bool OnMember(std::string_view /*member*/) { return false; }
   virtual bool OnScoredMember(std::string_view /*member*/, double /*score*/) { return false; }
+  // Deadlines come in the order of their times, and fields in any order.
   virtual bool OnFieldDeadline(std::string_view /*field*/, int64_t /*at_ms*/) { return false; }
   virtual bool OnField(std::string_view /*field*/, std::string_view /*value*/) { return false; }
   virtual bool OnFamilyChunk(std::string_view /*chunk*/) { return false; }
@@ -62,14 +83,65 @@ class ValueVisitor {
   }
 };
 
+// A parser between two records, without a buffer. The ledger stores it (staged_value.h), so the
+// fields and the numbers of the stages never change.
+struct ParserState {
+  enum class Stage : uint8_t {
+    kHead,
+    kCompact,
+    kTail,  // The bytes of a string or the chunks of a family's value, up to the end.
+    kDeadlinesHead,
+    kDeadlines,
+    kElements,
+    kGroupCount,
+    kGroups,
+    kConsumers,
+    kPendingCount,
+    kPending,
+    kProducersHead,
+    kProducers,
+    kMessages,
+    kEnd,
+  };
+
+  // Removes the whole records from `bytes`. Returns how many bytes to add to the rest before the
+  // next call is of use, or nullopt for malformed input.
+  std::optional<uint64_t> Parse(std::string_view& bytes, ValueVisitor& visitor);
+  bool Finish(std::string_view rest, ValueVisitor& visitor) const;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.size, self.parsed_bytes, self.stage, self.type, self.count,
+                    self.inner_count, self.consumers, self.deadline_bytes, self.last_score,
+                    self.name);
+  }
+
+  uint64_t size = 0;
+  uint64_t parsed_bytes = 0;
+  Stage stage = Stage::kHead;
+  Type type = Type::kString;
+  uint64_t count = 0;        // The elements, groups or producers that are left.
+  uint64_t inner_count = 0;  // The deadlines, consumers, pending entries or messages that are left.
+  uint64_t consumers = 0;    // Of the group.
+  uint64_t deadline_bytes = 0;  // That are left.
+  uint64_t last_score = std::bit_cast<uint64_t>(-std::numeric_limits<double>::infinity());
+  std::string name = {};  // The last member, or the producer.
+};
+
 class ValueParser {
  public:
   // `size` is that of the whole encoding, or 0 if it is unknown.
-  ValueParser(ValueVisitor& visitor, uint64_t size);
+  ValueParser(ValueVisitor& visitor, uint64_t size) : visitor_(visitor), state_{.size = size} {}
 
   // Both return kCorrupt for malformed input.
   Status Add(std::string_view bytes);
   Status Finish();
+  size_t buffered_bytes() const { return buffer_.size(); }
+
+ private:
+  ValueVisitor& visitor_;
+  ParserState state_;
+  std::string buffer_;                         // A record that is cut.
+  std::optional<uint64_t> missing_bytes_ = 0;  // The last result of ParserState::Parse.
 };
 
 }  // namespace storage

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "storage/types/list_view.h"
 #include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
@@ -46,11 +47,14 @@ void BlockList::InsertBlock(size_t at, Packed block) {
   }
 }
 
-void BlockList::EraseBlocks(size_t first, size_t last) {
+void BlockList::EraseBlocks(size_t first, size_t last, size_t index) {
+  const auto erased = views_.empty() ? nullptr : std::make_shared<std::vector<Packed>>();
   for (size_t i = first; i < last; ++i) {
     block_bytes_ -= blocks_[i].memory_bytes();
-    const Packed dropped = std::move(blocks_[i]);
+    Packed dropped = std::move(blocks_[i]);
+    if (erased) erased->push_back(std::move(dropped));
   }
+  views_.Notify(&ListView::OnEraseBlocks, index, erased);
   const auto begin = blocks_.begin();
   if (first == head_) {
     head_ = last;
@@ -119,16 +123,20 @@ void BlockList::Replace(size_t index, std::string_view element, BlockLimits limi
   const Packed::Position position = block.At(spot.index);
   const size_t old_size = static_cast<size_t>(Packed::Next(position) - position);
   const size_t new_bytes = block.bytes() - old_size + packed.stored_size();
-  if (block.count() == 1 || new_bytes <= std::max(limits.bytes, block.bytes())) {
+  // An element that is alone in its block may be huge, so views take the block instead of a copy.
+  if (block.count() == 1 ? views_.empty() : new_bytes <= std::max(limits.bytes, block.bytes())) {
+    views_.Notify(&ListView::OnErase, index, size_t{1}, position);
+    views_.Notify(&ListView::OnInsert, index);
     return ChangeBlock(spot.block, [&](Packed& changed) { changed.Replace(position, packed); });
   }
-  // Too large for this block: the element moves into another.
+  // The element moves into another block.
   InsertBefore(index, element, limits);
   Erase(index + 1, 1);
 }
 
 void BlockList::InsertBefore(size_t index, std::string_view element, BlockLimits limits) {
   assert(index <= size_);
+  views_.Notify(&ListView::OnInsert, index);
   if (index == 0) return PushFront(element, limits);
   if (index == size_) return PushBack(element, limits);
   const PackedElement packed(element);
@@ -166,17 +174,20 @@ void BlockList::Erase(size_t first, size_t count) {
     const size_t here = std::min(count, blocks_[spot.block].count() - spot.index);
     ChangeBlock(spot.block, [&](Packed& block) {
       const Packed::Position from = block.At(spot.index);
+      views_.Notify(&ListView::OnErase, first, here, from);
       block.Erase(from, block.At(spot.index + here), here);
     });
     count -= here;
     ++spot.block;
   }
+  const size_t end = first + count;
   size_t last = spot.block;
   for (; count > 0 && count >= blocks_[last].count(); ++last) count -= blocks_[last].count();
   if (count > 0) {
+    views_.Notify(&ListView::OnErase, end - count, count, blocks_[last].begin());
     ChangeBlock(last, [&](Packed& block) { block.Erase(block.begin(), block.At(count), count); });
   }
-  if (last > spot.block) EraseBlocks(spot.block, last);
+  if (last > spot.block) EraseBlocks(spot.block, last, first);
 }
 
 size_t BlockList::memory_bytes() const {

@@ -7,9 +7,11 @@
 #include <vector>
 
 #include "storage/types/packed.h"
+#include "storage/types/value_view.h"
 
 namespace storage {
 
+class ListView;
 class Mover;
 
 // The limits of a block, and of a packed list. They count bytes as Redis does, so that both convert
@@ -38,6 +40,7 @@ class BlockList {
   size_t size() const { return size_; }
   std::span<const Packed> blocks() const { return std::span(blocks_).subspan(head_); }
   size_t memory_bytes() const;  // O(1). Excludes the object itself.
+  const ViewList<ListView>& views() const { return views_; }
 
   void AppendBlock(Packed block);  // It must not be empty.
   void InsertBefore(size_t index, std::string_view element, BlockLimits limits);
@@ -50,7 +53,7 @@ class BlockList {
   void PushFront(std::string_view element, BlockLimits limits);
   void PushBack(std::string_view element, BlockLimits limits);
   void InsertBlock(size_t at, Packed block);
-  void EraseBlocks(size_t first, size_t last);
+  void EraseBlocks(size_t first, size_t last, size_t index);  // Of their first element.
   // Changes one block and updates the memory count.
   template <typename Change>
   void ChangeBlock(size_t at, Change change);
@@ -59,6 +62,7 @@ class BlockList {
   size_t size_ = 0;
   size_t block_bytes_ = 0;
   size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
+  ViewList<ListView> views_;
 };
 
 }  // namespace storage

@@ -44,18 +44,4 @@ void FieldDeadlines::ForEach(base::FunctionRef<void(std::string_view, int64_t)> 
   });
 }
 
-std::unique_ptr<FieldDeadlines> FieldDeadlines::Decode(std::string_view bytes) {
-  auto deadlines = std::make_unique<FieldDeadlines>();
-  const std::unique_ptr<SortedSet> decoded = SortedSet::Decode(bytes);
-  if (!decoded || decoded->size() == 0) return nullptr;
-  bool valid = true;
-  decoded->ForRange(0, decoded->size() - 1, /*reverse=*/false,
-                    [&](std::string_view field, double at_ms) {
-                      valid = at_ms >= 0 && at_ms <= static_cast<double>(kMaxMs);
-                      if (valid) deadlines->Set(field, static_cast<int64_t>(at_ms));
-                      return valid;
-                    });
-  return valid ? std::move(deadlines) : nullptr;
-}
-
 }  // namespace storage

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,9 +33,7 @@ class FieldDeadlines {
 
   size_t memory_bytes() const { return by_time_.memory_bytes(); }
   uint64_t Defragment(uint64_t cursor, Mover& mover) { return by_time_.Defragment(cursor, mover); }
-  void EncodeTo(std::string& out) const { by_time_.EncodeTo(out); }
-  // Returns null for malformed input.
-  static std::unique_ptr<FieldDeadlines> Decode(std::string_view bytes);
+  const SortedSet& by_time() const { return by_time_; }  // They are encoded as this set.
 
  private:
   int64_t AtRank(size_t rank) const;

@@ -7,6 +7,7 @@
 #include "storage/types/field_deadlines.h"
 #include "storage/types/journal.h"
 #include "storage/types/mover.h"
+#include "storage/types/node_views.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
 #include "storage/types/varint.h"
@@ -14,8 +15,6 @@
 namespace storage {
 
 namespace {
-
-enum : char { kPackedKind = 0, kTableKind = 1, kDeadlinesKind = 2 };
 
 // A pair is one allocation: length of the field | field | length of the value | value.
 size_t NodeSize(size_t field, size_t value) {
@@ -45,8 +44,8 @@ std::string_view ValueOf(const char* node) {
   return {value, size};
 }
 
-size_t NodeBytes(const char* node) {
-  return AllocatedSize(NodeSize(FieldOf(node).size(), ValueOf(node).size()));
+size_t PairNodeSize(const char* node) {
+  return NodeSize(FieldOf(node).size(), ValueOf(node).size());
 }
 
 }  // namespace
@@ -149,7 +148,7 @@ bool Hash::SetInTable(std::string_view field, std::string_view value) {
   const uint64_t hash = full()->table.Hash(field);
   char* old_node = full()->table.Find(field, hash);
   Journal<Hash>* journal = full()->journal;
-  if (old_node != nullptr && journal == nullptr) {
+  if (old_node != nullptr && journal == nullptr && full()->views.empty()) {
     const std::string_view old_value = ValueOf(old_node);
     if (old_value.size() == value.size()) {
       std::memmove(const_cast<char*>(old_value.data()), value.data(), value.size());
@@ -160,17 +159,25 @@ bool Hash::SetInTable(std::string_view field, std::string_view value) {
   full()->node_bytes += AllocatedSize(NodeSize(field.size(), value.size()));
   if (old_node == nullptr) {
     full()->table.Insert(node, hash);
+    full()->views.Notify(&TableView::OnAdded, node, hash);
     if (journal != nullptr) [[unlikely]]
       journal->Add([name = journal->Copy(field)](Hash& self) { self.Delete(name); });
     return true;
   }
   full()->table.Replace(old_node, node, hash);
   Release(old_node);
+  full()->views.Notify(&TableView::OnAdded, node, hash);
   return false;
 }
 
 void Hash::Release(char* node) {
-  full()->node_bytes -= NodeBytes(node);
+  full()->node_bytes -= AllocatedSize(PairNodeSize(node));
+  if (!full()->views.empty()) [[unlikely]] {
+    const SharedNode shared(node, FreeNode());
+    full()->views.Notify(&TableView::OnRemoved, shared, full()->table.Hash(FieldOf(node)));
+    if (full()->journal == nullptr) return;
+    node = NewNode(FieldOf(node), ValueOf(node));
+  }
   if (full()->journal == nullptr) return std::free(node);
   full()->journal->Add([old = OwnedNode(node)](Hash& hash) {
     hash.SetInTable(FieldOf(old.get()), ValueOf(old.get()));
@@ -178,7 +185,6 @@ void Hash::Release(char* node) {
 }
 
 void Hash::ConvertToTable() {
-  static_assert(AllocatedSize(sizeof(Full)) == 80);  // Its two pointers cost nothing.
   const Hash old(std::move(*this));
   assert(old.packed());
   set_pointer(reinterpret_cast<char*>(new Full(old.pairs().seed())) + kFullTag);
@@ -264,16 +270,17 @@ size_t Hash::memory_bytes() const {
 //   packed:    the bytes of a Packed
 //   table:     each field and value, as varint length and bytes
 //   deadlines: the deadlines, as varint length and bytes, then the body of a table
+void Hash::EncodeHead(std::string& out) const {
+  const bool has_deadlines = deadlines() != nullptr;
+  out.push_back(packed() ? kPackedKind : has_deadlines ? kDeadlinesKind : kTableKind);
+  AppendVarint(out, size());
+  if (has_deadlines) AppendVarint(out, deadlines()->by_time().encoded_bytes());
+}
+
 uint64_t Hash::EncodePart(uint64_t cursor, std::string& out) const {
   if (cursor == 0) {
-    const bool has_deadlines = deadlines() != nullptr;
-    out.push_back(packed() ? kPackedKind : has_deadlines ? kDeadlinesKind : kTableKind);
-    AppendVarint(out, size());
-    if (has_deadlines) {
-      std::string encoded;
-      deadlines()->EncodeTo(encoded);
-      AppendString(out, encoded);
-    }
+    EncodeHead(out);
+    if (deadlines() != nullptr) deadlines()->by_time().EncodeTo(out);
   }
   if (packed()) {
     pairs().EncodeTo(out);
@@ -285,42 +292,29 @@ uint64_t Hash::EncodePart(uint64_t cursor, std::string& out) const {
   });
 }
 
-std::unique_ptr<Hash> Hash::Decode(std::string_view bytes, uint64_t seed) {
-  if (bytes.empty()) return nullptr;
-  const char kind = bytes.front();
+std::unique_ptr<ValueView> Hash::OpenView() const {
+  auto view = std::make_unique<TableView>(
+      full()->table, PairNodeSize,
+      deadlines() != nullptr ? deadlines()->by_time().OpenView() : nullptr);
+  full()->views.Add(*view);
+  std::string head;
+  EncodeHead(head);
+  view->Prepend(head);
+  return view;
+}
+
+std::unique_ptr<Hash> Hash::DecodePacked(std::string_view bytes, uint64_t seed) {
+  if (!bytes.starts_with(kPackedKind)) return nullptr;
   bytes.remove_prefix(1);
   const std::optional<uint64_t> count = TakeVarint(bytes);
   if (!count || *count > bytes.size()) return nullptr;
   auto hash = std::make_unique<Hash>(seed);
-  if (kind == kPackedKind) {
-    std::optional<Packed> packed = Packed::FromRaw(bytes, *count * 2);
-    if (!packed || !EveryNthIsUnique(*packed, 2)) return nullptr;
-    PackedPairs view = hash->pairs();
-    view.Assign(*packed);
-    hash->set_pointer(view.block());
-    return hash;
-  }
-  if (kind != kTableKind && kind != kDeadlinesKind) return nullptr;
-  hash->ConvertToTable();
-  std::unique_ptr<FieldDeadlines> deadlines;
-  if (kind == kDeadlinesKind) {
-    const std::optional<std::string_view> encoded = TakeString(bytes);
-    if (encoded) deadlines = FieldDeadlines::Decode(*encoded);
-    if (!deadlines) return nullptr;
-  }
-  for (uint64_t i = 0; i < *count; ++i) {
-    const std::optional<std::string_view> field = TakeString(bytes);
-    if (!field) return nullptr;
-    const std::optional<std::string_view> value = TakeString(bytes);
-    if (!value || !hash->SetInTable(*field, *value)) return nullptr;
-  }
-  bool known = true;
-  if (deadlines) {
-    deadlines->ForEach(
-        [&](std::string_view field, int64_t) { known = known && hash->Contains(field); });
-  }
-  hash->full()->deadlines = std::move(deadlines);
-  return known && bytes.empty() ? std::move(hash) : nullptr;
+  std::optional<Packed> packed = Packed::FromRaw(bytes, *count * 2);
+  if (!packed || !EveryNthIsUnique(*packed, 2)) return nullptr;
+  PackedPairs view = hash->pairs();
+  view.Assign(*packed);
+  hash->set_pointer(view.block());
+  return hash;
 }
 
 // The cursors of the deadlines follow those of the table.
@@ -333,9 +327,8 @@ uint64_t Hash::Defragment(uint64_t cursor, Mover& mover) {
   if (cursor == 0) set_pointer(reinterpret_cast<char*>(mover.Object(full())) + kFullTag);
   std::unique_ptr<FieldDeadlines>& times = full()->deadlines;
   if (cursor < kDeadlines) {
-    cursor = full()->table.Defragment(cursor, mover, [&mover](char* node) {
-      return mover.Block(node, NodeSize(FieldOf(node).size(), ValueOf(node).size()));
-    });
+    cursor = full()->table.Defragment(
+        cursor, mover, [&mover](char* node) { return mover.Block(node, PairNodeSize(node)); });
     return cursor == 0 && times ? kDeadlines : cursor;
   }
   if (cursor == kDeadlines) mover.Owned(times);

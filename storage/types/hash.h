@@ -13,15 +13,19 @@
 #include "storage/types/member_table.h"
 #include "storage/types/packed_pairs.h"
 #include "storage/types/thresholds.h"
+#include "storage/types/value_view.h"
 
 namespace storage {
 
 class FieldDeadlines;
+class TableView;
 template <typename Value>
 class Journal;
 
 class Hash {
  public:
+  enum : char { kPackedKind = 0, kTableKind = 1, kDeadlinesKind = 2 };  // Stored.
+
   explicit Hash(uint64_t seed = 0);  // Seeds the hash table.
   ~Hash();
   Hash(Hash&& other) noexcept;  // `other` may only be destroyed afterwards.
@@ -60,15 +64,18 @@ class Hash {
   bool packed() const { return (reinterpret_cast<uintptr_t>(pointer()) & kFullTag) == 0; }
   const char* encoding() const { return packed() ? "listpack" : "hashtable"; }
   Hash ClonePacked() const;  // The hash must be packed.
+  void ConvertToTable();     // Requires packed().
   // See journal.h. The hash must not be packed.
   void set_journal(Journal<Hash>* journal) { full()->journal = journal; }
 
   uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
 
-  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
+  // Appends the complete state for a checkpoint.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
-  static std::unique_ptr<Hash> Decode(std::string_view bytes, uint64_t seed = 0);
+  std::unique_ptr<ValueView> OpenView() const;                   // Requires !packed().
+  // Returns null for malformed input, and for the unpacked encoding, which ValueParser reads.
+  static std::unique_ptr<Hash> DecodePacked(std::string_view bytes, uint64_t seed = 0);
 
  private:
   struct Full {
@@ -78,6 +85,7 @@ class Hash {
     size_t node_bytes = 0;
     std::unique_ptr<FieldDeadlines> deadlines;  // Null, or not empty.
     Journal<Hash>* journal = nullptr;
+    ViewList<TableView> views;
   };
 
   static constexpr size_t kFullTag = 1;
@@ -94,8 +102,9 @@ class Hash {
   Full* full() const { return reinterpret_cast<Full*>(pointer() - kFullTag); }
 
   bool SetInTable(std::string_view field, std::string_view value);
-  void ConvertToTable();
-  void Release(char* node);  // Frees a node that has left the table, or gives it to the journal.
+  // Frees a node that has left the table, or gives it to the journal and the views.
+  void Release(char* node);
+  void EncodeHead(std::string& out) const;
   void RecordDeadline(std::string_view field);
 
   // Points to the block of a PackedPairs, or kFullTag bytes into a Full. A keyspace may hold

@@ -6,6 +6,7 @@
 
 #include "storage/types/block_list.h"
 #include "storage/types/journal.h"
+#include "storage/types/list_view.h"
 #include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 #include "storage/types/varint.h"
@@ -33,6 +34,7 @@ List::List(List&& other) noexcept = default;
 
 List& List::operator=(List&& other) noexcept {
   assert(packed() || full_->journal == nullptr);  // This could not be undone.
+  assert(packed() || full_->list.views().empty());
   packed_ = std::move(other.packed_);
   full_.swap(other.full_);
   return *this;
@@ -60,7 +62,7 @@ void List::ConvertToBlocks() {
 }
 
 void List::PackIfSmall(const Thresholds& thresholds) {
-  if (packed() || blocks().size() != 1) return;
+  if (packed() || blocks().size() != 1 || !full_->list.views().empty()) return;
   // As in Redis, a limit of entries is halved instead of that of bytes.
   BlockLimits half = LimitsOf(thresholds);
   (half.entries == SIZE_MAX ? half.bytes : half.entries) /= 2;
@@ -217,26 +219,20 @@ uint64_t List::EncodePart(uint64_t cursor, std::string& out) const {
   return (cursor + 1) % count;
 }
 
-std::unique_ptr<List> List::Decode(std::string_view bytes) {
-  const std::optional<uint64_t> count = TakeVarint(bytes);
-  if (!count || *count > bytes.size()) return nullptr;
-  auto list = std::make_unique<List>();
-  for (uint64_t i = 0; i < *count; ++i) {
-    const std::optional<uint64_t> elements = TakeVarint(bytes);
-    if (!elements || *elements == 0) return nullptr;
-    const std::optional<std::string_view> raw = TakeString(bytes);
-    if (!raw) return nullptr;
-    std::optional<Packed> block = Packed::FromRaw(*raw, *elements);
-    if (!block) return nullptr;
-    // As when Redis loads a list, one block is a packed list, unless it is one oversized element.
-    if (*count == 1 && (*elements > 1 || LimitsOf(kDefaultThresholds).Allow(*block, 0, 0))) {
-      list->packed_ = *std::move(block);
-    } else {
-      if (list->packed()) list->ConvertToBlocks();
-      list->full_->list.AppendBlock(*std::move(block));
-    }
+std::unique_ptr<ValueView> List::OpenView() const {
+  auto view = std::make_unique<ListView>(full_->list);
+  full_->list.views().Add(*view);
+  return view;
+}
+
+void List::AppendBlock(Packed block, bool is_only) {
+  // As when Redis loads a list, one block is a packed list, unless it is one oversized element.
+  if (is_only && (block.count() > 1 || LimitsOf(kDefaultThresholds).Allow(block, 0, 0))) {
+    packed_ = std::move(block);
+    return;
   }
-  return bytes.empty() ? std::move(list) : nullptr;
+  if (packed()) ConvertToBlocks();
+  full_->list.AppendBlock(std::move(block));
 }
 
 uint64_t List::Defragment(uint64_t cursor, Mover& mover) {

@@ -16,6 +16,7 @@
 namespace storage {
 
 class Mover;
+class ValueView;
 template <typename Value>
 class Journal;
 
@@ -42,7 +43,8 @@ class List {
   void InsertBefore(size_t index, std::string_view element,  // index <= size().
                     const Thresholds& thresholds = kDefaultThresholds);
   void Erase(size_t first, size_t count);
-  // Packs the list again if it has shrunk to one block within half of the limits.
+  // Packs the list again if it has shrunk to one block within half of the limits, unless it has
+  // views.
   void PackIfSmall(const Thresholds& thresholds);
 
   size_t size() const;
@@ -64,10 +66,12 @@ class List {
 
   uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
 
-  // Appends the elements for a checkpoint. Decode returns null for malformed input.
+  // Appends the elements for a checkpoint.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
-  static std::unique_ptr<List> Decode(std::string_view bytes);
+  std::unique_ptr<ValueView> OpenView() const;                   // Requires !packed().
+  // Adds a decoded block, which must not be empty. It cannot be undone.
+  void AppendBlock(Packed block, bool is_only);
 
  private:
   struct Full;

@@ -264,6 +264,18 @@ void MemberTable::ForEach(base::FunctionRef<void(char*)> visit) const {
   }
 }
 
+MemberTable::HashRange MemberTable::SegmentRange(uint64_t hash) const {
+  const uint64_t low_bits = UINT64_MAX >> directory_[IndexOf(hash)]->depth;
+  return {.first = hash & ~low_bits, .last = hash | low_bits};
+}
+
+void MemberTable::ForEachInSegment(uint64_t hash, base::FunctionRef<void(char*)> visit) const {
+  const Segment* segment = directory_[IndexOf(hash)];
+  for (uint32_t at = 0; at < segment->capacity; ++at) {
+    if (segment->slots[at] != 0) visit(NodeOf(segment->slots[at]));
+  }
+}
+
 uint64_t MemberTable::Scan(uint64_t cursor, size_t count,
                            base::FunctionRef<void(char*)> visit) const {
   constexpr uint64_t kEnd = uint64_t{1} << kCursorBits;

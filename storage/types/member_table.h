@@ -57,6 +57,13 @@ class MemberTable {
   // Visits about `count` nodes or more from `cursor` (0: the start). Returns the next cursor, or 0
   // at the end.
   uint64_t Scan(uint64_t cursor, size_t count, base::FunctionRef<void(char*)> visit) const;
+  // The hashes and the nodes of the segment that covers `hash`.
+  struct HashRange {
+    uint64_t first;
+    uint64_t last;
+  };
+  HashRange SegmentRange(uint64_t hash) const;
+  void ForEachInSegment(uint64_t hash, base::FunctionRef<void(char*)> visit) const;
   // See mover.h. `move` returns a node's present address. Cursors are those of Scan.
   uint64_t Defragment(uint64_t cursor, Mover& mover, base::FunctionRef<char*(char*)> move);
 

@@ -9,6 +9,7 @@
 
 #include "storage/types/journal.h"
 #include "storage/types/mover.h"
+#include "storage/types/node_views.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
 #include "storage/types/varint.h"
@@ -33,6 +34,11 @@ std::string_view MemberOf(const char* node) {
   uint64_t size;
   const char* member = GetVarint(node, size);
   return {member, size};
+}
+
+size_t MemberNodeSize(const char* node) {
+  const size_t size = MemberOf(node).size();
+  return VarintSize(size) + size;
 }
 
 }  // namespace
@@ -152,7 +158,9 @@ void Set::ConvertToTable() {
 bool Set::AddToTable(std::string_view member) {
   const uint64_t hash = full_->table.Hash(member);
   if (full_->table.Find(member, hash) != nullptr) return false;
-  full_->table.Insert(NewNode(member), hash);
+  char* node = NewNode(member);
+  full_->table.Insert(node, hash);
+  full_->views.Notify(&TableView::OnAdded, node, hash);
   full_->node_bytes += MemberNodeBytes(member.size());
   if (Journal<Set>* journal = full_->journal) [[unlikely]]
     journal->Add([added = journal->Copy(member)](Set& set) { set.Remove(added); });
@@ -176,6 +184,11 @@ bool Set::Remove(std::string_view member) {
   OwnedNode node(full_->table.Remove(member));
   if (node == nullptr) return false;
   full_->node_bytes -= bytes;
+  if (!full_->views.empty()) [[unlikely]] {
+    const SharedNode shared(std::move(node));
+    full_->views.Notify(&TableView::OnRemoved, shared, full_->table.Hash(member));
+    if (full_->journal != nullptr) node.reset(NewNode(member));
+  }
   if (full_->journal != nullptr) [[unlikely]]
     full_->journal->Add([old = std::move(node)](Set& set) { set.AddToTable(MemberOf(old.get())); });
   return true;
@@ -250,10 +263,19 @@ uint64_t Set::EncodePart(uint64_t cursor, std::string& out) const {
   return 0;
 }
 
-std::unique_ptr<Set> Set::Decode(std::string_view bytes, uint64_t seed) {
+std::unique_ptr<ValueView> Set::OpenView() const {
+  auto view = std::make_unique<TableView>(full_->table, MemberNodeSize, nullptr);
+  full_->views.Add(*view);
+  std::string head(1, static_cast<char>(kind_));
+  AppendVarint(head, size());
+  view->Prepend(head);
+  return view;
+}
+
+std::unique_ptr<Set> Set::DecodePacked(std::string_view bytes, uint64_t seed) {
   if (bytes.empty()) return nullptr;
   const uint8_t kind_byte = static_cast<uint8_t>(bytes.front());
-  if (kind_byte > static_cast<uint8_t>(Kind::kTable)) return nullptr;
+  if (kind_byte >= static_cast<uint8_t>(Kind::kTable)) return nullptr;
   const Kind kind = static_cast<Kind>(kind_byte);
   bytes.remove_prefix(1);
   const std::optional<uint64_t> count = TakeVarint(bytes);
@@ -261,17 +283,10 @@ std::unique_ptr<Set> Set::Decode(std::string_view bytes, uint64_t seed) {
   auto set = std::make_unique<Set>(seed);
   set->Become(kind);
   if (kind == Kind::kIntegers) return set->DecodeIntegers(bytes, *count) ? std::move(set) : nullptr;
-  if (kind == Kind::kPacked) {
-    std::optional<Packed> packed = Packed::FromRaw(bytes, *count);
-    if (!packed || !EveryNthIsUnique(*packed, 1)) return nullptr;
-    set->packed_ = *std::move(packed);
-    return set;
-  }
-  for (uint64_t i = 0; i < *count; ++i) {
-    const std::optional<std::string_view> member = TakeString(bytes);
-    if (!member || !set->AddToTable(*member)) return nullptr;
-  }
-  return bytes.empty() ? std::move(set) : nullptr;
+  std::optional<Packed> packed = Packed::FromRaw(bytes, *count);
+  if (!packed || !EveryNthIsUnique(*packed, 1)) return nullptr;
+  set->packed_ = *std::move(packed);
+  return set;
 }
 
 bool Set::DecodeIntegers(std::string_view bytes, uint64_t count) {
@@ -290,10 +305,8 @@ uint64_t Set::Defragment(uint64_t cursor, Mover& mover) {
   if (kind() == Kind::kPacked) packed_.Defragment(mover);
   if (packed()) return 0;
   if (cursor == 0) full_ = mover.Object(full_);
-  return full_->table.Defragment(cursor, mover, [&](char* node) {
-    const size_t size = full_->table.KeyOf(node).size();
-    return mover.Block(node, VarintSize(size) + size);
-  });
+  return full_->table.Defragment(
+      cursor, mover, [&](char* node) { return mover.Block(node, MemberNodeSize(node)); });
 }
 
 }  // namespace storage

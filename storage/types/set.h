@@ -12,14 +12,18 @@
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
 #include "storage/types/thresholds.h"
+#include "storage/types/value_view.h"
 
 namespace storage {
 
+class TableView;
 template <typename Value>
 class Journal;
 
 class Set {
  public:
+  enum class Kind : uint8_t { kIntegers = 0, kPacked = 1, kTable = 2 };  // Stored.
+
   explicit Set(uint64_t seed = 0);  // Seeds the hash table.
   ~Set();
   Set(const Set&) = delete;
@@ -44,23 +48,26 @@ class Set {
   bool packed() const { return kind() != Kind::kTable; }  // As integers or as strings.
   const char* encoding() const;
   std::unique_ptr<Set> ClonePacked() const;  // The set must be packed.
+  void ConvertToTable();                     // Requires packed().
   // See journal.h. The set must not be packed.
   void set_journal(Journal<Set>* journal) { full_->journal = journal; }
 
   uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
 
-  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
+  // Appends the complete state for a checkpoint.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
-  static std::unique_ptr<Set> Decode(std::string_view bytes, uint64_t seed = 0);
+  std::unique_ptr<ValueView> OpenView() const;                   // Requires !packed().
+  // Returns null for malformed input, and for the unpacked encoding, which ValueParser reads.
+  static std::unique_ptr<Set> DecodePacked(std::string_view bytes, uint64_t seed = 0);
 
  private:
-  enum class Kind : uint8_t { kIntegers = 0, kPacked = 1, kTable = 2 };  // Stored.
   struct Full {
     explicit Full(uint64_t seed) : table(seed, 0) {}
     MemberTable table;
     size_t node_bytes = 0;
     Journal<Set>* journal = nullptr;
+    ViewList<TableView> views;
   };
 
   Kind kind() const { return static_cast<Kind>(kind_); }
@@ -71,7 +78,6 @@ class Set {
   bool DecodeIntegers(std::string_view bytes, uint64_t count);
   // Converts an integer set to an encoding that can also hold `member`.
   void ConvertFor(std::string_view member, const Thresholds& thresholds);
-  void ConvertToTable();
 
   // A keyspace may hold millions of small sets, so each is kept to 32 bytes besides its contents.
   union {

@@ -9,6 +9,7 @@
 
 #include "storage/types/journal.h"
 #include "storage/types/mover.h"
+#include "storage/types/node_views.h"
 #include "storage/types/packed_score.h"
 #include "storage/types/size_class.h"
 #include "storage/types/unique_check.h"
@@ -18,18 +19,19 @@ namespace storage {
 
 namespace {
 
-enum : char { kPackedScores = 0, kFullScores = 1 };
-
 // A member is one allocation: score f64 | length | bytes.
 constexpr size_t kScoreSize = sizeof(double);
 
-size_t NodeBytes(size_t member_size) {
-  return AllocatedSize(kScoreSize + VarintSize(member_size) + member_size);
+size_t ScoredSize(size_t member_size) { return kScoreSize + VarintSize(member_size) + member_size; }
+
+size_t ScoredNodeSize(const char* node) {
+  uint64_t member_size = 0;
+  GetVarint(node + kScoreSize, member_size);
+  return ScoredSize(member_size);
 }
 
 char* NewNode(std::string_view member, double score) {
-  const size_t size = kScoreSize + VarintSize(member.size()) + member.size();
-  char* node = static_cast<char*>(std::malloc(size));
+  char* node = static_cast<char*>(std::malloc(ScoredSize(member.size())));
   assert(node != nullptr);
   std::memcpy(node, &score, kScoreSize);
   std::copy(member.begin(), member.end(), PutVarint(node + kScoreSize, member.size()));
@@ -133,15 +135,23 @@ bool SortedSet::SetInFull(std::string_view member, double score) {
   if (node == nullptr) {
     Record(member, std::nullopt);
     node = NewNode(member, score);
-    full_->node_bytes += NodeBytes(member.size());
+    full_->node_bytes += AllocatedSize(ScoredSize(member.size()));
+    full_->encoded_bytes += ScoredSize(member.size());
     full_->table.Insert(node, hash);
     full_->tree.Insert({score, node});
+    full_->views.Notify(&TreeView::OnAdded, node);
     return true;
   }
   const double old_score = ScoreOf(node);
   if (old_score == score) return false;
   Record(member, old_score);
   full_->tree.Erase({old_score, node});
+  if (!full_->views.empty()) [[unlikely]] {
+    const SharedNode old(std::exchange(node, NewNode(member, score)), FreeNode());
+    full_->table.Replace(old.get(), node, hash);
+    full_->views.Notify(&TreeView::OnRemoved, old);
+    full_->views.Notify(&TreeView::OnAdded, node);
+  }
   std::memcpy(node, &score, kScoreSize);
   full_->tree.Insert({score, node});
   return false;
@@ -169,8 +179,13 @@ bool SortedSet::Remove(std::string_view member) {
   if (node == nullptr) return false;
   Record(member, ScoreOf(node));
   full_->tree.Erase({ScoreOf(node), node});
-  full_->node_bytes -= NodeBytes(member.size());
-  std::free(node);
+  full_->node_bytes -= AllocatedSize(ScoredSize(member.size()));
+  full_->encoded_bytes -= ScoredSize(member.size());
+  if (full_->views.empty()) {
+    std::free(node);
+  } else {
+    full_->views.Notify(&TreeView::OnRemoved, SharedNode(node, FreeNode()));
+  }
   return true;
 }
 
@@ -295,13 +310,30 @@ uint64_t SortedSet::EncodePart(uint64_t cursor, std::string& out) const {
   return cursor + count < size() ? cursor + count : 0;
 }
 
-std::unique_ptr<SortedSet> SortedSet::Decode(std::string_view bytes, uint64_t seed) {
-  if (bytes.empty()) return nullptr;
-  const char kind = bytes.front();
+size_t SortedSet::encoded_bytes() const {
+  return 1 + VarintSize(size()) + (packed() ? packed_.bytes() : full_->encoded_bytes);
+}
+
+std::unique_ptr<ValueView> SortedSet::OpenView() const {
+  std::string head(1, packed() ? kPackedScores : kFullScores);
+  AppendVarint(head, size());
+  std::unique_ptr<ValueView> view;
+  if (packed()) {
+    view = std::make_unique<ValueView>();
+    head.append(packed_.raw());
+  } else {
+    view = std::make_unique<TreeView>(full_->tree, ScoredNodeSize);
+    full_->views.Add(*view);
+  }
+  view->Prepend(head);
+  return view;
+}
+
+std::unique_ptr<SortedSet> SortedSet::DecodePacked(std::string_view bytes, uint64_t seed) {
+  if (!bytes.starts_with(kPackedScores)) return nullptr;
   bytes.remove_prefix(1);
   const std::optional<uint64_t> count = TakeVarint(bytes);
-  if (!count || *count > bytes.size() || (kind != kPackedScores && kind != kFullScores))
-    return nullptr;
+  if (!count || *count > bytes.size()) return nullptr;
   auto set = std::make_unique<SortedSet>(seed);
   // Members must be sorted and unique.
   std::string last_member;
@@ -315,29 +347,17 @@ std::unique_ptr<SortedSet> SortedSet::Decode(std::string_view bytes, uint64_t se
     last_score = score;
     return in_order;
   };
-  if (kind == kPackedScores) {
-    std::optional<Packed> packed = Packed::FromRaw(bytes, *count * 2, /*odd_verbatim=*/true);
-    if (!packed || !EveryNthIsUnique(*packed, 2)) return nullptr;
-    IntegerBuffer digits;
-    for (Packed::Position at = packed->begin(); at != packed->end();) {
-      const Packed::Position score = Packed::Next(at);
-      if (!PackedScore::IsValid(score)) return nullptr;
-      if (!follows(Packed::Read(at, digits), PackedScore::Read(score))) return nullptr;
-      at = Packed::Next(score);
-    }
-    set->packed_ = *std::move(packed);
-    return set;
+  std::optional<Packed> packed = Packed::FromRaw(bytes, *count * 2, /*odd_verbatim=*/true);
+  if (!packed || !EveryNthIsUnique(*packed, 2)) return nullptr;
+  IntegerBuffer digits;
+  for (Packed::Position at = packed->begin(); at != packed->end();) {
+    const Packed::Position score = Packed::Next(at);
+    if (!PackedScore::IsValid(score)) return nullptr;
+    if (!follows(Packed::Read(at, digits), PackedScore::Read(score))) return nullptr;
+    at = Packed::Next(score);
   }
-  set->BecomeFull();
-  for (uint64_t i = 0; i < *count; ++i) {
-    if (bytes.size() < kScoreSize) return nullptr;
-    const double score = ScoreOf(bytes.data());
-    bytes.remove_prefix(kScoreSize);
-    const std::optional<std::string_view> member = TakeString(bytes);
-    if (!member || std::isnan(score) || !follows(*member, score)) return nullptr;
-    if (!set->SetInFull(*member, score)) return nullptr;
-  }
-  return bytes.empty() ? std::move(set) : nullptr;
+  set->packed_ = *std::move(packed);
+  return set;
 }
 
 // A cursor is a rank in the tree, which moves the members. The table's own cursors follow.

@@ -13,14 +13,18 @@
 #include "storage/types/packed.h"
 #include "storage/types/score_tree.h"
 #include "storage/types/thresholds.h"
+#include "storage/types/value_view.h"
 
 namespace storage {
 
+class TreeView;
 template <typename Value>
 class Journal;
 
 class SortedSet {
  public:
+  enum : char { kPackedScores = 0, kFullScores = 1 };  // Stored.
+
   explicit SortedSet(uint64_t seed = 0);  // Seeds the hash table.
   ~SortedSet();
   SortedSet(const SortedSet&) = delete;
@@ -55,15 +59,19 @@ class SortedSet {
   bool packed() const { return is_full_ == 0; }
   const char* encoding() const { return packed() ? "listpack" : "skiplist"; }  // As Redis names it.
   std::unique_ptr<SortedSet> ClonePacked() const;  // The set must be packed.
+  void ConvertToFull();                            // Requires packed().
   // See journal.h. The set must not be packed.
   void set_journal(Journal<SortedSet>* journal) { full_->journal = journal; }
 
   uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
 
-  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
+  // Appends the complete state for a checkpoint.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
-  static std::unique_ptr<SortedSet> Decode(std::string_view bytes, uint64_t seed = 0);
+  size_t encoded_bytes() const;
+  std::unique_ptr<ValueView> OpenView() const;
+  // Returns null for malformed input, and for the unpacked encoding, which ValueParser reads.
+  static std::unique_ptr<SortedSet> DecodePacked(std::string_view bytes, uint64_t seed = 0);
 
  private:
   struct Full {
@@ -71,7 +79,9 @@ class SortedSet {
     MemberTable table;  // Owns the nodes, in the sense that ~SortedSet frees them through it.
     ScoreTree tree;
     size_t node_bytes = 0;
+    size_t encoded_bytes = 0;  // Of the nodes.
     Journal<SortedSet>* journal = nullptr;
+    ViewList<TreeView> views;
   };
 
   Packed::Position FindPacked(std::string_view member) const;  // Null if not there.
@@ -79,7 +89,6 @@ class SortedSet {
   bool SetInFull(std::string_view member, double score);
   // Call it for each change of a member in the tree. No score: the member was not there.
   void Record(std::string_view member, std::optional<double> old_score);
-  void ConvertToFull();
   void BecomeFull();  // Drops the packed contents.
   size_t CountWhile(base::FunctionRef<bool(std::string_view member, double score)> is_before) const;
 

@@ -5,8 +5,18 @@
 #include <utility>
 
 #include "storage/types/mover.h"
+#include "storage/types/stream_view.h"
 
 namespace storage {
+
+template <typename Change>
+void Stream::ChangeBlock(StreamBlock& block, const Change& change) {
+  size_ -= block.size();
+  block_bytes_ -= block.memory_bytes();
+  change(block);
+  size_ += block.size();
+  block_bytes_ += block.memory_bytes();
+}
 
 void Stream::Append(StreamId id, Pairs pairs, const StreamLimits& limits) {
   assert(last_id_ < id);
@@ -16,15 +26,14 @@ void Stream::Append(StreamId id, Pairs pairs, const StreamLimits& limits) {
   JournalCounters();
   if (size_ > 0 && blocks_.back().HasCapacity(text_bytes, limits)) {
     JournalLastBlock();
-    blocks_.back().Append(id, pairs);
+    ChangeBlock(blocks_.back(), [&](StreamBlock& block) { block.Append(id, pairs); });
   } else {
-    if (size_ > 0) blocks_.back().Close();
-    blocks_.emplace_back(id, pairs, &memory_);
+    if (size_ > 0) ChangeBlock(blocks_.back(), [](StreamBlock& block) { block.Close(); });
+    InsertBlock(blocks().size(), StreamBlock(id, pairs));
     if (journal_ != nullptr) {
       journal_->Add([](Stream& stream) { stream.DropBlock(stream.blocks_.size() - 1); });
     }
   }
-  ++size_;
   ++entries_added_;
   last_id_ = id;
 }
@@ -58,10 +67,11 @@ void Stream::JournalCounters() {
 }
 
 void Stream::JournalLastBlock() {
+  views_.Notify(&StreamView::BeforeBlockChange, blocks_.back());
   if (journal_ == nullptr) return;
   journal_->Add([mark = blocks_.back().mark()](Stream& stream) {
-    stream.size_ -= stream.blocks_.back().size() - mark.size;
-    stream.blocks_.back().ReturnTo(mark);
+    stream.views_.Notify(&StreamView::BeforeBlockChange, stream.blocks_.back());
+    stream.ChangeBlock(stream.blocks_.back(), [&](StreamBlock& block) { block.ReturnTo(mark); });
   });
 }
 
@@ -73,21 +83,22 @@ size_t Stream::BlockFor(StreamId id) const {
 }
 
 void Stream::DropBlock(size_t at) {
-  if (journal_ != nullptr) {
-    // The block itself cannot be kept, because its memory belongs to the stream.
-    std::string encoded;
-    blocks_[at].EncodeTo(encoded);
-    journal_->Add([index = at - head_, bytes = std::move(encoded)](Stream& stream) {
-      stream.ReinsertBlock(index, bytes);
-    });
-  }
   size_ -= blocks_[at].size();
+  block_bytes_ -= blocks_[at].memory_bytes();
+  if (journal_ != nullptr || !views_.empty()) {
+    const auto block = std::make_shared<const StreamBlock>(std::move(blocks_[at]));
+    views_.Notify(&StreamView::OnBlockDropped, block);
+    if (journal_ != nullptr) {
+      journal_->Add(
+          [index = at - head_, block](Stream& stream) { stream.InsertBlock(index, *block); });
+    }
+  }
   if (at == head_) return DropFirstBlock();
   blocks_.erase(blocks_.begin() + static_cast<ptrdiff_t>(at));
 }
 
 void Stream::DropFirstBlock() {
-  blocks_[head_] = StreamBlock(&memory_);
+  blocks_[head_] = StreamBlock();
   ++head_;
   if (head_ * 2 < blocks_.size()) return;
   blocks_.erase(blocks_.begin(), blocks_.begin() + static_cast<ptrdiff_t>(head_));
@@ -95,10 +106,9 @@ void Stream::DropFirstBlock() {
   if (blocks_.size() < blocks_.capacity() / 4) blocks_.shrink_to_fit();
 }
 
-void Stream::ReinsertBlock(size_t index, std::string_view encoded) {
-  StreamBlock block(&memory_);
-  const bool decoded = block.DecodeFrom(encoded);
-  assert(decoded);
+void Stream::InsertBlock(size_t index, StreamBlock block) {
+  views_.Notify(&StreamView::OnBlockAdded, block);
+  block_bytes_ += block.memory_bytes();
   size_ += block.size();
   if (index > 0) {
     blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(head_ + index), std::move(block));
@@ -107,7 +117,7 @@ void Stream::ReinsertBlock(size_t index, std::string_view encoded) {
   if (head_ == 0) {  // Make many free slots at once, since a trim may have dropped many blocks.
     const size_t used = blocks_.size();
     head_ = used / 2 + 1;
-    while (blocks_.size() < used + head_) blocks_.emplace_back(&memory_);
+    blocks_.resize(used + head_);
     std::rotate(blocks_.begin(), blocks_.begin() + static_cast<ptrdiff_t>(used), blocks_.end());
   }
   blocks_[--head_] = std::move(block);
@@ -116,15 +126,18 @@ void Stream::ReinsertBlock(size_t index, std::string_view encoded) {
 void Stream::EraseFromBlock(size_t at, StreamBlock::Position first, StreamBlock::Position last,
                             size_t entries) {
   StreamBlock& block = blocks_[at];
+  views_.Notify(&StreamView::BeforeErase, block, first - block.begin(), block.BytesOf(first, last),
+                entries);
   if (journal_ != nullptr) {
     journal_->Add([index = at - head_, offset = first - block.begin(), entries,
                    bytes = journal_->Copy(block.BytesOf(first, last))](Stream& stream) {
-      stream.blocks_[stream.head_ + index].Reinsert(offset, bytes, entries);
-      stream.size_ += entries;
+      stream.ChangeBlock(stream.blocks_[stream.head_ + index], [&](StreamBlock& changed) {
+        stream.views_.Notify(&StreamView::BeforeBlockChange, changed);
+        changed.Reinsert(offset, bytes, entries);
+      });
     });
   }
-  block.Erase(first, last, entries);
-  size_ -= entries;
+  ChangeBlock(block, [&](StreamBlock& changed) { changed.Erase(first, last, entries); });
 }
 
 bool Stream::Erase(StreamId id) {
@@ -237,6 +250,7 @@ StreamGroup* Stream::FindGroup(std::string_view name) {
 }
 
 StreamGroup* Stream::AddGroup(std::string_view name) {
+  views_.Notify(&StreamView::BeforeGroup, name);
   const auto [position, added] = groups_.try_emplace(std::pmr::string(name, &memory_), *this);
   if (!added) return nullptr;
   position->second.name_ = position->first;
@@ -249,8 +263,8 @@ StreamGroup* Stream::AddGroup(std::string_view name) {
 bool Stream::DeleteGroup(std::string_view name) {
   const auto position = groups_.find(name);
   if (position == groups_.end()) return false;
+  if (journal_ != nullptr || !views_.empty()) position->second.Clear();
   if (journal_ != nullptr) {
-    position->second.Clear();
     journal_->Add([group = journal_->Copy(name)](Stream& stream) { stream.AddGroup(group); });
   }
   groups_.erase(position);
@@ -266,6 +280,7 @@ StreamProducers& Stream::TrackProducers() {
 
 void Stream::ForgetProducers() {
   assert(journal_ == nullptr);
+  if (producers_ && !views_.empty()) producers_->Clear();
   producers_.reset();
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,8 +18,11 @@
 #include "storage/types/stream_group.h"
 #include "storage/types/stream_id.h"
 #include "storage/types/stream_producers.h"
+#include "storage/types/value_view.h"
 
 namespace storage {
+
+class StreamView;
 
 class Stream {
  public:
@@ -72,20 +76,22 @@ class Stream {
   // While it is set, each change adds the steps that take it back.
   Journal<Stream>* journal() const { return journal_; }
   void set_journal(Journal<Stream>* journal) { journal_ = journal; }
+  const ViewList<StreamView>& views() const { return views_; }
 
   size_t memory_bytes() const {
-    return AllocatedSize(sizeof *this) + memory_.bytes() +
+    return AllocatedSize(sizeof *this) + memory_.bytes() + block_bytes_ +
            (producers_ ? AllocatedSize(sizeof *producers_) : 0);
   }
   const char* encoding() const { return "stream"; }
   // Ids under which Redis would keep the blocks: XINFO counts them.
   std::vector<StreamId> BlockIds() const;
 
-  // Appends the complete state for a checkpoint. Decode returns null for malformed input.
+  // Appends the complete state for a checkpoint.
   void EncodeTo(std::string& out) const { EncodeAllParts(*this, out); }
   uint64_t EncodePart(uint64_t cursor, std::string& out) const;  // See encode_parts.h.
-  static std::unique_ptr<Stream> Decode(std::string_view bytes);
-  bool DecodeFrom(std::string_view bytes);  // Decodes into this stream, which must be new.
+  std::span<const StreamBlock> blocks() const { return std::span(blocks_).subspan(head_); }
+  // Adds a block that was decoded or dropped, at this index of blocks(). It cannot be undone.
+  void InsertBlock(size_t index, StreamBlock block);
   // See mover.h. Only the entries move; consumer groups point to the stream itself.
   uint64_t Defragment(uint64_t cursor, Mover& mover);
 
@@ -97,24 +103,25 @@ class Stream {
   void DropFirstBlock();
   void EraseFromBlock(size_t at, StreamBlock::Position first, StreamBlock::Position last,
                       size_t entries);
-  void ReinsertBlock(size_t index, std::string_view encoded);  // `index` counts from head_.
+  // Changes one block and updates the counts.
+  template <typename Change>
+  void ChangeBlock(StreamBlock& block, const Change& change);
   // These record the state before a change.
   void JournalCounters();
   void JournalLastBlock();
-  bool DecodeBlocks(std::string_view& bytes);
-  bool DecodeGroups(std::string_view& bytes);
-  bool DecodeProducers(std::string_view& bytes);
 
-  CountedMemory memory_;  // Backs all members below.
+  CountedMemory memory_;  // Backs the containers below.
   std::pmr::vector<StreamBlock> blocks_;
   size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
   size_t size_ = 0;
+  size_t block_bytes_ = 0;
   StreamId last_id_;
   StreamId max_deleted_id_;
   uint64_t entries_added_ = 0;
   StreamNames<StreamGroup> groups_;
   std::unique_ptr<StreamProducers> producers_;
   Journal<Stream>* journal_ = nullptr;
+  ViewList<StreamView> views_;
 };
 
 }  // namespace storage

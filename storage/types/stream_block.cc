@@ -68,8 +68,7 @@ void StreamEntry::ForEach(PairVisitor visit) const {
   }
 }
 
-StreamBlock::StreamBlock(StreamId first, Pairs pairs, std::pmr::memory_resource* memory)
-    : base_(first), last_(first), bytes_(memory) {
+StreamBlock::StreamBlock(StreamId first, Pairs pairs) : base_(first), last_(first) {
   size_t names = VarintSize(pairs.size() / 2);
   size_t values = 8;  // With the entry's head.
   for (size_t i = 0; i < pairs.size(); i += 2) {
@@ -243,14 +242,16 @@ void StreamBlock::Reinsert(size_t offset, std::string_view bytes, size_t entries
 
 // base ms, seq, last ms, seq u64 | entries, erased, listpack bytes, bytes of names u32 |
 // size varint | names and entries
-void StreamBlock::EncodeTo(std::string& out) const {
+void StreamBlock::Encode(base::FunctionRef<void(std::string_view bytes)> add) const {
   const uint64_t ids[] = {base_.ms, base_.seq, last_.ms, last_.seq};
   const uint32_t counts[] = {size_, erased_, listpack_bytes_, names_end_};
-  out.append(reinterpret_cast<const char*>(ids), sizeof ids);
-  out.append(reinterpret_cast<const char*>(counts), sizeof counts);
-  AppendVarint(out, names_end_ + bytes_.size() - entries_at_);
-  out.append(bytes_.data(), names_end_);
-  out.append(bytes_.data() + entries_at_, bytes_.size() - entries_at_);
+  static_assert(sizeof ids + sizeof counts == kFixedBytes);
+  add({reinterpret_cast<const char*>(ids), sizeof ids});
+  add({reinterpret_cast<const char*>(counts), sizeof counts});
+  char size[10];
+  add({size, PutVarint(size, names_end_ + end() - begin())});
+  add(BytesOf(0, names_end_));
+  add(BytesOf(begin(), end()));
 }
 
 bool StreamBlock::DecodeFrom(std::string_view& bytes) {

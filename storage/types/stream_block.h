@@ -12,13 +12,13 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <memory_resource>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/function_ref.h"
+#include "storage/types/size_class.h"
 #include "storage/types/stream_id.h"
 #include "storage/types/stream_limits.h"
 
@@ -46,9 +46,10 @@ class StreamBlock {
   using Pairs = std::span<const std::string_view>;  // Field, value, field, value ...
   using Position = size_t;  // An entry's offset, valid until the next change.
 
-  explicit StreamBlock(std::pmr::memory_resource* memory)
-      : bytes_(memory) {}  // To be decoded into.
-  StreamBlock(StreamId first, Pairs pairs, std::pmr::memory_resource* memory);
+  static constexpr size_t kFixedBytes = 48;  // Of its encoding. A string follows them.
+
+  StreamBlock() = default;  // To be decoded into.
+  StreamBlock(StreamId first, Pairs pairs);
 
   // Follows Redis's rules, so that `XTRIM ~` and XINFO agree with it: erased entries still count,
   // and sizes are listpack sizes.
@@ -61,6 +62,7 @@ class StreamBlock {
   size_t size() const { return size_; }       // Entries; a stream keeps no empty block.
   StreamId base() const { return base_; }     // The first id ever appended.
   StreamId last_id() const { return last_; }  // The last id appended.
+  size_t memory_bytes() const { return AllocatedSize(bytes_.capacity()); }
 
   Position begin() const { return entries_at_; }
   Position end() const { return bytes_.size(); }
@@ -89,8 +91,8 @@ class StreamBlock {
 
   void Defragment(Mover& mover);
 
-  void EncodeTo(std::string& out) const;
-  // Consumes the output of EncodeTo from `bytes`. Returns false if it is malformed.
+  void Encode(base::FunctionRef<void(std::string_view bytes)> add) const;
+  // Consumes the output of Encode from `bytes`. Returns false if it is malformed.
   bool DecodeFrom(std::string_view& bytes);
 
  private:
@@ -105,7 +107,7 @@ class StreamBlock {
   uint32_t listpack_bytes_ = 0;  // Excludes the listpack's two counters.
   uint32_t names_end_ = 0;
   uint32_t entries_at_ = 0;
-  std::pmr::vector<char> bytes_;
+  std::vector<char> bytes_;
 };
 
 }  // namespace storage

@@ -4,17 +4,13 @@
 #include <vector>
 
 #include "storage/types/stream.h"
+#include "storage/types/stream_view.h"
 
 namespace storage {
-namespace {
 
-// Sorts released entries first, then the others by the time of their last delivery.
-StreamId RankOf(const PendingEntry& entry) {
-  const auto delivered_ms = static_cast<uint64_t>(std::max<int64_t>(entry.delivered_ms, 0));
-  return {entry.released() ? 0 : delivered_ms + 1, entry.turn};
+StreamId PendingEntry::rank() const {
+  return {released() ? 0 : static_cast<uint64_t>(std::max<int64_t>(delivered_ms, 0)) + 1, turn};
 }
-
-}  // namespace
 
 template <typename Undo>
 void StreamGroup::AddUndo(Journal<Stream>& journal, Undo undo) {
@@ -23,6 +19,7 @@ void StreamGroup::AddUndo(Journal<Stream>& journal, Undo undo) {
 }
 
 void StreamGroup::SetProgress(StreamId last_id, int64_t entries_read) {
+  stream_.views().Notify(&StreamView::BeforeGroup, name_);
   if (Journal<Stream>* journal = stream_.journal()) {
     AddUndo(*journal, [id = last_id_, read = entries_read_](StreamGroup& group) {
       group.SetProgress(id, read);
@@ -39,20 +36,22 @@ NamedConsumer* StreamGroup::FindConsumer(std::string_view name) {
 
 NamedConsumer& StreamGroup::FindOrAddConsumer(std::string_view name) {
   if (NamedConsumer* known = FindConsumer(name)) return *known;
+  stream_.views().Notify(&StreamView::BeforeConsumer, *this, name);
   if (Journal<Stream>* journal = stream_.journal()) {
     AddUndo(*journal, [added = journal->Copy(name)](StreamGroup& group) {
-      group.consumers_.erase(group.consumers_.find(added));
+      group.DeleteConsumer(*group.FindConsumer(added));
     });
   }
   return *consumers_.try_emplace(std::pmr::string(name, consumers_.get_allocator())).first;
 }
 
 void StreamGroup::JournalConsumer(const NamedConsumer& consumer) {
+  stream_.views().Notify(&StreamView::BeforeConsumer, *this, consumer.first);
   Journal<Stream>* journal = stream_.journal();
   if (journal == nullptr) return;
   AddUndo(*journal,
           [name = journal->Copy(consumer.first), times = consumer.second.times_](
-              StreamGroup& group) { group.FindOrAddConsumer(name).second.times_ = times; });
+              StreamGroup& group) { group.SetTimes(group.FindOrAddConsumer(name), times); });
 }
 
 void StreamGroup::SetTimes(NamedConsumer& consumer, const ConsumerTimes& times) {
@@ -88,13 +87,14 @@ void StreamGroup::Put(const PendingEntry& entry) {
   turns_ = std::max(turns_, entry.turn);  // A journal may be refilling a group that was deleted.
   PendingEntry* known = pending_.Find(entry.id);
   JournalPending(entry.id, known);
+  stream_.views().Notify(&StreamView::BeforePending, *this, entry, /*exists=*/false);
   if (known != nullptr) {
     RemoveFromIndexes(*known);
     *known = entry;
   } else {
     pending_.Insert(entry);
   }
-  by_delivery_.Insert({.id = RankOf(entry), .entry = entry.id});
+  by_delivery_.Insert({.id = entry.rank(), .entry = entry.id});
   if (entry.released()) {
     ++released_count_;
   } else {
@@ -111,7 +111,7 @@ bool StreamGroup::Acknowledge(StreamId id) {
 }
 
 void StreamGroup::RemoveFromIndexes(const PendingEntry& entry) {
-  by_delivery_.Erase(RankOf(entry));
+  by_delivery_.Erase(entry.rank());
   if (entry.released()) {
     --released_count_;
   } else {
@@ -120,6 +120,8 @@ void StreamGroup::RemoveFromIndexes(const PendingEntry& entry) {
 }
 
 void StreamGroup::JournalPending(StreamId id, const PendingEntry* before) {
+  if (before != nullptr)
+    stream_.views().Notify(&StreamView::BeforePending, *this, *before, /*exists=*/true);
   Journal<Stream>* journal = stream_.journal();
   if (journal == nullptr) return;
   if (before == nullptr)
@@ -132,8 +134,9 @@ void StreamGroup::JournalPending(StreamId id, const PendingEntry* before) {
           });
 }
 
-void StreamGroup::ForEachByDelivery(base::FunctionRef<bool(const PendingEntry&)> visit) const {
-  by_delivery_.ForEachFrom(kStreamIdMin,
+void StreamGroup::ForEachByDelivery(base::FunctionRef<bool(const PendingEntry&)> visit,
+                                    StreamId first_rank) const {
+  by_delivery_.ForEachFrom(first_rank,
                            [&](const Ranked& ranked) { return visit(*FindPending(ranked.entry)); });
 }
 

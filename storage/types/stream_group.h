@@ -68,6 +68,8 @@ struct PendingEntry {
   NamedConsumer* consumer = nullptr;
   uint64_t turn = 0;  // Orders the deliveries of one millisecond. The group sets it.
 
+  // Sorts released entries first, then the others by the time of their last delivery.
+  StreamId rank() const;
   bool released() const {
     return delivered_ms == 0 && consumer != nullptr && consumer->first == kNoOwner;
   }
@@ -80,6 +82,8 @@ class StreamGroup {
       : stream_(stream), consumers_(memory), pending_(memory), by_delivery_(memory) {}
   StreamGroup(const StreamGroup&) = delete;
   StreamGroup& operator=(const StreamGroup&) = delete;
+
+  std::string_view name() const { return name_; }
 
   static constexpr int64_t kUnknown = -1;
   StreamId last_id() const { return last_id_; }  // The last entry delivered as new.
@@ -104,7 +108,9 @@ class StreamGroup {
 
   // Visits the released entries in the order of their release, and then the other pending entries
   // from the longest idle on, while `visit` returns true.
-  void ForEachByDelivery(base::FunctionRef<bool(const PendingEntry&)> visit) const;
+  void ForEachByDelivery(base::FunctionRef<bool(const PendingEntry&)> visit,
+                         StreamId first_rank = kStreamIdMin) const;
+  StreamId last_rank() const { return by_delivery_.back().id; }  // Requires a pending entry.
   std::vector<PendingEntry> Released() const;
   size_t released_count() const { return released_count_; }
 

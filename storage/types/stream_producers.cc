@@ -3,6 +3,7 @@
 #include <cassert>
 
 #include "storage/types/stream.h"
+#include "storage/types/stream_view.h"
 
 namespace storage {
 namespace {
@@ -16,7 +17,7 @@ StreamMessage CopyOf(const StreamMessage& message, Journal<Stream>& journal) {
 void StreamProducers::SetLimits(const Limits& limits) {
   assert(limits.valid());
   if (limits == limits_) return;
-  while (size_ > 0) EraseOldestOf(producers_.begin()->first);
+  Clear();
   if (Journal<Stream>* journal = stream_.journal()) {
     journal->Add([before = limits_](Stream& stream) { stream.TrackProducers().limits_ = before; });
   }
@@ -74,18 +75,35 @@ void StreamProducers::RemoveExpired(int64_t now_ms) {
   }
 }
 
+void StreamProducers::Clear() {
+  while (size_ > 0) EraseOldestOf(producers_.begin()->first);
+}
+
 void StreamProducers::ForEach(
     base::FunctionRef<void(std::string_view, size_t)> visit_producer,
     base::FunctionRef<void(std::string_view, StreamId)> visit_message) const {
-  for (const auto& [name, producer] : producers_) {
-    visit_producer(name, producer.records.size());
-    for (const auto& [arrival, record] : producer.by_arrival) {
-      visit_message(record->first, record->second.id);
-    }
-  }
+  for (const auto& [name, producer] : producers_) ForOne(name, visit_producer, visit_message);
+}
+
+void StreamProducers::ForOne(
+    std::string_view name, base::FunctionRef<void(std::string_view, size_t)> visit_producer,
+    base::FunctionRef<void(std::string_view, StreamId)> visit_message) const {
+  const auto found = producers_.find(name);
+  if (found == producers_.end()) return;
+  visit_producer(name, found->second.records.size());
+  for (const auto& [arrival, record] : found->second.by_arrival)
+    visit_message(record->first, record->second.id);
+}
+
+std::optional<std::string_view> StreamProducers::NameAfter(
+    std::optional<std::string_view> name) const {
+  const auto next = name ? producers_.upper_bound(*name) : producers_.begin();
+  if (next == producers_.end()) return std::nullopt;
+  return next->first;
 }
 
 void StreamProducers::Insert(const StreamMessage& message, const Record& record) {
+  stream_.views().Notify(&StreamView::BeforeProducer, message.producer);
   if (Journal<Stream>* journal = stream_.journal()) {
     journal->Add([added = CopyOf(message, *journal)](Stream& stream) {
       stream.TrackProducers().Erase(added);
@@ -103,6 +121,7 @@ void StreamProducers::Insert(const StreamMessage& message, const Record& record)
 
 // `message` may view the names that are erased.
 void StreamProducers::Erase(const StreamMessage& message) {
+  stream_.views().Notify(&StreamView::BeforeProducer, message.producer);
   const auto named = producers_.find(message.producer);
   Producer& producer = named->second;
   const auto record = producer.records.find(message.name);

@@ -67,10 +67,17 @@ class StreamProducers {
   // Replaces a message of that name, and forgets the producer's oldest if it has too many.
   void Add(const StreamMessage& message, StreamId id);
   void RemoveExpired(int64_t now_ms);
+  void Clear();  // Forgets all messages.
 
   // Visits each producer, and then its messages from the oldest on.
   void ForEach(base::FunctionRef<void(std::string_view name, size_t messages)> visit_producer,
                base::FunctionRef<void(std::string_view name, StreamId id)> visit_message) const;
+  // The same for one producer, if it exists.
+  void ForOne(std::string_view name,
+              base::FunctionRef<void(std::string_view name, size_t messages)> visit_producer,
+              base::FunctionRef<void(std::string_view name, StreamId id)> visit_message) const;
+  // Returns the next producer, or the first one if there is no `name`.
+  std::optional<std::string_view> NameAfter(std::optional<std::string_view> name) const;
 
  private:
   struct Record {

@@ -9,6 +9,7 @@
 #include "storage/types/field_deadlines.h"
 #include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
+#include "tests/unit/storage/decode_collection.h"
 
 namespace storage {
 
@@ -54,7 +55,8 @@ TEST_CASE("hash: it agrees with a map through every change and encoding") {
     CHECK(ModelOf(hash) == model);
     std::string encoded;
     hash.EncodeTo(encoded);
-    const std::unique_ptr<Hash> decoded = Hash::Decode(encoded, seed + 1);
+    if (hash.size() == 0) continue;  // No key holds it.
+    const std::shared_ptr<Hash> decoded = DecodedHash(encoded, seed + 1);
     REQUIRE(decoded);
     CHECK(ModelOf(*decoded) == model);
     CHECK(decoded->packed() == hash.packed());
@@ -126,7 +128,8 @@ TEST_CASE("hash: a packed one encodes as a Packed in insertion order, at every s
     hash.EncodeTo(encoded);
     REQUIRE(encoded == expected);
 
-    const std::unique_ptr<Hash> decoded = Hash::Decode(expected);
+    if (hash.size() == 0) continue;  // No key holds it.
+    const std::shared_ptr<Hash> decoded = DecodedHash(expected);
     REQUIRE(decoded);
     REQUIRE(ModelOf(*decoded) == ModelOf(hash));
     REQUIRE(decoded->memory_bytes() == hash.memory_bytes());
@@ -196,7 +199,7 @@ TEST_CASE("hash: no mutated encoding crashes, and what is taken can be encoded a
     std::string encoded;
     hash.EncodeTo(encoded);
     MutateAndDecode(encoded, seed, [](const std::string& bytes) {
-      const std::unique_ptr<Hash> decoded = Hash::Decode(bytes);
+      const std::shared_ptr<Hash> decoded = DecodedHash(bytes);
       if (!decoded) return;
       CHECK(ModelOf(*decoded).size() == decoded->size());
       IntegerBuffer digits;
@@ -204,9 +207,9 @@ TEST_CASE("hash: no mutated encoding crashes, and what is taken can be encoded a
         CHECK(*decoded->Get(field, digits) == value);
       }
     });
-    CHECK_FALSE(Hash::Decode(encoded + "x"));
+    CHECK_FALSE(DecodedHash(encoded + "x"));
   }
-  CHECK_FALSE(Hash::Decode(""));
+  CHECK_FALSE(DecodedHash(""));
 }
 
 TEST_CASE("hash: a deadline is its field's until that is set, deleted or cleared") {
@@ -252,11 +255,11 @@ TEST_CASE("hash: a deadline is its field's until that is set, deleted or cleared
 
   std::string encoded;
   hash.EncodeTo(encoded);
-  const std::unique_ptr<Hash> decoded = Hash::Decode(encoded, seed + 1);
+  const std::shared_ptr<Hash> decoded = DecodedHash(encoded, seed + 1);
   REQUIRE(decoded);
   for (const auto& [field, at_ms] : model) CHECK(decoded->Deadline(field) == at_ms);
   MutateAndDecode(encoded, seed, [](const std::string& bytes) {
-    if (const std::unique_ptr<Hash> some = Hash::Decode(bytes)) ModelOf(*some);
+    if (const std::shared_ptr<Hash> some = DecodedHash(bytes)) ModelOf(*some);
   });
 }
 

@@ -7,6 +7,7 @@
 
 #include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
+#include "tests/unit/storage/decode_collection.h"
 
 namespace storage {
 
@@ -51,7 +52,8 @@ TEST_CASE("set: it agrees with a std::set through every change and encoding") {
       CHECK(ModelOf(set) == model);
       std::string encoded;
       set.EncodeTo(encoded);
-      const std::unique_ptr<Set> decoded = Set::Decode(encoded, seed + 1);
+      if (set.size() == 0) continue;  // No key holds it.
+      const std::shared_ptr<Set> decoded = DecodedSet(encoded, seed + 1);
       REQUIRE(decoded);
       CHECK(ModelOf(*decoded) == model);
       CHECK(EncodingOf(*decoded) == set.encoding());
@@ -155,15 +157,15 @@ TEST_CASE("set: no mutated encoding crashes") {
       std::string encoded;
       set.EncodeTo(encoded);
       MutateAndDecode(encoded, seed, [](const std::string& bytes) {
-        const std::unique_ptr<Set> decoded = Set::Decode(bytes);
+        const std::shared_ptr<Set> decoded = DecodedSet(bytes);
         if (!decoded) return;
         CHECK(ModelOf(*decoded).size() == decoded->size());
         for (const std::string& member : ModelOf(*decoded)) CHECK(decoded->Contains(member));
       });
-      CHECK_FALSE(Set::Decode(encoded + "x"));
+      CHECK_FALSE(DecodedSet(encoded + "x"));
     }
   }
-  CHECK_FALSE(Set::Decode(""));
+  CHECK_FALSE(DecodedSet(""));
 }
 
 }  // namespace storage

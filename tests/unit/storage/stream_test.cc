@@ -7,17 +7,14 @@
 
 #include "tests/harness/seed.h"
 #include "tests/unit/storage/collection_test.h"
+#include "tests/unit/storage/decode_collection.h"
+#include "tests/unit/storage/stream_changes.h"
 
 namespace storage {
 namespace {
 
 using Texts = std::vector<std::string>;
 using Entries = std::map<StreamId, Texts>;
-
-void Append(Stream& stream, StreamId id, const Texts& texts, const StreamLimits& limits = {}) {
-  const std::vector<std::string_view> pairs(texts.begin(), texts.end());
-  stream.Append(id, pairs, limits);
-}
 
 Texts TextsOf(const StreamEntry& entry) {
   Texts texts;
@@ -149,7 +146,7 @@ TEST_CASE("stream: it agrees with a map through every change") {
       if (i % 100 != 0) continue;
       std::string encoded;
       pair.stream.EncodeTo(encoded);
-      const std::unique_ptr<Stream> decoded = Stream::Decode(encoded);
+      const std::shared_ptr<Stream> decoded = DecodedStream(encoded);
       REQUIRE(decoded);
       REQUIRE(EntriesOf(*decoded) == pair.model);
     }
@@ -159,7 +156,7 @@ TEST_CASE("stream: it agrees with a map through every change") {
 
     std::string encoded;
     pair.stream.EncodeTo(encoded);
-    const std::unique_ptr<Stream> decoded = Stream::Decode(encoded);
+    const std::shared_ptr<Stream> decoded = DecodedStream(encoded);
     REQUIRE(decoded);
     CHECK(EntriesOf(*decoded) == pair.model);
     CHECK(decoded->last_id() == pair.stream.last_id());
@@ -246,7 +243,7 @@ TEST_CASE("stream: what is pending in a group agrees with a map through every ch
 
   std::string encoded;
   stream.EncodeTo(encoded);
-  const std::unique_ptr<Stream> decoded = Stream::Decode(encoded);
+  const std::shared_ptr<Stream> decoded = DecodedStream(encoded);
   REQUIRE(decoded);
   CHECK(PendingOf(*decoded->FindGroup("readers")) == model);
   CHECK(decoded->memory_bytes() < stream.memory_bytes() * 3 / 2);
@@ -266,63 +263,6 @@ std::string StateOf(const Stream& stream) {
     }
   }
   return state;
-}
-
-StreamId AnyId(const Stream& stream, Chance& chance) {
-  return {stream.last_id().ms - chance.Below(std::min<uint64_t>(stream.last_id().ms, 150) + 1), 0};
-}
-
-void ChangeEntries(Stream& stream, Chance& chance, const StreamLimits& limits) {
-  switch (chance.Below(40)) {
-    case 0:
-      stream.TrimTo(
-          {.length_max = chance.Below(stream.size() * 4 + 1), .whole_blocks = chance.OneIn(2)});
-      return;
-    case 1:
-      stream.TrimTo({.length_max = stream.size() - std::min<size_t>(stream.size(), 2)});
-      return;
-    case 2:
-      if (stream.Contains(stream.last_id()) || stream.last_id().ms == 0) return;
-      return stream.set_last_id({stream.last_id().ms - 1, 0});
-    case 3:
-      stream.set_max_deleted_id(AnyId(stream, chance));
-      return stream.set_entries_added(chance.Below(1000));
-    default:
-      if (chance.OneIn(3)) return static_cast<void>(stream.Erase(AnyId(stream, chance)));
-      Append(stream, {stream.last_id().ms + 1, 0},
-             {chance.OneIn(9) ? "g" : "f", chance.Element(99)}, limits);
-  }
-}
-
-void ChangeGroup(Stream& stream, Chance& chance) {
-  const std::string name = "group" + std::to_string(chance.Below(2));
-  if (chance.OneIn(200)) return static_cast<void>(stream.DeleteGroup(name));
-  stream.AddGroup(name);
-  StreamGroup& group = *stream.FindGroup(name);
-  NamedConsumer& consumer = group.FindOrAddConsumer(std::string(chance.Below(3), 'c'));
-  const auto number = static_cast<int64_t>(chance.Below(5));
-  if (chance.OneIn(50)) return group.DeleteConsumer(consumer);
-  switch (chance.Below(7)) {
-    case 0:
-      return group.SetProgress(AnyId(stream, chance), number);
-    case 1:
-      return group.SetTimes(consumer, {number, number - 1});
-    case 2:
-      return group.Release(AnyId(stream, chance), chance.Below(3));
-    case 3:
-      return static_cast<void>(group.Acknowledge(AnyId(stream, chance)));
-    default:
-      return group.SetPending({AnyId(stream, chance), number, chance.Below(3), &consumer});
-  }
-}
-
-void ChangeProducers(Stream& stream, Chance& chance) {
-  StreamProducers& producers = stream.TrackProducers();
-  if (chance.OneIn(50)) return producers.SetLimits({1, 1 + chance.Below(8)});
-  if (chance.OneIn(9)) return producers.SetTotals({chance.Below(9), chance.Below(9)});
-  const StreamId id = AnyId(stream, chance);
-  if (chance.OneIn(9)) return producers.RemoveExpired(static_cast<int64_t>(id.ms) + 1000);
-  producers.Add({std::to_string(chance.Below(3)), std::to_string(chance.Below(12))}, id);
 }
 
 TEST_CASE("stream: a journal takes back every change") {
@@ -383,16 +323,16 @@ TEST_CASE("stream: no mutated encoding crashes") {
     std::string encoded;
     pair.stream.EncodeTo(encoded);
     MutateAndDecode(encoded, seed, [](const std::string& bytes) {
-      const std::unique_ptr<Stream> decoded = Stream::Decode(bytes);
+      const std::shared_ptr<Stream> decoded = DecodedStream(bytes);
       if (!decoded) return;
       CHECK(EntriesOf(*decoded).size() == decoded->size());
       CHECK(EntriesOf(*decoded, kStreamIdMin, kStreamIdMax, true).size() == decoded->size());
       decoded->TrimTo({.length_max = decoded->size() / 2});
       decoded->TrimTo({.length_max = 0});
     });
-    CHECK_FALSE(Stream::Decode(encoded + "x"));
+    CHECK_FALSE(DecodedStream(encoded + "x"));
   }
-  CHECK_FALSE(Stream::Decode(""));
+  CHECK_FALSE(DecodedStream(""));
 }
 
 }  // namespace
