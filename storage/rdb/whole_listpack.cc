@@ -38,7 +38,7 @@ std::unique_ptr<Hash> HashOfListpack(std::string_view listpack, size_t pairs,
   if (!fits(listpack) && !ForEachInListpack(listpack, fits)) return nullptr;
   std::string value = BeginPackedValue(pairs, listpack.size());
   value += listpack.substr(kFirstElement, listpack.size() - kFirstElement - 1);
-  return Hash::Decode(value, options.hash_seed);
+  return Hash::DecodePacked(value, options.hash_seed);
 }
 
 // Scores are stored differently than in Redis.
@@ -59,7 +59,7 @@ std::unique_ptr<SortedSet> SortedSetOfListpack(std::string_view listpack, size_t
     AppendPackedElement(value, PackedScore(score).element());
     return true;
   });
-  return valid ? SortedSet::Decode(value, options.hash_seed) : nullptr;
+  return valid ? SortedSet::DecodePacked(value, options.hash_seed) : nullptr;
 }
 
 }  // namespace
