@@ -12,6 +12,7 @@
 #include <cstring>
 #include <fstream>
 
+#include "base/mapped_bytes.h"
 #include "server/platform/logging/logging.h"
 
 #ifdef LOOM_JEMALLOC
@@ -50,9 +51,10 @@ AllocatorMemory ReadAllocatorMemory() {
   mallctl("epoch", &epoch, &size, &epoch, size);
   const std::string arenas = "stats.arenas." + std::to_string(MALLCTL_ARENAS_ALL);
   const uint64_t page_bytes = ReadStatistic("arenas.page");
-  return {.allocated = ReadStatistic("stats.allocated"),
-          .active = ReadStatistic("stats.active"),
-          .resident = ReadStatistic("stats.resident"),
+  const uint64_t mapped = base::MappedDataBytes();
+  return {.allocated = ReadStatistic("stats.allocated") + mapped,
+          .active = ReadStatistic("stats.active") + mapped,
+          .resident = ReadStatistic("stats.resident") + mapped,
           .muzzy = ReadStatistic((arenas + ".pmuzzy").c_str()) * page_bytes,
           .dirty = ReadStatistic((arenas + ".pdirty").c_str()) * page_bytes};
 }
@@ -117,8 +119,10 @@ std::string_view AllocatorName() { return "libc"; }
 
 AllocatorMemory ReadAllocatorMemory() {
   const struct mallinfo2 info = mallinfo2();
-  const uint64_t allocated = info.uordblks + info.hblkhd;
-  return {.allocated = allocated, .active = allocated, .resident = info.arena + info.hblkhd};
+  const uint64_t mapped = base::MappedDataBytes();
+  const uint64_t allocated = info.uordblks + info.hblkhd + mapped;
+  return {
+      .allocated = allocated, .active = allocated, .resident = info.arena + info.hblkhd + mapped};
 }
 
 void PurgeAllocator() { malloc_trim(0); }
