@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/call/command.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"

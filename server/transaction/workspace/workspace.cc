@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "server/call/command_memory.h"
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 #include "server/observe/sampling/key_sampler.h"

@@ -107,7 +107,6 @@ class Replica {
   RecordedReads gate;
   base::MemoryBudget* memory = nullptr;
 
-
  private:
   std::string Run(const Words& words, int version, int database, bool applying, bool may_expire) {
     const std::vector<std::string_view> args(words.begin(), words.end());
