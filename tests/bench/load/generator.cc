@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <optional>
+#include <utility>
 
 #include "discovery/slots.h"
 #include "discovery/static_seeds.h"
@@ -49,6 +50,7 @@ struct Connection {
   uint32_t node = 0;
   uint32_t replies_due = 0;
   uint32_t operations = 0;  // Of the batch that is under way.
+  uint32_t errors = 0;
   steady_clock::time_point since;
   std::string out;  // What the kernel has not taken yet.
   bool waits_for_room = false;
@@ -117,10 +119,42 @@ class Generator {
     return Since(start_) >= options_.seconds;
   }
 
+  bool has_timetable() const { return options_.rate > 0 || !options_.phases.empty(); }
+
+  double DueSeconds() const {
+    auto left = static_cast<double>(sent_);
+    if (options_.phases.empty()) return left / options_.rate;
+    const double length = options_.seconds / static_cast<double>(options_.phases.size());
+    double begin = 0;
+    for (const double rate : options_.phases) {
+      if (left < rate * length) return begin + left / rate;
+      left -= rate * length;
+      begin += length;
+    }
+    return begin + left;  // After the end.
+  }
+
+  void ShedIfBusy() {
+    if (options_.phases.empty() || under_way_ < connections_.size()) return;
+    for (const double now = Since(start_); DueSeconds() < now;) sent_ += options_.pipeline;
+  }
+
+  // The connections rotate, so that all nodes get their share.
+  void FeedIdle() {
+    const uint64_t sent_before = sent_;
+    for (size_t i = 0; i < connections_.size(); ++i) {
+      Connection& connection = *connections_[(first_fed_ + i) % connections_.size()];
+      if (!connection.idle()) continue;
+      FeedIfDue(connection);
+      if (connection.idle()) break;
+    }
+    if (!options_.phases.empty()) first_fed_ += (sent_ - sent_before) / options_.pipeline;
+  }
+
   // When the next operation should be sent: now, or at its place in the timetable.
   steady_clock::time_point DueAt(steady_clock::time_point now) const {
-    if (options_.rate <= 0) return now;
-    const std::chrono::duration<double> offset(static_cast<double>(sent_) / options_.rate);
+    if (!has_timetable()) return now;
+    const std::chrono::duration<double> offset(DueSeconds());
     return start_ + std::chrono::duration_cast<steady_clock::duration>(offset);
   }
 
@@ -168,7 +202,7 @@ class Generator {
   // Until the timetable asks for the next request, if somebody is idle to send it.
   timespec WaitLimit() const {
     constexpr long kPauseNs = 100'000'000;
-    if (options_.rate <= 0 || under_way_ == connections_.size()) return {0, kPauseNs};
+    if (!has_timetable() || under_way_ == connections_.size()) return {0, kPauseNs};
     const auto now = steady_clock::now();
     const auto left = std::chrono::nanoseconds(DueAt(now) - now).count();
     return {0, std::clamp<long>(left, 0, kPauseNs)};
@@ -178,6 +212,7 @@ class Generator {
     epoll_event events[64];
     const timespec wait = WaitLimit();
     const int count = epoll_pwait2(epoll_, events, 64, &wait, nullptr);
+    ShedIfBusy();
     for (int i = 0; i < count; ++i) {
       if (events[i].data.ptr == nullptr) {
         input_ended_ = steady_clock::now();
@@ -189,11 +224,7 @@ class Generator {
         return false;
       }
     }
-    if (options_.rate > 0) {
-      for (auto& connection : connections_) {
-        if (connection->idle()) FeedIfDue(*connection);
-      }
-    }
+    if (has_timetable()) FeedIdle();
     return true;
   }
 
@@ -209,7 +240,10 @@ class Generator {
     while (connection.replies_due > 0) {
       const std::optional<size_t> size = ReplySize(all.substr(at));
       if (!size) break;
-      if (all[at] == '-') NoteError(all.substr(at, *size));
+      if (all[at] == '-') {
+        ++connection.errors;
+        NoteError(all.substr(at, *size));
+      }
       at += *size;
       if (--connection.replies_due == connection.operations) SendFollowUps(connection);
     }
@@ -236,6 +270,11 @@ class Generator {
     const auto taken = steady_clock::now() - connection.since;
     report_.latencies_us.push_back(static_cast<uint32_t>(
         std::chrono::duration_cast<std::chrono::microseconds>(taken).count()));
+    if (!options_.phases.empty()) {
+      using Seconds = std::chrono::duration<double>;
+      report_.samples.push_back({Seconds(connection.since - start_).count(), Seconds(taken).count(),
+                                 std::exchange(connection.errors, 0)});
+    }
     report_.operations += connection.operations;
     connection.operations = 0;
     --under_way_;
@@ -247,7 +286,8 @@ class Generator {
   const int epoll_;
   std::vector<uint32_t> owners_;  // By slot, an index into nodes; empty without a cluster.
   std::vector<std::unique_ptr<Connection>> connections_;
-  uint64_t sent_ = 0;
+  uint64_t sent_ = 0;  // Or shed.
+  size_t first_fed_ = 0;
   uint32_t under_way_ = 0;
   steady_clock::time_point start_;
   std::optional<steady_clock::time_point> input_ended_;

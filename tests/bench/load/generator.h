@@ -21,7 +21,16 @@ struct GeneratorOptions {
   double seconds = 0;      // or after so long,
   bool until_eof = false;  // or when its standard input, a pipe, closes.
   double rate = 0;  // Requests per second at fixed times (open loop), or 0: as fast as answered.
+  // Replaces `rate` with one for each equal part of `seconds`. A request that is due while all
+  // connections are busy is shed.
+  std::vector<double> phases;
   WorkloadOptions workload;
+};
+
+struct Sample {
+  double due_s;  // Since the start.
+  double latency_s;
+  uint32_t errors;
 };
 
 struct Report {
@@ -30,6 +39,7 @@ struct Report {
   std::string first_error;
   double seconds = 0;
   std::vector<uint32_t> latencies_us;  // Sorted. Of a pipeline: of the whole of it.
+  std::vector<Sample> samples;         // With `phases`, one for each pipeline.
 };
 
 // Returns early, with an error in the report, when a connection is lost.

@@ -2,11 +2,13 @@
 // WAIT), keys over a whole cluster, requests at fixed times. Prints one line of JSON.
 //
 //   bench_client --nodes host:port,... [--cluster 1] [--connections 50] [--pipeline 1]
-//                [--requests N | --seconds S | --until-eof 1] [--rate R]
+//                [--requests N | --seconds S | --until-eof 1] [--rate R | --phases R,R,...]
 //                [--operation set|get|incr] [--keys N]
 //                [--key-bytes 16] [--value-bytes 32] [--sequential 1] [--follow-up "WAIT 1 0"]
 //                [--follow-up-apart 1] [--operation transfer|transfer-script [--partitions N]]
 //                [--commands "MULTI; SET __key__ __value__; INCR count:__key__; EXEC"]
+//
+// With --phases, a line for each pipeline comes first: its due time, its latency and its errors.
 #include <cstdio>
 #include <cstdlib>
 #include <sstream>
@@ -51,6 +53,9 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
       options.until_eof = number != 0;
     } else if (name == "--rate") {
       options.rate = std::strtod(value, nullptr);
+    } else if (name == "--phases") {
+      for (const std::string& rate : Split(value))
+        options.phases.push_back(std::strtod(rate.c_str(), nullptr));
     } else if (name == "--operation") {
       options.workload.operation = value;
     } else if (name == "--commands") {
@@ -91,6 +96,8 @@ int main(int argc, char** argv) {
     return 2;
   }
   const load::Report report = load::Generate(options);
+  for (const load::Sample& sample : report.samples)
+    std::printf("%.6f %.6f %u\n", sample.due_s, sample.latency_s, sample.errors);
   std::string error = report.first_error;
   for (char& c : error) {
     if (c == '"' || c == '\\') c = '\'';
