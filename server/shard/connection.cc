@@ -16,6 +16,7 @@ Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext
       session_(context, std::move(identity)) {}
 
 void Connection::Start() {
+  socket_->PaceHandshake(loop_.events(), SetupKind::kClientHandshake);
   UpdateReading();
   if (!reading_) session_.Close();
 }

@@ -27,6 +27,7 @@ InboundLink::InboundLink(const Context& context, Stream stream, std::unique_ptr<
       timeout_(context.clock.now_ms()),
       reader_(kFirstFrameBytesMax) {
   SetPeerOptions(socket_->file_descriptor());
+  socket_->PaceHandshake(context.env.loop, SetupKind::kPeerHandshake);
   (void)socket_->Read(context.env.loop.read_buffer());
 }
 

@@ -95,6 +95,7 @@ HttpConnection::HttpConnection(EventLoop& loop, Stream stream, std::unique_ptr<T
 HttpConnection::~HttpConnection() { *self_ = nullptr; }
 
 bool HttpConnection::Start() {
+  socket_->PaceHandshake(loop_, SetupKind::kClientHandshake);
   UpdateSocket();
   return reading_;
 }

@@ -44,7 +44,8 @@ void EventLoop::RunLending(const std::function<bool()>& end_iteration) {
   lends_ = true;
   do {
     uv_run(&loop_, UV_RUN_NOWAIT);
-    if (!end_iteration() && !stopped_) WaitLending();
+    const bool has_setups = setups_.NextIteration();
+    if (!end_iteration() && !has_setups && !stopped_) WaitLending();
   } while (!stopped_);
 }
 
@@ -77,7 +78,8 @@ void EventLoop::Stop() {
 }
 
 void EventLoop::EndIteration() {
-  const bool has_work = end_iteration_();
+  const bool has_setups = setups_.NextIteration();
+  const bool has_work = end_iteration_() || has_setups;
   if (has_work == std::exchange(awake_, has_work)) return;
   if (has_work) {
     uv_idle_start(stay_awake_.get(), [](uv_idle_t*) {});

@@ -11,6 +11,7 @@
 
 #include "base/function_ref.h"
 #include "server/platform/io/handle.h"
+#include "server/platform/io/setup_queue.h"
 
 namespace server {
 
@@ -36,6 +37,7 @@ class EventLoop {
   uint64_t now_ms() const { return uv_now(&loop_); }
   // All sockets of the loop read into this buffer.
   std::span<char> read_buffer() { return read_buffer_; }
+  SetupQueue& setups() { return setups_; }
   uv_loop_t* raw() { return &loop_; }  // For this folder only.
 
  private:
@@ -44,6 +46,7 @@ class EventLoop {
 
   uv_loop_t loop_{};
   std::vector<char> read_buffer_;
+  SetupQueue setups_;
   std::function<bool()> end_iteration_;
   Handle<uv_prepare_t> before_sleep_;
   Handle<uv_idle_t> stay_awake_;

@@ -12,6 +12,7 @@
 #include <cstring>
 #include <functional>
 #include <optional>
+#include <utility>
 
 #include "base/system_random.h"
 #include "server/platform/logging/logging.h"
@@ -200,7 +201,8 @@ class Listener::SocketFile {
   const std::pair<dev_t, ino_t> identity_;
 };
 
-Listener::Listener(OnAccept on_accept) : on_accept_(std::move(on_accept)) {}
+Listener::Listener(EventLoop& loop, OnAccept on_accept)
+    : setups_(loop.setups()), on_accept_(std::move(on_accept)) {}
 Listener::~Listener() = default;
 
 bool Listener::Bind(EventLoop& loop, const std::vector<std::string>& hosts, const Port& port,
@@ -224,7 +226,7 @@ bool Listener::Bind(EventLoop& loop, const std::vector<std::string>& hosts, cons
       error = name + ": " + failure.what;
       return false;
     }
-    std::unique_ptr<Listener> listener(new Listener(on_accept));
+    std::unique_ptr<Listener> listener(new Listener(loop, on_accept));
     auto tcp = MakeHandle<uv_tcp_t>([&loop](uv_tcp_t* raw) { return uv_tcp_init(loop.raw(), raw); },
                                     listener.get());
     if (const int result = uv_tcp_open(tcp.get(), fd); result != 0) {
@@ -244,7 +246,7 @@ std::unique_ptr<Listener> Listener::BindPath(EventLoop& loop, const std::string&
   const PathLock lock(path);
   const int fd = BoundPath(path, permissions, error);
   if (fd < 0) return nullptr;
-  std::unique_ptr<Listener> listener(new Listener(std::move(on_accept)));
+  std::unique_ptr<Listener> listener(new Listener(loop, std::move(on_accept)));
   listener->file_ = std::make_unique<SocketFile>(path);
   auto pipe = MakeHandle<uv_pipe_t>(
       [&loop](uv_pipe_t* raw) { return uv_pipe_init(loop.raw(), raw, 0); }, listener.get());
@@ -292,6 +294,7 @@ void Listener::IgnoreNewConnections() {
 }
 
 void Listener::AcceptPending() {
+  AcceptAnnounced();
   int fd = -1;
   if (uv_fileno(reinterpret_cast<uv_handle_t*>(server_.get()), &fd) != 0) return;
   while (true) {
@@ -311,10 +314,15 @@ void Listener::AcceptPending() {
 
 void Listener::OnConnection(uv_stream_t* server, int status) {
   auto* listener = static_cast<Listener*>(server->data);
-  if (status != 0) return;
-  Stream stream = MakeStream(*server);
-  if (uv_accept(server, stream.get()) != 0) return;
-  listener->on_accept_(std::move(stream));
+  if (status != 0 || std::exchange(listener->announced_, true)) return;
+  listener->setups_.Run(SetupKind::kAccept,
+                        listener->lifetime_.Guard([listener] { listener->AcceptAnnounced(); }));
+}
+
+void Listener::AcceptAnnounced() {
+  if (!std::exchange(announced_, false)) return;
+  Stream stream = MakeStream(*server_);
+  if (uv_accept(server_.get(), stream.get()) == 0) on_accept_(std::move(stream));
 }
 
 }  // namespace server

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "server/platform/io/event_loop.h"
 #include "server/platform/io/stream.h"
 
@@ -44,13 +45,17 @@ class Listener {
   ~Listener();
 
  private:
-  explicit Listener(OnAccept on_accept);
+  Listener(EventLoop& loop, OnAccept on_accept);
+  void AcceptAnnounced();
   static void OnConnection(uv_stream_t* server, int status);
 
   class SocketFile;
   Stream server_;
   std::unique_ptr<SocketFile> file_;  // Null for TCP.
+  SetupQueue& setups_;
   OnAccept on_accept_;
+  bool announced_ = false;  // libuv holds a connection, and leaves the others in the backlog.
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

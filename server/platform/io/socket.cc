@@ -59,7 +59,7 @@ bool Socket::Read(std::span<char> buffer, SocketBatch* batch) {
     const auto* socket = static_cast<Socket*>(handle->data);
     *into = socket->batch_ != nullptr ? uv_buf_t{} : socket->buffer_;
   };
-  reading_ = uv_read_start(stream_.get(), allocate, OnRead) == 0;
+  reading_ = paused_ || uv_read_start(stream_.get(), allocate, OnRead) == 0;
   return reading_;
 }
 
@@ -69,6 +69,8 @@ void Socket::StopReading() {
 }
 
 void Socket::ReceiveNow(std::span<char> buffer) {
+  setups_ = nullptr;  // The queue stands still without the event loop.
+  if (paused_) return ContinueHandshake();
   // The batch may hold earlier bytes, if the caller runs during its delivery to another socket.
   if (batch_ != nullptr && !batch_->Undelivered(*this).empty()) {
     const std::string_view earlier = batch_->Undelivered(*this);
@@ -92,7 +94,7 @@ void Socket::OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
 }
 
 void Socket::ReceiveAvailable() {
-  for (int reads = 0; reads < kReadsInOneGo && reading_; ++reads) {
+  for (int reads = 0; reads < kReadsInOneGo && reading_ && !paused_; ++reads) {
     const ssize_t size = recv(descriptor_, buffer_.base, buffer_.len, MSG_DONTWAIT);
     if (size != static_cast<ssize_t>(buffer_.len))
       return OnResult(size < 0 ? -errno : size, buffer_.base);
@@ -115,12 +117,29 @@ void Socket::OnResult(ssize_t result, const char* bytes) {
 }
 
 void Socket::Deliver(std::string_view bytes) {
-  session_ ? Decrypt(bytes) : user_.OnReceived(bytes);
+  if (!session_) return user_.OnReceived(bytes);
+  session_->Feed(bytes);
+  setups_ != nullptr ? QueueHandshake() : Decrypt();
 }
 
-void Socket::Decrypt(std::string_view bytes) {
+void Socket::QueueHandshake() {
+  if (paused_) return;
+  if (setups_->HasTime(setup_kind_)) return setups_->Run(setup_kind_, [this] { Decrypt(); });
+  paused_ = true;
+  uv_read_stop(stream_.get());
+  setups_->Run(setup_kind_, [self = self_] {
+    if (*self != nullptr) (*self)->ContinueHandshake();
+  });
+}
+
+void Socket::ContinueHandshake() {
+  if (!std::exchange(paused_, false)) return;
+  if (reading_ && !Read({buffer_.base, buffer_.len}, batch_)) return user_.OnEnded(End::kBroken);
+  Decrypt();
+}
+
+void Socket::Decrypt() {
   const auto self = self_;  // A callback may destroy this socket.
-  session_->Feed(bytes);
   std::array<char, kRecordBytes> plain;
   while (true) {
     size_t size = 0;
@@ -151,6 +170,7 @@ void Socket::Decrypt(std::string_view bytes) {
 
 void Socket::OnReady() {
   ready_ = true;
+  setups_ = nullptr;
   if (SendOutput()) EncryptWaiting();
 }
 

@@ -40,6 +40,11 @@ class Socket {
   Socket(const Socket&) = delete;
   Socket& operator=(const Socket&) = delete;
 
+  // For an accepted connection: the steps of a TLS handshake wait for their share of the loop.
+  void PaceHandshake(EventLoop& loop, SetupKind kind) {
+    if (session_) setups_ = &loop.setups();
+    setup_kind_ = kind;
+  }
   // Starts reading into `buffer`, which the sockets of a loop may share. Returns false on failure.
   // With a `batch`, which must always be the same, small inputs are received through it.
   bool Read(std::span<char> buffer, SocketBatch* batch = nullptr);
@@ -78,7 +83,9 @@ class Socket {
   std::optional<size_t> TryWriteRaw(std::string_view bytes);
   std::optional<size_t> TryWriteEncrypted(std::string_view bytes);
   void Deliver(std::string_view bytes);
-  void Decrypt(std::string_view bytes);
+  void QueueHandshake();
+  void ContinueHandshake();
+  void Decrypt();
   void OnReady();
   bool SendOutput(bool later = false);
   void EncryptWaiting();
@@ -99,6 +106,10 @@ class Socket {
   std::string waiting_;
   size_t waiting_begin_ = 0;
   OnWritten waiting_done_;
+  SetupQueue* setups_ = nullptr;  // Null after the handshake.
+  SetupKind setup_kind_ = SetupKind::kClientHandshake;
+  bool paused_ =
+      false;  // A step of the handshake is queued, and further input stays in the kernel.
   bool ready_ = false;
 };
 
