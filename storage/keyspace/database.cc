@@ -2,6 +2,7 @@
 
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/note_index.h"
+#include "storage/keyspace/slot_index.h"
 #include "storage/keyspace/string_buffer.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
@@ -81,6 +82,8 @@ Item* Database::AddUsed(const HashedKey& key, Item* item) {
   if (!in_use_) NoteUse();
   AccountItems(item->memory_bytes(), 0);
   table_.Insert(key.hash, item, /*dirty=*/true);
+  if (slot_index_) [[unlikely]]
+    SlotIndex::OnAdded(*this, {item->key(), key.hash});
   if (item->expires()) expiring_.Insert(key.hash, item, /*dirty=*/false);
   if (item->fields_expire()) hashes_expiring_.Insert(key.hash, item, /*dirty=*/false);
   if (item->has_note()) [[unlikely]]
@@ -95,6 +98,7 @@ void Database::AddLoaded(uint64_t hash, Item* item) {
   if (!in_use_) NoteUse();
   AccountItems(item->memory_bytes(), 0);
   table_.Insert(hash, item, /*dirty=*/false);
+  slot_index_.reset();
   if (item->expires()) expiring_.Insert(hash, item, /*dirty=*/false);
   TrackFields(hash, item);
   if (item->has_note()) notes().Add(hash, *item);
@@ -402,6 +406,7 @@ void Database::SwapWith(Database& other) {
     (this->*table).TakeFrom(other.*table);
     (other.*table).TakeFrom(spare);
   }
+  std::swap(slot_index_, other.slot_index_);
   std::swap(notes_, other.notes_);
   std::swap(item_bytes_, other.item_bytes_);
   std::swap(foreign_, other.foreign_);

@@ -30,6 +30,11 @@ struct DeleteNoteIndex {
   void operator()(NoteIndex* index) const;
 };
 
+class SlotIndex;
+struct DeleteSlotIndex {
+  void operator()(SlotIndex* index) const;
+};
+
 // A count of keys that are not hidden.
 struct KeyTally {
   size_t keys = 0;
@@ -151,6 +156,7 @@ class Database {
   friend class CaptureWalk;
   friend class Defragmenter;
   friend class Loader;
+  friend class SlotIndex;
   friend class UndoLog;
 
   // A cursor is a hash without its lowest 11 bits, which are 0 at the start of a bucket. Clients
@@ -201,6 +207,7 @@ class Database {
   Table hashes_expiring_;  // The items of table_ that have field deadlines.
   std::unique_ptr<NoteIndex, DeleteNoteIndex> notes_;  // Null until it is needed.
   std::unique_ptr<KeyIndex> key_index_;
+  std::unique_ptr<SlotIndex, DeleteSlotIndex> slot_index_;  // Usually null.
   size_t key_index_bytes_ = 0;
   size_t item_bytes_ = 0;
   KeyTally foreign_;
