@@ -8,6 +8,7 @@
 
 #include "discovery/partition_map.h"
 #include "server/api/rerouting.h"
+#include "server/api/scatter.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -15,58 +16,31 @@
 #include "server/commands/cluster/own_call.h"
 #include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/partition_call.h"
+#include "storage/keyspace/slot_index.h"
 
 namespace server::commands {
 namespace {
 
-// Visits the keys of a slot until `visit` returns false. This scans the whole partition in one
-// event loop iteration. An index by slot would cost memory and time on every write, and only these
-// rare commands would use it.
-template <typename Visit>
-void ForEachKeyInSlot(Call& call, int64_t slot, Visit visit) {
+constexpr std::string_view kNoMemoryForSlotError =
+    "OOM The server lacks the memory to list the keys of this slot";
+
+uint32_t ScanSlot(storage::Database& database, uint16_t slot, base::MemoryBudget* memory,
+                  uint32_t cursor, storage::Database::Visitor visit) {
+  const auto may_allocate = [memory](size_t bytes) {
+    return base::MayAllocate(memory, base::MemoryUse::kWork, bytes);
+  };
+  return storage::SlotIndex::Scan(database, {discovery::SlotOf, slot, may_allocate}, cursor, visit);
+}
+
+void GateSlotRead(Call& call) {
   call.ReadsWholeKeyspace();
-  constexpr size_t kStep = 1024;
-  uint64_t cursor = 0;
-  bool more = true;
-  do {
-    cursor = call.db().Scan(cursor, kStep, [&](const storage::Item& item) {
-      if (!more || discovery::SlotOf(item.key()) != slot || call.IsExpired(item)) return;
-      more = visit(item.key());
-    });
-  } while (more && cursor != 0);
+  call.reply.Ok();
 }
 
-// The parts that run on the partition. Their arguments have been checked in the session.
-void CountKeysOnPartition(Call& call) {
-  int64_t count = 0;
-  ForEachKeyInSlot(call, *ParseInteger(call.args[2]), [&count](std::string_view) {
-    ++count;
-    return true;
-  });
-  call.reply.Integer(count);
-}
-
-void GetKeysOnPartition(Call& call) {
-  const auto count_max = static_cast<size_t>(*ParseInteger(call.args[3]));
-  std::vector<std::string> keys;
-  if (count_max > 0) {
-    ForEachKeyInSlot(call, *ParseInteger(call.args[2]), [&](std::string_view key) {
-      keys.emplace_back(key);
-      return keys.size() < count_max;
-    });
-  }
-  call.reply.Array(keys.size());
-  for (const std::string& key : keys) call.reply.Bulk(key);
-}
-
-// These separate rows have kRead, so they are admitted and gated as reads. The public rows keep
-// Redis's flags for COMMAND INFO.
-constexpr Command kCountKeys = {"cluster|countkeysinslot", 3,       kRead,     {},
-                                CountKeysOnPartition,      nullptr, "cluster", "3.0.0",
-                                "On the partition."};
-constexpr Command kGetKeys = {"cluster|getkeysinslot", 4,       kRead,     {},
-                              GetKeysOnPartition,      nullptr, "cluster", "3.0.0",
-                              "On the partition."};
+// This separate row has kRead, so it is admitted and gated as a read. The public rows keep Redis's
+// flags for COMMAND INFO.
+constexpr Command kReadSlot = {
+    "cluster|countkeysinslot", 1, kRead, {}, GateSlotRead, nullptr, "", "", ""};
 
 // Followers serve only READONLY clients, or tools would count keys twice.
 bool ServesKeysOf(const ShardState& state, uint32_t partition, bool readonly) {
@@ -76,41 +50,107 @@ bool ServesKeysOf(const ShardState& state, uint32_t partition, bool readonly) {
           (readonly && std::ranges::count(placement->replicas, state.topology->self) > 0));
 }
 
-// Runs `row` with the call's arguments on the slot's partition. The reply is `nothing` if this node
-// does not serve the slot.
-void RunOnPartition(SessionCall& call, const Command& row, uint16_t slot,
-                    std::string_view nothing) {
-  const bool readonly = call.session.modes.readonly;
-  if (!ServesKeysOf(call.node.state, call.node.state.partition_map.PartitionOf(slot), readonly))
-    return call.reply.Raw(nothing);
+struct SlotKeysQuery {
+  uint16_t slot = 0;
+  std::optional<int> database = {};      // Empty: all.
+  std::optional<size_t> names_max = {};  // Empty: the reply is the number of keys.
+};
 
-  auto own = std::make_shared<std::vector<std::string>>(call.args.begin(), call.args.end());
-  Deferred deferred;
-  deferred.command = &row;
-  deferred.caller.stale = true;  // Reads the local replica, whether it leads or follows.
-  deferred.slot = slot;
-  deferred.bytes = sizeof(Deferred);
-  deferred.run = [own, &row, version = call.reply.version(), database = call.session.database](
-                     Partition& on, std::string& out) {
-    const std::vector<std::string_view> views(own->begin(), own->end());
-    resp::Writer writer(out, version);
-    return on.Execute({.command = &row,
-                       .args = views,
-                       .raw = {},
-                       .database = database,
-                       .first_key = {},
-                       .caller = {.stale = true}},
-                      writer);
-  };
-  const auto attempt = [&node = call.node, deferred, readonly, nothing](OnOutcome answer) {
-    const uint32_t partition = node.state.partition_map.PartitionOf(deferred.slot);
-    if (!ServesKeysOf(node.state, partition, readonly))
-      return answer(Outcome::Replied(std::string(nothing)));
-    Deferred copy = deferred;
-    copy.answer = std::move(answer);
-    SubmitByMap(node, partition, std::move(copy));
-  };
-  UntilRouted(call.node, attempt, call.session.DeferOutcome());
+// Only the partition's thread uses it during a step.
+struct SlotKeysProgress {
+  void Advance(storage::Keyspace& keyspace, int64_t now_ms) {
+    cursor = ScanSlot(
+        keyspace.database(database), query.slot, budget, cursor, [&](const storage::Item& item) {
+          const bool is_expired = item.expires() && item.expire_at_ms() <= now_ms;  // Or hidden.
+          if (!is_expired && !keyspace.IsForeign(item.key())) Add(item.key());
+        });
+    done = lacks_memory || count == query.names_max;
+    if (done || cursor != 0) return;
+    const auto used = keyspace.databases_in_use();
+    const auto next = std::ranges::upper_bound(used, database);
+    done = query.database || next == used.end();
+    if (!done) database = *next;
+  }
+
+  void Add(std::string_view key) {
+    if (lacks_memory || count == query.names_max) return;
+    ++count;
+    if (!query.names_max) return;
+    lacks_memory = !memory.Cover(3 * (names.size() + key.size()));  // The reply is copied.
+    if (!lacks_memory) resp::Writer(names, 2).Bulk(key);
+  }
+
+  SlotKeysQuery query;
+  base::MemoryBudget* budget;
+  base::Reservation memory{budget, base::MemoryUse::kWork};
+  int database = query.database.value_or(0);
+  uint32_t cursor = 0;
+  size_t count = 0;
+  std::string names = {};
+  bool lacks_memory = false;
+  bool done = false;
+};
+
+// Reads the keys of a slot in steps. It finds none if this node does not serve the slot.
+class SlotKeys final : public Scatter<> {
+ public:
+  SlotKeys(SessionCall& call, const SlotKeysQuery& query)
+      : Scatter(call.node),
+        state_(call.node.state),
+        query_(query),
+        readonly_(call.session.modes.readonly) {}
+
+ private:
+  std::vector<uint32_t> Begin() override {
+    progress_ = std::make_shared<SlotKeysProgress>(SlotKeysProgress{query_, state_.memory});
+    const uint32_t partition = map().PartitionOf(query_.slot);
+    if (!ServesKeysOf(state_, partition, readonly_)) return {};
+    return {partition};
+  }
+  Deferred Ask(const Step&) override {
+    Deferred step;
+    step.command = &kReadSlot;
+    step.caller.stale = true;  // Reads the local replica, whether it leads or follows.
+    step.slot = query_.slot;
+    step.bytes = sizeof(Deferred);
+    step.run = [progress = progress_, now_ms = state_.time.wall_ms](Partition& on,
+                                                                    std::string& out) {
+      if (!progress->done) progress->Advance(on.keyspace(), now_ms);
+      if (!progress->done) return Gate{};
+      resp::Writer writer(out, 2);
+      return on.Execute({.command = &kReadSlot,
+                         .args = {&kReadSlot.name, 1},
+                         .raw = {},
+                         .database = progress->database,
+                         .first_key = {},
+                         .caller = {.stale = true}},
+                        writer);
+    };
+    return step;
+  }
+  Next Take(const Step& step, std::string) override {
+    RenewDeadline();
+    return progress_->done ? Next() : Next(step.cursor);
+  }
+  void EndRound() override {
+    if (progress_->lacks_memory) return Answer(Outcome::Refused(kNoMemoryForSlotError));
+    const std::string header =
+        (query_.names_max ? "*" : ":") + std::to_string(progress_->count) + "\r\n";
+    Answer(Outcome::Replied(header + std::move(progress_->names)));
+  }
+
+  const ShardState& state_;
+  const SlotKeysQuery query_;
+  const bool readonly_;
+  std::shared_ptr<SlotKeysProgress> progress_;
+};
+
+void ReplyWithSlotKeys(SessionCall& call, const SlotKeysQuery& query) {
+  const ShardState& state = call.node.state;
+  if (!ServesKeysOf(state, state.partition_map.PartitionOf(query.slot),
+                    call.session.modes.readonly))
+    return query.names_max ? call.reply.Array(0) : call.reply.Integer(0);
+  std::make_shared<SlotKeys>(call, query)->Run(call.session.DeferOutcome());
 }
 
 bool IsSlot(int64_t slot) { return slot >= 0 && slot < discovery::kSlots; }
@@ -129,13 +169,20 @@ void FlushSlot(Call& call) {
   call.ReadsWholeKeyspace();
   std::vector<std::pair<int, std::string>> keys;
   size_t bytes = 0;
+  base::Reservation memory(call.memory(), base::MemoryUse::kWork);
   for (const int index : call.keyspace().databases_in_use()) {
-    call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-      if (discovery::SlotOf(item.key()) != *slot || call.keyspace().IsForeign(item.key())) return;
+    const auto collect = [&](const storage::Item& item) {
+      if (call.keyspace().IsForeign(item.key())) return;
       keys.emplace_back(index, item.key());
       const std::string_view effect[] = {"del", item.key()};
       bytes += EffectBytesMax(effect);
-    });
+    };
+    uint32_t cursor = 0;
+    do {
+      cursor = ScanSlot(call.db(index), *slot, call.memory(), cursor, collect);
+      if (!memory.Cover(bytes + keys.size() * sizeof keys[0]))
+        return call.reply.Error(kNoMemoryForSlotError);
+    } while (cursor != 0);
   }
   if (bytes > call.LogBytesLeft()) return call.reply.Error(kTooMuchAtOnce);
   for (const auto& [index, key] : keys) {
@@ -158,7 +205,10 @@ void ClusterFlushSlot(SessionCall& call) {
   const std::string_view args[] = {"slot.flush", call.args[2]};
   Deferred deferred = DeferredOf(OwnCallOf(call, args), *slot);
   deferred.answer = call.session.DeferOutcome();
-  server::SubmitToSlot(call.node, deferred);
+  // The flush is atomic. Counting first builds the index in steps, so that the flush need not scan.
+  std::make_shared<SlotKeys>(call, SlotKeysQuery{*slot})
+      ->Run(
+          [&node = call.node, deferred](const Outcome&) { server::SubmitToSlot(node, deferred); });
 }
 
 void ClusterCountKeysInSlot(SessionCall& call) {
@@ -166,7 +216,7 @@ void ClusterCountKeysInSlot(SessionCall& call) {
   const std::optional<int64_t> slot = ParseInteger(call.args[2]);
   if (!slot) return call.reply.Error(kNotAnInteger);
   if (!IsSlot(*slot)) return call.reply.Error("ERR Invalid slot");
-  RunOnPartition(call, kCountKeys, static_cast<uint16_t>(*slot), ":0\r\n");
+  ReplyWithSlotKeys(call, {static_cast<uint16_t>(*slot), call.session.database});
 }
 
 void ClusterGetKeysInSlot(SessionCall& call) {
@@ -178,7 +228,8 @@ void ClusterGetKeysInSlot(SessionCall& call) {
   if (!IsSlot(*slot) || *count_max < 0) {
     return call.reply.Error("ERR Invalid slot or number of keys");
   }
-  RunOnPartition(call, kGetKeys, static_cast<uint16_t>(*slot), "*0\r\n");
+  ReplyWithSlotKeys(
+      call, {static_cast<uint16_t>(*slot), call.session.database, static_cast<size_t>(*count_max)});
 }
 
 }  // namespace server::commands

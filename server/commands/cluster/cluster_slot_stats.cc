@@ -13,6 +13,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
+#include "storage/keyspace/slot_index.h"
 
 namespace server::commands {
 namespace {
@@ -86,16 +87,27 @@ std::string SlotStatsReply(const SlotStatsQuery& query, std::vector<uint16_t> sl
 
 constexpr Command kCountSlots = {"cluster|slot-stats", 1, kRead, {}, nullptr, nullptr, "", "", ""};
 
-Gate CountKeysBySlot(Partition& partition, std::vector<int64_t>& counts) {
-  const storage::Keyspace& keyspace = partition.keyspace();
-  for (const int index : keyspace.databases_in_use()) {
-    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-      if (!item.hidden() && !keyspace.IsForeign(item.key()))
-        ++counts[discovery::SlotOf(item.key())];
-    });
+// Counts the keys of one partition in steps.
+struct SlotStatsWalk {
+  void Advance(const storage::Keyspace& keyspace, std::vector<int64_t>& counts) {
+    const uint64_t first_hash = storage::Database::HashAt(cursor);  // A scan may repeat keys.
+    cursor = keyspace.database(database).Scan(
+        cursor, storage::SlotIndex::kStepKeys, [&](const storage::Item& item) {
+          if (!item.hidden() && !keyspace.IsForeign(item.key()) &&
+              keyspace.Hash(item.key()).hash >= first_hash)
+            ++counts[discovery::SlotOf(item.key())];
+        });
+    if (cursor != 0) return;
+    const auto used = keyspace.databases_in_use();
+    const auto next = std::ranges::upper_bound(used, database);
+    done = next == used.end();
+    if (!done) database = *next;
   }
-  return {};
-}
+
+  int database = 0;
+  uint64_t cursor = 0;
+  bool done = false;
+};
 
 // As with COUNTKEYSINSLOT, a node reports the slots that it leads.
 class SlotCounting final : public Scatter<> {
@@ -116,6 +128,7 @@ class SlotCounting final : public Scatter<> {
       slots_.push_back(slot);
       partitions.insert(map().PartitionOf(slot));
     }
+    walks_ = std::make_shared<std::vector<SlotStatsWalk>>(partitions.size());
     return {partitions.begin(), partitions.end()};
   }
   Deferred Ask(const Step& step) override {
@@ -123,10 +136,16 @@ class SlotCounting final : public Scatter<> {
     count.command = &kCountSlots;
     count.caller.stale = true;  // Leadership may have just moved.
     count.slot = map().FirstSlot(step.partition);
-    count.run = [all = counts_](Partition& on, std::string&) { return CountKeysBySlot(on, *all); };
+    count.run = [all = counts_, walks = walks_, index = step.index](Partition& on, std::string&) {
+      (*walks)[index].Advance(on.keyspace(), *all);
+      return Gate{};
+    };
     return count;
   }
-  Next Take(const Step&, std::string) override { return std::nullopt; }
+  Next Take(const Step& step, std::string) override {
+    RenewDeadline();
+    return (*walks_)[step.index].done ? Next() : Next(step.cursor);
+  }
   void EndRound() override {
     Answer(Outcome::Replied(SlotStatsReply(query_, std::move(slots_), *counts_, version_)));
   }
@@ -137,6 +156,7 @@ class SlotCounting final : public Scatter<> {
   std::vector<uint16_t> slots_;
   // Each partition's thread writes only the counts of its own slots.
   std::shared_ptr<std::vector<int64_t>> counts_;
+  std::shared_ptr<std::vector<SlotStatsWalk>> walks_;  // By Step::index.
 };
 
 }  // namespace
