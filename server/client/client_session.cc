@@ -13,8 +13,6 @@
 namespace server {
 namespace {
 
-// After this time, other clients are served before the rest of a pipeline.
-constexpr uint64_t kRunNsMax = 10'000'000;
 constexpr int64_t kIdleMs = 2000;  // Then a client gives its buffers back.
 
 }  // namespace
@@ -57,17 +55,29 @@ void ClientSession::Receive(std::string_view bytes) {
   if (close_when_answered_ && !backlog_ && !multi.open && pipeline_.bytes() == 0) CloseAfterReply();
 }
 
-void ClientSession::RunCommands() {
+void ClientSession::RunSlice() {
+  queued_ = false;
+  if (!backlog_) return;
+  RunCommands(/*has_slice=*/true);
+  if (close_when_answered_ && !backlog_ && !multi.open && pipeline_.bytes() == 0) CloseAfterReply();
+}
+
+void ClientSession::RunCommands(bool has_slice) {
+  RunQueue& queue = context_.owner.run_queue();
+  const int64_t allowed_ns = has_slice ? RunQueue::kSliceNs : queue.free_ns();
   const uint64_t began_ns = context_.state.monotonic_ns;
   uint64_t now_ns = began_ns;
+  const auto used_ns = [&] { return static_cast<int64_t>(now_ns - began_ns); };
   running_ = backlog_ = true;
-  while (backlog_ && MayRun()) {
+  // The queue stands still during a long script, and clients must be able to kill that.
+  while (backlog_ && MayRun() && (used_ns() < allowed_ns || context_.state.busy_with)) {
     backlog_ = pipeline_.RunBatch(now_ns);
     flow_.CheckOutput();  // The next replies may be large.
-    if (backlog_ && now_ns - began_ns > kRunNsMax) {
-      yielded_ = true;
-      context_.owner.OnYielded(address.connection);
-    }
+  }
+  has_slice ? queue.Charge(used_ns(), virtual_ns_) : queue.Spend(used_ns());
+  if (backlog_ && !queued_ && MayRun()) {
+    queued_ = true;
+    queue.Push(address.connection, virtual_ns_);
   }
   running_ = false;
   ContinueSequencer();
@@ -187,18 +197,16 @@ void ClientSession::Continue() {
         ->replies()
         .AddConnectionWaiter(blocked->gate, address.connection);
   }
-  if (backlog_ && MayRun()) RunCommands();
+  if (backlog_ && (!queued_ || context_.state.busy_with) && MayRun()) RunCommands();
 }
 
-void ClientSession::Resume() {
-  yielded_ = false;
-  status_.Activate();
-}
-
-// An ended session reads in order to notice a disconnect.
+// An ended session reads in order to notice a disconnect. A queued one reads a little, because
+// stopping and starting cost system calls.
 bool ClientSession::wants_input() {
+  constexpr size_t kQueuedBytesMax = 4 << 10;
   return !status_.input_ended() &&
-         (!backlog_ || status_.ended() || flow_.TakesInput(pipeline_.bytes()));
+         (!backlog_ || status_.ended() || (queued_ && pipeline_.bytes() < kQueuedBytesMax) ||
+          flow_.TakesInput(pipeline_.bytes()));
 }
 
 void ClientSession::OnSecond(size_t unacknowledged) {
@@ -290,7 +298,7 @@ void ClientSession::Wait(SessionCall& call, const WaitGoal& goal) {
 Session::Activity ClientSession::activity() const {
   return {.input_bytes = pipeline_.bytes(),
           .output_bytes = flow_.output_bytes(),
-          .postponed = pipeline_.has_postponed() && !running_,
+          .postponed = pipeline_.has_postponed() && !running_ && !queued_,
           .closing = status_.ended()};
 }
 

@@ -51,7 +51,8 @@ class ClientSession final : public Session {
   void CountSent(size_t size);  // For SessionOwner::SendNow. OnSent and OnRestSent call it too.
   // Runs the commands that can stop waiting. If has_backlog(), read the clock first.
   void Continue();
-  void Resume();  // After SessionOwner::OnYielded.
+  void Resume() { status_.Activate(); }  // After SessionOwner::OnYielded.
+  void RunSlice();                       // After RunQueue::Pop. Read the clock first.
   bool wants_input();
 
   // Checks timeouts and invariants. `unacknowledged` is the output that the client has yet to read.
@@ -88,8 +89,8 @@ class ClientSession final : public Session {
   Activity activity() const override;
 
  private:
-  bool MayRun() { return !status_.ended() && !yielded_ && flow_.MayRunMore(); }
-  void RunCommands();
+  bool MayRun() { return !status_.ended() && flow_.MayRunMore(); }
+  void RunCommands(bool has_slice = false);
   void ContinueSequencer();
 
   const SessionContext& context_;
@@ -100,9 +101,10 @@ class ClientSession final : public Session {
   Pipeline pipeline_;
   RequestTimer timer_;
   uint64_t gated_since_ns_ = 0;  // 0 unless the first reply has a waiter at its gate.
+  int64_t virtual_ns_ = 0;       // For the RunQueue.
   bool running_ = false;
   bool backlog_ = false;  // The input may hold complete commands.
-  bool yielded_ = false;
+  bool queued_ = false;   // It is in the RunQueue.
   bool output_failed_ = false;
   bool close_when_answered_ = false;
 };

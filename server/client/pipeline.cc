@@ -207,11 +207,13 @@ Spread Pipeline::FindSpread() const {
   return spread;
 }
 
-// Returns how many commands are done. It stops if one has to wait, or if the session ends.
+// Returns how many commands are done. It stops if one has to wait, if the session ends, or if the
+// batch has run for long.
 inline size_t Pipeline::DispatchBatch() {
   const CommandTimer& timer = context_.stats.timer();
   const bool timed = size_ > 1;
-  uint64_t since = timed ? ReadTicks() : 0;
+  const uint64_t began = timed ? ReadTicks() : 0;
+  uint64_t since = began;
   for (size_t i = 0; i < size_; ++i) {
     if (status_.ended() || status_.held() || (i > 0 && flow_.EndsBatch())) return i;
     PreparedCommand& prepared = batch_[i];
@@ -221,7 +223,10 @@ inline size_t Pipeline::DispatchBatch() {
     const uint64_t now = ReadTicks();
     if (const uint64_t ns = timer.SlowNsOf(now - since); ns != 0) [[unlikely]]
       NoteTime(prepared, ns);
-    if (now - since > CommandTimer::kLongTicks) context_.owner.RefreshTime();
+    if (now - began > CommandTimer::kLongTicks) {
+      context_.owner.RefreshTime();
+      return i + 1;
+    }
     since = now;
   }
   return size_;

@@ -11,6 +11,7 @@
 #include "server/api/services.h"
 #include "server/client/command_stats.h"
 #include "server/client/output_queue.h"
+#include "server/client/run_queue.h"
 #include "server/partition/host/host_table.h"
 
 namespace server {
@@ -23,7 +24,7 @@ class SessionOwner {
   virtual ~SessionOwner() = default;
   // The session needs Take and Continue at the end of this event loop iteration.
   virtual void OnActive(uint64_t connection) = 0;
-  // The session has run for long, and needs Resume in the next iteration.
+  // The session has more of a large reply, and needs Resume in the next iteration.
   virtual void OnYielded(uint64_t connection) = 0;
   // Called once. The session must stay alive until its running functions have returned.
   virtual void OnClosed(uint64_t connection) = 0;
@@ -42,6 +43,11 @@ class SessionOwner {
   }
   // Reads the clock behind ShardState::monotonic_ns.
   virtual uint64_t ReadNs() = 0;
+  // The owner calls RunSlice for each session that it takes from the queue.
+  RunQueue& run_queue() { return run_queue_; }
+
+ private:
+  RunQueue run_queue_;
 };
 
 struct SessionContext {

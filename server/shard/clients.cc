@@ -116,6 +116,15 @@ void Clients::OnClosed(uint64_t connection) {
   loop_.stats().connections.Set(loop_.stats().connections.get() - 1);
 }
 
+void Clients::RunSlices() {
+  loop_.UpdateTime();
+  const uint64_t end_ns = loop_.state().monotonic_ns + RunQueue::kIterationNs;
+  while (!run_queue().empty() && loop_.state().monotonic_ns < end_ns) {
+    if (ClientSession* session = Find(run_queue().Pop())) session->RunSlice();
+    loop_.UpdateTime();
+  }
+}
+
 void Clients::Flush() {
   if (!yielded_.empty()) {
     for (const uint64_t connection : std::exchange(yielded_, {})) {

@@ -33,9 +33,14 @@ class Clients final : public SessionOwner, public ClientsApi {
   // `visit` may close sessions.
   void ForEach(base::FunctionRef<void(ClientSession&)> visit) const;
 
+  // Once in each iteration, before the log is flushed: gives slices to the sessions that wait.
+  void RunQueued() {
+    if (!run_queue().empty()) RunSlices();
+    run_queue().BeginIteration();
+  }
   // At the end of an iteration: sends replies, and runs the commands that have waited.
   void Flush();
-  bool has_work() const { return !yielded_.empty() || !active_.empty(); }
+  bool has_work() { return !yielded_.empty() || !active_.empty() || !run_queue().empty(); }
   void OnSecond();
   // Closes the largest clients until the others fit ClientBudget. If another shard has the largest,
   // it goes first.
@@ -68,6 +73,7 @@ class Clients final : public SessionOwner, public ClientsApi {
                       std::string_view source) override;
 
  private:
+  void RunSlices();
   void LimitSockets();
 
   // SessionOwner

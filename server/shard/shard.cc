@@ -8,6 +8,7 @@
 #include "server/shard/memory_limit.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/partition_settings.h"
+#include "storage/keyspace/slot_index.h"
 
 namespace server {
 namespace {
@@ -133,6 +134,7 @@ void Shard::Run() {
 // does nothing while commands may be waiting for the data to load.
 bool Shard::RunForBorrower() {
   if (state().loading()) return true;
+  exchange_.BeginIteration();
   const bool has_messages = loop_.mailbox().DeliverPortable();
   KeepAwake();
   replicas_.Flush();
@@ -145,6 +147,8 @@ bool Shard::RunForBorrower() {
 bool Shard::EndIteration() {
   stats().iterations.Add();
   if (hosts_.has_active() || clients_.has_work()) KeepAwake();
+  clients_.RunQueued();
+  exchange_.BeginIteration();
   if (loop_.has_deferred()) loop_.RunDeferred();
   if (coordinator_.has_work()) {
     KeepAwake();
@@ -204,6 +208,9 @@ void Shard::OnTick() {
   WatchMemory(*this, schedule_, walks);
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
+    for (const auto& host : hosts_.all()) {
+      if (host->partition().started()) storage::SlotIndex::OnSecond(host->keyspace());
+    }
     health_.LogLoading();
     maintenance_.VerifyIfDue();
     if (index() == 0) state().counters.cursors.DropIdle(now_ms);

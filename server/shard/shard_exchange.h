@@ -33,6 +33,7 @@ class ShardExchange final : public CommandBatchTransport {
 
   // Handles the batches and results that this shard has sent to itself.
   void DeliverOwn();
+  void BeginIteration() { runner_.BeginIteration(); }
   bool has_work() const { return !own_.empty() || !to_wake_.empty(); }
   // DeliverOwn and Flush. It runs the messages for the home shard on this thread if that shard can
   // be borrowed.

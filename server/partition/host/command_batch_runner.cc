@@ -43,6 +43,18 @@ std::string FailAll(std::string_view results, const Outcome& failure) {
   return failed;
 }
 
+size_t CountBatchClients(std::string_view batch) {
+  base::Reader in(batch);
+  (void)TakeBatchHeader(in);
+  size_t count = 0;
+  for (Caller caller; in.ok() && !in.AtEnd(); (void)TakeBatchCommand(in)) {
+    if (count > 0 && !IsAtBatchCaller(in)) continue;
+    (void)TakeBatchCaller(in, caller);
+    ++count;
+  }
+  return std::max<size_t>(count, 1);
+}
+
 }  // namespace
 
 void CommandBatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may_run) {
@@ -50,6 +62,8 @@ void CommandBatchRunner::Run(raft::NodeId from, std::string_view bytes, bool may
   base::Reader in(bytes);
   header_ = TakeBatchHeader(in);
   if (from != raft::kNobody) header_.sender.node = from;
+  bytes_ = bytes;
+  share_ticks_.reset();
   may_run_ = may_run;
   last_name_ = {};
   last_named_ = nullptr;
@@ -229,12 +243,23 @@ Gate CommandBatchRunner::Execute(const Parsed& next, Client& client) {
   if (client.caller.remote) counts.SwapLookups(lookups_);
   // The sender may repeat this command, so the later ones must not run first.
   if (reply.rest() == resp::Writer::Rest::kReplaced) client.fate = Fate::kSkipped;
-  if (is_timed) env_.on_timed(request_, ReadTicks() - began);
+  if (is_timed) Charge(client, ReadTicks() - began);
   if (results_.size() - begin > (header_.sender.remote() ? kForwardedReplyBytesMax : UINT32_MAX)) {
     results_.resize(begin);
     reply.Error(kReplyTooLargeError);
   }
   return gate;
+}
+
+// The commands beyond a client's share are skipped, and its session sends them again.
+void CommandBatchRunner::Charge(Client& client, uint64_t ticks) {
+  constexpr uint64_t kShareTicksMin = CommandTimer::kLongTicks / 16;  // Worth a round trip.
+  env_.on_timed(request_, ticks);
+  free_ticks_ -= std::min(free_ticks_, ticks);
+  client.ticks += ticks;
+  if (client.ticks < kShareTicksMin) return;
+  if (!share_ticks_) share_ticks_ = free_ticks_ / CountBatchClients(bytes_);
+  if (client.ticks > *share_ticks_) client.fate = Fate::kSkipped;
 }
 
 // Moves the result at `offset`. A write shares its gate with no later entry, whose failure would

@@ -37,12 +37,15 @@ class CommandBatchRunner {
   // `from` is the node that sent the bytes, or kNobody for a shard of this one. Unless `may_run`,
   // all commands are declined. The clock must have been read after the bytes arrived.
   void Run(raft::NodeId from, std::string_view bytes, bool may_run);
+  // Renews the time that the clients of all batches share. There is no limit before the first call.
+  void BeginIteration() { free_ticks_ = 8 * CommandTimer::kLongTicks; }
 
  private:
   struct Client {
     Caller caller;
     BatchWants wants = BatchWants::kReplies;
     uint64_t number = 0;  // Counts the clients of all batches.
+    uint64_t ticks = 0;   // Of its commands that may be slow.
     // Once one of its commands has not run, this is the result of the later ones.
     BatchResult::Status fate = BatchResult::Status::kRan;
   };
@@ -73,6 +76,7 @@ class CommandBatchRunner {
   void RunOne(const Parsed& next);
   BatchResult::Status Admit(const Parsed& next, const Client& client, std::string_view& refusal);
   Gate Execute(const Parsed& next, Client& client);
+  void Charge(Client& client, uint64_t ticks);
   void Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset);
   void SendWhenOpen(Held held);
 
@@ -80,9 +84,12 @@ class CommandBatchRunner {
   resp::Parser parser_{{}};
   std::array<Parsed, 64> parsed_;
   uint64_t clients_seen_ = 0;
+  uint64_t free_ticks_ = UINT64_MAX;
 
   // The running batch.
   CommandBatchHeader header_;
+  std::string_view bytes_;
+  std::optional<uint64_t> share_ticks_;  // Of each client. Most batches never need it.
   bool may_run_ = false;
   std::vector<Client> clients_;
   std::string_view last_name_;

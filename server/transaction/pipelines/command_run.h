@@ -111,7 +111,7 @@ class CommandRun {
   // partitions, and the round ends with EndRoundWith.
   std::optional<PartitionCall> CallInsteadOfPieces();
   void EndRoundWith(const Outcome& outcome);
-  // Lets the next round take fewer units, because their replies are large.
+  // Lets the next round take fewer units, because they are slow or have large replies.
   void Narrow(size_t units);
 
   // These describe the current round, or the last one.

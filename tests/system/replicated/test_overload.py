@@ -1,0 +1,34 @@
+"""Greedy clients and long scans leave time for others. The tests count commands, and read no clock."""
+
+from loomtools import forwarding
+from loomtools.case import Case, main
+from loomtools.deployment import STEADY
+
+
+class Overload(Case):
+    def test_pipelines_of_slow_commands_are_interleaved(self) -> None:
+        [node] = self.deploy(threads=1).servers
+        *greedy, light = [self.connect(node) for _ in range(11)]
+        script = "for i = 1, 200000 do end return redis.call('incr', KEYS[1])"
+        light.call("CLIENT", "PAUSE", 600_000, "WRITE")
+        for client in greedy:
+            client.send_all([("EVAL", script, 1, "count")] * 40)
+        self.eventually(lambda: node.info()["blocked_clients"], "10")
+        light.call("CLIENT", "UNPAUSE")
+        counts = [[client.read() for _ in range(40)] for client in greedy]
+        self.assertEqual(counts, [sorted(each) for each in counts])
+        self.assertLess(max(each[0] for each in counts), 40)
+
+    def test_later_commands_do_not_overtake_the_scan_of_a_slot(self) -> None:
+        [node] = self.deploy(*STEADY, view="redis-cluster", nodes=1, partitions=1).servers
+        client, slot = self.connect(node), forwarding.slot_of("a")
+        client.call_all([("SET", f"{{{tag}}}{i}", "") for tag in "ab" for i in range(2000)])
+        self.assertEqual(len(set(client.call("CLUSTER", "GETKEYSINSLOT", slot, 700))), 700)
+        count = ("CLUSTER", "COUNTKEYSINSLOT", slot)
+        self.assertEqual(client.call_all([count, ("SET", "a", ""), ("CLUSTER", "SLOT-STATS", "SLOTSRANGE", slot, slot),
+                                          ("CLUSTER", "FLUSHSLOT", slot), ("SET", "a", ""), count]),
+                         [2000, "OK", [[slot, [b"key-count", 2001]]], "OK", "OK", 1])
+
+
+if __name__ == "__main__":
+    main()
