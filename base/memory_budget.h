@@ -15,10 +15,11 @@ namespace base {
 inline constexpr size_t kUnreservedBytes = 64 << 10;
 
 enum class MemoryUse : uint8_t {
-  kWork,    // Replies, parsing, scripts, queries and copies. It displaces few keys.
-  kWrite,   // A large request and its copies in the log. It may displace more keys.
-  kData,    // Keys, values and indexes. It leaves a full store enough memory for work.
-  kUpkeep,  // Checkpoints, snapshots, loading and the log. It gets the last free bytes.
+  kWork,     // Replies, parsing, scripts, queries and copies. It displaces few keys.
+  kWrite,    // A large request and its copies in the log. It may displace more keys.
+  kData,     // Keys, values and indexes. It leaves a full store enough memory for work.
+  kUpkeep,   // Checkpoints, snapshots and imports. It gets the last bytes below the limit.
+  kReplica,  // Loading and applying. It may pass the limit, as long as the process survives.
 };
 
 enum class Grant : uint8_t {
@@ -41,6 +42,7 @@ class MemoryBudget {
   virtual Grant Take(const Request& request) = 0;
   virtual void Settle(size_t bytes) = 0;                 // They are written, or never will be.
   virtual void Return(MemoryUse use, size_t bytes) = 0;  // They must be settled.
+  virtual size_t SpareForReplicas() = 0;                 // The most that kReplica would get now.
 };
 
 // Reserved memory. Keep it as long as the memory, or until the memory has become part of the keys.

@@ -89,6 +89,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   shared.memory.reserved.Update(
       {.now_ms = now_ms,
        .limit = limit,
+       .available_bytes = settings.available_memory,
        .evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof,
        .transient_bytes =
            sample.freeing || sample.copying

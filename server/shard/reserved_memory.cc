@@ -33,7 +33,7 @@ ReservedMemory::Totals ReservedMemory::totals() const {
 
 base::Grant ReservedMemory::Take(const Request& request) {
   const std::lock_guard lock(mutex_);
-  const bool is_possible = request.bytes <= conditions_.limit;
+  const bool is_possible = request.bytes <= LimitFor(request.use);
   if (is_possible && Fits(request)) {
     totals_.held += request.bytes;
     totals_.unwritten += request.bytes;
@@ -43,7 +43,7 @@ base::Grant ReservedMemory::Take(const Request& request) {
   }
   const bool may_fit = is_possible && MayFitLater(request);
   if (!may_fit || !request.waits) {
-    ++totals_.refusals;
+    if (request.use != base::MemoryUse::kReplica) ++totals_.refusals;  // A replica keeps asking.
   } else if (conditions_.evicts && IsWithinShare(request)) {
     awaited_bytes_[0] = std::max(awaited_bytes_[0], request.bytes);
   }
@@ -66,10 +66,26 @@ void ReservedMemory::Return(base::MemoryUse use, size_t bytes) {
   is_exact_ = false;
 }
 
+size_t ReservedMemory::SpareForReplicas() {
+  const std::lock_guard lock(mutex_);
+  const uint64_t spare = measure_(LimitFor(base::MemoryUse::kReplica), /*purges=*/true);
+  return spare - std::min(spare, totals_.unwritten);
+}
+
+// A refused replica gives up its keyspace. Only a kill would be worse.
+uint64_t ReservedMemory::LimitFor(base::MemoryUse use) const {
+  if (use != base::MemoryUse::kReplica) return conditions_.limit;
+  return std::max(conditions_.limit, static_cast<uint64_t>(conditions_.available_bytes) / 32 * 31);
+}
+
 bool ReservedMemory::Fits(const Request& request) {
   // Callers estimate their sizes, so a measurement is trusted for a quarter of what it has found.
   const uint64_t needed = MarginFor(request) + totals_.unwritten + request.bytes;
   if (needed + 4 * settled_bytes_ <= spare_bytes_) return true;
+  if (const uint64_t limit = LimitFor(request.use); limit != conditions_.limit) {
+    return needed <= measure_(limit, /*purges=*/false) ||
+           needed <= measure_(limit, /*purges=*/true);
+  }
   if (is_exact_ && request.waits) return false;  // Hundreds of clients may ask in each tick.
   settled_bytes_ = 0;
   spare_bytes_ = measure_(conditions_.limit, /*purges=*/false);
@@ -82,7 +98,7 @@ bool ReservedMemory::Fits(const Request& request) {
 uint64_t ReservedMemory::MarginFor(const Request& request) const {
   const uint64_t headroom = conditions_.limit - ProcessBudget::TargetOf(conditions_.limit);
   const uint64_t step = std::min<uint64_t>(headroom / 4, 16 << 20);
-  if (request.use == base::MemoryUse::kUpkeep) return 0;
+  if (request.use == base::MemoryUse::kUpkeep || request.use == base::MemoryUse::kReplica) return 0;
   if (!conditions_.evicts) return request.use == base::MemoryUse::kData ? 3 * step : step;
   return IsWithinShare(request) ? step : headroom;
 }
@@ -103,7 +119,10 @@ bool ReservedMemory::IsWithinShare(const Request& request) const {
 bool ReservedMemory::MayFitLater(const Request& request) const {
   if (conditions_.evicts && request.held_bytes + request.bytes <= ShareOf(request.use)) return true;
   const uint64_t freed_bytes = totals_.held - request.held_bytes + conditions_.transient_bytes;
-  return MarginFor(request) + totals_.unwritten + request.bytes <= spare_bytes_ + freed_bytes;
+  const uint64_t limit = LimitFor(request.use);
+  const uint64_t spare =
+      limit == conditions_.limit ? spare_bytes_ : measure_(limit, /*purges=*/false);
+  return MarginFor(request) + totals_.unwritten + request.bytes <= spare + freed_bytes;
 }
 
 }  // namespace server

@@ -21,6 +21,7 @@ class ReservedMemory : public base::MemoryBudget {
   struct Conditions {
     uint64_t now_ms = 0;
     uint64_t limit = UINT64_MAX / 4;
+    int64_t available_bytes = 0;  // Of the container or the machine.
     bool evicts = false;
     uint64_t transient_bytes = 0;  // Unreserved memory that will probably be freed soon.
   };
@@ -40,8 +41,10 @@ class ReservedMemory : public base::MemoryBudget {
   base::Grant Take(const Request& request) override;
   void Settle(size_t bytes) override;
   void Return(base::MemoryUse use, size_t bytes) override;
+  size_t SpareForReplicas() override;
 
  private:
+  uint64_t LimitFor(base::MemoryUse use) const;
   bool Fits(const Request& request);
   uint64_t MarginFor(const Request& request) const;
   uint64_t ShareOf(base::MemoryUse use) const;

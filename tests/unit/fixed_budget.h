@@ -18,6 +18,7 @@ struct FixedBudget : base::MemoryBudget {
   }
   void Settle(size_t /*bytes*/) override {}
   void Return(base::MemoryUse /*use*/, size_t bytes) override { held_bytes -= bytes; }
+  size_t SpareForReplicas() override { return bytes_max - std::min(bytes_max, held_bytes); }
 
   size_t bytes_max;
   size_t held_bytes = 0;

@@ -16,7 +16,7 @@ class BoundedLoad {
   BoundedLoad(LoadedCheckpoint& out, base::MemoryBudget* memory)
       : out_(out),
         loader_(std::make_unique<storage::Loader>(*out.keyspace)),
-        reservation_(memory, base::MemoryUse::kUpkeep) {}
+        reservation_(memory, base::MemoryUse::kReplica) {}
 
   storage::Status Add(const storage::CheckpointRow& row) {
     const uint64_t size = row.is_whole() ? row.value.size() : row.size;

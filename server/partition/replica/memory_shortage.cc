@@ -14,15 +14,6 @@ namespace {
 constexpr uint64_t kShortageCheckMs = 1000;
 constexpr uint64_t kShortageReportHoldsMs = 3 * kShortageCheckMs;
 
-// Finds the largest amount that the budget grants now.
-uint64_t GrantableBytes(base::MemoryBudget* memory) {
-  uint64_t bytes = 0;
-  for (uint64_t step = uint64_t{1} << 40; step > base::kUnreservedBytes; step /= 2) {
-    if (base::MayAllocate(memory, base::MemoryUse::kUpkeep, bytes + step)) bytes += step;
-  }
-  return bytes;
-}
-
 // Returns the size of the effects that may add data, and notes the keys of large ones.
 size_t GrowthOf(const raft::Entry& entry, const Omissions& omissions,
                 std::vector<LargeKey>& largest) {
@@ -74,7 +65,7 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
       std::min(granted_bytes_ == 0 ? bytes + kStepBytes : granted_bytes_, bytes + kOverdraftBytes);
   const auto fits = [&](size_t growth) {
     if (bytes + growth <= granted_bytes_) return true;
-    base::Reservation reservation(memory_, base::MemoryUse::kUpkeep);
+    base::Reservation reservation(memory_, base::MemoryUse::kReplica);
     if (reservation.GrowOrWait(growth + kStepBytes + kClientBytes) != base::Grant::kYes)
       return false;
     granted_bytes_ = bytes + growth + kStepBytes;
@@ -107,7 +98,7 @@ void MemoryShortage::Begin(uint64_t needed_bytes, std::vector<LargeKey> largest)
   needed_bytes_ = needed_bytes;
   cause_ = "partition " + std::to_string(state_.id()) +
            " does not fit into memory and needs at least " + std::to_string(needed_bytes) +
-           " bytes: raise maxmemory-process or the container's limit, DEL a large key that the "
+           " bytes: give the container or machine more memory, DEL a large key that the "
            "server's log names, or FLUSHALL";
   status_.owner().OnShortage(status_.host(), cause_);
   status_.set_quiet(false);
@@ -137,7 +128,7 @@ void MemoryShortage::OnFreed(std::vector<LargeKey> largest) {
   omissions_.ForgetUpTo(saver_->newest().index);
   std::string event =
       "does not fit into memory, and stays on disk needed_bytes=" + std::to_string(needed_bytes_) +
-      " free_bytes=" + std::to_string(GrantableBytes(memory_));
+      " free_bytes=" + std::to_string(memory_->SpareForReplicas());
   for (const LargeKey& key : largest_) {
     event += " key=";
     resp::AppendQuoted(key.name.substr(0, kNameBytesShown), event);
@@ -167,7 +158,7 @@ bool MemoryShortage::Tick(Activity activity) {
   checked_ms_ = now_ms;
 
   // needed_bytes_ is a lower bound, so an attempt may fail again. The next one needs a new reason.
-  const uint64_t free_bytes = activity.loads ? 0 : GrantableBytes(memory_);
+  const uint64_t free_bytes = activity.loads ? 0 : memory_->SpareForReplicas();
   const bool has_more_memory =
       free_bytes >= needed_bytes_ &&
       (free_bytes > tried_free_bytes_ + tried_free_bytes_ / 16 || now_ms - tried_ms_ > kRetryMs);

@@ -71,6 +71,18 @@ TEST_CASE("reserved memory: bytes count once, before and after they are written"
   CHECK_FALSE(base::MayAllocate(&store.memory, MemoryUse::kData, 11 * kUnit));
 }
 
+TEST_CASE("reserved memory: a replica may pass the limit, but not the container's") {
+  constexpr uint64_t kUnit = FullProcess::kUnit;
+  FullProcess store(/*is_cache=*/false);
+  store.other += 50 * kUnit;
+  store.memory.Update({.limit = FullProcess::kLimit, .available_bytes = 704 * kUnit});
+  CHECK(store.memory.SpareForReplicas() == 32 * kUnit);
+  CHECK(base::MayAllocate(&store.memory, MemoryUse::kReplica, 32 * kUnit));
+  CHECK_FALSE(base::MayAllocate(&store.memory, MemoryUse::kReplica, 33 * kUnit));
+  CHECK(store.memory.totals().refusals == 0);
+  CHECK_FALSE(base::MayAllocate(&store.memory, MemoryUse::kUpkeep, kUnit));
+}
+
 TEST_CASE("reserved memory: endless work evicts a tenth of the limit at most") {
   FullProcess cache(/*is_cache=*/true);
   const uint64_t data = cache.data;
