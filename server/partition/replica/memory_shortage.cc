@@ -57,17 +57,19 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   constexpr size_t kClientBytes = 1 << 20;
   constexpr size_t kOverdraftBytes = 4 << 20;
   constexpr uint64_t kAskEveryMs = 20;
-  constexpr uint64_t kPauseMsMax = 2000;
+  constexpr size_t kRereadBytesPerMs = 128 << 10;  // Each attempt may read the entry from disk.
+  constexpr uint64_t kShortPauseMs = 2000;
+  constexpr uint64_t kLongPauseMs = 35'000;  // Longer than a client may hold memory.
   if (memory_ == nullptr || !entry.payload) return true;
   const std::optional<Refusal> earlier = std::exchange(refusal_, std::nullopt);
   const size_t bytes = state_.keyspace().memory_bytes() + saver_->preserved_bytes();
   granted_bytes_ =
       std::min(granted_bytes_ == 0 ? bytes + kStepBytes : granted_bytes_, bytes + kOverdraftBytes);
+  base::Grant grant = base::Grant::kYes;
   const auto fits = [&](size_t growth) {
     if (bytes + growth <= granted_bytes_) return true;
-    base::Reservation reservation(memory_, base::MemoryUse::kReplica);
-    if (reservation.GrowOrWait(growth + kStepBytes + kClientBytes) != base::Grant::kYes)
-      return false;
+    grant = Ask(growth + kStepBytes + kClientBytes);
+    if (grant != base::Grant::kYes) return false;
     granted_bytes_ = bytes + growth + kStepBytes;
     return true;
   };
@@ -78,12 +80,21 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   // Applying frees the entries, and a cache's evictions follow closely in them.
   if (is_urgent && bytes + growth <= granted_bytes_ + kOverdraftBytes) return true;
   const uint64_t now_ms = state_.monotonic_ms();
-  const uint64_t deadline_ms = earlier ? earlier->deadline_ms : now_ms + kPauseMsMax;
-  refusal_ = Refusal{is_urgent ? now_ms : deadline_ms, now_ms + kAskEveryMs,
-                     state_.keyspace().memory_bytes() + growth + kStepBytes + kClientBytes,
-                     std::move(largest)};
+  const uint64_t since_ms = earlier ? earlier->since_ms : now_ms;
+  const uint64_t pause_ms =
+      grant == base::Grant::kLater && !state_.IsLeader() ? kLongPauseMs : kShortPauseMs;
+  refusal_ = Refusal{.since_ms = since_ms,
+                     .next_ask_ms = now_ms + kAskEveryMs +
+                                    (environment_.log != nullptr ? growth / kRereadBytesPerMs : 0),
+                     .wanted_bytes = growth + kStepBytes + kClientBytes,
+                     .is_final = is_urgent || now_ms - since_ms >= pause_ms,
+                     .largest = std::move(largest)};
   status_.set_quiet(false);
   return false;
+}
+
+base::Grant MemoryShortage::Ask(size_t bytes) const {
+  return base::Reservation(memory_, base::MemoryUse::kReplica).GrowOrWait(bytes);
 }
 
 void MemoryShortage::Begin(uint64_t needed_bytes, std::vector<LargeKey> largest) {
@@ -148,12 +159,14 @@ void MemoryShortage::End() {
 bool MemoryShortage::Tick(Activity activity) {
   constexpr uint64_t kRetryMs = 60'000;
   const uint64_t now_ms = state_.monotonic_ms();
-  if (refusal_ && now_ms >= refusal_->deadline_ms && !activity.loads)
-    Begin(refusal_->needed_bytes, std::move(refusal_->largest));
+  if (refusal_ && refusal_->is_final && !activity.loads)
+    Begin(state_.keyspace().memory_bytes() + refusal_->wanted_bytes, std::move(refusal_->largest));
+  if (refusal_ && IsPaused()) Ask(refusal_->wanted_bytes);
   if (!active()) return false;
   LeadIfNobodyCan(!activity.concludes);
   if (!read_ || status_.lost()) return false;
   ReadLog();
+  if (!activity.loads) Ask(needed_bytes_ + needed_bytes_ / 8);
   if (now_ms - checked_ms_ < kShortageCheckMs) return false;
   checked_ms_ = now_ms;
 

@@ -60,12 +60,14 @@ class MemoryShortage {
  private:
   // The next entry has no room.
   struct Refusal {
-    uint64_t deadline_ms;
+    uint64_t since_ms;
     uint64_t next_ask_ms;
-    uint64_t needed_bytes;
+    uint64_t wanted_bytes;
+    bool is_final;
     std::vector<LargeKey> largest;  // Of the entry.
   };
 
+  base::Grant Ask(size_t bytes) const;  // A cache evicts as long as it is asked in vain.
   void OnFreed(std::vector<LargeKey> largest);
   void ReadLog();
   void LeadIfNobodyCan(bool may_lead);

@@ -185,6 +185,19 @@ TEST_CASE("shortage: a small follower continues once its leader's data has shrun
   }
 }
 
+TEST_CASE("shortage: a follower keeps its keyspace while clients hold the memory") {
+  Group group(3);
+  Group::Member& follower = group.Find(false);
+  base::Reservation work(&follower.budget, base::MemoryUse::kWork);
+  REQUIRE(work.Grow(kAmple));
+  group.Ask({"set", "key", std::string(300'000, 'x')});
+  group.Run(30'000);
+  CHECK_FALSE(follower.host->shortage().active());
+  work = {};
+  group.Run(200);
+  CHECK(follower.host->keyspace().size() == 1);
+}
+
 TEST_CASE("host: changes wait for a checkpoint that preserves too much") {
   Group group(3);
   for (int i = 0; i < 5; ++i) group.Ask({"setrange", std::to_string(i), "3000000", "x"});
