@@ -207,7 +207,7 @@ void Replica::Execute() {
       return machine_.OnEntryGone(executed_ + 1);
     }
     for (const Entry& entry : read_) {
-      if (entry.index <= limit && !postponed_) done_bytes += ExecuteOne(entry);
+      if (entry.index <= limit && !postponed_ && !rebuilding_) done_bytes += ExecuteOne(entry);
     }
   }
 }

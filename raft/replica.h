@@ -49,7 +49,7 @@ class StateMachine {
 
   // Applies a kCommands entry. Other kinds only advance executed(). Called in index order, exactly
   // once for each entry, except for this state machine's own proposals, which it has already
-  // executed.
+  // executed. It may call Unload.
   virtual void Apply(const Entry& entry) = 0;
   // Either of these postpones applying to a later Flush, which the state machine must cause.
   virtual bool IsPaused() { return false; }

@@ -122,7 +122,10 @@ class Call {
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
     int databases = storage::kDatabases;   // The number of databases that commands may name.
     KeyTap* tap = nullptr;                 // Null: nothing is sampled.
-    base::MemoryBudget* memory = nullptr;  // Null while applying, which cannot be refused.
+    base::MemoryBudget* memory = nullptr;  // See memory().
+    // Set while applying the log. If an effect would kill the process, it fails and leaves its need
+    // here. The keyspace is useless after that.
+    size_t* lacking_bytes = nullptr;
   };
 
   // The part that may differ between commands.

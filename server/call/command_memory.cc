@@ -5,6 +5,7 @@
 namespace server {
 
 void CommandMemory::Hold() {
+  AskAsReplica(added_bytes_ - held_.bytes());
   if (refused_) return;
   if (held_.bytes() == 0) held_ = base::Reservation(call_.memory(), base::MemoryUse::kWork);
   refused_ = !held_.Cover(added_bytes_);
@@ -13,6 +14,7 @@ void CommandMemory::Hold() {
 
 void CommandMemory::Ask(const MemoryNeed& need) {
   asked_bytes_ = need.sum();
+  AskAsReplica(need.used + need.stored);
   base::MemoryBudget* const budget = call_.memory();
   if (refused_ || budget == nullptr) return;
   held_.Settle();
@@ -27,6 +29,13 @@ void CommandMemory::Ask(const MemoryNeed& need) {
   const size_t logged = log != nullptr && need.logged != 0 ? log->MemoryToLog(need.logged) : 0;
   refused_ = refused_ || !base::MayAllocate(budget, base::MemoryUse::kWork, need.used + logged);
   wanted_bytes_ = added_bytes_ + need.stored + need.used + logged;
+}
+
+void CommandMemory::AskAsReplica(size_t bytes) {
+  const Call::Environment& environment = call_.environment_;
+  if (refused_ || environment.lacking_bytes == nullptr) return;
+  refused_ = !base::MayAllocate(environment.memory, base::MemoryUse::kReplica, bytes);
+  if (refused_) *environment.lacking_bytes = held_.bytes() + bytes;
 }
 
 bool CommandMemory::Fail() {

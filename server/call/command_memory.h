@@ -63,6 +63,7 @@ class CommandMemory {
  private:
   void Hold();
   void Ask(const MemoryNeed& need);
+  void AskAsReplica(size_t bytes);
   bool Fail();
 
   Call& call_;

@@ -8,6 +8,7 @@
 
 #include "resp/split_args.h"
 #include "server/call/command.h"
+#include "server/call/key_positions.h"
 #include "server/partition/execution/key_prefetcher.h"
 #include "server/partition/execution/ledger.h"
 #include "storage/disk/failpoint.h"
@@ -76,8 +77,10 @@ EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& d
       owner_(owner),
       environment_{.applying = true, .thresholds = &state.thresholds()} {}
 
-void EntryApplier::Apply(const raft::Entry& entry) {
-  if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return;
+EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBudget* memory) {
+  if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return {};
+  environment_.memory = memory;
+  environment_.lacking_bytes = &lack_.bytes;
   applying_ = true;
   // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
   uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
@@ -110,10 +113,12 @@ void EntryApplier::Apply(const raft::Entry& entry) {
     if (storage::Failpoint("partition.skip_effect")) continue;
     if (is_incomplete && omissions_.OmitsEffect(at, database, args)) continue;
     RunEffect(args, database, reader.now_ms());
+    if (lack_.bytes != 0) break;
   }
   assert(reader.valid() && "an effect in the log does not parse");
   applying_ = false;
   uncommitted_index_ = 0;
+  return std::exchange(lack_, {});
 }
 
 void EntryApplier::RunEffect(std::span<const std::string_view> effect, int database,
@@ -134,8 +139,12 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
             {.keyspace = state_.keyspace(), .now_ms = now_ms, .database = database});
   command->handler(call);
   storage::CountChanges(state_.keyspace(), 1);
-  if (!writer.FailureAt(0).empty()) [[unlikely]]
-    owner_.OnEffectFailed(std::string(command->name) + ": " + reply_);
+  if (writer.FailureAt(0).empty()) [[likely]]
+    return;
+  if (lack_.bytes == 0) return owner_.OnEffectFailed(std::string(command->name) + ": " + reply_);
+  if (HasOneKey(*command))
+    NoteLargeKey(lack_.keys, database, effect[static_cast<size_t>(command->keys.first)],
+                 lack_.bytes);
 }
 
 CommittedReceipts EntryApplier::TakeReceipts() {

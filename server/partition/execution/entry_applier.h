@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/partition/execution/digest_task.h"
 #include "server/partition/execution/gates.h"
@@ -23,7 +24,12 @@ class EntryApplier {
   EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, SlotEditor& slots,
                Watches& watches, PartitionOwner& owner);
 
-  void Apply(const raft::Entry& entry);
+  struct Lack {
+    size_t bytes = 0;
+    std::vector<LargeKey> keys;
+  };
+  // Stops at an effect that does not fit into `memory`. The caller must then discard the keyspace.
+  Lack Apply(const raft::Entry& entry, base::MemoryBudget* memory = nullptr);
   bool applying() const { return applying_; }
   // Returns the index of the entry being applied if it is uncommitted, else 0.
   raft::Index uncommitted_index() const { return uncommitted_index_; }
@@ -48,11 +54,12 @@ class EntryApplier {
   SlotEditor& slots_;
   Watches& watches_;
   PartitionOwner& owner_;
-  const Call::Environment environment_;
+  Call::Environment environment_;
   bool applying_ = false;
   raft::Index uncommitted_index_ = 0;
   ReceiptReader receipts_;
   Omissions omissions_;
+  Lack lack_;
   std::string reply_;  // Reused between effects.
 };
 

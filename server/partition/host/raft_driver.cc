@@ -80,6 +80,13 @@ void RaftDriver::TrimWindow() {
   if (state_.replica().HasMoreToApply()) status_.RequestFlush();
 }
 
+void RaftDriver::Apply(const raft::Entry& entry) {
+  MemoryShortage& shortage = status_.shortage();
+  EntryApplier::Lack lack = partition_.applier().Apply(entry, shortage.memory());
+  if (lack.bytes != 0) [[unlikely]]
+    shortage.Begin(state_.keyspace().memory_bytes() + lack.bytes, std::move(lack.keys));
+}
+
 bool RaftDriver::IsPaused() {
   return status_.shortage().IsPaused() || (saver_ != nullptr && saver_->is_behind() &&
                                            !state_.IsLeader() && !retention_.window_overdrawn());

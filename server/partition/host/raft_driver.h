@@ -39,7 +39,7 @@ class RaftDriver final : public raft::StateMachine {
 
  private:
   // raft::StateMachine
-  void Apply(const raft::Entry& entry) override { partition_.applier().Apply(entry); }
+  void Apply(const raft::Entry& entry) override;
   bool IsPaused() override;
   bool HasRoomFor(const raft::Entry& entry) override;
   void OnCommitted(raft::Index commit) override;

@@ -31,7 +31,7 @@ class MemoryShortage {
 
   bool active() const { return !cause_.empty(); }
   const std::string& cause() const { return cause_; }     // It names no key.
-  base::MemoryBudget* memory() const { return memory_; }  // For loading.
+  base::MemoryBudget* memory() const { return memory_; }  // For loading and applying.
   const Omissions& omissions() const { return omissions_; }
 
   // See raft::StateMachine. `is_urgent` means that waiting entries use too much memory too.

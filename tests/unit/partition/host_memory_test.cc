@@ -198,6 +198,18 @@ TEST_CASE("shortage: a follower keeps its keyspace while clients hold the memory
   CHECK(follower.host->keyspace().size() == 1);
 }
 
+TEST_CASE("shortage: replay stops at a small entry that makes a large value") {
+  Group group(1);
+  group.Ask({"incr", "small"});
+  group.Ask({"setrange", "large", std::to_string(2 * kScarce), "x"});
+  group.Ask({"incr", "small"});
+  group.Restart(kScarce);
+  CHECK(group.Ask({"get", "small"}).starts_with("-LOADING"));
+  CHECK(group.Ask({"del", "large"}) == ":1\r\n");
+  group.Run(10'000);
+  CHECK(group.Ask({"get", "small"}) == "$1\r\n2\r\n");
+}
+
 TEST_CASE("host: changes wait for a checkpoint that preserves too much") {
   Group group(3);
   for (int i = 0; i < 5; ++i) group.Ask({"setrange", std::to_string(i), "3000000", "x"});
