@@ -33,6 +33,12 @@ class OfflineReplica final : HostOwner, Executor, raft::Transport {
     host_.Load();
     checkpoints.Conclude();
     for (RunJobs(); !result_; RunJobs()) {
+      if (host_.shortage().WantsTick()) {
+        Fail(storage::Code::kIo,
+             "its data does not fit into memory: add memory, or start with 'appendonly yes' and "
+             "delete keys");
+        continue;
+      }
       checkpoints.Tick();
       host_.Flush();
       checkpoints.Advance(storage::Capture::kBulkBytes);
@@ -86,9 +92,11 @@ storage::Status SyncAndTrim(storage::Disk& disk, storage::SharedLog& log) {
 }  // namespace
 
 storage::Status ConvertLog(const Settings& settings, raft::NodeId self, storage::Disk& disk,
-                           storage::SharedLog& log, storage::CheckpointStore& store) {
+                           storage::SharedLog& log, storage::CheckpointStore& store,
+                           base::MemoryBudget& memory) {
   HostOptions options;
   options.partition.raft.id = self;
+  options.partition.memory = &memory;
   options.partition.thresholds = LiveOptionsOf(settings, 1).thresholds;
   options.initial.voters = {self};  // In a cluster, a lost replica's configuration is never used.
   for (const auto& [partition, recovered] : log.TakeRecovered()) {

@@ -1,6 +1,7 @@
 // Moves the entries of a log into checkpoints, for the first start with `appendonly no`.
 #pragma once
 
+#include "base/memory_budget.h"
 #include "server/platform/config/settings.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/disk/file.h"
@@ -13,6 +14,7 @@ namespace server {
 //
 // The checkpoints may include uncommitted entries, so their replicas must count as lost.
 storage::Status ConvertLog(const Settings& settings, raft::NodeId self, storage::Disk& disk,
-                           storage::SharedLog& log, storage::CheckpointStore& store);
+                           storage::SharedLog& log, storage::CheckpointStore& store,
+                           base::MemoryBudget& memory);
 
 }  // namespace server

@@ -231,8 +231,9 @@ bool NodeStorage::ConvertLogs() {
   for (const uint32_t index : changed.made_logs) {
     const auto log =
         storage::OpenLog(*directory_, *disk_, index, LogOptions(index), [](uint64_t, uint64_t) {});
-    const storage::Status status = log ? ConvertLog(settings_, self_, *disk_, **log, *store_)
-                                       : storage::Status(tl::unexpected(log.error()));
+    const storage::Status status =
+        log ? ConvertLog(settings_, self_, *disk_, **log, *store_, shards_.shared().memory.reserved)
+            : storage::Status(tl::unexpected(log.error()));
     if (!status) {
       logging::Error("cannot change to 'appendonly no' without losing log {}: {}", index,
                      status.error().what);
