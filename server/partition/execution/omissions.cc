@@ -101,7 +101,7 @@ bool Omissions::OmitsKey(EffectPosition at, int database, std::string_view key) 
 bool Omissions::OmitsEffect(EffectPosition at, int database,
                             std::span<const std::string_view> effect) const {
   const Command* command = database == kMarkerDatabase ? nullptr : CommandOf(effect);
-  if (command == nullptr) return false;
+  if (command == nullptr || ChangesStagedValue(*command)) return false;
   if (at < flushed_) return true;
   return ChangesOnlyOneKey(*command, effect) &&
          OmitsKey(at, database, effect[static_cast<size_t>(command->keys.first)]);

@@ -36,6 +36,11 @@ inline bool DeletesKeys(const Command& command) {
   return command.Has(kWrite) && command.Has(kEachKey) && command.Has(kNeedsNoValue) &&
          !command.Has(kGrows);
 }
+// Staged values are in the ledger, so they outlive FLUSHALL and the deletion of their key.
+inline bool ChangesStagedValue(const Command& effect) {
+  return effect.verb() == Verb::kStoreStaged || (effect.Has(kOwnEffect) && effect.Has(kInternal) &&
+                                                 !effect.Has(kAllKeys) && effect.keys.first == 0);
+}
 inline bool MendsShortage(const Command& command) {
   return DeletesKeys(command) || command.verb() == Verb::kFlushAll;
 }

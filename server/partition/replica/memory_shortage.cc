@@ -27,7 +27,9 @@ size_t GrowthOf(const raft::Entry& entry, const Omissions& omissions,
       continue;
     }
     const Command* command = CommandOf(effect.args);
-    if (command == nullptr || !command->Has(kGrows | kMayGrow) ||
+    if (command == nullptr) continue;
+    const bool stages = ChangesStagedValue(*command) && effect.args.size() > 2;  // Not a drop.
+    if (!(stages || command->Has(kGrows | kMayGrow)) ||
         omissions.OmitsEffect({entry.index, number}, database, effect.args))
       continue;
     bytes += effect.raw.size();

@@ -210,6 +210,22 @@ TEST_CASE("shortage: replay stops at a small entry that makes a large value") {
   CHECK(group.Ask({"get", "small"}) == "$1\r\n2\r\n");
 }
 
+TEST_CASE("shortage: FLUSHALL omits no change of a staged value") {
+  using Views = std::vector<std::string_view>;
+  EffectBatch batch;
+  batch.AddCommand(0, Views{"flushall"}, 1);
+  raft::Entry entry;
+  entry.index = 2;
+  entry.kind = raft::EntryKind::kCommands;
+  entry.payload = std::make_shared<const std::string>(batch.Take());
+  Omissions omissions;
+  REQUIRE(omissions.Read(entry, {}));
+  CHECK(omissions.OmitsEffect({1, 1}, 0, Views{"set", "key", "1"}));
+  CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, Views{"staged.add", "name", "0", "1", "x"}));
+  CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, Views{"staged.drop", "name"}));
+  CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, Views{"staged.publish", "key", "name"}));
+}
+
 TEST_CASE("host: changes wait for a checkpoint that preserves too much") {
   Group group(3);
   for (int i = 0; i < 5; ++i) group.Ask({"setrange", std::to_string(i), "3000000", "x"});
