@@ -41,8 +41,12 @@ Route RouteOf(const ShardState& state, const HostTable& hosts, const Session& se
   const KeyScope scope = ScopeOf(state, session);
   const bool may_span = MaySpan(state, scope);
   if (command.Has(kAllKeys) && scope != KeyScope::kAll) {
-    const bool atomic = command.verb() == Verb::kSwapDatabases ? state.transactions()
-                                                               : may_span && command.Has(kWrite);
+    // A partition without a keyspace cannot take part in a transaction.
+    const bool mends =
+        command.verb() == Verb::kFlushAll && !state.counters.shortages.FirstCause().empty();
+    const bool atomic = command.verb() == Verb::kSwapDatabases
+                            ? state.transactions()
+                            : may_span && command.Has(kWrite) && !mends;
     return {atomic ? Route::Kind::kAcross : Route::Kind::kAllPartitions, {.spans = true}};
   }
   const std::optional<Destination> to = DestinationOf(state, hosts, scope, command, args);
