@@ -69,6 +69,7 @@ class Loader {
   ~Loader();
   Status Add(const CheckpointRow& row);
   size_t unfinished_bytes() const;  // The memory of the value whose last piece is still to come.
+  void DropUnfinished();
 
  private:
   Status AddPiece(const CheckpointRow& row);

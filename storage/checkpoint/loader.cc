@@ -20,6 +20,7 @@ Loader::Loader(Keyspace& keyspace) : keyspace_(keyspace) { assert(keyspace.size(
 Loader::~Loader() = default;
 
 size_t Loader::unfinished_bytes() const { return builder_ ? builder_->memory_bytes() : 0; }
+void Loader::DropUnfinished() { builder_.reset(); }
 
 // Rows come from disk and are untrusted. The order check also rules out duplicate keys.
 Status Loader::Add(const CheckpointRow& row) {

@@ -27,6 +27,7 @@ class Eviction {
 
   // `keys_at_once` bounds one call of EvictSome; 0 means no bound.
   void SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_once);
+  const storage::EvictionPolicy& policy() const { return policy_; }
   void SetAllowance(const Allowance& allowance) { allowance_ = allowance; }
   const Allowance& allowance() const { return allowance_; }
   // EvictSome calls it first. It may change the allowance and call CutSome.

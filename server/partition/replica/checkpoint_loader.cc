@@ -13,10 +13,11 @@ namespace {
 // Builds the keyspace as long as it fits. After that it only measures the remaining rows.
 class BoundedLoad {
  public:
-  BoundedLoad(LoadedCheckpoint& out, base::MemoryBudget* memory)
+  BoundedLoad(LoadedCheckpoint& out, const LoadTerms& terms)
       : out_(out),
+        drops_keys_(terms.drops_keys),
         loader_(std::make_unique<storage::Loader>(*out.keyspace)),
-        reservation_(memory, base::MemoryUse::kReplica) {}
+        reservation_(terms.memory, base::MemoryUse::kReplica) {}
 
   storage::Status Add(const storage::CheckpointRow& row) {
     const uint64_t size = row.is_whole() ? row.value.size() : row.size;
@@ -25,9 +26,19 @@ class BoundedLoad {
       if (row.offset == 0) out_.needed_bytes += row.key.size() + size;
       return {};
     }
+    if (is_dropping_ && row.offset != 0) return {};
     const uint64_t total =
         out_.keyspace->memory_bytes() + std::max<uint64_t>(size, loader_->unfinished_bytes());
-    if (total > reservation_.bytes() + kStepBytes && !Reserve(total)) {
+    const bool may_drop = drops_keys_ && row.database != storage::kLedgerDatabase;
+    const bool fits = total <= reservation_.bytes() + kStepBytes || Reserve(total, may_drop);
+    is_dropping_ = !fits && may_drop;
+    if (is_dropping_) {
+      ++out_.dropped_keys;
+      loader_->DropUnfinished();
+      reservation_.ShrinkTo(out_.keyspace->memory_bytes());
+      return {};
+    }
+    if (!fits) {
       out_.needed_bytes = total + kClientBytes;
       loader_.reset();
       out_.keyspace.reset();
@@ -42,15 +53,20 @@ class BoundedLoad {
   static constexpr size_t kStepBytes = 256 << 10;
   static constexpr size_t kClientBytes = 2 << 20;  // Loading leaves them free.
 
-  bool Reserve(size_t total) {
+  bool Reserve(size_t total, bool may_drop) {
+    if (may_drop && total >= refused_bytes_) return false;  // A refusal purges, which is slow.
     // A collection may outgrow its encoding. That part has been written already.
     reservation_.Settle();
     const base::Grant grant = reservation_.GrowOrWait(total - reservation_.bytes() + kClientBytes);
     reservation_.ShrinkTo(total);
+    if (grant != base::Grant::kYes) refused_bytes_ = total - kStepBytes;
     return grant == base::Grant::kYes;
   }
 
   LoadedCheckpoint& out_;
+  const bool drops_keys_;
+  bool is_dropping_ = false;
+  size_t refused_bytes_ = SIZE_MAX;
   std::unique_ptr<storage::Loader> loader_;
   base::Reservation reservation_;
 };
@@ -72,7 +88,7 @@ void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done, LoadTer
 }
 
 LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage::PartitionId id,
-                                        const storage::AccessClock& now, const LoadTerms& terms,
+                                        const storage::AccessClock& now, LoadTerms terms,
                                         Shared& shared) {
   if (storage::Failpoint("checkpoint.load")) return {.error = "failpoint checkpoint.load"};
   auto reader = storage::NewCountedReader(store, id);
@@ -84,7 +100,8 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   keyspace->set_access_clock(&now);
   keyspace->set_master_position(info.master_position);
   LoadedCheckpoint loaded{.keyspace = std::move(keyspace), .snapshot = info.snapshot};
-  BoundedLoad loader(loaded, terms.memory);
+  terms.drops_keys = terms.drops_keys && info.master_position.empty();
+  BoundedLoad loader(loaded, terms);
   uint64_t keys = 0;
   while (true) {
     auto row = (*reader)->Next();

@@ -22,11 +22,13 @@ struct LoadedCheckpoint {
   std::string error = {};
   uint64_t needed_bytes = 0;  // At least.
   std::vector<LargeKey> largest = {};
+  uint64_t dropped_keys = 0;
 };
 
 struct LoadTerms {
   base::MemoryBudget* memory = nullptr;  // Null: there is no limit.
   Omissions omissions = {};
+  bool drops_keys = false;  // Those that do not fit, instead of failing.
 };
 
 class CheckpointLoader {
@@ -51,8 +53,7 @@ class CheckpointLoader {
   };
 
   static LoadedCheckpoint Read(storage::CheckpointStore& store, storage::PartitionId id,
-                               const storage::AccessClock& now, const LoadTerms& terms,
-                               Shared& shared);
+                               const storage::AccessClock& now, LoadTerms terms, Shared& shared);
 
   const PartitionState& state_;
   storage::CheckpointStore* const store_;

@@ -30,11 +30,20 @@ void ReplicaRecovery::Load(const Start& start) {
     if (loaded.keyspace) partition_.ReplaceKeyspace(std::move(loaded.keyspace));
     if (loaded.snapshot.last.index == 0 || recreated_) loaded.snapshot.configuration = initial_;
     saver_->set_newest(loaded.snapshot.last);
+    if (loaded.dropped_keys != 0) {
+      saver_->set_full_next(true);  // Dropped rows leave no tombstones.
+      status_.Report("has evicted what does not fit into memory keys=" +
+                     std::to_string(loaded.dropped_keys));
+    }
     Restore(loaded.snapshot, start);
     if (loaded.needed_bytes != 0 && state_.started())
       shortage_.Begin(loaded.needed_bytes, std::move(loaded.largest));
   };
-  loader_.Load(on_loaded, {shortage_.memory()});
+  // These evictions are not logged, so no entry and no other replica may depend on the keys.
+  const storage::EvictionPolicy& policy = partition_.eviction().policy();
+  const bool drops_keys = log_ == nullptr && !state_.options().clustered && !policy.only_expiring &&
+                          policy.order != storage::EvictionPolicy::Order::kNone;
+  loader_.Load(on_loaded, {.memory = shortage_.memory(), .drops_keys = drops_keys});
 }
 
 void ReplicaRecovery::Restore(const raft::SnapshotInfo& snapshot, const Start& start) {

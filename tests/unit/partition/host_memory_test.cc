@@ -56,6 +56,7 @@ struct Group {
           options, HostEnvironment{member.owner, member.executor, &member.store, member.log.get(),
                                    member.transport});
       member.host->SetMap(discovery::PartitionMap(1));
+      member.host->partition().eviction().SetPolicy(policy, 0);
       member.host->Load();
     }
     Run(15'000);
@@ -112,6 +113,7 @@ struct Group {
 
   std::deque<Member> members;
   const bool logged;
+  storage::EvictionPolicy policy;
   bool is_worker_stuck = false;
   uint64_t now_ms = 1;
 };
@@ -224,6 +226,20 @@ TEST_CASE("shortage: FLUSHALL omits no change of a staged value") {
   CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, Views{"staged.add", "name", "0", "1", "x"}));
   CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, Views{"staged.drop", "name"}));
   CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, Views{"staged.publish", "key", "name"}));
+}
+
+TEST_CASE("shortage: a single cache loads the keys that fit") {
+  Group group(1, /*has_logs=*/false);
+  group.Fill();
+  for (int i = 0; i < 100; ++i) group.Ask({"set", std::to_string(i), std::string(30'000, 'x')});
+  group.Save();
+  group.policy.order = storage::EvictionPolicy::Order::kRandom;
+  group.Restart(kScarce);
+  CHECK(group.Ask({"exists", "large"}) == ":0\r\n");
+  const size_t keys = group.Find(true).host->keyspace().size();
+  CHECK((keys > 10 && keys < 100));
+  group.Save();
+  CHECK(group.Find(true).store.Find(0)->rows.size() == keys);
 }
 
 TEST_CASE("host: changes wait for a checkpoint that preserves too much") {
