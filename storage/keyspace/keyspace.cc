@@ -43,7 +43,7 @@ Keyspace::Keyspace(uint64_t hash_seed) : state_(hash_seed) {}
 Keyspace::~Keyspace() {
   assert(state_.capture == nullptr);  // A capture would read freed memory.
   assert(state_.undo == nullptr);
-  state_.pins.reset();
+  LoseReaders();
   if (ledger_) state_.garbage_bin().AddTable(ledger_->table_);
   for (const auto& database : databases_) {
     if (database) state_.garbage_bin().AddTable(database->table_);

@@ -237,6 +237,8 @@ class Keyspace {
   // Returns the memory that Clear and the deletion of large collections left to free, or null. Any
   // thread may destroy it.
   std::unique_ptr<Garbage> TakeGarbage() { return std::move(state_.garbage); }
+  // Detaches every FrozenValue. Call it before the keyspace goes to another thread.
+  void LoseReaders() { state_.pins.reset(); }
   void AddGarbage(std::shared_ptr<void> object) { state_.garbage_bin().Add(std::move(object)); }
 
   // Items, collections and tables, as the allocator rounds them.

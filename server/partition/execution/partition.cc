@@ -37,6 +37,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   slots_.OnKeyspaceReplaced();
   eviction_.OnKeyspaceReplaced();
   expiry_.OnKeyspaceReplaced();
+  loaded->LoseReaders();  // Replies and slot moves stay on this thread.
   return loaded;
 }
 

@@ -226,6 +226,9 @@ TEST_CASE("frozen value: a flush keeps only the value, and the end of the keyspa
   CHECK(value->preserved_bytes() > 999);
   value = freeze();
   CHECK(keyspace->TakeGarbage() != nullptr);
+  keyspace->LoseReaders();
+  CHECK(value->lost());
+  value = freeze();
   keyspace.reset();
   CHECK(value->lost());
 }
