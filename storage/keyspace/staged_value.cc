@@ -152,6 +152,11 @@ Result<ItemPtr> StagedValue::Take(std::string_view key) {
   return taken;
 }
 
+void StagedValue::Discard(ItemPtr taken) {
+  StagedKey(keyspace_, StagedKey::kItem, name_).PutBack(std::move(taken));
+  Drop();
+}
+
 void StagedValue::Drop() {
   for (const auto part :
        {StagedKey::kState, StagedKey::kRest, StagedKey::kItem, StagedKey::kDeadlines})

@@ -29,8 +29,9 @@ class StagedValue {
   void Begin(uint64_t size);
   // Both fail unless the value exists, and drop it if it is malformed.
   Status Add(std::string_view bytes);
-  // The caller must insert the item into this keyspace at once, because it may be frozen.
+  // The caller must insert the item into this keyspace at once or Discard it. It may be frozen.
   Result<ItemPtr> Take(std::string_view key);
+  void Discard(ItemPtr taken);
   void Drop();
 
  private:

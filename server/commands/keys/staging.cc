@@ -82,7 +82,7 @@ void RestoreFinish(Call& call) {
     call.Notify(KeyEvent::kGeneric, "restore", key.key);
     return call.reply.Integer(1);
   }
-  if (item) call.keyspace().AddGarbage(std::move(*item));
+  if (item) value.Discard(std::move(*item));
   call.LogEffect({"staged.drop", name});
   if (!is_valid) return call.reply.Error(kBadStagedValue);
   if (exists) DeleteKey(call, key);

@@ -341,5 +341,23 @@ TEST_CASE("staged value: accepts exactly what DecodeValue does, and leaves nothi
   }
 }
 
+TEST_CASE("staged value: a digest reads it in slices, also after it is discarded") {
+  Keyspace source(1);
+  const std::string text(4 * kLargeValueBytes, 'x');
+  Keyspace keyspace(2);
+  StagedValue staged(keyspace, "name");
+  staged.Begin(0);
+  REQUIRE(staged.Add(BytesOf(*source.database(0).PutStringUntil(source.Hash("key"), text, 7))));
+  const KeyspaceDigest digest = Digest(keyspace);
+  DigestWalk walk(keyspace, 1, [](std::string_view) { return 0; });
+  walk.Step(kLargeValueBytes);
+  CHECK_FALSE(walk.done());
+  staged.Discard(staged.Take("key").value());
+  CHECK(keyspace.database(kLedgerDatabase).size() == 0);
+  keyspace.TakeGarbage();
+  walk.Step(SIZE_MAX);
+  CHECK(walk.digests().front() == digest);
+}
+
 }  // namespace
 }  // namespace storage::frozen_test
