@@ -37,6 +37,7 @@ class FamilyBuilder {
   virtual size_t memory_bytes() const = 0;       // In constant time.
   // Appends a chunk that was added, for a checkpoint of the unfinished value. The result must not
   // depend on the chunks after it, and equals that of the finished value's EncodeChunk.
+  // It also works after Add or Finish has failed.
   virtual void EncodeChunk(size_t index, std::string& out) const = 0;
 };
 

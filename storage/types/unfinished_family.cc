@@ -27,7 +27,6 @@ class UnfinishedFamily::View final : public FamilyView {
       add(piece);
       return ++next_ == end_;
     }
-    if (!finished_) return true;  // The value was malformed, and the log drops it after a load too.
     const bool ended = finished_->Next([&](std::string_view piece) {
       if (finished_pieces_++ < next_ || next_ == end_) return;
       add(piece);
@@ -37,9 +36,9 @@ class UnfinishedFamily::View final : public FamilyView {
   }
   size_t preserved_bytes() const override { return finished_ ? finished_->preserved_bytes() : 0; }
 
-  void OnFinished(const FamilyValue* finished) {
+  void OnFinished(const FamilyValue& finished) {
     value_ = nullptr;
-    if (finished != nullptr) finished_ = finished->Freeze(Kind::kEncoding);
+    finished_ = finished.Freeze(Kind::kEncoding);
   }
 
  private:
@@ -70,9 +69,11 @@ bool UnfinishedFamily::Add(std::string_view chunk) {
 }
 
 FamilyValuePtr UnfinishedFamily::Finish() {
-  FamilyValuePtr value = std::exchange(builder_, nullptr)->Finish();
+  FamilyValuePtr value = builder_->Finish();
+  if (!value) return nullptr;  // The views go on reading from the builder.
+  builder_.reset();
   chunk_count_ = 0;
-  for (View* view : std::exchange(views_, {})) view->OnFinished(value.get());
+  for (View* view : std::exchange(views_, {})) view->OnFinished(*value);
   return value;
 }
 

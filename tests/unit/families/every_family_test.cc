@@ -9,6 +9,8 @@
 #include "resp/split_args.h"
 #include "server/call/family.h"
 #include "storage/keyspace/digest.h"
+#include "storage/keyspace/frozen_value.h"
+#include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/rdb/module_data.h"
@@ -368,6 +370,40 @@ TEST_CASE("families: a cuckoo filter that may not grow is full, on the follower 
   Replica follower(2);
   follower.Apply(leader.log.Take());
   CHECK(DigestOf(follower) == DigestOf(leader));
+}
+
+TEST_CASE("every family: a checkpoint reads a staged value to its end, finished or refused") {
+  AtEachStage([](Replica& leader, const Sample& sample, int round) {
+    Replica target(2);
+    storage::StagedValue staged(target.keyspace, "name");
+    staged.Begin(0);
+    Words parts(1);
+    for (uint64_t at = 0; (at = storage::EncodeValuePart(ItemOf(leader), at, parts.back())) != 0;)
+      parts.emplace_back();
+    const bool is_cut = round % 2 == 0 && parts.size() > 1;
+    if (is_cut) parts.pop_back();
+    for (const std::string& part : parts) REQUIRE(staged.Add(part));
+
+    const storage::Item* unfinished = target.keyspace.database(storage::kLedgerDatabase)
+                                          .Find(target.keyspace.Hash("staged-value-part.vname"));
+    REQUIRE(unfinished != nullptr);
+    std::string expected;
+    storage::EncodeValue(*unfinished, expected);
+    CHECK(storage::DecodeValue("k", expected, 3));
+    const auto frozen = storage::FrozenValue::Freeze(target.keyspace, *unfinished);
+    if (auto item = staged.Take("k"); !is_cut) {
+      target.keyspace.database(0).Insert(target.keyspace.Hash("k"), item.value().release());
+      REQUIRE(DigestOf(target) == DigestOf(leader));
+      Play(target, sample, round);
+    } else if (item) {
+      staged.Discard(std::move(*item));
+    }
+    target.keyspace.ClearAll();
+    target.keyspace.TakeGarbage();
+    std::string read;
+    REQUIRE(frozen->Encode(SIZE_MAX, read));
+    CHECK((read == expected));
+  });
 }
 
 }  // namespace
