@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <utility>
 
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/undo_log.h"
@@ -22,6 +23,14 @@ Garbage::~Garbage() {
     } while (position != 0);
   }
   for (Item* item : items_) ItemFactory::Destroy(item);
+}
+
+// Only one string waits. Short commands such as COPY can drop any number of huge strings before the
+// garbage is taken, and applying the log is never refused.
+void Garbage::AddItem(Item* item) {
+  if (item->type() == Type::kString && std::exchange(has_string_, true))
+    return ItemFactory::Destroy(item);
+  items_.push_back(item);
 }
 
 void Garbage::AddTable(Table& table) {

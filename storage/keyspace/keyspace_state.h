@@ -58,13 +58,14 @@ class Garbage {
   Garbage& operator=(const Garbage&) = delete;
 
   void AddTable(Table& table);  // Takes the items too, and leaves `table` empty.
-  void AddItem(Item* item) { items_.push_back(item); }
+  void AddItem(Item* item);
   void Add(std::shared_ptr<void> object) { objects_.push_back(std::move(object)); }
 
  private:
   size_t bytes_ = 0;  // The memory counter of tables_.
   std::vector<std::unique_ptr<Table>> tables_;
   std::vector<Item*> items_;
+  bool has_string_ = false;
   std::vector<std::shared_ptr<void>> objects_;
 };
 

@@ -5,6 +5,7 @@
 #include <list>
 #include <string>
 
+#include "base/mapped_bytes.h"
 #include "storage/keyspace/defragmenter.h"
 #include "storage/keyspace/digest_walk.h"
 #include "storage/keyspace/staged_value.h"
@@ -357,6 +358,18 @@ TEST_CASE("staged value: a digest reads it in slices, also after it is discarded
   keyspace.TakeGarbage();
   walk.Step(SIZE_MAX);
   CHECK(walk.digests().front() == digest);
+}
+
+TEST_CASE("huge strings: deleted ones do not pile up until the garbage is taken") {
+  Keyspace keyspace(1);
+  const uint64_t before = base::MappedDataBytes();
+  for (int i = 0; i < 5; ++i) {
+    keyspace.database(0).WriteString(keyspace.Hash("key"), kHeapStringBytesMax, "a");
+    keyspace.database(0).Delete(keyspace.Hash("key"));
+  }
+  CHECK(base::MappedDataBytes() - before < 2 * kHeapStringBytesMax);
+  keyspace.TakeGarbage();
+  CHECK(base::MappedDataBytes() == before);
 }
 
 }  // namespace
