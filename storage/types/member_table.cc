@@ -228,9 +228,10 @@ void MemberTable::HalveDirectory() {
     directory_.swap(narrower);
     memory_bytes_ += AllocatedSize(directory_.size() * sizeof(Segment*));
     --depth_;
-    for (size_t i = 0; i < directory_.size();) {
-      deepest_ += directory_[i]->depth == depth_ ? 1U : 0U;
-      i += size_t{1} << (depth_ - directory_[i]->depth);
+    if (depth_ == 0) deepest_ = 1;
+    // Only the deepest segments differ within a pair. Reading the segments would miss the cache.
+    for (size_t i = 1; i < directory_.size(); i += 2) {
+      deepest_ += directory_[i - 1] != directory_[i] ? 2U : 0U;
     }
   }
 }
