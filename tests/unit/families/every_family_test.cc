@@ -359,14 +359,29 @@ TEST_CASE("families: a command that lacks memory is refused without a change") {
   CHECK(DigestOf(leader) == before);
 }
 
-TEST_CASE("families: a cuckoo filter that may not grow is full, on the follower too") {
+TEST_CASE("families: CF.INSERT builds the same filter as one CF.ADD for each item") {
+  for (const std::string suffix : {"", "nx"}) {
+    Replica single(1);
+    Replica batched(2);
+    for (Replica* each : {&single, &batched})
+      Succeed(*each, {"cf.reserve", "k", "16", "expansion", "2"});
+    Words insert = {"cf.insert" + suffix, "k", "items"};
+    for (int i = 0; i < 900; ++i)
+      Succeed(single, {"cf.add" + suffix, "k", insert.emplace_back(std::to_string(i % 700))});
+    Succeed(batched, insert);
+    CHECK(DigestOf(batched) == DigestOf(single));
+  }
+}
+
+TEST_CASE("families: a cuckoo filter that may not grow takes no item of the command") {
   Replica leader(1);
   FixedBudget budget(100'000);
   leader.memory = &budget;
   Succeed(leader, {"cf.reserve", "k", "64", "bucketsize", "1", "expansion", "32768"});
-  CHECK(
-      Succeed(leader, {"cf.insert", "k", "items", "a", "a", "a", "b"}).ends_with(":-1\r\n:-1\r\n"));
-  CHECK(leader.Lead({"cf.add", "k", "a"}).starts_with("-OOM"));
+  const std::string before = DigestOf(leader);
+  CHECK(leader.Lead({"cf.insert", "k", "items", "a", "a", "a", "b"}).starts_with("-OOM"));
+  CHECK(DigestOf(leader) == before);
+  Succeed(leader, {"cf.insert", "k", "items", "a", "b"});
   Replica follower(2);
   follower.Apply(leader.log.Take());
   CHECK(DigestOf(follower) == DigestOf(leader));

@@ -217,7 +217,9 @@ TEST_CASE("cuckoo: no item is lost while the filter grows and shrinks, and all c
   for (int step = 0; step < 2000 || !present.empty(); ++step) {
     if (present.empty() || (step < 2000 && random() % 3 != 0)) {
       present.push_back(cuckoo::CuckooFilter::Hash::Of(std::to_string(random())));
-      filter->Insert(*filter->PlanInsertion(present.back()));
+      cuckoo::CuckooFilter::Batch batch(*filter);
+      REQUIRE(batch.Add(present.back()));
+      filter->Insert(batch);
       continue;
     }
     std::swap(present[random() % present.size()], present.back());

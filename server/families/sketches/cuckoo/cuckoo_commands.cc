@@ -70,13 +70,13 @@ bool SetOption(Call& call, std::string_view name, std::string_view text,
   return false;
 }
 
-Found Create(Call& call, const storage::HashedKey& key, const CuckooFilter::Shape& shape) {
+// Returns null after replying with an error.
+std::unique_ptr<CuckooFilter> NewFilter(Call& call, const CuckooFilter::Shape& shape) {
   const std::vector<uint64_t> sizes = shape.TableSizes(1);
-  if (!sizes.empty() && !call.MayStore(sizes[0])) return {.ok = false};
+  if (!sizes.empty() && !call.MayStore(sizes[0])) return nullptr;
   std::unique_ptr<CuckooFilter> filter = CuckooFilter::Create(shape);
-  if (filter != nullptr) return CreateValue(call, key, std::move(filter));
-  call.reply.Error("ERR could not create filter: it would be larger than 512 MiB");
-  return {.ok = false};
+  if (!filter) call.reply.Error("ERR could not create filter: it would be larger than 512 MiB");
+  return filter;
 }
 
 // `outcome` is 1 for an added item, 0 for one that was present, and -1 if the filter is full.
@@ -88,8 +88,6 @@ void ReplyOutcome(resp::Writer& reply, AddMode mode, int outcome) {
 }
 
 // Creates a missing filter, unless `shape` is empty.
-// Only an insertion shows whether the filter must grow. If that memory is refused after a change,
-// the filter counts as full for the remaining items, and the log does not get them.
 void AddItems(Call& call, Items items, const std::optional<CuckooFilter::Shape>& shape,
               AddMode mode) {
   const storage::HashedKey key = call.Hash(call.args[1]);
@@ -97,37 +95,33 @@ void AddItems(Call& call, Items items, const std::optional<CuckooFilter::Shape>&
   if (!found.ok) return;
   const bool creates = found.value == nullptr;
   if (creates && !shape) return call.reply.Error(kNotFound);
-  if (creates) found = Create(call, key, *shape);
-  if (found.value == nullptr) return;
-  CuckooFilter& filter = *found.value;
+  std::unique_ptr<CuckooFilter> created = creates ? NewFilter(call, *shape) : nullptr;
+  if (creates && !created) return;
+  CuckooFilter& filter = creates ? *created : *found.value;
   // A Redis master may be configured with a higher limit.
   if (filter.table_count() >= kExpansionsMax && !call.applying())
     return call.reply.Error("Maximum expansions reached");
 
-  std::optional<Change> change;
   std::string replies;
   resp::Writer reply(replies, call.reply.version());
   if (mode.as_array) reply.Array(items.size());
-  base::Reservation memory(call.memory(), base::MemoryUse::kData);
-  size_t grown_bytes = 0;
-  for (; !items.empty(); items = items.subspan(1)) {
-    const auto hash = CuckooFilter::Hash::Of(items[0]);
-    if (mode.only_new && filter.Find(hash)) {
+  base::Reservation memory(call.memory(), base::MemoryUse::kWork);
+  CuckooFilter::Batch batch(filter);
+  for (const std::string_view item : items) {
+    const auto hash = CuckooFilter::Hash::Of(item);
+    if (mode.only_new && batch.Contains(hash)) {
       ReplyOutcome(reply, mode, 0);
       continue;
     }
-    const std::optional<CuckooFilter::Insertion> insertion = filter.PlanInsertion(hash);
-    if (insertion) grown_bytes += filter.GrowthFor(*insertion);
-    if (!memory.Cover(grown_bytes)) break;
-    if (insertion && !change) change.emplace(call, found.item, key);
-    if (insertion) filter.Insert(*insertion);
-    ReplyOutcome(reply, mode, insertion ? 1 : -1);
+    ReplyOutcome(reply, mode, batch.Add(hash) ? 1 : -1);
+    if (!memory.Cover(batch.memory_bytes())) return call.reply.Error(commands::kNoMemoryForCommand);
   }
-  if (!items.empty()) {
-    if (!change) return call.reply.Error(commands::kNoMemoryForCommand);
-    for (size_t i = 0; i < items.size(); ++i) ReplyOutcome(reply, mode, -1);
-    call.LogEffect(call.args.first(call.args.size() - items.size()));
-  } else if (creates || change) {
+  if (!call.MayStore(batch.growth_bytes())) return;
+  if (creates) found = CreateValue(call, key, std::move(created));
+  if (!found.ok) return;
+  if (!batch.empty()) {  // A new filter takes at least one item.
+    const Change change(call, found.item, key);
+    filter.Insert(batch);
     call.LogAsIs();
   }
   call.reply.Raw(replies);
@@ -187,7 +181,8 @@ void Reserve(Call& call) {
   const Found found = FindValue<CuckooFilter>(call, key);
   if (!found.ok) return;
   if (found.value != nullptr) return call.reply.Error(kExists);
-  if (!Create(call, key, shape).ok) return;
+  std::unique_ptr<CuckooFilter> filter = NewFilter(call, shape);
+  if (!filter || !CreateValue(call, key, std::move(filter)).ok) return;
   call.LogAsIs();
   call.reply.Ok();
 }

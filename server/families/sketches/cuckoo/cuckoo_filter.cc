@@ -20,6 +20,36 @@ uint64_t OtherBucket(const CuckooFilter::Hash& hash) {
   return hash.bucket ^ (hash.fingerprint * uint64_t{0x5bd1e995});
 }
 
+size_t NumberOf(PagedValue::Position slot) {
+  return slot.table * PagedValue::kTableBytesMax + slot.offset;
+}
+
+// `slots` is a filter or a batch.
+std::optional<PagedValue::Position> FindInBucket(const auto& slots, size_t table, uint64_t bucket,
+                                                 uint8_t wanted) {
+  const size_t first = slots.shape().BucketOffset(table, bucket);
+  for (size_t offset = first; offset < first + slots.shape().bucket_size; ++offset) {
+    if (slots.Byte({table, offset}) == wanted) return PagedValue::Position{table, offset};
+  }
+  return std::nullopt;
+}
+
+std::optional<PagedValue::Position> FindInTable(const auto& slots, size_t table,
+                                                const CuckooFilter::Hash& hash, uint8_t wanted) {
+  if (const auto slot = FindInBucket(slots, table, hash.bucket, wanted)) return slot;
+  return FindInBucket(slots, table, OtherBucket(hash), wanted);
+}
+
+// The largest table comes first. Items that collide in it collide in all smaller tables too, so
+// deleting the match of another item there leaves that item a match.
+std::optional<PagedValue::Position> FindInTables(const auto& slots, const CuckooFilter::Hash& hash,
+                                                 uint8_t wanted) {
+  for (size_t table = slots.table_count(); table-- > 0;) {
+    if (const auto slot = FindInTable(slots, table, hash, wanted)) return slot;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 const storage::FamilyType CuckooFilter::kType = {"MBbloomCF", kRdbVersion, Build<FromHead>, ReadRdb,
@@ -59,28 +89,8 @@ size_t CuckooFilter::Shape::BucketOffset(size_t table, uint64_t bucket) const {
   return (bucket & ((buckets << doublings) - 1)) * bucket_size;
 }
 
-std::optional<PagedValue::Position> CuckooFilter::FindInBucket(size_t table, uint64_t bucket,
-                                                               uint8_t wanted) const {
-  const size_t first = shape_.BucketOffset(table, bucket);
-  for (size_t offset = first; offset < first + shape_.bucket_size; ++offset) {
-    if (Byte({table, offset}) == wanted) return Position{table, offset};
-  }
-  return std::nullopt;
-}
-
-std::optional<PagedValue::Position> CuckooFilter::FindInTable(size_t table, const Hash& hash,
-                                                              uint8_t wanted) const {
-  if (const auto slot = FindInBucket(table, hash.bucket, wanted)) return slot;
-  return FindInBucket(table, OtherBucket(hash), wanted);
-}
-
-// The largest table comes first. Items that collide in it collide in all smaller tables too, so
-// deleting the match of another item there leaves that item a match.
 std::optional<PagedValue::Position> CuckooFilter::Find(const Hash& hash) const {
-  for (size_t table = table_count(); table-- > 0;) {
-    if (const auto slot = FindInTable(table, hash, hash.fingerprint)) return slot;
-  }
-  return std::nullopt;
+  return FindInTables(*this, hash, hash.fingerprint);
 }
 
 uint64_t CuckooFilter::Count(const Hash& hash) const {
@@ -96,43 +106,73 @@ uint64_t CuckooFilter::Count(const Hash& hash) const {
   return count;
 }
 
-std::optional<CuckooFilter::Insertion> CuckooFilter::PlanInsertion(const Hash& hash) const {
-  for (size_t table = table_count(); table-- > 0;) {
-    if (const auto slot = FindInTable(table, hash, kFreeSlot))
-      return Insertion{*slot, hash.fingerprint};
-  }
-  if (std::optional<Insertion> insertion = PlanDisplacement(hash)) return insertion;
-  const size_t next = table_count();
-  if (!HasRoomFor(table_bytes(next - 1) * shape_.expansion)) return std::nullopt;
-  return Insertion{{next, shape_.BucketOffset(next, hash.bucket)}, hash.fingerprint};
+CuckooFilter::Batch::Batch(const CuckooFilter& filter)
+    : filter_(filter),
+      table_count_(filter.table_count()),
+      last_table_bytes_(filter.table_bytes(table_count_ - 1)) {}
+
+uint8_t CuckooFilter::Batch::Byte(Position slot) const {
+  const auto planned = slots_.empty() ? slots_.end() : slots_.find(NumberOf(slot));
+  if (planned != slots_.end()) return planned->second;
+  return slot.table < filter_.table_count() ? filter_.Byte(slot) : kFreeSlot;
+}
+
+size_t CuckooFilter::Batch::memory_bytes() const {
+  constexpr size_t kBytesPerSlot = 48;
+  return slots_.size() * kBytesPerSlot;
+}
+
+bool CuckooFilter::Batch::Contains(const Hash& hash) const {
+  return FindInTables(*this, hash, hash.fingerprint).has_value();
+}
+
+bool CuckooFilter::Batch::Add(const Hash& hash) {
+  Hash last_victim = hash;
+  std::optional<Position> slot = FindInTables(*this, hash, kFreeSlot);
+  if (!slot) slot = Displace(last_victim);
+  const uint8_t fingerprint = slot ? last_victim.fingerprint : hash.fingerprint;
+  if (!slot) slot = Grow(hash);
+  if (!slot) return false;
+  slots_[NumberOf(*slot)] = fingerprint;
+  ++added_;
+  return true;
 }
 
 // In the newest table, each fingerprint takes the slot of a victim, which goes to its other bucket.
-std::optional<CuckooFilter::Insertion> CuckooFilter::PlanDisplacement(Hash hash) const {
-  const size_t table = table_count() - 1;
+// Returns a free slot for the last victim, which `hash` has become.
+std::optional<PagedValue::Position> CuckooFilter::Batch::Displace(Hash& hash) {
+  const size_t table = table_count_ - 1;
   std::unordered_map<size_t, uint8_t> replaced;  // A path may visit a slot again.
-  for (uint64_t step = 0; step < shape_.iterations; ++step) {
-    const size_t offset = shape_.BucketOffset(table, hash.bucket) + step % shape_.bucket_size;
-    std::swap(hash.fingerprint, replaced.try_emplace(offset, Byte({table, offset})).first->second);
+  for (uint64_t step = 0; step < shape().iterations; ++step) {
+    const Position at = {table,
+                         shape().BucketOffset(table, hash.bucket) + step % shape().bucket_size};
+    std::swap(hash.fingerprint, replaced.try_emplace(NumberOf(at), Byte(at)).first->second);
     hash.bucket = OtherBucket(hash);
-    if (const auto slot = FindInBucket(table, hash.bucket, kFreeSlot))
-      return Insertion{*slot, hash.fingerprint, {replaced.begin(), replaced.end()}};
+    if (const auto slot = FindInBucket(*this, table, hash.bucket, kFreeSlot)) {
+      for (const auto& [number, fingerprint] : replaced) slots_[number] = fingerprint;
+      return slot;
+    }
   }
   return std::nullopt;
 }
 
-size_t CuckooFilter::GrowthFor(const Insertion& insertion) const {
-  const size_t table = insertion.slot.table;
-  return table == table_count() ? table_bytes(table - 1) * shape_.expansion : 0;
+std::optional<PagedValue::Position> CuckooFilter::Batch::Grow(const Hash& hash) {
+  const size_t bytes = last_table_bytes_ * shape().expansion;
+  if (!filter_.HasRoomFor(bytes) || table_count_ == kTablesMax ||
+      filter_.total_bytes() + growth_bytes_ + bytes > kBytesMax)
+    return std::nullopt;
+  last_table_bytes_ = bytes;
+  growth_bytes_ += bytes;
+  const size_t table = table_count_++;
+  return Position{table, shape().BucketOffset(table, hash.bucket)};
 }
 
-void CuckooFilter::Insert(const Insertion& insertion) {
-  const size_t table = insertion.slot.table;
-  if (table == table_count()) AddTable(GrowthFor(insertion));
-  for (const auto& [offset, fingerprint] : insertion.replaced)
-    SetByte({table, offset}, fingerprint);
-  SetByte(insertion.slot, insertion.fingerprint);
-  SetCounts(items_ + 1, deletions_);
+void CuckooFilter::Insert(const Batch& batch) {
+  while (table_count() < batch.table_count())
+    AddTable(table_bytes(table_count() - 1) * shape_.expansion);
+  for (const auto& [number, fingerprint] : batch.slots_)
+    SetByte({number / kTableBytesMax, number % kTableBytesMax}, fingerprint);
+  SetCounts(items_ + batch.added_, deletions_);
 }
 
 void CuckooFilter::Delete(Position slot) {
@@ -158,7 +198,7 @@ bool CuckooFilter::EmptyTable(size_t table, int64_t& budget) {
     const Hash hash = {.bucket = offset / shape_.bucket_size, .fingerprint = fingerprint};
     std::optional<Position> slot;
     for (size_t older = 0; older < table && !slot; ++older) {
-      slot = FindInTable(older, hash, kFreeSlot);
+      slot = FindInTable(*this, older, hash, kFreeSlot);
       budget -= static_cast<int64_t>(2 * shape_.bucket_size);
     }
     if (slot) {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
+#include <unordered_map>
 #include <vector>
 
 #include "server/families/paged_value.h"
@@ -36,11 +36,34 @@ class CuckooFilter final : public PagedValue {
     uint64_t bucket;  // Modulo the number of buckets.
     uint8_t fingerprint;
   };
-  // An insertion is planned first, so that one that fails changes nothing.
-  struct Insertion {
-    Position slot;  // It is free, and may be in a table that does not exist yet.
-    uint8_t fingerprint;
-    std::vector<std::pair<size_t, uint8_t>> replaced = {};  // Offsets in the same table.
+  // Plans insertions, so that a command knows the filter's growth before it changes anything.
+  class Batch {
+   public:
+    explicit Batch(const CuckooFilter& filter);
+
+    bool Contains(const Hash& hash) const;
+    bool Add(const Hash& hash);  // False: the filter is full.
+    bool empty() const { return added_ == 0; }
+    size_t growth_bytes() const { return growth_bytes_; }
+    size_t memory_bytes() const;
+
+    // The filter as it will be.
+    const Shape& shape() const { return filter_.shape_; }
+    size_t table_count() const { return table_count_; }
+    uint8_t Byte(Position slot) const;
+
+   private:
+    friend class CuckooFilter;
+
+    std::optional<Position> Displace(Hash& hash);
+    std::optional<Position> Grow(const Hash& hash);
+
+    const CuckooFilter& filter_;
+    size_t table_count_;
+    size_t last_table_bytes_;
+    size_t growth_bytes_ = 0;
+    uint64_t added_ = 0;
+    std::unordered_map<size_t, uint8_t> slots_;  // By table * kTableBytesMax + offset.
   };
 
   // These return null if the filter would be too large, or the header is malformed.
@@ -49,13 +72,12 @@ class CuckooFilter final : public PagedValue {
 
   std::optional<Position> Find(const Hash& hash) const;
   uint64_t Count(const Hash& hash) const;
-  std::optional<Insertion> PlanInsertion(const Hash& hash) const;  // Nullopt: the filter is full.
-  size_t GrowthFor(const Insertion& insertion) const;              // In bytes.
-  void Insert(const Insertion& insertion);
+  void Insert(const Batch& batch);
   void Delete(Position slot);
   // Moves fingerprints to older tables and drops emptied tables, with a bounded amount of work.
   void Compact();
 
+  using PagedValue::Byte;
   const Shape& shape() const { return shape_; }
   uint64_t deletions() const { return deletions_; }  // Since the last compaction.
 
@@ -67,9 +89,6 @@ class CuckooFilter final : public PagedValue {
  private:
   bool Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const override;
 
-  std::optional<Position> FindInBucket(size_t table, uint64_t bucket, uint8_t wanted) const;
-  std::optional<Position> FindInTable(size_t table, const Hash& hash, uint8_t wanted) const;
-  std::optional<Insertion> PlanDisplacement(Hash hash) const;
   bool EmptyTable(size_t table, int64_t& budget);
   void SetCounts(uint64_t items, uint64_t deletions);
 
