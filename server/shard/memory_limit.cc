@@ -68,7 +68,7 @@ void MemoryLimit::SetAllowances() {
                                  [](const ClusterNode& node) { return node.memory_level != 0; });
   if (limited_ || loop_.access_clock().kind == storage::AccessClock::Kind::kDensity) CountKeys();
   if (!limited_ && !was_limited) return;
-  exhausted_ = IsExhausted();
+  exhausted_ = limited_ && IsExhausted();  // The pressure may outlast a removed limit.
   const uint64_t budget =
       state.settings->replicaof ? 0 : DataBudget(loop_.group(), loop_.settings());
   for (const auto& host : hosts_.all()) {
