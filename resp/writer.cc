@@ -64,7 +64,7 @@ bool Writer::Grow(size_t bytes) {
 }
 
 // Bulk asks for the longest header.
-bool Writer::Expect(size_t bytes) { return !overflowed() && HasRoom(bytes + kIntegerCharsMax); }
+bool Writer::Expect(size_t bytes) { return HasRoom(bytes + kIntegerCharsMax); }
 
 void Writer::Replace(bool has_effects) {
   const bool frees_most = out_->size() > 2 * begin_;

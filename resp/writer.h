@@ -93,6 +93,7 @@ class Writer {
   bool overflowed() const { return rest_ == Rest::kDropped; }
   // Reserves memory for that many more bytes, so that they cannot overflow. A handler calls it
   // before a change whose reply may be large. If it returns false, the reply is an OOM error.
+  // After an overflow it adds to the estimate, so that no client waits for a hopeless reply.
   bool Expect(size_t bytes);
 
   int version() const { return version_; }

@@ -35,8 +35,12 @@ template <typename One, typename All, typename Emit>
 void TakeSample(Call& call, const SampleRequest& request, size_t size, const One& one,
                 const All& all, const Emit& emit) {
   if (!request.distinct || request.count == 1) {
-    for (size_t i = 0; i < request.count && !call.reply.overflowed(); ++i) {
+    const size_t begin = call.reply.out().size();
+    for (size_t taken = 1; taken <= request.count; ++taken) {
       one(call.Random(), emit);
+      if (!call.reply.overflowed()) continue;
+      call.reply.Expect((call.reply.out().size() - begin) / taken * (request.count - taken));
+      break;
     }
     return;
   }

@@ -51,6 +51,18 @@ TEST_CASE("writer: a postponed reply names enough memory, and an expected one ca
   CHECK(out.size() == value.size() + 11);
 }
 
+TEST_CASE("writer: a reply whose rest can never fit is not postponed") {
+  FixedBudget budget(1 << 20);
+  budget.held_bytes = budget.bytes_max;
+  std::string out;
+  resp::Writer writer(out, 2);
+  writer.BeginReply(&budget);
+  while (!writer.overflowed()) writer.Bulk("member");
+  CHECK_FALSE(writer.Expect(budget.bytes_max));
+  writer.EndReply(/*has_effects=*/false);
+  CHECK(out == std::string(resp::kRefusedReply));
+}
+
 TEST_CASE("resp: a dropped command ends where it would have, however it is cut") {
   const std::string wire =
       "*4\r\n$3\r\nSET\r\n$0\r\n\r\n$40\r\n" + std::string(40, '\r') + "\r\n$2\r\nNX\r\nPING\r\n";
