@@ -122,7 +122,8 @@ void FlowControl::CloseIfHoarding(bool progressed) {
   constexpr int kPinnedSecondsMax = 30;
   constexpr size_t kPinnedBytesMax = 1 << 20;
   const bool pins = replies_.queue().PinnedBytes() > kPinnedBytesMax;
-  const bool holds = pins || BufferedBytes() + backlog_bytes_ > base::kUnreservedBytes;
+  const size_t pieces = replies_.queue().source_bytes() != 0 ? OutputSource::kWriteBytesMax : 0;
+  const bool holds = pins || BufferedBytes() + backlog_bytes_ > base::kUnreservedBytes + pieces;
   unread_seconds_ = holds && !progressed && sending_bytes_ > 0 ? unread_seconds_ + 1 : 0;
   pinned_seconds_ = pins ? pinned_seconds_ + 1 : 0;
   if (unread_seconds_ < kUnreadSecondsMax && pinned_seconds_ < kPinnedSecondsMax) return;

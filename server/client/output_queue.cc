@@ -88,9 +88,9 @@ void OutputQueue::RemoveSourceBytes(size_t bytes) {
   outside_bytes_ -= bytes;
 }
 
-void OutputQueue::Produce() {
+void OutputQueue::Produce(size_t bytes) {
   std::string piece;
-  while (Ready().size() < OutputSource::kPieceBytes && is_at_source()) {
+  while (Ready().size() < bytes && is_at_source()) {
     std::unique_ptr<OutputSource>& source = marks_[first_].source;
     const size_t left_before = source->bytes_left();
     piece.clear();

@@ -52,8 +52,8 @@ class OutputQueue {
   // With `continues`, it is the rest of the reply that was just closed, and fails with it.
   void Push(std::unique_ptr<OutputSource> source, bool continues);
   bool is_at_source() const { return source_bytes_ != 0 && marks_[first_].source != nullptr; }
-  // Reads from the sources until a piece is ready.
-  void Produce();
+  // Reads from the sources until that much is ready.
+  void Produce(size_t bytes = OutputSource::kPieceBytes);
   bool source_failed() const { return source_failed_; }  // The output can never be completed.
   size_t source_bytes() const { return source_bytes_; }  // A part of size().
   size_t ShareOfSources() const;  // Estimates this client's part of that, if others share it.

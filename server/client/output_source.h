@@ -16,8 +16,9 @@ namespace server {
 
 class OutputSource {
  public:
-  // Each slow client holds about one piece.
+  // Each slow client holds the pieces of one write; see SessionOwner::write_bytes.
   static constexpr size_t kPieceBytes = 16 << 10;
+  static constexpr size_t kWriteBytesMax = 8 * kPieceBytes;
 
   static std::unique_ptr<OutputSource> OfText(std::shared_ptr<const std::string> text);
 

@@ -84,6 +84,12 @@ void Clients::LimitSockets() {
   connections_.ForEach([bytes](Connection& connection) { connection.LimitUnsent(bytes); });
 }
 
+size_t Clients::write_bytes() const {
+  constexpr size_t kMost = OutputSource::kWriteBytesMax;
+  if (unsent_bytes_max_ == 0) return kMost;
+  return std::clamp(unsent_bytes_max_ / 2, OutputSource::kPieceBytes, kMost);
+}
+
 std::shared_ptr<const std::string> Clients::Share(std::string text) {
   std::shared_ptr<const std::string> shared = last_shared_.lock();
   if (!shared || *shared != text) last_shared_ = shared = SessionOwner::Share(std::move(text));

@@ -82,6 +82,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void OnClosed(uint64_t connection) override;
   void OnProgress() override { events_.on_progress(); }
   std::shared_ptr<const std::string> Share(std::string text) override;
+  size_t write_bytes() const override;
   size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
     Connection* found = connections_.Find(connection);
     return found != nullptr ? found->SendNow(parts) : 0;

@@ -52,8 +52,8 @@ void Connection::SendInBatch() {
 
 void Connection::Flush() {
   flush_scheduled_ = false;
-  constexpr int kPiecesMax = 32;  // Then other clients are served.
-  for (int pieces = 1; socket_ && Send() && pieces < kPiecesMax;) ++pieces;
+  constexpr int kWritesMax = 4;  // Then other clients are served.
+  for (int writes = 1; socket_ && Send() && writes < kWritesMax;) ++writes;
   if (!socket_) return;
   if (session_.has_backlog()) loop_.UpdateTime();
   session_.Continue();
