@@ -141,7 +141,8 @@ void ClientSession::OnGatesFailed(const GateError& error) {
 ClientSession::Output ClientSession::Take() {
   const bool produces = replies_.queue().source_bytes() != 0 && !sending() && !status_.closed();
   if (produces) [[unlikely]]
-    replies_.queue().Produce(context_.owner.write_bytes());
+    output_failed_ ? replies_.queue().DropSources()
+                   : replies_.queue().Produce(context_.owner.write_bytes());
   if (output_failed_) replies_.queue().Consume(replies_.queue().Ready().size());
   const bool dropped =
       status_.closed() && status_.reason().kind != CloseReason::Kind::kOutcomeUnknown;

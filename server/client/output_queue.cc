@@ -105,6 +105,11 @@ void OutputQueue::Produce(size_t bytes) {
   }
 }
 
+void OutputQueue::DropSources() {
+  for (Mark& mark : marks()) mark.source.reset();
+  RemoveSourceBytes(source_bytes_);
+}
+
 // The oldest message has the fewest readers left.
 size_t OutputQueue::ShareOfSources() const {
   if (source_bytes_ == 0) return 0;

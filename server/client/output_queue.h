@@ -54,6 +54,7 @@ class OutputQueue {
   bool is_at_source() const { return source_bytes_ != 0 && marks_[first_].source != nullptr; }
   // Reads from the sources until that much is ready.
   void Produce(size_t bytes = OutputSource::kPieceBytes);
+  void DropSources();  // For a client that cannot receive any more.
   bool source_failed() const { return source_failed_; }  // The output can never be completed.
   size_t source_bytes() const { return source_bytes_; }  // A part of size().
   size_t ShareOfSources() const;  // Estimates this client's part of that, if others share it.

@@ -102,6 +102,18 @@ TEST_CASE_FIXTURE(QueueFixture,
   CHECK(queue.source_bytes() == 0);
 }
 
+TEST_CASE_FIXTURE(QueueFixture, "output: dropped sources hold back nothing") {
+  const auto text = std::make_shared<const std::string>(100'000, 'x');
+  queue.Push(OutputSource::OfText(text), /*continues=*/false);
+  Reply("reply", 0);
+  queue.Produce(3 * OutputSource::kPieceBytes);
+  CHECK(queue.Ready().size() == 3 * OutputSource::kPieceBytes);
+  queue.DropSources();
+  queue.Consume(queue.Ready().size());
+  CHECK(queue.empty());
+  CHECK(text.use_count() == 1);
+}
+
 TEST_CASE_FIXTURE(QueueFixture, "output: a stored value does not pass a closed gate") {
   const Gate gate = {.index = 5, .read = 0};
   queue.buffer() += "$5\r\n";
