@@ -22,7 +22,9 @@ void PushMessage(Session& session, const ChannelMessage& message,
   } else {
     writer.Bulk(message.kind == ChannelKind::kSharded ? "smessage" : "message");
   }
-  const bool shares = message.channel.size() + message.text.size() >= kSharedPushBytesMin;
+  constexpr size_t kCopiedBytesMax = 16 << 10;  // Copying so little is cheaper than sharing it.
+  const size_t bytes = message.channel.size() + message.text.size();
+  const bool shares = bytes >= kSharedPushBytesMin && bytes * buffers.receivers > kCopiedBytesMax;
   if (!buffers.shared) {
     std::string shared;
     resp::Writer rest(shares ? shared : scratch, session.resp_version);

@@ -22,8 +22,9 @@ inline constexpr size_t kSharedPushBytesMin = 1 << 10;
 
 // What the receivers of one message have in common.
 struct PushBuffers {
-  std::string scratch;
-  std::shared_ptr<const std::string> shared;  // The channel and the text, if they are long.
+  size_t receivers = 0;
+  std::string scratch = {};
+  std::shared_ptr<const std::string> shared = {};  // The channel and the text, if they are long.
 };
 
 void PushMessage(Session& session, const ChannelMessage& message,

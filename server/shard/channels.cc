@@ -225,7 +225,7 @@ void Channels::Deliver(const Publication& message) {
 
 void Channels::Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
                        std::string_view message, bool if_forwarded) {
-  PushBuffers buffers;
+  PushBuffers buffers{.receivers = receivers.size()};
   for (const Subscribers::Receiver& receiver : receivers) {
     if (receiver.client.shard != loop_.index()) continue;
     Session* session = clients_.Find(receiver.client.connection);
