@@ -20,7 +20,7 @@
 namespace server {
 namespace {
 
-// maxmemory-process does not close such clients. maxclients bounds them.
+// maxmemory-process closes such a client only if its socket is full.
 constexpr size_t kSmallClientBytes = 64 << 10;
 constexpr uint64_t kUnaskedClientsMax = 1024;  // An operator must be able to reach a full node.
 
@@ -171,20 +171,23 @@ void Clients::LimitMemory() {
       if (!is_explicit && !(may_grow && session.activity().output_bytes != 0)) return;
       const size_t size = session.memory_bytes(/*unsent_values=*/is_explicit || listens);
       bytes += size;
-      if (!session.modes.no_evict) candidates.emplace_back(size, &session);
+      const bool is_harmless = !is_explicit && size < kSmallClientBytes && !session.sending();
+      if (!session.modes.no_evict && !is_harmless) candidates.emplace_back(size, &session);
     });
   }
   ShardStats& stats = loop_.stats();
   stats.client_bytes.Set(bytes);
+  const auto size_of = [](const auto& each) { return each.first; };
+  std::ranges::make_heap(candidates, {}, size_of);
   while (!candidates.empty()) {
-    const auto largest =
-        std::ranges::max_element(candidates, {}, [](const auto& each) { return each.first; });
+    const auto largest = std::ranges::pop_heap(candidates, {}, size_of) - 1;
     ClientSession& session = *largest->second;
     const uint64_t size = largest->first;
     stats.largest_client_bytes.Set(size);
     if (loop_.group().Sum(&ShardStats::client_bytes) <= limit) return;
-    if (size < loop_.group().Max(&ShardStats::largest_client_bytes)) return;
-    if (!is_explicit && size < kSmallClientBytes) return;
+    // Shards with thousands of similar clients must not take turns for each one.
+    const uint64_t tolerance = is_explicit ? 0 : size;
+    if (size + tolerance < loop_.group().Max(&ShardStats::largest_client_bytes)) return;
     logging::Info("evicting client {} at {}: its {} bytes are too many for maxmemory-{}",
                   session.id, session.origin.address, size, is_explicit ? "clients" : "process");
     stats.evicted_clients.Add();

@@ -37,7 +37,8 @@ class ProcessMemory(unittest.TestCase):
         for _ in range(200):
             writer.fill(MB // 2, 30000)
             writer.connection.call("SET", "page", memory_load.PAGE)
-            writer.connection.call("PUBLISH", "news", memory_load.PAGE)
+            # The subscribers share one copy, which must outgrow their eighth of the limit.
+            writer.connection.call("PUBLISH", "news", 3 * memory_load.PAGE)
             for client in clients:
                 client.step()
         self.assertLess(node.peak_rss_bytes(), CONTAINER)
