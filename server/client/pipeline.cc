@@ -31,6 +31,8 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
     ReadPostponed();
   } else {
     more = ReadBatch();
+    if (has_large_input_ && size_ > 0) [[unlikely]]
+      memory_.BeforeRun();
   }
   if (size_ > 1) Prefetch();
   if (context_.state.partitions() > 1) dispatcher_.keys().set_spread(FindSpread());

@@ -24,6 +24,8 @@ class RequestMemory {
 
   // Whether more of the request may be read. After kLater, ask again. kNever ends the request.
   base::Grant Cover(const resp::Parser::Partial& request);
+  // The request has arrived. Its first copy is made next, and a handler may ask for that itself.
+  void BeforeRun() { memory_.Settle(request_.received_bytes); }
   // Ends the request. Its memory is kept until the output queue has released that many marks.
   void KeepUntil(uint64_t marks);
   void Release(uint64_t marks_released);

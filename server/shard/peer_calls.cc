@@ -115,6 +115,7 @@ bool PeerCalls::Reserve(Deferred& command) {
   const uint64_t now_ms = loop_.monotonic_ms();
   if (grant == base::Grant::kYes) {
     throttle_until_ms_ = 0;
+    memory->Settle(command.bytes);  // See RequestMemory::BeforeRun.
     command.answer = [memory, answer = std::move(command.answer)](Outcome outcome) {
       answer(std::move(outcome));
     };
