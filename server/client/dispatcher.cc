@@ -277,7 +277,11 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   if (on_partition) {
     const size_t queued_before = replies_.queue().size();
     outcome = keys_.Run(prepared);
-    if (outcome == DispatchOutcome::kPostponed) return outcome;
+    if (outcome == DispatchOutcome::kPostponed) [[unlikely]] {
+      auto& count = context_.stats.counters().commands;
+      count.Set(count.get() - 1);  // It will run again.
+      return outcome;
+    }
     const size_t bytes = replies_.queue().size() - queued_before +
                          static_cast<size_t>(session_.info.sent_bytes - sent_before);
     if (context_.stats.IsLargeReply(bytes) && outcome == DispatchOutcome::kRan) [[unlikely]]

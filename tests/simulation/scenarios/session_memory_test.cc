@@ -55,4 +55,15 @@ TEST_CASE("session: a slow reader gets a large value as it was, without a copy")
   CHECK((rig.Output(client) == "$2000000|" + std::string(1'999'999, '\0') + "x|+PONG|"));
 }
 
+TEST_CASE("session: a skipped request aborts its transaction") {
+  FixedBudget budget(1 << 20);
+  SessionRig rig;
+  rig.shard(0).state().memory = &budget;
+  auto& client = rig.Connect();
+  REQUIRE(rig.Ask(client, "MULTI;SET a 1") == "+OK|+QUEUED|");
+  client.Write(ToResp({"SET", "k", std::string(2 << 20, 'x')}));
+  rig.Run(500);
+  CHECK(rig.Ask(client, "EXEC;EXISTS a") == "-OOM|-EXECABORT|:0|");
+}
+
 }  // namespace sim
