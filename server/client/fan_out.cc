@@ -5,6 +5,7 @@
 #include <optional>
 #include <random>
 
+#include "resp/memory_errors.h"
 #include "server/api/scatter.h"
 #include "server/call/numbers.h"
 #include "server/call/ticks.h"
@@ -35,6 +36,7 @@ class CommandScatter final : public Scatter<> {
     parts_ = split_(services_, call_);
     replies_.assign(parts_.partitions.size(), {});
     failures_.clear();
+    reply_bytes_ = 0;
     return std::move(parts_.partitions);
   }
   Deferred Ask(const Step& step) override {
@@ -45,7 +47,13 @@ class CommandScatter final : public Scatter<> {
     return part;
   }
   Next Take(const Step& step, std::string reply) override {
-    replies_[step.index] = std::move(reply);
+    reply_bytes_ += reply.size();
+    // Merging copies the replies twice. Only those of reads are large.
+    if (base::MayAllocate(services_.state.memory, base::MemoryUse::kWork, 2 * reply_bytes_)) {
+      replies_[step.index] = std::move(reply);
+    } else {
+      OnFailure(Outcome::Replied(std::string(resp::kRefusedReply)));
+    }
     return std::nullopt;
   }
   void OnFailure(Outcome error) override { failures_.push_back(std::move(error)); }
@@ -60,6 +68,7 @@ class CommandScatter final : public Scatter<> {
   const Split split_;
   CommandParts parts_;
   std::vector<std::string> replies_;
+  size_t reply_bytes_ = 0;
   std::vector<Outcome> failures_;
 };
 

@@ -1,12 +1,15 @@
 // CLIENT LIST, KILL and UNBLOCK. They visit the connections of all shards, and in the view as one
 // Redis those of all nodes.
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "resp/memory_errors.h"
 #include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -78,15 +81,24 @@ bool NamesOnlyTheMaster(std::span<const std::string_view> args) {
 void ClientList(SessionCall& call) {
   const auto filter = ClientFilter::Parse(call, ClientFilter::Use::kList);
   if (!filter) return;
-  const auto describe = [filter, now_ms = call.node.wall_ms()](Session& session, std::string& out) {
-    if (!filter->Matches(session)) return;
+  const auto may_copy = [memory = call.node.state.memory](size_t bytes) {
+    return base::MayAllocate(memory, base::MemoryUse::kWork, 3 * bytes);  // Join, sort and reply.
+  };
+  const auto refused = std::make_shared<std::atomic<bool>>(false);
+  const auto describe = [=, now_ms = call.node.wall_ms()](Session& session, std::string& out) {
+    if (*refused || !filter->Matches(session)) return;
+    const size_t steps = out.size() / base::kUnreservedBytes;
     DescribeClient(session, now_ms, out);
     out += '\n';
+    if (out.size() / base::kUnreservedBytes != steps && !may_copy(out.size())) *refused = true;
   };
   VisitClients(call, describe,
-               [answer = call.session.Defer(), version = call.reply.version()](
+               [=, answer = call.session.Defer(), version = call.reply.version()](
                    std::string lines, const NodeReplies& others) {
                  for (const std::string& reply : others) lines += TextOfBulk(reply);
+                 if (*refused || std::ranges::count(others, resp::kRefusedReply) != 0 ||
+                     !may_copy(lines.size()))
+                   return answer(std::string(resp::kRefusedReply));
                  answer(VerbatimReply(SortedById(lines), version));
                });
 }
