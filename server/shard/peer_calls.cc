@@ -11,6 +11,7 @@
 #include "server/cluster/forwarding/call_codec.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/request_copies.h"
+#include "server/partition/host/reply_congestion.h"
 #include "server/scripting/library.h"
 #include "server/shard/sent_scripts.h"
 
@@ -137,11 +138,10 @@ void PeerCalls::OnCallEnd(std::string_view payload) {
   waits_.End(header, static_cast<KeyWait::End>(payload[0]));
 }
 
-// Small calls may have large replies, which would overflow the link and be lost.
 bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {
   const PartitionHost* host = hosts_.Find(partition);
   const size_t held = host != nullptr ? host->partition().gates().held_reply_bytes() : 0;
-  return peers_.QueuedBytes(to) + held > kReplyBytesWaitingMax;
+  return AreRepliesCongested(peers_.QueuedBytes(to) + held, loop_.state().memory);
 }
 
 void PeerCalls::AdoptOrigin(raft::NodeId from, PartitionCall& call) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/partition/host/reply_congestion.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -71,8 +72,8 @@ bool ShardExchange::Send(ShardAddress to, BatchPart part, std::string& bytes) {
 void ShardExchange::OnFrame(raft::NodeId from, BatchPart part, std::string_view bytes) {
   if (part == BatchPart::kCommands) {
     loop_.UpdateTime();
-    // Small commands may have large replies, which would overflow the link and be lost.
-    return runner_.Run(from, bytes, /*may_run=*/peers_.QueuedBytes(from) <= kReplyBytesWaitingMax);
+    const bool may_run = !AreRepliesCongested(peers_.QueuedBytes(from), loop_.state().memory);
+    return runner_.Run(from, bytes, may_run);
   }
   base::Reader in(bytes);
   const uint32_t shard = TakeBatchHeader(in).sender.shard;

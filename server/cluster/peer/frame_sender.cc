@@ -14,6 +14,13 @@ namespace {
 bool IsWritable(const PeerLink* link) { return link != nullptr && link->writable(); }
 bool TakesBulk(const PeerLink* link) { return link != nullptr && link->takes_bulk(); }
 
+// A long queue counts as full once the process has reached its limit.
+bool MayQueueMore(const ShardState& state, size_t queued_bytes) {
+  constexpr size_t kUnaskedBytes = 4 << 20;
+  return queued_bytes <= kUnaskedBytes ||
+         base::MayAllocate(state.memory, base::MemoryUse::kUpkeep, kUnaskedBytes / 4);
+}
+
 // Returns nullopt unless the message is a heartbeat or its reply.
 std::optional<HeartbeatRow> HeartbeatRowOf(uint32_t partition, raft::NodeId from, raft::NodeId to,
                                            const raft::Message& message) {
@@ -77,6 +84,7 @@ void FrameSender::Send(raft::NodeId to, PeerFrame kind, std::string_view payload
   const bool is_ordered = kind == PeerFrame::kPublish;
   PeerLink* const link = is_ordered ? links_.OrderedLinkTo(to) : links_.LinkTo(to);
   if (!IsWritable(link)) return;
+  if (kind == PeerFrame::kPublish && !MayQueueMore(state_, link->queued_bytes())) return;
   if (is_ordered) link->carries_ordered = true;
   const raft::FrameHeader header = identity_.HeaderFor(kind);
   link->messages_in_bulk = payload.size() > SendQueue::kChunkBytes ||
@@ -130,7 +138,7 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
   if (const std::optional<HeartbeatRow> row = HeartbeatRowOf(partition, from, to, message))
     return link->AddHeartbeat(*row, raft::IsReply(message));
   const bool is_append = std::holds_alternative<raft::Append>(message);
-  if (is_append && !link->takes_appends()) return;
+  if (is_append && (!link->takes_appends() || !MayQueueMore(state_, link->queued_bytes()))) return;
   if (is_chunk) link->carries_ordered = true;
   if (is_chunk || is_append) {
     return QueueBulk(*link, header, [&](std::string& out) { raft::Encode(message, out); });
@@ -171,7 +179,8 @@ bool FrameSender::SendBatch(raft::NodeId to, BatchPart part, std::string_view by
 // Small requests are bulk frames too, so that all arrive in order.
 bool FrameSender::SendRequest(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
   PeerLink* const link = links_.OrderedLinkTo(to);
-  if (!TakesBulk(link) || !health_.Admit(to)) return false;
+  if (!TakesBulk(link) || !MayQueueMore(state_, link->queued_bytes()) || !health_.Admit(to))
+    return false;
   QueueBulk(*link, header, encode);
   link->carries_ordered = true;
   return true;
@@ -180,6 +189,7 @@ bool FrameSender::SendRequest(raft::NodeId to, const raft::FrameHeader& header, 
 void FrameSender::SendResponse(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
   PeerLink* const link = links_.LinkTo(to);
   if (TakesBulk(link)) return QueueBulk(*link, header, encode);
+  if (!MayQueueMore(state_, unsent_.bytes())) return;
   std::string payload;
   encode(payload);
   unsent_.Keep(to, header, std::move(payload), state_.time.slow_ms());

@@ -9,6 +9,7 @@
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 #include "server/partition/execution/refusals.h"
+#include "server/partition/host/reply_congestion.h"
 
 namespace server {
 namespace {
@@ -177,7 +178,8 @@ BatchResult::Status CommandBatchRunner::Admit(const Parsed& next, const Client& 
   if (result_bytes_ > result_bytes_max_) return Fate::kSkipped;
   Partition& partition = next.host->partition();
   const bool is_congested =
-      header_.sender.remote() && partition.gates().held_reply_bytes() > kReplyBytesWaitingMax;
+      header_.sender.remote() &&
+      AreRepliesCongested(partition.gates().held_reply_bytes(), partition.options().memory);
   const bool must_wait =
       next.host->deferred().MayDelay(*next.command, next.parsed.args, client.caller.client);
   const bool is_misrouted = next.item.slot_epoch != partition.state().slot_record().epoch;
