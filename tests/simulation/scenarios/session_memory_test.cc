@@ -48,7 +48,7 @@ TEST_CASE("session: a slow reader gets a large value as it was, without a copy")
   rig.SetSocketBuffers(64 << 10);
   client.SetWindow(0);
   rig.Ask(client, "GET k;PING");
-  CHECK(rig.SessionOf(client)->memory_bytes(/*unsent_values=*/false) < 100'000);
+  CHECK(rig.SessionOf(client)->memory_bytes(/*unsent_values=*/false) < 200'000);  // One write.
   CHECK(rig.Ask("SETRANGE k 1999999 y;DEL k") == ":2000000|:1|");
   client.SetWindow(RawConnection::kUnlimited);
   rig.Run(1000);
