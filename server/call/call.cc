@@ -26,6 +26,47 @@ Call::Found<Value> FindCollection(Call& call, const storage::HashedKey& key, sto
   return {.ok = false};
 }
 
+// A follower keeps expired fields until the leader logs their deletion.
+bool HasFieldsToExpire(const Call& call, storage::Item& item) {
+  return item.fields_expire() && !call.applying() && call.may_tidy() &&
+         item.hash().deadlines()->first() <= call.now_ms;
+}
+
+// Returns null if no field is left. Fields that exceed the log entry or the memory are deleted
+// later.
+storage::Item* ExpireDueFields(Call& call, const Call::Environment& environment, int database,
+                               storage::Item* item, const storage::HashedKey& key) {
+  storage::Hash& hash = item->hash();
+  const size_t bytes_left = call.LogBytesLeft();
+  size_t bytes = LoggedBytes(key.key);
+  CommandMemory memory(call);
+  const std::vector<std::string> due =
+      hash.deadlines()->DueBy(call.now_ms, [&](std::string_view field) {
+        bytes += LoggedBytes(field);
+        return bytes <= bytes_left && memory.AllowsGrowing({.used = 3 * bytes, .logged = bytes});
+      });
+  // Deleting the whole key needs no memory.
+  const bool deletes_key = memory.refused() && hash.deadlines()->size() == hash.size() &&
+                           hash.deadlines()->last() <= call.now_ms;
+  const size_t count = deletes_key ? hash.size() : due.size();
+  if (count == 0) return item;
+  const bool emptied = count == hash.size();
+  std::vector<std::string_view> effect = {deletes_key ? "del" : "hdel", key.key};
+  if (deletes_key) {
+    call.db(database).Delete(key);
+  } else {
+    call.db(database).BeginChange(item, key);
+    for (const std::string& field : due) item->hash().Delete(field);
+    call.db(database).EndChange(item, key);
+    effect.insert(effect.end(), due.begin(), due.end());
+  }
+  if (environment.log != nullptr) environment.log->Log(database, effect);
+  if (environment.counts != nullptr) environment.counts->expired_fields += count;
+  call.Notify(KeyEvent::kHash, "hexpired", key.key, database);
+  if (emptied) call.Notify(KeyEvent::kGeneric, "del", key.key, database);
+  return emptied ? nullptr : item;
+}
+
 }  // namespace
 
 uint64_t Call::Random() {
@@ -42,7 +83,9 @@ bool Call::IsExpired(const storage::Item& item) const {
 
 storage::Item* Call::ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key) {
   if (!IsExpired(*item)) {
-    return item->fields_expire() ? ExpireFieldsIfDue(database, item, key) : item;
+    return HasFieldsToExpire(*this, *item)
+               ? ExpireDueFields(*this, environment_, database, item, key)
+               : item;
   }
   // A stale read on a follower hides the key, and leaves it for the leader to delete.
   if (!context_.may_expire && !applying()) return nullptr;
@@ -76,35 +119,6 @@ storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
   return item;
 }
 
-// A follower keeps expired fields until the leader logs their deletion.
-storage::Item* Call::ExpireFieldsIfDue(int database, storage::Item* item,
-                                       const storage::HashedKey& key) {
-  if (applying() || !context_.may_expire || item->hash().deadlines()->first() > now_ms) return item;
-  // Fields that fit neither into this entry nor into memory are deleted later.
-  const size_t bytes_left = LogBytesLeft();
-  size_t bytes = LoggedBytes(key.key);
-  CommandMemory memory(*this);
-  const std::vector<std::string> due =
-      item->hash().deadlines()->DueBy(now_ms, [&](std::string_view field) {
-        bytes += LoggedBytes(field);
-        return bytes <= bytes_left && memory.AllowsGrowing({.used = 3 * bytes, .logged = bytes});
-      });
-  if (due.empty()) return item;
-  const bool emptied = due.size() == item->hash().size();
-  db(database).BeginChange(item, key);
-  std::vector<std::string_view> effect = {"hdel", key.key};
-  for (const std::string& field : due) {
-    item->hash().Delete(field);
-    effect.push_back(field);
-  }
-  db(database).EndChange(item, key);
-  if (environment_.log != nullptr) environment_.log->Log(database, effect);
-  if (environment_.counts != nullptr) environment_.counts->expired_fields += due.size();
-  Notify(KeyEvent::kHash, "hexpired", key.key, database);
-  if (emptied) Notify(KeyEvent::kGeneric, "del", key.key, database);
-  return emptied ? nullptr : item;
-}
-
 Call::FoundString Call::FindString(const storage::HashedKey& key) {
   storage::Item* item = Find(key);
   if (item == nullptr) return {};
@@ -116,7 +130,12 @@ Call::FoundString Call::FindString(const storage::HashedKey& key) {
 }
 
 Call::Found<storage::Hash> Call::FindHash(const storage::HashedKey& key) {
-  return FindCollection<storage::Hash>(*this, key, storage::Type::kHash, &storage::Item::hash);
+  const auto found =
+      FindCollection<storage::Hash>(*this, key, storage::Type::kHash, &storage::Item::hash);
+  if (found.item == nullptr || !HasFieldsToExpire(*this, *found.item) || memory() == nullptr)
+    return found;
+  reply.Error("OOM The server is still deleting the expired fields of this hash: try again");
+  return {.ok = false};
 }
 
 Call::Found<storage::List> Call::FindList(const storage::HashedKey& key) {

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -223,6 +224,7 @@ class Call {
     std::string_view value;  // Empty when absent.
   };
   FoundString FindString(const storage::HashedKey& key);
+  // Also fails while the hash has more expired fields than can be deleted at once.
   Found<storage::Hash> FindHash(const storage::HashedKey& key);
   Found<storage::List> FindList(const storage::HashedKey& key);
   Found<storage::Set> FindSet(const storage::HashedKey& key);
@@ -269,24 +271,17 @@ class Call {
 
   // Emits a keyspace event with Redis's name ("lpush", "del"). Call it after the change, as Redis
   // does.
-  void Notify(KeyEvent kind, std::string_view event, std::string_view key) {
-    Notify(kind, event, key, context_.database);
-  }
-  void Notify(KeyEvent kind, std::string_view event, std::string_view key, int database) {
+  void Notify(KeyEvent kind, std::string_view event, std::string_view key,
+              std::optional<int> database = std::nullopt) {
     if (context_.events != nullptr) [[unlikely]]
-      context_.events->OnKeyEvent(kind, event, database, key);
+      context_.events->OnKeyEvent(kind, event, database.value_or(context_.database), key);
   }
 
   // False inside a transaction or script.
   bool may_block() const { return context_.block != nullptr; }
-  // Whether a blocked command is retried after a key changed. It then ignores keys of other types.
-  bool runs_again() const {
-    return context_.block != nullptr && context_.block->changed != nullptr;
-  }
-  // As in Redis, a blocked client is served only from the key that changed.
-  bool may_serve(std::string_view key) const {
-    return !runs_again() || *context_.block->changed == key;
-  }
+  // The key whose change makes a blocked command run again, or null. On such a retry, the command
+  // ignores keys of other types.
+  const std::string* changed_key() const { return may_block() ? context_.block->changed : nullptr; }
   // Blocks a command that has not replied. It runs again when one of `keys` changes, with `as_args`
   // if given. It gets a null array after `timeout_ms` (0: never).
   BlockRequest& Block(std::span<const std::string_view> keys, int64_t timeout_ms,
@@ -304,14 +299,17 @@ class Call {
 
   // Returns the item, or null if it has expired. It may delete expired fields of a hash.
   storage::Item* ExpireIfDue(int database, storage::Item* item, const storage::HashedKey& key);
-  storage::Item* ExpireFieldsIfDue(int database, storage::Item* item,
-                                   const storage::HashedKey& key);
 
   const Environment& environment_;
   Context context_;
   storage::HashedKey first_key_;
   bool reads_ = false;
 };
+
+// As in Redis, a blocked client is served only from the key that changed.
+inline bool MayServeFrom(const Call& call, std::string_view key) {
+  return call.changed_key() == nullptr || *call.changed_key() == key;
+}
 
 // Brackets an in-place change to a collection. As in Redis, a collection that becomes empty is
 // deleted, which invalidates the item pointer.

@@ -59,6 +59,7 @@ class CommandMemory {
   // Like Allows, but replies with an OOM error if it returns false. The session may run the command
   // again once there is room.
   [[nodiscard]] bool Check(const MemoryNeed& need = {}) { return Allows(need) || Fail(); }
+  bool refused() const { return refused_; }
 
  private:
   void Hold();

@@ -124,7 +124,7 @@ std::optional<StoreOptions> ParseStoreOptions(Call& call, std::string& tags) {
 
 std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& key,
                                         const LeaseOptions& options) {
-  call.set_reads(!call.runs_again());
+  call.set_reads(call.changed_key() == nullptr);
   storage::Item* item = call.FindEvenHidden(key);
   call.set_reads(false);
   if (item != nullptr && item->type() != storage::Type::kString) return call.reply.Fail(kWrongType);

@@ -35,9 +35,9 @@ void AwaitKeys(Call& call) {
   for (size_t i = 2; i + 1 < call.args.size(); i += 2) {
     const std::string_view key = keys.emplace_back(call.args[i]);
     // This may run while the key is locked, so it must not delete an expired one.
-    storage::Item* item = call.may_serve(key) ? call.db().Find(call.Hash(key)) : nullptr;
+    storage::Item* item = MayServeFrom(call, key) ? call.db().Find(call.Hash(key)) : nullptr;
     if (item != nullptr && call.IsExpired(*item)) item = nullptr;
-    if (call.may_serve(key) && WouldEndWait(call, call.args[1], item, call.args[i + 1]))
+    if (MayServeFrom(call, key) && WouldEndWait(call, call.args[1], item, call.args[i + 1]))
       return call.reply.Integer(1);
   }
   if (!call.may_block()) return call.reply.Integer(0);

@@ -54,7 +54,7 @@ storage::NamedConsumer* FindVisibleConsumer(storage::StreamGroup& group, std::st
 bool NoteEmptyRead(const Call& call, storage::StreamGroup& group, std::string_view name) {
   storage::NamedConsumer* consumer = FindVisibleConsumer(group, name);
   if (consumer == nullptr) return false;
-  if (call.runs_again()) return true;  // The client has not asked again.
+  if (call.changed_key() != nullptr) return true;  // The client has not asked again.
   group.SetTimes(*consumer, {call.now_ms, consumer->second.times().active_ms});
   return true;
 }

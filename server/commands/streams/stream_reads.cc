@@ -139,7 +139,7 @@ class Reader {
 
   void Run() {
     if (!ParseOptions()) return;
-    if (request_.reader.claim_ms && call_.runs_again())
+    if (request_.reader.claim_ms && call_.changed_key() != nullptr)
       call_.set_reads(false);  // A poll is no hit.
     if (!ParseIds() || ReplyAll()) return;
     if (!request_.timeout_ms || !call_.may_block()) return call_.reply.NullArray();

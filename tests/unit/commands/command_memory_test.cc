@@ -101,4 +101,20 @@ TEST_CASE("command memory: LREM removes the same in batches as at once") {
   }
 }
 
+TEST_CASE("command memory: expired fields are never visible") {
+  ShortOfMemory node;
+  for (int i = 0; i < 200; ++i) {
+    const std::string field = std::string(1000, 'f') + std::to_string(i);
+    for (const char* key : {"all", "most"})
+      node.Lead({"hsetex", key, "px", "5", "fields", "1", field, "v"});
+  }
+  node.Lead({"hsetex", "most", "px", "5000", "fields", "1", "stays", "v"});
+  node.now_ms += 10;
+  node.budget.bytes_max = 0;
+  CHECK(node.Lead({"exists", "all"}) == ":0\r\n");
+  std::string reply = "-OOM ";
+  for (int i = 0; i < 100 && reply.starts_with("-OOM "); ++i) reply = node.Lead({"hlen", "most"});
+  CHECK(reply == ":1\r\n");
+}
+
 }  // namespace server
