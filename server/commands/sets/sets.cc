@@ -22,31 +22,31 @@ MemoryNeed NeedToPop(size_t logged_bytes) {
   return {.used = 4 * logged_bytes, .logged = logged_bytes};
 }
 
-// Pops random members and logs them by name. Stops early at the log entry's size limit, or if the
-// members are so much larger than the average that memory runs out.
+// Pops random members and logs them by name. Stops early at the log entry's size limit.
 void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, size_t count) {
   storage::Set& set = item->set();
-  storage::IntegerBuffer digits;
-  const std::string_view first = set.Random(call.Random(), digits);
-  size_t bytes = LoggedBytes(key.key) + LoggedBytes(first);
   const size_t bytes_max = call.LogBytesLeft();
-  if (bytes > bytes_max) return call.reply.Error(kTooMuchAtOnce);
-  const size_t expected = bytes + (count - 1) * (set.memory_bytes() / set.size() + LoggedBytes({}));
+  size_t bytes = LoggedBytes(key.key);
   CommandMemory memory(call);
-  if (!memory.Check(NeedToPop(expected)) || !MayReply(call, expected)) return;
   std::vector<std::string> members;
-  members.reserve(count);
-  members.emplace_back(first);
+  storage::IntegerBuffer digits;
+  TakeSample(
+      call, {.count = count}, set.size(),
+      [&](uint64_t random, const auto& emit) { emit(set.Random(random, digits), 0); },
+      [&](const auto& emit) { set.ForEach([&](std::string_view member) { emit(member, 0); }); },
+      [&](std::string_view member, int) {
+        bytes += LoggedBytes(member);
+        if (bytes <= bytes_max && memory.AddTo(members, member)) members.emplace_back(member);
+      });
+  bytes = std::min(bytes, bytes_max);
+  if (!memory.Check({.used = 2 * bytes, .logged = bytes})) return;
+  if (members.empty()) return call.reply.Error(kTooMuchAtOnce);
+  if (!MayReply(call, bytes)) return;
+  // A large sample comes in the set's own order.
+  for (size_t i = 1; i < members.size(); ++i) members[i].swap(members[call.Random() % (i + 1)]);
   {
     const Change change(call, item, key);
-    set.Remove(members.back());
-    while (members.size() < count) {
-      const std::string_view member = set.Random(call.Random(), digits);
-      bytes += LoggedBytes(member);
-      if (bytes > bytes_max || !memory.AllowsGrowing(NeedToPop(bytes))) break;
-      members.emplace_back(member);
-      set.Remove(members.back());
-    }
+    for (const std::string& member : members) set.Remove(member);
   }
   std::vector<std::string_view> effect = {"srem", key.key};
   effect.insert(effect.end(), members.begin(), members.end());

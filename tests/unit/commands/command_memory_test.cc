@@ -117,4 +117,15 @@ TEST_CASE("command memory: expired fields are never visible") {
   CHECK(reply == ":1\r\n");
 }
 
+TEST_CASE("command memory: SPOP pops the whole count or nothing") {
+  ShortOfMemory node;
+  for (int round = 0; round < 30; ++round) {
+    Words add = {"sadd", "mixed", std::string(100'000, 'x')};
+    for (int i = 0; i < 100; ++i) add.push_back(std::to_string(i));
+    node.Lead(add);
+    const bool refused = node.Lead({"spop", "mixed", "20"}).starts_with("-OOM ");
+    CHECK(node.Lead({"scard", "mixed"}) == (refused ? ":101\r\n" : ":81\r\n"));
+  }
+}
+
 }  // namespace server
