@@ -35,12 +35,13 @@ StreamRemoval::Outcome StreamRemoval::Delete(StreamId id) {
   return Outcome::kDeleted;
 }
 
-void StreamRemoval::Trim(const storage::Stream::Trim& trim) {
+bool StreamRemoval::Trim(const storage::Stream::Trim& trim, bool is_admitted) {
   bool at_front = true;
   stream_.ForEach([&](const storage::StreamEntry& entry) {
     const size_t removed = trimmed_ + deleted_.size();
     if (stream_.size() - removed <= trim.length_max && entry.id >= trim.first) return false;
-    if ((trim.limit > 0 && removed == trim.limit) || !FitsLog() || !FitsMemory()) return false;
+    if ((trim.limit > 0 && removed == trim.limit) || !FitsLog()) return false;
+    if ((trim.whole_blocks || !is_admitted) && !FitsMemory()) return false;
     if (references_ == References::kRespect && IsUnread(entry.id)) return false;
     if (!at_front) {
       Delete(entry.id);
@@ -51,6 +52,7 @@ void StreamRemoval::Trim(const storage::Stream::Trim& trim) {
     }
     return true;
   });
+  return trim.whole_blocks || memory_.Check();
 }
 
 size_t StreamRemoval::Apply() {

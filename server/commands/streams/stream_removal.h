@@ -34,8 +34,9 @@ class StreamRemoval {
   // Returns false if the entry is not pending in the group, which must exist.
   bool Acknowledge(std::string_view group, storage::StreamId id);
   Outcome Delete(storage::StreamId id);
-  // Stops early when the log entry or the memory is full.
-  void Trim(const storage::Stream::Trim& trim);
+  // Stops early when the log entry is full. An approximate trim also stops when memory is short. An
+  // exact one then returns false after an error reply, unless it `is_admitted` already.
+  bool Trim(const storage::Stream::Trim& trim, bool is_admitted = false);
 
   bool deletes_entries() const { return trimmed_ > 0 || !deleted_.empty(); }
   bool FitsLog() const { return logged_bytes_ <= call_.LogBytesLeft(); }

@@ -118,12 +118,13 @@ size_t AppendEntry(Call& call, storage::Stream& stream, StreamId id, storage::St
   return trimmed;
 }
 
-// Trims with DELREF or ACKED, and logs that. Returns the number of entries removed.
-size_t TrimWithGroups(Call& call, storage::Item& item, const storage::HashedKey& key,
-                      const StreamOptions& options) {
-  StreamRemoval removal(call, item, key, *options.references);
-  removal.Trim(*options.trim);
-  return removal.Apply();
+// XADD cannot fail once it has appended, so it tries an exact trim with DELREF or ACKED first.
+// Returns false after an error reply.
+bool AdmitTrim(Call& call, storage::Item& item, const storage::HashedKey& key,
+               const StreamOptions& options) {
+  if (!options.trim_involves_groups() || options.trim->whole_blocks || call.memory() == nullptr)
+    return true;
+  return StreamRemoval(call, item, key, *options.references).Trim(*options.trim);
 }
 
 void ReplyRange(Call& call, bool reverse) {
@@ -191,6 +192,7 @@ void XAdd(Call& call) {
   size_t text_bytes = 0;
   for (const std::string_view text : pairs) text_bytes += text.size();
   if (text_bytes > kEntryBytesMax) return call.reply.Error(kEntryTooLarge);
+  if (found.item != nullptr && !AdmitTrim(call, *found.item, key, *options)) return;
 
   storage::Item* item =
       found.item != nullptr ? found.item : call.db().Create(key, storage::Type::kStream);
@@ -200,7 +202,11 @@ void XAdd(Call& call) {
     trimmed = AppendEntry(call, item->stream(), next.id, pairs, *options, message);
   }
   ReplyId(call, next.id);
-  if (options->trim_involves_groups()) trimmed = TrimWithGroups(call, *item, key, *options);
+  if (options->trim_involves_groups()) {
+    StreamRemoval removal(call, *item, key, *options->references);
+    removal.Trim(*options->trim, /*is_admitted=*/true);
+    trimmed = removal.Apply();
+  }
   call.Notify(KeyEvent::kStream, "xadd", key.key);
   if (trimmed > 0) call.Notify(KeyEvent::kStream, "xtrim", key.key);
 }
@@ -214,7 +220,9 @@ void XTrim(Call& call) {
   if (found.item == nullptr) return call.reply.Integer(0);
   size_t trimmed = 0;
   if (options->trim_involves_groups()) {
-    trimmed = TrimWithGroups(call, *found.item, key, *options);
+    StreamRemoval removal(call, *found.item, key, *options->references);
+    if (!removal.Trim(*options->trim)) return;
+    trimmed = removal.Apply();
   } else if (found.value->WouldTake(*options->trim)) {
     const Change change(call, found.item, key);
     trimmed = found.value->TrimTo(*options->trim);

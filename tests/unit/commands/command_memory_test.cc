@@ -128,4 +128,17 @@ TEST_CASE("command memory: SPOP pops the whole count or nothing") {
   }
 }
 
+TEST_CASE("command memory: an exact trim is complete or refused") {
+  ShortOfMemory node;
+  node.budget.bytes_max = 64 << 20;
+  for (const char* group : {"g", "h"}) {
+    node.Lead({"xgroup", "create", "stream", group, "0"});
+    node.Lead({"xreadgroup", "group", group, "c", "streams", "stream", ">"});
+  }
+  node.budget.bytes_max = 0;
+  CHECK(node.Lead({"xtrim", "stream", "maxlen", "0", "delref"}).starts_with("-OOM "));
+  CHECK(node.Lead({"xadd", "stream", "delref", "maxlen", "0", "*", "f", "v"}).starts_with("-OOM "));
+  CHECK(node.Lead({"xtrim", "stream", "maxlen", "0"}) == ":600\r\n");
+}
+
 }  // namespace server
