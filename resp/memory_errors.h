@@ -16,9 +16,9 @@ inline constexpr std::string_view kLostReply =
     "-ERR The command was executed, but its reply is too large for the server's memory\r\n";
 // With these two, the command has changed nothing.
 inline constexpr std::string_view kRefusedReply =
-    "-OOM The server lacks the memory for this reply: ask for less at once\r\n";
+    "-OOM The server lacks the memory for this command: ask for less at once\r\n";
 inline constexpr std::string_view kPostponedReplyPrefix =
-    "-OOM The server lacks the memory for this reply at the moment. Bytes needed: ";
+    "-OOM The server lacks the memory for this command at the moment. Bytes needed: ";
 
 inline std::string PostponedReply(size_t wanted_bytes) {
   return std::string(kPostponedReplyPrefix) + std::to_string(wanted_bytes) + "\r\n";

@@ -77,7 +77,10 @@ class CommandMemory {
 
 // Writer::Expect, unless the reply is small or the command cannot be refused.
 inline bool MayReply(Call& call, size_t bytes) {
-  return bytes <= base::kUnreservedBytes || call.memory() == nullptr || call.reply.Expect(bytes);
+  if (bytes <= base::kUnreservedBytes || call.memory() == nullptr || call.reply.Expect(bytes))
+    return true;
+  call.reply.EndReply(/*has_effects=*/false);  // Even if a lookup has logged an expiry.
+  return false;
 }
 
 // Call::MayStore for a string that a write extends to `size`. `item` may be null.

@@ -237,8 +237,12 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   const uint64_t began = ReadTicks();
   Call call(args, reply, environment_, ContextFor(request, command.flags));
   reply.BeginReply(environment_.memory);
+  const bool wrote_before = std::exchange(wrote_, false);
+  const bool was_nested = std::exchange(is_nested_, true);
   command.handler(call);
   reply.EndReply(MayChangeKeys(command) && wrote_);
+  is_nested_ = was_nested;
+  wrote_ = wrote_ || wrote_before;
   AfterHandler(command.flags);
   running_ = outer;
   OnNested(command, ReadTicks() - began, reply.FailureAt(begin));
@@ -259,7 +263,9 @@ bool Execution::MayRun(const Command& command, std::span<const std::string_view>
   return savepoint_ == nullptr || savepoint_->MayRun(command, args);
 }
 
-bool Execution::MayRunAgain() const { return !wrote_ && !IsScript(*running_->command); }
+bool Execution::MayRunAgain() const {
+  return !wrote_ && !is_nested_ && !IsScript(*running_->command);
+}
 
 bool Execution::IsAbandoned() { return savepoint_ != nullptr && savepoint_->abandoned(); }
 

@@ -102,6 +102,7 @@ class Execution final : private CommandRunner, private EffectLog {
   const Request* running_ = nullptr;
   Flags added_flags_ = 0;                    // Until the running handler returns.
   bool wrote_ = false;                       // The running command has logged an effect.
+  bool is_nested_ = false;                   // A script has called the running command.
   std::optional<WriteMeter> script_writes_;  // From the running script's first write or message.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;

@@ -69,4 +69,13 @@ TEST_CASE("script memory: EVAL keeps the 500 scripts used last, and SCRIPT LOAD 
   CHECK(leader.EvalSha("return -1") == ":-1\r\n");
 }
 
+TEST_CASE("script memory: a refused command is not reported as executed") {
+  ScriptedLeader leader;
+  leader.Run({"SET", "k", std::string(500'000, 'x')});
+  leader.budget.bytes_max = 256 << 10;
+  CHECK(leader.Eval("redis.call('setbit', 'k', 0, 1) redis.call('getdel', 'k')")
+            .starts_with("-OOM "));
+  CHECK(leader.Run({"EXISTS", "k"}) == ":1\r\n");
+}
+
 }  // namespace server
