@@ -76,12 +76,19 @@ bool DeliveryMemory::AddIds(size_t count) {
   return memory_.AllowsGrowing(need_);
 }
 
-bool DeliveryMemory::Add(const storage::StreamEntry& entry) {
+bool DeliveryMemory::AddReply(size_t bytes) {
   constexpr size_t kCopies = 3;  // The reply doubles its capacity beside the old one.
-  entry.ForEach([this](std::string_view field, std::string_view value) {
-    need_.used += kCopies * (field.size() + LoggedBytes(value));
+  reply_bytes_ += bytes;
+  need_.used += kCopies * bytes;
+  return memory_.AllowsGrowing(need_);
+}
+
+bool DeliveryMemory::Add(const storage::StreamEntry& entry) {
+  size_t bytes = 0;
+  entry.ForEach([&bytes](std::string_view field, std::string_view value) {
+    bytes += field.size() + LoggedBytes(value);
   });
-  return AddIds(1);
+  return AddReply(bytes) && AddIds(1);
 }
 
 bool DeliveryMemory::Add(const storage::Stream& stream, storage::StreamId id) {

@@ -34,15 +34,19 @@ class DeliveryMemory {
   DeliveryMemory(Call& call, const GroupName& name, std::string_view consumer, bool alike);
 
   // Each returns whether the deliveries so far fit.
+  bool AddReply(size_t bytes);
   bool AddIds(size_t count);
   bool Add(const storage::StreamEntry& entry);
   bool Add(const storage::Stream& stream, storage::StreamId id);  // The entry may be deleted.
   [[nodiscard]] bool Check() { return memory_.Check(); }  // Returns false after an error reply.
+  bool refused() const { return memory_.refused(); }
+  size_t reply_bytes() const { return reply_bytes_; }  // Includes a refused entry.
 
  private:
   CommandMemory memory_;
   const size_t logged_bytes_;  // For each delivery.
   MemoryNeed need_;
+  size_t reply_bytes_ = 0;
 };
 
 // Logs that these entries were released in this order: as an XCLAIM at time 0 for the empty name

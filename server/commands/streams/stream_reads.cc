@@ -248,15 +248,17 @@ class Reader {
     std::string& out = call_.reply.out();
     const size_t begin = out.size();
     size_t streams = 0;
-    for (size_t i = 0; i < request_.keys.size() && !call_.reply.overflowed(); ++i) {
+    for (size_t i = 0; i < request_.keys.size() && !call_.reply.overflowed() && !is_memory_short_;
+         ++i) {
       const storage::HashedKey key = call_.Hash(request_.keys[i]);
       storage::Item* item = call_.Find(key);
       if (item == nullptr) continue;
-      if (grouped_ ? ReplyFromGroup(item, key, request_.after[i]) : ReplyNewer(item->stream(), i)) {
+      if (grouped_ ? ReplyFromGroup(item, key, request_.after[i], out.size() - begin)
+                   : ReplyNewer(item->stream(), i)) {
         ++streams;
       }
     }
-    if (streams == 0) return false;
+    if (streams == 0) return is_memory_short_;  // CountToDeliver has replied with an error.
     // Insert the header now that the count is known.
     std::string header;
     resp::Writer writer(header, call_.reply.version());
@@ -282,17 +284,19 @@ class Reader {
   }
 
   // Returns how many entries the log and the memory can take. The next read returns the rest.
+  // If none fits and the reply is still empty, it replies with an error.
   size_t CountToDeliver(std::string_view key, const Stream& stream, StreamGroup& group,
-                        StreamId after) {
+                        StreamId after, size_t replied_bytes) {
     const GroupReader& reader = request_.reader;
     const bool alike = after == kUndelivered && !reader.claim_ms;
-    const size_t wanted =
-        std::min(request_.count, DeliveriesMax(call_, {key, reader.group}, reader.consumer, alike));
-    if (wanted <= 1) return 1;
+    const size_t fit = DeliveriesMax(call_, {key, reader.group}, reader.consumer, alike);
+    const size_t wanted = std::min(request_.count, std::max<size_t>(fit, 1));
+    if (call_.memory() == nullptr) return wanted;
     DeliveryMemory memory(call_, {key, reader.group}, reader.consumer, alike);
+    memory.AddReply(replied_bytes);
     size_t count = 0;
     const auto add = [&](const auto&... entry) {
-      return count < wanted && memory.Add(entry...) && ++count < wanted;
+      return count < wanted && !memory.refused() && memory.Add(entry...) && ++count < wanted;
     };
     if (after == kUndelivered) {
       if (reader.claim_ms) {
@@ -308,15 +312,21 @@ class Reader {
         return add(stream, pending.id);
       });
     }
-    return std::max<size_t>(count, 1);
+    is_memory_short_ = memory.refused();
+    if (!is_memory_short_) return wanted;
+    if (count > 0 || replied_bytes > 0) return count;
+    // A single entry needs only its own size, because the reply does not grow further.
+    return MayReply(call_, key.size() + memory.reply_bytes()) ? 1 : 0;
   }
 
-  bool ReplyFromGroup(storage::Item* item, const storage::HashedKey& key, StreamId after) {
+  bool ReplyFromGroup(storage::Item* item, const storage::HashedKey& key, StreamId after,
+                      size_t replied_bytes) {
     const GroupReader& reader = request_.reader;
     Stream& stream = item->stream();
     StreamGroup& group = *stream.FindGroup(reader.group);
     const bool reads_history = after != kUndelivered;
-    const size_t count = CountToDeliver(key.key, stream, group, after);
+    const size_t count = CountToDeliver(key.key, stream, group, after, replied_bytes);
+    if (count == 0) return false;
     std::vector<StreamId> history;
     std::vector<PendingEntry> claimable;
     if (reads_history) {
@@ -358,6 +368,7 @@ class Reader {
   Call& call_;
   const bool grouped_;
   ReadRequest request_;
+  bool is_memory_short_ = false;  // The remaining streams are left for the next read.
 };
 
 }  // namespace

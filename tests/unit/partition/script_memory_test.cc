@@ -78,4 +78,16 @@ TEST_CASE("script memory: a refused command is not reported as executed") {
   CHECK(leader.Run({"EXISTS", "k"}) == ":1\r\n");
 }
 
+TEST_CASE("command memory: an entry that exceeds the memory is not delivered") {
+  ScriptedLeader leader;
+  leader.Run({"XADD", "s", "1", "f", std::string(500'000, 'x')});
+  leader.Run({"XGROUP", "CREATE", "s", "g", "0"});
+  const std::vector<std::string> read = {"XREADGROUP", "GROUP",   "g", "c",
+                                         "NOACK",      "STREAMS", "s", ">"};
+  leader.budget.bytes_max = 256 << 10;
+  CHECK(leader.Run(read).starts_with("-OOM "));
+  leader.budget.bytes_max = 1'200'000;
+  CHECK(leader.Run(read).size() > 500'000);
+}
+
 }  // namespace server
