@@ -50,6 +50,8 @@ struct ClientOrigin {
 struct QueuedCommand {
   const Command* command;
   std::vector<std::string> args;
+  std::shared_ptr<const void> script_pin =
+      nullptr;  // Protects the script of EVALSHA from eviction.
 };
 
 // The reply of the leader that watches a key for this client. EXEC waits for it.

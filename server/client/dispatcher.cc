@@ -309,6 +309,10 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
   }
   MultiState& multi = session_.multi;
   multi.queued.push_back({&command, {args.begin(), args.end()}});
+  if (command.verb() == Verb::kRunDigest) {
+    if (const auto script = context_.services.scripts.shared().library.FindEntry(args[1]))
+      multi.queued.back().script_pin = script->pin;
+  }
   multi.queued_bytes += QueuedBytes(args);
   replies_.writer().Simple("QUEUED");
   replies_.Finish();

@@ -83,7 +83,9 @@ Engine::Found Engine::FindByDigest(std::string_view digest, base::MemoryBudget* 
     DropEvicted();
   }
   if (Library::Source source = library_.Find(name)) {
-    if (Found added = Add(std::move(source), Library::Origin::kEval, budget)) return added;
+    Found added = Add(std::move(source), Library::Origin::kEval, budget);
+    // The library may hold an invalid source, from an EVAL that this node has only forwarded.
+    if (added || added.error().ends_with("not enough memory")) return added;
   }
   return tl::unexpected(std::string(kNoScript));
 }

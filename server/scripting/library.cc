@@ -38,6 +38,9 @@ Library::EntryPtr Library::Add(std::string_view digest, Source source, Origin or
 }
 
 void Library::EvictOne() {
+  for (const EntryPtr& entry : evictable_) {
+    if (entry->pin.use_count() > 1) Use(*entry);
+  }
   const auto oldest = std::ranges::min_element(
       evictable_, {}, [](const EntryPtr& entry) { return entry->used_at.load(); });
   evictable_bytes_ -= (*oldest)->source->size();

@@ -52,6 +52,8 @@ class Library {
     std::atomic<uint64_t> used_at = 0;
     std::atomic<bool> loaded = false;
     std::atomic<bool> evicted = false;
+    // While anything holds a copy of this pointer, the script counts as just used.
+    std::shared_ptr<const void> pin = std::make_shared<char>();
   };
   using EntryPtr = std::shared_ptr<Entry>;
 

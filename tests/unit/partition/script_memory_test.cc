@@ -90,4 +90,12 @@ TEST_CASE("command memory: an entry that exceeds the memory is not delivered") {
   CHECK(leader.Run(read).size() > 500'000);
 }
 
+TEST_CASE("script memory: a pinned script outlasts newer ones") {
+  ScriptedLeader leader;
+  leader.Eval("return -1");
+  const auto pin = leader.library.FindEntry(scripting::Digest("return -1").hex())->pin;
+  for (int i = 0; i < 600; ++i) leader.Eval("return " + std::to_string(i));
+  CHECK(leader.EvalSha("return -1") == ":-1\r\n");
+}
+
 }  // namespace server
