@@ -80,6 +80,7 @@ enum Flag : Flags {
   kMayGrow = 1ull << 54,          // Keys are evicted before it, but only its handler may refuse it.
   kRevealsNoData = 1ull << 55,    // Changes nothing, and replies with no key, value or key prefix.
   kOwnConnection = 1ull << 56,    // Changes how its connection replies, or trusts its address.
+  kPacks = 1ull << 57,  // Its arguments take no more memory in the key than in the request.
 };
 
 // What a command does, where the engine must treat that in a way of its own.

@@ -30,13 +30,13 @@ void BRPopLPush(Call& call);
 
 // clang-format off
 inline constexpr Command kListCommands[] = {
-    {"lpush", -3, kWrite | kGrows | kFast, {1, 1, 1}, LPush, nullptr,
+    {"lpush", -3, kWrite | kGrows | kPacks | kFast, {1, 1, 1}, LPush, nullptr,
      "list", "1.0.0", "Adds elements at the head of a list"},
-    {"rpush", -3, kWrite | kGrows | kFast, {1, 1, 1}, RPush, nullptr,
+    {"rpush", -3, kWrite | kGrows | kPacks | kFast, {1, 1, 1}, RPush, nullptr,
      "list", "1.0.0", "Adds elements at the tail of a list"},
-    {"lpushx", -3, kWrite | kGrows | kFast, {1, 1, 1}, LPushX, nullptr,
+    {"lpushx", -3, kWrite | kGrows | kPacks | kFast, {1, 1, 1}, LPushX, nullptr,
      "list", "2.2.0", "Adds elements at the head of an existing list"},
-    {"rpushx", -3, kWrite | kGrows | kFast, {1, 1, 1}, RPushX, nullptr,
+    {"rpushx", -3, kWrite | kGrows | kPacks | kFast, {1, 1, 1}, RPushX, nullptr,
      "list", "2.2.0", "Adds elements at the tail of an existing list"},
     {"lpop", -2, kWrite | kReturnsValues | kFast, {1, 1, 1}, LPop, nullptr,
      "list", "1.0.0", "Takes elements from the head of a list"},

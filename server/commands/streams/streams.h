@@ -84,7 +84,7 @@ inline constexpr Command kStreamCommands[] = {
      "stream", "5.0.0", "Removes entries from a group's pending list"},
     {"xackdel", -6, kWrite | kFast, {1, 1, 1}, XAckDel, nullptr,
      "stream", "8.2.0", "Acknowledges entries for a group and deletes them"},
-    {"xadd", -5, kWrite | kGrows | kFast, {1, 1, 1}, XAdd, nullptr,
+    {"xadd", -5, kWrite | kGrows | kPacks | kFast, {1, 1, 1}, XAdd, nullptr,
      "stream", "5.0.0", "Adds an entry to the end of a stream"},
     {"xautoclaim", -6,
      kWrite | kReturnsValues | kFast | kKeepsWatches, {1, 1, 1}, XAutoClaim, nullptr,

@@ -14,7 +14,7 @@ void PfSelfTest(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kHyperLogLogCommands[] = {
-    {"pfadd", -2, kWrite | kGrows | kFast, {1, 1, 1}, PfAdd, nullptr,
+    {"pfadd", -2, kWrite | kGrows | kPacks | kFast, {1, 1, 1}, PfAdd, nullptr,
      "hyperloglog", "2.8.9", "Records elements in a HyperLogLog"},
     {"pfcount", -2, kRead | kMayReplicate, {1, -1, 1}, PfCount, nullptr,
      "hyperloglog", "2.8.9", "Estimates how many distinct elements HyperLogLogs have seen"},

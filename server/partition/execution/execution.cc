@@ -106,7 +106,8 @@ inline void Execution::AfterHandler(Flags flags) {
                                                            size_t bytes) const {
   if (request.is_decided || !request.command->Has(kGrows)) return {};
   if (admission_.CannotHold(bytes)) return kOutOfMemoryError;
-  const size_t overhead = request.args.size() * kElementOverheadBytes;
+  const size_t overhead =
+      request.command->Has(kPacks) ? 0 : request.args.size() * kElementOverheadBytes;
   if (environment_.applying || bytes + overhead <= base::kUnreservedBytes) return {};
   const bool fits = eviction_.MayStore(bytes + overhead) &&
                     base::MayAllocate(environment_.memory, base::MemoryUse::kData, overhead);

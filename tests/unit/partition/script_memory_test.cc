@@ -98,4 +98,12 @@ TEST_CASE("script memory: a pinned script outlasts newer ones") {
   CHECK(leader.EvalSha("return -1") == ":-1\r\n");
 }
 
+TEST_CASE("command memory: list elements need no table") {
+  ScriptedLeader leader;
+  leader.budget.bytes_max = 1 << 20;
+  std::vector<std::string> push(20'002, "x");
+  push[0] = "RPUSH";
+  CHECK(leader.Run(push) == ":20000\r\n");
+}
+
 }  // namespace server
