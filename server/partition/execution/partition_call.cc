@@ -131,7 +131,7 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
       continue;
     }
     // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
-    if (MayChangeKeys(*step.command) && !writes.Allows(0)) {
+    if (step.command->Has(kGrows | kMayGrow | kMayWrite) && !writes.Allows(0)) {
       writer.Error(commands::kNoMemoryForCommand);
       continue;
     }

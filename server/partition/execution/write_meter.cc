@@ -22,10 +22,11 @@ bool WriteMeter::Admit(size_t bytes, bool grows) {
 }
 
 bool WriteMeter::Allows(size_t bytes) {
-  // Removed data counts too, because an undo log copies it.
-  const auto change = [](size_t& last, size_t now) {
+  // Removed data counts only if an undo log may copy it.
+  const bool keeps_removed = state_.keyspace().has_undo_log();
+  const auto change = [keeps_removed](size_t& last, size_t now) {
     const size_t before = std::exchange(last, now);
-    return std::max(before, now) - std::min(before, now);
+    return (keeps_removed ? std::max(before, now) : now) - std::min(before, now);
   };
   unasked_bytes_ += bytes + change(key_bytes_, state_.keyspace().memory_bytes()) +
                     change(entry_bytes_, entry_.bytes());

@@ -106,4 +106,11 @@ TEST_CASE("command memory: list elements need no table") {
   CHECK(leader.Run(push) == ":20000\r\n");
 }
 
+TEST_CASE("script memory: deleting needs no memory") {
+  ScriptedLeader leader;
+  for (const char* key : {"{k}1", "{k}2"}) leader.Run({"SET", key, std::string(200'000, 'x')});
+  leader.budget.bytes_max = 0;
+  CHECK(leader.Eval("return redis.call('del', '{k}1') + redis.call('del', '{k}2')") == ":2\r\n");
+}
+
 }  // namespace server
