@@ -101,6 +101,10 @@ void LSet(Call& call) {
   if (!index) return call.reply.Error(kNotAnInteger);
   const std::optional<size_t> at = ResolveIndex(*index, found.value->size());
   if (!at) return call.reply.Error(kIndexOutOfRange);
+  if (call.keyspace().has_undo_log()) {  // It copies the old element.
+    storage::IntegerBuffer digits;
+    if (!call.MayUse(found.value->At(*at, digits)->size())) return;
+  }
   {
     const Change change(call, found.item, key);
     found.value->Replace(*at, call.args[3], call.thresholds());

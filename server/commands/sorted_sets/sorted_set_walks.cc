@@ -60,10 +60,12 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   const RankRange ranks = ranks_in(*found.value);
   if (ranks.size() == 0) return call.reply.Integer(0);
 
-  Removal removal;
-  found.value->ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
-                        [&](std::string_view member, double) { return removal.Add(member); });
-  if (!removal.Check(call)) return;
+  if (found.value->memory_bytes() > base::kUnreservedBytes && call.memory() != nullptr) {
+    Removal removal;
+    found.value->ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
+                          [&](std::string_view member, double) { return removal.Add(member); });
+    if (!removal.Check(call)) return;
+  }
   const bool emptied = ranks.size() == found.value->size();
   {
     const Change change(call, found.item, key);
