@@ -1,6 +1,8 @@
 // Error replies in Redis's words: clients match on them.
 #pragma once
 
+#include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace server::commands {
@@ -36,5 +38,11 @@ inline constexpr std::string_view kMinOrMaxNotALexRange =
     "ERR min or max not valid string range item";
 inline constexpr std::string_view kTooMuchAtOnce =
     "ERR A command, script or transaction cannot write so much at once: do it in several steps";
+
+// Copies a client's text for an error or a log. The copy is not reserved, so a huge text is cut.
+inline std::string Excerpt(std::string_view text) {
+  constexpr size_t kBytesMax = 8 << 10;
+  return std::string(text.substr(0, kBytesMax));
+}
 
 }  // namespace server::commands

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "resp/reply_size.h"
+#include "server/call/errors.h"
 #include "server/observe/sampling/key_sampler.h"
 
 namespace server {
@@ -101,7 +102,7 @@ void CommandStats::Log(LogKind kind, std::vector<std::string> args, uint64_t val
                   .value = value,
                   .args = std::move(args),
                   .address = session != nullptr ? session->origin.address : "",
-                  .client_name = session != nullptr ? session->info.name : ""});
+                  .client_name = session != nullptr ? commands::Excerpt(session->info.name) : ""});
   log.resize(std::min(log.size(), EntriesMaxOf(kind, *state_.settings)));
 }
 

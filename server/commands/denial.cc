@@ -3,6 +3,7 @@
 #include "server/api/node_apis.h"
 #include "server/api/services.h"
 #include "server/call/access.h"
+#include "server/call/errors.h"
 #include "server/commands/session/client_description.h"
 
 namespace server::commands {
@@ -10,7 +11,9 @@ namespace {
 
 void Note(Services& node, const Session& session, acl::Denial denial) {
   denial.at_ms = node.wall_ms();
-  DescribeClient(session, denial.at_ms, denial.client);
+  std::string client;
+  DescribeClient(session, denial.at_ms, client);
+  denial.client = Excerpt(client);
   ++node.state.counters.denials[static_cast<size_t>(denial.reason)];
   node.users.Note(std::move(denial));
 }

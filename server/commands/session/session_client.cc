@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/memory_budget.h"
 #include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -34,6 +35,14 @@ void SetPauseAndReply(SessionCall& call, const PauseState& pause) {
 
 }  // namespace
 
+bool MayKeepClientText(SessionCall& call, std::string_view text) {
+  constexpr size_t kCopies = 16;  // CLIENT LIST copies it without asking.
+  if (base::MayAllocate(call.node.state.memory, base::MemoryUse::kWork, kCopies * text.size()))
+    return true;
+  call.reply.Error("OOM The server lacks the memory for so long a name");
+  return false;
+}
+
 bool IsClientText(std::string_view text) {
   return std::all_of(text.begin(), text.end(), [](char c) { return c >= '!' && c <= '~'; });
 }
@@ -45,7 +54,7 @@ void ClientGetName(SessionCall& call) {
 }
 
 void ClientSetName(SessionCall& call) {
-  if (call.args[2].size() > kClientTextBytesMax) return call.reply.Error(kClientTextTooLong);
+  if (!MayKeepClientText(call, call.args[2])) return;
   if (!IsClientText(call.args[2])) return call.reply.Error(kBadClientName);
   call.session.info.name = call.args[2];
   call.reply.Ok();
@@ -58,7 +67,7 @@ void ClientSetInfo(SessionCall& call) {
   if (!is_name && !EqualsIgnoreCase(attribute, "lib-ver")) {
     return call.reply.Error("ERR Unrecognized option '" + attribute + "'");
   }
-  if (call.args[3].size() > kClientTextBytesMax) return call.reply.Error(kClientTextTooLong);
+  if (!MayKeepClientText(call, call.args[3])) return;
   if (!IsClientText(call.args[3])) {
     return call.reply.Error("ERR " + attribute +
                             " cannot contain spaces, newlines or special characters.");

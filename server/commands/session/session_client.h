@@ -10,9 +10,8 @@
 
 namespace server::commands {
 
-// Each connection keeps its names, and the slow log and the ACL log copy them.
-inline constexpr size_t kClientTextBytesMax = 4096;
-inline constexpr std::string_view kClientTextTooLong = "ERR The name is longer than 4096 bytes";
+// Whether the connection may keep a name or a version. Returns false after an error reply.
+bool MayKeepClientText(SessionCall& call, std::string_view text);
 // True if the text is printable and has no spaces, which separate the fields of CLIENT LIST.
 bool IsClientText(std::string_view text);
 inline constexpr std::string_view kBadClientName =

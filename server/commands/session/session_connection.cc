@@ -148,8 +148,7 @@ void Hello(SessionCall& call) {
       }
       i += 2;
     } else if (EqualsIgnoreCase(call.args[i], "setname") && more >= 1) {
-      if (call.args[i + 1].size() > kClientTextBytesMax)
-        return call.reply.Error(kClientTextTooLong);
+      if (!MayKeepClientText(call, call.args[i + 1])) return;
       if (!IsClientText(call.args[i + 1])) return call.reply.Error(kBadClientName);
       call.session.info.name = call.args[++i];
     } else {

@@ -143,4 +143,12 @@ TEST_CASE("client: tracking is off, in both protocols") {
 }
 
 }  // namespace
+TEST_CASE("client: a name may be long") {
+  FakeNode node;
+  FakeSession& session = node.Connect(1);
+  const std::string name(100'000, 'n');
+  node.Run(session, {"client", "setname", name});
+  CHECK(session.info.name == name);
+}
+
 }  // namespace server
