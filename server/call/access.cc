@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/call/errors.h"
 #include "server/call/key_positions.h"
 
 namespace server {
@@ -97,7 +98,7 @@ std::string DryRunText(const acl::Verdict& verdict, const Command& command,
   if (verdict.denied == Denied::kCommand) return Explain(verdict, command, user);
   const std::string begin = "User " + user.name() + " has no permissions to ";
   const std::string_view what = verdict.denied == Denied::kKey ? "key" : "channel";
-  return begin + "access the '" + std::string(args[verdict.index]) + "' " + std::string(what);
+  return begin + "access the '" + commands::Excerpt(args[verdict.index]) + "' " + std::string(what);
 }
 
 }  // namespace server

@@ -144,7 +144,7 @@ void FunctionLoad(SessionCall& call) {
   const auto options = call.args.subspan(2, call.args.size() - 3);
   for (const std::string_view option : options) {
     if (!EqualsIgnoreCase(option, "replace")) {
-      return call.reply.Error("ERR Unknown option given: " + std::string(option));
+      return call.reply.Error("ERR Unknown option given: " + Excerpt(option));
     }
   }
   const bool replace = !options.empty();
@@ -256,7 +256,7 @@ void FunctionList(SessionCall& call) {
       }
       pattern = call.args[i];
     } else {
-      return call.reply.Error("ERR Unknown argument " + std::string(call.args[i]));
+      return call.reply.Error("ERR Unknown argument " + Excerpt(call.args[i]));
     }
   }
   const FunctionSetPtr functions = StoreOf(call).Get();

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "resp/split_args.h"
+#include "server/call/errors.h"
 
 namespace server::scripting {
 namespace {
@@ -48,7 +49,7 @@ tl::expected<Shebang, std::string> ReadShebang(std::string_view source) {
     }
     option.remove_prefix(6);
     if (!ReadFlags(option, shebang.flags)) {
-      return BadShebang("Unexpected flag in script shebang: " + std::string(option));
+      return BadShebang("Unexpected flag in script shebang: " + commands::Excerpt(option));
     }
   }
   return shebang;

@@ -7,6 +7,7 @@
 #include "base/parse_number.h"
 #include "discovery/slots.h"
 #include "server/api/services.h"
+#include "server/call/errors.h"
 #include "server/call/replies.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/docs/help.h"
@@ -24,7 +25,7 @@ const ClusterNode* FindByName(const Topology& topology, std::string_view name) {
 // False after an error reply.
 bool NamesNode(SessionCall& call, std::string_view name) {
   if (FindByName(*call.node.topology(), name) != nullptr) return true;
-  call.reply.Error("ERR Unknown node " + std::string(name));
+  call.reply.Error("ERR Unknown node " + Excerpt(name));
   return false;
 }
 

@@ -45,7 +45,7 @@ std::optional<std::span<const std::string_view>> ParseFieldsAndConditions(
     const std::string_view word = call.args[at];
     if (conditions.Take(word)) continue;
     if (!EqualsIgnoreCase(word, "fields"))
-      return call.reply.Fail("ERR unknown argument: " + std::string(word));
+      return call.reply.Fail("ERR unknown argument: " + Excerpt(word));
     if (fields) return call.reply.Fail(kFieldsRepeated);
     if (at + 2 >= call.args.size())
       return call.reply.Fail("ERR FIELDS requires at least numfields and one field argument");

@@ -94,7 +94,7 @@ std::optional<FieldRequest> ParseFieldRequest(Call& call, const FieldSyntax& syn
         return call.reply.Fail("ERR Only one of FXX or FNX arguments can be specified");
       (is("fnx") ? request.if_none : request.if_all) = true;
     } else if (!unit && !is(syntax.instead_of_expiry)) {
-      return call.reply.Fail("ERR unknown argument: " + std::string(word));
+      return call.reply.Fail("ERR unknown argument: " + Excerpt(word));
     } else if (request.keep || request.persist || request.deadline_ms) {
       return call.reply.Fail("ERR Only one of EX, PX, EXAT, PXAT or " +
                              base::ToUpper(syntax.instead_of_expiry) +

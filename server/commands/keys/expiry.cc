@@ -29,7 +29,7 @@ bool ParseConditions(Call& call, ExpiryConditions& conditions) {
     } else if (EqualsIgnoreCase(option, "lt")) {
       conditions.lt = true;
     } else {
-      call.reply.Error("ERR Unsupported option " + std::string(option));
+      call.reply.Error("ERR Unsupported option " + Excerpt(option));
       return false;
     }
   }

@@ -206,11 +206,11 @@ void AclDryRun(SessionCall& call) {
   const auto given = call.args.subspan(3);
   const acl::UserPtr user = call.node.state.users->Find(call.args[2]);
   if (user == nullptr) {
-    return call.reply.Error("ERR User '" + std::string(call.args[2]) + "' not found");
+    return call.reply.Error("ERR User '" + Excerpt(call.args[2]) + "' not found");
   }
   const Command* const row = call.node.state.command_names.Resolve(given);
   if (row == nullptr) {
-    return call.reply.Error("ERR Command '" + std::string(given[0]) + "' not found");
+    return call.reply.Error("ERR Command '" + Excerpt(given[0]) + "' not found");
   }
   if (!ArityFits(*row, given.size())) {
     return call.reply.Error("ERR wrong number of arguments for '" + std::string(row->name) +

@@ -62,7 +62,7 @@ void ClientSetName(SessionCall& call) {
 
 // Added in Redis 7.2. Clients send it when they connect, whatever the server's version.
 void ClientSetInfo(SessionCall& call) {
-  const std::string attribute(call.args[2]);
+  const std::string attribute = Excerpt(call.args[2]);
   const bool is_name = EqualsIgnoreCase(attribute, "lib-name");
   if (!is_name && !EqualsIgnoreCase(attribute, "lib-ver")) {
     return call.reply.Error("ERR Unrecognized option '" + attribute + "'");

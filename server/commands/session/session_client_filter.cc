@@ -31,7 +31,7 @@ ParsedCondition TextIs(const SessionCall&, std::string_view value) {
 
 ParsedCondition UserIs(const SessionCall& call, std::string_view name) {
   if (call.node.state.users->Find(name) == nullptr)
-    return BadFilter("ERR No such user '" + std::string(name) + "'");
+    return BadFilter("ERR No such user '" + Excerpt(name) + "'");
   return [user = std::string(name)](const Session& session) { return session.login.user == user; };
 }
 
@@ -41,7 +41,7 @@ ParsedCondition TypeIs(const SessionCall&, std::string_view value) {
   if (type == "master" || type == "primary") return [](const Session&) { return false; };
   if (type == "slave" || type == "replica") return &Session::is_replica;
   if (type != "normal" && type != "pubsub")
-    return BadFilter("ERR Unknown client type '" + std::string(value) + "'");
+    return BadFilter("ERR Unknown client type '" + Excerpt(value) + "'");
   return [subscribes = type == "pubsub"](const Session& session) {
     return !session.is_replica() && session.subscriptions.any() == subscribes;
   };

@@ -152,8 +152,7 @@ void Hello(SessionCall& call) {
       if (!IsClientText(call.args[i + 1])) return call.reply.Error(kBadClientName);
       call.session.info.name = call.args[++i];
     } else {
-      return call.reply.Error("ERR Syntax error in HELLO option '" + std::string(call.args[i]) +
-                              "'");
+      return call.reply.Error("ERR Syntax error in HELLO option '" + Excerpt(call.args[i]) + "'");
     }
   }
   if (!call.session.login.authenticated) {

@@ -79,8 +79,8 @@ bool Overlap(std::string_view a, std::string_view b) {
 
 std::string PrefixError(const Options& options, const Tracker* before) {
   const auto text = [](std::string_view prefix, std::string_view other, std::string_view which) {
-    return "ERR Prefix '" + std::string(prefix) + "' overlaps with " + std::string(which) +
-           " prefix '" + std::string(other) + "'. Prefixes for a single client must not overlap.";
+    return "ERR Prefix '" + Excerpt(prefix) + "' overlaps with " + std::string(which) +
+           " prefix '" + Excerpt(other) + "'. Prefixes for a single client must not overlap.";
   };
   for (size_t i = 0; i < options.prefixes.size(); ++i) {
     const std::string& prefix = options.prefixes[i];

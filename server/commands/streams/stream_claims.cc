@@ -104,7 +104,7 @@ bool ParseClaimOption(Call& call, size_t& at, ClaimRequest& request) {
     request.last_id = last.value_or(storage::kStreamIdMin);
     return last.has_value();
   }
-  call.reply.Error("ERR Unrecognized XCLAIM option '" + std::string(option) + "'");
+  call.reply.Error("ERR Unrecognized XCLAIM option '" + Excerpt(option) + "'");
   return false;
 }
 

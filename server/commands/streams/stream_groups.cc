@@ -128,13 +128,13 @@ FoundGroup RequireGroup(Call& call) {
 }
 
 std::string NoSuchKeyOrGroup(const GroupName& name, std::string_view in) {
-  return "NOGROUP No such key '" + std::string(name.key) + "' or consumer group '" +
-         std::string(name.group) + "'" + std::string(in);
+  return "NOGROUP No such key '" + Excerpt(name.key) + "' or consumer group '" +
+         Excerpt(name.group) + "'" + std::string(in);
 }
 
 std::string NoSuchGroup(const GroupName& name) {
-  return "NOGROUP No such consumer group '" + std::string(name.group) + "' for key name '" +
-         std::string(name.key) + "'";
+  return "NOGROUP No such consumer group '" + Excerpt(name.group) + "' for key name '" +
+         Excerpt(name.key) + "'";
 }
 
 void XGroupCreate(Call& call) {

@@ -49,7 +49,7 @@ std::optional<ReleaseRequest> ParseRelease(Call& call) {
       request.ids = call.args.subspan(at, static_cast<size_t>(*count));
       at += request.ids.size();
     } else {
-      return call.reply.Fail("ERR Unrecognized XNACK option '" + std::string(word) + "'");
+      return call.reply.Fail("ERR Unrecognized XNACK option '" + Excerpt(word) + "'");
     }
   }
   if (request.ids.empty()) return call.reply.Fail(kSyntaxError);

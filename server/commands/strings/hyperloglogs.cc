@@ -5,6 +5,7 @@
 #include <string>
 
 #include "server/call/call.h"
+#include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
 #include "server/commands/own_log.h"
@@ -184,7 +185,7 @@ void PfDebug(Call& call) {
     return call.reply.Simple(IsDenseHll(found.value) ? "dense" : "sparse");
   }
   if (!get_registers && !EqualsIgnoreCase(subcommand, "todense")) {
-    return call.reply.Error("ERR Unknown PFDEBUG subcommand '" + std::string(subcommand) + "'");
+    return call.reply.Error("ERR Unknown PFDEBUG subcommand '" + Excerpt(subcommand) + "'");
   }
 
   const bool converts = !IsDenseHll(found.value);

@@ -141,4 +141,11 @@ TEST_CASE("command memory: an exact trim is complete or refused") {
   CHECK(node.Lead({"xtrim", "stream", "maxlen", "0"}) == ":600\r\n");
 }
 
+TEST_CASE("command memory: an error quotes only the start of a huge argument") {
+  Replica node(1);
+  const std::string huge(1 << 20, 'x');
+  CHECK(node.Lead({"expire", "k", "1", huge}).size() < 20'000);
+  CHECK(node.Lead({"xpending", huge, huge}).size() < 20'000);
+}
+
 }  // namespace server
