@@ -17,6 +17,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
+#include "server/commands/hashes/hash_fields.h"
 
 namespace server::commands {
 namespace {
@@ -111,7 +112,15 @@ std::optional<std::string_view> LookUp(Call& call, std::string_view pattern,
   storage::Item* item = call.Find(key);
   if (item == nullptr) return std::nullopt;
   if (!field.empty()) {
-    return item->type() == storage::Type::kHash ? item->hash().Get(field, buffer) : std::nullopt;
+    if (item->type() != storage::Type::kHash) return std::nullopt;
+    // Find leaves expired fields if memory is short. Followers must not sort by them either.
+    const std::optional<int64_t> deadline_ms = item->hash().Deadline(field);
+    if (deadline_ms && *deadline_ms <= call.now_ms && call.may_tidy() && !call.applying() &&
+        LoggedBytes(key) + LoggedBytes(field) <= call.LogBytesLeft()) {
+      DeleteFields(call, item, call.Hash(key), {&field, 1});
+      return std::nullopt;
+    }
+    return item->hash().Get(field, buffer);
   }
   return item->type() == storage::Type::kString ? std::optional(item->string()) : std::nullopt;
 }

@@ -112,6 +112,9 @@ TEST_CASE("command memory: expired fields are never visible") {
   node.now_ms += 10;
   node.budget.bytes_max = 0;
   CHECK(node.Lead({"exists", "all"}) == ":0\r\n");
+  node.Lead({"rpush", "names", "most"});
+  const std::string last = "*->" + std::string(1000, 'f') + "99";
+  CHECK(node.Lead({"sort", "names", "alpha", "get", last}) == "*1\r\n$-1\r\n");
   std::string reply = "-OOM ";
   for (int i = 0; i < 100 && reply.starts_with("-OOM "); ++i) reply = node.Lead({"hlen", "most"});
   CHECK(reply == ":1\r\n");
