@@ -176,7 +176,8 @@ void Hash::Release(char* node) {
     const SharedNode shared(node, FreeNode());
     full()->views.Notify(&TableView::OnRemoved, shared, full()->table.Hash(FieldOf(node)));
     if (full()->journal == nullptr) return;
-    node = NewNode(FieldOf(node), ValueOf(node));
+    return full()->journal->Add(
+        [shared](Hash& hash) { hash.SetInTable(FieldOf(shared.get()), ValueOf(shared.get())); });
   }
   if (full()->journal == nullptr) return std::free(node);
   full()->journal->Add([old = OwnedNode(node)](Hash& hash) {

@@ -187,7 +187,9 @@ bool Set::Remove(std::string_view member) {
   if (!full_->views.empty()) [[unlikely]] {
     const SharedNode shared(std::move(node));
     full_->views.Notify(&TableView::OnRemoved, shared, full_->table.Hash(member));
-    if (full_->journal != nullptr) node.reset(NewNode(member));
+    if (full_->journal != nullptr)
+      full_->journal->Add([shared](Set& set) { set.AddToTable(MemberOf(shared.get())); });
+    return true;
   }
   if (full_->journal != nullptr) [[unlikely]]
     full_->journal->Add([old = std::move(node)](Set& set) { set.AddToTable(MemberOf(old.get())); });
