@@ -157,7 +157,8 @@ void FunctionLoad(SessionCall& call) {
   const std::string exists_error = "ERR Library '" + header->name + "' already exists";
   const bool clustered = IsSentToEveryNode(call);
   if (!clustered && exists(*StoreOf(call).Get())) return call.reply.Error(exists_error);
-  if (!MayKeep(call, FunctionBytes(call, header->name) + code.size())) return;
+  const size_t bytes = FunctionBytes(call, header->name) + code.size();
+  if (bytes > FunctionBytes(call) && !MayKeep(call, bytes)) return;
   const auto library = call.node.scripts.engine().functions().Read(code, scripting::kLoadingMax,
                                                                    call.node.state.memory);
   if (!library) return call.reply.Error(library.error());

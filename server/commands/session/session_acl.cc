@@ -126,10 +126,14 @@ void AclSetUser(SessionCall& call) {
   for (const std::string_view word : call.args) bytes += word.size() + kRuleOverheadBytes;
   for (const auto& [name, user] : known.all())
     bytes += name.size() + user->Text().size() + kUserOverheadBytes;
-  // It is always possible to lock a user out.
-  const bool disables = call.args.size() == 4 && EqualsIgnoreCase(call.args[3], "off") &&
-                        known.Find(call.args[2]) != nullptr;
-  if (!disables && !MayKeep(call, bytes)) return;
+  // It is always possible to take rights away.
+  const auto revokes = [](std::string_view rule) {
+    return rule.find_first_of("-<!") == 0 || EqualsIgnoreCase(rule, "off") ||
+           EqualsIgnoreCase(rule.substr(0, 5), "reset");
+  };
+  const bool only_revokes =
+      known.Find(call.args[2]) != nullptr && std::ranges::all_of(call.args.subspan(3), revokes);
+  if (!only_revokes && !MayKeep(call, bytes)) return;
   std::vector<std::string> words(call.args.begin() + 2, call.args.end());
   call.node.users.Change(
       [words = std::move(words)](acl::Users& users) {
