@@ -215,11 +215,7 @@ void FunctionRestore(SessionCall& call) {
         "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
   }
   size_t bytes = flush ? 0 : FunctionBytes(call);
-  constexpr size_t kLzfRatioMax = 88;
-  if (!base::MayAllocate(call.node.state.memory, base::MemoryUse::kWork,
-                         kLzfRatioMax * call.args[2].size()))
-    return call.reply.Error(kNoMemoryForCommand);
-  const auto codes = scripting::DecodeFunctions(call.args[2]);
+  const auto codes = scripting::DecodeFunctions(call.args[2], call.node.state.memory);
   if (!codes) return call.reply.Error(codes.error());
   std::vector<FunctionLibraryPtr> libraries;
   FunctionSet restored;

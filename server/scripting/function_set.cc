@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "resp/split_args.h"
+#include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "storage/rdb/payload.h"
 #include "storage/rdb/reader.h"
@@ -96,18 +97,21 @@ std::string EncodeFunctions(const FunctionSet& functions) {
   return payload;
 }
 
-tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload) {
+tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload,
+                                                                    base::MemoryBudget* budget) {
   const auto opened = storage::rdb::OpenPayload(payload);
   if (!opened) {
     return tl::unexpected(std::string("ERR DUMP payload version or checksum are wrong"));
   }
   std::vector<std::string> codes;
   storage::rdb::Reader reader(opened->value);
+  reader.set_budget(budget, base::MemoryUse::kWork);
   while (!reader.rest().empty()) {
     if (reader.Take<uint8_t>() != kLibrary) {
       return tl::unexpected(std::string("ERR given type is not a function"));
     }
     codes.push_back(reader.TakeString());
+    if (reader.lacks_memory()) return tl::unexpected(std::string(commands::kNoMemoryForCommand));
     if (!reader.ok()) return tl::unexpected(std::string("ERR Failed loading library payload"));
   }
   return codes;

@@ -16,6 +16,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budget.h"
+
 namespace server::scripting {
 
 struct Function {
@@ -62,7 +64,8 @@ inline constexpr std::string_view kBadFunctionName =
 //   then the footer of storage/rdb/payload.h
 std::string EncodeFunctions(const FunctionSet& functions);
 // Returns the sources, or an error reply's text. `payload` is untrusted.
-tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload);
+tl::expected<std::vector<std::string>, std::string> DecodeFunctions(
+    std::string_view payload, base::MemoryBudget* budget = nullptr);
 
 // This node's current functions, shared by all its threads.
 class FunctionStore {
