@@ -1,0 +1,33 @@
+// Staged values beside checkpoints and omitted effects.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "storage/keyspace/frozen_value.h"
+#include "storage/keyspace/value_codec.h"
+#include "tests/unit/partition/host_fixture.h"
+
+namespace server {
+
+TEST_CASE("staging: a frozen value outlives a RESTORE.FINISH that finds it expired") {
+  HostFixture leader;
+  leader.Lead();
+  const std::string text(100'000, 'v');
+  std::string bytes;
+  storage::EncodeValue(*storage::ItemPtr(storage::ItemFactory::NewString("", text, 1)), bytes);
+  const std::string size = std::to_string(bytes.size());
+  leader.Submit({"restore.piece", "a", "1", "0", size, bytes});
+  leader.Acknowledge();
+  const storage::Keyspace& keyspace = leader.host->keyspace();
+  std::unique_ptr<storage::FrozenValue> frozen;
+  keyspace.database(storage::kLedgerDatabase).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    if (item.value_size() == text.size()) frozen = storage::FrozenValue::Freeze(keyspace, item);
+  });
+  REQUIRE(static_cast<bool>(frozen));
+  leader.Submit({"restore.finish", "a", "1", size});
+  leader.Acknowledge();
+  CHECK(keyspace.size() == 0);
+  CHECK(frozen->preserved_bytes() >= text.size());
+}
+
+}  // namespace server
