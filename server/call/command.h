@@ -134,6 +134,7 @@ enum class Verb : uint8_t {
   kHideKey,   // An effect, which a Redis replica gets as DEL.
   kNoteKey,   // An effect, of which a replica gets the tags; see tags_message.h.
 
+  kStage,        // An effect that changes a staged value, and no key.
   kStoreStaged,  // An effect, after which a Redis replica needs a full sync.
 
   kQuery,      // It works after its handler has returned, so it is timed until its reply.

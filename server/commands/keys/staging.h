@@ -27,9 +27,9 @@ inline constexpr Command kStagingCommands[] = {
     {"restore.finish", 4, kStagingCommand, {1, 1, 1}, RestoreFinish, nullptr,
      "generic", "", "Stores a value that RESTORE.PIECE has staged"},
 
-    {"staged.add", 5, kStagingEffect, {}, ApplyStagedAdd, nullptr,
+    {"staged.add", 5, kStagingEffect | kGrows | Verb::kStage, {}, ApplyStagedAdd, nullptr,
      "generic", "", "Internal: adds a piece to a staged value"},
-    {"staged.drop", 2, kStagingEffect, {}, ApplyStagedDrop, nullptr,
+    {"staged.drop", 2, kStagingEffect | Verb::kStage, {}, ApplyStagedDrop, nullptr,
      "generic", "", "Internal: deletes a staged value"},
     {"staged.publish", -3, kStagingEffect | Verb::kStoreStaged, {1, 1, 1}, ApplyStagedPublish,
      nullptr, "generic", "", "Internal: gives a staged value to its key"},

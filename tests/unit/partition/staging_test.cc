@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "server/partition/execution/effect_batch.h"
+#include "server/partition/execution/omissions.h"
 #include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/value_codec.h"
 #include "tests/unit/partition/host_fixture.h"
@@ -28,6 +30,22 @@ TEST_CASE("staging: a frozen value outlives a RESTORE.FINISH that finds it expir
   leader.Acknowledge();
   CHECK(keyspace.size() == 0);
   CHECK(frozen->preserved_bytes() >= text.size());
+}
+
+TEST_CASE("staging: a later FLUSHALL does not replace the effects on a staged value") {
+  using Effect = std::vector<std::string_view>;
+  EffectBatch batch;
+  batch.AddCommand(0, Effect{"flushall"}, 1);
+  raft::Entry entry;
+  entry.index = 2;
+  entry.kind = raft::EntryKind::kCommands;
+  entry.payload = std::make_shared<const std::string>(batch.Take());
+  Omissions omissions;
+  REQUIRE(omissions.Read(entry, {}));
+  CHECK(omissions.OmitsEffect({1, 1}, 0, Effect{"set", "a", "v"}));
+  for (const Effect& effect : {Effect{"staged.add", "n", "0", "0", "v"}, Effect{"staged.drop", "n"},
+                               Effect{"staged.publish", "a", "n"}})
+    CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, effect));
 }
 
 }  // namespace server
