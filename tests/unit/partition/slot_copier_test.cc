@@ -189,6 +189,14 @@ TEST_CASE("slot receiver: a chunk waits until all replicas can hold it") {
   CHECK(target.Receive(chunk) == ChunkResult::kStored);
 }
 
+TEST_CASE("slot receiver: a string needs room only for its next piece") {
+  MoveTarget target;
+  target.Receive({.attempt = 5});
+  target.owner.room.in_process = 1000;  // A full cache evicts only for what has arrived.
+  const KeyChange begin{.kind = KeyChange::Kind::kBegin, .key = "a", .data = {"100000000"}};
+  CHECK(target.Receive({.attempt = 5, .number = 1, .changes = {begin}}) == ChunkResult::kStored);
+}
+
 TEST_CASE("slot receiver: a repeated chunk is stored once, and a deposed source has no effect") {
   MoveTarget target;
   CHECK(target.Receive({.attempt = 5}) == ChunkResult::kStored);

@@ -143,12 +143,10 @@ bool SlotCopier::FreezeNext() {
   }
   databases_.insert(key.second);
   followed_.insert(key);
-  // The target must free an earlier copy before it decides whether a string fits.
-  KeyChange begin{
-      .kind = KeyChange::Kind::kBegin, .database = key.second, .key = key.first, .data = {"0"}};
-  Add(begin);
-  begin.data[0] = std::to_string(storage::EncodedSizeIfKnown(*item));
-  if (begin.staged_size() != 0) Add(std::move(begin));
+  Add({.kind = KeyChange::Kind::kBegin,
+       .database = key.second,
+       .key = key.first,
+       .data = {std::to_string(storage::EncodedSizeIfKnown(*item))}});
   const bool is_flat =
       item->type() == storage::Type::kString || item->type() == storage::Type::kList;
   frozen_ = Frozen{.key = key,
@@ -228,7 +226,6 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
 std::vector<KeyChange> SlotCopier::TakeReady(size_t bytes_max) {
   std::vector<KeyChange> changes;
   for (size_t bytes = 0; !ready_.empty() && bytes < bytes_max; ready_.pop_front()) {
-    if (bytes != 0 && ready_.front().staged_size() > bytes_max) break;  // See FreezeNext.
     bytes += ready_.front().bytes();
     ready_bytes_ -= ready_.front().bytes();
     if (ready_.front().kind == KeyChange::Kind::kEffect) effect_bytes_ -= ready_.front().bytes();

@@ -30,8 +30,7 @@ ChunkStatus BeginAttempt(Partition& partition, const SlotChunk& chunk,
 bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
   uint64_t bytes = 0;
   for (const KeyChange& change : chunk.changes) {
-    if (change.kind == KeyChange::Kind::kDelete) continue;
-    bytes += change.kind == KeyChange::Kind::kBegin ? change.staged_size() : change.bytes();
+    if (change.kind != KeyChange::Kind::kDelete) bytes += change.bytes();
   }
   // Without staging, a value is decoded beside its pieces.
   const storage::Keyspace& keyspace = partition.keyspace();
