@@ -235,7 +235,7 @@ bool ReplicaDispatch::TakeMoveBytes(size_t bytes) {
   return true;
 }
 
-ReplicaRoom ReplicaDispatch::RoomOnReplicas(uint32_t partition, uint64_t bytes) {
+uint64_t ReplicaDispatch::RoomOnReplicas(uint32_t partition, uint64_t bytes) {
   return MeasureReplicaRoom(loop_, partition, bytes);
 }
 

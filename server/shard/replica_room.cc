@@ -18,18 +18,15 @@ MemoryShares OwnMemoryShares(ShardLoop& loop) {
   return own;
 }
 
-ReplicaRoom MeasureReplicaRoom(ShardLoop& loop, uint32_t partition, uint64_t partition_bytes) {
-  ReplicaRoom room;
+uint64_t MeasureReplicaRoom(ShardLoop& loop, uint32_t partition, uint64_t partition_bytes) {
+  uint64_t room = UINT64_MAX;
   const auto add = [&](const MemoryShares& node) {
     if (node.budget == 0) return;
     uint64_t used = partition_bytes;  // The leader's size is newer than any announcement.
     for (const ReplicaMemory& replica : node.replicas)
       used += replica.partition != partition ? replica.bytes : 0;
-    const auto left_of = [used](uint64_t limit) {
-      return std::max(limit + OverdraftOf(limit), used) - used;
-    };
-    room.in_budget = std::min(room.in_budget, left_of(node.budget));
-    room.in_process = std::min(room.in_process, left_of(std::max(node.budget, node.capacity)));
+    const uint64_t limit = std::max(node.budget, node.capacity);
+    room = std::min(room, std::max(limit + OverdraftOf(limit), used) - used);
   };
   add(OwnMemoryShares(loop));
   const PartitionPlacement* placement = loop.state().PlacementOf(partition);

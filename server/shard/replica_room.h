@@ -4,7 +4,6 @@
 #include <cstdint>
 
 #include "server/cluster/memory/memory_shares.h"
-#include "server/partition/execution/command_services.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {
@@ -12,6 +11,6 @@ namespace server {
 MemoryShares OwnMemoryShares(ShardLoop& loop);
 
 // See CommandServices::RoomOnReplicas.
-ReplicaRoom MeasureReplicaRoom(ShardLoop& loop, uint32_t partition, uint64_t partition_bytes);
+uint64_t MeasureReplicaRoom(ShardLoop& loop, uint32_t partition, uint64_t partition_bytes);
 
 }  // namespace server

@@ -11,12 +11,6 @@ namespace server {
 
 struct PartitionCall;
 
-// The bytes that a partition may gain on its fullest node, including OverdraftOf.
-struct ReplicaRoom {
-  uint64_t in_budget = UINT64_MAX;
-  uint64_t in_process = UINT64_MAX;  // Disregards maxmemory.
-};
-
 class CommandServices {
  public:
   virtual ~CommandServices() = default;
@@ -33,8 +27,9 @@ class CommandServices {
   virtual void BeginRemoteCall(const PartitionCall& /*call*/) {}
   virtual void EndRemoteCall(const PartitionCall& /*call*/, const KeyCounts& /*lookups*/,
                              std::string_view /*reply*/, const BlockRequest* /*block*/) {}
-  // For a partition that this shard leads, and whose keyspace has that size.
-  virtual ReplicaRoom RoomOnReplicas(uint32_t /*partition*/, uint64_t /*bytes*/) { return {}; }
+  // The bytes that a partition of that size may gain on its fullest node, including OverdraftOf and
+  // disregarding maxmemory. This shard must lead it.
+  virtual uint64_t RoomOnReplicas(uint32_t /*partition*/, uint64_t /*bytes*/) { return UINT64_MAX; }
   // Returns what Publish would.
   virtual int64_t CountReceivers(ChannelKind /*kind*/, std::string_view /*channel*/) { return 0; }
   // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.

@@ -89,6 +89,9 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   // Admission may evict, so it precedes the check of the watched keys.
   if (wanted.claim.writes && partition_.CanPropose())
     reply.error = MakeRoom(wanted.claim.keys.size());
+  // As in Redis, an admitted command may exceed maxmemory. Its own pieces must not stop it.
+  if (reply.error == kOutOfMemoryError && (wanted.staged || !wanted.pieces.empty()))
+    reply.error.clear();
   LockHolder* holder = Grant(request, call);
   if (holder == nullptr) return AbortedStep();
   holder->due_ms = partition_.state().slow_ms() + holder->lock_ttl_ms;
@@ -98,8 +101,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
       return {.status = StepReply::Status::kWatchedChanged};
   }
   if (wanted.staged && wanted.staged->number > holder->last_piece) {
-    const bool may_write = reply.error.empty() || reply.error == kOutOfMemoryError;
-    const std::string_view error = may_write ? staging_.Add(*wanted.staged) : reply.error;
+    const std::string_view error = reply.error.empty() ? staging_.Add(*wanted.staged) : reply.error;
     if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::string(error)};
     holder->last_piece = wanted.staged->number;
   }

@@ -11,10 +11,10 @@ std::string_view StagingArea::Add(const StagedPiece& piece) {
   storage::StagedValue value(partition_.keyspace(), piece.name);
   const bool begins = piece.offset == 0;
   if (begins && value.exists()) Drop(piece.name);  // An earlier attempt has left it.
-  const ReplicaRoom room =
+  const uint64_t room =
       partition_.services().RoomOnReplicas(partition_.id(), partition_.keyspace().memory_bytes());
   const uint64_t needed = begins ? piece.memory_bytes : piece.bytes.size();
-  if (needed > (begins ? room.in_budget : room.in_process) ||
+  if (needed > room ||
       !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWrite, needed))
     return "OOM The destination's nodes lack the memory for a second copy of this value";
   if (begins && piece.size <= UINT32_MAX) value.Begin(piece.size);

@@ -31,7 +31,7 @@ struct QuietOwner final : PartitionHost::Owner {
   void OnStranded(PartitionHost&, const std::optional<Stranded>& now) override { stranded = now; }
   void OnConcluded(PartitionHost&, const raft::Position& last) override { concluded = last; }
   scripting::Engine* scripts() override { return engine; }
-  ReplicaRoom RoomOnReplicas(uint32_t, uint64_t) override { return room; }
+  uint64_t RoomOnReplicas(uint32_t, uint64_t) override { return room; }
   FeatureSet features() const override { return adopted; }
 
   std::vector<std::pair<raft::Index, GateFailure>> failures;
@@ -41,7 +41,7 @@ struct QuietOwner final : PartitionHost::Owner {
   std::optional<raft::Position> concluded;
   std::string errors;
   size_t active = 0;
-  ReplicaRoom room;
+  uint64_t room = UINT64_MAX;
   FeatureSet adopted = FeatureSet::All();
   scripting::Engine* engine = nullptr;
 };

@@ -182,17 +182,17 @@ TEST_CASE("slot receiver: a chunk waits until all replicas can hold it") {
   MoveTarget target;
   target.Receive({.attempt = 5});
   const SlotChunk chunk{.attempt = 5, .number = 1, .changes = {PutOfA()}};
-  target.owner.room.in_process = 1;
+  target.owner.room = 1;
   CHECK(target.Receive(chunk) == ChunkResult::kNoRoom);
   CHECK(target.host->keyspace().size() == 0);
-  target.owner.room = {};
+  target.owner.room = UINT64_MAX;
   CHECK(target.Receive(chunk) == ChunkResult::kStored);
 }
 
 TEST_CASE("slot receiver: a string needs room only for its next piece") {
   MoveTarget target;
   target.Receive({.attempt = 5});
-  target.owner.room.in_process = 1000;  // A full cache evicts only for what has arrived.
+  target.owner.room = 1000;  // A full cache evicts only for what has arrived.
   const KeyChange begin{.kind = KeyChange::Kind::kBegin, .key = "a", .data = {"100000000"}};
   CHECK(target.Receive({.attempt = 5, .number = 1, .changes = {begin}}) == ChunkResult::kStored);
 }

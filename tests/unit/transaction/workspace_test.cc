@@ -212,14 +212,27 @@ TEST_CASE("workspace: a huge value needs memory only at its destination") {
   cluster.Prepare({"set", "a", std::string(1 << 20, 'a')});
   cluster.Prepare({"cache.tag", "a", "t"});
   CHECK(cluster.Run(CallWith({"bitop not b a"})).starts_with("-OOM"));
-  for (const ReplicaRoom room : {ReplicaRoom{.in_budget = 1}, ReplicaRoom{.in_process = 1}}) {
-    cluster.hosts[0].owner.room = room;
+  for (const size_t round : {1U, 6U}) {
+    cluster.before_round = [&cluster, round] {
+      cluster.hosts[0].owner.room = cluster.cost.rounds < round ? UINT64_MAX : 1;
+    };
     CHECK(cluster.Run(CallWith({"rename a b"})).starts_with("-OOM"));
     cluster.Pass(1000);
     CHECK(storage::StagedValue::Names(cluster.hosts[0].host->keyspace()).empty());
   }
-  cluster.hosts[0].owner.room = {};
+  cluster.before_round = [] {};
+  cluster.hosts[0].owner.room = UINT64_MAX;
   CHECK(cluster.Compare(CallWith({"rename a b"})) == "+OK\r\n");
+}
+
+TEST_CASE("workspace: a staged copy may exceed maxmemory once it is admitted") {
+  TwoPartitions cluster;
+  WorkspaceOptions& options = cluster.coordinator.workspace_options();
+  options.piece_bytes = options.staged_bytes_min = 64 << 10;
+  cluster.Prepare({"set", "a", std::string(1 << 20, 'a')});
+  cluster.hosts[0].host->partition().eviction().SetAllowance({.bytes_max = 256 << 10});
+  CHECK(cluster.Compare(CallWith({"copy a b"})) == ":1\r\n");
+  CHECK(cluster.Run(CallWith({"copy a b replace"})).starts_with("-OOM"));
 }
 
 TEST_CASE("workspace: a reader starts again if a large value expires between its rounds") {

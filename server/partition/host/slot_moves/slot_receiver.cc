@@ -37,9 +37,9 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
   if (const auto* pieces =
           keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotPiecesKey)))
     bytes += pieces->string().size();
-  const ReplicaRoom room =
+  const uint64_t room =
       partition.services().RoomOnReplicas(partition.id(), keyspace.memory_bytes());
-  return bytes <= room.in_process &&
+  return bytes <= room &&
          base::MayAllocate(partition.options().memory, base::MemoryUse::kUpkeep, bytes);
 }
 
