@@ -137,7 +137,7 @@ struct LargeValue {
 // A piece of an encoded value. A request has the cursor at its start, and a reply that at its end.
 struct ValuePiece {
   LargeValue of;
-  uint64_t cursor = 0;  // See storage::EncodeValuePart.
+  uint64_t cursor = 0;  // 0 at both ends of the value. Only the participant interprets others.
   std::string bytes = {};
 
   static auto Fields(auto& self) { return std::tie(self.of, self.cursor, self.bytes); }

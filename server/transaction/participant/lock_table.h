@@ -3,14 +3,24 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
+#include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "server/partition/execution/caller.h"
 #include "server/partition/execution/transaction_messages.h"
+#include "storage/keyspace/frozen_value.h"
 
 namespace server {
+
+// A value that a coordinator reads in pieces.
+struct ValueInTransit {
+  std::unique_ptr<storage::FrozenValue> value;
+  uint64_t cursor = 0;  // Of the next piece. It never repeats, so a late request cannot skip bytes.
+};
 
 struct LockHolder {
   TransactionId id;
@@ -29,6 +39,7 @@ struct LockHolder {
   bool extended = false;    // See StepRequest::extended.
   Work work = {};           // Once it is prepared: a copy of what the ledger holds.
   uint64_t last_piece = 0;  // See StagedPiece::number.
+  std::map<std::pair<int, std::string>, ValueInTransit> in_transit = {};
 };
 
 class LockTable {

@@ -76,14 +76,22 @@ class Copier {
     reply_.copies.push_back(std::move(copy));
   }
 
-  void AddPiece(ValuePiece piece, const storage::Item& item) {
+  // Returns false if the piece is not the next one.
+  bool AddPiece(ValuePiece piece, const storage::Item& item, ValueInTransit& transit) {
+    constexpr size_t kPieceBytesMin = 4 << 10;
     Reserve(std::min(bytes_left(), item.memory_bytes()));
-    if (bytes_left() == 0 || lacks_memory_) return;
-    do {
-      piece.cursor = storage::EncodeValuePart(item, piece.cursor, piece.bytes);
-    } while (piece.cursor != 0 && piece.bytes.size() < bytes_left());
+    if (bytes_left() == 0 || lacks_memory_) return true;
+    if (piece.cursor == 0) {
+      transit.value = storage::FrozenValue::Freeze(call_.keyspace(), item);
+    } else if (piece.cursor != transit.cursor || transit.value->lost()) {
+      return false;
+    }
+    const bool is_last = transit.value->Encode(std::max(bytes_left(), kPieceBytesMin), piece.bytes);
+    ++transit.cursor;
+    piece.cursor = is_last ? 0 : transit.cursor;
     bytes_ += piece.bytes.size();
     reply_.pieces.push_back(std::move(piece));
+    return true;
   }
 
   void AddNames(int database) {
@@ -227,7 +235,7 @@ bool OnlyRepliesOk(const Work& work) {
 
 }  // namespace
 
-StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
+StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest& request,
                      StepReply reply) {
   Prober prober(partition, holder.locked_ms);
   for (const StoredCommand& probe : request.probes) reply.replies.push_back(prober.Run(probe));
@@ -257,8 +265,9 @@ StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockR
   }
   for (const ValuePiece& piece : request.pieces) {
     const storage::Item* item = FindUnchanged(partition.keyspace(), piece.of);
-    if (item == nullptr) return {.status = StepReply::Status::kAborted};
-    copier.AddPiece(piece, *item);
+    ValueInTransit& transit = holder.in_transit[{piece.of.database, piece.of.key}];
+    if (item == nullptr || !copier.AddPiece(piece, *item, transit))
+      return {.status = StepReply::Status::kAborted};
   }
   TrialRunner runner(partition, holder, request.now_ms, copier.bytes_left());
   for (const Trial& trial : request.trials) {

@@ -10,7 +10,7 @@
 namespace server {
 
 // Returns `reply` with all that the request wants to read, or a reply that ends the attempt.
-StepReply ReadLocked(Partition& partition, const LockHolder& holder, const LockRequest& request,
+StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest& request,
                      StepReply reply);
 
 // Returns the replies of the commands.

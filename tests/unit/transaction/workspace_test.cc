@@ -235,6 +235,16 @@ TEST_CASE("workspace: a staged copy may exceed maxmemory once it is admitted") {
   CHECK(cluster.Run(CallWith({"copy a b replace"})).starts_with("-OOM"));
 }
 
+TEST_CASE("workspace: pieces stay small with many deadlines or one huge element") {
+  TwoPartitions cluster;
+  WorkspaceOptions& options = cluster.coordinator.workspace_options();
+  options.piece_bytes = options.staged_bytes_min = 4096;
+  cluster.Prepare(WithNumbers({"hset", "a", "huge", std::string(100'000, 'v')}, 2000, 2));
+  cluster.Prepare(WithNumbers({"hpexpireat", "a", "99999", "fields", "2000"}, 2000));
+  cluster.Compare(CallWith({"rename a b"}));
+  CHECK(cluster.cost.reply_bytes_max < 5000);
+}
+
 TEST_CASE("workspace: a reader starts again if a large value expires between its rounds") {
   TwoPartitions cluster;
   cluster.Prepare(WithNumbers({"rpush", "a"}, 1000));
