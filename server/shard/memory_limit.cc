@@ -67,6 +67,8 @@ void MemoryLimit::SetAllowances() {
              std::ranges::any_of(state.topology->nodes,
                                  [](const ClusterNode& node) { return node.memory_level != 0; });
   if (limited_ || loop_.access_clock().kind == storage::AccessClock::Kind::kDensity) CountKeys();
+  if (state.clustered() && own_.feeds_redis != (loop_.shared().memory.change_streams != 0))
+    Report();
   if (!limited_ && !was_limited) return;
   exhausted_ = limited_ && IsExhausted();  // The pressure may outlast a removed limit.
   const uint64_t budget =

@@ -18,8 +18,9 @@ struct NodeMemory {
   std::atomic<MemoryPressure> pressure = MemoryPressure::kNone;
   std::atomic<uint64_t> defrag_pass = 0;  // See DefragSchedule, also for the next.
   std::atomic<uint32_t> defrag_effort = 0;
-  Counter defrag_ms;          // The time during which passes were running.
-  Counter current_defrag_ms;  // The same since the last pause between passes.
+  std::atomic<uint32_t> change_streams = 0;  // See MemoryShares::feeds_redis.
+  Counter defrag_ms;                         // The time during which passes were running.
+  Counter current_defrag_ms;                 // The same since the last pause between passes.
 };
 
 // One shard writes it.

@@ -239,6 +239,15 @@ uint64_t ReplicaDispatch::RoomOnReplicas(uint32_t partition, uint64_t bytes) {
   return MeasureReplicaRoom(loop_, partition, bytes);
 }
 
+bool ReplicaDispatch::HasRedisReplicas() {
+  const auto feeds_redis = [this](const ClusterNode& node) {
+    const auto shares = loop_.shared().memory_board.Peer(node.id);
+    return node.connected && shares && shares->feeds_redis;
+  };
+  return loop_.shared().memory.change_streams != 0 ||
+         std::ranges::any_of(loop_.state().topology->nodes, feeds_redis);
+}
+
 // A fifth of the disk is reserved for checkpoints, which need space before they free any.
 bool ReplicaDispatch::DiskIsShort() const {
   const auto space = storage::SystemDisk().Space(loop_.settings().dir);

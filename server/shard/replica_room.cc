@@ -11,6 +11,7 @@ MemoryShares OwnMemoryShares(ShardLoop& loop) {
   constexpr uint64_t kUnlimited = uint64_t{1} << 62;
   MemoryShares own{DataBudget(loop.group(), loop.settings()),
                    loop.shared().memory_board.OwnReplicas()};
+  own.feeds_redis = loop.shared().memory.change_streams != 0;
   if (own.budget == 0) return own;
   const uint64_t exact = loop.shared().memory.data_budget.load(std::memory_order_relaxed);
   const uint64_t step = std::bit_floor(exact / 16 + 1);  // Every change is sent to all nodes.

@@ -23,6 +23,7 @@ struct MemoryShares {
   uint64_t budget = 0;  // For all its replicas together. 0 means no limit.
   std::vector<ReplicaMemory> replicas;
   uint64_t capacity = 0;  // What the budget would be without maxmemory, roughly. 0 means unknown.
+  bool feeds_redis = false;  // It keeps a stream for Redis replicas, which need values whole.
   bool operator==(const MemoryShares&) const = default;
 };
 

@@ -27,7 +27,7 @@ struct WorkspaceOptions {
   size_t small_bytes_max = 2 << 10;
   // A participant serves no other client while it encodes a piece of a value.
   size_t piece_bytes = 4 << 20;
-  // RENAME and COPY stage a value with this much memory, which costs Redis replicas a full sync.
+  // RENAME and COPY stage a value with this much memory, unless there are Redis replicas.
   size_t staged_bytes_min = 8 << 20;
 };
 

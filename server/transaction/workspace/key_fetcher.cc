@@ -11,10 +11,15 @@ constexpr size_t kTrialReplyBytesMax = 256 << 20;
 constexpr int kFreeRestarts = 4;
 
 // On a node that is short of memory, a smaller value counts too.
-bool IsHugeCopy(const KeyCopy& copy, const WorkspaceOptions& options) {
+bool IsHugeCopy(const KeyCopy& copy, const CoordinatorEnvironment& env) {
   constexpr size_t kCopiesWithoutStaging = 10;
+  constexpr size_t kRedisArgumentBytesMax = 512 << 20;
+  const WorkspaceOptions& options = env.workspace;
   if (!copy.value.empty() || copy.memory_bytes < options.staged_bytes_min / 8) return false;
-  return copy.memory_bytes >= options.staged_bytes_min ||
+  // Staging would cost Redis replicas a full sync.
+  const size_t bytes_min =
+      env.services.HasRedisReplicas() ? kRedisArgumentBytesMax : options.staged_bytes_min;
+  return copy.memory_bytes >= bytes_min ||
          !base::MayAllocate(options.memory, base::MemoryUse::kWork,
                             kCopiesWithoutStaging * copy.memory_bytes);
 }
@@ -113,7 +118,7 @@ void KeyFetcher::Accept(StepReply reply) {
     const KeyName name{copy.database, copy.key};
     if (!copy.value.empty()) cursors_.erase(name);
     // A huge value is fetched only once a run has found that its stub is not enough.
-    if (IsHugeCopy(copy, env_.workspace) && copies_.huge.insert(name).second) cursors_.erase(name);
+    if (IsHugeCopy(copy, env_) && copies_.huge.insert(name).second) cursors_.erase(name);
     // The pieces join in a string that doubles, and each run decodes it.
     const size_t times = cursors_.contains(name) ? 3 : (copy.value.empty() ? 0 : 1);
     memory_bytes_ += sizeof copy + times * copy.memory_bytes;

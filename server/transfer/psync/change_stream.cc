@@ -89,10 +89,12 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
                std::bind_front(&ChangeStream::OnEntries, this),
                std::bind_front(&ChangeStream::OnFeedEnded, this)}) {
   if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
+  ++loop_.shared().memory.change_streams;
   FollowPartitions();
 }
 
 ChangeStream::~ChangeStream() {
+  --loop_.shared().memory.change_streams;
   loop_.group().OnAll([reader = reader_](Shard& shard) {
     for (const auto& host : shard.hosts().all()) {
       Partition& partition = host->partition();

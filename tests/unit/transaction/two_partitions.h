@@ -88,6 +88,7 @@ class TwoPartitions final : public CommandServices {
 
   std::array<HostFixture, 3> hosts = {Leader(2), Leader(2), Leader(1)};
   Cost cost;
+  bool has_redis_replicas = false;
   std::function<void()> before_round = [] {};
   // What the coordinator has counted.
   KeyCounts lookups;
@@ -132,6 +133,7 @@ class TwoPartitions final : public CommandServices {
   }
 
   // CommandServices
+  bool HasRedisReplicas() override { return has_redis_replicas; }
   scripting::Engine* scripts() override {
     ++cost.runs;
     return &engine_;

@@ -245,6 +245,24 @@ TEST_CASE("workspace: pieces stay small with many deadlines or one huge element"
   CHECK(cluster.cost.reply_bytes_max < 5000);
 }
 
+TEST_CASE("workspace: with Redis replicas, a value is staged only for lack of memory") {
+  for (const bool is_short : {false, true}) {
+    FixedBudget budget(is_short ? 0 : 1 << 30);
+    TwoPartitions cluster;
+    cluster.has_redis_replicas = true;
+    WorkspaceOptions& options = cluster.coordinator.workspace_options();
+    options.memory = &budget;
+    options.piece_bytes = options.staged_bytes_min = 64 << 10;
+    cluster.Prepare({"set", "a", std::string(1 << 20, 'a')});
+    bool has_staged = false;
+    cluster.before_round = [&] {
+      has_staged = !storage::StagedValue::Names(cluster.hosts[0].host->keyspace()).empty();
+    };
+    cluster.Compare(CallWith({"rename a b"}));
+    CHECK(has_staged == is_short);
+  }
+}
+
 TEST_CASE("workspace: a reader starts again if a large value expires between its rounds") {
   TwoPartitions cluster;
   cluster.Prepare(WithNumbers({"rpush", "a"}, 1000));
