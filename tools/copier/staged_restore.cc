@@ -10,6 +10,7 @@
 #include "base/system_random.h"
 #include "storage/keyspace/value_builder.h"
 #include "tools/copier/payloads.h"
+#include "tools/copier/servers.h"
 
 namespace copier {
 namespace {
@@ -21,8 +22,6 @@ class PieceSender {
   // Returns the reply of RESTORE.FINISH, which is 0 if the target has lost the pieces.
   Result<Reply> Send(const storage::Item& item) {
     constexpr size_t kPieceBytes = 128 << 10;
-    // The target may lack the memory for the old value and the new one.
-    if (Result<Reply> deleted = Ask("unlink", {}); !deleted) return deleted;
     const std::string id = std::to_string(base::RandomBits() >> 1);
     const std::string size = std::to_string(storage::EncodedSizeIfKnown(item));
     uint64_t offset = 0;
@@ -33,7 +32,7 @@ class PieceSender {
       std::string_view rest = bytes;
       while (rest.size() >= (cursor == 0 ? 1 : kPieceBytes)) {
         const std::string piece(rest.substr(0, kPieceBytes));
-        Result<Reply> reply = Ask("restore.piece", {id, std::to_string(offset), size, piece});
+        Result<Reply> reply = SendPiece({id, std::to_string(offset), size, piece});
         if (!reply || reply->is_error()) return reply;
         rest.remove_prefix(piece.size());
         offset += piece.size();
@@ -45,6 +44,22 @@ class PieceSender {
   }
 
  private:
+  // The old value stays until the new one is complete, unless the target cannot hold both.
+  Result<Reply> SendPiece(const Words& arguments) {
+    constexpr int kPauseMs = 100;
+    constexpr int kPausesMax = 100;  // The target frees a large value in the background.
+    for (int pauses = 0;; ++pauses) {
+      Result<Reply> reply = Ask("restore.piece", arguments);
+      if (!reply || !reply->text.starts_with("OOM") || pauses == kPausesMax) return reply;
+      if (!has_unlinked_) {
+        const Result<Reply> deleted = Ask("unlink", {});
+        if (!deleted || deleted->integer != 1) return reply;
+        has_unlinked_ = true;
+      }
+      SleepMs(kPauseMs);
+    }
+  }
+
   Result<Reply> Ask(std::string name, const Words& arguments) {
     const KeyCommand command{restore_.database,
                              OnKey(restore_.keys[0], std::move(name), arguments).words};
@@ -55,6 +70,7 @@ class PieceSender {
 
   Target& target_;
   const Command& restore_;
+  bool has_unlinked_ = false;
 };
 
 }  // namespace

@@ -105,6 +105,7 @@ class OneServer(fixture.Backups):
         self.assertEqual(self.target.call("LINDEX", "RPUSH", -1), parts[-1])
         self.target.call("LSET", "RPUSH", 50, "other")
         self.fails("not in the backup", self.target, "restore", self.file)
+        self.assertNotIn("cmdstat_unlink", str(self.target.call("INFO", "commandstats")))
 
     def test_missing_rights_are_found_first(self) -> None:
         self.source.call("SET", "other", "1")
