@@ -20,11 +20,11 @@ void CommandMemory::Ask(const MemoryNeed& need) {
   held_.Settle();
   const EffectLog* const log = call_.environment_.log;
   base::Reservation stored(budget, base::MemoryUse::kData);
-  if (need.stored > base::kUnreservedBytes) {
+  if (need.stored + need.built > base::kUnreservedBytes) {
     // Followers repeat the work of a command that is logged as it is.
     const size_t repeated = need.logged != 0 ? need.logged : added_bytes_ + need.used;
-    refused_ = (log != nullptr && !log->ReplicasMayHold(need.stored + repeated)) ||
-               !stored.Grow(need.stored);
+    refused_ = (log != nullptr && !log->ReplicasMayHold(need.stored + need.built + repeated)) ||
+               (need.stored != 0 && !stored.Grow(need.stored));
   }
   const size_t logged = log != nullptr && need.logged != 0 ? log->MemoryToLog(need.logged) : 0;
   refused_ = refused_ || !base::MayAllocate(budget, base::MemoryUse::kWork, need.used + logged);

@@ -25,8 +25,9 @@ struct MemoryNeed {
   size_t used = 0;    // The handler frees it.
   size_t stored = 0;  // The keys keep it.
   size_t logged = 0;  // Effects, which the log and replication copy.
+  size_t built = 0;   // Like `stored`, but only the other replicas have yet to allocate it.
 
-  size_t sum() const { return used + stored + logged; }
+  size_t sum() const { return used + stored + logged + built; }
 };
 
 // After one refusal it refuses everything, so a loop may leave the error to Check.

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/family.h"
 #include "server/call/numbers.h"
@@ -69,14 +70,13 @@ void SetAccess(Call& call, storage::Item& item, const RestoreOptions& options) {
 storage::ItemPtr TakePayload(Call& call, const storage::rdb::Payload& payload, std::string_view key,
                              int64_t expire_at_ms) {
   storage::rdb::Reader in(payload.value);
-  storage::ItemPtr item =
-      storage::rdb::DecodeItem(key, in,
-                               {.hash_seed = call.keyspace().hash_seed(),
-                                .thresholds = call.thresholds(),
-                                .expire_at_ms = expire_at_ms,
-                                .version = payload.version,
-                                .memory = FromOwnLog(call) ? nullptr : call.memory(),
-                                .memory_use = base::MemoryUse::kData});
+  storage::ItemPtr item = storage::rdb::DecodeItem(key, in,
+                                                   {.hash_seed = call.keyspace().hash_seed(),
+                                                    .thresholds = call.thresholds(),
+                                                    .expire_at_ms = expire_at_ms,
+                                                    .version = payload.version,
+                                                    .memory = call.memory(),
+                                                    .memory_use = base::MemoryUse::kData});
   constexpr uint64_t kArgumentBytesMax = 512 << 20;
   if (item != nullptr && (in.longest_string() <= kArgumentBytesMax || call.applying())) return item;
   // A client may exceed that only with a string that holds many elements. Version 0.2.0 refuses it.
@@ -233,7 +233,7 @@ void Restore(Call& call) {
   // Followers must hold the value too, and its request has shown only the payload's size.
   const size_t expansion =
       item->memory_bytes() - std::min(item->memory_bytes(), call.args[3].size());
-  if (!call.applying() && !call.MayStore(expansion)) return;
+  if (!CommandMemory(call).Check({.built = expansion})) return;
   if (!MayDetachDeadlines(call, *item)) return;
   const std::vector<FieldDeadline> deadlines = DetachDeadlines(call, *item);
   if (item->type() == storage::Type::kStream && !call.MayLog(Feature::kStreams))
