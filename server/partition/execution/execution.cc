@@ -157,10 +157,13 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   return wrote_ ? Gate{.index = entry_.index()} : gates_.GateOfRead();
 }
 
-void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply) {
+void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply,
+                                 base::MemoryBudget* memory) {
   reply.NeverOverflow();
   environment_.applying = true;
+  std::swap(environment_.memory, memory);
   Execute(request, reply);
+  environment_.memory = memory;
   environment_.applying = false;
 }
 

@@ -29,8 +29,8 @@ class Execution final : private CommandRunner, private EffectLog {
   // See Partition::Execute.
   Gate Execute(const Request& request, resp::Writer& reply);
   // Runs a command of a Redis master. It needs no admission, and sees expired keys as the master
-  // did.
-  void ExecuteForMaster(const Request& request, resp::Writer& reply);
+  // did. Only `memory` can refuse it.
+  void ExecuteForMaster(const Request& request, resp::Writer& reply, base::MemoryBudget* memory);
   // Applies and logs an effect that a coordinator has computed. It emits no keyspace events.
   void ApplyEffect(const Request& effect);
   // Deletes the key if it has expired. Returns false if it is live or was already absent.
@@ -67,7 +67,9 @@ class Execution final : private CommandRunner, private EffectLog {
   void Log(int database, std::span<const std::string_view> command) override;
   size_t BytesLeft() const override { return entry_.BytesLeft(); }
   size_t MemoryToLog(size_t bytes) const override { return entry_.MemoryFor(bytes); }
-  bool ReplicasMayHold(size_t more_bytes) const override { return eviction_.MayStore(more_bytes); }
+  bool ReplicasMayHold(size_t more_bytes) const override {
+    return environment_.applying || eviction_.MayStore(more_bytes);
+  }
   bool IsDecided() const override { return running_ != nullptr && running_->is_decided; }
   bool MayRunAgain() const override;
   void KeepWatches() override { added_flags_ = kKeepsWatches; }

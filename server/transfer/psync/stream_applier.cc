@@ -7,12 +7,15 @@
 #include "server/call/ticks.h"
 #include "server/platform/logging/logging.h"
 #include "server/transfer/psync/definition_edits.h"
+#include "server/transfer/redis/replay_budget.h"
 #include "server/transfer/redis/tags_message.h"
 
 namespace server {
 namespace {
 
 constexpr uint64_t kRetryApplyMs = 10;
+constexpr const char* kMasterDataTooLarge =
+    "the data does not fit into memory; give the server more memory, or raise maxmemory-process";
 
 bool ChangesLibraries(const MasterStream::Step& step) {
   return step.command->verb() == Verb::kManageFunctions;
@@ -68,8 +71,7 @@ bool StreamApplier::WaitsForMemory() {
   }
   if (!memory_deadline_ms_) memory_deadline_ms_ = loop_.monotonic_ms() + kWaitMs;
   if (loop_.monotonic_ms() < *memory_deadline_ms_) return true;
-  error_ =
-      "the data does not fit into memory; give the server more memory, or raise maxmemory-process";
+  error_ = kMasterDataTooLarge;
   return false;
 }
 
@@ -136,17 +138,20 @@ std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partit
 
   reply_.clear();
   resp::Writer writer(reply_, 2);
+  const bool is_script = (command.flags & kMayWrite) != 0;
+  // The interpreter keeps its budget beyond the command.
+  ReplayBudget memory(is_script ? nullptr : loop_.state().memory);
   const uint64_t began = ReadTicks();
   partition.execution().ExecuteForMaster({.command = &command,
                                           .args = step.args,
                                           .raw = step.raw,
                                           .database = step.database,
                                           .first_key = {}},
-                                         writer);
+                                         writer, memory.get());
   const std::string_view failure = writer.FailureAt(0);
   command_stats_.OnNested(command, ReadTicks() - began, failure);
+  if (memory.refused()) return kMasterDataTooLarge;
   // Masters before Redis 7 may send whole scripts, even those that failed after a write.
-  const bool is_script = (command.flags & kMayWrite) != 0;
   if (failure.empty() || (is_script && ErrorCodeOf(failure) != "NOSCRIPT")) return {};
   std::string error = std::string(command.name) + " failed with ";
   resp::AppendQuoted(reply_.substr(1, std::min<size_t>(reply_.size() - 3, 200)), error);

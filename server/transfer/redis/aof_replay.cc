@@ -5,6 +5,7 @@
 
 #include "base/parse_number.h"
 #include "server/transfer/redis/load_errors.h"
+#include "server/transfer/redis/replay_budget.h"
 
 namespace server {
 namespace {
@@ -151,7 +152,10 @@ storage::Status AofReplay::Run(const AofCommand& command, storage::rdb::Reader& 
   for (const size_t size : command.sizes)
     args_.emplace_back(std::exchange(next, next + size), size);
   if (VerbOf(args_[0]) == Verb::kSelect) return Select(command.offset);
-  const std::string failure = Execute();
+  ReplayBudget memory(options_.memory);
+  const std::string failure = Execute(memory.get());
+  if (memory.refused())
+    return NoMemoryToLoad(command.offset, "the command " + QuotedExcerpt(command.name()));
   if (failure.empty()) return {};
   const std::string key = args_.size() > 1 ? " " + QuotedExcerpt(args_[1]) : "";
   return LoadErrorAt(
@@ -171,7 +175,7 @@ storage::Status AofReplay::Select(uint64_t offset) {
   return {};
 }
 
-std::string AofReplay::Execute() {
+std::string AofReplay::Execute(base::MemoryBudget* memory) {
   if (IsIndexCommand(args_[0])) {
     if (std::ranges::count(data_.warnings, kIndexCommandsSkipped) == 0)
       data_.warnings.emplace_back(kIndexCommandsSkipped);
@@ -185,7 +189,7 @@ std::string AofReplay::Execute() {
   const bool writes = command->Has(kWrite) || (command->Has(kRead) && command->Has(kMayReplicate));
   // A lease is no data, and no Redis logs one.
   if (writes && command->handler != nullptr && verb != Verb::kLeaseKey)
-    return CallHandler(*command);
+    return CallHandler(*command, memory);
   if (verb == Verb::kManageFunctions)
     return FailsWith(ApplyFunctionCommand(args_, data_.libraries));
   if ((verb == Verb::kRunSource || verb == Verb::kRunDigest) && command->Has(kMayWrite)) {
@@ -197,12 +201,12 @@ std::string AofReplay::Execute() {
   return changes_no_key ? "" : "cannot be replayed";
 }
 
-std::string AofReplay::CallHandler(const Command& command) {
+std::string AofReplay::CallHandler(const Command& command, base::MemoryBudget* memory) {
   const Call::Environment environment{.applying = true,
                                       .random = &random_,
                                       .thresholds = &options_.thresholds,
                                       .databases = options_.databases,
-                                      .memory = options_.memory};
+                                      .memory = memory};
   reply_.clear();
   resp::Writer writer(reply_, 2);
   Call call(args_, writer, environment,

@@ -173,5 +173,13 @@ TEST_CASE("rdb pieces: a command of an append-only file that does not fit is no 
   }
 }
 
+TEST_CASE("rdb pieces: a short command that expands beyond the memory ends the load") {
+  FillingBudget budget(3 << 20);
+  CheckRefused(LoadAof(Aof({"setrange k 9000000 x"}), {.memory = &budget}),
+               "ran out at the command \"setrange\"");
+  CheckRefused(LoadAof(Aof({"setrange k 1700000 x", "copy k other"}), {.memory = &budget}),
+               "does not fit into memory");
+}
+
 }  // namespace
 }  // namespace server
