@@ -14,6 +14,10 @@ namespace {
 // Like a process that keeps all that it was granted.
 struct FillingBudget : FixedBudget {
   using FixedBudget::FixedBudget;
+  base::Grant Take(const Request& request) override {
+    return FixedBudget::Take(request) == base::Grant::kYes ? base::Grant::kYes
+                                                           : base::Grant::kNever;
+  }
   void Return(base::MemoryUse /*use*/, size_t /*bytes*/) override {}
 };
 
@@ -179,6 +183,24 @@ TEST_CASE("rdb pieces: a short command that expands beyond the memory ends the l
                "ran out at the command \"setrange\"");
   CheckRefused(LoadAof(Aof({"setrange k 1700000 x", "copy k other"}), {.memory = &budget}),
                "does not fit into memory");
+}
+
+TEST_CASE("rdb pieces: a save waits for memory that clients hold") {
+  struct BusyBudget : FixedBudget {
+    using FixedBudget::FixedBudget;
+    base::Grant Take(const Request& request) override {
+      return ++requests < 3 ? base::Grant::kLater : FixedBudget::Take(request);
+    }
+    int requests = 0;
+  };
+  storage::Keyspace keyspace(1);
+  storage::Item* item = storage::ItemFactory::NewCollection("k", storage::Type::kList, 1);
+  item->list().PushBack(std::string(2 << 20, 'x'));
+  keyspace.database(0).Insert(keyspace.Hash("k"), item);
+  MemoryFile file;
+  BusyBudget budget(8 << 20);
+  CHECK(ExportKeyspace(keyspace, file, {.memory = &budget}).has_value());
+  CHECK(budget.requests >= 3);
 }
 
 }  // namespace
