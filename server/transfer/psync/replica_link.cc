@@ -14,13 +14,18 @@ constexpr int64_t kReplicaChunkBytes = 512 << 10;
 
 }  // namespace
 
+int64_t BacklogBytesMax(const Settings& settings) {
+  const auto process = static_cast<int64_t>(settings.process_bytes_max());
+  return std::min(settings.repl_backlog_size, process != 0 ? process / 4 : INT64_MAX);
+}
+
 int64_t UnsentBytesMax(const Settings& settings) {
   int64_t limit = settings.client_output_buffer_limit[kReplicaClient].hard_bytes;
   if (limit == 0) limit = INT64_MAX;
   // A replica that has stopped must not evict the keys.
   if (const auto process = static_cast<int64_t>(settings.process_bytes_max()); process != 0)
     limit = std::min(limit, process / 8);
-  return std::max(limit, settings.repl_backlog_size);
+  return std::max(limit, BacklogBytesMax(settings));
 }
 
 ReplicaLink::ReplicaLink(RdbWorker& worker, SyncRequest request, std::function<void()> on_ready)

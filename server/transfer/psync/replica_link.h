@@ -66,7 +66,9 @@ class ReplicaLink {
   base::Lifetime lifetime_;
 };
 
-// As in Redis, the hard limit of replicas is at least repl-backlog-size.
+// repl-backlog-size, but at most a quarter of the process's memory.
+int64_t BacklogBytesMax(const Settings& settings);
+// As in Redis, the hard limit of replicas is at least the backlog's size.
 int64_t UnsentBytesMax(const Settings& settings);
 
 }  // namespace server

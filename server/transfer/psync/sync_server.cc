@@ -126,7 +126,7 @@ void SyncServer::Advance() {
   if (stream_) {
     Backlog& backlog = stream_->backlog();
     replicas_.Advance(stream_.get());
-    int64_t needed = backlog.end() - loop_.settings().repl_backlog_size;
+    int64_t needed = backlog.end() - BacklogBytesMax(loop_.settings());
     for (const auto& link : replicas_.links()) needed = std::min(needed, link->needed_offset());
     backlog.ReleaseBelow(needed);
   }
