@@ -28,16 +28,16 @@ double PerByte(double bytes, size_t of_bytes) {
 
 }  // namespace
 
-bool IndexMemory::Allows(base::MemoryUse use, size_t bytes) {
+base::Grant IndexMemory::Ask(base::MemoryUse use, size_t bytes) {
   constexpr size_t kUnaskedBytesMax = 256 << 10;
   if (unasked_bytes + bytes <= kUnaskedBytesMax) {
     unasked_bytes += bytes;
-    return true;
+    return base::Grant::kYes;
   }
   // The tables report their growth after each operation, which may pass the mark.
-  if (!base::MayAllocate(budget, use, bytes + 2 * kUnaskedBytesMax)) return false;
-  unasked_bytes = 0;
-  return true;
+  const base::Grant grant = base::Reservation(budget, use).GrowOrWait(bytes + 2 * kUnaskedBytesMax);
+  if (grant == base::Grant::kYes) unasked_bytes = 0;
+  return grant;
 }
 
 LiveIndex::LiveIndex(ParsedIndexPtr parsed, storage::Keyspace& keyspace, IndexMemory& memory,
@@ -142,11 +142,16 @@ void LiveIndex::EndDisplacing() {
 bool LiveIndex::Run(int64_t now_ms, int64_t& work, Operation operation) {
   constexpr int64_t kBulkWaitMs = 2000;
   constexpr int64_t kChangeWaitMs = 10'000;
+  constexpr int64_t kBusyWaitMs = 40'000;  // Longer than a client may hold memory without progress.
   const bool is_bulk = !is_built_ || key_growth_bytes_ > kBulkBytes;
   const auto before = static_cast<int64_t>(table_bytes());
+  base::Grant grant = base::Grant::kYes;
   const std::optional<uint64_t> done = operation([&](size_t bytes) {
     refused_bytes_ = bytes;
-    return memory_.Allows(is_bulk ? base::MemoryUse::kData : base::MemoryUse::kWrite, bytes);
+    const bool is_large = is_bulk || std::cmp_greater(bytes, kBulkBytes);
+    const base::MemoryUse use = is_large ? base::MemoryUse::kWork : base::MemoryUse::kUpkeep;
+    grant = memory_.Ask(is_built_ ? use : base::MemoryUse::kData, bytes);
+    return grant == base::Grant::kYes;
   });
   const int64_t growth = static_cast<int64_t>(table_bytes()) - before;
   key_growth_bytes_ += growth;
@@ -159,7 +164,9 @@ bool LiveIndex::Run(int64_t now_ms, int64_t& work, Operation operation) {
     refused_bytes_ = 0;
   } else {
     if (!refused_since_ms_) refused_since_ms_ = now_ms;
-    stops = std::abs(now_ms - *refused_since_ms_) >= (is_bulk ? kBulkWaitMs : kChangeWaitMs);
+    const int64_t hopeless_ms = is_bulk ? kBulkWaitMs : kChangeWaitMs;
+    stops = std::abs(now_ms - *refused_since_ms_) >=
+            (grant == base::Grant::kLater ? kBusyWaitMs : hopeless_ms);
   }
   if ((is_bulk || growth > kBulkBytes) && memory_.displaced_bytes) {
     if (!node_displaced_bytes_) node_displaced_bytes_ = memory_.displaced_bytes;
@@ -259,7 +266,7 @@ int64_t LiveIndex::Build(int64_t now_ms, int64_t work) {
 // Queries find unlinked vectors too, so a refusal does not stop the index.
 int64_t LiveIndex::Link(int64_t work) {
   while (work > 0 && table_ && table_->unlinked() != 0) {
-    if (!memory_.Allows(base::MemoryUse::kData, 0)) break;
+    if (memory_.Ask(base::MemoryUse::kData, 0) != base::Grant::kYes) break;
     const size_t before = table_bytes();
     work -= static_cast<int64_t>(table_->LinkOne());
     memory_.unasked_bytes += std::max(table_bytes(), before) - before;

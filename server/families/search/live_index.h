@@ -1,7 +1,7 @@
 // Keeps one index of one replica in step with the keys. A write only notes its key. The key is
 // indexed later, in the background or before the next query.
 //
-// An index that is refused memory waits for a moment. Then it stops, and holds nothing.
+// An index that is refused memory waits for a while. Then it stops, and holds nothing.
 #pragma once
 
 #include <atomic>
@@ -24,7 +24,7 @@ namespace server::search {
 // The indexes of a replica share it.
 struct IndexMemory {
   // Asks the budget once the small allocations add up.
-  bool Allows(base::MemoryUse use, size_t bytes);
+  base::Grant Ask(base::MemoryUse use, size_t bytes);
 
   base::MemoryBudget* budget = nullptr;
   // See StoppedIndexes::displaced_bytes. Null unless the node is a full cache.
@@ -64,6 +64,7 @@ class LiveIndex {
   void Stop();
   void Resume(int64_t now_ms);
   bool is_stopped() const { return need_ != nullptr; }
+  bool awaits_memory() const { return refused_since_ms_.has_value(); }
   size_t EstimateNeed() const;  // Of a stopped index, for the present keys.
 
   bool is_built() const { return is_built_; }

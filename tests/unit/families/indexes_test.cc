@@ -500,5 +500,19 @@ TEST_CASE("indexes: a step that delivers all matches is cut by its bytes") {
   CHECK(table.Hits(all).size() == 20);
 }
 
+TEST_CASE("indexes: an index outlasts clients that hold all memory") {
+  FixedBudget budget(64 << 20);
+  Table table("SCHEMA x TEXT");
+  table.Idle();
+  table.all().memory.budget = &budget;
+  budget.held_bytes = budget.bytes_max;
+  table.replica.Lead({"hset", "k", "x", ManyWords(0, 9000)});
+  table.Idle();
+  table.Idle(31'000);
+  REQUIRE(table.index.awaits_memory());
+  budget.held_bytes = 0;
+  CHECK(table.Find({"w8999"}) == Keys{"k"});
+}
+
 }  // namespace
 }  // namespace server::index_tests
