@@ -514,5 +514,17 @@ TEST_CASE("indexes: an index outlasts clients that hold all memory") {
   CHECK(table.Find({"w8999"}) == Keys{"k"});
 }
 
+TEST_CASE("indexes: the matches of a JSON path need memory") {
+  FixedBudget budget(0);
+  Table table("ON JSON SCHEMA $[*] AS n NUMERIC");
+  table.all().memory.budget = &budget;
+  std::string nulls = "[null";
+  for (int i = 0; i < 50'000; ++i) nulls += ",null";
+  table.replica.Lead({"json.set", "k", "$", nulls + "]"});
+  table.Idle();
+  CHECK(table.index.awaits_memory());
+  CHECK(table.index.table().failures() == 0);
+}
+
 }  // namespace
 }  // namespace server::index_tests

@@ -111,6 +111,21 @@ Outcome AddNode(const queries::Field& field, json::Node node, FieldValues& value
   return {};
 }
 
+// Lets a JSON path ask for the memory of its matches.
+class MatchMemory final : public base::MemoryBudget {
+ public:
+  explicit MatchMemory(MayAllocate may_allocate) : may_allocate_(may_allocate) {}
+
+  base::Grant Take(const Request& request) override {
+    return may_allocate_(request.bytes) ? base::Grant::kYes : base::Grant::kNever;
+  }
+  void Settle(size_t /*bytes*/) override {}
+  void Return(base::MemoryUse /*use*/, size_t /*bytes*/) override {}
+
+ private:
+  const MayAllocate may_allocate_;
+};
+
 }  // namespace
 
 vectors::Space SpaceOf(const queries::VectorOptions& options) {
@@ -154,10 +169,13 @@ queries::Result<std::optional<std::string>> Source::HashField(std::string_view n
   return std::string(*value);
 }
 
-std::optional<std::vector<json::Match>> Source::Select(const json::Path& path) const {
+queries::Result<std::optional<std::vector<json::Match>>> Source::Select(
+    const json::Path& path) const {
   const auto& document = static_cast<const json::Document&>(item_.family());
-  json::Budget budget(json::Budget::StepsFor(document.memory_bytes()));
+  MatchMemory memory(may_allocate_);
+  json::Budget budget(json::Budget::StepsFor(document.memory_bytes()), json::Allowance(&memory));
   json::Selection selection = json::Select(path.segments, document.root(), budget);
+  if (budget.lacks_memory()) return queries::NoMemory();
   if (budget.exhausted()) return std::nullopt;
   return std::move(selection.matches);
 }
@@ -173,7 +191,9 @@ queries::Result<FieldValues> Source::Read(const queries::Field& field) const {
     if (!added) return tl::unexpected(added.error());
     return values;
   }
-  const std::optional<std::vector<json::Match>> matches = Select(field.json_path);
+  const auto selected = Select(field.json_path);
+  if (!selected) return tl::unexpected(selected.error());
+  const std::optional<std::vector<json::Match>>& matches = *selected;
   if (!matches) return Unfit(field, "has a path that needs too many steps");
   for (const json::Match& match : *matches) {
     if (match.node.kind() == json::Kind::kNull) continue;
@@ -224,7 +244,9 @@ queries::Result<std::optional<queries::LoadedValue>> Source::Load(std::string_vi
     value.text = std::move(*bytes);
     return value;
   }
-  const std::optional<std::vector<json::Match>> matches = Select(path);
+  const auto selected = Select(path);
+  if (!selected) return tl::unexpected(selected.error());
+  const std::optional<std::vector<json::Match>>& matches = *selected;
   if (!matches) return tl::unexpected<std::string>("ERR A path to return needs too much work");
   if (matches->empty()) return std::nullopt;
   const json::Node first = matches->front().node;

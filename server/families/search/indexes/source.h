@@ -47,7 +47,8 @@ class Source {
   queries::Result<std::optional<std::string>> HashField(std::string_view name) const;
   queries::Result<std::string> Print(std::span<const json::Match> matches, bool as_array,
                                      size_t bytes_max) const;
-  std::optional<std::vector<json::Match>> Select(const json::Path& path) const;  // Unless too slow.
+  // Returns nullopt if it is too slow.
+  queries::Result<std::optional<std::vector<json::Match>>> Select(const json::Path& path) const;
 
   const storage::Item& item_;
   const int64_t now_ms_;
