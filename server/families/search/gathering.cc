@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "discovery/slots.h"
+#include "resp/memory_errors.h"
 #include "server/api/scatter.h"
+#include "server/call/replies.h"
 #include "server/commands/session/session_call.h"
 
 namespace server::search {
@@ -14,6 +16,7 @@ namespace {
 constexpr uint32_t kRoundWork = 500'000;  // Of one step in each partition together.
 constexpr uint32_t kStepWorkMin = 100'000;
 constexpr int64_t kMemoryPollMs = 20;
+constexpr int64_t kStepRetryMs = 100;
 constexpr int64_t kEvictsAfterMs = 1000;  // The end of other queries often frees enough.
 constexpr int64_t kMemoryWaitMsMax = 20'000;
 
@@ -42,9 +45,11 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
 
  private:
   queries::QueryMemory& memory() const { return gathering_.receiver->memory; }
+  bool lacks_memory() const { return step_lacks_memory_ || memory().refused(); }
 
   // Returns no partitions while it waits for memory.
   std::vector<uint32_t> Begin() override {
+    if (step_lacks_memory_) return {};
     if (next_selection_) return BeginWithKeys(*std::exchange(next_selection_, std::nullopt));
     keys_.clear();
     if (first_selection_)
@@ -80,9 +85,13 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
   void AwaitMemory() {
     gathering_.receiver->Restart();
     memory().Release();
-    waited_ms_ += kMemoryPollMs;
+    const int64_t pause_ms = step_lacks_memory_ ? kStepRetryMs : kMemoryPollMs;
+    waited_ms_ += pause_ms;
     if (waited_ms_ > kMemoryWaitMsMax) return Answer(Timeout());
-    node_.scheduler.After(kMemoryPollMs, [this, self = shared_from_this()] { Start(); });
+    node_.scheduler.After(pause_ms, [this, self = shared_from_this()] {
+      step_lacks_memory_ = false;
+      Start();
+    });
   }
 
   Deferred Ask(const Step& step) override {
@@ -107,8 +116,16 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     return reply.state != StepReply::State::kDone ? Next(reply.next) : std::nullopt;
   }
 
+  void OnFailure(Outcome error) override {
+    if (resp::WantedMemoryOf(error.reply) == 0 &&
+        error.reply != commands::ErrorReply(queries::kNoMemoryForStep))
+      return Answer(std::move(error));
+    step_lacks_memory_ = true;
+    Restart();
+  }
+
   void EndRound() override {
-    if (memory().refused()) return AwaitMemory();
+    if (lacks_memory()) return AwaitMemory();
     if (std::exchange(gathering_.request.task, task_) != task_) {
       gathering_.request.counts = {counts_};
       return StartRound();
@@ -126,7 +143,7 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
   }
 
   Outcome Timeout() const override {
-    if (memory().refused()) return Outcome::Refused(queries::NoMemory().value());
+    if (lacks_memory()) return Outcome::Refused(queries::NoMemory().value());
     return is_building_ ? Outcome::Refused("TRYAGAIN The index is still being built")
                         : Scatter::Timeout();
   }
@@ -136,6 +153,7 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
   const Task task_ = gathering_.request.task;
   queries::TextCounts counts_;
   bool is_building_ = false;
+  bool step_lacks_memory_ = false;
   int64_t waited_ms_ = 0;  // For memory.
 
   // For the round of Receiver::Sequel. If that round is abandoned, the first one is repeated too.

@@ -8,6 +8,7 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/families/search/family.h"
+#include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
 #include "server/platform/acl/user.h"
 
@@ -138,6 +139,7 @@ queries::Result<StepReply> StepRun::Run() {
   if (!index_.is_built() && describes) {
     reply_.total = user_ == nullptr ? index_.table().size() : 0;
   } else if (!index_.IsCurrent(call_.now_ms)) {
+    if (index_.awaits_memory()) return tl::unexpected<std::string>(queries::kNoMemoryForStep);
     reply_.state = index_.is_built() ? StepReply::State::kMore : StepReply::State::kBuilding;
   } else if (const auto query = ParseQuery(index_.schema(), request_.selection.query); !query) {
     return tl::unexpected(query.error());

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
 #include "storage/keyspace/defragmenter.h"
 #include "tests/unit/families/sketch_harness.h"
@@ -78,7 +79,8 @@ class Table {
                                .position = position,
                                .now_ms = replica.now_ms,
                                .work = work,
-                               .find = find});
+                               .find = find,
+                               .memory = all().memory.budget});
   }
 
   // The hits of all steps. `between` runs after each.
@@ -524,6 +526,19 @@ TEST_CASE("indexes: the matches of a JSON path need memory") {
   table.Idle();
   CHECK(table.index.awaits_memory());
   CHECK(table.index.table().failures() == 0);
+}
+
+TEST_CASE("indexes: a step tells whether waiting for memory can help") {
+  FixedBudget budget(1 << 20);
+  Table table("SCHEMA n NUMERIC");
+  table.replica.Lead({"hset", "k", "x", std::string(200'000, 'x')});
+  table.all().memory.budget = &budget;
+  const queries::Selection one = {.query = {"*"}, .count = 1, .loads_all = true};
+  CHECK(table.Step(one, {}, 1).has_value());
+  budget.held_bytes = budget.bytes_max;
+  CHECK(table.Step(one, {}, 1).error() == queries::kNoMemoryForStep);
+  budget.bytes_max = 0;
+  CHECK(table.Step(one, {}, 1).error() == queries::NoMemory().value());
 }
 
 }  // namespace

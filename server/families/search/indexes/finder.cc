@@ -24,13 +24,23 @@ constexpr size_t kStreamedBytes = 256 << 10;
 struct StepMemory {
   bool operator()(size_t bytes) {
     unasked_bytes += bytes;
+    total_bytes += bytes;
     if (!refused && unasked_bytes > base::kUnreservedBytes)
       refused = !base::MayAllocate(budget, base::MemoryUse::kWork, std::exchange(unasked_bytes, 0));
     return !refused;
   }
 
+  // After a refusal. It makes a cache evict for the next attempt.
+  tl::unexpected<std::string> Fail() const {
+    const base::Grant grant =
+        base::Reservation(budget, base::MemoryUse::kWork).GrowOrWait(total_bytes);
+    if (grant == base::Grant::kNever) return queries::NoMemory();
+    return tl::unexpected<std::string>(queries::kNoMemoryForStep);
+  }
+
   base::MemoryBudget* budget;
   size_t unasked_bytes = 0;
+  size_t total_bytes = 0;
   bool refused = false;
 };
 
@@ -263,12 +273,12 @@ queries::Result<Found> Finder::Run() {
       break;
     }
     if (const auto completed = Complete(candidate); !completed)
-      return tl::unexpected(completed.error());
+      return memory_.refused ? memory_.Fail() : tl::unexpected(completed.error());
     bytes += BytesOf(candidate.hit);
     if (bytes > queries::kHitsBytesMax) return tl::unexpected(std::string(queries::kHitsTooLarge));
     found.hits.push_back(std::move(candidate.hit));
   }
-  if (!memory_(bytes)) return queries::NoMemory();  // For the encoded hits.
+  if (!memory_(bytes)) return memory_.Fail();  // For the encoded hits.
   return found;
 }
 

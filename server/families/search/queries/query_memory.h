@@ -18,6 +18,10 @@ inline tl::unexpected<std::string> NoMemory() {
       "OOM The server lacks the memory for this query: ask for fewer results or fields");
 }
 
+// A step's error, after which the query starts again. Nodes compare the text.
+inline constexpr const char* kNoMemoryForStep =
+    "OOM The server lacks the memory for this query at the moment";
+
 class QueryMemory {
  public:
   enum Part { kRequests, kHits, kPage, kRows, kReply, kParts };
