@@ -132,7 +132,8 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     }
     if (gathering_.sequel) return gathering_.sequel();
     Receiver::Sequel sequel = gathering_.receiver->EndRound();
-    next_selection_ = std::move(sequel.selection);
+    if (sequel.selection)
+      (sequel.restarts ? first_selection_ : next_selection_) = std::move(sequel.selection);
     if (sequel.restarts || next_selection_) return Start();
     std::string reply = gathering_.receiver->Finish();
     memory().refused() ? AwaitMemory() : Answer(Outcome::Replied(std::move(reply)));

@@ -53,7 +53,8 @@ void WriteItemName(resp::Writer& reply, std::string_view name) {
 }
 
 // A page that skips many hits takes two rounds. The first finds its keys, and the second loads
-// their values. Both are ordinary queries, which 0.2.0 answers too.
+// their values. Both are ordinary queries, which 0.2.0 answers too. If the page keeps changing
+// between them, one round does both.
 class SearchReceiver final : public Receiver {
  public:
   SearchReceiver(QueryOptions options, int resp_version)
@@ -64,7 +65,8 @@ class SearchReceiver final : public Receiver {
   bool loads_later() const {
     constexpr uint64_t kSkippedMin = 20;
     constexpr uint64_t kKeysMax = 10'000;  // Each step of the second round names them.
-    return (options_.selection.loads_all || !options_.selection.loads.empty()) &&
+    return tries_ < kTriesMax &&
+           (options_.selection.loads_all || !options_.selection.loads.empty()) &&
            best_.count() >= options_.limit + kSkippedMin && options_.limit <= kKeysMax;
   }
 
@@ -83,9 +85,11 @@ class SearchReceiver final : public Receiver {
   }
 
   Sequel EndRound() override {
-    constexpr int kTriesMax = 3;
-    if (is_loading_)
-      return {.restarts = (has_changed_ || !unloaded_.empty()) && ++tries_ < kTriesMax};
+    if (is_loading_) {
+      Sequel sequel{.restarts = has_changed_ || !unloaded_.empty()};
+      if (sequel.restarts && ++tries_ == kTriesMax) sequel.selection = options_.selection;
+      return sequel;
+    }
     total_ = best_.total();
     std::vector<queries::Hit> hits = best_.Release();
     hits.resize(std::min<size_t>(options_.offset + options_.limit, hits.size()));
@@ -97,7 +101,6 @@ class SearchReceiver final : public Receiver {
 
     queries::Selection selection = options_.selection;
     selection.count = queries::kAllHits;
-    selection.scores = false;
     selection.in_keys.clear();
     for (size_t i = 0; i < page_.size(); ++i) unloaded_[page_[i].key] = i;
     for (const auto& [key, index] : unloaded_) selection.in_keys.push_back(key);
@@ -105,8 +108,6 @@ class SearchReceiver final : public Receiver {
   }
 
   std::string Finish() override {
-    total_ -= std::erase_if(
-        page_, [this](const queries::Hit& hit) { return unloaded_.contains(hit.key); });
     size_t bytes = 0;
     for (const queries::Hit& hit : page_) bytes += BytesOf(hit);
     if (!memory.Hold(queries::QueryMemory::kReply, bytes)) return {};
@@ -120,9 +121,11 @@ class SearchReceiver final : public Receiver {
   }
 
  private:
+  static constexpr int kTriesMax = 2;
+
   queries::Result<void> TakeValues(std::vector<queries::Hit>& hits) {
     const auto rank = [](const queries::Hit& hit) {
-      return std::tie(hit.distance, hit.has_sort_value, hit.sort_number, hit.sort_text);
+      return std::tie(hit.score, hit.distance, hit.has_sort_value, hit.sort_number, hit.sort_text);
     };
     for (queries::Hit& hit : hits) {
       const auto entry = unloaded_.extract(hit.key);
