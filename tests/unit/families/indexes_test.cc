@@ -541,5 +541,14 @@ TEST_CASE("indexes: a step tells whether waiting for memory can help") {
   CHECK(table.Step(one, {}, 1).error() == queries::NoMemory().value());
 }
 
+TEST_CASE("indexes: a query with INKEYS skips the other documents") {
+  Table table("SCHEMA n NUMERIC");
+  for (int i = 0; i < 3000; ++i) table.replica.Lead({"hset", std::to_string(i), "n", "1"});
+  int steps = 0;
+  const queries::Selection two = {.query = {"@n:[1 1]"}, .in_keys = {"2900", "7"}, .count = 9};
+  CHECK(table.Hits(two, 1, [&] { ++steps; }).size() == 2);
+  CHECK(steps <= 3);
+}
+
 }  // namespace
 }  // namespace server::index_tests

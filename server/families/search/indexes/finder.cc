@@ -211,6 +211,7 @@ std::vector<Doc> Finder::AskGraph(uint64_t vector_count) {
 bool Finder::SearchGraph() {
   const std::optional<queries::Nearest>& nearest = step_.query.nearest;
   if (!nearest || nearest->exact || count_ == 0 || step_.position.next != 0) return false;
+  if (!step_.selection.in_keys.empty() && named_.size() <= count_) return false;
   std::vector<Doc> found;
   // The nearest vectors may belong to few documents.
   for (uint64_t each = column_->vectors_per_document(); found.size() < count_; each *= 4) {
@@ -238,6 +239,11 @@ Doc Finder::Scan() {
       static_cast<Doc>(std::clamp<uint64_t>(budget / document_work, 1, Window::kSizeMax));
   const Doc end = contents_.documents.end();
   for (auto begin = static_cast<Doc>(std::min<uint64_t>(step_.position.next, end)); begin < end;) {
+    if (!step_.selection.in_keys.empty()) {
+      const auto next = std::ranges::lower_bound(named_, begin);
+      if (next == named_.end()) break;
+      begin = *next;
+    }
     const uint64_t work_before = work();
     Window window(begin, std::min(begin + size, end));
     Filter(window);
