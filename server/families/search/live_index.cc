@@ -129,6 +129,7 @@ size_t LiveIndex::EstimateNeed() const {
 
 void LiveIndex::Resume(int64_t now_ms) {
   need_.reset();
+  table_id = 0;
   large_key_.reset();
   used_ms = now_ms;
 }

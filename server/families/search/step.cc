@@ -8,6 +8,7 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/families/search/family.h"
+#include "server/families/search/indexes/source.h"
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
 #include "server/platform/acl/user.h"
@@ -34,6 +35,8 @@ class StepRun {
   int64_t CatchUp();
   void Describe();
   queries::Result<void> Find(const queries::Query& query, int64_t work);
+  queries::Result<bool> IsDocument(const storage::Item& item) const;
+  queries::Result<void> FindWithoutIndex(int64_t work);
   void DeleteHits();
 
   Call& call_;
@@ -120,6 +123,49 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
   return {};
 }
 
+// Whether the index would hold this key of its type.
+queries::Result<bool> StepRun::IsDocument(const storage::Item& item) const {
+  base::Reservation memory(call_.memory(), base::MemoryUse::kWork);
+  size_t read_bytes = 0;
+  const auto may_read = [&](size_t bytes) { return memory.Cover(read_bytes += bytes); };
+  const indexes::Source source(item, call_.now_ms, may_read);
+  for (const queries::Field& field : index_.schema().fields) {
+    const bool takes_any_bytes =
+        field.type == queries::FieldType::kText || field.type == queries::FieldType::kTag;
+    if (takes_any_bytes && !index_.schema().on_json) continue;
+    const queries::Result<indexes::FieldValues> read = source.Read(field);
+    if (!read && read.error() == queries::NoMemory().value())
+      return tl::unexpected<std::string>(queries::kNoMemoryForStep);
+    if (!read) return false;
+  }
+  return true;
+}
+
+// Finds the next keys of a stopped index. The position is a cursor of the database.
+queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
+  constexpr int64_t kScannedKeyWork = 1000;
+  const queries::Schema& schema = index_.schema();
+  std::vector<const storage::Item*> items;
+  const auto visit = [&](const storage::Item& item) {
+    work -= kScannedKeyWork;
+    if (!schema.Covers(item.key()) || !indexes::Source::Fits(schema, item, call_.now_ms)) return;
+    work -= static_cast<int64_t>(item.memory_bytes() / 4);
+    if (Admits(item.key())) items.push_back(&item);
+  };
+  uint64_t& cursor = reply_.next.position.next;
+  do {
+    cursor = call_.db().Scan(cursor, 1, visit);
+  } while (cursor != 0 && --work > 0);
+  for (const storage::Item* item : items) {
+    const queries::Result<bool> is_document = IsDocument(*item);
+    if (!is_document) return tl::unexpected(is_document.error());
+    if (*is_document) reply_.hits.emplace_back().key = item->key();
+  }
+  reply_.total = reply_.hits.size();
+  if (cursor != 0) reply_.state = StepReply::State::kMore;
+  return {};
+}
+
 void StepRun::DeleteHits() {
   for (const queries::Hit& hit : std::exchange(reply_.hits, {}))
     DeleteKey(call_, call_.Hash(hit.key));
@@ -135,8 +181,11 @@ queries::Result<StepReply> StepRun::Run() {
   if (!describes) index_.used_ms = call_.now_ms;
 
   const int64_t work = CatchUp();
-  if (index_.is_stopped() && !describes) return tl::unexpected(std::string(kIndexStopped));
-  if (!index_.is_built() && describes) {
+  if (index_.is_stopped() && !describes) {
+    if (request_.task != Task::kDelete) return tl::unexpected(std::string(kIndexStopped));
+    if (index_.table_id == 0) return StepReply{.state = StepReply::State::kLost};  // Just now.
+    if (const auto found = FindWithoutIndex(work); !found) return tl::unexpected(found.error());
+  } else if (!index_.is_built() && describes) {
     reply_.total = user_ == nullptr ? index_.table().size() : 0;
   } else if (!index_.IsCurrent(call_.now_ms)) {
     if (index_.awaits_memory()) return tl::unexpected<std::string>(queries::kNoMemoryForStep);

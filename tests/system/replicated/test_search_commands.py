@@ -268,6 +268,18 @@ class Alone(Searching):
         self.eventually(status, b"OK")
         self.assertEqual(client.call("FT.SEARCH", "index", "*", "LIMIT", 0, 0), [client.call("DBSIZE")])
 
+    def test_a_stopped_index_is_dropped_with_exactly_its_documents(self) -> None:
+        node = self.start_alone("--appendonly", "no", "--maxmemory-policy", "volatile-lru")
+        client = self.connect(node)
+        run_all(client, [("HSET", f"doc:{number}", "text", " ".join(f"w{number}x{word}" for word in range(40)))
+                         for number in range(5000)])
+        run_all(client, [("HSET", "doc:unfit", "n", "none"), ("SET", "doc:string", 1), ("HSET", "other", "n", 1)])
+        client.call("CONFIG", "SET", "maxmemory", used_bytes(node) + 100_000)
+        run(client, "FT.CREATE index PREFIX 1 doc: SCHEMA text TEXT n NUMERIC")
+        self.eventually(lambda: pairs(described(client)["Index Errors"])["background indexing status"], b"OOM failure")
+        run(client, "FT.DROPINDEX index DD")
+        self.assertEqual(sorted(client.call("KEYS", "*")), [b"doc:string", b"doc:unfit", b"other"])
+
     def test_the_slow_log_has_each_query_once(self) -> None:
         client = self.connect(self.start_alone("--slowlog-log-slower-than", "0"))
         run(client, f"FT.CREATE index {SCHEMA}", "FT.SEARCH index *")
