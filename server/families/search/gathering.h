@@ -30,7 +30,8 @@ class Receiver {
   // What follows once all partitions have answered.
   struct Sequel {
     bool restarts = false;
-    // If set, a further round asks the partitions of its `in_keys`.
+    // If set, a further round asks the partitions of its `in_keys`. With `restarts`, it replaces
+    // the selection of the first round instead.
     std::optional<queries::Selection> selection = {};
   };
   virtual Sequel EndRound() { return {}; }
