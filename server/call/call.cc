@@ -168,7 +168,8 @@ void Call::LogEffectIn(int database, std::span<const std::string_view> command) 
 
 base::MemoryBudget* Call::memory() const {
   const bool is_decided = environment_.log != nullptr && environment_.log->IsDecided();
-  return is_decided ? nullptr : environment_.memory;
+  const bool is_from_own_log = applying() && !may_tidy();
+  return is_from_own_log || is_decided ? nullptr : environment_.memory;
 }
 
 bool Call::MayUse(size_t bytes) { return CommandMemory(*this).Check({.used = bytes}); }
