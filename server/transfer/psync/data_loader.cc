@@ -117,11 +117,26 @@ void DataLoader::RestoreOldData(const std::string& error) {
     loop_.executor().Run([data = std::move(data_)] { data->keyspace.reset(); }, [] {});
   }
   if (!job_.durable) return Finish(error);
-  host().loader().Load([this, error](LoadedCheckpoint& loaded) {
+  constexpr uint64_t kOldDataWaitMs = 40'000;
+  LoadOldData(error, loop_.monotonic_ms() + kOldDataWaitMs);
+}
+
+// The old data has fitted before, but the new data or clients may still hold its memory.
+void DataLoader::LoadOldData(const std::string& error, uint64_t deadline_ms) {
+  constexpr int64_t kRetryMs = 500;
+  const auto on_loaded = [this, error, deadline_ms](LoadedCheckpoint& loaded) {
+    if (loaded.needed_bytes != 0 && loop_.monotonic_ms() < deadline_ms) {
+      const auto retry = [this, error, deadline_ms] { LoadOldData(error, deadline_ms); };
+      return services_.scheduler.After(kRetryMs, lifetime_.Guard(retry));
+    }
+    if (loaded.needed_bytes != 0)
+      loaded.error =
+          "it does not fit into memory; give the server more, or raise maxmemory-process";
     if (!loaded.keyspace) return events_.on_fatal("cannot load its checkpoint: " + loaded.error);
     partition().ReplaceKeyspace(std::move(loaded.keyspace));
     Finish(error);
-  });
+  };
+  host().loader().Load(on_loaded, {.memory = loop_.state().memory});
 }
 
 void DataLoader::Finish(const std::string& error) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/transfer/backup/rdb_worker.h"
 #include "server/transfer/redis/redis_data.h"
 
@@ -51,6 +52,7 @@ class DataLoader {
   void WriteCheckpoint();
   void Install();
   void RestoreOldData(const std::string& error);
+  void LoadOldData(const std::string& error, uint64_t deadline_ms);
   void Finish(const std::string& error);
   PartitionHost& host() { return *hosts_.Find(0); }
   Partition& partition() { return host().partition(); }
@@ -68,6 +70,7 @@ class DataLoader {
   LoadStatus status_;
   uint64_t began_ms_ = 0;
   uint64_t logged_ms_ = 0;
+  base::Lifetime lifetime_;
   Worker thread_{"load"};  // Clients wait for it, so it has the normal priority.
   ShardExecutor executor_{thread_, loop_.mailbox()};
 };
