@@ -65,7 +65,9 @@ TEST_CASE("command memory: a command without room changes nothing, and runs with
 TEST_CASE("command memory: applying, counting and removing need no room") {
   ShortOfMemory node;
   node.budget.bytes_max = 0;
-  CHECK(node.Follow({"sunionstore", "to", "set"}) == ":600\r\n");
+  CHECK(node.Follow({"sunionstore", "to", "set"}).starts_with("-OOM"));  // It ends the link.
+  node.Apply({{.database = 0, .words = {"sunionstore", "to", "set"}}});
+  CHECK(node.Lead({"scard", "to"}) == ":600\r\n");
   CHECK(node.Lead({"zintercard", "2", "zset", "set"}) == ":600\r\n");
   CHECK(node.Lead({"zremrangebyrank", "zset", "1", "-2"}) == ":598\r\n");
   CHECK(node.Lead({"zcard", "zset"}) == ":2\r\n");
