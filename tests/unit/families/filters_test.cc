@@ -46,7 +46,8 @@ void CheckAgainstRedis(Replica& replica, std::string_view hex, bool is_compresse
   REQUIRE(replica.Lead({"restore", "redis", "0", payload}) == "+OK\r\n");
   CHECK(Contents(ValueOf(replica, "k")) == Contents(ValueOf(replica, "redis")));
   std::string written = "\x07";
-  AppendModuleValue(ValueOf(replica, "k"), written, storage::rdb::Compression::kNone);
+  storage::rdb::Output output(written, storage::rdb::Compression::kNone);
+  AppendModuleValue(ValueOf(replica, "k"), output);
   const size_t compared =
       is_compressed ? 18 : payload.size() - 10;  // Without version and checksum.
   CHECK(written.substr(0, compared) == payload.substr(0, compared));
