@@ -47,7 +47,18 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
   // The zeros of a sparse string or filter are not resident until they are written or loaded.
   constexpr int64_t kProgramBytes = 16 << 20;
   bytes_ = std::min(bytes_, target - std::min(kProgramBytes, target / 16));
+  WatchEviction(sample);
   return static_cast<uint64_t>(bytes_);
+}
+
+void ProcessBudget::WatchEviction(const Sample& sample) {
+  constexpr uint64_t kStuckAfterMs = 2000;
+  constexpr uint64_t kStuckForMs = 10'000;
+  const bool has_shrunk = sample.data < std::exchange(data_, sample.data);
+  if (has_shrunk) stuck_until_ms_ = 0;
+  if (has_shrunk || progressed_ms_ == 0 || sample.data <= static_cast<uint64_t>(bytes_))
+    progressed_ms_ = sample.now_ms;
+  if (sample.now_ms - progressed_ms_ > kStuckAfterMs) stuck_until_ms_ = sample.now_ms + kStuckForMs;
 }
 
 }  // namespace server

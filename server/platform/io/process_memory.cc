@@ -27,7 +27,8 @@ uint64_t ResidentBytes() {
   std::ifstream file("/proc/self/statm");
   uint64_t total = 0;
   uint64_t resident = 0;
-  file >> total >> resident;
+  if (!(file >> total >> resident))
+    return ReadAllocatorMemory().resident;  // No descriptor is free.
   return resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 

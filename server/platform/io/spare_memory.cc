@@ -55,12 +55,13 @@ uint64_t SpareBytesBelow(uint64_t limit, bool purges) {
   constexpr uint64_t kMappedMarginBytes = 32
                                           << 20;  // The allocator maps more than it is asked for.
   if (purges) PurgeAllocator();
-  uint64_t mapped_pages = 0;
-  uint64_t resident_pages = 0;
-  std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages;
-  const auto page_bytes = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  return std::min(Remainder(limit, resident_pages * page_bytes),
-                  Remainder(MappedBytesMax(), mapped_pages * page_bytes + kMappedMarginBytes));
+  const uint64_t spare_bytes = Remainder(limit, ResidentBytes());
+  const uint64_t mapped_bytes_max = MappedBytesMax();
+  if (mapped_bytes_max == RLIM_INFINITY) return spare_bytes;
+  uint64_t pages = 0;
+  std::ifstream("/proc/self/statm") >> pages;
+  const uint64_t mapped_bytes = pages * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  return std::min(spare_bytes, Remainder(mapped_bytes_max, mapped_bytes + kMappedMarginBytes));
 }
 
 uint64_t MachineMemoryBytes() {

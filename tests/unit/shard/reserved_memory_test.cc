@@ -115,5 +115,17 @@ TEST_CASE("reserved memory: a cache evicts for a large write that waits, and for
   CHECK(data - cache.data < FullProcess::kLimit / 4);
 }
 
+TEST_CASE("reserved memory: no request waits for keys that cannot be evicted") {
+  FullProcess process(/*is_cache=*/false);
+  for (int tick = 0; tick < 300; ++tick) process.Tick();
+  CHECK_FALSE(process.keys.is_eviction_stuck());
+  process.other += FullProcess::kUnit;
+  for (int tick = 0; tick < 300; ++tick) process.Tick();
+  CHECK(process.keys.is_eviction_stuck());
+  --process.data;
+  process.Tick();
+  CHECK_FALSE(process.keys.is_eviction_stuck());
+}
+
 }  // namespace
 }  // namespace server
