@@ -19,7 +19,8 @@ void StoreAgain(const storage::FamilyValuePtr& value) {
   if (value == nullptr) return;
   Require(value->Clone()->size() == value->size());
   std::string bytes;
-  storage::rdb::AppendModuleValue(*value, bytes, storage::rdb::Compression::kNone);
+  storage::rdb::Output output(bytes, storage::rdb::Compression::kNone);
+  storage::rdb::AppendModuleValue(*value, output);
   const storage::FamilyValuePtr again = FromRdb(bytes);
   Require(again != nullptr && again->size() == value->size());
 }
