@@ -4,6 +4,7 @@
 
 #include "server/node/node.h"
 #include "server/shard/leadership.h"
+#include "server/shard/reserved_memory.h"
 #include "server/shard/shard.h"
 #include "tests/simulation/simulated_disk.h"
 
@@ -12,6 +13,10 @@ namespace {
 
 std::string PodOf(Seat seat) { return "node-" + std::to_string(seat - 1); }
 constexpr const char* kService = "nodes.test";
+
+const server::ReservedMemory& BudgetOf(server::Shard& shard) {
+  return static_cast<const server::ReservedMemory&>(*shard.state().memory);
+}
 
 SettingTexts ClusterSettingsOf(const Plan& plan, Seat seat) {
   SettingTexts settings = {{"cluster-port", std::to_string(kPeerPort)},
@@ -110,7 +115,13 @@ void NodeMachine::OnEnded(std::optional<int> exit_code) {
 uint64_t NodeMachine::HeapBytes() const {
   uint64_t bytes = 8 << 20;
   for (server::Shard* shard : shards_) bytes += shard->maintenance().gauges().data_bytes.get();
+  // Otherwise the budget would never refuse memory that grows in steps.
+  if (!shards_.empty() && stage_.plan.Has("greed")) bytes += BudgetOf(*shards_[0]).written_bytes();
   return bytes;
+}
+
+uint64_t NodeMachine::ReservedBytes() const {
+  return shards_.empty() ? 0 : BudgetOf(*shards_[0]).totals().held;
 }
 
 void NodeMachine::OnLogged(bool is_error, const std::string& line) {

@@ -65,6 +65,7 @@ class NodeMachine final : public Machine, private server::Instruments {
   const WatchedReplica* replica(uint32_t partition) const;
   bool Leads(uint32_t partition) const;
   bool OwesReplies() const;
+  uint64_t ReservedBytes() const;
   const std::string& log() const { return log_; }  // The messages of all its processes.
 
   // These post to a shard, and do nothing unless it runs.

@@ -53,6 +53,16 @@ void AwaitService(SimCluster& cluster) {
   }
 }
 
+void AwaitNoReservations(SimCluster& cluster) {
+  for (const auto& node : cluster.nodes()) {
+    cluster.Await(Stage::kSettlesWithin, "left behind on node " + std::to_string(node->seat()),
+                  [&] {
+                    const uint64_t bytes = node->ReservedBytes();
+                    return bytes == 0 ? "" : std::to_string(bytes) + " reserved bytes";
+                  });
+  }
+}
+
 // A node survives these by closing a connection, which no client may notice.
 void CheckLogs(SimCluster& cluster) {
   for (const auto& node : cluster.nodes()) {
@@ -95,6 +105,7 @@ void Run(SimCluster& cluster) {
                   [own = thread] { return own->ended() ? "" : "the workload does not finish"; });
   }
   cluster.Settle();
+  AwaitNoReservations(cluster);
   CheckLogs(cluster);
   traffic.Check();
 

@@ -75,6 +75,7 @@ class Machine {
   Hardware hardware;
   Faults faults;
   bool disk_damaged = false;  // The disk may have lost data.
+  uint64_t largest_allocation_bytes = 0;
 
  private:
   virtual int Main() = 0;

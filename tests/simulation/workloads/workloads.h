@@ -27,6 +27,7 @@ extern const Workload kReindexing;
 extern const Workload kMemory;
 extern const Workload kHeavySlot;
 extern const Workload kBusyQueue;
+extern const Workload kGreed;
 extern const Workload kUnnoticed;
 extern const Workload kJobs;
 extern const Workload kDefragmentation;
@@ -50,10 +51,11 @@ extern const Workload kHealth;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
-    &kSaves,       &kShutdowns, &kConversions,     &kReindexing, &kMemory, &kHeavySlot, &kBusyQueue,
-    &kMoves,       &kRegisters, &kTransactions,    &kChains,     &kQueues, &kTags,      &kSessions,
-    &kUnnoticed,   &kJobs,      &kDefragmentation, &kMirror,     &kSearch, &kTracking,  &kChannels,
-    &kDefinitions, &kBackups,   &kReplica,         &kObservers,  &kHealth, &kMisses,
+    &kSaves,     &kShutdowns, &kConversions, &kReindexing, &kMemory,       &kHeavySlot,
+    &kBusyQueue, &kGreed,     &kMoves,       &kRegisters,  &kTransactions, &kChains,
+    &kQueues,    &kTags,      &kSessions,    &kUnnoticed,  &kJobs,         &kDefragmentation,
+    &kMirror,    &kSearch,    &kTracking,    &kChannels,   &kDefinitions,  &kBackups,
+    &kReplica,   &kObservers, &kHealth,      &kMisses,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
