@@ -10,7 +10,7 @@ function(loom_schedule property value)
 endfunction()
 
 # These keep a core busy. They start first: later, tests that need one slot would take each slot that becomes free.
-set(busy simulation healing "integration.(random_clients|memory|process_memory)" replicated.busy)
+set(busy simulation healing "integration.(random_clients|memory|process_memory)" replicated.busy limits.walk)
 set(crashing "(integration|replicated).crash")
 loom_schedule(PROCESSORS 3 ${busy})
 loom_schedule(COST 4000 ${busy})
@@ -27,7 +27,7 @@ loom_schedule(COST 1000 upgrade.released_check libraries package console.browser
 # Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.
 set(about_commands admin console differential interop overview libraries upgrade.mixed
     "integration.(acl|forward|helpers|http|password|scripts|sessions|standalone|tls|without_log)")
-loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb ${about_commands} backup replicated
+loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb ${about_commands} backup limits replicated
               "integration.(cluster|handover|health|membership|repair|service|transactions|verify)")
 
 # Concurrent tests wait for each other's syncs. Those that need no real disk keep their files in a large /dev/shm.

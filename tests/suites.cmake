@@ -146,7 +146,7 @@ loom_test(nightly.simulation 3600 simulator --minutes 20 --jobs 2)
 loom_test(nightly.simulation_twice 3600 simulator --twice --minutes 2 --jobs 2)
 loom_test(nightly.simulation_moves 3600 simulator --with moves,transactions --minutes 8 --jobs 2)
 loom_test(differential.vector_sets 300 ${python} tests/compatibility/families/test_vector_sets.py ${server})
-foreach(folder system/admin system/backup system/console system/interop system/overview deployment/k8s
+foreach(folder system/admin system/backup system/console system/interop system/limits system/overview deployment/k8s
                compatibility/libraries)
   include(${CMAKE_CURRENT_LIST_DIR}/${folder}/suites.cmake)
 endforeach()

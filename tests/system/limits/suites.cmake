@@ -1,0 +1,22 @@
+# Servers in control groups: see docs/development/memory-tests.md.
+if(LOOM_SANITIZE)  # A sanitizer's own memory would count.
+  return()
+endif()
+set(walk ${python} tests/system/limits/walk_commands.py ${server})
+set(carry ${python} tests/system/limits/carry_values.py ${server} $<TARGET_FILE:loomcache_admin>)
+
+loom_test(limits.walk_cache 900 ${walk} --limit-mb 128 --clients 100 --every 11)
+loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 --profile store --nodes 3
+          --kinds cluster keys list)
+loom_test(limits.each_type 900 ${carry} --value-mb 3 --steps save restart backup restore)
+# A copy of this value would exceed the extra memory that passes.
+loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types list)
+
+foreach(profile cache store)
+  foreach(nodes 1 3)
+    loom_test(nightly.walk_${profile}_${nodes} 7200 ${walk} --profile ${profile} --nodes ${nodes})
+  endforeach()
+endforeach()
+loom_test(nightly.large_values 7200 ${carry} --pauses)
+loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list --timeout 900)
+loom_test(nightly.full_store 3600 ${python} tests/system/limits/fill_store.py ${server})
