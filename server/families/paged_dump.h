@@ -22,9 +22,9 @@ inline void ReplyDumpPiece(Call& call, int64_t iterator, std::string_view bytes)
 // Replies with the piece that follows `iterator`. At the end, returns false and does not reply.
 inline bool ReplyNextDumpPiece(Call& call, const PagedValue& value, int64_t iterator) {
   constexpr size_t kPieceBytesMax = 1 << 20;
-  const auto from = value.Locate(static_cast<uint64_t>(iterator) - 1, 1);
+  const auto from = value.tables().Locate(static_cast<uint64_t>(iterator) - 1, 1);
   if (!from) return false;
-  const std::string piece = value.Read(*from, kPieceBytesMax);
+  const std::string piece = value.tables().Read(*from, kPieceBytesMax);
   ReplyDumpPiece(call, iterator + static_cast<int64_t>(piece.size()), piece);
   return true;
 }
@@ -34,7 +34,8 @@ inline bool LoadDumpPiece(Call& call, storage::Item* item, const storage::Hashed
                           int64_t iterator, std::string_view piece) {
   if (piece.empty() || iterator <= static_cast<int64_t>(piece.size())) return false;
   auto& value = static_cast<PagedValue&>(item->family());
-  const auto to = value.Locate(static_cast<uint64_t>(iterator) - 1 - piece.size(), piece.size());
+  const auto to =
+      value.tables().Locate(static_cast<uint64_t>(iterator) - 1 - piece.size(), piece.size());
   if (!to) return false;
   const Change change(call, item, key);
   value.Write(*to, piece);

@@ -212,8 +212,8 @@ void Info(Call& call) {
   const Field fields[] = {
       {"capacity", "Capacity", filter->capacity()},
       // The size that Redis reports. Unlike MEMORY USAGE, it is equal on all replicas.
-      {"size", "Size", 32 + 64 * filter->table_count() + filter->total_bytes()},
-      {"filters", "Number of filters", filter->table_count()},
+      {"size", "Size", 32 + 64 * filter->tables().table_count() + filter->tables().total_bytes()},
+      {"filters", "Number of filters", filter->tables().table_count()},
       {"items", "Number of items inserted", filter->size()},
       {"expansion", "Expansion rate",
        filter->scales() ? std::optional<uint64_t>(filter->expansion()) : std::nullopt}};
@@ -258,8 +258,8 @@ void LoadChunk(Call& call) {
   if (*iterator != kDumpHeaderIterator) return call.reply.Error(kNotFound);
   std::unique_ptr<BloomFilter> filter = BloomFilter::FromDumpHeader(call.args[3]);
   if (filter == nullptr) return call.reply.Error(kBadData);
-  if (!call.MayStore(filter->total_bytes())) return;
-  filter->AllocatePages();
+  if (!call.MayStore(filter->tables().total_bytes())) return;
+  filter->tables().AllocatePages();
   if (!CreateValue(call, key, std::move(filter)).ok) return;
   call.LogAsIs();
   call.reply.Ok();

@@ -39,7 +39,7 @@ std::unique_ptr<BloomFilter> BloomFilter::Create(const Options& options) {
   filter->expansion_ = options.expansion;
   filter->scales_ = options.scales;
   const Plan plan = Plan::First(options);
-  if (!filter->HasRoomFor(plan.bytes)) return nullptr;
+  if (!filter->tables().HasRoomFor(plan.bytes)) return nullptr;
   filter->AddLayer(plan);
   return filter;
 }
@@ -48,7 +48,7 @@ BloomFilter::Plan BloomFilter::Plan::For(double capacity, double error_rate) {
   if (error_rate <= 0) return {};
   const double bits_per_item = BitsPerItem(error_rate);
   const double bits = std::max(capacity * bits_per_item, 1.0);
-  if (bits > 8.0 * kTableBytesMax) return {};
+  if (bits > 8.0 * PagedTables::kTableBytesMax) return {};
   return {.layer = {.capacity = static_cast<uint64_t>(capacity),
                     .error_rate = error_rate,
                     .hashes = static_cast<uint64_t>(std::ceil(kLn2 * bits_per_item))},
@@ -95,10 +95,10 @@ void BloomFilter::AddLayer(const Plan& plan) {
 }
 
 bool BloomFilter::LayerContains(size_t index, const Hash& hash) const {
-  const uint64_t bits = table_bytes(index) * 8;
+  const uint64_t bits = tables().table_bytes(index) * 8;
   for (uint64_t i = 0; i < layers_[index].hashes; ++i) {
     const uint64_t bit = (hash.first + i * hash.step) % bits;
-    if ((Byte({index, bit / 8}) >> (bit % 8) & 1) == 0) return false;
+    if ((tables().Byte({index, bit / 8}) >> (bit % 8) & 1) == 0) return false;
   }
   return true;
 }
@@ -112,18 +112,18 @@ bool BloomFilter::Contains(const Hash& hash) const {
 
 bool BloomFilter::CanAdd() const {
   if (layers_.back().items < layers_.back().capacity) return true;
-  return scales_ && HasRoomFor(Plan::After(layers_.back(), expansion_).bytes);
+  return scales_ && tables().HasRoomFor(Plan::After(layers_.back(), expansion_).bytes);
 }
 
 void BloomFilter::Add(const Hash& hash) {
   if (layers_.back().items == layers_.back().capacity)
     AddLayer(Plan::After(layers_.back(), expansion_));
   const size_t index = layers_.size() - 1;
-  const uint64_t bits = table_bytes(index) * 8;
+  const uint64_t bits = tables().table_bytes(index) * 8;
   for (uint64_t i = 0; i < layers_[index].hashes; ++i) {
     const uint64_t bit = (hash.first + i * hash.step) % bits;
     const Position position = {index, bit / 8};
-    const uint8_t before = Byte(position);
+    const uint8_t before = tables().Byte(position);
     const auto after = static_cast<uint8_t>(before | 1U << (bit % 8));
     if (after != before) SetByte(position, after);
   }
@@ -142,7 +142,7 @@ uint64_t BloomFilter::capacity() const {
 }
 
 size_t BloomFilter::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(*this)) + allocated_bytes() +
+  return storage::AllocatedSize(sizeof(*this)) + tables().allocated_bytes() +
          storage::AllocatedSize(layers_.capacity() * sizeof(Layer));
 }
 
@@ -174,8 +174,8 @@ void BloomFilter::EncodeHeader(std::string& out, bool for_dump) const {
   base::PutInteger(expansion_, out);
   for (size_t index = 0; index < layers_.size(); ++index) {
     const Layer& layer = layers_[index];
-    base::PutInteger<uint64_t>(table_bytes(index), out);
-    base::PutInteger<uint64_t>(table_bytes(index) * 8, out);
+    base::PutInteger<uint64_t>(tables().table_bytes(index), out);
+    base::PutInteger<uint64_t>(tables().table_bytes(index) * 8, out);
     base::PutInteger(layer.items, out);
     base::PutInteger(layer.error_rate, out);
     base::PutInteger(for_dump ? BitsPerItem(layer.error_rate) : 0.0, out);
@@ -199,7 +199,8 @@ std::unique_ptr<BloomFilter> BloomFilter::FromDumpHeader(std::string_view header
   const auto items = in.Take<uint64_t>();
   const auto count = in.Take<uint32_t>();
   const auto flags = in.Take<uint32_t>();
-  if (!filter->SetOptions(flags, in.Take<uint32_t>()) || count > kTablesMax) return nullptr;
+  if (!filter->SetOptions(flags, in.Take<uint32_t>()) || count > PagedTables::kTablesMax)
+    return nullptr;
 
   std::vector<Plan> plans;
   std::vector<uint64_t> sizes;
@@ -220,7 +221,7 @@ std::unique_ptr<BloomFilter> BloomFilter::FromDumpHeader(std::string_view header
   if (!in.AtEnd() || sum != items || !AreValidTables(sizes)) return nullptr;
 
   for (const Plan& plan : plans) {
-    filter->DeclareTable(plan.bytes);
+    filter->tables().DeclareTable(plan.bytes);
     filter->layers_.push_back(plan.layer);
   }
   filter->items_ = items;
@@ -241,9 +242,9 @@ bool BloomFilter::Export(storage::StoredChunks* stored, storage::rdb::ModuleWrit
     out.Double(layer.error_rate);
     out.Unsigned(layer.hashes);
     out.Double(BitsPerItem(layer.error_rate));
-    out.Unsigned(table_bytes(index) * 8);
+    out.Unsigned(tables().table_bytes(index) * 8);
     out.Unsigned(0);
-    if (!WriteTable(index, stored, out)) return false;
+    if (!tables().WriteTable(index, stored, out)) return false;
     out.Unsigned(layer.items);
   }
   return true;
@@ -266,9 +267,9 @@ storage::FamilyValuePtr BloomFilter::ReadRdb(storage::rdb::ModuleReader& in, uin
     const uint64_t bits = in.Unsigned();
     const uint64_t log2_bits = in.Unsigned();
     plan.bytes = in.BeginString();
-    if (!filter->HasRoomFor(plan.bytes)) return nullptr;
-    filter->DeclareTable(plan.bytes);
-    if (!filter->ReadTable(in)) return nullptr;
+    if (!filter->tables().HasRoomFor(plan.bytes)) return nullptr;
+    filter->tables().DeclareTable(plan.bytes);
+    if (!filter->tables().ReadTable(in)) return nullptr;
     plan.layer.items = in.Unsigned();
     if (!plan.IsValid(bits, log2_bits)) return nullptr;
     filter->layers_.push_back(plan.layer);

@@ -65,7 +65,7 @@ Sources FindSources(Call& call, size_t count, const CountMinSketch& destination)
     return fail("CMS: wrong number of keys");
   if (!weights.empty() && weights.size() != count + 1)
     return fail("CMS: wrong number of keys/weights");
-  if (count * destination.total_bytes() > kMergeBytesMax && !call.applying())
+  if (count * destination.tables().total_bytes() > kMergeBytesMax && !call.applying())
     return fail("CMS: the sources have more than 512 MiB together: merge them in several steps");
 
   Sources sources;
@@ -145,7 +145,7 @@ void Merge(Call& call) {
   if (sources.empty()) return;
   if (!found.value->CanMerge(sources)) return call.reply.Error("CMS: MERGE overflow");
   // A script's undo log, or a checkpoint on any replica, may keep all the old counters.
-  if (!call.MayUse(found.value->total_bytes())) return;
+  if (!call.MayUse(found.value->tables().total_bytes())) return;
   const Change change(call, found.item, key);
   found.value->Merge(sources);
   call.LogAsIs();

@@ -40,9 +40,9 @@ const storage::FamilyType CountMinSketch::kType = {"CMSk-TYPE", kRdbVersion, Bui
                                                    ReadRdb, StoredToRdb<FromHead>};
 
 uint64_t CountMinSketch::BytesOf(Shape shape) {
-  if (shape.width > kTableBytesMax || shape.depth > kDepthMax) return 0;
+  if (shape.width > PagedTables::kTableBytesMax || shape.depth > kDepthMax) return 0;
   const uint64_t bytes = shape.width * shape.depth * kCounterBytes;
-  return bytes <= kTableBytesMax ? bytes : 0;
+  return bytes <= PagedTables::kTableBytesMax ? bytes : 0;
 }
 
 std::unique_ptr<CountMinSketch> CountMinSketch::WithoutPages(Shape shape, uint64_t total) {
@@ -50,13 +50,13 @@ std::unique_ptr<CountMinSketch> CountMinSketch::WithoutPages(Shape shape, uint64
   auto sketch = std::make_unique<CountMinSketch>();
   sketch->shape_ = shape;
   sketch->total_ = total;
-  sketch->DeclareTable(BytesOf(shape));
+  sketch->tables().DeclareTable(BytesOf(shape));
   return sketch;
 }
 
 std::unique_ptr<CountMinSketch> CountMinSketch::Create(Shape shape) {
   std::unique_ptr<CountMinSketch> sketch = WithoutPages(shape, 0);
-  if (sketch != nullptr) sketch->AllocatePages();
+  if (sketch != nullptr) sketch->tables().AllocatePages();
   return sketch;
 }
 
@@ -67,7 +67,7 @@ PagedValue::Position CountMinSketch::CounterOf(std::string_view item, uint32_t r
 uint32_t CountMinSketch::Estimate(std::string_view item) const {
   uint32_t estimate = kCounterMax;
   for (uint32_t row = 0; row < shape_.depth; ++row)
-    estimate = std::min(estimate, base::GetInteger<uint32_t>(At(CounterOf(item, row))));
+    estimate = std::min(estimate, base::GetInteger<uint32_t>(tables().At(CounterOf(item, row))));
   return estimate;
 }
 
@@ -76,8 +76,8 @@ uint32_t CountMinSketch::Increase(std::string_view item, uint64_t increment) {
   uint32_t estimate = kCounterMax;
   for (uint32_t row = 0; row < shape_.depth; ++row) {
     const Position position = CounterOf(item, row);
-    const auto counter = static_cast<uint32_t>(
-        std::min<uint64_t>(base::GetInteger<uint32_t>(At(position)) + increment, kCounterMax));
+    const auto counter = static_cast<uint32_t>(std::min<uint64_t>(
+        base::GetInteger<uint32_t>(tables().At(position)) + increment, kCounterMax));
     Write(position, {reinterpret_cast<const char*>(&counter), kCounterBytes});
     estimate = std::min(estimate, counter);
   }
@@ -93,11 +93,11 @@ void CountMinSketch::SetTotal(uint64_t total) {
 // Computes the merged page at `offset`. Returns false if a counter is out of range.
 bool CountMinSketch::SumPage(std::span<const Source> sources, size_t offset,
                              std::string& page) const {
-  page.resize(std::min(kPageBytes, total_bytes() - offset));
+  page.resize(std::min(PagedTables::kPageBytes, tables().total_bytes() - offset));
   std::vector<int64_t> sums(page.size() / kCounterBytes);
   for (const auto& [sketch, weight] : sources) {
     assert(sketch->shape_ == shape_);
-    const char* counter = sketch->At({0, offset});
+    const char* counter = sketch->tables().At({0, offset});
     for (int64_t& sum : sums) {
       if (!AddProduct(sum, base::GetInteger<uint32_t>(counter), weight)) return false;
       counter += kCounterBytes;
@@ -113,7 +113,7 @@ bool CountMinSketch::SumPage(std::span<const Source> sources, size_t offset,
 
 bool CountMinSketch::CanMerge(std::span<const Source> sources) const {
   std::string page;
-  for (size_t offset = 0; offset < total_bytes(); offset += kPageBytes) {
+  for (size_t offset = 0; offset < tables().total_bytes(); offset += PagedTables::kPageBytes) {
     if (!SumPage(sources, offset, page)) return false;
   }
   return SumTotals(sources).has_value();
@@ -121,7 +121,7 @@ bool CountMinSketch::CanMerge(std::span<const Source> sources) const {
 
 void CountMinSketch::Merge(std::span<const Source> sources) {
   std::string page;
-  for (size_t offset = 0; offset < total_bytes(); offset += kPageBytes) {
+  for (size_t offset = 0; offset < tables().total_bytes(); offset += PagedTables::kPageBytes) {
     const bool fits = SumPage(sources, offset, page);
     assert(fits);
     Write({0, offset}, page);
@@ -130,7 +130,7 @@ void CountMinSketch::Merge(std::span<const Source> sources) {
 }
 
 size_t CountMinSketch::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(*this)) + allocated_bytes();
+  return storage::AllocatedSize(sizeof(*this)) + tables().allocated_bytes();
 }
 
 // Little-endian:
@@ -150,14 +150,14 @@ std::unique_ptr<CountMinSketch> CountMinSketch::FromHead(std::string_view head) 
 //   width | depth | total | counters
 bool CountMinSketch::Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const {
   for (const uint64_t field : {shape_.width, shape_.depth, total_}) out.Unsigned(field);
-  return WriteTable(0, stored, out);
+  return tables().WriteTable(0, stored, out);
 }
 
 storage::FamilyValuePtr CountMinSketch::ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
   if (version != kRdbVersion) return nullptr;
   const Shape shape = {.width = in.Unsigned(), .depth = in.Unsigned()};
   std::unique_ptr<CountMinSketch> sketch = WithoutPages(shape, std::min(in.Unsigned(), kTotalMax));
-  if (sketch == nullptr || in.BeginString() != BytesOf(shape) || !sketch->ReadTable(in))
+  if (sketch == nullptr || in.BeginString() != BytesOf(shape) || !sketch->tables().ReadTable(in))
     return nullptr;
   return sketch;
 }

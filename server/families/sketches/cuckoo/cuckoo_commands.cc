@@ -231,7 +231,7 @@ void Info(Call& call) {
   if (filter == nullptr) return;
   const std::pair<std::string_view, uint64_t> fields[] = {
       // The size that Redis reports. Unlike MEMORY USAGE, it is equal on all replicas.
-      {"Size", 40 + 16 * filter->table_count() + filter->total_bytes()},
+      {"Size", 40 + 16 * filter->table_count() + filter->tables().total_bytes()},
       {"Number of buckets", filter->shape().buckets},
       {"Number of filters", filter->table_count()},
       {"Number of items inserted", filter->size()},
@@ -277,8 +277,8 @@ void LoadChunk(Call& call) {
   if (*iterator != kDumpHeaderIterator) return call.reply.Error(kNotFound);
   std::unique_ptr<CuckooFilter> filter = CuckooFilter::FromDumpHeader(call.args[3]);
   if (filter == nullptr) return call.reply.Error("Invalid header");
-  if (!call.MayStore(filter->total_bytes())) return;
-  filter->AllocatePages();
+  if (!call.MayStore(filter->tables().total_bytes())) return;
+  filter->tables().AllocatePages();
   if (!CreateValue(call, key, std::move(filter)).ok) return;
   call.LogAsIs();
   call.reply.Ok();

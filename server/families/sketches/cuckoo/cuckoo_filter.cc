@@ -21,7 +21,7 @@ uint64_t OtherBucket(const CuckooFilter::Hash& hash) {
 }
 
 size_t NumberOf(PagedValue::Position slot) {
-  return slot.table * PagedValue::kTableBytesMax + slot.offset;
+  return slot.table * PagedTables::kTableBytesMax + slot.offset;
 }
 
 // `slots` is a filter or a batch.
@@ -62,8 +62,8 @@ CuckooFilter::Hash CuckooFilter::Hash::Of(std::string_view item) {
 
 // Returns nothing if the shape is invalid or the tables are beyond the limits.
 std::vector<uint64_t> CuckooFilter::Shape::TableSizes(uint64_t count) const {
-  if (!std::has_single_bit(buckets) || buckets > kTableBytesMax) return {};
-  if (bucket_size > kBucketSizeMax || count > kTablesMax) return {};
+  if (!std::has_single_bit(buckets) || buckets > PagedTables::kTableBytesMax) return {};
+  if (bucket_size > kBucketSizeMax || count > PagedTables::kTablesMax) return {};
   if (iterations == 0 || iterations > kIterationsMax) return {};
   if (std::popcount(expansion) > 1 || expansion > kExpansionMax) return {};
   std::vector<uint64_t> sizes;
@@ -109,7 +109,7 @@ uint64_t CuckooFilter::Count(const Hash& hash) const {
 CuckooFilter::Batch::Batch(const CuckooFilter& filter)
     : filter_(filter),
       table_count_(filter.table_count()),
-      last_table_bytes_(filter.table_bytes(table_count_ - 1)) {}
+      last_table_bytes_(filter.tables().table_bytes(table_count_ - 1)) {}
 
 uint8_t CuckooFilter::Batch::Byte(Position slot) const {
   const auto planned = slots_.empty() ? slots_.end() : slots_.find(NumberOf(slot));
@@ -158,8 +158,8 @@ std::optional<PagedValue::Position> CuckooFilter::Batch::Displace(Hash& hash) {
 
 std::optional<PagedValue::Position> CuckooFilter::Batch::Grow(const Hash& hash) {
   const size_t bytes = last_table_bytes_ * shape().expansion;
-  if (!filter_.HasRoomFor(bytes) || table_count_ == kTablesMax ||
-      filter_.total_bytes() + growth_bytes_ + bytes > kBytesMax)
+  if (!filter_.tables().HasRoomFor(bytes) || table_count_ == PagedTables::kTablesMax ||
+      filter_.tables().total_bytes() + growth_bytes_ + bytes > PagedTables::kBytesMax)
     return std::nullopt;
   last_table_bytes_ = bytes;
   growth_bytes_ += bytes;
@@ -169,9 +169,10 @@ std::optional<PagedValue::Position> CuckooFilter::Batch::Grow(const Hash& hash) 
 
 void CuckooFilter::Insert(const Batch& batch) {
   while (table_count() < batch.table_count())
-    AddTable(table_bytes(table_count() - 1) * shape_.expansion);
+    AddTable(tables().table_bytes(table_count() - 1) * shape_.expansion);
   for (const auto& [number, fingerprint] : batch.slots_)
-    SetByte({number / kTableBytesMax, number % kTableBytesMax}, fingerprint);
+    SetByte({number / PagedTables::kTableBytesMax, number % PagedTables::kTableBytesMax},
+            fingerprint);
   SetCounts(items_ + batch.added_, deletions_);
 }
 
@@ -191,7 +192,7 @@ void CuckooFilter::Compact() {
 // Moves as many fingerprints as possible to older tables. Returns whether none is left.
 bool CuckooFilter::EmptyTable(size_t table, int64_t& budget) {
   bool is_empty = true;
-  for (size_t offset = 0; offset < table_bytes(table); ++offset) {
+  for (size_t offset = 0; offset < tables().table_bytes(table); ++offset) {
     if (--budget < 0) return false;
     const uint8_t fingerprint = Byte({table, offset});
     if (fingerprint == kFreeSlot) continue;
@@ -221,7 +222,7 @@ void CuckooFilter::SetCounts(uint64_t items, uint64_t deletions) {
 }
 
 size_t CuckooFilter::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(*this)) + allocated_bytes();
+  return storage::AllocatedSize(sizeof(*this)) + tables().allocated_bytes();
 }
 
 // Little-endian:
@@ -247,7 +248,7 @@ std::unique_ptr<CuckooFilter> CuckooFilter::FromHead(std::string_view head) {
 
   const std::vector<uint64_t> sizes = filter->shape_.TableSizes(count);
   if (!in.AtEnd() || sizes.empty()) return nullptr;
-  for (const uint64_t bytes : sizes) filter->DeclareTable(bytes);
+  for (const uint64_t bytes : sizes) filter->tables().DeclareTable(bytes);
   return filter;
 }
 
@@ -266,8 +267,8 @@ bool CuckooFilter::Export(storage::StoredChunks* stored, storage::rdb::ModuleWri
     out.Unsigned(field);
   }
   for (size_t table = 0; table < table_count(); ++table) {
-    out.Unsigned(table_bytes(table) / shape_.bucket_size);
-    if (!WriteTable(table, stored, out)) return false;
+    out.Unsigned(tables().table_bytes(table) / shape_.bucket_size);
+    if (!tables().WriteTable(table, stored, out)) return false;
   }
   return true;
 }
@@ -285,8 +286,8 @@ storage::FamilyValuePtr CuckooFilter::ReadRdb(storage::rdb::ModuleReader& in, ui
   if (sizes.empty()) return nullptr;
   for (const uint64_t bytes : sizes) {
     if (in.Unsigned() != bytes / shape.bucket_size || in.BeginString() != bytes) return nullptr;
-    filter->DeclareTable(bytes);
-    if (!filter->ReadTable(in)) return nullptr;
+    filter->tables().DeclareTable(bytes);
+    if (!filter->tables().ReadTable(in)) return nullptr;
   }
   return filter;
 }

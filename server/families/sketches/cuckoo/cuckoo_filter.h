@@ -77,7 +77,8 @@ class CuckooFilter final : public PagedValue {
   // Moves fingerprints to older tables and drops emptied tables, with a bounded amount of work.
   void Compact();
 
-  using PagedValue::Byte;
+  size_t table_count() const { return tables().table_count(); }
+  uint8_t Byte(Position slot) const { return tables().Byte(slot); }
   const Shape& shape() const { return shape_; }
   uint64_t deletions() const { return deletions_; }  // Since the last compaction.
 

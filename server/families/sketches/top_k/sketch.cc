@@ -68,12 +68,12 @@ bool Shape::IsValid() const {
 
 Sketch::Sketch(const Shape& shape, Unloaded /*tag*/) : shape_(shape) {
   assert(shape.IsValid());
-  DeclareTable(shape.width * shape.depth * sizeof(Bucket));
+  tables().DeclareTable(shape.width * shape.depth * sizeof(Bucket));
   heap_.reserve(shape.k);
 }
 
 Sketch::Sketch(const Shape& shape) : Sketch(shape, Unloaded()) {
-  AllocatePages();
+  tables().AllocatePages();
   heap_.resize(shape.k);
 }
 
@@ -102,7 +102,7 @@ uint32_t Sketch::Count(std::string_view item) const {
   const uint32_t fingerprint = FingerprintOf(item);
   uint32_t count = 0;
   for (uint32_t row = 0; row < shape_.depth; ++row) {
-    const auto bucket = base::GetInteger<Bucket>(At(BucketOf(item, row)));
+    const auto bucket = base::GetInteger<Bucket>(tables().At(BucketOf(item, row)));
     if (bucket.fingerprint == fingerprint) count = std::max(count, bucket.count);
   }
   return count;
@@ -131,11 +131,12 @@ PagedValue::Position Sketch::BucketOf(std::string_view item, uint32_t row) const
 
 // Returns the item's new estimate.
 uint32_t Sketch::AddToBuckets(std::string_view item, uint32_t fingerprint, uint32_t increment) {
-  uint64_t random = uint64_t{NextDraw()} << 32 | fingerprint;
+  OnUndo<Sketch>([](Sketch& sketch) { --sketch.draws_; });
+  uint64_t random = uint64_t{draws_++} << 32 | fingerprint;
   uint32_t estimate = 0;
   for (uint32_t row = 0; row < shape_.depth; ++row) {
     const Position position = BucketOf(item, row);
-    auto bucket = base::GetInteger<Bucket>(At(position));
+    auto bucket = base::GetInteger<Bucket>(tables().At(position));
     if (bucket.count == 0 || bucket.fingerprint == fingerprint) {
       bucket = {fingerprint, bucket.count + std::min(increment, UINT32_MAX - bucket.count)};
     } else {
@@ -179,13 +180,9 @@ void Sketch::LoadEntry(std::string_view item, uint32_t count) {
     Replace(heap_.size() - 1, {FingerprintOf(item), count, {item.begin(), item.end()}});
 }
 
-uint32_t Sketch::NextDraw() {
-  if (journal() != nullptr) journal()->Add([](FamilyValue& value) { --AsSketch(value).draws_; });
-  return draws_++;
-}
-
 void Sketch::Preserve(size_t index) {
-  views().BeforeReplace(page_count() + index, [&](std::string& out) { EncodeEntry(index, out); });
+  tables().views().BeforeReplace(tables().page_count() + index,
+                                 [&](std::string& out) { heap_[index].Encode(out); });
 }
 
 void Sketch::SetCount(size_t index, uint32_t count) {
@@ -216,7 +213,7 @@ void Sketch::Swap(size_t index, size_t other) {
 }
 
 size_t Sketch::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(Sketch)) + allocated_bytes() +
+  return storage::AllocatedSize(sizeof(Sketch)) + tables().allocated_bytes() +
          storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_bytes_;
 }
 
@@ -229,39 +226,39 @@ void Sketch::EncodeHead(std::string& out) const {
   base::PutInteger(draws_, out);
 }
 
-size_t Sketch::chunk_count() const { return page_count() + EntryChunks(shape_); }
+size_t Sketch::chunk_count() const { return tables().page_count() + EntryChunks(shape_); }
 
 // The chunks of buckets come first, and then those of the heap:
 //   for each bucket: fingerprint u32 | count u32
 //   for each entry:  count u32 | size u32 | item
 void Sketch::EncodeChunk(size_t index, std::string& out) const {
-  if (index < page_count()) return PagedValue::EncodeChunk(index, out);
-  const size_t first = (index - page_count()) * kEntriesPerChunk;
+  if (index < tables().page_count()) return PagedValue::EncodeChunk(index, out);
+  const size_t first = (index - tables().page_count()) * kEntriesPerChunk;
   for (size_t at = first; at < std::min(first + kEntriesPerChunk, heap_.size()); ++at)
-    EncodeEntry(at, out);
+    heap_[at].Encode(out);
 }
 
-void Sketch::EncodeEntry(size_t index, std::string& out) const {
-  base::PutInteger(heap_[index].count, out);
-  base::PutInteger(static_cast<uint32_t>(heap_[index].bytes.size()), out);
-  out += heap_[index].item();
+void Sketch::Entry::Encode(std::string& out) const {
+  base::PutInteger(count, out);
+  base::PutInteger(static_cast<uint32_t>(bytes.size()), out);
+  out += item();
 }
 
 std::unique_ptr<storage::FamilyView> Sketch::Freeze(storage::FamilyView::Kind /*kind*/) const {
   const auto encode = [this](FrozenParts& parts, size_t index, std::string& out) {
-    if (index < page_count()) return TakePage(parts, index, out);
-    const size_t first = (index - page_count()) * kEntriesPerChunk;
+    if (index < tables().page_count()) return tables().TakePage(parts, index, out);
+    const size_t first = (index - tables().page_count()) * kEntriesPerChunk;
     for (size_t at = first; at < std::min(first + kEntriesPerChunk, heap_.size()); ++at) {
       parts.Take(
-          page_count() + at, [&](std::string& to) { EncodeEntry(at, to); }, out);
+          tables().page_count() + at, [&](std::string& to) { heap_[at].Encode(to); }, out);
     }
   };
-  return FreezeChunks(*this, views(), page_count() + heap_.size(), encode);
+  return FreezeChunks(*this, tables().views(), tables().page_count() + heap_.size(), encode);
 }
 
 bool Sketch::LoadChunk(size_t index, std::string_view chunk) {
-  if (index < page_count()) return PagedValue::LoadChunk(index, chunk);
-  return VisitEntries(shape_, index - page_count(), chunk,
+  if (index < tables().page_count()) return PagedValue::LoadChunk(index, chunk);
+  return VisitEntries(shape_, index - tables().page_count(), chunk,
                       std::bind_front(&Sketch::LoadEntry, this));
 }
 
@@ -286,11 +283,11 @@ std::unique_ptr<Sketch> Sketch::FromHead(std::string_view head) {
 bool Sketch::Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const {
   for (const uint64_t number : {shape_.k, shape_.width, shape_.depth}) out.Unsigned(number);
   out.Double(shape_.decay);
-  if (!WriteTable(0, stored, out)) return false;
+  if (!tables().WriteTable(0, stored, out)) return false;
   const auto for_each_entry = [&](EntryVisitor visit) {
     for (const Entry& entry : heap_) visit(entry.item(), entry.count);
     for (size_t index = 0; stored != nullptr && index < EntryChunks(shape_); ++index) {
-      if (!VisitEntries(shape_, index, ReadChunk(*stored, page_count() + index), visit))
+      if (!VisitEntries(shape_, index, ReadChunk(*stored, tables().page_count() + index), visit))
         return false;
     }
     return true;
@@ -315,7 +312,8 @@ storage::FamilyValuePtr Sketch::ReadRdb(storage::rdb::ModuleReader& in, uint16_t
       .k = in.Unsigned(), .width = in.Unsigned(), .depth = in.Unsigned(), .decay = in.Double()};
   if (version != kType.rdb_version || !shape.IsValid()) return nullptr;
   auto sketch = std::make_unique<Sketch>(shape, Unloaded());
-  if (in.BeginString() != sketch->total_bytes() || !sketch->ReadTable(in)) return nullptr;
+  if (in.BeginString() != sketch->tables().total_bytes() || !sketch->tables().ReadTable(in))
+    return nullptr;
   const std::string entries(in.String());
   if (entries.size() != shape.k * sizeof(RdbEntry)) return nullptr;
 

@@ -37,6 +37,7 @@ class Sketch final : public PagedValue {
     std::vector<char> bytes = {};
 
     std::string_view item() const { return {bytes.data(), bytes.size()}; }
+    void Encode(std::string& out) const;
   };
 
   struct Unloaded {};
@@ -78,11 +79,9 @@ class Sketch final : public PagedValue {
   std::optional<size_t> Find(std::string_view item, uint32_t fingerprint) const;
   void Sift(size_t index);
   void LoadEntry(std::string_view item, uint32_t count);
-  void EncodeEntry(size_t index, std::string& out) const;
   void Preserve(size_t index);  // The entries are the parts after the pages.
 
-  // All changes outside the buckets go through these, which write the journal.
-  uint32_t NextDraw();
+  // All changes to the heap go through these, which write the journal.
   void SetCount(size_t index, uint32_t count);
   Entry Replace(size_t index, Entry entry);
   void Swap(size_t index, size_t other);
