@@ -24,6 +24,10 @@ size_t NumberOf(PagedValue::Position slot) {
   return slot.table * PagedTables::kTableBytesMax + slot.offset;
 }
 
+PagedValue::Position SlotOf(size_t number) {
+  return {number / PagedTables::kTableBytesMax, number % PagedTables::kTableBytesMax};
+}
+
 // `slots` is a filter or a batch.
 std::optional<PagedValue::Position> FindInBucket(const auto& slots, size_t table, uint64_t bucket,
                                                  uint8_t wanted) {
@@ -112,6 +116,7 @@ CuckooFilter::Batch::Batch(const CuckooFilter& filter)
       last_table_bytes_(filter.tables().table_bytes(table_count_ - 1)) {}
 
 uint8_t CuckooFilter::Batch::Byte(Position slot) const {
+  if (newest_ && newest_->first == NumberOf(slot)) return newest_->second;
   const auto planned = slots_.empty() ? slots_.end() : slots_.find(NumberOf(slot));
   if (planned != slots_.end()) return planned->second;
   return slot.table < filter_.table_count() ? filter_.Byte(slot) : kFreeSlot;
@@ -127,13 +132,15 @@ bool CuckooFilter::Batch::Contains(const Hash& hash) const {
 }
 
 bool CuckooFilter::Batch::Add(const Hash& hash) {
+  if (newest_) slots_[newest_->first] = newest_->second;
+  newest_.reset();
   Hash last_victim = hash;
   std::optional<Position> slot = FindInTables(*this, hash, kFreeSlot);
   if (!slot) slot = Displace(last_victim);
   const uint8_t fingerprint = slot ? last_victim.fingerprint : hash.fingerprint;
   if (!slot) slot = Grow(hash);
   if (!slot) return false;
-  slots_[NumberOf(*slot)] = fingerprint;
+  newest_.emplace(NumberOf(*slot), fingerprint);
   ++added_;
   return true;
 }
@@ -170,9 +177,8 @@ std::optional<PagedValue::Position> CuckooFilter::Batch::Grow(const Hash& hash) 
 void CuckooFilter::Insert(const Batch& batch) {
   while (table_count() < batch.table_count())
     AddTable(tables().table_bytes(table_count() - 1) * shape_.expansion);
-  for (const auto& [number, fingerprint] : batch.slots_)
-    SetByte({number / PagedTables::kTableBytesMax, number % PagedTables::kTableBytesMax},
-            fingerprint);
+  for (const auto& [number, fingerprint] : batch.slots_) SetByte(SlotOf(number), fingerprint);
+  if (batch.newest_) SetByte(SlotOf(batch.newest_->first), batch.newest_->second);
   SetCounts(items_ + batch.added_, deletions_);
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "server/families/paged_value.h"
@@ -64,6 +65,8 @@ class CuckooFilter final : public PagedValue {
     size_t growth_bytes_ = 0;
     uint64_t added_ = 0;
     std::unordered_map<size_t, uint8_t> slots_;  // By table * kTableBytesMax + offset.
+    // The newest item overrides slots_, and enters it at the next Add. A single item needs no node.
+    std::optional<std::pair<size_t, uint8_t>> newest_;
   };
 
   // These return null if the filter would be too large, or the header is malformed.
