@@ -12,7 +12,7 @@ namespace {
 using MatchReply = base::FunctionRef<void(Node node, resp::Writer& reply)>;
 
 // For a reply that is collected before it is sent. A refusal makes the target fail.
-bool MayReply(Budget& budget, resp::Writer& reply, size_t more_bytes) {
+bool MayCollect(Budget& budget, resp::Writer& reply, size_t more_bytes) {
   return budget.MayHold(reply.out().size() + more_bytes);
 }
 
@@ -104,7 +104,7 @@ std::optional<GetRequest> ParseGet(Call& call) {
 }
 
 void ReplyAsResp(Node node, Budget& budget, resp::Writer& reply) {
-  if (!MayReply(budget, reply, node.bytes().size())) return;
+  if (!MayCollect(budget, reply, node.bytes().size())) return;
   switch (node.kind()) {
     case Kind::kNull:
       return reply.Null();
@@ -122,7 +122,7 @@ void ReplyAsResp(Node node, Budget& budget, resp::Writer& reply) {
   const bool named = node.kind() == Kind::kObject;
   reply.Array(1 + size_t{node.CountChildren()} * (named ? 2 : 1));
   reply.Simple(named ? "{" : "[");
-  for (Cursor child(node); child.Next() && MayReply(budget, reply, child.name().size());) {
+  for (Cursor child(node); child.Next() && MayCollect(budget, reply, child.name().size());) {
     if (named) reply.Bulk(child.name());
     ReplyAsResp(child.value(), budget, reply);
   }
@@ -208,7 +208,7 @@ void MGet(Call& call) {
     Printer printer(text, {}, MaxReplyBytes(target.document()->memory_bytes()), call.memory());
     PrintMatches(target, path->legacy, printer);
     if (printer.overflowed()) return call.reply.Error(ErrorOfOverflow(printer));
-    if (!MayReply(budget, reply, text.size()))
+    if (!MayCollect(budget, reply, text.size()))
       return call.reply.Error(commands::kNoMemoryForCommand);
     if (bytes.size() + text.size() > MaxReplyBytes(document_bytes)) {
       return call.reply.Error(kReplyTooLarge);
@@ -244,7 +244,7 @@ void ObjLen(Call& call) { Inspect(call, Kind::kObject, kReplyChildCount); }
 void ObjKeys(Call& call) {
   Inspect(call, Kind::kObject, [](Node node, Budget& budget, resp::Writer& reply) {
     reply.Array(node.CountChildren());
-    for (Cursor child(node); child.Next() && MayReply(budget, reply, child.name().size());)
+    for (Cursor child(node); child.Next() && MayCollect(budget, reply, child.name().size());)
       reply.Bulk(child.name());
   });
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/families/json/family.h"
 #include "server/families/json/target.h"
@@ -40,7 +41,7 @@ void UpdateEach(Call& call, Target& target, const Update& update,
     if (target.failed()) break;
   }
   if (bytes.empty()) target.Fail(NoSuchPath(update.path, update.or_else));
-  if (!target.failed() && !call.reply.Expect(bytes.size())) return;
+  if (!target.failed() && !MayReply(call, bytes.size())) return;
   if (target.Commit(update.event)) call.reply.Raw(bytes);
 }
 
