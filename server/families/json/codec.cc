@@ -1,6 +1,7 @@
 // A document in checkpoints, digests and RDB files, piece by piece.
 #include <algorithm>
 #include <deque>
+#include <queue>
 #include <utility>
 
 #include "base/little_endian.h"
@@ -117,22 +118,29 @@ storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version
 }  // namespace
 
 // A block may arrive before the node that tells its kind and depth. It is therefore checked both as
-// part of an array and of an object. Finish links the blocks, and indexes the names of objects.
+// part of an array and of an object. Blocks are linked once the root leads to them, a few with each
+// chunk, and Finish links the rest. An object's names are indexed at its last block.
 class DocumentBuilder final : public storage::FamilyBuilder {
  public:
   static std::unique_ptr<FamilyBuilder> From(std::string_view head) {
     return head.empty() ? nullptr : std::make_unique<DocumentBuilder>(head);
   }
   explicit DocumentBuilder(std::string_view head)
-      : root_(AllocateBytes(head.size())), root_size_(head.copy(root_.get(), head.size())) {}
+      : root_(AllocateBytes(head.size())), root_size_(head.copy(root_.get(), head.size())) {
+    malformed_ = CheckAndQueue(head, false, 0) != 1u;
+  }
 
   bool Add(std::string_view chunk) override {
-    return VisitBlocks(chunk, blocks_->blocks_.size(),
-                       std::bind_front(&DocumentBuilder::AddBlock, this));
+    if (!VisitBlocks(chunk, blocks_->blocks_.size(),
+                     std::bind_front(&DocumentBuilder::AddBlock, this)))
+      return false;
+    LinkArrived(kLinksPerChunk);
+    return true;
   }
 
   storage::FamilyValuePtr Finish() override {
-    if (CheckAndLink({root_.get(), root_size_}, false, 0) != 1u || unreached_ != 0) return nullptr;
+    LinkArrived(SIZE_MAX);
+    if (malformed_ || !waiting_.empty() || unreached_ != 0) return nullptr;
     std::string null;
     PackNull(null);
     auto document = std::make_unique<Document>(Node(null.data()));
@@ -145,15 +153,16 @@ class DocumentBuilder final : public storage::FamilyBuilder {
 
   size_t memory_bytes() const override {
     return root_size_ + (blocks_ != nullptr ? blocks_->memory_bytes() : 0) +
-           readings_.memory_bytes() + references_.memory_bytes();
+           readings_.memory_bytes() + references_.memory_bytes() + waiting_.size() * sizeof(Link);
   }
   void EncodeChunk(size_t index, std::string& out) const override {
     blocks_->EncodeChunk(index, out);
   }
 
  private:
-  // Finish checks a block again if it lies deeper, or if it fails the check at this depth.
+  // A block is checked again if it lies deeper, or if it fails the check at this depth.
   static constexpr size_t kAssumedDepth = kMaxDepth / 2;
+  static constexpr size_t kLinksPerChunk = 8 * kBlocksPerChunk;  // Enough to catch up.
 
   struct Reading {
     uint32_t count;  // 0 if the check has failed.
@@ -163,6 +172,16 @@ class DocumentBuilder final : public storage::FamilyBuilder {
     uint32_t id;
     Kind kind;
     uint8_t levels;  // Below its block.
+  };
+  // The next block of a container.
+  struct Link {
+    uint32_t block;
+    uint32_t previous;
+    uint32_t id;
+    Kind kind;
+    uint8_t depth;
+
+    bool operator<(const Link& other) const { return block > other.block; }  // The lowest on top.
   };
 
   void AddBlock(uint32_t next, std::string_view entries) {
@@ -183,42 +202,59 @@ class DocumentBuilder final : public storage::FamilyBuilder {
     }
   }
 
-  // These two link the large containers within the entries, and return the count of the entries.
-  std::optional<uint32_t> CheckAndLink(std::string_view entries, bool named, size_t depth) {
-    return CheckBlock(entries, named, depth,
-                      std::bind_front(&DocumentBuilder::LinkContainer, this));
+  // These two queue the large containers within the entries, and return the count of the entries.
+  std::optional<uint32_t> CheckAndQueue(std::string_view entries, bool named, size_t depth) {
+    return CheckBlock(entries, named, depth, [&](Kind kind, uint32_t id, size_t child_depth) {
+      QueueContainer(kind, id, child_depth);
+      return true;
+    });
   }
 
-  std::optional<uint32_t> LinkChildren(uint32_t block, bool named, size_t depth) {
+  std::optional<uint32_t> QueueChildren(uint32_t block, bool named, size_t depth) {
     const size_t index = 2 * size_t{block} + size_t{named};
     const Reading reading = readings_[index];
     if (reading.count == 0 || depth > kAssumedDepth)
-      return CheckAndLink(blocks_->entries(block), named, depth);
+      return CheckAndQueue(blocks_->entries(block), named, depth);
     const size_t first = index == 0 ? 0 : readings_[index - 1].references_end;
     for (size_t at = first; at < reading.references_end; ++at) {
       const Reference& child = references_[at];
-      if (!LinkContainer(child.kind, child.id, depth + child.levels)) return std::nullopt;
+      QueueContainer(child.kind, child.id, depth + child.levels);
     }
     return reading.count;
   }
 
-  bool LinkContainer(Kind kind, uint32_t id, size_t depth) {
-    if (id >= reached_.size() || reached_[id]) return false;
-    Blocks::Container& container = blocks_->AddContainer(kind, id);
-    for (uint32_t block = id, previous = id; block != kNoBlock; --unreached_) {
-      if (block >= reached_.size() || reached_[block]) return false;
-      reached_[block] = true;
-      const std::optional<uint32_t> count = LinkChildren(block, container.named, depth);
-      if (!count || (*count == 0 && (block != id || blocks_->next(block)))) return false;
-      if (block != id) {
-        blocks_->order_.InsertAfter(container.root, previous, block);
-        ++container.block_count;
-      }
-      blocks_->order_.SetCountOfLast(block, *count);
-      container.count += *count;
-      previous = std::exchange(block, blocks_->blocks_[block].next);
+  void QueueContainer(Kind kind, uint32_t id, size_t depth) {
+    waiting_.push({id, kNoBlock, id, kind, static_cast<uint8_t>(depth)});
+  }
+
+  void LinkArrived(size_t count_max) {
+    for (; count_max > 0 && !malformed_ && !waiting_.empty(); --count_max) {
+      const Link link = waiting_.top();
+      if (link.block >= reached_.size()) return;
+      waiting_.pop();
+      malformed_ = !LinkBlock(link);
     }
-    return !container.named || blocks_->IndexDistinctNames(container);
+  }
+
+  bool LinkBlock(const Link& link) {
+    const auto [block, previous, id, kind, depth] = link;
+    if (reached_[block]) return false;
+    reached_[block] = true;
+    --unreached_;
+    Blocks::Container& container =
+        block == id ? blocks_->AddContainer(kind, id) : *blocks_->blocks_[id].container;
+    const std::optional<uint32_t> next = blocks_->next(block);
+    const std::optional<uint32_t> count = QueueChildren(block, container.named, depth);
+    if (!count || (*count == 0 && (block != id || next))) return false;
+    if (block != id) {
+      blocks_->order_.InsertAfter(container.root, previous, block);
+      ++container.block_count;
+    }
+    blocks_->order_.SetCountOfLast(block, *count);
+    container.count += *count;
+    if (!next) return !container.named || blocks_->IndexDistinctNames(container);
+    waiting_.push({*next, block, id, kind, depth});
+    return true;
   }
 
   RawBytes root_;
@@ -228,6 +264,8 @@ class DocumentBuilder final : public storage::FamilyBuilder {
   SegmentedArray<Reference> references_;
   std::vector<bool> reached_;
   size_t unreached_ = 0;
+  std::priority_queue<Link> waiting_;
+  bool malformed_ = false;  // Finish reports it.
 };
 
 constinit const storage::FamilyType Document::kType = {"ReJSON-RL", kTextVersion,
