@@ -17,6 +17,11 @@ namespace {
 constexpr uint32_t kFingerprintSeed = 1919;
 constexpr size_t kEntriesPerChunk = 512;
 
+struct Bucket {
+  uint32_t fingerprint = 0;
+  uint32_t count = 0;
+};
+
 // An entry of the heap in an RDB file.
 struct RdbEntry {
   uint32_t fingerprint = 0;
@@ -28,6 +33,11 @@ struct RdbEntry {
 static_assert(sizeof(RdbEntry) == 24);
 
 uint32_t FingerprintOf(std::string_view item) { return base::MurmurHash2(item, kFingerprintSeed); }
+
+PagedValue::Position BucketOf(const Shape& shape, std::string_view item, uint32_t row) {
+  const size_t column = base::MurmurHash2(item, row) % static_cast<uint32_t>(shape.width);
+  return {0, (row * shape.width + column) * sizeof(Bucket)};
+}
 
 using EntryVisitor = base::FunctionRef<void(std::string_view item, uint32_t count)>;
 
@@ -102,7 +112,7 @@ uint32_t Sketch::Count(std::string_view item) const {
   const uint32_t fingerprint = FingerprintOf(item);
   uint32_t count = 0;
   for (uint32_t row = 0; row < shape_.depth; ++row) {
-    const auto bucket = base::GetInteger<Bucket>(tables().At(BucketOf(item, row)));
+    const auto bucket = base::GetInteger<Bucket>(tables().At(BucketOf(shape_, item, row)));
     if (bucket.fingerprint == fingerprint) count = std::max(count, bucket.count);
   }
   return count;
@@ -124,18 +134,13 @@ std::vector<const Sketch::Entry*> Sketch::List() const {
   return entries;
 }
 
-PagedValue::Position Sketch::BucketOf(std::string_view item, uint32_t row) const {
-  const size_t column = base::MurmurHash2(item, row) % static_cast<uint32_t>(shape_.width);
-  return {0, (row * shape_.width + column) * sizeof(Bucket)};
-}
-
 // Returns the item's new estimate.
 uint32_t Sketch::AddToBuckets(std::string_view item, uint32_t fingerprint, uint32_t increment) {
   OnUndo<Sketch>([](Sketch& sketch) { --sketch.draws_; });
   uint64_t random = uint64_t{draws_++} << 32 | fingerprint;
   uint32_t estimate = 0;
   for (uint32_t row = 0; row < shape_.depth; ++row) {
-    const Position position = BucketOf(item, row);
+    const Position position = BucketOf(shape_, item, row);
     auto bucket = base::GetInteger<Bucket>(tables().At(position));
     if (bucket.count == 0 || bucket.fingerprint == fingerprint) {
       bucket = {fingerprint, bucket.count + std::min(increment, UINT32_MAX - bucket.count)};

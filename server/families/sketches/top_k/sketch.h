@@ -66,15 +66,9 @@ class Sketch final : public PagedValue {
   bool Export(storage::StoredChunks* stored, storage::rdb::ModuleWriter& out) const override;
   bool LoadChunk(size_t index, std::string_view chunk) override;
 
-  struct Bucket {
-    uint32_t fingerprint = 0;
-    uint32_t count = 0;
-  };
-
   static std::unique_ptr<Sketch> FromHead(std::string_view head);
   static storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version);
 
-  Position BucketOf(std::string_view item, uint32_t row) const;
   uint32_t AddToBuckets(std::string_view item, uint32_t fingerprint, uint32_t increment);
   std::optional<size_t> Find(std::string_view item, uint32_t fingerprint) const;
   void Sift(size_t index);
