@@ -380,6 +380,31 @@ TEST_CASE("json: a damaged encoding is refused, or is a valid document") {
   }
 }
 
+TEST_CASE("json: blocks are linked in any order, and a missing chunk is noticed") {
+  const Parsed child = ParseText("[\"" + std::string(kMaxPackedBytes, 'x') + "\",1]");
+  for (const uint32_t percent : {0u, 50u, 100u}) {  // Where the array grows.
+    Document document(ParseText("[]").node());
+    for (uint32_t i = 0; i < 1000; ++i) {
+      std::string bytes = child.bytes;
+      PackString(std::string(300, 'y') + std::to_string(i), bytes);
+      document.Apply({.address = {2 * i * percent / 100}, .splices = true, .bytes = bytes});
+    }
+    for (const size_t missing : {0u, 1u}) {
+      const auto builder = Document::kType.build(document.root().bytes());
+      for (size_t index = 0; index + missing < document.chunk_count(); ++index) {
+        std::string chunk;
+        document.EncodeChunk(index, chunk);
+        REQUIRE(builder->Add(chunk));
+      }
+      const auto value = builder->Finish();
+      REQUIRE((value != nullptr) == (missing == 0));
+      for (uint32_t i = 0; value != nullptr && i < document.size(); i += 7)
+        REQUIRE(ToText(static_cast<Document&>(*value).root().At(i)) ==
+                ToText(document.root().At(i)));
+    }
+  }
+}
+
 TEST_CASE("json: an encoding with one name in two blocks is refused") {
   for (const size_t count : {250u, 2000u}) {  // Without and with an index.
     std::vector<std::string> members(count);
