@@ -43,8 +43,7 @@ void RestorePiece(Call& call) {
   if (!id || !offset || !size) return call.reply.Error(kNotAnInteger);
   if (bytes.empty() || bytes.size() > kPieceBytesMax)
     return call.reply.Error("ERR A piece must have between 1 byte and 1 MiB");
-  call.Find(call.args[1]);    // An expired value gives up its memory first.
-  call.ReadsWholeKeyspace();  // The ledger has no gates of its own.
+  call.Find(call.args[1]);  // An expired value gives up its memory first.
   const std::string name = StagedNameOf(call, *id);
   storage::StagedValue value(call.keyspace(), name);
   if (*offset != StagedBytesOf(value))
@@ -68,7 +67,6 @@ void RestoreFinish(Call& call) {
   const auto id = base::ParseNumber<uint64_t>(call.args[2]);
   const auto bytes = base::ParseNumber<uint64_t>(call.args[3]);
   if (!id || !bytes) return call.reply.Error(kNotAnInteger);
-  call.ReadsWholeKeyspace();
   const std::string name = StagedNameOf(call, *id);
   storage::StagedValue value(call.keyspace(), name);
   const storage::HashedKey key = call.Hash(call.args[1]);
