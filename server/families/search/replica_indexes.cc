@@ -106,7 +106,7 @@ void ReplicaIndexes::Account(Entry& entry) {
   const size_t bytes = index.memory_bytes();
   bytes_ += bytes - std::exchange(entry.bytes, bytes);
   keyspace_.database(0).set_key_index_bytes(bytes_);
-  const uint64_t progress = index.is_built() || index.is_stopped() ? 0 : 1 + index.scanned();
+  const uint64_t progress = index.is_built() && !index.is_stopped() ? 0 : 1 + index.scanned();
   build_progress_ += progress - std::exchange(entry.build_progress, progress);
   entry.due_ms = index.DueMs();
   if (!entry.is_active) due_ms_ = std::min(due_ms_, entry.due_ms);
