@@ -141,8 +141,11 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = AccessRefusal(context_.services, session_, command, args);
     if (!error.empty()) return Reject(&command, error);
   }
-  if (!state_.features.Has(command.needs)) [[unlikely]]
-    return Reject(&command, kNotUpgradedError);
+  if (!state_.features.Has(command.needs)) [[unlikely]] {
+    if (!kFeaturesOnDemand.Has(command.needs)) return Reject(&command, kNotUpgradedError);
+    context_.coordinator.WantFeature(command.needs);
+    return Reject(&command, kNotYetAdoptedError);
+  }
   if (session_.subscriptions.any() && session_.resp_version == 2 && !command.Has(kAllowSubscribed))
       [[unlikely]]
     return Reject(&command, NotWhileSubscribed(command));

@@ -62,7 +62,7 @@ bool ClusterBootstrap::Propose(uint64_t now_ms) {
 Registry ClusterBootstrap::Compose(const std::vector<std::string>& names) const {
   std::vector<RegistryNode> nodes;
   FeatureSet features =
-      WantedFeatures(settings_.forwards(), static_cast<size_t>(settings_.partitions));
+      FirstFeatures(settings_.forwards(), static_cast<size_t>(settings_.partitions));
   for (const std::string& name : names) {
     const NodeTable::Entry& entry = nodes_.entries().at(name);
     const ClusterNode& node = entry.node;

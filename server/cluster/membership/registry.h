@@ -29,6 +29,11 @@ constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
                                     : kDefaultFeatures;
 }
 
+// Those of a cluster that forms without data. Until it needs pieces, nodes of 0.2.0 can join it.
+constexpr FeatureSet FirstFeatures(bool forwards, size_t partitions) {
+  return WantedFeatures(forwards, partitions).Without({Feature::kPieces});
+}
+
 // An edit without the control group starts a new epoch: its revision is a later multiple of this
 // number. It thus supersedes whatever the old control group has committed, or may still commit.
 inline constexpr uint64_t kRevisionsPerEpoch = 1'000'000'000;

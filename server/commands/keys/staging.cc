@@ -35,7 +35,6 @@ storage::Item* StoreStaged(Call& call, const storage::HashedKey& key, storage::I
 void RestorePiece(Call& call) {
   constexpr size_t kPieceBytesMax = 1 << 20;
   constexpr size_t kStagedValuesMax = 64;
-  if (!call.Require(Feature::kPieces)) return;
   const auto id = base::ParseNumber<uint64_t>(call.args[2]);
   const auto offset = base::ParseNumber<uint64_t>(call.args[3]);
   const auto size = base::ParseNumber<uint32_t>(call.args[4]);
@@ -63,7 +62,6 @@ void RestorePiece(Call& call) {
 }
 
 void RestoreFinish(Call& call) {
-  if (!call.Require(Feature::kPieces)) return;
   const auto id = base::ParseNumber<uint64_t>(call.args[2]);
   const auto bytes = base::ParseNumber<uint64_t>(call.args[3]);
   if (!id || !bytes) return call.reply.Error(kNotAnInteger);

@@ -44,6 +44,7 @@ class Coordinator {
   bool idle() const { return context_.sender.idle() && batcher_.idle() && waits_.empty(); }
 
   CommandBatcher& batcher() { return batcher_; }
+  void WantFeature(Feature feature) { context_.env.services.WantFeature(feature); }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }
   const TransactionCounts& counts() const { return context_.counts; }
   const std::map<uint64_t, std::shared_ptr<SpanningWait>>& waits() const { return waits_; }

@@ -107,14 +107,21 @@ void SlotCopier::Copy(int database, const storage::Item& item) {
 
 void SlotCopier::CopyOrPostpone(int database, const storage::Item& item) {
   if (item.memory_bytes() < 2 * piece_bytes()) return Copy(database, item);
-  // Adopting the feature bars the way back to 0.2.0, which a small gain does not justify.
-  constexpr size_t kWantsPiecesBytes = 8 << 20;
-  if (item.memory_bytes() >= kWantsPiecesBytes &&
-      !partition_.services().features().Has(Feature::kPieces))
-    partition_.services().WantFeature(Feature::kPieces);
   Key key(item.key(), database);
   if (!walked_large_.contains(key))
     (walk_.done() ? changed_large_ : walked_large_).insert(std::move(key));
+}
+
+// Adopting the feature bars the way back to 0.2.0, which a small gain does not justify. It takes a
+// moment, unless a node is older or down.
+bool SlotCopier::ShouldAwaitFeature(size_t value_bytes) {
+  constexpr size_t kPiecesMin = 64;
+  if (!base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork, 3 * value_bytes))
+    return true;
+  if (value_bytes < kPiecesMin * piece_bytes()) return false;
+  const uint64_t now_ms = partition_.state().monotonic_ms();
+  if (!feature_due_ms_) feature_due_ms_ = now_ms + options_.adoption_ms;
+  return now_ms < *feature_due_ms_;
 }
 
 // Returns false if the next value cannot be read now.
@@ -126,9 +133,7 @@ bool SlotCopier::FreezeNext() {
   storage::Keyspace& keyspace = partition_.keyspace();
   const storage::Item* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
   const bool has_feature = partition_.services().features().Has(Feature::kPieces);
-  awaits_feature_ = !has_feature && item != nullptr &&
-                    !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork,
-                                       3 * item->memory_bytes());
+  awaits_feature_ = !has_feature && item != nullptr && ShouldAwaitFeature(item->memory_bytes());
   if (awaits_feature_) {
     partition_.services().WantFeature(Feature::kPieces);
     return false;

@@ -34,6 +34,7 @@ class SlotCopier final : private ChangeListener {
     size_t effect_bytes_max = 16 << 20;  // Beyond it, a large value is copied again.
     size_t changed_keys_max = 250'000;   // Beyond it, the sequence is broken.
     size_t piece_bytes_min = 1024;       // For frozen values, whatever `slice_bytes` is.
+    uint64_t adoption_ms = 3000;         // How long a large value waits for Feature::kPieces.
   };
 
   // The partition must lead, and have no other copier.
@@ -89,6 +90,7 @@ class SlotCopier final : private ChangeListener {
   void OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms);
   void StopFollowing(std::string_view name);
   void Copy(int database, const storage::Item& item);
+  bool ShouldAwaitFeature(size_t value_bytes);
   size_t piece_bytes() const { return std::max(options_.slice_bytes, options_.piece_bytes_min); }
   void CopyOrPostpone(int database, const storage::Item& item);
   void ReadLarge(bool walks);
@@ -111,6 +113,7 @@ class SlotCopier final : private ChangeListener {
   std::optional<Frozen> frozen_;
   std::map<Key, int> huge_copies_;  // How often each huge value has been frozen.
   bool awaits_feature_ = false;
+  std::optional<uint64_t> feature_due_ms_;
   std::deque<KeyChange> ready_;
   size_t ready_bytes_ = 0;
   size_t effect_bytes_ = 0;  // A part of those.
