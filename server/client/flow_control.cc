@@ -51,7 +51,7 @@ bool FlowControl::IsTooMuchOutput(size_t queued_bytes) {
   if (bytes >= OutputPauseBytes(*state_.settings)) return true;
   // Each piece of a source moves the replies behind it.
   if (replies_.queue().source_bytes() != 0 && !session_.subscriptions.any() &&
-      BufferedBytes() > 4 * base::kUnreservedBytes)
+      BufferedBytes() - sending_bytes_ > 4 * base::kUnreservedBytes)
     return true;
   return !session_.is_replica() && !CoverBuffers();
 }

@@ -8,7 +8,7 @@
 namespace server {
 namespace {
 
-constexpr size_t kBytesPerArgument = 32;
+constexpr size_t kBytesPerArgument = 16;  // In each copy.
 constexpr size_t kRequestStepBytes = 256 << 10;
 constexpr size_t kGuessedBytesMax = 4 << 20;
 

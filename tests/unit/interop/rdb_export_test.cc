@@ -86,7 +86,10 @@ TEST_CASE("full checkpoint: it replaces the old one and cleans all keys, unless 
   const RedisData old = Loaded(LoadAof(Aof({"set old 1"})));
   const RedisData data = LargeData();
   const auto dirty_keys = [&] {
-    return storage::Capture::Begin(*data.keyspace, /*everything=*/false)->Next(SIZE_MAX).rows();
+    const auto capture = storage::Capture::Begin(*data.keyspace, /*everything=*/false);
+    size_t rows = 0;
+    while (!capture->done()) rows += capture->Next(SIZE_MAX).rows();
+    return rows;
   };
   REQUIRE(storage::WriteFullCheckpoint(*old.keyspace, *store, 0, {}, false));
   CHECK_FALSE(storage::WriteFullCheckpoint(*data.keyspace, *store, 0, {}, true));
