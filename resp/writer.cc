@@ -18,14 +18,18 @@ constexpr size_t kSmallBulkBytes = 128;
 constexpr size_t kBorrowedBytesMin = 64'000;
 constexpr size_t kTouchedBytesMin = 4 << 20;
 
-size_t FormatInteger(int64_t value, char* out) {
+[[gnu::noinline]] size_t FormatLongInteger(int64_t value, char* out) {
+  return static_cast<size_t>(std::to_chars(out, out + kIntegerCharsMax, value).ptr - out);
+}
+
+inline size_t FormatInteger(int64_t value, char* out) {
   // Most lengths have one digit or two; to_chars would first count them.
   if (value >= 0 && value < 100) {
     if (value >= 10) *out++ = static_cast<char>('0' + value / 10);
     *out = static_cast<char>('0' + value % 10);
     return value < 10 ? 1 : 2;
   }
-  return static_cast<size_t>(std::to_chars(out, out + kIntegerCharsMax, value).ptr - out);
+  return FormatLongInteger(value, out);
 }
 
 }  // namespace

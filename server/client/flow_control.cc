@@ -98,7 +98,7 @@ void FlowControl::CheckInput(size_t input_bytes, size_t backlog_bytes) {
   status_.Close({CloseReason::Kind::kLimit, "what it has sent exceeds client-query-buffer-limit"});
 }
 
-void FlowControl::CheckOutput() {
+void FlowControl::CheckLimitedOutput() {
   if (session_.is_replica()) return;  // Its unsent output is in the shared backlog.
   const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
   const auto bytes = static_cast<int64_t>(output_bytes());

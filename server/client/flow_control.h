@@ -30,7 +30,12 @@ class FlowControl {
   bool TakesInput(size_t input_bytes);
   // `backlog_bytes` is the part behind the request that is being read.
   void CheckInput(size_t input_bytes, size_t backlog_bytes);
-  void CheckOutput();
+  void CheckOutput() {
+    const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
+    if (output_bytes() + memory_.bytes() >= kSmallBytes ||
+        (limit.hard_bytes | limit.soft_bytes | over_soft_limit_since_ms_) != 0)
+      CheckLimitedOutput();
+  }
   // `unacknowledged` changes as long as the client reads. With `backlog`, commands wait to run.
   void OnSecond(size_t unacknowledged, bool backlog);
 
@@ -42,6 +47,7 @@ class FlowControl {
  private:
   size_t InputMax();
   size_t BufferedBytes() const { return output_bytes() - replies_.queue().source_bytes(); }
+  void CheckLimitedOutput();
   bool CoverBuffers();
   void CloseIfHoarding(bool progressed);
 

@@ -166,7 +166,8 @@ PartitionHost* KeyCommands::HostIfReady(uint32_t partition, const Command& comma
 }
 
 // Completes the reply of a command that has run directly.
-inline void KeyCommands::Finish(PartitionHost& host, const Gate& gate, Savepoint* savepoint) {
+[[gnu::always_inline]] inline void KeyCommands::Finish(PartitionHost& host, const Gate& gate,
+                                                       Savepoint* savepoint) {
   Partition& partition = host.partition();
   if (gate.index != 0 && gate.index == partition.entry().index())
     writes_.Note(host.id(), gate.index);
