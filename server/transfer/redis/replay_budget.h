@@ -21,6 +21,7 @@ class ReplayBudget final : private base::MemoryBudget {
     refused_ = refused_ || grant != base::Grant::kYes;
     return grant;
   }
+  size_t SpareForReplicas() override { return process_->SpareForReplicas(); }
   void Settle(size_t bytes) override { process_->Settle(bytes); }
   void Return(base::MemoryUse /*use*/, size_t bytes) override {
     process_->Return(base::MemoryUse::kUpkeep, bytes);

@@ -33,18 +33,18 @@ TEST_CASE("staging: a frozen value outlives a RESTORE.FINISH that finds it expir
 }
 
 TEST_CASE("staging: a later FLUSHALL does not replace the effects on a staged value") {
-  using Effect = std::vector<std::string_view>;
+  using Logged = std::vector<std::string_view>;
   EffectBatch batch;
-  batch.AddCommand(0, Effect{"flushall"}, 1);
+  batch.AddCommand(0, Logged{"flushall"}, 1);
   raft::Entry entry;
   entry.index = 2;
   entry.kind = raft::EntryKind::kCommands;
   entry.payload = std::make_shared<const std::string>(batch.Take());
   Omissions omissions;
   REQUIRE(omissions.Read(entry, {}));
-  CHECK(omissions.OmitsEffect({1, 1}, 0, Effect{"set", "a", "v"}));
-  for (const Effect& effect : {Effect{"staged.add", "n", "0", "0", "v"}, Effect{"staged.drop", "n"},
-                               Effect{"staged.publish", "a", "n"}})
+  CHECK(omissions.OmitsEffect({1, 1}, 0, Logged{"set", "a", "v"}));
+  for (const Logged& effect : {Logged{"staged.add", "n", "0", "0", "v"}, Logged{"staged.drop", "n"},
+                               Logged{"staged.publish", "a", "n"}})
     CHECK_FALSE(omissions.OmitsEffect({1, 1}, 0, effect));
 }
 

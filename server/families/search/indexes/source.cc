@@ -119,6 +119,7 @@ class MatchMemory final : public base::MemoryBudget {
   base::Grant Take(const Request& request) override {
     return may_allocate_(request.bytes) ? base::Grant::kYes : base::Grant::kNever;
   }
+  size_t SpareForReplicas() override { return 0; }  // It grants only the matches of a path.
   void Settle(size_t /*bytes*/) override {}
   void Return(base::MemoryUse /*use*/, size_t /*bytes*/) override {}
 
