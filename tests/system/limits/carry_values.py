@@ -56,7 +56,8 @@ class Journey:
     def __init__(self, options: argparse.Namespace, kind: str, stack: contextlib.ExitStack) -> None:
         self.options, self.kind = options, kind
         self.model = stack.enter_context(fixture.spare_server(options))
-        self.fleet = stack.enter_context(fixture.contained(options, "--rebalance-bandwidth", "0", nodes=4))
+        self.fleet = stack.enter_context(
+            fixture.contained(options, "--rebalance-bandwidth", "0", "--verify-interval", "0", nodes=4))
         self.nodes = self.fleet.servers
         self.probes = {node: stack.enter_context(PauseProbe(node.port)) for node in self.nodes if options.pauses}
         self.file = f"{self.fleet.directory}/backup.rdb"

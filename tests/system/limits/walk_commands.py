@@ -137,6 +137,9 @@ class Walk:
             outcomes = self.check_replies(ports[0], recipe, known, title)
         else:
             outcomes = self.send(nodes, ports, recipe, form, known)
+        if "$cursor" in known:  # An open cursor rightly keeps its reservation.
+            with contextlib.suppress(resp.ReplyError):
+                nodes.client.call("FT.CURSOR", "DEL", "i", known["$cursor"])
         nodes.check_reservations()
         self.seconds[title] = nodes.loop_seconds() - before
         self.peaks[title] = max(fixture.peak_of(node, self.options) for node in servers)
