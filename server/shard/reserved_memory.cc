@@ -101,7 +101,12 @@ uint64_t ReservedMemory::MarginFor(const Request& request) const {
   const uint64_t headroom = conditions_.limit - ProcessBudget::TargetOf(conditions_.limit);
   const uint64_t step = std::min<uint64_t>(headroom / 4, 16 << 20);
   if (request.use == base::MemoryUse::kUpkeep || request.use == base::MemoryUse::kReplica) return 0;
-  if (!conditions_.evicts) return request.use == base::MemoryUse::kData ? 3 * step : step;
+  if (!conditions_.evicts) {
+    // A full store must read the request that deletes many keys.
+    if (request.use == base::MemoryUse::kWrite && totals_.temporary - request.held_bytes < step / 4)
+      return 0;
+    return request.use == base::MemoryUse::kData ? 3 * step : step;
+  }
   return IsWithinShare(request) ? step : headroom;
 }
 
