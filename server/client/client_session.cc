@@ -56,7 +56,7 @@ void ClientSession::Receive(std::string_view bytes) {
 }
 
 void ClientSession::RunSlice() {
-  queued_ = false;
+  share_.queued = false;
   if (!backlog_) return;
   RunCommands(/*has_slice=*/true);
   if (close_when_answered_ && !backlog_ && !multi.open && pipeline_.bytes() == 0) CloseAfterReply();
@@ -74,10 +74,10 @@ void ClientSession::RunCommands(bool has_slice) {
     backlog_ = pipeline_.RunBatch(now_ns);
     flow_.CheckOutput();  // The next replies may be large.
   }
-  has_slice ? queue.Charge(used_ns(), virtual_ns_) : queue.Spend(used_ns());
-  if (backlog_ && !queued_ && MayRun()) {
-    queued_ = true;
-    queue.Push(address.connection, virtual_ns_);
+  has_slice ? queue.Charge(used_ns(), share_.virtual_ns) : queue.Spend(used_ns());
+  if (backlog_ && !share_.queued && MayRun()) {
+    share_.queued = true;
+    queue.Push(address.connection, share_.virtual_ns);
   }
   running_ = false;
   ContinueSequencer();
@@ -198,7 +198,7 @@ void ClientSession::Continue() {
         ->replies()
         .AddConnectionWaiter(blocked->gate, address.connection);
   }
-  if (backlog_ && (!queued_ || context_.state.busy_with) && MayRun()) RunCommands();
+  if (backlog_ && (!share_.queued || context_.state.busy_with) && MayRun()) RunCommands();
 }
 
 // An ended session reads in order to notice a disconnect. A queued one reads a little, because
@@ -206,7 +206,7 @@ void ClientSession::Continue() {
 bool ClientSession::wants_input() {
   constexpr size_t kQueuedBytesMax = 4 << 10;
   return !status_.input_ended() &&
-         (!backlog_ || status_.ended() || (queued_ && pipeline_.bytes() < kQueuedBytesMax) ||
+         (!backlog_ || status_.ended() || (share_.queued && pipeline_.bytes() < kQueuedBytesMax) ||
           flow_.TakesInput(pipeline_.bytes()));
 }
 
@@ -227,13 +227,6 @@ void ClientSession::OnUsersChanged(const acl::Users& before, bool reloaded) {
   if (status_.ended() || !is_acl_user() || ApplyUsers(context_.state, *this, before, reloaded))
     return;
   key_wait ? Close() : CloseAfterReply();  // A blocked command may never be answered.
-}
-
-// Sentinel closes all clients of a replica that it promotes, and libraries rely on that to read the
-// role again. Clients that never asked for the role keep their connections.
-void ClientSession::OnPromoted() {
-  expects.master = true;
-  if (expects.replica && !is_replica()) CloseAfterReply();
 }
 
 void ClientSession::OnPauseEnded() {
@@ -299,7 +292,7 @@ void ClientSession::Wait(SessionCall& call, const WaitGoal& goal) {
 Session::Activity ClientSession::activity() const {
   return {.input_bytes = pipeline_.bytes(),
           .output_bytes = flow_.output_bytes(),
-          .postponed = pipeline_.has_postponed() && !running_ && !queued_,
+          .postponed = pipeline_.has_postponed() && !running_ && !share_.queued,
           .closing = status_.ended()};
 }
 

@@ -59,7 +59,6 @@ class ClientSession final : public Session {
   void OnSecond(size_t unacknowledged);
   void OnUsersChanged(const acl::Users& before, bool reloaded);  // See ApplyUsers.
   void OnPauseEnded();
-  void OnPromoted();  // This node has become the master of one Redis.
   // For a shutdown: closes after the next reply, when the client is least likely to be sending.
   void CloseWhenAnswered() { close_when_answered_ = true; }
 
@@ -101,10 +100,9 @@ class ClientSession final : public Session {
   Pipeline pipeline_;
   RequestTimer timer_;
   uint64_t gated_since_ns_ = 0;  // 0 unless the first reply has a waiter at its gate.
-  int64_t virtual_ns_ = 0;       // For the RunQueue.
+  RunQueue::Share share_;
   bool running_ = false;
   bool backlog_ = false;  // The input may hold complete commands.
-  bool queued_ = false;   // It is in the RunQueue.
   bool output_failed_ = false;
   bool close_when_answered_ = false;
 };

@@ -16,13 +16,18 @@ class RunQueue {
   static constexpr int64_t kIterationNs = 2'000'000;
   static constexpr int64_t kSliceNs = 250'000;
 
+  // What each session keeps.
+  struct Share {
+    int64_t virtual_ns = 0;
+    bool queued = false;
+  };
+
   // How long an arriving pipeline may run. Unless that is positive, its session must be queued.
   int64_t free_ns() const { return free_ns_; }
   void Spend(int64_t ns) { free_ns_ -= ns; }
   void BeginIteration() { free_ns_ = empty() ? kIterationNs : 0; }
 
   bool empty() const { return waiting_.empty(); }
-  // Each session keeps its `virtual_ns`, which starts at 0.
   void Push(uint64_t connection, int64_t& virtual_ns) {
     virtual_ns = std::max(virtual_ns, virtual_ns_ - kCreditNs);
     waiting_.emplace(virtual_ns, connection);

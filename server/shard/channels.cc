@@ -30,6 +30,13 @@ constexpr uint32_t kStampsCallFormat = 4;
 // For this long after an election, the leader's messages wait for those of its predecessor.
 constexpr uint64_t kPredecessorWaitMs = 500;
 
+// Sentinel closes all clients of a replica that it promotes, and libraries rely on that to read the
+// role again. Clients that never asked for the role keep their connections.
+void ApplyPromotion(Session& session) {
+  session.expects.master = true;
+  if (session.expects.replica && !session.is_replica()) session.CloseAfterReply();
+}
+
 }  // namespace
 
 int64_t Channels::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
@@ -264,7 +271,7 @@ void Channels::OnTopology(const Topology& before) {
     if (!promoted) return;
     if (session.subscriptions.of(ChannelKind::kPlain).contains(kRolesChangedChannel))
       Deliver(ChannelKind::kPlain, {{session.address, {}, false}}, kRolesChangedChannel, "*");
-    session.OnPromoted();
+    ApplyPromotion(session);
   });
 }
 

@@ -49,7 +49,7 @@ void ShardHealth::PublishStats() {
   checkpoint_failed_ = false;
   for (const auto& host : hosts_.all()) {
     checkpoint_failed_ = checkpoint_failed_ || host->checkpoints().failed();
-    to_apply = std::max(to_apply, host->entries_to_apply());
+    to_apply = std::max(to_apply, EntriesToApply(*host));
     bytes += host->keyspace().memory_bytes();
     if (host->logged() && !log_.failed()) log_bytes += host->checkpoints().log_bytes_since();
     if (!HasSlots(*host)) continue;

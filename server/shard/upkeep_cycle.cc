@@ -84,7 +84,7 @@ bool UpkeepCycle::Work(PartitionHost& host, const DefinitionsPtr& definitions) {
   host.indexing.pending =
       has_more && !host.state().IsLeader() && IsWorkOfLoading(host, loop_.monotonic_ms());
   // A leadership could arrive before the statistics are published again.
-  if (host.indexing.pending) loop_.stats().entries_to_apply.Set(host.entries_to_apply());
+  if (host.indexing.pending) loop_.stats().entries_to_apply.Set(EntriesToApply(host));
   if (auto garbage = host.keyspace().TakeGarbage())
     loop_.shared().lazy_free.Free(std::move(garbage));
   return has_more;

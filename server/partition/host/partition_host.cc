@@ -84,13 +84,6 @@ std::vector<Deferred> PartitionHost::Close() {
   return deferred_.Close();
 }
 
-uint64_t PartitionHost::entries_to_apply() const {
-  if (lost()) return 0;
-  if (!partition_.started() || indexing.pending || shortage().active()) return UINT64_MAX;
-  const raft::Index last = core().last().index;
-  return last - std::min(state().executed(), last);
-}
-
 void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
   if (!partition_.started()) return;  // Raft resends dropped messages.
   // Waiting commands need a Flush, because the message may renew the lease.
@@ -172,6 +165,14 @@ void PartitionHost::OnLogSafe(uint64_t sequence) {
 
 void PartitionHost::OnEffectFailed(const std::string& reply) {
   status_.owner().Report(*this, /*error=*/true, "cannot do what its leader did: " + reply);
+}
+
+uint64_t EntriesToApply(const PartitionHost& host) {
+  if (host.lost()) return 0;
+  if (!host.partition().started() || host.indexing.pending || host.shortage().active())
+    return UINT64_MAX;
+  const raft::Index last = host.core().last().index;
+  return last - std::min(host.state().executed(), last);
 }
 
 }  // namespace server

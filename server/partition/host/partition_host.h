@@ -88,8 +88,6 @@ class PartitionHost final : private PartitionOwner {
   raft::NodeId replica_id() const { return partition_.options().raft.id; }
   bool logged() const { return log_ != nullptr; }
   bool lost() const { return status_.lost(); }
-  // Counts the log entries that have not run yet. Returns UINT64_MAX while loading or indexing.
-  uint64_t entries_to_apply() const;
 
   // Runs the command now, or in arrival order once the partition has a reachable leader.
   void Submit(Deferred command) { deferred_.Submit(std::move(command)); }
@@ -149,5 +147,8 @@ class PartitionHost final : private PartitionOwner {
   RaftDriver driver_;
   SlotKeeper slots_;
 };
+
+// Counts the log entries that have not run yet. Returns UINT64_MAX while loading or indexing.
+uint64_t EntriesToApply(const PartitionHost& host);
 
 }  // namespace server

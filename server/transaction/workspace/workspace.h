@@ -52,7 +52,7 @@ class Workspace final : private CommandRunner,
   std::string_view error() const { return error_; }  // Empty unless the call must fail.
   // Measures the work before the first guess, roughly in commands.
   uint64_t progress() const { return progress_.work; }
-  void Abandon() { error_ = commands::kScriptKilled; }
+  void OnKilled() override { error_ = commands::kScriptKilled; }
 
   ByPartition<Work> TakeWork() { return splitter_.Take(); }
   const std::vector<RelayedValue>& relayed() const { return splitter_.relayed(); }
@@ -96,7 +96,6 @@ class Workspace final : private CommandRunner,
   void WantSlot(uint16_t /*slot*/) override {}
   bool MayRun(const Command&, std::span<const std::string_view>) override { return !IsAbandoned(); }
   bool IsAbandoned() override;
-  void OnKilled() override { Abandon(); }
   Repetition* repetition() override { return &conditions_.repetition; }
   scripting::Engine* scripts() override {
     return conditions_.engine != nullptr ? conditions_.engine : env_.services.scripts();

@@ -173,7 +173,7 @@ class WorkspacePlan final : public Plan {
   // A script that still waits runs to an error, which frees what it has allocated.
   void EndWaitingRun() {
     if (fiber_ && !fiber_->ended()) {
-      workspace_->Abandon();
+      workspace_->OnKilled();
       fiber_->Resume();
     }
     fiber_.reset();

@@ -4,7 +4,9 @@
 #include <array>
 #include <bit>
 #include <cassert>
+#include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -31,6 +33,17 @@
 
 namespace server {
 namespace {
+
+// Blocks the export's thread, for longer than a client may hold memory without progress.
+bool AwaitExportMemory(base::MemoryBudget* memory, const storage::rdb::Output& out, size_t bytes) {
+  constexpr std::chrono::milliseconds kPause(20);
+  for (auto tries = std::chrono::seconds(40) / kPause; tries > 0 && out.ok(); --tries) {
+    const base::Grant grant = base::Reservation(memory, base::MemoryUse::kUpkeep).GrowOrWait(bytes);
+    if (grant != base::Grant::kLater) return grant == base::Grant::kYes;
+    std::this_thread::sleep_for(kPause);
+  }
+  return false;
+}
 
 // Writes a file through a buffer, and ends it with the CRC-64 of its contents.
 class RdbOutput final : public storage::rdb::Output {
@@ -217,13 +230,15 @@ class RdbExport {
       storage::rdb::AppendString(out_, key, storage::rdb::Compression::kNone);
       return true;
     };
-    transcoder_ = Transcoder::Create(output_, {.size = row.is_whole() ? row.value.size() : row.size,
-                                               .hash_seed = seed,
-                                               .now_ms = now_ms_,
-                                               .for_valkey = options_.for_valkey,
-                                               .memory = options_.memory,
-                                               .new_file = options_.new_file,
-                                               .on_head = std::move(on_head)});
+    transcoder_ = Transcoder::Create(
+        output_,
+        {.size = row.is_whole() ? row.value.size() : row.size,
+         .hash_seed = seed,
+         .now_ms = now_ms_,
+         .for_valkey = options_.for_valkey,
+         .await_memory = std::bind_front(AwaitExportMemory, options_.memory, std::cref(output_)),
+         .new_file = options_.new_file,
+         .on_head = std::move(on_head)});
   }
 
   void AppendAux(std::string_view name, std::string_view value) {

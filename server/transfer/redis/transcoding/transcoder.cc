@@ -1,11 +1,9 @@
 #include "server/transfer/redis/transcoding/transcoder.h"
 
 #include <algorithm>
-#include <chrono>
 #include <map>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -130,7 +128,7 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
     for (size_t at = 0; at < piece.size(); at += kStepBytes) {
       const std::string_view step = piece.substr(at, kStepBytes);
       element_bytes_ += step.size();
-      if (element_bytes_ > 4 * kStepBytes && !AwaitMemory(copies_ * element_bytes_)) {
+      if (element_bytes_ > 4 * kStepBytes && !options_.await_memory(copies_ * element_bytes_)) {
         return tl::unexpected(
             storage::Error{storage::Code::kInvalid,
                            "the server lacks the memory to convert an element of more than " +
@@ -150,18 +148,6 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
   }
 
  private:
-  // Blocks the export's thread, for longer than a client may hold memory without progress.
-  bool AwaitMemory(size_t bytes) const {
-    constexpr std::chrono::milliseconds kPause(20);
-    for (auto tries = std::chrono::seconds(40) / kPause; tries > 0 && out_.ok(); --tries) {
-      const base::Grant grant =
-          base::Reservation(options_.memory, base::MemoryUse::kUpkeep).GrowOrWait(bytes);
-      if (grant != base::Grant::kLater) return grant == base::Grant::kYes;
-      std::this_thread::sleep_for(kPause);
-    }
-    return false;
-  }
-
   bool OnHead(const storage::ValueHead& head) override {
     if (!options_.on_head(head)) return false;
     switch (head.type) {

@@ -7,7 +7,6 @@
 #include <memory>
 #include <string_view>
 
-#include "base/memory_budget.h"
 #include "server/transfer/redis/transcoding/spool.h"
 #include "storage/keyspace/value_parser.h"
 #include "storage/rdb/format.h"
@@ -22,7 +21,7 @@ class Transcoder {
     uint64_t hash_seed = 0;
     int64_t now_ms = 0;
     bool for_valkey = false;
-    base::MemoryBudget* memory = nullptr;
+    std::function<bool(size_t bytes)> await_memory;  // For a huge element. False makes Add fail.
     Spool::NewFile new_file;
     // It runs before anything is written. False makes Add fail.
     std::function<bool(const storage::ValueHead&)> on_head;
