@@ -11,6 +11,7 @@
 #include "server/platform/config/glob.h"
 #include "server/platform/config/notify_events.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -185,7 +186,10 @@ int64_t Channels::PublishOnNode(raft::NodeId from, const MessageStamp& stamp,
 
 void Channels::Order(raft::NodeId from, const MessageStamp& stamp, MessageOrder::Message message) {
   bool waits = false;
-  ChangeOrder([&](MessageOrder& order) { waits = order.Add(from, stamp, std::move(message)); });
+  ChangeOrder([&](MessageOrder& order) {
+    order.set_held_bytes_max(WaitingBytesMax(loop_.settings()));
+    waits = order.Add(from, stamp, std::move(message));
+  });
   if (!waits) return;
   loop_.After(stamp.wait_ms, [this, stamp] {
     ChangeOrder([&](MessageOrder& order) { order.StopWaiting(stamp.partition, stamp.term); });

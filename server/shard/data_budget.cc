@@ -32,6 +32,11 @@ size_t LogMemoryOf(const Settings& settings) {
   return LowerLimit(std::clamp<uint64_t>(basis / 8, 32 << 20, 1 << 30), process / 8);
 }
 
+size_t WaitingBytesMax(const Settings& settings) {
+  constexpr uint64_t kLeast = 8 << 20;  // Any one command fits; see Deferred::capped_bytes.
+  return std::max(kLeast, LowerLimit(settings.process_bytes_max() / 32, 64 << 20));
+}
+
 uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure) {
   constexpr uint64_t kLeast = 128 << 10;  // As in Redis. With less, no client could raise it again.
   const int64_t clients = settings.maxmemory_clients;

@@ -17,6 +17,9 @@ uint64_t ReservationLimit(const Settings& settings);
 
 size_t LogMemoryOf(const Settings& settings);  // wal-memory-size, or its automatic value.
 
+// The bound of each queue in which commands or messages wait for a leader or a lock.
+size_t WaitingBytesMax(const Settings& settings);
+
 // The bytes that all clients may hold. 0 means no limit.
 uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure);
 

@@ -4,14 +4,13 @@ namespace server {
 namespace {
 
 constexpr size_t kSendersMax = 1 << 16;
-constexpr size_t kEarlyBytesMax = 64 << 20;
+
+}  // namespace
 
 size_t HeldBytesOf(const Publication& message) {
   return sizeof message + message.channel.size() + message.text.size() +
          message.receivers.size() * sizeof(Subscribers::Receiver);
 }
-
-}  // namespace
 
 bool MessageOrder::Add(raft::NodeId from, const MessageStamp& stamp, Message message) {
   if (message && IsOvertaken(stamp)) return false;
@@ -80,7 +79,7 @@ bool MessageOrder::IsOvertaken(const MessageStamp& stamp) {
 void MessageOrder::Hold(TermId id, Message message) {
   held_bytes_ += HeldBytesOf(*message);
   early_.at(id).messages.push_back(std::move(message));
-  if (held_bytes_ > kEarlyBytesMax) StopWaiting(id.first, id.second);
+  if (held_bytes_ > held_bytes_max_) StopWaiting(id.first, id.second);
 }
 
 }  // namespace server

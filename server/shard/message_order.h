@@ -40,6 +40,8 @@ struct Publication {
   std::vector<Subscribers::Receiver> receivers = {};
 };
 
+size_t HeldBytesOf(const Publication& message);
+
 class MessageOrder {
  public:
   using Message = std::shared_ptr<const Publication>;
@@ -49,6 +51,7 @@ class MessageOrder {
   // Releases the messages that wait for the terms before `term`.
   void StopWaiting(uint32_t partition, raft::Term term);
   std::vector<Message> TakeReady() { return std::exchange(ready_, {}); }
+  void set_held_bytes_max(size_t bytes) { held_bytes_max_ = bytes; }  // Then waiting ends.
 
  private:
   using TermId = std::pair<uint32_t, raft::Term>;
@@ -72,6 +75,7 @@ class MessageOrder {
   // A node's messages without a term stay behind its early ones.
   std::map<raft::NodeId, TermId> held_in_;
   size_t held_bytes_ = 0;
+  size_t held_bytes_max_ = SIZE_MAX;
   std::vector<Message> ready_;
 };
 

@@ -5,6 +5,7 @@
 
 #include "server/api/healing_status.h"
 #include "server/platform/config/notify_events.h"
+#include "server/shard/data_budget.h"
 
 namespace server {
 namespace {
@@ -66,7 +67,8 @@ PartitionHost::Live LiveOptionsOf(const Settings& settings, uint32_t partitions)
           .reads_by_round = settings.read_consistency == ReadConsistency::kReadIndex,
           .thresholds = ThresholdsOf(settings),
           .eviction = EvictionOf(settings),
-          .evictions_at_once = EvictionsAtOnce(settings.maxmemory_eviction_tenacity)};
+          .evictions_at_once = EvictionsAtOnce(settings.maxmemory_eviction_tenacity),
+          .waiting_bytes_max = WaitingBytesMax(settings)};
 }
 
 storage::EvictionPolicy EvictionOf(const Settings& settings) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/call/peer_commands.h"
+#include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -127,9 +128,9 @@ raft::NodeId Router::RemoteLeader(uint32_t partition) const {
 
 void Router::Keep(Waiting waiting) {
   constexpr size_t kCommandsMax = 10'000;
-  constexpr size_t kBytesMax = 64 << 20;
-  const bool full = waiting_.size() >= kCommandsMax ||
-                    waiting_bytes_ + waiting.command.capped_bytes() > kBytesMax;
+  const bool full =
+      waiting_.size() >= kCommandsMax ||
+      waiting_bytes_ + waiting.command.capped_bytes() > WaitingBytesMax(loop_.settings());
   if (full || loop_.monotonic_ms() >= waiting.deadline_ms)
     return waiting.command.answer(Outcome::Of(Outcome::Status::kNoLeader));
   waiting_bytes_ += waiting.command.capped_bytes();

@@ -62,6 +62,10 @@ class DeferredCommands {
   void OnSlotsChanged() { blocked_.EndMisrouted(); }  // In the node's map.
   // Unblocks all blocked clients and returns the commands that have not run.
   std::vector<Deferred> Close();
+  void set_waiting_bytes_max(size_t bytes) {
+    waiting_bytes_max_ = bytes;
+    lock_queue_.set_bytes_max(bytes);
+  }
 
  private:
   Admission Admit(const Deferred& command);
@@ -77,7 +81,7 @@ class DeferredCommands {
   Partition& partition_;
   GatedReplies& replies_;
   const size_t waiting_commands_max_;
-  const size_t waiting_bytes_max_;
+  size_t waiting_bytes_max_;
   int64_t election_wait_ms_;
   BlockedCalls blocked_;
   Participant participant_;

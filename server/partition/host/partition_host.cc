@@ -60,6 +60,7 @@ void PartitionHost::Load() {
 void PartitionHost::SetLive(const Live& live) {
   status_.set_quiet(false);
   deferred_.set_election_wait_ms(live.election_wait_ms);
+  deferred_.set_waiting_bytes_max(live.waiting_bytes_max);
   checkpoints_.SetLive(live);
   partition_.gates().set_reads_by_round(live.reads_by_round);
   state().set_thresholds(live.thresholds);

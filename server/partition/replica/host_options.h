@@ -53,6 +53,7 @@ struct HostLiveOptions {
   storage::Thresholds thresholds;
   storage::EvictionPolicy eviction;
   size_t evictions_at_once = 0;
+  size_t waiting_bytes_max = 64 << 20;
 };
 
 }  // namespace server

@@ -47,6 +47,7 @@ class LockQueue {
   // Fails the waiters that have timed out.
   void Tick(uint64_t now_ms);
   std::vector<Deferred> TakeAll();
+  void set_bytes_max(size_t bytes) { bytes_max_ = bytes; }
 
  private:
   enum class Kind {
@@ -77,7 +78,7 @@ class LockQueue {
   LockTable& locks_;
   const uint64_t hash_seed_;
   const size_t waiters_max_;
-  const size_t bytes_max_;
+  size_t bytes_max_;
   Waiters waiters_;
   Claims claimed_;                      // By the waiters.
   std::map<uint64_t, size_t> clients_;  // Counts the waiting commands of each.

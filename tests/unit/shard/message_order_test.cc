@@ -20,6 +20,13 @@ std::string AfterArrival(MessageOrder& order, const MessageStamp& stamp, const c
 
 }  // namespace
 
+TEST_CASE("message order: early messages stop waiting at the bound") {
+  MessageOrder order;
+  order.set_held_bytes_max(sizeof(Publication) + 1);
+  CHECK(AfterArrival(order, {1, 1, 0, 2, 500}, "a") == "");
+  CHECK(AfterArrival(order, {1, 2, 0, 2, 500}, "b") == "ab");
+}
+
 TEST_CASE("message order: an overtaken message is dropped, unless it has no stamp") {
   MessageOrder order;
   CHECK(AfterArrival(order, {1, 2}, "b") == "b");
