@@ -101,7 +101,7 @@ void FlowControl::CheckInput(size_t input_bytes, size_t backlog_bytes) {
 void FlowControl::CheckLimitedOutput() {
   if (session_.is_replica()) return;  // Its unsent output is in the shared backlog.
   const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
-  const auto bytes = static_cast<int64_t>(output_bytes());
+  const auto bytes = static_cast<int64_t>(output_bytes() - replies_.queue().estimated_bytes());
   if (output_bytes() + memory_.bytes() >= kSmallBytes) (void)CoverBuffers();
   bool exceeded = limit.hard_bytes != 0 && bytes > limit.hard_bytes;
   if (limit.soft_bytes == 0 || bytes <= limit.soft_bytes) {

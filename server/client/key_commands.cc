@@ -237,11 +237,19 @@ DispatchOutcome KeyCommands::FinishLarge(const PreparedCommand& prepared, Partit
   storage::Keyspace& keyspace = host.keyspace();
   const storage::Item& item =
       *keyspace.database(session_.database).Find(keyspace.Hash(prepared.parsed.args[1]));
+  // An estimate must not close a client.
+  const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
+  size_t exceeded_bytes = 0;
+  for (const auto bytes : {limit.soft_bytes, limit.hard_bytes}) {
+    if (!is_bulk && std::cmp_greater(replies_.queue().size() + item.memory_bytes(), bytes))
+      exceeded_bytes = std::max(exceeded_bytes, static_cast<size_t>(bytes));
+  }
   const OutputSource::ValueOptions options{.rest = reply.rest(),
                                            .resp_version = reply.version(),
                                            .bytes = is_bulk ? value.size() : item.memory_bytes(),
                                            .sent_bytes = value.size() - unsent,
-                                           .memory = state_.memory};
+                                           .memory = state_.memory,
+                                           .measured_bytes_max = exceeded_bytes};
   replies_.Finish(&host.partition(), gate);
   replies_.queue().Push(OutputSource::OfValue(keyspace, item, options), /*continues=*/true);
   host.deferred().ServeBlocked();

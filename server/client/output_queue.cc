@@ -77,13 +77,15 @@ void OutputQueue::Push(std::string_view message, bool apart) {
 }
 
 void OutputQueue::Push(std::unique_ptr<OutputSource> source, bool continues) {
+  if (source->is_estimate()) estimated_bytes_ += source->bytes_left();
   source_bytes_ += source->bytes_left();
   outside_bytes_ += source->bytes_left();
   marks_.push_back(
       {.replies = continues ? 0U : 1U, .order = last_reservation_, .source = std::move(source)});
 }
 
-void OutputQueue::RemoveSourceBytes(size_t bytes) {
+void OutputQueue::RemoveSourceBytes(const OutputSource& source, size_t bytes) {
+  if (source.is_estimate()) estimated_bytes_ -= bytes;
   source_bytes_ -= bytes;
   outside_bytes_ -= bytes;
 }
@@ -96,7 +98,7 @@ void OutputQueue::Produce(size_t bytes) {
     piece.clear();
     source_failed_ = source_failed_ || !source->Read(piece);
     if (source_failed_) return;
-    RemoveSourceBytes(left_before - source->bytes_left());
+    RemoveSourceBytes(*source, left_before - source->bytes_left());
     if (source->bytes_left() == 0) source.reset();
     bytes_.erase(0, head_);
     ready_ -= head_;
@@ -106,8 +108,12 @@ void OutputQueue::Produce(size_t bytes) {
 }
 
 void OutputQueue::DropSources() {
-  for (Mark& mark : marks()) mark.source.reset();
-  RemoveSourceBytes(source_bytes_);
+  for (Mark& mark : marks()) DropSource(mark);
+}
+
+void OutputQueue::DropSource(Mark& mark) {
+  if (mark.source) RemoveSourceBytes(*mark.source, mark.source->bytes_left());
+  mark.source.reset();
 }
 
 // The oldest message has the fewest readers left.
@@ -115,7 +121,9 @@ size_t OutputQueue::ShareOfSources() const {
   if (source_bytes_ == 0) return 0;
   size_t oldest = first_;
   while (!marks_[oldest].source) ++oldest;
-  return source_bytes_ / marks_[oldest].source->readers() + marks_.size() * sizeof(Mark);
+  return (estimated_bytes_ != 0 ? PinnedBytes() : 0) +
+         (source_bytes_ - estimated_bytes_) / marks_[oldest].source->readers() +
+         marks_.size() * sizeof(Mark);
 }
 
 size_t OutputQueue::PinnedBytes() const {
@@ -256,8 +264,7 @@ void OutputQueue::Fail(const GateError& error) {
   size_t offset = ready_;
   bool fails = false;
   for (Mark& mark : marks()) {
-    if (fails && mark.source && mark.replies == 0)
-      RemoveSourceBytes(std::exchange(mark.source, nullptr)->bytes_left());
+    if (fails && mark.replies == 0) DropSource(mark);
     fails = Fails(mark, error);
     if (fails) {
       std::string replacement;

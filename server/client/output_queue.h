@@ -58,6 +58,7 @@ class OutputQueue {
   bool source_failed() const { return source_failed_; }  // The output can never be completed.
   size_t source_bytes() const { return source_bytes_; }  // A part of size().
   size_t ShareOfSources() const;  // Estimates this client's part of that, if others share it.
+  size_t estimated_bytes() const { return estimated_bytes_; }  // No limit counts these.
   size_t PinnedBytes() const;
   void Trim();  // Frees the buffers of an empty queue.
 
@@ -113,7 +114,8 @@ class OutputQueue {
   Mark* FindUnfilled(uint64_t reservation);
   void InsertReady(std::string_view reply);
   void PopMark();
-  void RemoveSourceBytes(size_t bytes);
+  void RemoveSourceBytes(const OutputSource& source, size_t bytes);
+  void DropSource(Mark& mark);
 
   std::string bytes_;
   size_t head_ = 0;           // Bytes before it were sent.
@@ -121,6 +123,7 @@ class OutputQueue {
   size_t closed_ = 0;         // Bytes before it belong to complete replies.
   size_t outside_bytes_ = 0;  // In the marks.
   size_t source_bytes_ = 0;
+  size_t estimated_bytes_ = 0;  // A part of source_bytes_.
   bool source_failed_ = false;
   uint64_t last_reservation_ = 0;
   // A queue that starts at `first_`. A deque would allocate for every few marks.

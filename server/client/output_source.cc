@@ -36,7 +36,8 @@ class ValueSource final : public OutputSource, private storage::ValueVisitor {
       : options_(options),
         value_(storage::FrozenValue::Freeze(keyspace, item)),
         parser_(*this, storage::EncodedSizeIfKnown(item)),
-        bytes_left_(options.bytes - options.sent_bytes + 2) {}
+        bytes_left_(options.bytes - options.sent_bytes +
+                    (options.rest == resp::Writer::Rest::kBulk ? 2 : 0)) {}
 
   bool Read(std::string& out) override {
     if (value_->lost()) return false;
@@ -60,6 +61,9 @@ class ValueSource final : public OutputSource, private storage::ValueVisitor {
     return true;
   }
   size_t bytes_left() const override { return bytes_left_; }
+  bool is_estimate() const override {
+    return options_.rest != resp::Writer::Rest::kBulk && options_.measured_bytes_max == 0;
+  }
   size_t pinned_bytes() const override { return value_->lost() ? 0 : value_->preserved_bytes(); }
 
  private:
@@ -107,7 +111,17 @@ std::unique_ptr<OutputSource> OutputSource::OfText(std::shared_ptr<const std::st
 std::unique_ptr<OutputSource> OutputSource::OfValue(storage::Keyspace& keyspace,
                                                     const storage::Item& item,
                                                     const ValueOptions& options) {
-  return std::make_unique<ValueSource>(keyspace, item, options);
+  ValueOptions measured = options;
+  if (options.measured_bytes_max != 0) {
+    ValueSource trial(keyspace, item, options);
+    size_t bytes = 0;
+    for (std::string piece;
+         bytes <= options.measured_bytes_max && trial.bytes_left() != 0 && trial.Read(piece);
+         piece.clear())
+      bytes += piece.size();
+    measured.bytes = std::max<size_t>(bytes, 1);
+  }
+  return std::make_unique<ValueSource>(keyspace, item, measured);
 }
 
 }  // namespace server

@@ -28,6 +28,7 @@ class OutputSource {
     size_t bytes;           // Of a string's value, or an estimate for the elements.
     size_t sent_bytes = 0;  // The part of a string that has left already.
     base::MemoryBudget* memory = nullptr;
+    size_t measured_bytes_max = 0;  // If not 0, the elements are measured until they exceed it.
   };
   // The rest of a reply, from the value as it is now. Only the keyspace's thread may use it.
   static std::unique_ptr<OutputSource> OfValue(storage::Keyspace& keyspace,
@@ -39,8 +40,9 @@ class OutputSource {
   [[nodiscard]] virtual bool Read(std::string& out) = 0;
   // It never grows, and may be an estimate. It is 0 only at the end.
   virtual size_t bytes_left() const = 0;
-  virtual size_t readers() const { return 1; }       // Of the same memory.
-  virtual size_t pinned_bytes() const { return 0; }  // See FrozenValue::preserved_bytes.
+  virtual bool is_estimate() const { return false; }  // Then bytes_left may be too high.
+  virtual size_t readers() const { return 1; }        // Of the same memory.
+  virtual size_t pinned_bytes() const { return 0; }   // See FrozenValue::preserved_bytes.
 };
 
 }  // namespace server

@@ -19,6 +19,16 @@ class Overload(Case):
         self.assertEqual(counts, [sorted(each) for each in counts])
         self.assertLess(max(each[0] for each in counts), 40)
 
+    def test_the_output_limit_counts_a_collection_by_its_reply(self) -> None:
+        [node] = self.deploy(threads=1).servers
+        client = self.connect(node)
+        client.call("ZADD", "set", *(each for i in range(100_000) for each in (i, i)))
+        self.assertGreater(client.call("MEMORY", "USAGE", "set"), 1_100_000)
+        client.call("CONFIG", "SET", "client-output-buffer-limit", "normal 1100000 0 0")
+        self.assertEqual(len(client.call("ZRANGE", "set", 0, -1)), 100_000)
+        client.send_all([("ZRANGE", "set", 0, -1, "WITHSCORES")])
+        self.eventually(lambda: node.info()["client_output_buffer_limit_disconnections"], "1")
+
     def test_later_commands_do_not_overtake_the_scan_of_a_slot(self) -> None:
         [node] = self.deploy(*STEADY, view="redis-cluster", nodes=1, partitions=1).servers
         client, slot = self.connect(node), forwarding.slot_of("a")
