@@ -146,7 +146,8 @@ ClientSession::Output ClientSession::Take() {
   if (output_failed_) replies_.queue().Consume(replies_.queue().Ready().size());
   const bool dropped =
       status_.closed() && status_.reason().kind != CloseReason::Kind::kOutcomeUnknown;
-  if (dropped || flow_.sending_bytes() > 0) return {{}, status_.closed()};
+  if (dropped || replies_.has_lost_push() || flow_.sending_bytes() > 0)
+    return {{}, status_.closed()};
   return {replies_.queue().Ready(), status_.closed(), produces};
 }
 

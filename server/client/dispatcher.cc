@@ -199,7 +199,15 @@ inline bool Dispatcher::MustWait(const Command& command, Args args) {
     status_.Add(Hold::kDrain);
     return true;
   }
-  return false;
+  return state_.counters.message_backlogs.load(std::memory_order_relaxed) > 0 &&
+         WaitForSubscribers(command);
+}
+
+bool Dispatcher::WaitForSubscribers(const Command& command) {
+  constexpr unsigned kPollsMax = 25;  // Then one command runs anyway.
+  if (!AddsToBacklog(state_, session_, command) || ++backlog_polls_ % kPollsMax == 0) return false;
+  status_.HoldForPoll(Hold::kMessages);
+  return true;
 }
 
 // Postpones the command until the definitions are deleted, and rejects it if that has failed.

@@ -34,6 +34,7 @@ class Dispatcher {
  private:
   bool Admit(PreparedCommand& prepared);
   bool MustWait(const Command& command, Args args);
+  bool WaitForSubscribers(const Command& command);
   DispatchOutcome PrepareFlush(const Command& command);
   bool BypassesSequencer(const Command& command, Args args) const;
   bool MustDrainBefore(const Command& command) const;
@@ -51,6 +52,7 @@ class Dispatcher {
   SessionCommands session_commands_;
   std::string flush_error_;  // For the postponed flush, like the next.
   std::function<void()> restore_definitions_;
+  unsigned backlog_polls_ = 0;
 };
 
 }  // namespace server

@@ -100,6 +100,10 @@ void FlowControl::CheckInput(size_t input_bytes, size_t backlog_bytes) {
 
 void FlowControl::CheckLimitedOutput() {
   if (session_.is_replica()) return;  // Its unsent output is in the shared backlog.
+  if (replies_.has_lost_push() && !status_.closed()) [[unlikely]] {
+    counters_.evicted_clients.Add();
+    return status_.Close({CloseReason::Kind::kLimit, "there is no memory for its messages"});
+  }
   const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
   const auto bytes = static_cast<int64_t>(output_bytes() - replies_.queue().estimated_bytes());
   if (output_bytes() + memory_.bytes() >= kSmallBytes) (void)CoverBuffers();

@@ -58,4 +58,18 @@ bool IsPaused(Services& services, const Session& session, const Command& command
   });
 }
 
+bool AddsToBacklog(const ShardState& state, const Session& session, const Command& command) {
+  if (session.origin.sentinel || session.is_replica() || state.busy_with) return false;
+  const bool writes_notify =
+      state.settings->notify_keyspace_events != 0 || state.counters.invalidation_backlogs != 0;
+  const auto adds = [&](const Command& each) {
+    if (state.monitored() && each.Has(kRead | kWrite)) return true;
+    return each.Has(kWrite) ? writes_notify : each.Has(kMayReplicate) || IsScript(each);
+  };
+  if (command.verb() != Verb::kExec)
+    return !session.multi.open && !session.multi.executing && adds(command);
+  return std::ranges::any_of(session.multi.queued,
+                             [&](const QueuedCommand& queued) { return adds(*queued.command); });
+}
+
 }  // namespace server

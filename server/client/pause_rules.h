@@ -8,4 +8,7 @@ namespace server {
 
 bool IsPaused(Services& services, const Session& session, const Command& command, Args args);
 
+// Whether the command may send messages to clients that lag; see NodeCounters::message_backlogs.
+bool AddsToBacklog(const ShardState& state, const Session& session, const Command& command);
+
 }  // namespace server

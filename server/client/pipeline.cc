@@ -87,11 +87,7 @@ bool Pipeline::MayReadOn() {
   skips_ = grant == base::Grant::kNever;
   if (skips_) parser_.DropPartial();
   if (grant != base::Grant::kLater) return true;
-  status_.Add(Hold::kRequestMemory);
-  context_.services.scheduler.After(kMemoryPollMs, status_.lifetime().Guard([this] {
-    status_.Release(Hold::kRequestMemory);
-    status_.Activate();
-  }));
+  status_.HoldForPoll(Hold::kRequestMemory);
   return false;
 }
 

@@ -46,16 +46,23 @@ void Replies::CountFailure(const Command& command, std::string_view reply) {
   if (undo_flush_ && MayFlush(command)) std::exchange(undo_flush_, nullptr)();
 }
 
-void Replies::Push(std::string_view message, bool during_command) {
-  if (status_.ended()) return;
-  queue_.Push(message, during_command);
+bool Replies::AdmitPush(size_t bytes) {
+  if (status_.ended() || has_lost_push_) return false;
   status_.Activate();
+  has_lost_push_ =
+      !session_.is_replica() && !context_.owner.AdmitPush(session_.address.connection, bytes);
+  return !has_lost_push_;
+}
+
+void Replies::Push(std::string_view message, bool during_command) {
+  if (AdmitPush(message.size())) queue_.Push(message, during_command);
 }
 
 void Replies::Push(std::shared_ptr<const std::string> message) {
-  if (status_.ended()) return;
-  queue_.Push(OutputSource::OfText(std::move(message)), /*continues=*/false);
-  status_.Activate();
+  constexpr size_t kMarksBytes = 256;
+  const bool is_first = message.use_count() <= 2;  // The caller has the other reference.
+  if (AdmitPush(kMarksBytes + (is_first ? message->size() : 0)))
+    queue_.Push(OutputSource::OfText(std::move(message)), /*continues=*/false);
 }
 
 uint64_t Replies::Reserve() {

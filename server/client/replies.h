@@ -60,6 +60,8 @@ class Replies {
   void Reject(std::string_view error);
   void Push(std::string_view message, bool during_command = false);
   void Push(std::shared_ptr<const std::string> message);
+  // Then FlowControl closes the session. That is not safe in the middle of a delivery.
+  bool has_lost_push() const { return has_lost_push_; }
 
   // Reserves the position of the command's reply. The result calls OnReply if the session is open.
   // `call` has the arguments for COMMANDLOG.
@@ -86,6 +88,7 @@ class Replies {
   const OutputQueue& queue() const { return queue_; }
 
  private:
+  bool AdmitPush(size_t bytes);
   bool Inspect(const Command& command, Outcome& outcome);
   std::string_view RefusalToRelay(const Command& command, size_t bytes) const;
   void OnFilled(bool was_awaited);
@@ -101,6 +104,7 @@ class Replies {
   std::function<void()> undo_flush_;
   size_t awaited_ = 0;
   size_t forwarded_bytes_ = 0;
+  bool has_lost_push_ = false;
 };
 
 }  // namespace server

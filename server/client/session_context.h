@@ -41,6 +41,8 @@ class SessionOwner {
   virtual size_t SendNow(uint64_t /*connection*/, std::span<const std::string_view> /*parts*/) {
     return 0;
   }
+  // Called before a message is queued. If it returns false, the client must be closed instead.
+  virtual bool AdmitPush(uint64_t connection, size_t bytes) = 0;
   // How much a session reads from its sources for one write.
   virtual size_t write_bytes() const { return OutputSource::kPieceBytes; }
   // Reads the clock behind ShardState::monotonic_ns.

@@ -37,4 +37,12 @@ void SessionStatus::Close(const CloseReason& reason) {
   context_.owner.OnClosed(session_.address.connection);
 }
 
+void SessionStatus::HoldForPoll(Hold hold) {
+  Add(hold);
+  context_.services.scheduler.After(kMemoryPollMs, lifetime_.Guard([this, hold] {
+    Release(hold);
+    Activate();
+  }));
+}
+
 }  // namespace server

@@ -10,7 +10,7 @@
 namespace server {
 
 // Why later commands must wait. Several reasons can apply at once, and each is released separately.
-enum class Hold : uint8_t {
+enum class Hold : uint16_t {
   kAnswer = 1,           // A command such as CONFIG SET has to take effect first.
   kBlocked = 2,          // A command such as BLPOP waits for keys.
   kTransaction = 4,      // EXEC may still change the session, or WATCH may have to be repeated.
@@ -19,6 +19,7 @@ enum class Hold : uint8_t {
   kFlush = 32,           // A flush deletes definitions first.
   kReplyMemory = 64,     // See ReplyRetry.
   kRequestMemory = 128,  // See RequestMemory.
+  kMessages = 256,       // See AddsToBacklog.
 };
 
 // A client that waits for memory asks this often, and gets an error after this time.
@@ -43,9 +44,10 @@ class SessionStatus {
   SessionStatus(const SessionStatus&) = delete;
   SessionStatus& operator=(const SessionStatus&) = delete;
 
-  void Add(Hold hold) { holds_ |= static_cast<uint8_t>(hold); }
-  void Release(Hold hold) { holds_ &= ~unsigned{static_cast<uint8_t>(hold)}; }
-  bool Has(Hold hold) const { return (holds_ & static_cast<uint8_t>(hold)) != 0; }
+  void Add(Hold hold) { holds_ |= static_cast<uint16_t>(hold); }
+  void Release(Hold hold) { holds_ &= ~unsigned{static_cast<uint16_t>(hold)}; }
+  void HoldForPoll(Hold hold);  // Releases it after kMemoryPollMs.
+  bool Has(Hold hold) const { return (holds_ & static_cast<uint16_t>(hold)) != 0; }
   bool held() const { return holds_ != 0; }
 
   // Asks the owner for Take and Continue.

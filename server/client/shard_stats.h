@@ -64,8 +64,10 @@ struct ShardStats {
   Counter keyspace_bytes;        // Memory of this shard's keys.
   Counter client_bytes;          // 0 without maxmemory-clients, like the next.
   Counter largest_client_bytes;  // Among the clients that may be evicted.
-  Counter keys_changed;          // Since the last save.
-  Counter move_bytes;            // Snapshot bytes sent to move replicas.
+  Counter message_bytes;         // See MessageBacklog, as for the next.
+  Counter awaited_message_bytes;
+  Counter keys_changed;  // Since the last save.
+  Counter move_bytes;    // Snapshot bytes sent to move replicas.
   // Gauges for Fitness.
   Counter entries_to_apply;
   Counter disk_is_full;

@@ -203,7 +203,8 @@ void Channels::ChangeOrder(base::FunctionRef<void(MessageOrder&)> change) {
   change(loop_.shared().message_order);
   const std::vector<MessageOrder::Message> ready = loop_.shared().message_order.TakeReady();
   bool delivers = false;
-  for (const auto& message : ready) delivers = PostToShards(message, posted_ != 0) || delivers;
+  for (const auto& message : ready)
+    delivers = PostToShards(message, posted_bytes_ != 0) || delivers;
   lock.unlock();
   if (!delivers) return;
   for (const auto& message : ready) Deliver(*message);
@@ -221,13 +222,21 @@ bool Channels::PostToShards(const MessageOrder::Message& message, bool to_own_to
       continue;
     }
     Shard& shard = loop_.group()[index];
-    ++shard.channels().posted_;
-    shard.Post([&channels = shard.channels(), message] {
-      --channels.posted_;
+    const auto bytes = static_cast<int64_t>(HeldBytesOf(*message));
+    shard.channels().CountPosted(bytes);
+    shard.Post([&channels = shard.channels(), message, bytes] {
+      channels.CountPosted(-bytes);
       channels.Deliver(*message);
     });
   }
   return is_left;
+}
+
+void Channels::CountPosted(int64_t bytes) {
+  constexpr int64_t kPostedBytesMax = 4 << 20;
+  const int64_t before = posted_bytes_.fetch_add(bytes);
+  if ((before > kPostedBytesMax) != (before + bytes > kPostedBytesMax))
+    loop_.shared().counters.message_backlogs += bytes > 0 ? 1 : -1;
 }
 
 void Channels::Deliver(const Publication& message) {

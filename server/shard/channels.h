@@ -69,6 +69,7 @@ class Channels final : public ChannelsApi {
   // Delivers the messages that `change` makes ready.
   void ChangeOrder(base::FunctionRef<void(MessageOrder&)> change);
   bool PostToShards(const MessageOrder::Message& message, bool to_own_too);
+  void CountPosted(int64_t bytes);  // Any thread may call it.
   void Deliver(const Publication& message);
   void Deliver(ChannelKind kind, const Receivers& receivers, std::string_view channel,
                std::string_view message, bool if_forwarded = false);
@@ -81,9 +82,9 @@ class Channels final : public ChannelsApi {
   Reader reader_;
   const uint64_t sender_ = base::RandomBits() | 1;
   uint64_t last_number_ = 0;
-  std::map<uint32_t, Lead> leads_;  // By partition.
-  std::atomic<size_t> posted_ = 0;  // The messages in this shard's mailbox.
-  uint64_t sentinel_gone_ms_ = 0;   // A hello after this time is logged.
+  std::map<uint32_t, Lead> leads_;         // By partition.
+  std::atomic<int64_t> posted_bytes_ = 0;  // Of the messages in this shard's mailbox.
+  uint64_t sentinel_gone_ms_ = 0;          // A hello after this time is logged.
 };
 
 }  // namespace server

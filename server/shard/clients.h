@@ -12,6 +12,7 @@
 
 #include "base/clock.h"
 #include "server/shard/connection.h"
+#include "server/shard/message_backlog.h"
 #include "server/shard/slot_table.h"
 
 namespace server {
@@ -45,6 +46,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   // Closes the largest clients until the others fit ClientBudget. If another shard has the largest,
   // it goes first.
   void LimitMemory();
+  MessageBacklog& backlog() { return backlog_; }
   // Lets throttled connections read again: one in each tick while memory is critical, else all.
   void ReleaseThrottled();
   bool has_throttled() const { return !throttled_.empty(); }
@@ -82,6 +84,9 @@ class Clients final : public SessionOwner, public ClientsApi {
   void OnClosed(uint64_t connection) override;
   void OnProgress() override { events_.on_progress(); }
   std::shared_ptr<const std::string> Share(std::string text) override;
+  bool AdmitPush(uint64_t connection, size_t bytes) override {
+    return backlog_.Admit(connection, bytes);
+  }
   size_t write_bytes() const override;
   size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
     Connection* found = connections_.Find(connection);
@@ -95,6 +100,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   const Events events_;
   const std::unique_ptr<SocketBatch> batch_;  // Null without io_uring.
   SlotTable<Connection> connections_;
+  MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;
   std::vector<uint64_t> yielded_;
   std::deque<uint64_t> throttled_;  // See Connection::OnReceived.

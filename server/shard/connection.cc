@@ -60,6 +60,14 @@ void Connection::Flush() {
   UpdateReading();
 }
 
+void Connection::SendEarly() {
+  if (!socket_ || session_.running() || session_.sending() || session_.status().closed() ||
+      !session_.owes_replies())
+    return;
+  Send();
+  session_.Resume();
+}
+
 // Returns true if the session and the socket are ready for another piece.
 bool Connection::Send() {
   const ClientSession::Output output = session_.Take();

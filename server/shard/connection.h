@@ -33,6 +33,8 @@ class Connection final : public Socket::User {
   void SendInBatch();
   // Sends the session's output and lets it continue. Closes the socket if the session is closed.
   void Flush();
+  // Sends output in the middle of another client's command.
+  void SendEarly();
   size_t SendNow(std::span<const std::string_view> parts);  // See SessionOwner.
   // Reads and writes without the event loop, while another client's script blocks it.
   void ServeNow(std::span<char> buffer);

@@ -30,6 +30,8 @@ void WatchMemory(Shard& shard, const TickSchedule& schedule, bool walks) {
   const bool is_short = shard.group().shared().memory.pressure >= MemoryPressure::kHigh ||
                         (limit != 0 && shard.stats().client_bytes.get() > limit / 64);
   if (is_short || schedule.Every(100)) shard.clients().LimitMemory();
+  MessageBacklog& backlog = shard.clients().backlog();
+  if (is_short || backlog.slows_publishers() || schedule.Every(100)) backlog.Refresh();
   shard.clients().ReleaseThrottled();
   shard.maintenance().defrag().Tick();
   if (limit != 0 || (walks && schedule.Every(100))) shard.maintenance().PublishMemory();
@@ -235,7 +237,7 @@ bool Shard::IsIdle() {
          call_sender_.forwarder().calls() == 0 && !log_.failed() && !state().pause.active() &&
          !maintenance_.expiry().behind() && stats().over_memory.get() == 0 && peers_.idle() &&
          !maintenance_.defrag().running() && !clients_.has_throttled() &&
-         (index() != 0 || node_.idle());
+         !clients_.backlog().slows_publishers() && (index() != 0 || node_.idle());
 }
 
 void Shard::KeepAwake() {

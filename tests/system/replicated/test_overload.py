@@ -29,6 +29,17 @@ class Overload(Case):
         client.send_all([("ZRANGE", "set", 0, -1, "WITHSCORES")])
         self.eventually(lambda: node.info()["client_output_buffer_limit_disconnections"], "1")
 
+    def test_a_burst_of_small_messages_closes_no_subscriber_that_reads(self) -> None:
+        [node] = self.deploy(threads=2).servers
+        publisher, *subscribers = [self.connect(node) for _ in range(101)]
+        publisher.call("CONFIG", "SET", "maxmemory-process", "256mb")
+        for client in subscribers:
+            client.call("SUBSCRIBE", "news")
+        texts = [b"%900d" % i for i in range(800)]
+        publisher.send_all([("PUBLISH", "news", text) for text in texts])
+        for text in texts:
+            self.assertEqual({client.read()[2] for client in subscribers}, {text})
+
     def test_later_commands_do_not_overtake_the_scan_of_a_slot(self) -> None:
         [node] = self.deploy(*STEADY, view="redis-cluster", nodes=1, partitions=1).servers
         client, slot = self.connect(node), forwarding.slot_of("a")
