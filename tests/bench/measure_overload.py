@@ -1,6 +1,7 @@
 """Measures throughput and latency before, during and after a burst of five times the capacity.
 
-    python3 tests/bench/measure_overload.py build/release/tests/drivers/bench_client build/release/loomcache valkey-server
+    python3 tests/bench/measure_overload.py build/release/tests/drivers/bench_client \\
+        build/release/loomcache valkey-server
 
 Pipelines are due at fixed times. Each connection has at most one outstanding, and one that finds no free connection
 is shed. A pipeline is useful if it is answered without an error within a second. A light client sends GETs meanwhile.

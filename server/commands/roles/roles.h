@@ -12,7 +12,7 @@ namespace server::commands {
 
 ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client);
 
-// Records that the client chooses its node by the role; see ClientSession::OnPromoted. HELLO and a
+// Records that the client chooses its node by the role; see ApplyPromotion. HELLO and a
 // whole INFO do not count, because ordinary clients send them when they connect.
 void NoteRoleQuery(SessionCall& call);
 

@@ -117,9 +117,7 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
   }
 
   void OnFailure(Outcome error) override {
-    if (resp::WantedMemoryOf(error.reply) == 0 &&
-        error.reply != commands::ErrorReply(queries::kNoMemoryForStep))
-      return Answer(std::move(error));
+    if (resp::WantedMemoryOf(error.reply) == 0) return Answer(std::move(error));
     step_lacks_memory_ = true;
     Restart();
   }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "resp/memory_errors.h"
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
 #include "tests/unit/families/index_table.h"
@@ -469,6 +470,7 @@ TEST_CASE("indexes: a step tells whether waiting for memory can help") {
   CHECK(table.Step(one, {}, 1).has_value());
   budget.held_bytes = budget.bytes_max;
   CHECK(table.Step(one, {}, 1).error() == queries::kNoMemoryForStep);
+  CHECK(resp::WantedMemoryOf(std::string("-") + queries::kNoMemoryForStep) != 0);
   budget.bytes_max = 0;
   CHECK(table.Step(one, {}, 1).error() == queries::NoMemory().value());
 }

@@ -18,9 +18,9 @@ inline tl::unexpected<std::string> NoMemory() {
       "OOM The server lacks the memory for this query: ask for fewer results or fields");
 }
 
-// A step's error, after which the query starts again. Nodes compare the text.
+// A step's error, after which the query starts again. It is a resp::PostponedReply.
 inline constexpr const char* kNoMemoryForStep =
-    "OOM The server lacks the memory for this query at the moment";
+    "OOM The server lacks the memory for this command at the moment. Bytes needed: 65536";
 
 class QueryMemory {
  public:
