@@ -223,6 +223,7 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
     assert(database.size() == 0);
     if (state_.capture != nullptr) state_.capture->OnClearUndone(*table);
     database.table_.TakeFrom(*table);
+    database.slot_index_.reset();
     database.expiring_.TakeFrom(indexes->expiring);
     database.hashes_expiring_.TakeFrom(indexes->hashes_expiring);
     database.notes_ = std::move(indexes->notes);

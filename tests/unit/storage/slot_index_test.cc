@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "storage/keyspace/undo_log.h"
 #include "tests/simulation/random.h"
 
 namespace storage {
@@ -74,6 +75,18 @@ TEST_CASE("slot index: only the first question scans, and a huge slot is still c
   CHECK(KeysOfSlot(database, 2, true, [&] { ++steps; }).size() == 1);
   CHECK(steps == 1);
   CHECK(KeysOfSlot(database, 0, true, [] {}).size() == 70'000);
+}
+
+TEST_CASE("slot index: the keys of an undone flush are found") {
+  Keyspace keyspace(1);
+  Database& database = keyspace.database(0);
+  database.PutString(keyspace.Hash("1"), "");
+  UndoLog undo(keyspace);
+  keyspace.Clear(0);
+  database.PutString(keyspace.Hash("2"), "");
+  CHECK(KeysOfSlot(database, 1, true, [] {}).empty());
+  undo.Undo();
+  CHECK(KeysOfSlot(database, 1, true, [] {}).size() == 1);
 }
 
 }  // namespace storage
