@@ -154,6 +154,10 @@ ClientSession::Output ClientSession::Take() {
 void ClientSession::OnSent(size_t size) {
   CountSent(size);
   replies_.queue().Consume(size);
+  // After a burst, thousands of subscribers must not each keep a large buffer.
+  if (subscriptions.any() &&
+      replies_.queue().buffer().capacity() > context_.owner.write_bytes() / 2)
+    replies_.queue().Trim();
 }
 
 std::string ClientSession::TakeRest(size_t& begin) {
