@@ -71,7 +71,8 @@ size_t DigestWalk::ReadFrozen() {
     digests_[frozen_.back().range].Add(*digest);
     frozen_.pop_back();
   }
-  return kFrozenSliceBytes;
+  return kFrozenSliceBytes /
+         4;  // It goes faster than other keys, because changes cost memory meanwhile.
 }
 
 void DigestWalk::BeforeChange(int database, const HashedKey& key) {
@@ -81,7 +82,7 @@ void DigestWalk::BeforeChange(int database, const HashedKey& key) {
     size_t cost = 0;
     const size_t frozen_max = std::max(frozen_.size(), kFrozenValuesMax);
     if (const Item* item = keyspace_.database(database).Find(key)) Add(database, *item, cost);
-    while (frozen_.size() > frozen_max && cost < 2 * kLargeValueBytes) cost += ReadFrozen();
+    while (frozen_.size() > frozen_max && cost < kLargeValueBytes / 2) cost += ReadFrozen();
   }
   if (known_.size() > kKnownKeysMax) ReadSome(kHurryKeys);
 }
