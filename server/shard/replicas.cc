@@ -138,6 +138,12 @@ void Replicas::Remove(uint32_t partition) {
   std::erase(awaiting_log_, host);
   ticks_.Remove(*host);
   peers_.TransportFor(partition, host->replica_id()).SetKeepAlives({});
+  // Freeing the keys takes too long for this thread.
+  storage::Keyspace& keyspace = host->keyspace();
+  keyspace.set_observer(nullptr);
+  keyspace.ClearAll();
+  keyspace.Clear(storage::kLedgerDatabase);
+  if (auto garbage = keyspace.TakeGarbage()) loop_.shared().lazy_free.Free(std::move(garbage));
   hosts_.Remove(*host);
   logging::Info("partition {} closed", partition);
   owner_.OnClosed(partition, std::move(waiting));
