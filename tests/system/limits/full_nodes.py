@@ -88,9 +88,8 @@ class FullNodes:
                 return
             numbers = range(self.fillers, self.fillers + min((free - room) // FILLER_BYTES, 128))
             self.fillers = numbers.stop
-            self.filler.send_all(command for number in numbers for command in (
-                ("SETRANGE", number, FILLER_BYTES - 200, "a"), ("EXPIRE", number, 1_000_000)))
-            if any([isinstance(self.filler.read_or_error(), resp.ReplyError) for _ in range(2 * len(numbers))]):
+            self.filler.send_all(("SET", number, b"a" * (FILLER_BYTES - 200), "EX", 1_000_000) for number in numbers)
+            if any([isinstance(self.filler.read_or_error(), resp.ReplyError) for _ in numbers]):
                 return
             free = self._free_bytes()
 
