@@ -62,8 +62,17 @@ bool Tracking::HearsFromLeaders(const Tracker& reader) const {
   return reader.covers_cluster && !reader.state->reads_followers;
 }
 
+bool Tracking::MayCopy(const std::string& key, size_t readers) {
+  constexpr size_t kOverheadBytes = 64;
+  if (copied_bytes_ == 0) copies_ = {loop_.state().memory, base::MemoryUse::kWork};
+  copied_bytes_ += 2 * readers * (key.size() + kOverheadBytes);
+  overflowed_ = overflowed_ || !copies_.Cover(copied_bytes_);
+  return !overflowed_;
+}
+
 void Tracking::InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key,
                              bool is_leader) {
+  if (!MayCopy(key, readers.size())) return;
   for (const TrackerPtr& reader : readers) {
     const bool is_remote = reader->node != raft::kNobody;
     if (!reader->prefixes.empty()) {
@@ -86,7 +95,13 @@ void Tracking::AddToBroadcast(const TrackerPtr& reader, const std::string& key) 
 
 void Tracking::EndIteration() {
   invalidated_all_ = false;
-  if (broadcasts_.empty()) return;
+  if (std::exchange(copied_bytes_, 0) == 0) return;
+  const base::Reservation copies = std::move(copies_);
+  if (std::exchange(overflowed_, false)) {
+    broadcasts_.clear();
+    InvalidateAll();
+    invalidated_all_ = false;
+  }
   const auto broadcasts = std::exchange(broadcasts_, {});
   // The map is ordered by addresses, on which a simulation must not depend.
   std::vector<decltype(broadcasts_)::const_pointer> by_client;
@@ -157,13 +172,13 @@ void Tracking::InvalidateAllOnNode(raft::NodeId listener_node) {
 
 // Each shard with keys has an equal share. A key that is dropped from the table is invalidated.
 void Tracking::EnforceLimit() {
-  constexpr uint64_t kProcessBytesPerKey = 4096;  // The table then takes about a twentieth.
-  auto limit = static_cast<uint64_t>(loop_.settings().tracking_table_max_keys);
-  if (const uint64_t fit = loop_.settings().process_bytes_max() / kProcessBytesPerKey; fit != 0)
-    limit = limit == 0 ? fit : std::min(limit, fit);
-  if (limit == 0) return;
   const size_t sharing = loop_.state().clustered() ? loop_.state().shards : 1;
-  while (keys_.keys() > std::max<uint64_t>(limit / sharing, 1)) {
+  const auto exceeds = [sharing](uint64_t value, uint64_t limit) {
+    return limit != 0 && value > std::max<uint64_t>(limit / sharing, 1);
+  };
+  const Settings& settings = loop_.settings();
+  while (exceeds(keys_.keys(), static_cast<uint64_t>(settings.tracking_table_max_keys)) ||
+         exceeds(keys_.memory_bytes(), settings.process_bytes_max() / 32)) {
     std::string key;
     const std::vector<TrackerPtr> readers = keys_.TakeAny(key);
     InvalidateKey(readers, key, /*is_leader=*/true);
@@ -235,6 +250,7 @@ void Tracking::OnRemoteChange(raft::NodeId from, uint64_t client, const std::str
       [=](Tracking& here, const Session& session) {
         const TrackerPtr& tracker = session.tracking.tracker;
         const bool broadcasts = tracker && !tracker->prefixes.empty();
+        if (!here.MayCopy(key, 1)) return;
         if (by_prefix && broadcasts) return here.AddToBroadcast(tracker, key);
         if (by_prefix) return here.Send(from, {RelayMessage::Kind::kPrefixes, client});
         if (tracker && !broadcasts) here.Invalidate(tracker, {key});

@@ -50,6 +50,7 @@ class Tracking final : public TrackingApi {
   void InvalidateKey(const std::vector<TrackerPtr>& readers, const std::string& key,
                      bool is_leader);
   void AddToBroadcast(const TrackerPtr& reader, const std::string& key);
+  bool MayCopy(const std::string& key, size_t readers);
   bool HearsFromLeaders(const Tracker& reader) const;
   void Deliver(const TrackerPtr& reader, const Keys& keys);
   void OnRemoteChange(raft::NodeId from, uint64_t client, const std::string& key, bool by_prefix);
@@ -68,6 +69,11 @@ class Tracking final : public TrackingApi {
   // BCAST clients get one message for each prefix at the end of the iteration.
   std::map<std::pair<TrackerPtr, std::string>, std::set<std::string>> broadcasts_;
   bool invalidated_all_ = false;  // In this iteration.
+  // The copies of keys in this iteration's invalidations. Without memory for them, clients are told
+  // to drop all their copies.
+  size_t copied_bytes_ = 0;
+  base::Reservation copies_;
+  bool overflowed_ = false;
 };
 
 }  // namespace server

@@ -29,7 +29,10 @@ void RemoveDuplicates(std::vector<TrackedKeys::TrackerPtr>& told) {
 
 void TrackedKeys::Remember(std::string_view key, const TrackerPtr& tracker) {
   auto found = readers_.find(key);
-  if (found == readers_.end()) found = readers_.try_emplace(std::string(key)).first;
+  if (found == readers_.end()) {
+    found = readers_.try_emplace(std::string(key)).first;
+    key_bytes_ += key.size();
+  }
   std::set<TrackerPtr>& readers = found->second;
   if (!readers.insert(tracker).second) return;
   ++items_;
@@ -64,6 +67,7 @@ std::vector<TrackedKeys::TrackerPtr> TrackedKeys::Take(std::string_view key, uin
   if (const auto found = readers_.find(key); found != readers_.end()) {
     told.assign(found->second.begin(), found->second.end());
     items_ -= told.size();
+    key_bytes_ -= key.size();
     readers_.erase(found);
   }
   for (const TrackerPtr& tracker : broadcasts_) {
@@ -84,6 +88,7 @@ std::vector<TrackedKeys::TrackerPtr> TrackedKeys::TakeAny(std::string& key) {
   const std::set<TrackerPtr>& readers = readers_.begin()->second;
   Readers told(readers.begin(), readers.end());
   items_ -= told.size();
+  key_bytes_ -= key.size();
   readers_.erase(readers_.begin());
   std::ranges::sort(told, {}, IdentityOf);  // A simulation must not depend on addresses.
   return told;

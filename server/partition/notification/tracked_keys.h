@@ -31,11 +31,12 @@ class TrackedKeys {
   const std::vector<TrackerPtr>& broadcasts() const { return broadcasts_; }
   size_t keys() const { return readers_.size(); }
   size_t items() const { return items_; }  // Pairs of a key and a client.
+  size_t memory_bytes() const { return key_bytes_ + 128 * keys() + 48 * items_; }  // An estimate.
   // Returns the clients to notify after client `by` (0: none) has changed the key.
   std::vector<TrackerPtr> Take(std::string_view key, uint64_t by);
   // Does the same for an arbitrary key, to shrink the table.
   std::vector<TrackerPtr> TakeAny(std::string& key);
-  void Forget() { readers_.clear(), items_ = 0; }
+  void Forget() { readers_.clear(), items_ = key_bytes_ = 0; }
 
  private:
   using Readers = std::vector<TrackerPtr>;
@@ -49,6 +50,7 @@ class TrackedKeys {
   Readers broadcasts_;  // The trackers with prefixes.
   bool any_on_ = false;
   size_t items_ = 0;
+  size_t key_bytes_ = 0;
 };
 
 }  // namespace server
