@@ -79,7 +79,8 @@ base::Grant RequestMemory::Ask(const resp::Parser::Partial& request) {
     has_priority_ = true;
   }
   // A cache evicts only for bytes that keep arriving, and not at all for a hopeless request.
-  const bool may_evict = memory_.bytes() + MissingFor(announced) <= limit / 2;
+  const bool may_evict = state_.settings->maxmemory_policy != MaxmemoryPolicy::kNoEviction &&
+                         memory_.bytes() + MissingFor(announced) <= limit / 2;
   return memory_.GrowOrWait(
       MissingFor(may_evict ? std::min(whole, 2 * received + kRequestStepBytes) : whole));
 }

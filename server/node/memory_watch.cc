@@ -92,10 +92,10 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
        .available_bytes = settings.available_memory,
        .evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof &&
                  !budget_.is_eviction_stuck(),
-       .transient_bytes =
-           sample.freeing || sample.copying
-               ? resident - std::min(resident, data)
-               : SumOverShards(shards_, &ShardMemory::log_bytes) + HolesOf(allocator_) / 2});
+       .transient_bytes = sample.freeing || sample.copying
+                              ? resident - std::min(resident, data)
+                              : SumOverShards(shards_, &ShardMemory::log_bytes) +
+                                    (idle() ? 0 : HolesOf(allocator_) / 2)});
   const bool is_short = resident > limit || budget < limit / 4;
   if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
   warned_ms_ = now_ms;

@@ -125,7 +125,10 @@ bool ReservedMemory::IsWithinShare(const Request& request) const {
 
 bool ReservedMemory::MayFitLater(const Request& request) const {
   if (conditions_.evicts && request.held_bytes + request.bytes <= ShareOf(request.use)) return true;
-  const uint64_t freed_bytes = totals_.held - request.held_bytes + conditions_.transient_bytes;
+  uint64_t freed_bytes = totals_.held - request.held_bytes + conditions_.transient_bytes;
+  // A little memory is always in use. A large request would wait for it in vain.
+  if (request.held_bytes + request.bytes > conditions_.limit / 64)
+    freed_bytes -= std::min(freed_bytes, conditions_.limit / 256);
   const uint64_t limit = LimitFor(request.use);
   const uint64_t spare =
       limit == conditions_.limit ? spare_bytes_ : measure_(limit, /*purges=*/false);
