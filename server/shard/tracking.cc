@@ -172,13 +172,15 @@ void Tracking::InvalidateAllOnNode(raft::NodeId listener_node) {
 
 // Each shard with keys has an equal share. A key that is dropped from the table is invalidated.
 void Tracking::EnforceLimit() {
+  constexpr uint64_t kProcessBytesPerKey = 4096;
   const size_t sharing = loop_.state().clustered() ? loop_.state().shards : 1;
   const auto exceeds = [sharing](uint64_t value, uint64_t limit) {
     return limit != 0 && value > std::max<uint64_t>(limit / sharing, 1);
   };
   const Settings& settings = loop_.settings();
   while (exceeds(keys_.keys(), static_cast<uint64_t>(settings.tracking_table_max_keys)) ||
-         exceeds(keys_.memory_bytes(), settings.process_bytes_max() / 32)) {
+         exceeds(keys_.keys(), settings.process_bytes_max() / kProcessBytesPerKey) ||
+         exceeds(keys_.memory_bytes(), settings.process_bytes_max() / 16)) {
     std::string key;
     const std::vector<TrackerPtr> readers = keys_.TakeAny(key);
     InvalidateKey(readers, key, /*is_leader=*/true);
