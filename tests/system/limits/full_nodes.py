@@ -83,8 +83,10 @@ class FullNodes:
         free = self._free_bytes()
         if room and free < room // 2:
             self._delete_fillers(room - free)
+        # Several partitions of a cache evict to keep 1/64 of their budget free.
+        slack = self.limit // (48 if self.options.nodes > 1 and not room else 256)
         for _ in range(self.limit // MB):
-            if free - room < self.limit // 256:
+            if free - room < slack:
                 return
             numbers = range(self.fillers, self.fillers + min((free - room) // FILLER_BYTES, 128))
             self.fillers = numbers.stop
