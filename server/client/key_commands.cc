@@ -288,7 +288,7 @@ inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost&
   request.args = prepared.parsed.args;
   request.raw = prepared.parsed.raw;
   request.database = session_.database;
-  request.caller = CallerOf(state_, session_, stale);
+  FillCaller(state_, session_, stale, request.caller);
   if (prepared.host == &host) request.first_key = prepared.first_key;
   return host.partition().Execute(request, reply);
 }

@@ -64,8 +64,8 @@ inline bool FollowsForwarded(const ShardState& state, const Forwarder& forwarder
   return forwarder.busy(partition) && !(stale && state.settings->one_redis());
 }
 
-inline Caller CallerOf(const ShardState& state, const Session& session, bool stale) {
-  Caller caller;
+inline void FillCaller(const ShardState& state, const Session& session, bool stale,
+                       Caller& caller) {
   caller.client = session.id;
   caller.resp_version = session.resp_version;
   caller.stale = stale;
@@ -80,6 +80,11 @@ inline Caller CallerOf(const ShardState& state, const Session& session, bool sta
     if (stale) session.tracking.client->reads_followers = true;
   }
   caller.rights = session.login.rights;
+}
+
+inline Caller CallerOf(const ShardState& state, const Session& session, bool stale) {
+  Caller caller;
+  FillCaller(state, session, stale, caller);
   return caller;
 }
 
