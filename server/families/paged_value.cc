@@ -11,7 +11,8 @@ class PagedValue::Builder final : public storage::FamilyBuilder {
   explicit Builder(std::unique_ptr<PagedValue> value) : value_(std::move(value)) {}
 
   bool Add(std::string_view chunk) override {
-    return added_ < value_->chunk_count() && value_->LoadChunk(added_++, chunk);
+    if (added_ >= value_->chunk_count()) return false;
+    return value_->LoadChunk(added_++, chunk);
   }
   storage::FamilyValuePtr Finish() override {
     return added_ == value_->chunk_count() ? std::move(value_) : nullptr;

@@ -46,7 +46,7 @@ void NodeView::KeepIfInBatch(const SharedNode& node) {
   if (found != batch_.end()) *found = Counted(node);
 }
 
-const SharedNode& NodeView::Counted(const SharedNode& node) {
+SharedNode NodeView::Counted(const SharedNode& node) {
   node_bytes_ += BytesOf(node);
   return node;
 }

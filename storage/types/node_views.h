@@ -32,7 +32,7 @@ class NodeView : public ValueView {
   virtual void FillBatch() = 0;
   void AddToBatch(SharedNode node) { batch_.push_back(std::move(node)); }
   void KeepIfInBatch(const SharedNode& node);
-  const SharedNode& Counted(const SharedNode& node);  // It counts as preserved until it is read.
+  SharedNode Counted(const SharedNode& node);  // It counts as preserved until it is read.
 
  private:
   size_t BytesOf(const SharedNode& node) const;

@@ -296,7 +296,8 @@ class Reader {
     memory.AddReply(replied_bytes);
     size_t count = 0;
     const auto add = [&](const auto&... entry) {
-      return count < wanted && !memory.refused() && memory.Add(entry...) && ++count < wanted;
+      if (count >= wanted || memory.refused() || !memory.Add(entry...)) return false;
+      return ++count < wanted;
     };
     if (after == kUndelivered) {
       if (reader.claim_ms) {

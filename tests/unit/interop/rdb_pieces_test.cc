@@ -111,7 +111,8 @@ TEST_CASE("rdb pieces: records are sorted through a file, which may fail") {
       records.Add({UINT64_MAX, i * 611 % 3001}, {text(i * 611 % 3001)});
     uint64_t next = 0;
     const bool merged = records.Merge([&](const SortedRecords::Key& key, std::string_view record) {
-      return key[1] == next && record == text(next++);
+      const uint64_t expected = next++;
+      return key[1] == expected && record == text(expected);
     });
     CHECK(merged == (fails_beyond == SIZE_MAX));
     CHECK(next == (merged ? 3001 : 0));
