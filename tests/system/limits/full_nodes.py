@@ -30,6 +30,8 @@ class FullNodes:
         *self.clients, self.filler = clients
         self.client = clients[0]
         self.filler.call("SELECT", 1)
+        for node in fleet.servers:  # The first use makes a cluster adopt the feature.
+            wait_until(lambda: node.answers("RESTORE.FINISH", KEY, 0, 0) == 0, options.timeout, "pieces are enabled")
         self.fillers = 0
         self.held: tuple[str, int] | None = None
         self.built: tuple[int, Any] = 0, None
@@ -132,6 +134,8 @@ class FullNodes:
     def provide(self, name: str, kind: str) -> bytes:
         """The bytes for a `$name` of a recipe."""
         call = self.client.call
+        if name == "$dump":  # A full node has no memory for it.
+            self._delete_fillers(4 * self.built[0])
         if name.startswith("$function"):
             call("FUNCTION", "LOAD", "REPLACE", LIBRARY)
         return bytes({

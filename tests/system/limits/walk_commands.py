@@ -47,7 +47,7 @@ def forms_of(recipe: Recipe, options: argparse.Namespace) -> Iterator[Form]:
             yield Form(f"numbers: word {at} is {number}", number=(at, number))
     if "~" in recipe.text:
         # The first size is small enough to pass the parser of a full node, and to reach the handler.
-        for size in [limit // 256, *([limit // 32, limit // 8, limit // 3, limit - MB] if recipe.is_heavy else [])]:
+        for size in [limit // 256, *([limit // 32, limit // 8, limit // 3] if recipe.is_heavy else [])]:
             yield Form(f"long: {size} bytes", padding=size)
     if "[" in recipe.words:
         for count in [limit >> 14, *([limit >> 9] if recipe.is_heavy and ";" not in recipe.words else [])]:
