@@ -140,7 +140,8 @@ void FlowControl::CloseIfHoarding(bool progressed) {
 }
 
 void FlowControl::OnSecond(size_t unacknowledged, bool backlog) {
-  CheckOutput();  // A soft limit expires without any event.
+  // A soft limit expires without any event, and a client with little output may have lost a push.
+  CheckLimitedOutput();
 
   const IterationTime& now = state_.time;
   const bool progressed = unacknowledged != std::exchange(unacknowledged_, unacknowledged);
