@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/call/errors.h"
+#include "server/call/features.h"
 #include "server/call/replies.h"
 #include "storage/disk/failpoint.h"
 
@@ -169,6 +170,11 @@ void SpanningTransaction::OnRenewed(Replies replies) {
   if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
   const uint64_t before_ms = now_ms();
   Plan::Next next = plan_->OnLocked(std::exchange(granted_, {}));
+  if (next.error == kNotYetAdoptedError && slow_ms() - began_slow_ms_ < kPersistMs) {
+    constexpr uint64_t kAdoptionPollMs = 100;
+    Abort();
+    return context_.sender.After(kAdoptionPollMs, [self = shared_from_this()] { self->Attempt(); });
+  }
   if (!next.error.empty()) return Fail(Refusal(next.error));
   if (next.relays) effort_ms_ = std::min(effort_ms_, kRelayEffortMs);
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));

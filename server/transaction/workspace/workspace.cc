@@ -111,6 +111,7 @@ void Workspace::Dispatch(const Nested& nested) {
     carry = keys_.FindCarry(nested.command, nested.args, nested.database);
     if (carry && !features().Has(Feature::kPieces)) {
       WantFeature(Feature::kPieces);
+      conditions_.unstaged.insert(carry->origin);
       carry.reset();
     }
     way = carry ? Way::kHere : keys_.Provide(nested.command, nested.args, nested.database);

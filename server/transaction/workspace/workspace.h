@@ -30,6 +30,7 @@ struct RunConditions {
   std::string refusal;  // See StepReply::error.
   uint16_t event_classes = 0;
   Repetition repetition;
+  std::set<KeyName> unstaged;  // The values that a run would have staged with Feature::kPieces.
   // The next two are set only while a run can wait. `await` returns true once what the run lacks
   // has been fetched, or false if the run must guess.
   std::function<bool()> await;

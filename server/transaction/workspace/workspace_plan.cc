@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/call/features.h"
 #include "server/call/key_positions.h"
 #include "server/scripting/engine.h"
 #include "server/transaction/workspace/fiber.h"
@@ -95,6 +96,10 @@ class WorkspacePlan final : public Plan {
     memory_.Settle();
     Run();
     if (!workspace_->error().empty()) return {.error = workspace_->error()};
+    if (ShouldAwaitPieces()) {
+      EndWaitingRun();
+      return {.error = kNotYetAdoptedError};
+    }
     if (!workspace_->lacks()) {
       relay_.emplace(env_, fetcher_->copies(), workspace_->relayed());
       return RelayOrCommit({});
@@ -116,6 +121,23 @@ class WorkspacePlan final : public Plan {
   }
 
  private:
+  // Adoption takes a moment, unless a node is older or down. So values that are easy to copy do not
+  // wait for it.
+  bool ShouldAwaitPieces() {
+    constexpr size_t kEasyBytesMax = 64 << 20;
+    constexpr size_t kCopies = 10;
+    constexpr uint64_t kAdoptionMs = 3000;
+    size_t bytes = 0;
+    for (const KeyName& name : std::exchange(conditions_.unstaged, {})) {
+      if (const auto& copy = fetcher_->copies().keys.at(name)) bytes += copy->memory_bytes;
+    }
+    if (bytes <= kEasyBytesMax &&
+        base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, kCopies * bytes))
+      return false;
+    if (!pieces_due_ms_) pieces_due_ms_ = env_.time.monotonic_ms + kAdoptionMs;
+    return env_.time.monotonic_ms < *pieces_due_ms_;
+  }
+
   Next RelayOrCommit(ByPartition<StepReply> replies) {
     ByPartition<LockRequest> round = relay_->NextRound(std::move(replies));
     if (round.empty()) return {.work = workspace_->TakeWork()};
@@ -185,6 +207,7 @@ class WorkspacePlan final : public Plan {
   const CoordinatorEnvironment& env_;
   const uint64_t seed_;
   CopyNeeds needs_;
+  std::optional<uint64_t> pieces_due_ms_;
   // The current attempt.
   std::optional<KeyFetcher> fetcher_;
   RunConditions conditions_;
