@@ -17,19 +17,24 @@ def own_control_group() -> tuple[pathlib.Path, str]:
     return pathlib.Path("/sys/fs/cgroup" + paths[""]), "memory.max"
 
 
+def limit_file_of(node: server.Server) -> pathlib.Path:
+    parent, name = own_control_group()
+    return parent / f"loomcache-{os.getpid()}-{node.port}" / name
+
+
 @contextlib.contextmanager
 def container(node: server.Server, limit_bytes: int, percent: int = 85) -> Iterator[bool]:
     """Makes the node start within the limit. Yields whether the kernel enforces it.
 
     Otherwise the node gets `percent` of the limit as a setting, and the caller should check its peak.
     """
-    parent, limit_file = own_control_group()
-    group = parent / f"loomcache-{os.getpid()}-{node.port}"
+    limit_file = limit_file_of(node)
+    group = limit_file.parent
     with contextlib.ExitStack() as cleanup:
         try:
             group.mkdir()
             cleanup.callback(group.rmdir)
-            (group / limit_file).write_text(str(limit_bytes))
+            limit_file.write_text(str(limit_bytes))
             node.command[:0] = ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(group / "cgroup.procs")]
             enforced = True
         except OSError:

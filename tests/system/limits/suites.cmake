@@ -4,6 +4,7 @@ if(LOOM_SANITIZE)  # A sanitizer's own memory would count.
 endif()
 set(walk ${python} tests/system/limits/walk_commands.py ${server})
 set(carry ${python} tests/system/limits/carry_values.py ${server} $<TARGET_FILE:loomcache_admin>)
+set(small ${python} tests/system/limits/small_container.py ${server})
 
 loom_test(limits.walk_cache 900 ${walk} --limit-mb 128 --clients 100 --every 11)
 loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 --profile store --nodes 3
@@ -11,6 +12,7 @@ loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 
 loom_test(limits.each_type 900 ${carry} --value-mb 3 --steps save restart backup restore)
 # A copy of this value would exceed the extra memory that passes.
 loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types list)
+loom_test(limits.small_container 900 ${small})
 
 foreach(profile cache store)
   foreach(nodes 1 3)
@@ -19,4 +21,5 @@ foreach(profile cache store)
 endforeach()
 loom_test(nightly.large_values 7200 ${carry} --pauses)
 loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list --timeout 900)
+loom_test(nightly.small_containers 1800 ${small} --nodes 3)
 loom_test(nightly.full_store 3600 ${python} tests/system/limits/fill_store.py ${server} --limit-mb 1024)
