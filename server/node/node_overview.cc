@@ -196,6 +196,7 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.memory_bytes = ResidentBytes();
   facts.memory_limit_bytes = settings.process_bytes_max();
   facts.tasks = pending_.all();
+  facts.data_does_not_fit = !shards[0].state().counters.shortages.FirstCause().empty();
   facts.data_bytes = shards.Sum(&ShardStats::keyspace_bytes);
   facts.data_limit_bytes = DataBudget(shards, settings);
   facts.evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction;

@@ -77,6 +77,7 @@ struct NodeFacts {
   uint64_t memory_limit_bytes = 0;
   std::string why_unready;  // Empty if /readyz passes.
   std::vector<PendingTask> tasks;
+  bool data_does_not_fit = false;
 
   static auto Fields(auto& self) {
     return std::tie(self.version, self.http_port, self.uptime_s, self.loading, self.stopping,
@@ -85,7 +86,7 @@ struct NodeFacts {
                     self.commands_per_second, self.log_failing, self.save_failing,
                     self.replicas_differ, self.master_link_down, self.oldest_lock_ms,
                     self.certificate_expires_s, self.replicas, base::kMayEnd,
-                    self.memory_limit_bytes, self.why_unready, self.tasks);
+                    self.memory_limit_bytes, self.why_unready, self.tasks, self.data_does_not_fit);
   }
 };
 

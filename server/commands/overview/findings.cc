@@ -55,6 +55,10 @@ constexpr NodeRule kNodeRules[] = {
      [](const NodeRow& n, uint64_t) { return n.facts && n.facts->save_failing; },
      "The last save or checkpoint failed on %.", "",
      "Read the cause in the log of %, which is usually a full disk. Then run BGSAVE there."},
+    {"data-does-not-fit", Severity::kCritical,
+     [](const NodeRow& n, uint64_t) { return n.facts && n.facts->data_does_not_fit; },
+     "The data of % does not fit into memory.", "",
+     "Give % more memory, or delete a large key that its log names."},
     {"node-down", Severity::kWarning,
      [](const NodeRow& n, uint64_t) { return n.health == Health::kDown; }, "% is down.",
      "% are down.", "Start % again, or run loomcache-admin remove % if its disk is gone for good."},
@@ -64,7 +68,9 @@ constexpr NodeRule kNodeRules[] = {
      "Check whether % is frozen, overloaded or busy with a long command, and restart it if it "
      "stays silent."},
     {"node-loading", Severity::kWarning,
-     [](const NodeRow& n, uint64_t) { return n.health == Health::kLoading; },
+     [](const NodeRow& n, uint64_t) {
+       return n.health == Health::kLoading && !(n.facts && n.facts->data_does_not_fit);
+     },
      "% is loading data and serves no keys yet.", "% are loading data and serve no keys yet.",
      "Wait, and follow the progress in the log of %."},
     {"node-unfit", Severity::kWarning,
@@ -86,7 +92,8 @@ constexpr NodeRule kNodeRules[] = {
      "Check the disk of %, and move its leaders away with loomcache-admin failover %."},
     {"indexing-stuck", Severity::kWarning, IsStuckIn<PendingTask::kIndexing>,
      "The build of a search index on % has not advanced for over 30 seconds.", "",
-     "A build pauses while memory is short, so raise maxmemory-process on %, or drop the index."},
+     "An index pauses or stops while memory is short, so raise maxmemory-process on %, or drop the "
+     "index."},
     {"control-stuck", Severity::kWarning, IsStuckIn<PendingTask::kControlElection>,
      "The control group, which heals the cluster, has had no leader for over 30 seconds according "
      "to %.",

@@ -49,6 +49,7 @@ def check_blocked(node: Server, seconds: int) -> None:
     wait_until(is_refused, seconds, f"{node.name} answers LOADING with the cause")
     if CAUSE not in node.info("persistence").get("loading_blocked_by", ""):
         raise RuntimeError(f"INFO of {node.name} does not name the cause")
+    wait_until(lambda: "data-does-not-fit" in str(node.call("OVERVIEW", "STATUS")), seconds, "the finding")
 
 
 def check_mended(node: Server, remedy: str, seconds: int) -> None:

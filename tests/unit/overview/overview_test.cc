@@ -96,6 +96,7 @@ TEST_CASE("overview: each trouble that a node reports has its finding") {
   CHECK(codes_after([](NodeFacts& n) { n.replicas_differ = true; }) == "replicas-differ");
   CHECK(codes_after([](NodeFacts& n) { n.log_failing = true; }) == "log-failing");
   CHECK(codes_after([](NodeFacts& n) { n.save_failing = true; }) == "save-failing");
+  CHECK(codes_after([](NodeFacts& n) { n.data_does_not_fit = true; }) == "data-does-not-fit");
   CHECK(codes_after([](NodeFacts& n) { n.loading = true; }) == "node-loading");
   CHECK(codes_after([](NodeFacts& n) { n.oldest_lock_ms = 60'000; }) == "transaction-stuck");
   CHECK(codes_after([](NodeFacts& n) { n.disk_bytes = 100; }) == "disk-filling");
