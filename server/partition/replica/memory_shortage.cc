@@ -175,7 +175,7 @@ bool MemoryShortage::Tick(Activity activity) {
   // needed_bytes_ is a lower bound, so an attempt may fail again. The next one needs a new reason.
   const uint64_t free_bytes = activity.loads ? 0 : memory_->SpareForReplicas();
   const bool has_more_memory =
-      free_bytes >= needed_bytes_ &&
+      free_bytes >= needed_bytes_ + needed_bytes_ / 32 &&
       (free_bytes > tried_free_bytes_ + tried_free_bytes_ / 16 || now_ms - tried_ms_ > kRetryMs);
   const bool has_less_data = has_new_omission_ && read_ >= state_.core().commit();
   const bool tries = !activity.loads && HasWholeLog() && (has_more_memory || has_less_data);
