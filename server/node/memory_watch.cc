@@ -27,6 +27,7 @@ void MemoryWatch::Tick(uint64_t now_ms) {
   const Settings& settings = config_.settings();
   const uint64_t limit = settings.process_bytes_max();
   if (shards_.shared().limits.has_process_limit.exchange(limit != 0) != (limit != 0)) {
+    if (limit != 0) logging::Info("the process limits its memory: maxmemory-process={}", limit);
     // With huge pages, touching one byte may take 2 MB, and purging a part of one frees nothing.
     prctl(PR_SET_THP_DISABLE, limit != 0 ? 1UL : 0UL, 0UL, 0UL, 0UL);
   }

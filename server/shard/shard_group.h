@@ -98,7 +98,8 @@ class LazyFree {
  private:
   std::atomic<uint64_t> pending_ = 0;
   std::atomic<uint64_t> freed_ = 0;
-  Worker worker_{"free", /*background=*/true};
+  // At a low priority, a busy node would fill its memory again before that is free.
+  Worker worker_{"free", /*background=*/false};
 };
 
 class Instruments;
