@@ -89,7 +89,7 @@ TEST_CASE("scripts: one that would exhaust the memory fails, and the server goes
   client.Append({"INCR", "count"});
   for (int i = 0; i < 502; ++i) client.Receive();
   const std::string replies = client.Call({"EXEC"});
-  CHECK(replies.find("-OOM The server lacks the memory for this reply") != std::string::npos);
+  CHECK(replies.find("-OOM The server lacks the memory for this command") != std::string::npos);
   CHECK(replies.ends_with(", 1]"));
 
   // The first is refused when it would run, and the second while it is queued.

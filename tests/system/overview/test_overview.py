@@ -157,7 +157,7 @@ class Servers(case.Case):
         client.call("FT.CREATE", "built", "SCHEMA", "text", "TEXT")
         client.call("CONFIG", "SET", "maxmemory-process", "48mb")
         until(lambda: "memory-exceeded" in codes(node), "the lack of memory")
-        client.call("FT.CREATE", "paused", "SCHEMA", "text", "TEXT")
+        client.call("FT.CREATE", "paused", "SCHEMA", "padding", "TAG", "SORTABLE")
         until(lambda: "indexing-stuck" in codes(node), "the finding")
         client.call("CONFIG", "SET", "maxmemory-process", 0)
         until(lambda: "indexing-stuck" not in codes(node), "the end of the build")
