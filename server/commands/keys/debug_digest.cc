@@ -13,7 +13,7 @@
 #include "server/call/call.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
-#include "server/call/sha1.h"
+#include "server/call/sha1_pieces.h"
 #include "server/partition/execution/partition_call.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"
@@ -37,6 +37,17 @@ void MixIn(Sha1Digest& digest, uint32_t number) {
   const char bytes[] = {static_cast<char>(number >> 24), static_cast<char>(number >> 16),
                         static_cast<char>(number >> 8), static_cast<char>(number)};
   MixIn(digest, {bytes, sizeof bytes});
+}
+
+// FamilyValue::Digest would hold the whole text of a JSON document.
+void MixIn(Sha1Digest& digest, const storage::FamilyValue& value) {
+  const auto view = value.Freeze(storage::FamilyView::Kind::kDigest);
+  const auto produce = [&view](AddPiece add) {
+    while (!view->Next(add)) continue;
+  };
+  if (!view->is_one_piece()) return produce([&](std::string_view piece) { MixIn(digest, piece); });
+  Xor(digest, Sha1OfPieces(produce));
+  digest = Sha1(BytesOf(digest));
 }
 
 // xorObjectDigest.
@@ -70,7 +81,7 @@ void AddValue(Sha1Digest& digest, const storage::Item& item) {
       item.hash().ForEach(pair);
       break;
     case storage::Type::kFamily:
-      item.family().Digest([&](std::string_view piece) { MixIn(digest, piece); });
+      MixIn(digest, item.family());
       break;
     case storage::Type::kStream:
       item.stream().ForEach([&](const storage::StreamEntry& entry) {

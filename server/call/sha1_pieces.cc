@@ -1,0 +1,20 @@
+#include "server/call/sha1_pieces.h"
+
+#include <openssl/evp.h>
+
+#include <memory>
+
+namespace server::commands {
+
+Sha1Digest Sha1OfPieces(base::FunctionRef<void(AddPiece add)> produce) {
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(),
+                                                                   EVP_MD_CTX_free);
+  EVP_DigestInit_ex(context.get(), EVP_sha1(), nullptr);
+  produce(
+      [&](std::string_view piece) { EVP_DigestUpdate(context.get(), piece.data(), piece.size()); });
+  Sha1Digest digest = {};
+  EVP_DigestFinal_ex(context.get(), digest.data(), nullptr);
+  return digest;
+}
+
+}  // namespace server::commands
