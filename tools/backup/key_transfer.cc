@@ -36,7 +36,9 @@ Status KeyTransfer::ForEachBatch(std::string_view title, base::FunctionRef<Statu
     ++count;
     batch_bytes += key.name.size() + key.payload.size();
     batch.push_back(std::move(key));
-    if (batch.size() < kBatchKeysMax && batch_bytes < kBatchBytesMax) return {};
+    if (batch.size() < kBatchKeysMax && batch_bytes < kBatchBytesMax &&
+        !copier::IsLargePayload(batch.back().payload))
+      return {};
     bar.Show(title, batch.back().offset, size, administration::Count(count) + " keys");
     const Status status = handle(batch);
     batch.clear();
@@ -87,7 +89,7 @@ Result<Comparison> KeyTransfer::Compare() {
 
 // Returns whether the values are equal, or nullopt if DUMP must tell.
 Result<std::optional<bool>> KeyTransfer::CompareLarge(const copier::RdbKey& key) {
-  if (key.payload.size() < copier::kStagedPayloadBytesMin || !target_.TakesPieces(key.name))
+  if (!copier::IsLargePayload(key.payload) || !target_.TakesPieces(key.name))
     return std::optional<bool>();
   const storage::ItemPtr item = copier::DecodePayload(key.payload);
   // Before the load, a value that only looks equal would be overwritten.
@@ -100,9 +102,8 @@ Result<std::optional<bool>> KeyTransfer::CompareLarge(const copier::RdbKey& key)
 
 Status KeyTransfer::CompareBatch(const Batch& batch, Comparison& comparison) {
   std::vector<copier::KeyCommand> commands;
-  static_assert(copier::kStagedPayloadBytesMin >= kBatchBytesMax);  // A large value ends its batch.
   if (batch.empty()) return {};
-  const Result<std::optional<bool>> large = CompareLarge(batch.back());
+  const Result<std::optional<bool>> large = CompareLarge(batch.back());  // It ends its batch.
   if (!large) return tl::unexpected(large.error());
   const auto is_compared = [&](const copier::RdbKey& key) {
     return large->has_value() && &key == &batch.back();

@@ -75,6 +75,15 @@ class PieceSender {
 
 }  // namespace
 
+bool IsLargePayload(std::string_view payload) {
+  constexpr size_t kMemoryBytesMin = 32 << 20;
+  constexpr size_t kCompressionMax = 100;
+  if (payload.size() >= kStagedPayloadBytesMin) return true;
+  if (payload.size() < kMemoryBytesMin / kCompressionMax) return false;
+  const storage::ItemPtr item = DecodePayload(payload);
+  return item && item->memory_bytes() >= kMemoryBytesMin;
+}
+
 bool IsLargeRestore(const Command& command) {
   const Words& words = command.words;
   const auto has = [&words](std::string_view option) {
@@ -82,8 +91,8 @@ bool IsLargeRestore(const Command& command) {
       return base::EqualsIgnoreCase(word, option);
     });
   };
-  return words.size() >= 6 && words[3].size() >= kStagedPayloadBytesMin &&
-         base::EqualsIgnoreCase(words[0], "restore") && has("replace") && has("absttl");
+  return words.size() >= 6 && base::EqualsIgnoreCase(words[0], "restore") && has("replace") &&
+         has("absttl") && IsLargePayload(words[3]);
 }
 
 Result<Reply> RestoreInPieces(Target& target, const Command& command) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 
 #include "tools/copier/target.h"
 
@@ -9,6 +10,9 @@ namespace copier {
 
 // A smaller value keeps RESTORE, which the target's Redis replicas can follow.
 inline constexpr size_t kStagedPayloadBytesMin = 8 << 20;
+
+// Whether the payload has that size, or is compressed from a far larger value.
+bool IsLargePayload(std::string_view payload);
 
 // Whether it is a RESTORE of such a value, with REPLACE and ABSTTL.
 bool IsLargeRestore(const Command& command);

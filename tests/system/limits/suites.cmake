@@ -12,6 +12,8 @@ loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 
 loom_test(limits.each_type 900 ${carry} --value-mb 3 --steps save restart backup restore)
 # A copy of this value would exceed the extra memory that passes.
 loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types list)
+# This one is small in the file.
+loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 56 --types bloom --steps restore)
 loom_test(limits.small_container 900 ${small})
 
 foreach(profile cache store)
