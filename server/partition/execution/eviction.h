@@ -17,7 +17,7 @@ class Eviction {
   // It varies with the other data on the nodes that hold this partition's replicas.
   struct Allowance {
     uint64_t bytes_max = UINT64_MAX;   // Above it, a command evicts before it stores more.
-    uint64_t cut = 0;                  // The bytes to give up to other partitions.
+    uint64_t cut = 0;                  // The bytes to evict for other partitions.
     bool others_make_room = false;     // So writes go on if nothing here can be evicted.
     uint64_t growth_max = UINT64_MAX;  // What all replicas can take from one command.
   };
