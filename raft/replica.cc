@@ -114,6 +114,7 @@ void Replica::CarryOut() {
 // Hands the output to the log, under a ticket that promises can wait for.
 void Replica::Store() {
   const bool stores = output_.hard_state || !output_.entries.empty();
+  for (const Entry& entry : output_.entries) arrived_bytes_ += entry.payload_bytes();
   if (stores) {
     const Index last = output_.entries.empty() ? 0 : output_.entries.back().index;
     if (last != 0) {
@@ -186,6 +187,8 @@ void Replica::Execute() {
   constexpr size_t kBytesPerFlush = 256 << 10;
   constexpr size_t kBytesPerRead = 32 << 10;  // Each read is executed completely.
   const bool leads = core_.role() == Role::kLeader;
+  // A follower acknowledges entries before it applies them. Its backlog must not grow by that.
+  const size_t bytes_max = std::max(kBytesPerFlush, std::exchange(arrived_bytes_, 0));
   size_t done_bytes = 0;
   more_to_apply_ = postponed_ = false;
   while (!rebuilding_ && !postponed_) {
@@ -194,7 +197,7 @@ void Replica::Execute() {
     postponed_ = machine_.IsPaused();
     if (postponed_) return;
     // Yield, so that heartbeats and other work do not wait for the whole backlog.
-    if (done_bytes >= kBytesPerFlush) {
+    if (done_bytes >= bytes_max) {
       more_to_apply_ = true;
       return;
     }

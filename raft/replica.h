@@ -195,6 +195,7 @@ class Replica {
   bool rebuilding_ = false;
   bool postponed_ = false;
   bool more_to_apply_ = false;
+  size_t arrived_bytes_ = 0;  // Of the new entries since the last Execute.
   bool keep_alives_changed_ = false;
 
   uint64_t last_ticket_ = 0;

@@ -133,8 +133,10 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   // Entries are held on disk for followers that receive a snapshot. All logs share this budget.
   options.held_log_bytes_max = (uint64_t{8} << 30) / storage_.meta().logs;
   // Appends to a follower that is catching up or has stopped reading wait in the link's queue.
+  // Both nodes may handle them in one event loop iteration.
   raft::Core::Options& core = options.partition.raft;
-  core.catch_up_bytes_max = std::max<size_t>(LogMemoryOf(settings_) / 8 / partitions, 4 << 10);
+  core.catch_up_bytes_max =
+      std::clamp<size_t>(LogMemoryOf(settings_) / 8 / partitions, 4 << 10, 512 << 10);
   core.append_bytes_max = std::min(core.append_bytes_max, core.catch_up_bytes_max);
   // Without a log on disk, a partition may need all of wal-memory-size during a snapshot.
   if (!settings_.appendonly && id != kControlGroup) core.window_bytes_max = SIZE_MAX / 2;

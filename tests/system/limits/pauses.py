@@ -2,6 +2,7 @@
 
 import contextlib
 import multiprocessing
+import os
 import time
 from typing import Any
 
@@ -12,8 +13,8 @@ from loomtools import resp
 class PauseProbe:
     """Runs in a process of its own, so that the test's threads do not delay it.
 
-    The result is an upper bound. It includes the millisecond between two PINGs, and what the loop does while the probe
-    waits for a processor.
+    The result is an upper bound. It includes the millisecond between two PINGs. Without the right to real-time
+    priority, it also includes what the loop does while the probe waits for a processor.
     """
 
     def __init__(self, port: int) -> None:
@@ -43,6 +44,8 @@ class PauseProbe:
         return float(self.longest_ns.value / 1e6)
 
     def _run(self) -> None:
+        with contextlib.suppress(PermissionError):
+            os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
         while multiprocessing.parent_process().is_alive():
             time.sleep(0.002)
             if pid := self.pid.value:
