@@ -1,6 +1,7 @@
 #include "storage/rdb/listpack.h"
 
 #include <algorithm>
+#include <cassert>
 #include <cstdint>
 #include <cstring>
 #include <utility>
@@ -36,7 +37,10 @@ void ListpackWriter::Clear() {
 }
 
 void ListpackWriter::Append(const PackedElement& element) {
+  constexpr size_t kFollowingBytes = 64;  // A number after a long element must not copy it.
   const size_t at = bytes_.size();
+  if (at + element.stored_size() > bytes_.capacity())
+    bytes_.reserve(at + element.stored_size() + kFollowingBytes);
   bytes_.resize(at + element.stored_size());
   element.WriteTo(bytes_.data() + at);
   if (element.size() >= kOddBackFrom) {
@@ -46,10 +50,9 @@ void ListpackWriter::Append(const PackedElement& element) {
   ++count_;
 }
 
-void ListpackWriter::AppendAll(const ListpackWriter& other) {
-  bytes_.reserve(bytes_.size() + other.bytes_.size());  // Finish must not copy a large element.
-  bytes_.append(other.bytes_, kHeaderBytes);
-  count_ += other.count_;
+void ListpackWriter::ReplaceFirst(int64_t element) {
+  assert(element >= 0 && element <= INT8_MAX);  // Such a number is its own head.
+  bytes_[kHeaderBytes] = static_cast<char>(element);
 }
 
 void ListpackWriter::AppendAll(const Packed& elements) {

@@ -19,8 +19,8 @@ class ListpackWriter {
 
   void Append(std::string_view element) { Append(PackedElement(element)); }
   void Append(int64_t element) { Append(PackedElement(element)); }
-  void AppendAll(const ListpackWriter& other);
   void AppendAll(const Packed& elements);
+  void ReplaceFirst(int64_t element);  // The old and the new one must be from 0 to 127.
   size_t count() const { return count_; }
   size_t size() const { return bytes_.size() + 1; }  // The size of Finish's result.
   std::string Finish();                              // Also resets the writer.

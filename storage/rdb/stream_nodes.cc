@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <utility>
 
 #include "storage/rdb/blobs.h"
 #include "storage/types/number.h"
@@ -141,13 +142,19 @@ void AppendNumber(ListpackWriter& out, uint64_t number) {
 bool StreamNodeWriter::HasCapacity() const {
   constexpr size_t kBytes = 4096;   // stream-node-max-bytes
   constexpr size_t kEntries = 100;  // stream-node-max-entries
-  return entries_ == 0 || (entries_ < kEntries && listed_.size() < kBytes);
+  return entries_ == 0 || (entries_ < kEntries && listed_.size() - head_bytes_ < kBytes);
 }
 
 void StreamNodeWriter::Append(const StreamEntry& entry) {
   if (entries_++ == 0) {
     id_ = entry.id;
     entry.ForEach([&](std::string_view field, std::string_view) { names_.emplace_back(field); });
+    AppendNumber(listed_, 0);  // Finish fills in the number of entries.
+    AppendNumber(listed_, 0);
+    AppendNumber(listed_, names_.size());
+    for (const std::string& name : names_) listed_.Append(name);
+    AppendNumber(listed_, 0);
+    head_bytes_ = listed_.size() - ListpackWriter().size();
   }
   const bool same = HasOurNames(entry);
   AppendNumber(listed_, static_cast<uint64_t>(same ? kSameFields : 0));
@@ -170,15 +177,8 @@ bool StreamNodeWriter::HasOurNames(const StreamEntry& entry) const {
 }
 
 std::string StreamNodeWriter::Finish() {
-  ListpackWriter node;
-  AppendNumber(node, entries_);
-  AppendNumber(node, 0);
-  AppendNumber(node, names_.size());
-  for (const std::string& name : names_) node.Append(name);
-  AppendNumber(node, 0);
-  node.AppendAll(listed_);
-  *this = StreamNodeWriter();
-  return node.Finish();
+  listed_.ReplaceFirst(static_cast<int64_t>(entries_));
+  return std::exchange(*this, {}).listed_.Finish();
 }
 
 bool ReadStreamNode(std::string_view listpack, StreamId node, Stream& stream, Reader& in) {

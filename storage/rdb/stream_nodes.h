@@ -31,7 +31,8 @@ class StreamNodeWriter {
   StreamId id_;
   size_t entries_ = 0;
   std::vector<std::string> names_;
-  ListpackWriter listed_;  // The entries, without the counts that precede them.
+  ListpackWriter listed_;
+  size_t head_bytes_ = 0;  // Of the counts and names that precede the entries.
 };
 
 // Appends the entries of a node to `stream`. False if they are malformed or out of order, or if
