@@ -54,7 +54,7 @@ persistence:
   # Empty means the cluster's default class.
   storageClass: ""
 
-# With the profile `store`, maxmemory is half of the memory limit unless `settings` names it.
+# With the profile `store`, maxmemory is 3/4 of the memory limit, or half of one below 1Gi, unless `settings` names it.
 resources:
   requests:
     cpu: 500m

@@ -1,9 +1,10 @@
-{{/* Half of the container's memory limit, as a size for the server. */}}
-{{- define "loomcache.halfOfMemory" -}}
+{{/* The data that fits the container's memory limit, as a size for the server (docs/start/capacity.md). */}}
+{{- define "loomcache.maxmemory" -}}
 {{- $limit := .Values.resources.limits.memory -}}
 {{- $units := dict "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "M" 1000000 "G" 1000000000 "T" 1000000000000 -}}
 {{- $bytes := mulf (regexFind "^[0-9.]+" $limit) (get $units (regexFind "[A-Za-z]+$" $limit)) -}}
-{{- $megabytes := div (int64 $bytes) 2097152 -}}
+{{- $megabytes := div (int64 $bytes) 1048576 -}}
+{{- $megabytes = ternary (div (mul $megabytes 3) 4) (div $megabytes 2) (ge $megabytes 1024) -}}
 {{- if mod $megabytes 1024 }}{{ $megabytes }}mb{{ else }}{{ div $megabytes 1024 }}gb{{ end -}}
 {{- end -}}
 
@@ -13,7 +14,7 @@
 {{- if eq .Values.profile "cache" -}}
   {{- $all = merge $all (dict "profile" "cache" "maxmemory" "0") -}}
 {{- else -}}
-  {{- $_ := set $all "maxmemory" (include "loomcache.halfOfMemory" .) -}}
+  {{- $_ := set $all "maxmemory" (include "loomcache.maxmemory" .) -}}
   {{- if not .Values.cluster.enabled }}{{ $_ := set $all "appendfsync" "always" }}{{ end -}}
 {{- end -}}
 {{- if .Values.cluster.enabled -}}

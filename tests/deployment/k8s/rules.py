@@ -242,8 +242,8 @@ def settings(m):
     maximum = int(given["maxmemory"][:-2]) * memory[given["maxmemory"][-2:]]
     limit = m.container["resources"]["limits"]["memory"]
     limit_bytes = int(limit[:-2]) * {"Mi": 2**20, "Gi": 2**30}[limit[-2:]]
-    if maximum * 2 > limit_bytes:
-        yield f"maxmemory {given['maxmemory']} leaves less than half of {limit} for the rest"
+    if maximum * (1.3 if limit_bytes >= 2**30 else 2) > limit_bytes:
+        yield f"maxmemory {given['maxmemory']} leaves too little of {limit} for the rest"
 
 
 def security(m):
