@@ -98,7 +98,7 @@ std::vector<Setting> MemoryRows() {
        "Searches for expired keys per second, clamped to between 1 and 500."},
       {"maxmemory-process", When::kShared, "0", MaxmemoryProcessValue(),
        "Resident memory of the whole process, as a size or a percentage of the container's or "
-       "machine's memory. Keys get what is left, under `maxmemory-policy`. 0 means 90 % of a "
+       "machine's memory. Keys get what is left, under `maxmemory-policy`. 0 means 90 to 95 % of a "
        "container, and no limit outside one."},
       {"activedefrag", When::kShared, "no", BoolKind{&Settings::activedefrag},
        "Move keys and values out of half-empty pages in the background. A process at "

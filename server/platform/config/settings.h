@@ -2,6 +2,7 @@
 // valid values and defaults.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -312,10 +313,14 @@ struct Settings {
 
   // maxmemory-process in bytes, or 0.
   uint64_t process_bytes_max() const {
-    constexpr int64_t kPercentOfContainer = 90;
-    const int64_t value =
-        maxmemory_process == 0 && in_container ? -kPercentOfContainer : maxmemory_process;
-    return static_cast<uint64_t>(value >= 0 ? value : available_memory / 100 * -value);
+    // The kernel charges socket buffers and page tables to the container.
+    constexpr int64_t kKernelBytes = 50 << 20;
+    const int64_t percent = available_memory / 100;
+    if (maxmemory_process == 0 && in_container)
+      return static_cast<uint64_t>(
+          std::clamp(available_memory - kKernelBytes, 90 * percent, 95 * percent));
+    return static_cast<uint64_t>(maxmemory_process >= 0 ? maxmemory_process
+                                                        : percent * -maxmemory_process);
   }
   bool forwards() const { return cluster_view != ClusterView::kRedisCluster; }
   bool one_redis() const { return cluster_view == ClusterView::kOneRedis; }

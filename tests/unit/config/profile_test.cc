@@ -82,8 +82,12 @@ TEST_CASE("profile: maxmemory-process is a size, or a share of the available mem
     return config.Set(std::vector<std::string_view>{"maxmemory-process", value}).has_value();
   };
   CHECK(config.settings().process_bytes_max() == 0);
+  config.SetAvailableMemory(100'000'000, /*in_container=*/true);
+  CHECK(config.settings().process_bytes_max() == 90'000'000);
+  config.SetAvailableMemory(10'000'000'000, /*in_container=*/true);
+  CHECK(config.settings().process_bytes_max() == 9'500'000'000);
   config.SetAvailableMemory(1'000'000'000, /*in_container=*/true);
-  CHECK(config.settings().process_bytes_max() == 900'000'000);
+  CHECK(config.settings().process_bytes_max() == 1'000'000'000 - (50 << 20));
   REQUIRE(set("512Mi"));
   CHECK(config.settings().process_bytes_max() == 512 << 20);
   REQUIRE(set("80%"));
