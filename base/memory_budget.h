@@ -40,9 +40,10 @@ class MemoryBudget {
 
   virtual ~MemoryBudget() = default;
   virtual Grant Take(const Request& request) = 0;
-  virtual void Settle(size_t bytes) = 0;                 // They are written, or never will be.
-  virtual void Return(MemoryUse use, size_t bytes) = 0;  // They must be settled.
-  virtual size_t SpareForReplicas() = 0;                 // The most that kReplica would get now.
+  virtual void Settle(size_t bytes) = 0;                   // They are written, or never will be.
+  virtual void Return(MemoryUse use, size_t bytes) = 0;    // They must be settled.
+  virtual size_t SpareForReplicas() = 0;                   // The most that kReplica would get now.
+  virtual size_t limit_bytes() const { return SIZE_MAX; }  // Of the whole process.
 };
 
 // Reserved memory. Keep it as long as the memory, or until the memory has become part of the keys.

@@ -6,6 +6,7 @@
 
 #include "base/ascii.h"
 #include "server/call/family.h"
+#include "server/call/key_length.h"
 #include "server/call/key_positions.h"
 #include "server/client/flushed_definitions.h"
 #include "server/client/pause_rules.h"
@@ -90,6 +91,12 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   if (!Admit(prepared)) [[unlikely]]
     return DispatchOutcome::kRejected;
   const Command& command = *prepared.command;
+  const size_t bytes = RequestBytes(prepared.parsed);
+  if (bytes > kAlwaysAllowedKeyBytes &&
+      MayCreateTooLongKey(command, prepared.parsed.args, state_.memory)) [[unlikely]] {
+    Reject(&command, kKeyTooLongError);
+    return DispatchOutcome::kRejected;
+  }
   const Command* previous = std::exchange(session_.info.last_command, &command);
   if (session_.expects.own_keys && previous->verb() != Verb::kListNodes) [[unlikely]]
     session_.expects.own_keys = false;
@@ -110,8 +117,7 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   const bool monitored = state_.monitored();
   const bool shown_first = (command.flags & kSkipMonitor) != 0;
   if (monitored && shown_first) ShowToMonitors(prepared);
-  if (const size_t bytes = RequestBytes(prepared.parsed); context_.stats.IsLargeRequest(bytes))
-      [[unlikely]]
+  if (context_.stats.IsLargeRequest(bytes)) [[unlikely]]
     context_.stats.OnLarge(kLargeRequestLog, command, prepared.parsed.args, bytes, session_);
   const bool queues = session_.multi.open && !command.Has(kNeverQueued);
   const DispatchOutcome outcome = queues ? Enqueue(command, prepared.parsed.args) : Run(prepared);

@@ -3,6 +3,7 @@
 #include <cassert>
 #include <utility>
 
+#include "storage/types/value_view.h"
 #include "storage/types/varint.h"
 
 namespace server {
@@ -43,6 +44,7 @@ class FrozenChunks final : public storage::FamilyView {
     if (passed_ > 0) encode_(parts_, passed_ - 1, piece_);
     add(piece_);
     piece_.clear();
+    if (piece_.capacity() > storage::kKeptBufferBytes) piece_.shrink_to_fit();
     return passed_++ == count_;
   }
   size_t preserved_bytes() const override { return parts_.preserved_bytes(); }

@@ -70,15 +70,16 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   }
   SharedState& shared = shards_.shared();
   const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
-  const ProcessBudget::Sample sample{.now_ms = now_ms,
-                                     .limit = limit,
-                                     .resident = resident,
-                                     .data = data,
-                                     .waste = HolesOf(allocator_) + allocator_.dirty,
-                                     .copying = SumOverShards(shards_, &ShardMemory::copying) != 0,
-                                     .freeing = shared.lazy_free.pending() != 0,
-                                     .temporary = reserved.temporary + reserved.awaited,
-                                     .promised = reserved.unwritten + reserved.awaited};
+  const ProcessBudget::Sample sample{
+      .now_ms = now_ms,
+      .limit = limit,
+      .resident = resident,
+      .data = data,
+      .waste = HolesOf(allocator_) + allocator_.dirty,
+      .copying = SumOverShards(shards_, &ShardMemory::copying) != 0,
+      .freeing = shared.lazy_free.pending() != 0,
+      .temporary = reserved.temporary + reserved.awaited,
+      .promised = std::max(reserved.unwritten + reserved.awaited, RecordBytesOf(shards_))};
   const uint64_t budget = budget_.Update(sample);
   shared.memory.data_budget = budget;
   demand_ = ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample));

@@ -4,6 +4,7 @@
 #include "server/call/access.h"
 #include "server/call/call.h"
 #include "server/call/command_names.h"
+#include "server/call/key_length.h"
 #include "server/call/key_positions.h"
 
 namespace server::scripting {
@@ -103,6 +104,7 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
   if ((command.flags & (kWrite | kPubSub)) != 0) {
     const std::string_view too_large = run.call.runner()->WhyTooLarge(args);
     if (!too_large.empty()) return too_large;
+    if (MayCreateTooLongKey(command, args, run.call.memory())) return kKeyTooLongError;
   }
   // A script that has begun to change data is not stopped half way for any other reason.
   if ((command.flags & kWrite) != 0 && !run.has_written) {

@@ -48,6 +48,13 @@ uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure) {
   return limit == 0 ? 0 : std::max(limit, kLeast);
 }
 
+uint64_t RecordBytesOf(const ShardGroup& group) {
+  uint64_t most = 0;
+  for (const auto& shard : group)
+    most = std::max(most, shard->maintenance().gauges().record_bytes.get());
+  return most;
+}
+
 uint64_t SumOverShards(const ShardGroup& group, Counter ShardMemory::*counter,
                        uint64_t (Counter::*read)() const) {
   uint64_t sum = 0;

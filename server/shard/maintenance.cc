@@ -119,15 +119,22 @@ void Maintenance::PublishMemory() {
   uint64_t data_bytes = 0;
   uint64_t log_bytes = 0;
   uint64_t copying = 0;
+  size_t record_bytes = 0;
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
     data_bytes += host->keyspace().memory_bytes();
+    host->keyspace().ReviewLongRecords();
+    record_bytes = std::max(record_bytes, host->keyspace().record_memory().to_read);
     if (host->partition().started()) log_bytes += host->core().log().window_bytes();
     copying += host->checkpoints().running() || host->loader().busy() ? 1 : 0;
   }
   gauges_.data_bytes.Set(data_bytes);
   gauges_.log_bytes.Set(log_bytes);
   gauges_.copying.Set(copying);
+  // A single cache without a log reads values only on request, and can evict then.
+  const bool evicts_on_request = !loop_.state().clustered() && !loop_.settings().appendonly &&
+                                 loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;
+  gauges_.record_bytes.Set(evicts_on_request ? 0 : record_bytes);
 }
 
 void Maintenance::CheckpointAll(OnCheckpointed done) {

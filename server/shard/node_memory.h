@@ -29,7 +29,8 @@ struct ShardMemory {
   Counter log_bytes;     // Log entries in memory.
   Counter client_bytes;  // Updated once a second, like the next.
   Counter peer_bytes;
-  Counter copying;  // Partitions that write or load a checkpoint.
+  Counter record_bytes;  // What must stay free for its long elements (storage::RecordMemory).
+  Counter copying;       // Partitions that write or load a checkpoint.
   Counter defrag_pass_done;
   Counter defrag_hits;  // Allocations that were moved.
   Counter defrag_misses;

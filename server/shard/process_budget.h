@@ -29,7 +29,7 @@ class ProcessBudget {
     bool copying = false;
     bool freeing = false;    // Deleted values are being freed in the background.
     uint64_t temporary = 0;  // Reserved for work and writes, or awaited by them.
-    uint64_t promised = 0;   // Reserved or awaited, and not resident yet.
+    uint64_t promised = 0;   // Not resident yet, but reserved, awaited or kept free.
   };
 
   // The resident memory at which a full server settles.

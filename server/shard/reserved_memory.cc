@@ -74,6 +74,11 @@ size_t ReservedMemory::SpareForReplicas() {
   return spare - std::min(spare, totals_.unwritten);
 }
 
+size_t ReservedMemory::limit_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return conditions_.limit;
+}
+
 // A refused replica gives up its keyspace. Only a kill would be worse.
 uint64_t ReservedMemory::LimitFor(base::MemoryUse use) const {
   if (use != base::MemoryUse::kReplica) return conditions_.limit;

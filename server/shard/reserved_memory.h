@@ -45,6 +45,7 @@ class ReservedMemory : public base::MemoryBudget {
   void Settle(size_t bytes) override;
   void Return(base::MemoryUse use, size_t bytes) override;
   size_t SpareForReplicas() override;
+  size_t limit_bytes() const override;
 
  private:
   uint64_t LimitFor(base::MemoryUse use) const;

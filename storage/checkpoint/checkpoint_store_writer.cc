@@ -59,7 +59,15 @@ Status SstCheckpointWriter::MoveTo(const CheckpointRow& row) {
   if (Status status = CheckWriting(); !status) return status;
   if (row.offset != next_offset_) return MissingPiece();
   next_offset_ = row.continues ? row.offset + row.value.size() : 0;
-  if (row.offset == 0) EncodeRowKey(key_, row.database, row.hash, row.key);
+  if (row.offset != 0) return {};
+  // Clients cannot create such a key, but it may stem from a larger node or from a Redis master.
+  constexpr size_t kKeyCopies = 16;
+  if (row.key.size() > base::kUnreservedBytes &&
+      !base::MayAllocate(options_.memory, base::MemoryUse::kReplica, kKeyCopies * row.key.size())) {
+    return tl::unexpected(Error{Code::kInvalid, "the server lacks the memory to store a key of " +
+                                                    std::to_string(row.key.size()) + " bytes"});
+  }
+  EncodeRowKey(key_, row.database, row.hash, row.key);
   return {};
 }
 

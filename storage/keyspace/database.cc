@@ -80,7 +80,7 @@ Item* Database::AddNew(const HashedKey& key, Item* item) {
 Item* Database::AddUsed(const HashedKey& key, Item* item) {
   item->epoch_ = state_.epoch;
   if (!in_use_) NoteUse();
-  AccountItems(item->memory_bytes(), 0);
+  AccountItem(key.hash, *item, item->memory_bytes());
   table_.Insert(key.hash, item, /*dirty=*/true);
   if (slot_index_) [[unlikely]]
     SlotIndex::OnAdded(*this, {item->key(), key.hash});
@@ -96,7 +96,7 @@ void Database::AddLoaded(uint64_t hash, Item* item) {
   state_.access.OnLoaded(*item);
   item->set_flag(Item::kPersisted, true);
   if (!in_use_) NoteUse();
-  AccountItems(item->memory_bytes(), 0);
+  AccountItem(hash, *item, item->memory_bytes());
   table_.Insert(hash, item, /*dirty=*/false);
   slot_index_.reset();
   if (item->expires()) expiring_.Insert(hash, item, /*dirty=*/false);
@@ -284,7 +284,7 @@ void Database::EndChange(Item* item, const HashedKey& key) {
   if (state_.undo != nullptr) [[unlikely]]
     UndoLog::EndChange(*item);
   const size_t bytes = item->memory_bytes();
-  AccountItems(bytes, 0);
+  AccountItem(key.hash, *item, bytes);
   state_.access.AfterResize(*item, bytes);
   state_.access.OnModified(*item);
   TrackFields(key.hash, item);

@@ -106,8 +106,14 @@ class StreamHash final : public ValueVisitor {
   }
 
   bool OnHead(const ValueHead& /*head*/) override { return true; }
+  bool OnStreamBlock(StreamBlock&& block) override {
+    AddEntries(block);
+    return true;
+  }
   // Hashes entry by entry, because replicas may have different block boundaries.
-  bool OnStreamBlock(const StreamBlock& block) override {
+  void AddEntries(const StreamBlock& block) {
+    // Growing by doubling would hold a long entry twice. The text has its id in full.
+    text_.reserve(std::max(text_.capacity(), 2 * block.end()));
     for (StreamBlock::Position at = block.begin(); at != block.end(); at = block.Next(at)) {
       const StreamEntry entry = block.At(at);
       text_.clear();
@@ -118,7 +124,6 @@ class StreamHash final : public ValueVisitor {
       });
       value_ = Join(value_, Of(text_));
     }
-    return true;
   }
   bool OnGroup(std::string_view name, StreamId last_id, int64_t entries_read) override {
     value_ = Join(value_, Section());
@@ -172,7 +177,7 @@ class StreamHash final : public ValueVisitor {
 
 Words HashStream(const Stream& stream) {
   StreamHash hash(stream);
-  for (const StreamBlock& block : stream.blocks()) hash.OnStreamBlock(block);
+  for (const StreamBlock& block : stream.blocks()) hash.AddEntries(block);
   for (const auto& [name, group] : stream.groups()) {
     hash.OnGroup(name, group.last_id(), group.entries_read());
     for (const NamedConsumer& consumer : group.consumers()) hash.OnConsumer(consumer.first, 0);

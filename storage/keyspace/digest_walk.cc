@@ -31,11 +31,13 @@ size_t CostOf(const Item& item) {
 
 }  // namespace
 
-DigestWalk::DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of)
+DigestWalk::DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of,
+                       base::MemoryBudget* memory)
     : keyspace_(keyspace),
       databases_(keyspace.databases_in_use().begin(), keyspace.databases_in_use().end()),
       range_of_(std::move(range_of)),
-      digests_(ranges) {
+      digests_(ranges),
+      memory_(memory, base::MemoryUse::kUpkeep) {
   // The ledger has few keys, and its changes are not reported.
   size_t cost = 0;
   keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const Item& item) {
@@ -59,6 +61,7 @@ void DigestWalk::Add(int database, const Item& item, size_t& cost) {
   const size_t own_cost = CostOf(item);
   if (own_cost > kFreezeCost && cost + own_cost >= kLargeValueBytes) {
     frozen_.push_back({range, FrozenDigest::Freeze(keyspace_, database, item)});
+    wanted_bytes_ = std::max(wanted_bytes_, RecordMemoryOf(item).to_read);
     return;
   }
   digests_[range].Add(Digest(database, item));
@@ -67,9 +70,17 @@ void DigestWalk::Add(int database, const Item& item, size_t& cost) {
 
 // Returns the cost.
 size_t DigestWalk::ReadFrozen() {
+  if (awaits_memory()) {
+    const base::Grant grant = memory_.GrowOrWait(wanted_bytes_ - memory_.bytes());
+    // The changed keys must not collect without a bound.
+    if (grant == base::Grant::kNever || (awaits_memory() && known_.size() > 2 * kKnownKeysMax))
+      Abandon();
+    if (grant != base::Grant::kYes) return kLargeValueBytes;
+  }
   if (const std::optional<KeyspaceDigest> digest = frozen_.back().digest->Step(kFrozenSliceBytes)) {
     digests_[frozen_.back().range].Add(*digest);
     frozen_.pop_back();
+    if (frozen_.empty()) memory_.ShrinkTo(wanted_bytes_ = 0);
   }
   return kFrozenSliceBytes /
          4;  // It goes faster than other keys, because changes cost memory meanwhile.
@@ -92,12 +103,7 @@ void DigestWalk::BeforeClear(int database) {
   const auto at = static_cast<size_t>(database);
   if (cleared_[at]) return;
   cleared_[at] = true;
-  if (keyspace_.database(database).size() > kKeysReadBeforeClear) {
-    lost_ = true;
-    known_.clear();
-    frozen_.clear();
-    return;
-  }
+  if (keyspace_.database(database).size() > kKeysReadBeforeClear) return Abandon();
   size_t cost = 0;
   keyspace_.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
     const HashedKey key = keyspace_.Hash(item.key());
@@ -105,6 +111,13 @@ void DigestWalk::BeforeClear(int database) {
       Add(database, item, cost);
     }
   });
+}
+
+void DigestWalk::Abandon() {
+  lost_ = true;
+  known_.clear();
+  frozen_.clear();
+  memory_.ShrinkTo(wanted_bytes_ = 0);
 }
 
 void DigestWalk::Step(size_t cost_max) {

@@ -14,6 +14,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/keyspace.h"
@@ -24,8 +25,9 @@ class DigestWalk {
  public:
   using RangeOf = std::function<size_t(std::string_view key)>;  // Below `ranges`.
 
-  // `keyspace` outlives the walk.
-  DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of);
+  // `keyspace` and `memory` outlive the walk.
+  DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of,
+             base::MemoryBudget* memory = nullptr);
 
   // Call these before each change until the walk has ended.
   void BeforeChange(int database, const HashedKey& key);
@@ -34,8 +36,12 @@ class DigestWalk {
   // Reads keys that cost about `cost_max` bytes of work. A large value takes several steps.
   void Step(size_t cost_max);
   bool done() const { return database_ == kDatabases && frozen_.empty(); }
-  // True if a database was cleared that was too large to read first. The walk has no result then.
+  // True if a database was cleared that was too large to read first, or a long record did not fit
+  // into memory. The walk has no result then.
   bool lost() const { return lost_; }
+  // Steps make no progress until there is memory for a long record. The owner sets the deadline.
+  bool awaits_memory() const { return memory_.bytes() < wanted_bytes_; }
+  void Abandon();                                                          // The walk is lost.
   const std::vector<KeyspaceDigest>& digests() const { return digests_; }  // Once it is done.
 
  private:
@@ -74,6 +80,8 @@ class DigestWalk {
   // Keys ahead of the cursor to skip: they are new, or were read before a change.
   std::unordered_set<KeyId, LowBits> known_;
   std::vector<Frozen> frozen_;  // They are read before further keys.
+  size_t wanted_bytes_ = 0;     // For the longest record among them.
+  base::Reservation memory_;
 };
 
 }  // namespace storage

@@ -156,6 +156,7 @@ class Database {
   friend class CaptureWalk;
   friend class Defragmenter;
   friend class Loader;
+  friend class LongRecords;
   friend class SlotIndex;
   friend class UndoLog;
 
@@ -194,6 +195,11 @@ class Database {
   void SwapWith(Database& other);
   void NoteUse();
   void AccountResize(Item& item, size_t bytes_before);
+  void AccountItem(uint64_t hash, const Item& item, size_t bytes) {  // It is new or has changed.
+    AccountItems(bytes, 0);
+    if (bytes >= kLongRecordBytes) [[unlikely]]
+      state_.long_records.OnChanged(hash, item);
+  }
   void AccountItems(size_t added, size_t removed) {
     item_bytes_ += added - removed;
     state_.item_bytes += added - removed;
@@ -243,6 +249,9 @@ class Keyspace {
 
   // Items, collections and tables, as the allocator rounds them.
   size_t memory_bytes() const { return state_.item_bytes + state_.table_bytes; }
+  // The most that one value needs. It falls only after some calls of ReviewLongRecords.
+  const RecordMemory& record_memory() const { return state_.long_records.most(); }
+  void ReviewLongRecords() { state_.long_records.Review(*this); }
   size_t size() const;
   uint64_t hash_seed() const { return state_.hash_seed; }
   bool has_undo_log() const { return state_.undo != nullptr; }

@@ -9,6 +9,7 @@
 #include "storage/keyspace/access_recorder.h"
 #include "storage/keyspace/database_numbers.h"
 #include "storage/keyspace/item.h"
+#include "storage/keyspace/long_records.h"
 #include "storage/keyspace/table.h"
 #include "storage/keyspace/tombstones.h"
 
@@ -91,6 +92,7 @@ struct KeyspaceState {
   std::unique_ptr<Garbage> garbage;
   std::unique_ptr<ValuePins, DeleteValuePins> pins;  // Null unless a value is frozen.
   AccessRecorder access;
+  LongRecords long_records;
 
   // Each capture begins a new epoch, and an item carries the epoch of its last change. An item of
   // an earlier epoch is dirty until the capture reads it and sets 0 (clean). This distinguishes

@@ -103,6 +103,12 @@ uint64_t StagedValue::added_bytes() const {
   return state->parser.parsed_bytes + StagedKey(keyspace_, StagedKey::kRest, name_).string().size();
 }
 
+uint64_t StagedValue::BytesToEndRecord() const {
+  const std::optional<StagedState> state = FindStagedState(keyspace_, name_);
+  if (!state) return 0;
+  return state->parser.BytesToStore(StagedKey(keyspace_, StagedKey::kRest, name_).string().size());
+}
+
 void StagedValue::Begin(uint64_t size) {
   Drop();
   StagedState state;

@@ -24,6 +24,8 @@ class StagedValue {
 
   bool exists() const;
   uint64_t added_bytes() const;
+  // What the piece that completes a cut record allocates beyond its own size.
+  uint64_t BytesToEndRecord() const;
 
   // Replaces an earlier value of this name. See ValueBuilder for `size`.
   void Begin(uint64_t size);

@@ -64,7 +64,7 @@ Result<ItemPtr> ValueBuilder::Finish(std::string_view key) {
 size_t ValueBuilder::memory_bytes() const {
   const auto bytes_of = [](const ItemPtr& item) { return item ? item->memory_bytes() : 0; };
   return bytes_of(parts_->value.item) + bytes_of(parts_->value.deadlines) +
-         parts_->parser.buffered_bytes();
+         parts_->parser.pending_bytes();
 }
 
 uint64_t EncodedSizeIfKnown(const Item& item) {

@@ -20,7 +20,7 @@ class ValueBuilder {
 
   Status Add(std::string_view bytes);
   Result<ItemPtr> Finish(std::string_view key);
-  size_t memory_bytes() const;  // So far.
+  size_t memory_bytes() const;  // So far, and for the end of a record that is cut.
 
  private:
   struct Parts;

@@ -133,11 +133,11 @@ bool ValueFiller::OnFamilyChunk(std::string_view chunk) {
   return static_cast<UnfinishedFamily&>(value_.item->family()).Add(chunk);
 }
 
-bool ValueFiller::OnStreamBlock(const StreamBlock& block) {
+bool ValueFiller::OnStreamBlock(StreamBlock&& block) {
   Stream& stream = value_.item->stream();
   if (block.last_id() > stream.last_id()) return false;
   if (stream.size() > 0 && block.base() <= stream.blocks().back().last_id()) return false;
-  stream.InsertBlock(stream.blocks().size(), block);
+  stream.InsertBlock(stream.blocks().size(), std::move(block));
   return true;
 }
 

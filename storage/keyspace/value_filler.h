@@ -54,7 +54,7 @@ class ValueFiller final : public ValueVisitor {
   bool OnFieldDeadline(std::string_view field, int64_t at_ms) override;
   bool OnField(std::string_view field, std::string_view value) override;
   bool OnFamilyChunk(std::string_view chunk) override;
-  bool OnStreamBlock(const StreamBlock& block) override;
+  bool OnStreamBlock(StreamBlock&& block) override;
   bool OnGroup(std::string_view name, StreamId last_id, int64_t entries_read) override;
   bool OnConsumer(std::string_view name, int64_t seen_ms) override;
   bool OnPending(const PendingEntry& entry, uint64_t consumer) override;

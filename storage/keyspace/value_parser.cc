@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "storage/keyspace/long_records.h"
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/types/collections.h"
@@ -247,7 +248,8 @@ class RecordParser {
     in_.Bytes(StreamBlock::kFixedBytes);
     in_.String();
     StreamBlock block;
-    return TakeOne(state_.count) && block.DecodeFrom(bytes) && visitor_.OnStreamBlock(block);
+    return TakeOne(state_.count) && block.DecodeFrom(bytes) &&
+           visitor_.OnStreamBlock(std::move(block));
   }
 
   bool Tail() {
@@ -392,6 +394,9 @@ Status ValueParser::Add(std::string_view bytes) {
       break;
     }
     const size_t taken = std::min<uint64_t>(*missing_bytes_, bytes.size());
+    // Growing by doubling would hold a long record twice. The size of a short one is not trusted.
+    if (buffer_.size() >= kLongRecordBytes && state_.stage != ParserStage::kCompact)
+      buffer_.reserve(std::max(buffer_.capacity(), buffer_.size() + *missing_bytes_));
     buffer_.append(bytes.substr(0, taken));
     bytes.remove_prefix(taken);
     std::string_view rest = buffer_;

@@ -65,7 +65,7 @@ class ValueVisitor {
   virtual bool OnField(std::string_view /*field*/, std::string_view /*value*/) { return false; }
   virtual bool OnFamilyChunk(std::string_view /*chunk*/) { return false; }
 
-  virtual bool OnStreamBlock(const StreamBlock& /*block*/) { return false; }
+  virtual bool OnStreamBlock(StreamBlock&& /*block*/) { return false; }
   // A group is followed by its consumers, and then by its pending entries in order of delivery.
   virtual bool OnGroup(std::string_view /*name*/, StreamId /*last_id*/, int64_t /*entries_read*/) {
     return false;
@@ -108,6 +108,10 @@ struct ParserState {
   // next call is of use, or nullopt for malformed input.
   std::optional<uint64_t> Parse(std::string_view& bytes, ValueVisitor& visitor);
   bool Finish(std::string_view rest, ValueVisitor& visitor) const;
+  // What a ValueFiller allocates for a record of this size, while the record is still buffered.
+  uint64_t BytesToStore(uint64_t record_bytes) const {
+    return (stage == Stage::kHead ? 2 : 1) * record_bytes;  // A family keeps its head twice.
+  }
 
   static auto Fields(auto& self) {
     return std::tie(self.size, self.parsed_bytes, self.stage, self.type, self.count,
@@ -135,7 +139,8 @@ class ValueParser {
   // Both return kCorrupt for malformed input.
   Status Add(std::string_view bytes);
   Status Finish();
-  size_t buffered_bytes() const { return buffer_.size(); }
+  // The buffer, and what a ValueFiller will allocate for its bytes.
+  size_t pending_bytes() const { return buffer_.size() + state_.BytesToStore(buffer_.size()); }
 
  private:
   ValueVisitor& visitor_;

@@ -22,13 +22,13 @@ bool HasCapacity(const Packed& block, std::string_view element, BlockLimits limi
 
 template <typename Change>
 void BlockList::ChangeBlock(size_t at, Change change) {
-  block_bytes_ -= blocks_[at].memory_bytes();
+  block_sizes_.Remove(blocks_[at].memory_bytes());
   change(blocks_[at]);
-  block_bytes_ += blocks_[at].memory_bytes();
+  block_sizes_.Add(blocks_[at].memory_bytes());
 }
 
 void BlockList::InsertBlock(size_t at, Packed block) {
-  block_bytes_ += block.memory_bytes();
+  block_sizes_.Add(block.memory_bytes());
   if (at == head_ && head_ == 0 && !blocks_.empty()) {
     // Reserve as many slots as there are blocks, so that growth at the front is amortised too.
     std::vector<Packed> wider;
@@ -50,7 +50,7 @@ void BlockList::InsertBlock(size_t at, Packed block) {
 void BlockList::EraseBlocks(size_t first, size_t last, size_t index) {
   const auto erased = views_.empty() ? nullptr : std::make_shared<std::vector<Packed>>();
   for (size_t i = first; i < last; ++i) {
-    block_bytes_ -= blocks_[i].memory_bytes();
+    block_sizes_.Remove(blocks_[i].memory_bytes());
     Packed dropped = std::move(blocks_[i]);
     if (erased) erased->push_back(std::move(dropped));
   }
@@ -191,7 +191,7 @@ void BlockList::Erase(size_t first, size_t count) {
 }
 
 size_t BlockList::memory_bytes() const {
-  return AllocatedSize(blocks_.capacity() * sizeof(Packed)) + block_bytes_;
+  return AllocatedSize(blocks_.capacity() * sizeof(Packed)) + block_sizes_.total_bytes();
 }
 
 uint64_t BlockList::Defragment(uint64_t cursor, Mover& mover) {

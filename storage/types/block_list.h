@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "storage/types/packed.h"
+#include "storage/types/record_sizes.h"
 #include "storage/types/value_view.h"
 
 namespace storage {
@@ -40,6 +41,7 @@ class BlockList {
   size_t size() const { return size_; }
   std::span<const Packed> blocks() const { return std::span(blocks_).subspan(head_); }
   size_t memory_bytes() const;  // O(1). Excludes the object itself.
+  size_t longest_block_bytes() const { return block_sizes_.longest_bytes(); }
   const ViewList<ListView>& views() const { return views_; }
 
   void AppendBlock(Packed block);  // It must not be empty.
@@ -60,7 +62,7 @@ class BlockList {
 
   std::vector<Packed> blocks_;  // From head_ on none is empty.
   size_t size_ = 0;
-  size_t block_bytes_ = 0;
+  RecordSizes block_sizes_;
   size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
   ViewList<ListView> views_;
 };

@@ -156,7 +156,7 @@ bool Hash::SetInTable(std::string_view field, std::string_view value) {
     }
   }
   char* node = NewNode(field, value);
-  full()->node_bytes += AllocatedSize(NodeSize(field.size(), value.size()));
+  full()->nodes.Add(AllocatedSize(NodeSize(field.size(), value.size())));
   if (old_node == nullptr) {
     full()->table.Insert(node, hash);
     full()->views.Notify(&TableView::OnAdded, node, hash);
@@ -171,7 +171,7 @@ bool Hash::SetInTable(std::string_view field, std::string_view value) {
 }
 
 void Hash::Release(char* node) {
-  full()->node_bytes -= AllocatedSize(PairNodeSize(node));
+  full()->nodes.Remove(AllocatedSize(PairNodeSize(node)));
   if (!full()->views.empty()) [[unlikely]] {
     const SharedNode shared(node, FreeNode());
     full()->views.Notify(&TableView::OnRemoved, shared, full()->table.Hash(FieldOf(node)));
@@ -260,10 +260,12 @@ void Hash::Random(uint64_t random,
   visit(Packed::Read(at, field_digits), Packed::Read(PackedPairs::Next(at), value_digits));
 }
 
+size_t Hash::longest_record_bytes() const { return full()->nodes.longest_bytes(); }
+
 size_t Hash::memory_bytes() const {
   if (packed()) return pairs().memory_bytes();
   const size_t deadline_bytes = full()->deadlines ? full()->deadlines->memory_bytes() : 0;
-  return AllocatedSize(sizeof(Full)) + full()->table.memory_bytes() + full()->node_bytes +
+  return AllocatedSize(sizeof(Full)) + full()->table.memory_bytes() + full()->nodes.total_bytes() +
          deadline_bytes;
 }
 

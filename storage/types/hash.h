@@ -12,6 +12,7 @@
 #include "storage/types/encode_parts.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed_pairs.h"
+#include "storage/types/record_sizes.h"
 #include "storage/types/thresholds.h"
 #include "storage/types/value_view.h"
 
@@ -61,6 +62,7 @@ class Hash {
   const FieldDeadlines* deadlines() const;                  // Null if no field has one.
 
   size_t memory_bytes() const;  // O(1). Excludes the object itself, which is part of its item.
+  size_t longest_record_bytes() const;  // See RecordSizes. It must not be packed.
   bool packed() const { return (reinterpret_cast<uintptr_t>(pointer()) & kFullTag) == 0; }
   const char* encoding() const { return packed() ? "listpack" : "hashtable"; }
   Hash ClonePacked() const;  // The hash must be packed.
@@ -82,7 +84,7 @@ class Hash {
     explicit Full(uint64_t seed);
     ~Full();
     MemberTable table;
-    size_t node_bytes = 0;
+    RecordSizes nodes;
     std::unique_ptr<FieldDeadlines> deadlines;  // Null, or not empty.
     Journal<Hash>* journal = nullptr;
     ViewList<TableView> views;

@@ -202,6 +202,8 @@ List List::Clone() const {
   return clone;
 }
 
+size_t List::longest_record_bytes() const { return full_->list.longest_block_bytes(); }
+
 size_t List::memory_bytes() const {
   const size_t own = AllocatedSize(sizeof(*this));
   if (packed()) return own + packed_.memory_bytes();

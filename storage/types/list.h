@@ -59,7 +59,8 @@ class List {
   // Visits the blocks in order.
   void ForEachBlock(base::FunctionRef<void(const Packed&)> visit) const;
   List Clone() const;
-  size_t memory_bytes() const;  // O(1), the object itself included.
+  size_t memory_bytes() const;          // O(1), the object itself included.
+  size_t longest_record_bytes() const;  // See RecordSizes. It must not be packed.
   bool packed() const { return full_ == nullptr; }
   const char* encoding() const { return packed() ? "listpack" : "quicklist"; }
   void set_journal(Journal<List>* journal);  // See journal.h. The list must not be packed.

@@ -149,7 +149,7 @@ void Set::ConvertToTable() {
   auto full = std::make_unique<Full>(uint64_t{seed_});
   ForEach([&](std::string_view member) {
     full->table.Insert(NewNode(member), full->table.Hash(member));
-    full->node_bytes += MemberNodeBytes(member.size());
+    full->nodes.Add(MemberNodeBytes(member.size()));
   });
   Become(Kind::kTable);
   delete std::exchange(full_, full.release());
@@ -161,7 +161,7 @@ bool Set::AddToTable(std::string_view member) {
   char* node = NewNode(member);
   full_->table.Insert(node, hash);
   full_->views.Notify(&TableView::OnAdded, node, hash);
-  full_->node_bytes += MemberNodeBytes(member.size());
+  full_->nodes.Add(MemberNodeBytes(member.size()));
   if (Journal<Set>* journal = full_->journal) [[unlikely]]
     journal->Add([added = journal->Copy(member)](Set& set) { set.Remove(added); });
   return true;
@@ -183,7 +183,7 @@ bool Set::Remove(std::string_view member) {
   const size_t bytes = MemberNodeBytes(member.size());
   OwnedNode node(full_->table.Remove(member));
   if (node == nullptr) return false;
-  full_->node_bytes -= bytes;
+  full_->nodes.Remove(bytes);
   if (!full_->views.empty()) [[unlikely]] {
     const SharedNode shared(std::move(node));
     full_->views.Notify(&TableView::OnRemoved, shared, full_->table.Hash(member));
@@ -236,11 +236,14 @@ uint64_t Set::Scan(uint64_t cursor, size_t count,
   return 0;
 }
 
+size_t Set::longest_record_bytes() const { return full_->nodes.longest_bytes(); }
+
 size_t Set::memory_bytes() const {
   const size_t own = AllocatedSize(sizeof(*this));
   if (kind() == Kind::kIntegers) return own + integers_.memory_bytes();
   if (kind() == Kind::kPacked) return own + packed_.memory_bytes();
-  return own + AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() + full_->node_bytes;
+  return own + AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() +
+         full_->nodes.total_bytes();
 }
 
 // kind u8 | members varint | integers: 8 bytes each, rising; packed: the bytes; table: length and

@@ -11,6 +11,7 @@
 #include "storage/types/intset.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
+#include "storage/types/record_sizes.h"
 #include "storage/types/thresholds.h"
 #include "storage/types/value_view.h"
 
@@ -45,6 +46,7 @@ class Set {
   uint64_t Scan(uint64_t cursor, size_t count,
                 base::FunctionRef<void(std::string_view)> visit) const;
   size_t memory_bytes() const;                            // O(1), the object itself included.
+  size_t longest_record_bytes() const;                    // See RecordSizes. It must not be packed.
   bool packed() const { return kind() != Kind::kTable; }  // As integers or as strings.
   const char* encoding() const;
   std::unique_ptr<Set> ClonePacked() const;  // The set must be packed.
@@ -65,7 +67,7 @@ class Set {
   struct Full {
     explicit Full(uint64_t seed) : table(seed, 0) {}
     MemberTable table;
-    size_t node_bytes = 0;
+    RecordSizes nodes;
     Journal<Set>* journal = nullptr;
     ViewList<TableView> views;
   };

@@ -135,7 +135,7 @@ bool SortedSet::SetInFull(std::string_view member, double score) {
   if (node == nullptr) {
     Record(member, std::nullopt);
     node = NewNode(member, score);
-    full_->node_bytes += AllocatedSize(ScoredSize(member.size()));
+    full_->nodes.Add(AllocatedSize(ScoredSize(member.size())));
     full_->encoded_bytes += ScoredSize(member.size());
     full_->table.Insert(node, hash);
     full_->tree.Insert({score, node});
@@ -179,7 +179,7 @@ bool SortedSet::Remove(std::string_view member) {
   if (node == nullptr) return false;
   Record(member, ScoreOf(node));
   full_->tree.Erase({ScoreOf(node), node});
-  full_->node_bytes -= AllocatedSize(ScoredSize(member.size()));
+  full_->nodes.Remove(AllocatedSize(ScoredSize(member.size())));
   full_->encoded_bytes -= ScoredSize(member.size());
   if (full_->views.empty()) {
     std::free(node);
@@ -283,11 +283,13 @@ uint64_t SortedSet::Scan(uint64_t cursor, size_t count,
   return 0;
 }
 
+size_t SortedSet::longest_record_bytes() const { return full_->nodes.longest_bytes(); }
+
 size_t SortedSet::memory_bytes() const {
   const size_t own = AllocatedSize(sizeof(*this));
   if (!is_full_) return own + packed_.memory_bytes();
   return own + AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() +
-         full_->tree.memory_bytes() + full_->node_bytes;
+         full_->tree.memory_bytes() + full_->nodes.total_bytes();
 }
 
 // kind u8 | members varint | packed: the bytes; full, in order: score f64 | length varint | bytes

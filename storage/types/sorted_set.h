@@ -11,6 +11,7 @@
 #include "storage/types/encode_parts.h"
 #include "storage/types/member_table.h"
 #include "storage/types/packed.h"
+#include "storage/types/record_sizes.h"
 #include "storage/types/score_tree.h"
 #include "storage/types/thresholds.h"
 #include "storage/types/value_view.h"
@@ -55,7 +56,8 @@ class SortedSet {
                 base::FunctionRef<void(std::string_view member, double score)> visit) const;
   // Picks a rank uniformly, for use with ForRange. The set must not be empty.
   size_t RandomRank(uint64_t random) const { return random % size(); }
-  size_t memory_bytes() const;  // O(1), the object itself included.
+  size_t memory_bytes() const;          // O(1), the object itself included.
+  size_t longest_record_bytes() const;  // See RecordSizes. It must not be packed.
   bool packed() const { return is_full_ == 0; }
   const char* encoding() const { return packed() ? "listpack" : "skiplist"; }  // As Redis names it.
   std::unique_ptr<SortedSet> ClonePacked() const;  // The set must be packed.
@@ -78,7 +80,7 @@ class SortedSet {
     explicit Full(uint64_t seed);
     MemberTable table;  // Owns the nodes, in the sense that ~SortedSet frees them through it.
     ScoreTree tree;
-    size_t node_bytes = 0;
+    RecordSizes nodes;
     size_t encoded_bytes = 0;  // Of the nodes.
     Journal<SortedSet>* journal = nullptr;
     ViewList<TreeView> views;

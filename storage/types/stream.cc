@@ -12,10 +12,10 @@ namespace storage {
 template <typename Change>
 void Stream::ChangeBlock(StreamBlock& block, const Change& change) {
   size_ -= block.size();
-  block_bytes_ -= block.memory_bytes();
+  block_sizes_.Remove(block.memory_bytes());
   change(block);
   size_ += block.size();
-  block_bytes_ += block.memory_bytes();
+  block_sizes_.Add(block.memory_bytes());
 }
 
 void Stream::Append(StreamId id, Pairs pairs, const StreamLimits& limits) {
@@ -84,7 +84,7 @@ size_t Stream::BlockFor(StreamId id) const {
 
 void Stream::DropBlock(size_t at) {
   size_ -= blocks_[at].size();
-  block_bytes_ -= blocks_[at].memory_bytes();
+  block_sizes_.Remove(blocks_[at].memory_bytes());
   if (journal_ != nullptr || !views_.empty()) {
     const auto block = std::make_shared<const StreamBlock>(std::move(blocks_[at]));
     views_.Notify(&StreamView::OnBlockDropped, block);
@@ -108,7 +108,7 @@ void Stream::DropFirstBlock() {
 
 void Stream::InsertBlock(size_t index, StreamBlock block) {
   views_.Notify(&StreamView::OnBlockAdded, block);
-  block_bytes_ += block.memory_bytes();
+  block_sizes_.Add(block.memory_bytes());
   size_ += block.size();
   if (index > 0) {
     blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(head_ + index), std::move(block));

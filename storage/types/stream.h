@@ -14,6 +14,7 @@
 #include "storage/types/counted_memory.h"
 #include "storage/types/encode_parts.h"
 #include "storage/types/journal.h"
+#include "storage/types/record_sizes.h"
 #include "storage/types/stream_block.h"
 #include "storage/types/stream_group.h"
 #include "storage/types/stream_id.h"
@@ -79,9 +80,10 @@ class Stream {
   const ViewList<StreamView>& views() const { return views_; }
 
   size_t memory_bytes() const {
-    return AllocatedSize(sizeof *this) + memory_.bytes() + block_bytes_ +
+    return AllocatedSize(sizeof *this) + memory_.bytes() + block_sizes_.total_bytes() +
            (producers_ ? AllocatedSize(sizeof *producers_) : 0);
   }
+  size_t longest_record_bytes() const { return block_sizes_.longest_bytes(); }
   const char* encoding() const { return "stream"; }
   // Ids under which Redis would keep the blocks: XINFO counts them.
   std::vector<StreamId> BlockIds() const;
@@ -114,7 +116,7 @@ class Stream {
   std::pmr::vector<StreamBlock> blocks_;
   size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
   size_t size_ = 0;
-  size_t block_bytes_ = 0;
+  RecordSizes block_sizes_;
   StreamId last_id_;
   StreamId max_deleted_id_;
   uint64_t entries_added_ = 0;

@@ -15,6 +15,7 @@ bool ValueView::Read(size_t bytes_max, std::string& out) {
       Put(queued_);
       if (!EndRecord()) return false;
       queued_.clear();
+      if (queued_.capacity() > kKeptBufferBytes) queued_.shrink_to_fit();
     }
     if (ended_ || bytes_left_ == 0) return ended_;
   }

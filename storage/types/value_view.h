@@ -10,6 +10,9 @@
 
 namespace storage {
 
+// A buffer that has held a longer record is freed after its use.
+inline constexpr size_t kKeptBufferBytes = 512 << 10;
+
 // By itself, it reads only what Prepend has added.
 class ValueView {
  public:

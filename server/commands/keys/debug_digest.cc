@@ -13,7 +13,7 @@
 #include "server/call/call.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
-#include "server/call/sha1_pieces.h"
+#include "server/call/sha1.h"
 #include "server/partition/execution/partition_call.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"
@@ -101,6 +101,7 @@ void AddValue(Sha1Digest& digest, const storage::Item& item) {
 // combined digest of its keys (20 bytes).
 void DigestKeys(Call& call) {
   call.ReadsWholeKeyspace();
+  if (!call.MayUse(call.keyspace().record_memory().to_encode)) return;
   std::string all;
   for (const int index : call.keyspace().databases_in_use()) {
     if (call.db(index).Visible().keys == 0) continue;
@@ -202,6 +203,7 @@ void DigestValue(Call& call) {
   call.ReadsWholeKeyspace();
   Sha1Digest digest = {};
   const storage::Item* item = call.db().Find(call.Hash(call.args[1]));
+  if (item != nullptr && !call.MayUse(storage::RecordMemoryOf(*item).to_encode)) return;
   if (item != nullptr && !item->hidden()) AddValue(digest, *item);
   call.reply.Simple(base::ToHex(digest));
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
@@ -109,7 +110,9 @@ void Copy(Call& call) {
   if (exists && !replace) return call.reply.Integer(0);
   // The second lookup may have deleted an expired key, which invalidates pointers.
   const storage::Item& source = *call.db().Find(from);
-  if (!call.MayStore(source.memory_bytes())) return;
+  if (!CommandMemory(call).Check(
+          {.used = storage::RecordMemoryOf(source).to_read, .stored = source.memory_bytes()}))
+    return;
   storage::ItemPtr clone = storage::CloneItem(source, to.key, call.keyspace().hash_seed());
   if (exists) call.db(target).Delete(to);
   const storage::Item& copy = *call.db(target).Insert(to, clone.release());

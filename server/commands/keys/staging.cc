@@ -52,6 +52,8 @@ void RestorePiece(Call& call) {
       return call.reply.Error("TRYAGAIN Too many values are being restored at once");
     if (!call.MayStore(*size)) return;
     value.Begin(*size);
+  } else if (!call.MayUse(value.BytesToEndRecord())) {
+    return;
   }
   if (!value.Add(bytes)) {
     call.LogEffect({"staged.drop", name});

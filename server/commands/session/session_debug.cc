@@ -14,7 +14,8 @@
 #include "server/call/replies.h"
 #include "server/commands/keys/debug_digest.h"
 #include "server/commands/session/session_server.h"
-#include "storage/keyspace/value_codec.h"
+#include "storage/keyspace/frozen_value.h"
+#include "storage/types/value_view.h"
 
 namespace server::commands {
 namespace {
@@ -101,14 +102,14 @@ void DebugHelp(SessionCall& call) {
 void DescribeObject(Call& call) {
   const storage::Item* item = call.Find(call.args[1]);
   if (item == nullptr) return call.reply.Error(kNoSuchKey);
+  if (!call.MayUse(storage::RecordMemoryOf(*item).to_encode)) return;
+  const std::unique_ptr<storage::ValueView> view = storage::OpenView(*item);
   size_t size = 0;
-  std::string part;
-  uint64_t cursor = 0;
-  do {
-    part.clear();
-    cursor = storage::EncodeValuePart(*item, cursor, part);
-    size += part.size();
-  } while (cursor != 0);
+  std::string piece;
+  for (bool ended = false; !ended; piece.clear()) {
+    ended = view->Read(base::kUnreservedBytes, piece);
+    size += piece.size();
+  }
   const storage::AccessClock* clock = call.keyspace().access_clock();
   const int64_t idle_s = clock == nullptr ? 0 : clock->IdleSeconds(item->access());
   char address[24];

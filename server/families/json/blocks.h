@@ -14,6 +14,7 @@
 #include "server/families/frozen_parts.h"
 #include "server/families/json/block_order.h"
 #include "server/families/json/node.h"
+#include "storage/types/record_sizes.h"
 
 namespace storage {
 class Mover;
@@ -76,6 +77,7 @@ class Blocks {
   uint64_t Defragment(uint64_t cursor, storage::Mover& mover);
 
   size_t chunk_count() const;
+  size_t longest_chunk_bytes() const { return block_sizes_.longest_bytes(kBlocksPerChunk); }
   void EncodeChunk(size_t index, std::string& out) const;
 
   // For views. A block is two parts: its successor and its entries.
@@ -128,7 +130,8 @@ class Blocks {
   BlockOrder order_;
   mutable PartViews views_;
   std::vector<uint32_t> free_;
-  size_t owned_bytes_ = 0;  // What the blocks point to.
+  storage::RecordSizes block_sizes_;
+  size_t container_bytes_ = 0;
 };
 
 }  // namespace server::json

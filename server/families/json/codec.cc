@@ -1,6 +1,7 @@
 // A document in checkpoints, digests and RDB files, piece by piece.
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <queue>
 #include <utility>
 
@@ -44,21 +45,23 @@ std::optional<uint32_t> CheckBlock(std::string_view entries, bool named, size_t 
 
 class FrozenText final : public storage::FamilyView {
  public:
-  FrozenText(Node root, const Blocks& blocks)
-      : blocks_(blocks), parts_(blocks.views(), blocks.part_count()), walk_(root.bytes()) {}
+  // `blocks` may be null if the root refers to none.
+  FrozenText(Node root, const Blocks* blocks) : blocks_(blocks), walk_(root.bytes()) {
+    if (blocks != nullptr) parts_.emplace(blocks->views(), blocks->part_count());
+  }
 
   bool Next(base::FunctionRef<void(std::string_view piece)> add) override {
     add(walk_.Next([&](const TextWalk::Request& request, std::string& entries) {
-      return blocks_.TakeFrozen(parts_, request.block, entries);
+      return blocks_->TakeFrozen(*parts_, request.block, entries);
     }));
     return walk_.done();
   }
   bool is_one_piece() const override { return true; }
-  size_t preserved_bytes() const override { return parts_.preserved_bytes(); }
+  size_t preserved_bytes() const override { return parts_ ? parts_->preserved_bytes() : 0; }
 
  private:
-  const Blocks& blocks_;
-  FrozenParts parts_;
+  const Blocks* blocks_;
+  std::optional<FrozenParts> parts_;
   TextWalk walk_;
 };
 
@@ -272,9 +275,9 @@ constinit const storage::FamilyType Document::kType = {"ReJSON-RL", kTextVersion
                                                        DocumentBuilder::From, ReadRdb, StoredToRdb};
 
 std::unique_ptr<storage::FamilyView> Document::Freeze(storage::FamilyView::Kind kind) const {
-  if (chunk_count() == 0) return FamilyValue::Freeze(kind);
   if (kind == storage::FamilyView::Kind::kDigest)
-    return std::make_unique<FrozenText>(root(), *blocks_);
+    return std::make_unique<FrozenText>(root(), chunk_count() != 0 ? blocks_.get() : nullptr);
+  if (chunk_count() == 0) return FamilyValue::Freeze(kind);
   const size_t count = blocks_->part_count() / 2;
   const auto encode = [this, count](FrozenParts& parts, size_t index, std::string& out) {
     std::string entries;
@@ -289,7 +292,7 @@ std::unique_ptr<storage::FamilyView> Document::Freeze(storage::FamilyView::Kind 
 }
 
 void Document::WriteRdb(storage::rdb::ModuleWriter& out) const {
-  if (blocks_ == nullptr || memory_bytes() <= kWholeTextBytes) return out.String(ToText(root()));
+  if (memory_bytes() <= kWholeTextBytes) return out.String(ToText(root()));
   const auto read = [&](const TextWalk::Request& request, std::string& entries) {
     entries = blocks_->entries(request.block);
     return blocks_->next(request.block).value_or(kNoBlock);

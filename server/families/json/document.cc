@@ -1,5 +1,6 @@
 #include "server/families/json/document.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/families/json/text.h"
@@ -175,6 +176,10 @@ void Document::SetRoot(std::string_view node) {
 size_t Document::memory_bytes() const {
   return storage::AllocatedSize(sizeof(Document)) + storage::AllocatedSize(root().bytes().size()) +
          (blocks_ != nullptr ? blocks_->memory_bytes() : 0);
+}
+
+size_t Document::longest_piece_bytes() const {
+  return std::max(root().bytes().size(), blocks_ != nullptr ? blocks_->longest_chunk_bytes() : 0);
 }
 
 void Document::EncodeChunk(size_t index, std::string& out) const {

@@ -42,6 +42,7 @@ class Document final : public storage::FamilyValue {
 
   const storage::FamilyType& type() const override { return kType; }
   size_t memory_bytes() const override;
+  size_t longest_piece_bytes() const override;
   size_t size() const override { return root().is_container() ? root().CountChildren() : 1; }
   void EncodeHead(std::string& out) const override { out.append(root().bytes()); }
   size_t chunk_count() const override {

@@ -52,6 +52,7 @@ class Printer {
   void Element();
   void Member(std::string_view name);
   void Close(char bracket);
+  void PrintUnquoted(std::string_view text);  // Any part of a string.
 
  private:
   void BreakLine();

@@ -81,11 +81,15 @@ void Printer::Print(Node node) {
 }
 
 void Printer::PrintString(std::string_view text) {
-  constexpr size_t kSliceBytes = 8 << 10;  // Escapes can make it six times as long.
   out_.push_back('"');
+  PrintUnquoted(text);
+  out_.push_back('"');
+}
+
+void Printer::PrintUnquoted(std::string_view text) {
+  constexpr size_t kSliceBytes = 8 << 10;  // Escapes can make it six times as long.
   for (size_t at = 0; at < text.size() && MayAppend(0); at += kSliceBytes)
     PrintEscaped(text.substr(at, kSliceBytes), out_);
-  out_.push_back('"');
 }
 
 void Printer::Open(char bracket) {

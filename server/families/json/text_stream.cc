@@ -160,15 +160,34 @@ void TextWalk::PrintEntry() {
   Level& level = levels_.back();
   Cursor entry(std::string_view(level.entries).substr(level.offset), level.named);
   entry.Next();
-  level.offset += entry.entry().size();
-  level.named ? printer_.Member(entry.name()) : printer_.Element();
+  if (name_bytes_printed_ + string_bytes_printed_ == 0) printer_.Element();
+  if (level.named && name_bytes_printed_ <= entry.name().size()) {
+    if (!PrintPart(entry.name(), name_bytes_printed_)) return;
+    text_.push_back(':');
+  }
   const Node node = entry.value();
+  if (node.kind() == Kind::kString && !PrintPart(node.string(), string_bytes_printed_)) return;
+  name_bytes_printed_ = string_bytes_printed_ = 0;
+  level.offset += entry.entry().size();
+  if (node.kind() == Kind::kString) return;
   if (!node.is_container()) return printer_.Print(node);
   const bool named = node.kind() == Kind::kObject;
   printer_.Open(named ? '{' : '[');
   levels_.push_back({.entries = std::string(node.large_id() ? "" : node.entries()),
                      .next = node.large_id().value_or(kNoBlock),
                      .named = named});
+}
+
+// Returns true after the closing quote.
+bool TextWalk::PrintPart(std::string_view string, size_t& printed_bytes) {
+  if (printed_bytes == 0) text_.push_back('"');
+  const std::string_view part = string.substr(printed_bytes, kTextPieceBytes);
+  printer_.PrintUnquoted(part);
+  printed_bytes += part.size();
+  if (printed_bytes < string.size()) return false;
+  text_.push_back('"');
+  ++printed_bytes;
+  return true;
 }
 
 }  // namespace server::json

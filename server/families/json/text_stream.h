@@ -41,8 +41,11 @@ class TextWalk {
   };
 
   void PrintEntry();
+  bool PrintPart(std::string_view string, size_t& printed_bytes);
 
-  std::vector<Level> levels_;  // The first has only the root.
+  std::vector<Level> levels_;      // The first has only the root.
+  size_t name_bytes_printed_ = 0;  // Of the current entry, with the closing quote.
+  size_t string_bytes_printed_ = 0;
   std::string text_;
   Printer printer_{text_};
 };

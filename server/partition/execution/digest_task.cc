@@ -78,10 +78,20 @@ std::optional<DigestReport> DigestReport::Decode(std::string_view bytes) {
 }
 
 DigestTask::DigestTask(const storage::Keyspace& keyspace, const DigestMarker& marker,
-                       const raft::Position& at)
-    : marker_(marker), at_(at), walk_(keyspace, marker.ranges, [marker](std::string_view key) {
-        return marker.RangeOf(key);
-      }) {}
+                       const raft::Position& at, base::MemoryBudget* memory)
+    : marker_(marker),
+      at_(at),
+      walk_(
+          keyspace, marker.ranges, [marker](std::string_view key) { return marker.RangeOf(key); },
+          memory) {}
+
+void DigestTask::Step(size_t cost_max, uint64_t now_ms) {
+  constexpr uint64_t kMemoryWaitMs = 30'000;
+  walk_.Step(cost_max);
+  if (!walk_.awaits_memory()) return awaits_memory_since_ms_.reset();
+  if (!awaits_memory_since_ms_) awaits_memory_since_ms_ = now_ms;
+  if (now_ms - *awaits_memory_since_ms_ >= kMemoryWaitMs) walk_.Abandon();
+}
 
 DigestReport DigestTask::Report() const {
   DigestReport report{.id = marker_.id, .at = at_, .lost = walk_.lost(), .ranges = {}};
@@ -102,7 +112,7 @@ std::optional<raft::Position> Digests::Mark(const DigestMarker& marker) {
 }
 
 void Digests::Start(const DigestMarker& marker, const raft::Position& at) {
-  task_ = std::make_unique<DigestTask>(state_.keyspace(), marker, at);
+  task_ = std::make_unique<DigestTask>(state_.keyspace(), marker, at, state_.options().memory);
 }
 
 }  // namespace server

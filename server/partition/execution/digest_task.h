@@ -48,7 +48,7 @@ struct DigestMarker {
 struct DigestReport {
   uint64_t id = 0;
   raft::Position at;                            // The marker's log position.
-  bool lost = false;                            // Too much data was flushed during the scan.
+  bool lost = false;                            // See DigestWalk::lost.
   std::vector<storage::KeyspaceDigest> ranges;  // Empty if lost.
 
   bool operator==(const DigestReport&) const = default;
@@ -64,8 +64,9 @@ struct DigestReport {
 class DigestTask {
  public:
   DigestTask(const storage::Keyspace& keyspace, const DigestMarker& marker,
-             const raft::Position& at);
+             const raft::Position& at, base::MemoryBudget* memory);
 
+  void Step(size_t cost_max, uint64_t now_ms);
   const DigestMarker& marker() const { return marker_; }
   storage::DigestWalk& walk() { return walk_; }
   bool ended() const { return walk_.done() || walk_.lost(); }
@@ -75,6 +76,7 @@ class DigestTask {
   const DigestMarker marker_;
   const raft::Position at_;
   storage::DigestWalk walk_;
+  std::optional<uint64_t> awaits_memory_since_ms_;
 };
 
 // Starts this replica's DigestTask when it writes or applies a marker.

@@ -11,6 +11,7 @@
 
 #include "raft/core/types.h"
 #include "server/call/command.h"
+#include "server/call/key_positions.h"
 
 namespace server {
 
@@ -31,15 +32,9 @@ struct LargeKey {
 // Keeps the few largest keys, in descending order.
 void NoteLargeKey(std::vector<LargeKey>& keys, int database, std::string_view name, uint64_t bytes);
 
-// DEL and UNLINK.
-inline bool DeletesKeys(const Command& command) {
-  return command.Has(kWrite) && command.Has(kEachKey) && command.Has(kNeedsNoValue) &&
-         !command.Has(kGrows);
-}
 // Staged values are in the ledger, so they outlive FLUSHALL and the deletion of their key.
 inline bool ChangesStagedValue(const Command& effect) {
-  return effect.verb() == Verb::kStoreStaged || (effect.Has(kOwnEffect) && effect.Has(kInternal) &&
-                                                 !effect.Has(kAllKeys) && effect.keys.first == 0);
+  return effect.verb() == Verb::kStage || effect.verb() == Verb::kStoreStaged;
 }
 inline bool MendsShortage(const Command& command) {
   return DeletesKeys(command) || command.verb() == Verb::kFlushAll;

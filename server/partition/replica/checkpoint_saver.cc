@@ -27,6 +27,7 @@ struct CheckpointSaver::Running {
   storage::CheckpointInfo info;
   storage::Status
       status;  // First failure; written by the worker's steps, which run one after another.
+  size_t record_bytes = 0;  // See storage::RecordMemory.
   uint64_t bytes = 0;
   uint64_t rows = 0;  // Counts changed and deleted keys.
   int slices_in_flight = 0;
@@ -58,6 +59,7 @@ bool CheckpointSaver::Start() {
   running_->info.hash_seed = state_.keyspace().hash_seed();
   running_->info.keys = state_.keyspace().size();
   running_->info.master_position = state_.keyspace().master_position();
+  running_->record_bytes = state_.keyspace().record_memory().to_encode;
   running_->full = full_next_ || damaged_;
   running_->capture = storage::Capture::Begin(state_.keyspace(), running_->full);
 
@@ -94,6 +96,20 @@ void CheckpointSaver::WriteSlice(storage::CaptureSlice slice) {
       });
 }
 
+// Returns false if the capture must wait, or if the checkpoint has failed.
+bool CheckpointSaver::ReserveForRecords() {
+  constexpr uint64_t kWaitNs = 30'000'000'000;
+  if (record_memory_.bytes() >= running_->record_bytes) return true;
+  record_memory_ = base::Reservation(state_.options().memory, base::MemoryUse::kUpkeep);
+  const base::Grant grant = record_memory_.GrowOrWait(running_->record_bytes);
+  if (grant == base::Grant::kYes) return true;
+  if (grant == base::Grant::kNever || base::ReadAwakeNs() - running_->started_ns > kWaitNs) {
+    Discard(Outcome::kFailed, "the server lacks " + std::to_string(running_->record_bytes) +
+                                  " bytes of memory to encode its longest element");
+  }
+  return false;
+}
+
 // The captures may always preserve as much as they leave free.
 void CheckpointSaver::SetPreserved(size_t bytes) {
   const size_t growth = bytes - std::exchange(preserved_bytes_, bytes);
@@ -114,11 +130,12 @@ bool CheckpointSaver::Advance(size_t bytes_max) {
   if (pace_ != Pace::kUsual)
     bytes_max = std::max(bytes_max, std::min(4 * bytes_max, kHurriedSliceBytes));
   if (!running_->capture->done()) {
-    if (running_->slices_in_flight >= kSlicesInFlightMax) return false;
+    if (running_->slices_in_flight >= kSlicesInFlightMax || !ReserveForRecords()) return false;
     storage::CaptureSlice slice = running_->capture->Next(bytes_max);
     if (slice.bytes() > 0) WriteSlice(std::move(slice));
     return true;
   }
+  record_memory_.ShrinkTo(0);
   // Wait for the captured entry to commit: until then another leader may replace it.
   const raft::Position captured = running_->info.snapshot.last;
   if (partition_.commit() < captured.index) return false;
@@ -167,22 +184,23 @@ void CheckpointSaver::End(Result result) {
 }
 
 void CheckpointSaver::Abort() {
-  if (running()) Discard("the state it was taken of was replaced");
+  if (running()) Discard(Outcome::kAborted, "the state it was taken of was replaced");
 }
 
 void CheckpointSaver::AbortUncommitted() {
   if (running() && partition_.commit() < running_->info.snapshot.last.index)
-    Discard("no majority has confirmed this node's latest writes");
+    Discard(Outcome::kAborted, "no majority has confirmed this node's latest writes");
 }
 
-void CheckpointSaver::Discard(std::string reason) {
+void CheckpointSaver::Discard(Outcome outcome, std::string reason) {
   running_->aborted = true;
   running_->capture.reset();
   SetPreserved(0);
+  record_memory_.ShrinkTo(0);
   // Delete the writer's files on the worker, after the steps that may still use them.
   executor_.Run([run = running_] { run->writer.reset(); }, [] {});
   running_.reset();
-  result_ = Result{.outcome = Outcome::kAborted, .error = std::move(reason), .last = {}};
+  result_ = Result{.outcome = outcome, .error = std::move(reason), .last = {}};
 }
 
 std::optional<CheckpointSaver::Result> CheckpointSaver::TakeResult() {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "base/memory_budget.h"
 #include "raft/core/types.h"
 #include "server/partition/replica/executor.h"
 #include "storage/checkpoint/capture.h"
@@ -48,7 +49,7 @@ class CheckpointSaver {
 
   enum class Outcome {
     kDone,
-    kFailed,   // The disk returned an error.
+    kFailed,   // The disk returned an error, or a long record does not fit into memory.
     kAborted,  // Its state was replaced or did not commit, which says nothing about the disk.
   };
   struct Result {
@@ -75,11 +76,12 @@ class CheckpointSaver {
   struct Running;
   enum class Pace { kUsual, kHurried, kBehind };
 
+  bool ReserveForRecords();
   void SetPreserved(size_t bytes);
   void WriteSlice(storage::CaptureSlice slice);
   void FinishAndIngest();
   void End(Result result);
-  void Discard(std::string reason);
+  void Discard(Outcome outcome, std::string reason);
 
   Partition& partition_;
   PartitionState& state_;
@@ -87,6 +89,7 @@ class CheckpointSaver {
   Executor& executor_;
   NodeLimits* const limits_;
   size_t preserved_bytes_ = 0;
+  base::Reservation record_memory_;
   Pace pace_ = Pace::kUsual;
   std::shared_ptr<Running> running_;  // Shared with the worker during a step.
   std::optional<Result> result_;

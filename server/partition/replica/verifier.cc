@@ -55,7 +55,7 @@ void Verifier::Start(const DigestMarker& marker, Done done) {
 void Verifier::Advance(size_t cost_max) {
   DigestTask* task = partition_.digests().task();
   if (task == nullptr) return;
-  if (!task->ended()) task->walk().Step(cost_max);
+  if (!task->ended()) task->Step(cost_max, state_.monotonic_ms());
   if (!task->ended()) return;
   const raft::NodeId asker = task->marker().asker;
   DigestReport report = task->Report();
@@ -77,7 +77,7 @@ void Verifier::OnReport(raft::NodeId from, DigestReport report) {
   if (report.at != pass_->outcome.at) return Fail("replicas found the marker at different indexes");
   if (report.lost) {
     pass_->outcome.lost = true;
-    return Fail("too much was flushed meanwhile");
+    return Fail("too much was flushed meanwhile, or a node lacks the memory for a long element");
   }
   if (from == self_) {
     pass_->own = std::move(report);

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "server/partition/execution/caller.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "storage/keyspace/frozen_value.h"
@@ -19,6 +20,7 @@ namespace server {
 // A value that a coordinator reads in pieces.
 struct ValueInTransit {
   std::unique_ptr<storage::FrozenValue> value;
+  base::Reservation record_memory;
   uint64_t cursor = 0;  // Of the next piece. It never repeats, so a late request cannot skip bytes.
 };
 

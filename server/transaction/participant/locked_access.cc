@@ -82,11 +82,15 @@ class Copier {
     Reserve(std::min(bytes_left(), item.memory_bytes()));
     if (bytes_left() == 0 || lacks_memory_) return true;
     if (piece.cursor == 0) {
+      transit.record_memory = base::Reservation(call_.memory(), base::MemoryUse::kUpkeep);
+      lacks_memory_ = !transit.record_memory.Cover(storage::RecordMemoryOf(item).to_encode);
+      if (lacks_memory_) return true;
       transit.value = storage::FrozenValue::Freeze(call_.keyspace(), item);
     } else if (piece.cursor != transit.cursor || transit.value->lost()) {
       return false;
     }
     const bool is_last = transit.value->Encode(std::max(bytes_left(), kPieceBytesMin), piece.bytes);
+    if (is_last) transit.record_memory.ShrinkTo(0);
     ++transit.cursor;
     piece.cursor = is_last ? 0 : transit.cursor;
     bytes_ += piece.bytes.size();

@@ -13,7 +13,8 @@ std::string_view StagingArea::Add(const StagedPiece& piece) {
   if (begins && value.exists()) Drop(piece.name);  // An earlier attempt has left it.
   const uint64_t room =
       partition_.services().RoomOnReplicas(partition_.id(), partition_.keyspace().memory_bytes());
-  const uint64_t needed = begins ? piece.memory_bytes : piece.bytes.size();
+  const uint64_t needed =
+      begins ? piece.memory_bytes : piece.bytes.size() + value.BytesToEndRecord();
   if (needed > room ||
       !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWrite, needed))
     return "OOM The destination's nodes lack the memory for a second copy of this value";

@@ -5,6 +5,7 @@ endif()
 set(walk ${python} tests/system/limits/walk_commands.py ${server})
 set(carry ${python} tests/system/limits/carry_values.py ${server} $<TARGET_FILE:loomcache_admin>)
 set(small ${python} tests/system/limits/small_container.py ${server})
+set(long ${python} tests/system/limits/long_elements.py ${server})
 
 loom_test(limits.walk_cache 900 ${walk} --limit-mb 128 --clients 100 --every 11)
 loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 --profile store --nodes 3
@@ -15,6 +16,8 @@ loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types lis
 # This one is small in the file.
 loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 56 --types bloom --steps restore)
 loom_test(limits.small_container 900 ${small})
+loom_test(limits.long_elements 900 ${long} --limit-mb 128)
+loom_test(limits.long_elements_cluster 900 ${long} --limit-mb 160 --nodes 3 --types list json)
 
 foreach(profile cache store)
   foreach(nodes 1 3)
@@ -23,5 +26,6 @@ foreach(profile cache store)
 endforeach()
 loom_test(nightly.large_values 7200 ${carry} --pauses)
 loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list --timeout 900)
+loom_test(nightly.long_elements 3600 ${long} --nodes 3)
 loom_test(nightly.small_containers 1800 ${small} --nodes 3)
 loom_test(nightly.full_store 3600 ${python} tests/system/limits/fill_store.py ${server} --limit-mb 1024)

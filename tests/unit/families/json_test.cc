@@ -440,6 +440,26 @@ TEST_CASE("json: text in pieces is read or refused like the whole text") {
   }
 }
 
+TEST_CASE("json: long names and strings are printed in short pieces") {
+  for (const size_t size : {0U, 32U << 10, (32U << 10) + 1, 1U << 20}) {
+    CAPTURE(size);
+    std::string string(1, '"');
+    for (size_t i = 0; i < size; ++i) string += "\\u0001";
+    string += '"';
+    for (const std::string& text : {string, "{" + string + ":" + string + R"(,"a":["",1]})"}) {
+      const Document document(ParseText(text).node());
+      const auto view = document.Freeze(storage::FamilyView::Kind::kDigest);
+      std::string printed;
+      while (!view->Next([&](std::string_view piece) {
+        CHECK(piece.size() < 512 << 10);
+        printed += piece;
+      })) {
+      }
+      CHECK((printed == text));
+    }
+  }
+}
+
 TEST_CASE("json: CBOR is read with its typed arrays") {
   constexpr char kBytes[] =
       "\xa4\x61k\x83\x20\xf6\xf9\x3e\x00\x61l\xd8\x55\x44\xcd\xcc\xcc\x3d\x61m\xd8\x4d\x44\xff\xff"

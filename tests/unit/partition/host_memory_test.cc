@@ -262,5 +262,32 @@ TEST_CASE("host: changes wait for a checkpoint that preserves too much") {
   CHECK(group.Find(false).host->keyspace().size() == 1);
 }
 
+TEST_CASE("host: a checkpoint waits for the memory to encode a long element, but not for ever") {
+  Group group(1);
+  Group::Member& member = group.members[0];
+  const auto save = [&] {
+    group.Ask({"incr", "counter"});
+    group.Save();
+  };
+  const auto is_saved = [&] {
+    return member.host->checkpoints().newest().index == member.host->state().executed();
+  };
+  REQUIRE(group.Ask({"json.set", "k", "$", "[\"" + std::string(2 << 20, 'x') + "\"]"}) ==
+          "+OK\r\n");
+  base::Reservation other(&member.budget, base::MemoryUse::kWork);
+  REQUIRE(other.Grow(kAmple - kScarce));
+  save();
+  CHECK(member.host->checkpoints().running());
+  other.ShrinkTo(0);
+  group.Run(1000);
+  CHECK(is_saved());
+  CHECK(member.budget.held_bytes == 0);
+
+  member.budget.bytes_max = kScarce;
+  save();
+  CHECK_FALSE(member.host->checkpoints().running());
+  CHECK_FALSE(is_saved());
+}
+
 }  // namespace
 }  // namespace server::host_memory_test

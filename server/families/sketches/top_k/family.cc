@@ -85,7 +85,7 @@ void Reserve(Call& call) {
   }
   if (const std::string error = ErrorOf(shape); !error.empty()) return call.reply.Error(error);
 
-  if (!call.MayStore(Sketch::BytesFor(shape))) return;
+  if (!call.MayStore(shape.memory_bytes())) return;
   if (!CreateValue(call, key, std::make_unique<Sketch>(shape)).ok) return;
   call.LogAsIs();
   call.Notify(KeyEvent::kModule, "topk.reserve", key.key);

@@ -76,6 +76,10 @@ bool Shape::IsValid() const {
          width <= kBucketsMax / depth && decay > 0 && decay <= 1;
 }
 
+size_t Shape::memory_bytes() const {
+  return width * depth * sizeof(Bucket) + k * sizeof(Sketch::Entry);
+}
+
 Sketch::Sketch(const Shape& shape, Unloaded /*tag*/) : shape_(shape) {
   assert(shape.IsValid());
   tables().DeclareTable(shape.width * shape.depth * sizeof(Bucket));
@@ -85,10 +89,6 @@ Sketch::Sketch(const Shape& shape, Unloaded /*tag*/) : shape_(shape) {
 Sketch::Sketch(const Shape& shape) : Sketch(shape, Unloaded()) {
   tables().AllocatePages();
   heap_.resize(shape.k);
-}
-
-size_t Sketch::BytesFor(const Shape& shape) {
-  return shape.width * shape.depth * sizeof(Bucket) + shape.k * sizeof(Entry);
 }
 
 std::optional<Sketch::Entry> Sketch::Add(std::string_view item, uint32_t increment) {
@@ -200,10 +200,10 @@ void Sketch::SetCount(size_t index, uint32_t count) {
 Sketch::Entry Sketch::Replace(size_t index, Entry entry) {
   Preserve(index);
   if (entry.count > 0) ++listed_;
-  item_bytes_ += storage::AllocatedSize(entry.bytes.size());
+  item_sizes_.Add(storage::AllocatedSize(entry.bytes.size()));
   Entry old = std::exchange(heap_[index], std::move(entry));
   if (old.count > 0) --listed_;
-  item_bytes_ -= storage::AllocatedSize(old.bytes.size());
+  item_sizes_.Remove(storage::AllocatedSize(old.bytes.size()));
   if (journal() != nullptr)
     journal()->Add([index, old](FamilyValue& value) { AsSketch(value).Replace(index, old); });
   return old;
@@ -219,8 +219,10 @@ void Sketch::Swap(size_t index, size_t other) {
 
 size_t Sketch::memory_bytes() const {
   return storage::AllocatedSize(sizeof(Sketch)) + tables().allocated_bytes() +
-         storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_bytes_;
+         storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_sizes_.total_bytes();
 }
+
+size_t Sketch::longest_piece_bytes() const { return item_sizes_.longest_bytes(kEntriesPerChunk); }
 
 // The head, little-endian:
 //   k u64 | width u64 | depth u64 | decay f64 | draws u32

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/families/paged_value.h"
+#include "storage/types/record_sizes.h"
 
 namespace server::top_k {
 
@@ -24,6 +25,7 @@ struct Shape {
   double decay = 0.9;
 
   bool IsValid() const;
+  size_t memory_bytes() const;  // Of a new sketch.
 };
 
 class Sketch final : public PagedValue {
@@ -45,7 +47,6 @@ class Sketch final : public PagedValue {
   // The shape must be valid.
   explicit Sketch(const Shape& shape);
   Sketch(const Shape& shape, Unloaded);  // Without pages and entries.
-  static size_t BytesFor(const Shape& shape);
 
   // Returns the entry that the item has expelled, if any. `increment` is at most kIncrementMax.
   std::optional<Entry> Add(std::string_view item, uint32_t increment);
@@ -56,6 +57,7 @@ class Sketch final : public PagedValue {
 
   const storage::FamilyType& type() const override { return kType; }
   size_t memory_bytes() const override;
+  size_t longest_piece_bytes() const override;
   size_t size() const override { return listed_; }
   void EncodeHead(std::string& out) const override;
   size_t chunk_count() const override;
@@ -84,7 +86,7 @@ class Sketch final : public PagedValue {
   uint32_t draws_ = 0;  // The state of the random generator.
   std::vector<Entry> heap_;
   size_t listed_ = 0;
-  size_t item_bytes_ = 0;
+  storage::RecordSizes item_sizes_;
 };
 
 }  // namespace server::top_k

@@ -246,6 +246,11 @@ void VectorSet::EncodeHead(std::string& out) const {
 
 size_t VectorSet::chunk_count() const { return ChunkCount(index_.space(), size()); }
 
+size_t VectorSet::longest_piece_bytes() const {
+  return std::max(projection_.matrix.size(),
+                  element_sizes_.longest_bytes(SlotsPerChunk(index_.space())));
+}
+
 void VectorSet::EncodeChunk(size_t index, std::string& out) const {
   AppendChunk(*this, size(), nullptr, index, out);
 }

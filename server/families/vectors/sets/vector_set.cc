@@ -27,8 +27,8 @@ VectorSet::VectorSet(const vectors::Space& space, uint32_t degree, Projection pr
     : index_(space, degree), projection_(std::move(projection)) {}
 
 size_t VectorSet::memory_bytes() const {
-  return storage::AllocatedSize(sizeof *this) + index_.memory_bytes() + element_bytes_ +
-         slots_.memory_bytes() + TextBytes(projection_.matrix);
+  return storage::AllocatedSize(sizeof *this) + index_.memory_bytes() +
+         element_sizes_.total_bytes() + slots_.memory_bytes() + TextBytes(projection_.matrix);
 }
 
 std::optional<Slot> VectorSet::Find(std::string_view name) const {
@@ -89,9 +89,9 @@ void VectorSet::SetAttributes(Slot slot, std::string_view text) {
   std::unique_ptr<std::string>& stored = slots_[slot]->second.attributes;
   if (stored == nullptr) ++attribute_count_;
   if (text.empty()) --attribute_count_;
-  element_bytes_ -= ElementBytes(*slots_[slot]);
+  element_sizes_.Remove(ElementBytes(*slots_[slot]));
   stored = text.empty() ? nullptr : std::make_unique<std::string>(text);
-  element_bytes_ += ElementBytes(*slots_[slot]);
+  element_sizes_.Add(ElementBytes(*slots_[slot]));
 }
 
 void VectorSet::Push(std::string_view name, std::string_view row, vectors::Node node) {
@@ -100,7 +100,7 @@ void VectorSet::Push(std::string_view name, std::string_view row, vectors::Node 
   PreserveName(name);
   const auto [entry, is_new] = names_.emplace(name, Element{slot, nullptr});
   assert(is_new);
-  element_bytes_ += ElementBytes(*entry);
+  element_sizes_.Add(ElementBytes(*entry));
   slots_.Push(entry);
   index_.Push(row, std::move(node));
 }
@@ -114,7 +114,7 @@ void VectorSet::Pop() {
   }
   PreserveElement(slot);
   PreserveLinks(slot);
-  element_bytes_ -= ElementBytes(*slots_.back());
+  element_sizes_.Remove(ElementBytes(*slots_.back()));
   names_.erase(slots_.back());
   slots_.Pop();
   index_.Pop();

@@ -15,6 +15,7 @@
 #include "server/families/vectors/graph/index.h"
 #include "server/families/vectors/sets/projection.h"
 #include "storage/types/family_value.h"
+#include "storage/types/record_sizes.h"
 
 namespace server::vector_sets {
 
@@ -55,6 +56,7 @@ class VectorSet final : public storage::FamilyValue {
   // These are in codec.cc and rdb_codec.cc.
   void EncodeHead(std::string& out) const override;
   size_t chunk_count() const override;
+  size_t longest_piece_bytes() const override;
   void EncodeChunk(size_t index, std::string& out) const override;
   void WriteRdb(storage::rdb::ModuleWriter& out) const override;
   void Digest(base::FunctionRef<void(std::string_view piece)> add) const override;
@@ -87,7 +89,7 @@ class VectorSet final : public storage::FamilyValue {
   SegmentedArray<Names::iterator> slots_;
   uint64_t insertions_ = 0;  // Its hash gives a new node's level.
   size_t attribute_count_ = 0;
-  size_t element_bytes_ = 0;
+  storage::RecordSizes element_sizes_;
   mutable PartViews views_;
   mutable std::vector<DigestView*> digest_views_;
 };

@@ -133,9 +133,13 @@ bool SlotCopier::FreezeNext() {
   storage::Keyspace& keyspace = partition_.keyspace();
   const storage::Item* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
   const bool has_feature = partition_.services().features().Has(Feature::kPieces);
-  awaits_feature_ = !has_feature && item != nullptr && ShouldAwaitFeature(item->memory_bytes());
-  if (awaits_feature_) {
-    partition_.services().WantFeature(Feature::kPieces);
+  base::Reservation record_memory(partition_.options().memory, base::MemoryUse::kUpkeep);
+  const size_t record_bytes = item != nullptr ? storage::RecordMemoryOf(*item).to_encode : 0;
+  is_blocked_ =
+      has_feature ? record_bytes != 0 && record_memory.GrowOrWait(record_bytes) != base::Grant::kYes
+                  : item != nullptr && ShouldAwaitFeature(item->memory_bytes());
+  if (is_blocked_) {
+    if (!has_feature) partition_.services().WantFeature(Feature::kPieces);
     return false;
   }
   waiting.erase(key);
@@ -159,7 +163,8 @@ bool SlotCopier::FreezeNext() {
                    .is_walked = is_walked,
                    .access = item->access(),
                    .memory_bytes = item->memory_bytes(),
-                   .bytes_per_effort = is_flat ? 8U : 1U};
+                   .bytes_per_effort = is_flat ? 4U : 1U,
+                   .record_memory = std::move(record_memory)};
   if (reads_huge_value()) ++huge_copies_[key];
   return true;
 }

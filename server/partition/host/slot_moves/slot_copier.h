@@ -57,8 +57,8 @@ class SlotCopier final : private ChangeListener {
   bool reads_huge_value() const {
     return frozen_ && frozen_->memory_bytes > options_.effect_bytes_max;
   }
-  // The next value is too large to be copied whole, and the cluster lacks Feature::kPieces.
-  bool awaits_feature() const { return awaits_feature_; }
+  // The next value needs more memory than there is, or else Feature::kPieces.
+  bool is_blocked() const { return is_blocked_; }
   // The keys whose writers should wait now, or their values would be copied again and again.
   std::vector<std::string> KeysToHold() const;
   // The sequence cannot continue: copied keys were cleared, databases were swapped, or too many
@@ -75,6 +75,7 @@ class SlotCopier final : private ChangeListener {
     uint32_t access;
     size_t memory_bytes;
     size_t bytes_per_effort;
+    base::Reservation record_memory;
     size_t read_bytes = 0;
     std::vector<KeyChange> effects = {};
     size_t effect_bytes = 0;
@@ -112,7 +113,7 @@ class SlotCopier final : private ChangeListener {
   std::set<Key> changed_large_;  // Those that have changed since the walk.
   std::optional<Frozen> frozen_;
   std::map<Key, int> huge_copies_;  // How often each huge value has been frozen.
-  bool awaits_feature_ = false;
+  bool is_blocked_ = false;
   std::optional<uint64_t> feature_due_ms_;
   std::deque<KeyChange> ready_;
   size_t ready_bytes_ = 0;

@@ -4,6 +4,7 @@
 
 #include "base/field_codec.h"
 #include "storage/disk/failpoint.h"
+#include "storage/keyspace/staged_value.h"
 
 namespace server {
 namespace {
@@ -33,10 +34,11 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
     if (change.kind != KeyChange::Kind::kDelete) bytes += change.bytes();
   }
   // Without staging, a value is decoded beside its pieces.
-  const storage::Keyspace& keyspace = partition.keyspace();
+  storage::Keyspace& keyspace = partition.keyspace();
   if (const auto* pieces =
           keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotPiecesKey)))
     bytes += pieces->string().size();
+  bytes += storage::StagedValue(keyspace, kSlotStagedName).BytesToEndRecord();
   const uint64_t room =
       partition.services().RoomOnReplicas(partition.id(), keyspace.memory_bytes());
   return bytes <= room &&

@@ -76,7 +76,7 @@ void SlotSender::Continue() {
     if (!walks && copier_.backlog() == postponed && ticket_ == 0) return Pause(1);
     chunk.changes = copier_.Next(walks);
     for (const KeyChange& change : chunk.changes) unpaid_bytes_ += walks ? change.bytes() : 0;
-    if (chunk.changes.empty() && copier_.awaits_feature())
+    if (chunk.changes.empty() && copier_.is_blocked())
       return WaitFor("a large value needs more memory, or the upgrade of all nodes");
     CountChunk();
     if (copier_.reads_huge_value() && std::exchange(ticket_, 0) != 0) Unlock();
@@ -151,7 +151,7 @@ void SlotSender::OnReply(const Outcome& outcome) {
 bool SlotSender::ShouldLock() const {
   constexpr size_t kBacklogMax = 256;
   constexpr int kChunksToCatchUpMax = 16;
-  if (!copier_.has_walked() || copier_.awaits_feature()) return false;
+  if (!copier_.has_walked() || copier_.is_blocked()) return false;
   return (copier_.backlog() <= kBacklogMax && copier_.large_backlog() == 0) ||
          chunks_since_walk_ > kChunksToCatchUpMax;
 }

@@ -128,7 +128,8 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
     for (size_t at = 0; at < piece.size(); at += kStepBytes) {
       const std::string_view step = piece.substr(at, kStepBytes);
       element_bytes_ += step.size();
-      if (element_bytes_ > 4 * kStepBytes && !options_.await_memory(copies_ * element_bytes_)) {
+      if (element_bytes_ > 4 * kStepBytes &&
+          !options_.await_memory(copies_ * element_bytes_ + kStepBytes)) {
         return tl::unexpected(
             storage::Error{storage::Code::kInvalid,
                            "the server lacks the memory to convert an element of more than " +
@@ -150,11 +151,13 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
  private:
   bool OnHead(const storage::ValueHead& head) override {
     if (!options_.on_head(head)) return false;
+    copies_ = 0;
     switch (head.type) {
       case storage::Type::kString:
         string_ = std::make_unique<rdb::StringWriter>(out_, head.count);
         break;
       case storage::Type::kList:
+        copies_ = 1;
         return BeginElements(rdb::ValueType::kListQuicklist2, head.count);
       case storage::Type::kSet:
         return BeginElements(rdb::ValueType::kSet, head.count);
@@ -163,15 +166,17 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
       case storage::Type::kHash:
         if (!head.has_deadlines) return BeginElements(rdb::ValueType::kHash, head.count);
         type_ = options_.for_valkey ? rdb::ValueType::kHashOfValkey : rdb::ValueType::kHashMetadata;
+        copies_ = 1;
         hash_ = std::make_unique<SpooledHash>(out_, spool_, options_, head.count);
         break;
       case storage::Type::kFamily:
         type_ = rdb::ValueType::kModule;
+        copies_ = 2;
         family_ = std::make_unique<SpooledFamily>(out_, spool_, head);
         break;
       case storage::Type::kStream:
         type_ = rdb::ValueType::kStreamListpacks2;
-        copies_ = 3;  // The block, its entries as a listpack, and the node.
+        copies_ = 2;
         counters_ = {head.last_id, head.max_deleted_id, head.entries_added};
         nodes_at_ = out_.Zeros(rdb::WideLength(0).size());
         break;
@@ -213,7 +218,7 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
     family_->Add(chunk);
     return EndElement();
   }
-  bool OnStreamBlock(const storage::StreamBlock& block) override {
+  bool OnStreamBlock(storage::StreamBlock&& block) override {
     for (size_t at = block.begin(); at != block.end(); at = block.Next(at))
       entries_.Add(block.At(at));
     return EndElement();
@@ -266,7 +271,7 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
   Spool spool_{options_.new_file};
   rdb::ValueType type_ = rdb::ValueType::kString;
   size_t element_bytes_ = 0;  // What the parser holds of an incomplete element.
-  size_t copies_ = 1;         // Of that element, once it is complete.
+  size_t copies_ = 2;         // Further ones, once it is complete; see storage::RecordMemoryOf.
 
   std::unique_ptr<rdb::StringWriter> string_;
   std::unique_ptr<SpooledHash> hash_;
