@@ -5,6 +5,13 @@
 #include <variant>
 
 namespace raft {
+namespace {
+
+// In bytes. Small entries cost more than their size. Many groups may have a backlog in the same
+// event loop iteration, and their acknowledgements wait until it ends.
+size_t CostOfEntry(const Entry& entry) { return 512 + entry.payload_bytes(); }
+
+}  // namespace
 
 Replica::Replica(const Core::Options& options, const Restored& restored, Transport& transport,
                  LogStorage& log, StateMachine& machine)
@@ -114,7 +121,7 @@ void Replica::CarryOut() {
 // Hands the output to the log, under a ticket that promises can wait for.
 void Replica::Store() {
   const bool stores = output_.hard_state || !output_.entries.empty();
-  for (const Entry& entry : output_.entries) arrived_bytes_ += entry.payload_bytes();
+  for (const Entry& entry : output_.entries) arrived_bytes_ += CostOfEntry(entry);
   if (stores) {
     const Index last = output_.entries.empty() ? 0 : output_.entries.back().index;
     if (last != 0) {
@@ -187,8 +194,9 @@ void Replica::Execute() {
   constexpr size_t kBytesPerFlush = 256 << 10;
   constexpr size_t kBytesPerRead = 32 << 10;  // Each read is executed completely.
   const bool leads = core_.role() == Role::kLeader;
-  // A follower acknowledges entries before it applies them. Its backlog must not grow by that.
-  const size_t bytes_max = std::max(kBytesPerFlush, std::exchange(arrived_bytes_, 0));
+  // A follower acknowledges entries before it applies them. So it keeps pace with what arrives.
+  const size_t bytes_max =
+      std::clamp(std::exchange(arrived_bytes_, 0), kBytesPerFlush, 8 * kBytesPerFlush);
   size_t done_bytes = 0;
   more_to_apply_ = postponed_ = false;
   while (!rebuilding_ && !postponed_) {
@@ -217,9 +225,6 @@ void Replica::Execute() {
 
 // Returns the approximate cost in bytes.
 size_t Replica::ExecuteOne(const Entry& entry) {
-  // Small entries cost more than their size. Many groups may have a backlog in the same event loop
-  // iteration, and their acknowledgements wait until it ends.
-  constexpr size_t kEntryBytes = 512;
   assert(entry.index == executed_ + 1);  // In order, none twice.
   postponed_ = entry.kind == EntryKind::kCommands && !machine_.HasRoomFor(entry);
   if (postponed_) return 0;
@@ -228,7 +233,7 @@ size_t Replica::ExecuteOne(const Entry& entry) {
     executed_command_ = entry.index;
     machine_.Apply(entry);
   }
-  return kEntryBytes + entry.payload_bytes();
+  return CostOfEntry(entry) + machine_.TakeExtraCost();
 }
 
 void Replica::Notify() {

@@ -51,6 +51,8 @@ class StateMachine {
   // once for each entry, except for this state machine's own proposals, which it has already
   // executed. It may call Unload.
   virtual void Apply(const Entry& entry) = 0;
+  // The work of the last Apply beyond the size of its entry, in bytes.
+  virtual size_t TakeExtraCost() { return 0; }
   // Either of these postpones applying to a later Flush, which the state machine must cause.
   virtual bool IsPaused() { return false; }
   virtual bool HasRoomFor(const Entry& /*entry*/) { return true; }
@@ -195,7 +197,7 @@ class Replica {
   bool rebuilding_ = false;
   bool postponed_ = false;
   bool more_to_apply_ = false;
-  size_t arrived_bytes_ = 0;  // Of the new entries since the last Execute.
+  size_t arrived_bytes_ = 0;  // The cost of the new entries since the last Execute.
   bool keep_alives_changed_ = false;
 
   uint64_t last_ticket_ = 0;

@@ -8,10 +8,11 @@ namespace storage {
 
 enum class Code {
   kNotFound,
-  kCorrupt,  // The data read differs from the data written.
-  kIo,       // A system call failed. After a write or sync, the contents on disk are unknown.
-  kNoSpace,  // ENOSPC or EDQUOT.
-  kInvalid,  // The input is unusable, such as a file of another node or a newer version.
+  kCorrupt,   // The data read differs from the data written.
+  kIo,        // A system call failed. After a write or sync, the contents on disk are unknown.
+  kNoSpace,   // ENOSPC or EDQUOT.
+  kNoMemory,  // The memory budget has refused.
+  kInvalid,   // The input is unusable, such as a file of another node or a newer version.
 };
 
 struct Error {

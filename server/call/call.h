@@ -127,6 +127,7 @@ class Call {
     // Set while applying the log. If an effect would kill the process, it fails and leaves its need
     // here. The keyspace is useless after that.
     size_t* lacking_bytes = nullptr;
+    size_t* asked_bytes = nullptr;  // Set with it. It sums up what the effects have asked for.
   };
 
   // The part that may differ between commands.

@@ -15,6 +15,7 @@ void CommandMemory::Hold() {
 void CommandMemory::Ask(const MemoryNeed& need) {
   asked_bytes_ = need.sum();
   AskAsReplica(need.used + need.stored);
+  if (call_.environment_.asked_bytes != nullptr) *call_.environment_.asked_bytes += need.built;
   base::MemoryBudget* const budget = call_.memory();
   if (refused_ || budget == nullptr) return;
   held_.Settle();
@@ -34,6 +35,11 @@ void CommandMemory::Ask(const MemoryNeed& need) {
 void CommandMemory::AskAsReplica(size_t bytes) {
   const Call::Environment& environment = call_.environment_;
   if (refused_ || environment.lacking_bytes == nullptr) return;
+  *environment.asked_bytes += bytes;
+  // The leader has freed what the earlier entries deleted, and this replica may not have yet.
+  if (call_.keyspace().has_garbage() &&
+      !base::MayAllocate(environment.memory, base::MemoryUse::kUpkeep, bytes))
+    call_.keyspace().TakeGarbage().reset();
   refused_ = !base::MayAllocate(environment.memory, base::MemoryUse::kReplica, bytes);
   if (refused_) *environment.lacking_bytes = held_.bytes() + bytes;
 }

@@ -84,6 +84,12 @@ inline bool MayReply(Call& call, size_t bytes) {
   return false;
 }
 
+// What the readers of a frozen value note, in order to preserve `count` of its elements.
+inline size_t BytesToPreserve(const storage::Keyspace& keyspace, const void* value_address,
+                              size_t count) {
+  return 3 * kElementOverheadBytes / 2 * count * keyspace.CountReaders(value_address);
+}
+
 // Call::MayStore for a string that a write extends to `size`. `item` may be null.
 bool MayExtendString(Call& call, const storage::Item* item, size_t size);
 

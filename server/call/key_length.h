@@ -15,15 +15,17 @@ inline constexpr size_t kAlwaysAllowedKeyBytes = 64 << 10;
 inline constexpr std::string_view kKeyTooLongError =
     "OOM The key is too long: it may take at most 1/1024 of the server's memory limit";
 
-// A longer key that exists can still be read, shrunk and deleted. `memory` may be null.
+// A longer key that exists can still be read, shrunk, renamed and deleted. `memory` may be null.
 inline bool MayCreateTooLongKey(const Command& command, std::span<const std::string_view> args,
                                 const base::MemoryBudget* memory) {
-  if (memory == nullptr || !command.Has(kWrite) || DeletesKeys(command) ||
-      (HasOneKey(command) && !command.Has(kGrows | kMayGrow)))
-    return false;
+  if (memory == nullptr || !command.Has(kWrite)) return false;
   size_t longest = 0;
-  (void)ForEachKey(command, args,
-                   [&](std::string_view key) { longest = std::max(longest, key.size()); });
+  if (command.Has(kGrows | kMayGrow)) {
+    (void)ForEachKey(command, args,
+                     [&](std::string_view key) { longest = std::max(longest, key.size()); });
+  } else if (command.keys.first == 1 && command.keys.last == 2) {  // A source and a destination.
+    longest = args[2].size();
+  }
   return longest > kAlwaysAllowedKeyBytes && longest > memory->limit_bytes() / 1024;
 }
 

@@ -61,12 +61,6 @@ inline bool UsesUnnamedKeys(const Command& row, std::span<const std::string_view
   return false;
 }
 
-// DEL and UNLINK.
-inline bool DeletesKeys(const Command& command) {
-  return command.Has(kWrite) && command.Has(kEachKey) && command.Has(kNeedsNoValue) &&
-         !command.Has(kGrows);
-}
-
 // Whether args[first] is the only key, as in nearly every command.
 constexpr bool HasOneKey(const Command& row) {
   return row.keys.first > 0 && row.keys.last == row.keys.first && row.keys.count_at == 0 &&

@@ -70,10 +70,12 @@ class Removal {
     return true;
   }
   size_t bytes() const { return bytes_; }  // As bulk strings.
-  // Returns false after an error reply.
-  bool Check(Call& call) const {
+  // Returns false after an error reply. A list needs no `collection`: its readers keep whole
+  // blocks.
+  bool Check(Call& call, const void* collection = nullptr) const {
     const size_t kept = 2 * bytes_ + count_ * kElementOverheadBytes;
-    return call.MayUse(longest_ + (call.keyspace().has_undo_log() ? kept : 0));
+    return call.MayUse(longest_ + (call.keyspace().has_undo_log() ? kept : 0) +
+                       BytesToPreserve(call.keyspace(), collection, count_));
   }
 
  private:

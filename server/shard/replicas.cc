@@ -195,7 +195,8 @@ void Replicas::ApplySettings(PartitionHost& host) {
 
   // Writes that could not be stored are refused before they run.
   Admission writes = Admission::kYes;
-  if (settings.stop_writes_on_bgsave_error && !settings.save.empty() && host.checkpoints().failed())
+  if (settings.stop_writes_on_bgsave_error && !settings.save.empty() &&
+      host.checkpoints().stops_writes())
     writes = Admission::kCheckpointFailed;
   if (settings.replicaof && settings.replica_read_only && HasSlots(host))
     writes = Admission::kReadOnly;

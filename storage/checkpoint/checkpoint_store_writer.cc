@@ -20,6 +20,13 @@ Status MissingPiece() {
   return tl::unexpected(Error{Code::kInvalid, "a checkpoint lacks a piece of a value"});
 }
 
+// Clients cannot create a key that fails this, but it may stem from a larger node or from Redis.
+bool MayWriteKey(std::string_view key, base::MemoryBudget* memory) {
+  constexpr size_t kCopies = 45;  // The most that was measured, with a compaction.
+  return key.size() <= base::kUnreservedBytes ||
+         base::MayAllocate(memory, base::MemoryUse::kReplica, kCopies * key.size());
+}
+
 }  // namespace
 
 SstCheckpointWriter::SstCheckpointWriter(CheckpointDatabase& database, PartitionId partition,
@@ -44,6 +51,11 @@ Status SstCheckpointWriter::Begin() {
 }
 
 Status SstCheckpointWriter::Put(const CheckpointRow& row) {
+  if (row.offset == 0 && !MayWriteKey(row.key, options_.memory)) {
+    return Note(
+        tl::unexpected(Error{Code::kNoMemory, "the server lacks the memory to store a key of " +
+                                                  std::to_string(row.key.size()) + " bytes"}));
+  }
   if (Status status = MoveTo(row); !status) return Note(status);
   return Note(WritePiece(row));
 }
@@ -59,15 +71,7 @@ Status SstCheckpointWriter::MoveTo(const CheckpointRow& row) {
   if (Status status = CheckWriting(); !status) return status;
   if (row.offset != next_offset_) return MissingPiece();
   next_offset_ = row.continues ? row.offset + row.value.size() : 0;
-  if (row.offset != 0) return {};
-  // Clients cannot create such a key, but it may stem from a larger node or from a Redis master.
-  constexpr size_t kKeyCopies = 16;
-  if (row.key.size() > base::kUnreservedBytes &&
-      !base::MayAllocate(options_.memory, base::MemoryUse::kReplica, kKeyCopies * row.key.size())) {
-    return tl::unexpected(Error{Code::kInvalid, "the server lacks the memory to store a key of " +
-                                                    std::to_string(row.key.size()) + " bytes"});
-  }
-  EncodeRowKey(key_, row.database, row.hash, row.key);
+  if (row.offset == 0) EncodeRowKey(key_, row.database, row.hash, row.key);
   return {};
 }
 

@@ -338,9 +338,18 @@ void Database::TrackExpiry(uint64_t hash, const Item* before, bool had_expiry, I
   }
 }
 
+// Deleting keys must free memory, and the next checkpoint may be far away or never come.
+void Database::AddTombstone(uint64_t hash, std::string_view key) {
+  constexpr size_t kAlwaysKeptBytes = 2 << 20;
+  if (changes_.replaced) return;
+  changes_.tombstones.Add(hash, key);
+  if (changes_.tombstones.bytes() > std::max(kAlwaysKeptBytes, item_bytes_ / 32))
+    changes_ = DatabaseChanges::Rewritten();
+}
+
 Item* Database::Remove(const Table::SlotRef& ref, uint64_t hash) {
   Item* item = ref.item();
-  if (item->has_flag(Item::kPersisted)) changes_.tombstones.Add(hash, item->key());
+  if (item->has_flag(Item::kPersisted)) AddTombstone(hash, item->key());
   if (item->expires()) expiring_.Erase(expiring_.FindItem(hash, item), hash);
   if (item->fields_expire()) hashes_expiring_.Erase(hashes_expiring_.FindItem(hash, item), hash);
   if (item->has_note()) [[unlikely]]

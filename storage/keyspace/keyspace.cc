@@ -122,6 +122,10 @@ void Keyspace::Swap(int database, int other) {
   notify();
 }
 
+size_t Keyspace::CountReaders(const void* value_address) const {
+  return state_.pins ? state_.pins->CountReaders(value_address) : 0;
+}
+
 size_t Keyspace::size() const {
   size_t keys = 0;
   for (const int index : databases_in_use()) keys += database(index).size();

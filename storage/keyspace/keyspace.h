@@ -183,6 +183,7 @@ class Database {
   }
   void MarkDirty(const Table::SlotRef& ref, uint64_t hash);
   Item* Remove(const Table::SlotRef& ref, uint64_t hash);  // The caller owns the result.
+  void AddTombstone(uint64_t hash, std::string_view key);
   Item* Extract(const HashedKey& key);      // Marks an existing key dirty and removes it.
   void Discard(Item* item, uint64_t hash);  // Gives a removed item to the undo log, or frees it.
   void Free(Item* item);                    // At once or as garbage.
@@ -243,8 +244,11 @@ class Keyspace {
   // Returns the memory that Clear and the deletion of large collections left to free, or null. Any
   // thread may destroy it.
   std::unique_ptr<Garbage> TakeGarbage() { return std::move(state_.garbage); }
+  bool has_garbage() const { return state_.garbage != nullptr; }
   // Detaches every FrozenValue. Call it before the keyspace goes to another thread.
   void LoseReaders() { state_.pins.reset(); }
+  // How many FrozenValues read the value at this Item::value_address.
+  size_t CountReaders(const void* value_address) const;
   void AddGarbage(std::shared_ptr<void> object) { state_.garbage_bin().Add(std::move(object)); }
 
   // Items, collections and tables, as the allocator rounds them.

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <set>
 
+#include "storage/types/record_sizes.h"
+
 namespace storage {
 
 class Item;
@@ -17,8 +19,6 @@ struct RecordMemory {
   size_t to_encode = 0;  // For a FrozenValue.
   size_t to_read = 0;    // For any reader, such as a digest, a load or an RDB file.
 };
-
-inline constexpr size_t kLongRecordBytes = 512 << 10;
 
 RecordMemory RecordMemoryOf(const Item& item);
 

@@ -35,6 +35,7 @@ void Tombstones::Add(uint64_t hash, std::string_view key) {
   bin.append(reinterpret_cast<const char*>(&hash), sizeof(hash));
   bin.append(reinterpret_cast<const char*>(&size), sizeof(size));
   bin.append(key);
+  bytes_ += sizeof hash + sizeof size + key.size();
 }
 
 void Tombstones::AddAll(const Tombstones& other) {
@@ -44,6 +45,7 @@ void Tombstones::AddAll(const Tombstones& other) {
   }
   if (bins_.size() == other.bins_.size()) {
     for (size_t i = 0; i < bins_.size(); ++i) bins_[i].append(other.bins_[i]);
+    bytes_ += other.bytes_;
   } else if (!other.empty()) {
     ForEachIn(other.bins_[0], [this](uint64_t hash, std::string_view key) { Add(hash, key); });
   }

@@ -16,6 +16,7 @@ class Tombstones {
   void Add(uint64_t hash, std::string_view key);
   void AddAll(const Tombstones& other);
   bool empty() const { return bins_.empty(); }
+  size_t bytes() const { return bytes_; }
 
  private:
   friend class TombstoneReader;
@@ -24,6 +25,7 @@ class Tombstones {
   // A bin holds, one after another: hash u64 | key size u32 | key. The first keys share one bin,
   // because a node may have thousands of databases with a few deletions each.
   std::vector<std::string> bins_;
+  size_t bytes_ = 0;
 };
 
 // Reads tombstones in order, each key once.

@@ -99,6 +99,11 @@ void ValuePins::OnMoved(const void* before, const Item& item) {
   pins_.insert(std::move(node));
 }
 
+size_t ValuePins::CountReaders(const void* address) const {
+  const auto found = pins_.find(address);
+  return found != pins_.end() ? found->second.readers.size() : 0;
+}
+
 void ValuePins::BeforeWrite(const Item& string, size_t offset, size_t size) {
   const auto found = pins_.find(string.value_address());
   if (found == pins_.end()) return;

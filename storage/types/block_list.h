@@ -62,7 +62,7 @@ class BlockList {
 
   std::vector<Packed> blocks_;  // From head_ on none is empty.
   size_t size_ = 0;
-  RecordSizes block_sizes_;
+  RecordSizes<> block_sizes_;
   size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
   ViewList<ListView> views_;
 };

@@ -93,7 +93,7 @@ class FamilyValue {
   virtual const FamilyType& type() const = 0;
   // With the object itself, as the allocator rounds it. It must take constant time.
   virtual size_t memory_bytes() const = 0;
-  // Bounds the head and each chunk in constant time, if a client can make one long.
+  // Bounds the head and each chunk, if a client can make one long. It follows each change.
   virtual size_t longest_piece_bytes() const { return 0; }
   virtual size_t size() const = 0;  // Its elements. Equal on all replicas.
 

@@ -84,7 +84,7 @@ class Hash {
     explicit Full(uint64_t seed);
     ~Full();
     MemberTable table;
-    RecordSizes nodes;
+    RecordSizes<> nodes;
     std::unique_ptr<FieldDeadlines> deadlines;  // Null, or not empty.
     Journal<Hash>* journal = nullptr;
     ViewList<TableView> views;

@@ -8,17 +8,21 @@
 
 namespace storage {
 
+inline constexpr size_t kLongRecordBytes = 512 << 10;
+
+// Records below `kLongBytes` count only in the total.
+template <size_t kLongBytes = kLongRecordBytes>
 class RecordSizes {
  public:
   void Add(size_t bytes) {
     total_bytes_ += bytes;
-    if (bytes < kUnitBytes) return;
+    if (bytes < kLongBytes) return;
     long_units_ += UnitsOf(bytes);
     longest_units_ = std::max(longest_units_, UnitsOf(bytes));
   }
   void Remove(size_t bytes) {  // `bytes` was added before.
     total_bytes_ -= bytes;
-    if (bytes < kUnitBytes) return;
+    if (bytes < kLongBytes) return;
     long_units_ -= UnitsOf(bytes);
     longest_units_ = std::min(longest_units_, long_units_);
   }

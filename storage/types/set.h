@@ -67,7 +67,7 @@ class Set {
   struct Full {
     explicit Full(uint64_t seed) : table(seed, 0) {}
     MemberTable table;
-    RecordSizes nodes;
+    RecordSizes<> nodes;
     Journal<Set>* journal = nullptr;
     ViewList<TableView> views;
   };

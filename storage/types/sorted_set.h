@@ -80,7 +80,7 @@ class SortedSet {
     explicit Full(uint64_t seed);
     MemberTable table;  // Owns the nodes, in the sense that ~SortedSet frees them through it.
     ScoreTree tree;
-    RecordSizes nodes;
+    RecordSizes<> nodes;
     size_t encoded_bytes = 0;  // Of the nodes.
     Journal<SortedSet>* journal = nullptr;
     ViewList<TreeView> views;

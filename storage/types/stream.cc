@@ -254,6 +254,7 @@ StreamGroup* Stream::AddGroup(std::string_view name) {
   const auto [position, added] = groups_.try_emplace(std::pmr::string(name, &memory_), *this);
   if (!added) return nullptr;
   position->second.name_ = position->first;
+  name_bytes_ += BytesOfName(name);
   if (journal_ != nullptr) {
     journal_->Add([group = journal_->Copy(name)](Stream& stream) { stream.DeleteGroup(group); });
   }
@@ -267,6 +268,9 @@ bool Stream::DeleteGroup(std::string_view name) {
   if (journal_ != nullptr) {
     journal_->Add([group = journal_->Copy(name)](Stream& stream) { stream.AddGroup(group); });
   }
+  for (const auto& consumer : position->second.consumers())
+    name_bytes_ -= BytesOfName(consumer.first);
+  name_bytes_ -= BytesOfName(name);
   groups_.erase(position);
   return true;
 }

@@ -84,6 +84,8 @@ class Stream {
            (producers_ ? AllocatedSize(sizeof *producers_) : 0);
   }
   size_t longest_record_bytes() const { return block_sizes_.longest_bytes(); }
+  // What one copy of the names of all groups and consumers takes.
+  size_t name_bytes() const { return name_bytes_; }
   const char* encoding() const { return "stream"; }
   // Ids under which Redis would keep the blocks: XINFO counts them.
   std::vector<StreamId> BlockIds() const;
@@ -98,6 +100,9 @@ class Stream {
   uint64_t Defragment(uint64_t cursor, Mover& mover);
 
  private:
+  friend class StreamGroup;
+
+  static size_t BytesOfName(std::string_view name) { return 2 * sizeof(std::string) + name.size(); }
   size_t BlockFor(StreamId id) const;  // The first block that ends at or after `id`, or the end.
   enum class TrimStep { kNone, kBlock, kEntries };  // The part of the first block to remove.
   TrimStep NextStep(const Trim& trim, size_t taken) const;
@@ -116,7 +121,8 @@ class Stream {
   std::pmr::vector<StreamBlock> blocks_;
   size_t head_ = 0;  // Unused slots in front, so that removing the first block moves nothing.
   size_t size_ = 0;
-  RecordSizes block_sizes_;
+  RecordSizes<> block_sizes_;
+  size_t name_bytes_ = 0;
   StreamId last_id_;
   StreamId max_deleted_id_;
   uint64_t entries_added_ = 0;

@@ -42,6 +42,7 @@ NamedConsumer& StreamGroup::FindOrAddConsumer(std::string_view name) {
       group.DeleteConsumer(*group.FindConsumer(added));
     });
   }
+  stream_.name_bytes_ += Stream::BytesOfName(name);
   return *consumers_.try_emplace(std::pmr::string(name, consumers_.get_allocator())).first;
 }
 
@@ -70,6 +71,7 @@ void StreamGroup::DeleteConsumer(NamedConsumer& consumer) {
   }
   for (const StreamId id : ids) Acknowledge(id);
   JournalConsumer(consumer);
+  stream_.name_bytes_ -= Stream::BytesOfName(consumer.first);
   consumers_.erase(consumers_.find(consumer.first));
 }
 

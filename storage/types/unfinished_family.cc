@@ -1,5 +1,6 @@
 #include "storage/types/unfinished_family.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/types/size_class.h"
@@ -58,6 +59,7 @@ std::unique_ptr<UnfinishedFamily> UnfinishedFamily::Begin(std::string_view name,
   auto value = std::make_unique<UnfinishedFamily>();
   AppendString(value->head_, name);
   value->head_.append(head);
+  value->longest_piece_bytes_ = head.size();
   value->builder_ = type->build(head);
   return value->builder_ ? std::move(value) : nullptr;
 }
@@ -65,6 +67,7 @@ std::unique_ptr<UnfinishedFamily> UnfinishedFamily::Begin(std::string_view name,
 bool UnfinishedFamily::Add(std::string_view chunk) {
   if (!builder_->Add(chunk)) return false;
   ++chunk_count_;
+  longest_piece_bytes_ = std::max(longest_piece_bytes_, chunk.size());
   return true;
 }
 

@@ -24,6 +24,7 @@ class UnfinishedFamily final : public FamilyValue {
 
   const FamilyType& type() const override { return kType; }
   size_t memory_bytes() const override;
+  size_t longest_piece_bytes() const override { return longest_piece_bytes_; }
   size_t size() const override { return chunk_count_; }
   void EncodeHead(std::string& out) const override { out.append(head_); }
   size_t chunk_count() const override { return chunk_count_; }
@@ -41,6 +42,7 @@ class UnfinishedFamily final : public FamilyValue {
   std::string head_;  // The type's name behind its size, and the value's head.
   std::unique_ptr<FamilyBuilder> builder_;
   size_t chunk_count_ = 0;
+  size_t longest_piece_bytes_ = 0;
   mutable std::vector<View*> views_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "discovery/slots.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -22,16 +24,20 @@ using KeyReportWriter = std::function<void(const ClusterKeyReport&, resp::Writer
 using TrackingAction = ReportRequest::Action;
 
 void ReplyWithKeyReport(SessionCall& call, Topic topic, KeyReportWriter write) {
-  GatherKeyReport(
-      call.node, {topic},
-      [write = std::move(write), answer = call.session.Defer(), version = call.reply.version(),
-       user = call.session.login.rights, command = &call.command](ClusterKeyReport report) {
-        HideForbiddenNames(user.get(), *command, report.sum);
-        std::string out;
-        resp::Writer reply(out, version);
-        write(report, reply);
-        answer(std::move(out));
-      });
+  constexpr size_t kBytesPerNode = 128 << 10;  // Its report is held until all have answered.
+  auto memory = std::make_shared<base::Reservation>(call.node.state.memory, base::MemoryUse::kWork);
+  if (!memory->Cover(kBytesPerNode * call.node.topology()->nodes.size()))
+    return call.reply.Error(kNoMemoryForCommand);
+  GatherKeyReport(call.node, {topic},
+                  [memory, write = std::move(write), answer = call.session.Defer(),
+                   version = call.reply.version(), user = call.session.login.rights,
+                   command = &call.command](ClusterKeyReport report) {
+                    HideForbiddenNames(user.get(), *command, report.sum);
+                    std::string out;
+                    resp::Writer reply(out, version);
+                    write(report, reply);
+                    answer(std::move(out));
+                  });
 }
 
 void WriteFigure(std::string_view name, double figure, resp::Writer& reply) {

@@ -16,11 +16,12 @@ namespace server {
 // replied with an error.
 inline bool MayKeepNames(SessionCall& call, size_t kept) {
   constexpr size_t kBytesPerName = 512;
+  constexpr size_t kUnaskedBytes = 8 << 10;  // They stay, and there may be thousands of sessions.
   const auto names = call.args.subspan(1);
   size_t bytes = 0;
   for (const std::string_view name : names) bytes += kBytesPerName + 3 * name.size();
   const size_t total_bytes = bytes + kept * (bytes / std::max<size_t>(names.size(), 1));
-  if (total_bytes <= base::kUnreservedBytes ||
+  if (total_bytes <= kUnaskedBytes ||
       base::Reservation(call.node.state.memory, base::MemoryUse::kWork).Grow(bytes))
     return true;
   call.reply.Error(commands::kNoMemoryForCommand);

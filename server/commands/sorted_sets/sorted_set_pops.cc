@@ -26,7 +26,7 @@ bool MayPopMembers(Call& call, const storage::SortedSet& set, Score which, size_
   Removal removal;
   set.ForRange(0, count - 1, which == Score::kHighest,
                [&](std::string_view member, double) { return removal.Add(member); });
-  return MayReply(call, removal.bytes() + count * kScoreBytesMax) && removal.Check(call);
+  return MayReply(call, removal.bytes() + count * kScoreBytesMax) && removal.Check(call, &set);
 }
 
 // Pops `count` members, which must exist, and replies with each and its score. `pairs` wraps each

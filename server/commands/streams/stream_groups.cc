@@ -109,6 +109,14 @@ void PlaceGroup(Call& call, const Stream& stream, StreamGroup& group, StreamId l
   if (too_many) LogProgress(call, {call.args[2], call.args[3]}, group);
 }
 
+// An undo log and each reader keep a record of every entry. Returns false after an error reply.
+bool MayDropPending(Call& call, const FoundGroup& found, size_t count) {
+  constexpr size_t kEntryBytes = 256;
+  const size_t keepers =
+      call.keyspace().CountReaders(found.stream) + (call.keyspace().has_undo_log() ? 1 : 0);
+  return call.applying() || call.MayUse(keepers * count * kEntryBytes);
+}
+
 }  // namespace
 
 FoundGroup FindGroup(Call& call, size_t key_at) {
@@ -183,6 +191,8 @@ void XGroupDestroy(Call& call) {
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Error(kNeedsStream);
   if (found.group == nullptr) return call.reply.Integer(0);
+  if (!MayDropPending(call, found, found.group->pending().size() + found.group->consumers().size()))
+    return;
   const Change change(call, found.item, found.key);
   found.stream->DeleteGroup(call.args[3]);
   call.reply.Integer(1);
@@ -208,6 +218,7 @@ void XGroupDelConsumer(Call& call) {
   storage::NamedConsumer* consumer = FromOwnLog(call) ? group.FindConsumer(call.args[4])
                                                       : FindVisibleConsumer(group, call.args[4]);
   if (consumer == nullptr) return call.reply.Integer(0);
+  if (!MayDropPending(call, found, consumer->second.pending.size())) return;
   // The released entries go with the consumer that has the empty name, so release them again.
   std::vector<storage::PendingEntry> released;
   if (call.args[4] == storage::kNoOwner && !call.applying()) {

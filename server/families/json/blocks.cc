@@ -56,6 +56,17 @@ std::string Replaced(std::string_view whole, std::string_view part, std::string_
                                     with);
 }
 
+// Only blocks with a long entry make a chunk long, so a change of any other block needs no sum.
+size_t OversizeOfChunk(const Blocks& blocks, uint32_t block) {
+  const size_t first = block - block % kBlocksPerChunk;
+  const size_t end = std::min(first + kBlocksPerChunk, blocks.part_count() / 2);
+  size_t bytes = 0;
+  for (auto each = static_cast<uint32_t>(first); each < end; ++each) {
+    if (const size_t size = blocks.entries(each).size(); size > kMaxPackedBytes) bytes += size;
+  }
+  return bytes;
+}
+
 }  // namespace
 
 RawBytes AllocateBytes(size_t size) {
@@ -183,9 +194,13 @@ void Blocks::FreeBlock(uint32_t block) {
 void Blocks::Write(uint32_t block, std::string_view part, std::string_view with) {
   Bytes& bytes = blocks_[block].bytes;
   views_.BeforeSplice(2 * size_t{block} + 1, {bytes.view(), part, with});
-  block_sizes_.Remove(bytes.memory_bytes());
+  const size_t size = bytes.view().size();
+  const bool is_oversize = std::max(size, size - part.size() + with.size()) > kMaxPackedBytes;
+  if (is_oversize) chunk_sizes_.Remove(OversizeOfChunk(*this, block));
+  owned_bytes_ -= bytes.memory_bytes();
   bytes.Replace(part, with);
-  block_sizes_.Add(bytes.memory_bytes());
+  owned_bytes_ += bytes.memory_bytes();
+  if (is_oversize) chunk_sizes_.Add(OversizeOfChunk(*this, block));
 }
 
 void Blocks::Link(uint32_t block, uint32_t next_block) {
@@ -214,7 +229,7 @@ Blocks::Container& Blocks::AddContainer(Kind kind, uint32_t id) {
   Container& container = *blocks_[id].container;
   container.named = kind == Kind::kObject;
   container.id = container.root = id;
-  container_bytes_ += container.memory_bytes();
+  owned_bytes_ += container.memory_bytes();
   return container;
 }
 
@@ -239,7 +254,7 @@ std::optional<std::string> Blocks::DissolveIfSmall(uint32_t id) {
 
 void Blocks::FreeContainer(uint32_t id) {
   const std::unique_ptr<Container> container = std::move(blocks_[id].container);
-  container_bytes_ -= container->memory_bytes();
+  owned_bytes_ -= container->memory_bytes();
   for (uint32_t block = id; block != kNoBlock;)
     FreeBlock(std::exchange(block, blocks_[block].next));
 }
@@ -372,18 +387,17 @@ bool Blocks::ClearIndexIfDue(Container& container, size_t added_names) {
   const bool fits = (container.used_slots + added_names) * 8 < size * 7 && size <= wanted * 4;
   if (size == 0 ? wanted == 0 : fits) return false;
 
-  container_bytes_ -= container.memory_bytes();
+  owned_bytes_ -= container.memory_bytes();
   container.slots = std::vector<uint32_t>();  // The old table goes before the new one comes.
   container.slots.resize(storage::AllocatedSize(wanted * sizeof(uint32_t)) / sizeof(uint32_t));
   container.used_slots = 0;
-  container_bytes_ += container.memory_bytes();
+  owned_bytes_ += container.memory_bytes();
   return true;
 }
 
 size_t Blocks::memory_bytes() const {
-  return storage::AllocatedSize(sizeof(Blocks)) + block_sizes_.total_bytes() + container_bytes_ +
-         blocks_.memory_bytes() + order_.memory_bytes() +
-         storage::AllocatedSize(free_.capacity() * sizeof(uint32_t));
+  return storage::AllocatedSize(sizeof(Blocks)) + owned_bytes_ + blocks_.memory_bytes() +
+         order_.memory_bytes() + storage::AllocatedSize(free_.capacity() * sizeof(uint32_t));
 }
 
 uint64_t Blocks::Defragment(uint64_t cursor, storage::Mover& mover) {

@@ -77,7 +77,7 @@ class Blocks {
   uint64_t Defragment(uint64_t cursor, storage::Mover& mover);
 
   size_t chunk_count() const;
-  size_t longest_chunk_bytes() const { return block_sizes_.longest_bytes(kBlocksPerChunk); }
+  size_t longest_chunk_bytes() const { return chunk_sizes_.longest_bytes(); }
   void EncodeChunk(size_t index, std::string& out) const;
 
   // For views. A block is two parts: its successor and its entries.
@@ -130,8 +130,8 @@ class Blocks {
   BlockOrder order_;
   mutable PartViews views_;
   std::vector<uint32_t> free_;
-  storage::RecordSizes block_sizes_;
-  size_t container_bytes_ = 0;
+  size_t owned_bytes_ = 0;              // What the blocks point to.
+  storage::RecordSizes<> chunk_sizes_;  // See OversizeOfChunk.
 };
 
 }  // namespace server::json

@@ -81,6 +81,7 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return {};
   environment_.memory = memory;
   environment_.lacking_bytes = &lack_.bytes;
+  environment_.asked_bytes = &asked_bytes_;
   applying_ = true;
   // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
   uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;

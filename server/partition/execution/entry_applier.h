@@ -30,6 +30,8 @@ class EntryApplier {
   };
   // Stops at an effect that does not fit into `memory`. The caller must then discard the keyspace.
   Lack Apply(const raft::Entry& entry, base::MemoryBudget* memory = nullptr);
+  // The memory that effects such as COPY have asked for since the last call.
+  size_t TakeAskedBytes() { return std::exchange(asked_bytes_, 0); }
   bool applying() const { return applying_; }
   // Returns the index of the entry being applied if it is uncommitted, else 0.
   raft::Index uncommitted_index() const { return uncommitted_index_; }
@@ -60,6 +62,7 @@ class EntryApplier {
   ReceiptReader receipts_;
   Omissions omissions_;
   Lack lack_;
+  size_t asked_bytes_ = 0;
   std::string reply_;  // Reused between effects.
 };
 

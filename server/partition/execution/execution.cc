@@ -101,10 +101,28 @@ inline void Execution::AfterHandler(Flags flags) {
                                 .reply = out.substr(std::min(begin, out.size()))});
 }
 
+namespace {
+
+// Each argument may change one element of a frozen value.
+bool MayPreserve(const Request& request, const storage::Keyspace& keyspace,
+                 base::MemoryBudget* memory) {
+  if (!HasOneKey(*request.command)) return true;
+  const std::string_view key = request.args[static_cast<size_t>(request.command->keys.first)];
+  const storage::Item* item = keyspace.database(request.database).Find(keyspace.Hash(key));
+  return item == nullptr || item->type() == storage::Type::kList ||
+         base::MayAllocate(memory, base::MemoryUse::kWork,
+                           BytesToPreserve(keyspace, item->value_address(), request.args.size()));
+}
+
+}  // namespace
+
 // A large request has reserved its own bytes, but many small elements take far more than those.
 [[gnu::noinline]] std::string_view Execution::WhyNotStored(const Request& request,
                                                            size_t bytes) const {
-  if (request.is_decided || !request.command->Has(kGrows)) return {};
+  if (request.is_decided) return {};
+  if (!environment_.applying && !MayPreserve(request, state_.keyspace(), environment_.memory))
+    return commands::kNoMemoryForCommand;
+  if (!request.command->Has(kGrows)) return {};
   if (admission_.CannotHold(bytes)) return kOutOfMemoryError;
   const size_t overhead =
       request.command->Has(kPacks) ? 0 : request.args.size() * kElementOverheadBytes;

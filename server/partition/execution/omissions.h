@@ -11,7 +11,6 @@
 
 #include "raft/core/types.h"
 #include "server/call/command.h"
-#include "server/call/key_positions.h"
 
 namespace server {
 
@@ -32,6 +31,11 @@ struct LargeKey {
 // Keeps the few largest keys, in descending order.
 void NoteLargeKey(std::vector<LargeKey>& keys, int database, std::string_view name, uint64_t bytes);
 
+// DEL and UNLINK.
+inline bool DeletesKeys(const Command& command) {
+  return command.Has(kWrite) && command.Has(kEachKey) && command.Has(kNeedsNoValue) &&
+         !command.Has(kGrows);
+}
 // Staged values are in the ledger, so they outlive FLUSHALL and the deletion of their key.
 inline bool ChangesStagedValue(const Command& effect) {
   return effect.verb() == Verb::kStage || effect.verb() == Verb::kStoreStaged;

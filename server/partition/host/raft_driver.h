@@ -40,6 +40,7 @@ class RaftDriver final : public raft::StateMachine {
  private:
   // raft::StateMachine
   void Apply(const raft::Entry& entry) override;
+  size_t TakeExtraCost() override { return partition_.applier().TakeAskedBytes(); }
   bool IsPaused() override;
   bool HasRoomFor(const raft::Entry& entry) override;
   void OnCommitted(raft::Index commit) override;

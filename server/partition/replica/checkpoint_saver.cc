@@ -106,6 +106,7 @@ bool CheckpointSaver::ReserveForRecords() {
   if (grant == base::Grant::kNever || base::ReadAwakeNs() - running_->started_ns > kWaitNs) {
     Discard(Outcome::kFailed, "the server lacks " + std::to_string(running_->record_bytes) +
                                   " bytes of memory to encode its longest element");
+    result_->lacks_memory = true;
   }
   return false;
 }
@@ -164,6 +165,7 @@ void CheckpointSaver::FinishAndIngest() {
           if (run->status.error().code == storage::Code::kCorrupt) MarkDamaged();
           result.outcome = Outcome::kFailed;
           result.error = run->status.error().what;
+          result.lacks_memory = run->status.error().code == storage::Code::kNoMemory;
         }
         result.last = run->info.snapshot.last;
         result.keys = run->info.keys;

@@ -49,7 +49,7 @@ class CheckpointSaver {
 
   enum class Outcome {
     kDone,
-    kFailed,   // The disk returned an error, or a long record does not fit into memory.
+    kFailed,   // The disk returned an error, or see Result::lacks_memory.
     kAborted,  // Its state was replaced or did not commit, which says nothing about the disk.
   };
   struct Result {
@@ -59,6 +59,7 @@ class CheckpointSaver {
     uint64_t keys = 0;
     uint64_t bytes = 0;
     uint64_t duration_ms = 0;
+    bool lacks_memory = false;  // It has failed for a long key or record.
   };
   // The outcome of a checkpoint that ended since the last call.
   std::optional<Result> TakeResult();

@@ -94,6 +94,7 @@ void CheckpointSchedule::OnEnded(const CheckpointSaver::Result& result) {
   ticket_.Return();
   if (result.outcome == CheckpointSaver::Outcome::kFailed) {
     failed_ = true;
+    lacks_memory_ = result.lacks_memory;
     // The retry may fail too, so pause for as long as this attempt took. A longer pause would
     // refuse writes long after the disk has recovered.
     const uint64_t now_ms = state_.monotonic_ms();

@@ -49,6 +49,8 @@ class CheckpointSchedule {
   }
   // Whether the last checkpoint failed, ignoring aborted ones. It is retried until it succeeds.
   bool failed() const { return failed_; }
+  // Only a write can end a failure for lack of memory, by deleting the cause.
+  bool stops_writes() const { return failed_ && !lacks_memory_; }
   uint64_t log_bytes_since() const { return retention_.log_bytes(); }
 
   // Called on the shard's thread for each checkpoint that ends.
@@ -76,6 +78,7 @@ class CheckpointSchedule {
   uint64_t retry_at_ms_ = 0;
   uint64_t postponed_until_ms_ = 0;
   bool failed_ = false;
+  bool lacks_memory_ = false;
   bool suspended_ = false;
   bool concluding_ = false;
 };

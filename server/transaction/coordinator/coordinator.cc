@@ -98,7 +98,8 @@ void Coordinator::CleanUp(uint32_t partition, const Overdue& transaction) {
       calls[each] = CallOf({.kind = StepRequest::Kind::kFinish, .id = id});
   }
   context_.sender.Send(
-      std::move(calls), /*until_ms=*/0, [=, this](const StepSender::Replies& replies) {
+      std::move(calls), /*until_ms=*/0, /*may_refuse=*/false,
+      [=, this](const StepSender::Replies& replies) {
         if (std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); }))
           context_.sender.Forget(partition, id);
       });

@@ -14,6 +14,9 @@
 
 namespace server {
 
+inline constexpr std::string_view kNoMemoryToReadError =
+    "OOM The server lacks the memory to read so much from other partitions";
+
 class KeySampler;
 
 // The settings for commands that run in a Workspace.

@@ -393,8 +393,9 @@ void SpanningTransaction::Send(ByPartition<PartitionCall> calls, uint64_t repeat
                                void (SpanningTransaction::*next)(Replies)) {
   for (const auto& [partition, call] : calls) effort_ms_ += call.bytes() / kBytesPerEffortMs;
   if (calls.empty()) return (this->*next)({});
-  undecided_round_ = context_.sender.Send(std::move(calls), slow_ms() + repeat_ms,
-                                          std::bind_front(next, shared_from_this()));
+  undecided_round_ =
+      context_.sender.Send(std::move(calls), slow_ms() + repeat_ms, /*may_refuse=*/repeat_ms == 0,
+                           std::bind_front(next, shared_from_this()));
 }
 
 // For the steps before the decision. Returns false after ending the attempt.

@@ -28,13 +28,14 @@ void StepSender::Submit(uint32_t partition, Deferred command, OnOutcome done) {
 }
 
 std::weak_ptr<const StepSender::Round> StepSender::Send(ByPartition<PartitionCall> calls,
-                                                        uint64_t until_ms,
+                                                        uint64_t until_ms, bool may_refuse,
                                                         std::function<void(Replies)> done) {
   if (calls.empty()) {
     done({});
     return {};
   }
   const auto round = std::make_shared<Round>(Round{{}, std::move(done)});
+  round->may_refuse = may_refuse;
   for (const auto& [partition, call] : calls) round->asked.push_back(partition);
   for (auto& [partition, call] : calls)
     SendUntil(partition, DeferredOf(std::move(call), /*slot=*/0), until_ms, round);
@@ -50,7 +51,13 @@ void StepSender::Send(uint32_t partition, const StepRequest& request,
 void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t until_ms,
                            const std::shared_ptr<Round>& round) {
   SubmitOwn(partition, step, [=, this, call = step.call](const Outcome& outcome) {
-    StepReply reply = DecodeStepReply(outcome);
+    // A reply waits for the other steps, and many transactions may wait at once.
+    const bool fits =
+        !round->may_refuse ||
+        base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, outcome.reply.size());
+    StepReply reply =
+        fits ? DecodeStepReply(outcome)
+             : DecodeStepReply(Outcome::Of(Outcome::Status::kRefused, kNoMemoryToReadError));
     if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {
       return After(kResendAfterMs, [=, this] {
         SendUntil(partition, DeferredOf(*call, /*slot=*/0), until_ms, round);

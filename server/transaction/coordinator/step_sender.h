@@ -25,6 +25,7 @@ class StepSender {
     std::vector<uint32_t> asked;
     std::function<void(Replies)> done;
     Replies replies = {};
+    bool may_refuse = false;
   };
 
   explicit StepSender(const CoordinatorEnvironment& env) : env_(env) {}
@@ -33,9 +34,10 @@ class StepSender {
   // The same for a command of the coordinator, which follows its partition's leader anywhere.
   void SubmitOwn(uint32_t partition, Deferred command, OnOutcome done);
   // Sends the calls in parallel. One that fails is repeated until `until_ms` on the slow clock.
+  // With `may_refuse`, a step fails if its reply does not fit into memory.
   // The result expires after `done` was called.
   std::weak_ptr<const Round> Send(ByPartition<PartitionCall> calls, uint64_t until_ms,
-                                  std::function<void(Replies)> done);
+                                  bool may_refuse, std::function<void(Replies)> done);
   void Send(
       uint32_t partition, const StepRequest& request,
       std::function<void(StepReply)> done = [](const StepReply&) {});

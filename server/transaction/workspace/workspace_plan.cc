@@ -21,8 +21,6 @@ namespace {
 
 constexpr std::string_view kOtherKeysError =
     "ERR The script names other undeclared keys each time that it runs: declare them";
-constexpr std::string_view kNoMemoryToReadError =
-    "OOM The server lacks the memory to read so much from other partitions";
 
 // Decides from the progress of an attempt's runs how the next one gets what it lacks.
 class Pace {

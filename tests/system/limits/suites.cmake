@@ -10,12 +10,16 @@ set(long ${python} tests/system/limits/long_elements.py ${server})
 loom_test(limits.walk_cache 900 ${walk} --limit-mb 128 --clients 100 --every 11)
 loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 --profile store --nodes 3
           --kinds cluster keys list)
+# These commands collect their replies from other nodes.
+loom_test(limits.walk_gathering 900 ${walk} --limit-mb 192 --profile store --nodes 3 --forms crowd
+          --commands sort_ro cache.report|hot --kinds list keys)
 loom_test(limits.each_type 900 ${carry} --value-mb 3 --steps save restart backup restore)
 # A copy of this value would exceed the extra memory that passes.
 loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types list)
 # This one is small in the file.
 loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 56 --types bloom --steps restore)
 loom_test(limits.small_container 900 ${small})
+loom_test(limits.later_effects 900 ${python} tests/system/limits/later_effects.py ${server} --limit-mb 128)
 loom_test(limits.long_elements 900 ${long} --limit-mb 128)
 loom_test(limits.long_elements_cluster 900 ${long} --limit-mb 160 --nodes 3 --types list json)
 

@@ -41,7 +41,7 @@ void Succeed(Replica& replica, const Words& words) {
 }
 
 size_t ReviewedBytes(Replica& replica) {
-  for (int round = 0; round < 10; ++round) replica.keyspace.ReviewLongRecords();
+  for (int round = 0; round < 20; ++round) replica.keyspace.ReviewLongRecords();
   return replica.keyspace.record_memory().to_read;
 }
 
@@ -72,6 +72,24 @@ TEST_CASE("long records: a keyspace knows what its parsers hold, until the eleme
     Succeed(replica, way.remove);
     CHECK(ReviewedBytes(replica) == 0);
   }
+}
+
+TEST_CASE("long records: ordinary elements beside a long one do not count") {
+  const std::string text(kLongBytes, 'x');
+  const std::string usual = '"' + std::string(3000, 'x') + '"';
+  Replica replica(1);
+  Succeed(replica, {"json.set", "json", "$", "[]"});
+  for (int i = 0; i < 5000; ++i) {
+    Succeed(replica, {"json.arrappend", "json", "$", usual});
+    Succeed(replica, {"rpush", "list", usual});
+  }
+  CHECK(ReviewedBytes(replica) == 0);
+  Succeed(replica, {"json.arrappend", "json", "$", '"' + text + '"'});
+  Succeed(replica, {"rpush", "list", text});
+  CHECK(ReviewedBytes(replica) < 4 * kLongBytes);
+  Succeed(replica, {"json.del", "json", "$[-1]"});
+  Succeed(replica, {"rpop", "list"});
+  CHECK(ReviewedBytes(replica) == 0);
 }
 
 TEST_CASE("long records: they are followed through renaming, and through other databases") {

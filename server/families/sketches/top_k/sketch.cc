@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "server/families/sketches/top_k/decay.h"
 #include "storage/rdb/module_data.h"
+#include "storage/types/record_sizes.h"
 #include "storage/types/size_class.h"
 
 namespace server::top_k {
@@ -200,10 +201,10 @@ void Sketch::SetCount(size_t index, uint32_t count) {
 Sketch::Entry Sketch::Replace(size_t index, Entry entry) {
   Preserve(index);
   if (entry.count > 0) ++listed_;
-  item_sizes_.Add(storage::AllocatedSize(entry.bytes.size()));
+  item_bytes_ += storage::AllocatedSize(entry.bytes.size());
   Entry old = std::exchange(heap_[index], std::move(entry));
   if (old.count > 0) --listed_;
-  item_sizes_.Remove(storage::AllocatedSize(old.bytes.size()));
+  item_bytes_ -= storage::AllocatedSize(old.bytes.size());
   if (journal() != nullptr)
     journal()->Add([index, old](FamilyValue& value) { AsSketch(value).Replace(index, old); });
   return old;
@@ -219,10 +220,20 @@ void Sketch::Swap(size_t index, size_t other) {
 
 size_t Sketch::memory_bytes() const {
   return storage::AllocatedSize(sizeof(Sketch)) + tables().allocated_bytes() +
-         storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_sizes_.total_bytes();
+         storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_bytes_;
 }
 
-size_t Sketch::longest_piece_bytes() const { return item_sizes_.longest_bytes(kEntriesPerChunk); }
+// Adding an item takes as long as this.
+size_t Sketch::longest_piece_bytes() const {
+  if (item_bytes_ < storage::kLongRecordBytes) return item_bytes_;
+  size_t longest = 0;
+  size_t bytes = 0;
+  for (size_t index = 0; index < heap_.size(); ++index) {
+    bytes = (index % kEntriesPerChunk == 0 ? 0 : bytes) + heap_[index].bytes.size();
+    longest = std::max(longest, bytes);
+  }
+  return longest;
+}
 
 // The head, little-endian:
 //   k u64 | width u64 | depth u64 | decay f64 | draws u32

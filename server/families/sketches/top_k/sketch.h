@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "server/families/paged_value.h"
-#include "storage/types/record_sizes.h"
 
 namespace server::top_k {
 
@@ -86,7 +85,7 @@ class Sketch final : public PagedValue {
   uint32_t draws_ = 0;  // The state of the random generator.
   std::vector<Entry> heap_;
   size_t listed_ = 0;
-  storage::RecordSizes item_sizes_;
+  size_t item_bytes_ = 0;
 };
 
 }  // namespace server::top_k

@@ -89,7 +89,7 @@ class VectorSet final : public storage::FamilyValue {
   SegmentedArray<Names::iterator> slots_;
   uint64_t insertions_ = 0;  // Its hash gives a new node's level.
   size_t attribute_count_ = 0;
-  storage::RecordSizes element_sizes_;
+  storage::RecordSizes<16 << 10> element_sizes_;
   mutable PartViews views_;
   mutable std::vector<DigestView*> digest_views_;
 };
