@@ -192,11 +192,12 @@ void Replica::Truncated(const Core::Truncation& truncation) {
 // on it. A follower executes only committed entries.
 void Replica::Execute() {
   constexpr size_t kBytesPerFlush = 256 << 10;
+  constexpr size_t kBytesPerFlushMax = 2 << 20;
   constexpr size_t kBytesPerRead = 32 << 10;  // Each read is executed completely.
   const bool leads = core_.role() == Role::kLeader;
-  // A follower acknowledges entries before it applies them. So it keeps pace with what arrives.
+  // A follower acknowledges entries before it applies them. So it tries to keep pace with them.
   const size_t bytes_max =
-      std::clamp(std::exchange(arrived_bytes_, 0), kBytesPerFlush, 8 * kBytesPerFlush);
+      std::clamp(std::exchange(arrived_bytes_, 0), kBytesPerFlush, kBytesPerFlushMax);
   size_t done_bytes = 0;
   more_to_apply_ = postponed_ = false;
   while (!rebuilding_ && !postponed_) {

@@ -48,7 +48,7 @@ void ShardHealth::PublishStats() {
   uint64_t log_bytes = 0;
   checkpoint_failed_ = false;
   for (const auto& host : hosts_.all()) {
-    checkpoint_failed_ = checkpoint_failed_ || host->checkpoints().failed();
+    checkpoint_failed_ = checkpoint_failed_ || host->checkpoints().stops_writes();
     to_apply = std::max(to_apply, EntriesToApply(*host));
     bytes += host->keyspace().memory_bytes();
     if (host->logged() && !log_.failed()) log_bytes += host->checkpoints().log_bytes_since();

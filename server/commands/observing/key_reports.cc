@@ -24,10 +24,11 @@ using KeyReportWriter = std::function<void(const ClusterKeyReport&, resp::Writer
 using TrackingAction = ReportRequest::Action;
 
 void ReplyWithKeyReport(SessionCall& call, Topic topic, KeyReportWriter write) {
-  constexpr size_t kBytesPerNode = 128 << 10;  // Its report is held until all have answered.
-  auto memory = std::make_shared<base::Reservation>(call.node.state.memory, base::MemoryUse::kWork);
-  if (!memory->Cover(kBytesPerNode * call.node.topology()->nodes.size()))
-    return call.reply.Error(kNoMemoryForCommand);
+  constexpr size_t kBytesPerPeer = 128 << 10;  // Its report is held until all have answered.
+  auto memory =
+      std::make_shared<base::Reservation>(call.node.state.memory, base::MemoryUse::kUpkeep);
+  const size_t peers = std::max<size_t>(call.node.topology()->nodes.size(), 1) - 1;
+  if (!memory->Cover(kBytesPerPeer * peers)) return call.reply.Error(kNoMemoryForCommand);
   GatherKeyReport(call.node, {topic},
                   [memory, write = std::move(write), answer = call.session.Defer(),
                    version = call.reply.version(), user = call.session.login.rights,

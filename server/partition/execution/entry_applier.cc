@@ -117,6 +117,10 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
     if (lack_.bytes != 0) break;
   }
   assert(reader.valid() && "an effect in the log does not parse");
+  // The next entry may need as much again, before another thread has freed what this one deleted.
+  if (state_.keyspace().has_garbage() &&
+      !base::MayAllocate(memory, base::MemoryUse::kUpkeep, asked_bytes_))
+    state_.keyspace().TakeGarbage().reset();
   applying_ = false;
   uncommitted_index_ = 0;
   return std::exchange(lack_, {});

@@ -40,7 +40,7 @@ std::vector<Setting> StorageRows() {
       {"stop-writes-on-bgsave-error", When::kShared, "yes",
        BoolKind{&Settings::stop_writes_on_bgsave_error},
        "If there are save points, refuse a partition's writes with `MISCONF` while its checkpoint "
-       "fails. It is retried every 5 seconds."},
+       "fails, unless it lacks memory. It is retried every 5 seconds."},
       {"wal-segment-size", When::kAtStart, "64mb",
        MemoryKind{&Settings::wal_segment_size, kMegabyte, kGigabyte},
        "Size of one file of the write-ahead log."},

@@ -223,7 +223,7 @@ size_t Sketch::memory_bytes() const {
          storage::AllocatedSize(heap_.size() * sizeof(Entry)) + item_bytes_;
 }
 
-// Adding an item takes as long as this.
+// This is O(k), like adding an item.
 size_t Sketch::longest_piece_bytes() const {
   if (item_bytes_ < storage::kLongRecordBytes) return item_bytes_;
   size_t longest = 0;
