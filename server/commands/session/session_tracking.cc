@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -77,13 +78,31 @@ bool Overlap(std::string_view a, std::string_view b) {
   return a.starts_with(b) || b.starts_with(a);
 }
 
+// Sorting puts each prefix directly before those that begin with it.
+std::set<std::string_view> OverlappingPrefixes(const Options& options, const Tracker* before) {
+  std::vector<std::string_view> all(options.prefixes.begin(), options.prefixes.end());
+  if (before != nullptr) all.insert(all.end(), before->prefixes.begin(), before->prefixes.end());
+  std::ranges::sort(all);
+  std::set<std::string_view> overlapping;
+  for (size_t shortest = 0, at = 1; at < all.size(); ++at) {
+    if (all[at].starts_with(all[shortest])) {
+      overlapping.insert({all[shortest], all[at]});
+    } else {
+      shortest = at;
+    }
+  }
+  return overlapping;
+}
+
 std::string PrefixError(const Options& options, const Tracker* before) {
   const auto text = [](std::string_view prefix, std::string_view other, std::string_view which) {
     return "ERR Prefix '" + Excerpt(prefix) + "' overlaps with " + std::string(which) +
            " prefix '" + Excerpt(other) + "'. Prefixes for a single client must not overlap.";
   };
+  const std::set<std::string_view> overlapping = OverlappingPrefixes(options, before);
   for (size_t i = 0; i < options.prefixes.size(); ++i) {
     const std::string& prefix = options.prefixes[i];
+    if (!overlapping.contains(prefix)) continue;
     if (before != nullptr) {
       for (const std::string& other : before->prefixes) {
         if (Overlap(other, prefix)) return text(prefix, other, "an existing");
