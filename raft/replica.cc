@@ -195,9 +195,12 @@ void Replica::Execute() {
   constexpr size_t kBytesPerFlushMax = 2 << 20;
   constexpr size_t kBytesPerRead = 32 << 10;  // Each read is executed completely.
   const bool leads = core_.role() == Role::kLeader;
-  // A follower acknowledges entries before it applies them. So it tries to keep pace with them.
-  const size_t bytes_max =
-      std::clamp(std::exchange(arrived_bytes_, 0), kBytesPerFlush, kBytesPerFlushMax);
+  // A follower acknowledges entries before it applies them. Once they take much memory, it tries to
+  // keep pace with those that arrive.
+  const size_t arrived_bytes = std::exchange(arrived_bytes_, 0);
+  const size_t bytes_max = core_.log().window_bytes() > 2 * kBytesPerFlushMax
+                               ? std::clamp(arrived_bytes, kBytesPerFlush, kBytesPerFlushMax)
+                               : kBytesPerFlush;
   size_t done_bytes = 0;
   more_to_apply_ = postponed_ = false;
   while (!rebuilding_ && !postponed_) {

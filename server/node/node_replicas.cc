@@ -136,7 +136,7 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   // Both nodes may handle them in one event loop iteration.
   raft::Core::Options& core = options.partition.raft;
   core.catch_up_bytes_max =
-      std::clamp<size_t>(LogMemoryOf(settings_) / 8 / partitions, 4 << 10, 512 << 10);
+      std::clamp<size_t>(LogMemoryOf(settings_) / 8 / partitions, 4 << 10, 256 << 10);
   core.append_bytes_max = std::min(core.append_bytes_max, core.catch_up_bytes_max);
   // Without a log on disk, a partition may need all of wal-memory-size during a snapshot.
   if (!settings_.appendonly && id != kControlGroup) core.window_bytes_max = SIZE_MAX / 2;
