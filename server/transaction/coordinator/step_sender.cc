@@ -51,13 +51,12 @@ void StepSender::Send(uint32_t partition, const StepRequest& request,
 void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t until_ms,
                            const std::shared_ptr<Round>& round) {
   SubmitOwn(partition, step, [=, this, call = step.call](const Outcome& outcome) {
-    // A reply waits for the other steps, and many transactions may wait at once.
-    const bool fits =
-        !round->may_refuse ||
-        base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, outcome.reply.size());
-    StepReply reply =
-        fits ? DecodeStepReply(outcome)
-             : DecodeStepReply(Outcome::Of(Outcome::Status::kRefused, kNoMemoryToReadError));
+    StepReply reply = DecodeStepReply(outcome);
+    // A reply waits for the other steps, and many transactions may wait at once. The memory for
+    // pieces was reserved before they were requested, unless they are only passed on.
+    if (round->may_refuse && reply.pieces.empty() &&
+        !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, outcome.reply.size()))
+      reply = DecodeStepReply(Outcome::Of(Outcome::Status::kRefused, kNoMemoryToReadError));
     if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {
       return After(kResendAfterMs, [=, this] {
         SendUntil(partition, DeferredOf(*call, /*slot=*/0), until_ms, round);

@@ -40,11 +40,11 @@ def parts_of(text: bytes) -> list[bytes]:
 class FullStore:
     def __init__(self, options: argparse.Namespace, fleet: Deployment, kind: str) -> None:
         self.options, self.fleet, self.home = options, fleet, fleet.servers[0]
+        self.store_longest_key()
         size = options.limit_mb * MB // 8 - 1000
         for command in WRITES[kind]((TEXT * (size // len(TEXT) + 1))[:size]):
             # A cluster's nodes announce their free memory a moment after a large write.
             wait_until(lambda: self.is_accepted(command), options.timeout, f"{command[0]} is accepted")
-        self.store_longest_key()
         self.digest = self.home.call("DEBUG", "DIGEST-VALUE", KEY)
         self.fillers = 0
 
@@ -57,7 +57,7 @@ class FullStore:
         key = TEXT[:int(self.home.info("memory")["maxmemory_process"]) // 1024]
         self.home.call("SET", key, 1)
         key += b"x"
-        for command in ("SET", key, 1), ("RENAME", KEY, key), ("EVAL", "redis.call('incr', KEYS[1])", 1, key):
+        for command in ("SET", key, 1), ("RENAME", key[:-1], key), ("EVAL", "redis.call('incr', KEYS[1])", 1, key):
             if self.is_accepted(command):
                 raise RuntimeError(f"{command[0]} has created a key of {len(key)} bytes")
 
@@ -116,7 +116,7 @@ def main() -> int:
     for kind in options.types:
         step, peaks = "write", []
         try:
-            with fixture.contained(options, **shape) as fleet:
+            with fixture.contained(options, "--verify-interval", "0", **shape) as fleet:
                 fixture.start(fleet)
                 store = FullStore(options, fleet, kind)
                 for step in "fill", "save", "restart", *(("verify", "split") if shape else ()), "compare", "delete":
