@@ -90,6 +90,7 @@ class Copier {
       return false;
     }
     const bool is_last = transit.value->Encode(std::max(bytes_left(), kPieceBytesMin), piece.bytes);
+    transit.record_memory.Settle();
     if (is_last) transit.record_memory.ShrinkTo(0);
     ++transit.cursor;
     piece.cursor = is_last ? 0 : transit.cursor;

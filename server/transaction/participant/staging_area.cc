@@ -13,10 +13,9 @@ std::string_view StagingArea::Add(const StagedPiece& piece) {
   if (begins && value.exists()) Drop(piece.name);  // An earlier attempt has left it.
   const uint64_t room =
       partition_.services().RoomOnReplicas(partition_.id(), partition_.keyspace().memory_bytes());
-  const uint64_t needed =
-      begins ? piece.memory_bytes : piece.bytes.size() + value.BytesToEndRecord();
-  if (needed > room ||
-      !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWrite, needed))
+  const uint64_t needed = begins ? piece.memory_bytes : piece.bytes.size();
+  if (needed > room || !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWrite,
+                                          needed + value.BytesToEndRecord()))
     return "OOM The destination's nodes lack the memory for a second copy of this value";
   if (begins && piece.size <= UINT32_MAX) value.Begin(piece.size);
   if (!value.exists() || value.added_bytes() != piece.offset || !value.Add(piece.bytes)) {

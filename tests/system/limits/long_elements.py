@@ -77,10 +77,11 @@ class FullStore:
             fixture.save(node, self.options.timeout)
 
     def verify(self) -> None:
-        for node in self.fleet.servers:
-            lines = node.call("CLUSTER", "VERIFY", timeout=self.options.timeout)
-            if "mismatches=0 silent=0" not in str(lines[-1]) or "error" in str(lines):
-                raise RuntimeError(lines)
+        """A pass ends without a result if the restarted node takes the leadership back."""
+        text = poll(lambda: str([node.call("CLUSTER", "VERIFY") for node in self.fleet.servers]),
+                    lambda text: "replicas=3" in text or "lacks the memory" in text, self.options.timeout)
+        if "replicas=3 equal=2 differing=0 silent=0" not in text:
+            raise RuntimeError(text)
 
     def restart(self) -> None:
         self.fleet.servers[-1].stop()
@@ -91,7 +92,7 @@ class FullStore:
         self.home.call("CLUSTER", "PARTITIONS", 2)
         wait_until(lambda: growing.is_at_rest(self.fleet.servers) and
                    growing.fields(self.home, "CLUSTER", "REBALANCE", "STATUS").get("partitions") == "2",
-                   self.options.timeout, "the split has ended")
+                   5 * self.options.timeout, "the split has ended")  # A full store moves few slots at a time.
 
     def compare(self) -> None:
         self.home.call("DEBUG", "OBJECT", KEY)

@@ -181,6 +181,7 @@ void SlotCopier::ReadLarge(bool walks) {
                     .access = frozen_->access};
     const bool is_last =
         frozen_->value->Encode((piece_bytes() - effort) * frozen_->bytes_per_effort, piece.data[0]);
+    frozen_->record_memory.Settle();  // Counted twice, it could block a target on this node.
     piece.kind = is_last ? KeyChange::Kind::kPublish : KeyChange::Kind::kAdd;
     frozen_->read_bytes += piece.data[0].size();
     effort += piece.bytes() / frozen_->bytes_per_effort;

@@ -38,11 +38,12 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
   if (const auto* pieces =
           keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotPiecesKey)))
     bytes += pieces->string().size();
-  bytes += storage::StagedValue(keyspace, kSlotStagedName).BytesToEndRecord();
+  // This copy is brief, so it does not count as data.
+  const uint64_t record_bytes = storage::StagedValue(keyspace, kSlotStagedName).BytesToEndRecord();
   const uint64_t room =
       partition.services().RoomOnReplicas(partition.id(), keyspace.memory_bytes());
-  return bytes <= room &&
-         base::MayAllocate(partition.options().memory, base::MemoryUse::kUpkeep, bytes);
+  return bytes <= room && base::MayAllocate(partition.options().memory, base::MemoryUse::kUpkeep,
+                                            bytes + record_bytes);
 }
 
 ChunkStatus Store(Partition& partition, SlotChunk chunk) {
