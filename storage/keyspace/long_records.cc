@@ -59,10 +59,10 @@ void LongRecords::OnChanged(uint64_t key_hash, const Item& item) {
 }
 
 void LongRecords::Review(const Keyspace& keyspace) {
-  constexpr int kKeysAtOnce = 16;
+  constexpr int kKeysPerReview = 16;
   if (keyspace.has_undo_log()) return;  // A deleted value may return.
   auto hash = key_hashes_.lower_bound(next_hash_);
-  for (int count = 0; count < kKeysAtOnce && hash != key_hashes_.end(); ++count) {
+  for (int count = 0; count < kKeysPerReview && hash != key_hashes_.end(); ++count) {
     RecordMemory memory;
     // MOVE and SWAPDB keep the hash.
     const auto look_in = [&](int database) {
