@@ -78,9 +78,13 @@ class FullStore:
 
     def verify(self) -> None:
         """A pass ends without a result if the restarted node takes the leadership back."""
-        text = poll(lambda: str([node.call("CLUSTER", "VERIFY") for node in self.fleet.servers]),
-                    lambda text: "replicas=3" in text or "lacks the memory" in text, self.options.timeout)
-        if "replicas=3 equal=2 differing=0 silent=0" not in text:
+        def run_pass() -> str:
+            return str([node.call("CLUSTER", "VERIFY") for node in self.fleet.servers])
+
+        def has_result(text: str) -> bool:
+            return "replicas=3" in text or "lacks the memory" in text
+
+        if "replicas=3 equal=2 differing=0 silent=0" not in (text := poll(run_pass, has_result, self.options.timeout)):
             raise RuntimeError(text)
 
     def restart(self) -> None:
