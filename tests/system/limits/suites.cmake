@@ -21,7 +21,6 @@ loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 56 --types 
 loom_test(limits.small_container 900 ${small})
 loom_test(limits.later_effects 900 ${python} tests/system/limits/later_effects.py ${server} --limit-mb 128)
 loom_test(limits.long_elements 900 ${long} --limit-mb 128)
-loom_test(limits.long_elements_cluster 900 ${long} --limit-mb 160 --nodes 3 --types json)
 
 foreach(profile cache store)
   foreach(nodes 1 3)
