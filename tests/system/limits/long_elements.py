@@ -44,22 +44,24 @@ class FullStore:
         size = options.limit_mb * MB // 8 - 1000
         for command in WRITES[kind]((TEXT * (size // len(TEXT) + 1))[:size]):
             # A cluster's nodes announce their free memory a moment after a large write.
-            wait_until(lambda: self.is_accepted(command), options.timeout, f"{command[0]} is accepted")
+            wait_until(lambda: not self.error_of(command), options.timeout, f"{command[0]} is accepted")
         self.digest = self.home.call("DEBUG", "DIGEST-VALUE", KEY)
         self.fillers = 0
 
-    def is_accepted(self, command: Command) -> bool:
+    def error_of(self, command: Command) -> str:
+        """It is empty if the command succeeds."""
         with resp.Connection(self.home.port, timeout=self.options.timeout) as client:
             client.send(*command)
-            return not isinstance(client.read_or_error(), resp.ReplyError)
+            reply = client.read_or_error()
+            return str(reply) if isinstance(reply, resp.ReplyError) else ""
 
     def store_longest_key(self) -> None:
         key = TEXT[:int(self.home.info("memory")["maxmemory_process"]) // 1024]
         self.home.call("SET", key, 1)
         key += b"x"
         for command in ("SET", key, 1), ("RENAME", key[:-1], key), ("EVAL", "redis.call('incr', KEYS[1])", 1, key):
-            if self.is_accepted(command):
-                raise RuntimeError(f"{command[0]} has created a key of {len(key)} bytes")
+            if "The key is too long" not in (error := self.error_of(command)):
+                raise RuntimeError(f"{command[0]} with a key of {len(key)} bytes: {error or 'accepted'}")
 
     def fill(self) -> None:
         """Refusals may stem from buffers that are freed soon, so it ends only after several."""
