@@ -29,9 +29,8 @@ bool AllowsAll(const acl::User& user, const Subscriptions& subscriptions) {
 // True if every password of `before` also works for `now`.
 bool KeepsPasswords(const acl::User& before, const acl::User& now) {
   return !before.no_password() && now.enabled() &&
-         std::ranges::all_of(before.passwords(), [&](const std::string& hash) {
-           return std::ranges::find(now.passwords(), hash) != now.passwords().end();
-         });
+         std::ranges::all_of(before.PasswordHashes(),
+                             [&](const std::string& hash) { return now.HasPasswordHash(hash); });
 }
 
 }  // namespace

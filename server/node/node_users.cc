@@ -35,10 +35,6 @@ bool AllowsAllChannels(const Settings& settings) {
   return settings.acl_pubsub_default == AclPubsubDefault::kAllChannels;
 }
 
-bool HasPassword(const acl::User& user, const std::string& hash) {
-  return std::ranges::find(user.passwords(), hash) != user.passwords().end();
-}
-
 std::string ReadFile(const std::string& path, std::string& text) {
   const std::string failure = "Error loading ACLs, opening file '" + path + "': ";
   const auto bytes = storage::SystemDisk().ReadAll(path);
@@ -137,8 +133,8 @@ void NodeUsers::NoteRemoved(const acl::Users& before, const acl::Users& now) {
   for (const auto& [name, user] : before.all()) {
     const acl::UserPtr same = now.Find(name);
     if (same == nullptr || same == user) continue;
-    for (const std::string& hash : user->passwords()) {
-      if (!HasPassword(*same, hash)) removed_.push_back({name, hash});
+    for (const std::string& hash : user->PasswordHashes()) {
+      if (!same->HasPasswordHash(hash)) removed_.push_back({name, hash});
     }
   }
   while (removed_.size() > kKeptMax) removed_.pop_front();
@@ -157,7 +153,7 @@ bool NodeUsers::EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) c
     users = before;
     if (!users.Set(password->user, rules).empty() || !edit(users).empty()) continue;
     const acl::UserPtr edited = users.Find(password->user);
-    if (edited == nullptr || !HasPassword(*edited, password->hash)) return true;
+    if (edited == nullptr || !edited->HasPasswordHash(password->hash)) return true;
   }
   return false;
 }

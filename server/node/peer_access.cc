@@ -34,7 +34,7 @@ std::set<std::string> AdmittingHashes(const acl::Users& users, const DefinitionS
   const bool needs_others = hashes.empty() && !MayChangeUsers(*users.default_user());
   for (const auto& [name, user] : users.all()) {
     if (name == acl::kDefaultUser ? user->enabled() : needs_others && MayChangeUsers(*user))
-      hashes.insert(user->passwords().begin(), user->passwords().end());
+      for (std::string& hash : user->PasswordHashes()) hashes.insert(std::move(hash));
   }
   return hashes;
 }

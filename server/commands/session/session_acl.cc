@@ -107,8 +107,9 @@ void AclGetUser(SessionCall& call) {
   reply.Set(flags.size());
   for (const std::string_view flag : flags) reply.Bulk(flag);
   reply.Bulk("passwords");
-  reply.Array(user->passwords().size());
-  for (const std::string& hash : user->passwords()) reply.Bulk(hash);
+  const std::vector<std::string> hashes = user->PasswordHashes();
+  reply.Array(hashes.size());
+  for (const std::string& hash : hashes) reply.Bulk(hash);
   ReplyPermissions(reply, user->selectors().front());
   reply.Bulk("selectors");
   reply.Array(user->selectors().size() - 1);

@@ -1,7 +1,6 @@
 #include "server/platform/acl/selector.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/ascii.h"
 #include "server/platform/config/glob.h"
@@ -38,13 +37,6 @@ uint8_t AccessOf(std::string_view letters) {
   return access;
 }
 
-// Ignores case.
-bool Names(const std::vector<std::string>& arguments, std::string_view given) {
-  return std::any_of(arguments.begin(), arguments.end(), [&](const std::string& argument) {
-    return base::ToLower(argument) == base::ToLower(given);
-  });
-}
-
 }  // namespace
 
 bool HasSpaces(std::string_view text) {
@@ -56,10 +48,10 @@ std::string_view Selector::Apply(const Catalogue& commands, std::string_view rul
   const std::string word = base::ToLower(rule);
   if (word == "allkeys" || word == "~*" || word == "resetkeys") {
     all_keys_ = word != "resetkeys";
-    keys_.clear();
+    keys_.Clear();
   } else if (word == "allchannels" || word == "&*" || word == "resetchannels") {
     all_channels_ = word != "resetchannels";
-    channels_.clear();
+    channels_.Clear();
   } else if (word == "allcommands" || word == "+@all") {
     SetAll(true);
   } else if (word == "nocommands" || word == "-@all") {
@@ -87,13 +79,7 @@ std::string_view Selector::AddKeys(std::string_view rule) {
   if (access == 0) return kSyntaxError;
   const std::string_view glob = rule.substr(std::min(tilde + 1, rule.size()));
   if (HasSpaces(glob)) return kSyntaxError;
-  const auto same = std::find_if(keys_.begin(), keys_.end(),
-                                 [&](const KeyPattern& pattern) { return pattern.glob == glob; });
-  if (same != keys_.end()) {
-    same->access |= access;
-  } else {
-    keys_.push_back({std::string(glob), access});
-  }
+  keys_.Add(glob, access);
   return {};
 }
 
@@ -101,8 +87,7 @@ std::string_view Selector::AddChannels(std::string_view rule) {
   if (all_channels_) return kAllChannelsAlready;
   const std::string_view glob = rule.substr(1);
   if (HasSpaces(glob)) return kSyntaxError;
-  const bool known = std::find(channels_.begin(), channels_.end(), glob) != channels_.end();
-  if (!known) channels_.emplace_back(glob);
+  channels_.Add(glob);
   return {};
 }
 
@@ -140,8 +125,7 @@ std::string_view Selector::AllowFirstArgument(const Catalogue& commands, std::st
     Set(commands, *subcommand, true);
     return {};
   }
-  std::vector<std::string>& allowed = first_arguments_[*id];
-  if (!Names(allowed, argument)) allowed.emplace_back(argument);
+  first_arguments_[*id].Add(base::ToLower(argument));
   return {};
 }
 
@@ -149,7 +133,7 @@ void Selector::SetAll(bool allowed) {
   allowed ? allowed_.set() : allowed_.reset();
   all_commands_ = from_all_ = allowed;
   first_arguments_.clear();
-  command_rules_.clear();
+  command_rules_.Clear();
 }
 
 void Selector::Set(const Catalogue& commands, CommandId id, bool allowed) {
@@ -163,30 +147,29 @@ bool Selector::AllowsCommand(const Attempt& attempt, const CommandEntry& entry) 
   if (allowed_[attempt.command] || entry.always_allowed) return true;
   const auto found = first_arguments_.find(attempt.command);
   if (found == first_arguments_.end() || attempt.args.size() < 2) return false;
-  return Names(found->second, attempt.args[1]);
+  return found->second.Contains(base::ToLower(attempt.args[1]));
 }
 
 bool Selector::AllowsKey(std::string_view key, const KeyUse& use) const {
-  return all_keys_ || std::any_of(keys_.begin(), keys_.end(), [&](const KeyPattern& pattern) {
-           if ((pattern.access & use.access) != use.access || !GlobMatch(pattern.glob, key))
-             return false;
+  return all_keys_ || std::ranges::any_of(keys_.by_text(), [&](const auto& pattern) {
+           const auto& [glob, rule] = pattern;
+           if ((rule.flags & use.access) != use.access || !GlobMatch(glob, key)) return false;
            // A final star matches whatever follows, unless it is escaped and so matches no space.
            return !use.is_prefix ||
-                  (pattern.glob.ends_with('*') && GlobMatch(pattern.glob, std::string(key) + ' '));
+                  (glob.ends_with('*') && GlobMatch(glob, std::string(key) + ' '));
          });
 }
 
 bool Selector::AllowsAllKeys(uint8_t access) const {
-  return all_keys_ || std::any_of(keys_.begin(), keys_.end(), [&](const KeyPattern& pattern) {
-           return pattern.glob == "*" && (pattern.access & access) == access;
-         });
+  const auto star = keys_.by_text().find("*");
+  return all_keys_ || (star != keys_.by_text().end() && (star->second.flags & access) == access);
 }
 
 bool Selector::AllowsChannel(std::string_view channel, bool is_pattern) const {
-  return all_channels_ ||
-         std::any_of(channels_.begin(), channels_.end(), [&](const std::string& glob) {
-           return is_pattern ? glob == channel : GlobMatch(glob, channel);
-         });
+  if (all_channels_) return true;
+  if (is_pattern) return channels_.Contains(channel);
+  return std::ranges::any_of(
+      channels_.by_text(), [&](const auto& pattern) { return GlobMatch(pattern.first, channel); });
 }
 
 Verdict Selector::Check(const Catalogue& commands, const Attempt& attempt) const {
@@ -208,28 +191,28 @@ Verdict Selector::Check(const Catalogue& commands, const Attempt& attempt) const
 
 // A rule decides anew about all that an earlier rule of the same name covers, and a rule for a
 // command about its subcommands and first arguments. So those rules are dropped.
-void Selector::NoteCommandRule(std::string rule) {
-  const std::string name = rule.substr(1);
-  const std::string parts = name + "|";
-  std::erase_if(command_rules_, [&](std::string_view earlier) {
-    return earlier.substr(1) == name || earlier.substr(1).starts_with(parts);
-  });
-  command_rules_.push_back(std::move(rule));
+void Selector::NoteCommandRule(std::string_view rule) {
+  const std::string name(rule.substr(1));
+  command_rules_.Remove(name);
+  command_rules_.RemoveWithPrefix(name + "|");
+  command_rules_.Add(name, rule[0] == '+' ? 1 : 0);
 }
 
 std::string Selector::CommandsText() const {
   std::string text = from_all_ ? "+@all" : "-@all";
-  for (const std::string& rule : command_rules_) text.append(" ").append(rule);
+  for (const auto* rule : command_rules_.InOrder())
+    text.append(rule->second.flags != 0 ? " +" : " -").append(rule->first);
   return text;
 }
 
 std::string Selector::KeysText() const {
   if (all_keys_) return "~*";
   std::string text;
-  for (const KeyPattern& pattern : keys_) {
+  for (const auto* pattern : keys_.InOrder()) {
+    const uint8_t access = pattern->second.flags;
     if (!text.empty()) text += ' ';
-    text += pattern.access == kReads ? "%R~" : pattern.access == kWrites ? "%W~" : "~";
-    text += pattern.glob;
+    text += access == kReads ? "%R~" : access == kWrites ? "%W~" : "~";
+    text += pattern->first;
   }
   return text;
 }
@@ -237,7 +220,8 @@ std::string Selector::KeysText() const {
 std::string Selector::ChannelsText() const {
   if (all_channels_) return "&*";
   std::string text;
-  for (const std::string& glob : channels_) text += (text.empty() ? "&" : " &") + glob;
+  for (const auto* pattern : channels_.InOrder())
+    text += (text.empty() ? "&" : " &") + pattern->first;
   return text;
 }
 

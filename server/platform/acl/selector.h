@@ -8,9 +8,9 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "server/platform/acl/catalogue.h"
+#include "server/platform/acl/rule_set.h"
 
 namespace server::acl {
 
@@ -58,32 +58,28 @@ class Selector {
   std::string Text() const;          // All, as rules.
 
  private:
-  struct KeyPattern {
-    std::string glob;
-    uint8_t access = 0;
-  };
-
   std::string_view AddKeys(std::string_view rule);
   std::string_view AddChannels(std::string_view rule);
   std::string_view ChangeCommands(const Catalogue& commands, std::string_view rule);
   std::string_view AllowFirstArgument(const Catalogue& commands, std::string_view rule);
-  void NoteCommandRule(std::string rule);
+  void NoteCommandRule(std::string_view rule);
   void SetAll(bool allowed);
   void Set(const Catalogue& commands, CommandId id, bool allowed);
   bool AllowsCommand(const Attempt& attempt, const CommandEntry& entry) const;
   bool AllowsKey(std::string_view key, const KeyUse& use) const;
 
   CommandBits allowed_;
-  // The allowed first arguments of otherwise denied commands: "+select|0".
-  std::map<CommandId, std::vector<std::string>> first_arguments_;
+  // The allowed first arguments of otherwise denied commands, in lower case: "+select|0".
+  std::map<CommandId, RuleSet> first_arguments_;
   bool all_commands_ = false;
   // "+@all" came after any "-@all", so future commands are allowed.
   bool from_all_ = false;
-  std::vector<std::string> command_rules_;  // Since the last "+@all" or "-@all", in lower case.
+  // The names since the last "+@all" or "-@all", in lower case. The flags are 1 for "+".
+  RuleSet command_rules_;
   bool all_keys_ = false;
   bool all_channels_ = false;
-  std::vector<KeyPattern> keys_;
-  std::vector<std::string> channels_;
+  RuleSet keys_;  // The flags are the access.
+  RuleSet channels_;
 };
 
 // Names and patterns must not contain spaces, because spaces separate rules.

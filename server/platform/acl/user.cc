@@ -47,7 +47,7 @@ std::string_view User::Apply(std::string_view rule) {
     sanitizes_ = word == "sanitize-payload";
   } else if (word == "nopass" || word == "resetpass") {
     no_password_ = word == "nopass";
-    passwords_.clear();
+    passwords_.Clear();
   } else if (std::string_view("><#!").find(word[0]) != std::string_view::npos) {
     return ChangePassword(rule);
   } else if (word.starts_with('(') && word.ends_with(')') && word.size() > 1) {
@@ -67,7 +67,7 @@ void User::Reset() {
   enabled_ = false;
   no_password_ = false;
   sanitizes_ = true;
-  passwords_.clear();
+  passwords_.Clear();
   selectors_ = fresh.selectors_;
 }
 
@@ -77,14 +77,9 @@ std::string_view User::ChangePassword(std::string_view rule) {
   const bool is_word = sign == '>' || sign == '<';
   if (!is_word && !IsHash(rule.substr(1))) return kBadHash;
   const std::string hash = is_word ? Sha256(rule.substr(1)) : std::string(rule.substr(1));
-  const auto found = std::find(passwords_.begin(), passwords_.end(), hash);
-  if (sign == '>' || sign == '#') {
-    if (found == passwords_.end()) passwords_.push_back(hash);
-    no_password_ = false;
-    return {};
-  }
-  if (found == passwords_.end()) return kNoSuchPassword;
-  passwords_.erase(found);
+  if (sign == '<' || sign == '!') return passwords_.Remove(hash) ? "" : kNoSuchPassword;
+  passwords_.Add(hash);
+  no_password_ = false;
   return {};
 }
 
@@ -104,7 +99,8 @@ bool User::Accepts(std::string_view password) const {
   if (no_password_) return true;
   const std::string given = Sha256(password);
   bool accepted = false;
-  for (const std::string& hash : passwords_) accepted = IsSameHash(given, hash) || accepted;
+  for (const auto& [hash, rule] : passwords_.by_text())
+    accepted = IsSameHash(given, hash) || accepted;
   return accepted;
 }
 
@@ -145,10 +141,16 @@ std::vector<std::string_view> User::Flags() const {
   return flags;
 }
 
+std::vector<std::string> User::PasswordHashes() const {
+  std::vector<std::string> hashes;
+  for (const auto* password : passwords_.InOrder()) hashes.push_back(password->first);
+  return hashes;
+}
+
 std::string User::Text() const {
   std::string text;
   for (const std::string_view flag : Flags()) text.append(flag).append(" ");
-  for (const std::string& hash : passwords_) text.append("#").append(hash).append(" ");
+  for (const std::string& hash : PasswordHashes()) text.append("#").append(hash).append(" ");
   text += selectors_.front().Text();
   for (size_t i = 1; i < selectors_.size(); ++i) {
     text += " (" + selectors_[i].Text() + ")";

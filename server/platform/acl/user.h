@@ -35,8 +35,9 @@ class User {
   bool AllowsWithAllKeys(const Attempt& attempt, uint8_t access) const;
 
   std::string Text() const;  // Rules that recreate the user: "on nopass ~* &* +@all".
-  std::vector<std::string_view> Flags() const;                              // "on", "nopass" ...
-  const std::vector<std::string>& passwords() const { return passwords_; }  // Hashes.
+  std::vector<std::string_view> Flags() const;  // "on", "nopass" ...
+  std::vector<std::string> PasswordHashes() const;
+  bool HasPasswordHash(std::string_view hash) const { return passwords_.Contains(hash); }
   // The first is the root selector.
   const std::vector<Selector>& selectors() const { return selectors_; }
 
@@ -50,9 +51,8 @@ class User {
   bool all_channels_;  // The default for new selectors.
   bool enabled_ = false;
   bool no_password_ = false;
-  // Accepted, kept and shown as in Redis; RESTORE checks every payload here.
   bool sanitizes_ = true;  // Only shown: payloads are always checked.
-  std::vector<std::string> passwords_;
+  RuleSet passwords_;
   std::vector<Selector> selectors_;
 };
 using UserPtr = std::shared_ptr<const User>;

@@ -153,6 +153,30 @@ TEST_CASE("acl: rules read back as redis-server writes them") {
   CHECK(subject.user().Text() == "off sanitize-payload resetchannels -@all");
 }
 
+TEST_CASE("acl: very many rules keep their order, and repeated ones count once") {
+  constexpr int kRules = 50'000;
+  Subject subject({});
+  std::string keys;
+  std::string channels;
+  std::string commands = "-@all";
+  size_t errors = 0;
+  for (int i = 0; i < 2 * kRules; ++i) {
+    const std::string name = std::to_string(kRules - i % kRules);
+    for (const char* kind : {"~", "&", "+select|", ">"})
+      errors += subject.user().Apply(kind + name).size();
+    if (i >= kRules) continue;
+    keys += " ~" + name;
+    channels += " &" + name;
+    commands += " +select|" + name;
+  }
+  CHECK(errors == 0);
+  CHECK(subject.user().selectors().front().Text() ==
+        keys.substr(1) + " resetchannels" + channels + " " + commands);
+  const std::vector<std::string> hashes = subject.user().PasswordHashes();
+  REQUIRE(hashes.size() == kRules);
+  CHECK(hashes.back() == Sha256("1"));
+}
+
 TEST_CASE("acl: what a rule cannot mean is refused, and changes nothing") {
   Subject subject({"+get", "~*", "&*"});
   const std::string before = subject.user().Text();
