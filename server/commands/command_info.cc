@@ -1,6 +1,7 @@
 #include "server/commands/command_info.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -94,6 +95,18 @@ void ReplyAll(resp::Writer& reply) {
   for (const Command* row : PublicCommands()) ReplyInfo(reply, *row);
 }
 
+// Describing a row is slow, so each is described once, however often a client names it.
+void ReplyForRows(resp::Writer& reply, std::span<const Command* const> rows,
+                  void (*describe)(resp::Writer&, const Command&)) {
+  std::map<const Command*, std::string> described;
+  for (const Command* row : rows) {
+    const auto [entry, is_new] = described.try_emplace(row);
+    resp::Writer writer(entry->second, reply.version());
+    if (is_new) row != nullptr ? describe(writer, *row) : writer.Null();
+    reply.Raw(entry->second);
+  }
+}
+
 // Returns the row of the command given to COMMAND GETKEYS, or null after an error reply.
 const Command* ResolveGiven(SessionCall& call, std::span<const std::string_view> given) {
   const Command* const row = call.node.state.command_names.Resolve(given);
@@ -182,11 +195,11 @@ void CommandCount(SessionCall& call) {
 
 void CommandInfo(SessionCall& call) {
   if (call.args.size() == 2) return ReplyAll(call.reply);
-  call.reply.Array(call.args.size() - 2);
-  for (const std::string_view name : call.args.subspan(2)) {
-    const Command* row = FindByFullName(call.node.state.command_names, name);
-    row != nullptr ? ReplyInfo(call.reply, *row) : call.reply.Null();
-  }
+  std::vector<const Command*> rows;
+  for (const std::string_view name : call.args.subspan(2))
+    rows.push_back(FindByFullName(call.node.state.command_names, name));
+  call.reply.Array(rows.size());
+  ReplyForRows(call.reply, rows, ReplyInfo);
 }
 
 void CommandDocs(SessionCall& call) {
@@ -197,7 +210,7 @@ void CommandDocs(SessionCall& call) {
       rows.push_back(row);
   }
   call.reply.Map(rows.size());
-  for (const Command* row : rows) ReplyDocs(call.reply, *row);
+  ReplyForRows(call.reply, rows, ReplyDocs);
 }
 
 void CommandList(SessionCall& call) {
