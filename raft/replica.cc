@@ -193,15 +193,16 @@ void Replica::Truncated(const Core::Truncation& truncation) {
 void Replica::Execute() {
   constexpr size_t kBytesPerFlush = 256 << 10;
   constexpr size_t kBytesPerFlushMax = 2 << 20;
-  constexpr size_t kBytesPerRead = 32 << 10;  // Each read is executed completely.
+  constexpr size_t kBytesPerRead = 32 << 10;
   const bool leads = core_.role() == Role::kLeader;
   // A follower acknowledges entries before it applies them. Once they take much memory, it tries to
   // keep pace with those that arrive.
   const size_t arrived_bytes = std::exchange(arrived_bytes_, 0);
-  const size_t bytes_max = core_.log().window_bytes() > 2 * kBytesPerFlushMax
-                               ? std::clamp(arrived_bytes, kBytesPerFlush, kBytesPerFlushMax)
-                               : kBytesPerFlush;
+  const bool keeps_pace = core_.log().window_bytes() > 2 * kBytesPerFlushMax;
+  const size_t bytes_min = keeps_pace ? std::min(arrived_bytes, kBytesPerFlushMax) : 0;
   size_t done_bytes = 0;
+  size_t next_read = 0;
+  read_.clear();
   more_to_apply_ = postponed_ = false;
   while (!rebuilding_ && !postponed_) {
     const Index limit = leads ? core_.last().index : core_.commit();
@@ -209,21 +210,20 @@ void Replica::Execute() {
     postponed_ = machine_.IsPaused();
     if (postponed_) return;
     // Yield, so that heartbeats and other work do not wait for the whole backlog.
-    if (done_bytes >= bytes_max) {
-      more_to_apply_ = true;
-      return;
-    }
+    more_to_apply_ =
+        done_bytes > bytes_min && (done_bytes >= kBytesPerFlush || machine_.ShouldYield());
+    if (more_to_apply_) return;
     if (const Entry* entry = core_.log().Find(executed_ + 1)) {
       done_bytes += ExecuteOne(*entry);
       continue;
     }
-    read_.clear();
-    if (!core_.log().Read(executed_ + 1, kBytesPerRead, read_) || read_.empty()) {
-      return machine_.OnEntryGone(executed_ + 1);
+    if (next_read == read_.size()) {
+      read_.clear();
+      next_read = 0;
+      if (!core_.log().Read(executed_ + 1, kBytesPerRead, read_) || read_.empty())
+        return machine_.OnEntryGone(executed_ + 1);
     }
-    for (const Entry& entry : read_) {
-      if (entry.index <= limit && !postponed_ && !rebuilding_) done_bytes += ExecuteOne(entry);
-    }
+    done_bytes += ExecuteOne(read_[next_read++]);
   }
 }
 

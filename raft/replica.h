@@ -53,6 +53,8 @@ class StateMachine {
   virtual void Apply(const Entry& entry) = 0;
   // The work of the last Apply beyond the size of its entry, in bytes.
   virtual size_t TakeExtraCost() { return 0; }
+  // Whether this Flush has spent enough time on applying. It is asked between entries.
+  virtual bool ShouldYield() { return false; }
   // Either of these postpones applying to a later Flush, which the state machine must cause.
   virtual bool IsPaused() { return false; }
   virtual bool HasRoomFor(const Entry& /*entry*/) { return true; }

@@ -40,6 +40,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
   // As a partition does it: executes first, then appends.
   std::optional<raft::Index> Propose(const std::string& value);
   void Flush();
+  void ApplyOneEntryAtATime() { yields_ = true; }
   void SyncOne();  // The oldest write reaches the disk.
   // Takes a checkpoint of what is committed and drops the log up to it.
   void Checkpoint();
@@ -61,6 +62,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
     uint64_t due_ms;
   };
   void Apply(const raft::Entry& entry) override;
+  bool ShouldYield() override { return yields_; }
   void OnCommitted(raft::Index commit) override;
   void OnTruncated(const raft::Core::Truncation& truncation) override;
   void OnRoleChanged() override { hooks_.role_changed(*this); }
@@ -77,6 +79,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
 
   const raft::Core::Options options_;
   Hooks hooks_;
+  bool yields_ = false;
 
   // On disk: survives a crash.
   SimLog log_;

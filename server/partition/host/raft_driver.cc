@@ -3,6 +3,8 @@
 #include <string>
 #include <variant>
 
+#include "base/clock.h"
+
 namespace server {
 
 RaftDriver::RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver* saver,
@@ -56,6 +58,7 @@ void RaftDriver::Flush() {
   entry_.Seal();
   if (held_commit_ != 0 && !HoldsReplies()) [[unlikely]]
     OpenGates(held_commit_);
+  yield_at_ns_ = 0;
   state_.replica().Flush();
   gates_.CloseRound();
   if (const bool serves = state_.replica().IsServing(); serves != state_.serving()) {
@@ -85,6 +88,14 @@ void RaftDriver::Apply(const raft::Entry& entry) {
   EntryApplier::Lack lack = partition_.applier().Apply(entry, shortage.memory());
   if (lack.bytes != 0) [[unlikely]]
     shortage.Begin(state_.keyspace().memory_bytes() + lack.bytes, std::move(lack.keys));
+}
+
+// A short entry may take long, such as a change deep in a large JSON document.
+bool RaftDriver::ShouldYield() {
+  constexpr uint64_t kApplyNsMax = 2'000'000;
+  const uint64_t now_ns = base::ReadAwakeNs();
+  if (yield_at_ns_ == 0) yield_at_ns_ = now_ns + kApplyNsMax;
+  return now_ns >= yield_at_ns_;
 }
 
 bool RaftDriver::IsPaused() {

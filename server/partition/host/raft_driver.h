@@ -41,6 +41,7 @@ class RaftDriver final : public raft::StateMachine {
   // raft::StateMachine
   void Apply(const raft::Entry& entry) override;
   size_t TakeExtraCost() override { return partition_.applier().TakeAskedBytes(); }
+  bool ShouldYield() override;
   bool IsPaused() override;
   bool HasRoomFor(const raft::Entry& entry) override;
   void OnCommitted(raft::Index commit) override;
@@ -72,6 +73,7 @@ class RaftDriver final : public raft::StateMachine {
   DeferredCommands& deferred_;
   raft::Index held_commit_ = 0;  // The gates have not learned it yet.
   uint64_t opened_ms_ = 0;
+  uint64_t yield_at_ns_ = 0;  // 0 until this Flush has applied an entry.
 };
 
 }  // namespace server

@@ -79,6 +79,24 @@ TEST_CASE("raft: a follower on a slow network is sent no more than its window, a
   }
 }
 
+TEST_CASE("raft: a slow state machine interrupts its backlog, also within one read of the log") {
+  RaftCluster cluster({.seed = 1, .members = {{1, 2, 3}, {}, {}}});
+  sim::RaftNode& slow = cluster.node(WaitForLeader(cluster) % 3 + 1);
+  for (int i = 0; i < 100; ++i) REQUIRE(cluster.Propose(Value(i)));
+  REQUIRE(cluster.RunUntil([&] { return cluster.Converged(); }, 10'000));
+  cluster.Run(1000);
+  cluster.Crash(slow.id());
+  slow.ApplyOneEntryAtATime();
+  cluster.Start(slow.id());
+  REQUIRE(cluster.RunUntil([&] { return !slow.state().empty(); }, 10'000));
+  REQUIRE(slow.replica().HasMoreToApply());
+  for (size_t applied = slow.state().size(); applied < 100; ++applied) {
+    slow.Flush();
+    REQUIRE(slow.state().size() == applied + 1);
+  }
+  CHECK_FALSE(slow.replica().HasMoreToApply());
+}
+
 TEST_CASE("raft: a follower that is far behind has little in flight, and gains on the writes") {
   raft::Core::Options options;
   options.append_bytes_max = options.catch_up_bytes_max = 2 * kKiB;
