@@ -86,11 +86,8 @@ DigestTask::DigestTask(const storage::Keyspace& keyspace, const DigestMarker& ma
           memory) {}
 
 void DigestTask::Step(size_t cost_max, uint64_t now_ms) {
-  constexpr uint64_t kMemoryWaitMs = 30'000;
   walk_.Step(cost_max);
-  if (!walk_.awaits_memory()) return awaits_memory_since_ms_.reset();
-  if (!awaits_memory_since_ms_) awaits_memory_since_ms_ = now_ms;
-  if (now_ms - *awaits_memory_since_ms_ >= kMemoryWaitMs) walk_.Abandon();
+  if (memory_wait_.IsOverdue(walk_.awaits_memory(), now_ms)) walk_.Abandon();
 }
 
 DigestReport DigestTask::Report() const {

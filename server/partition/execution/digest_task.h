@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "raft/core/types.h"
+#include "server/partition/execution/memory_wait.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/partition_state.h"
 #include "storage/keyspace/digest_walk.h"
@@ -76,7 +77,7 @@ class DigestTask {
   const DigestMarker marker_;
   const raft::Position at_;
   storage::DigestWalk walk_;
-  std::optional<uint64_t> awaits_memory_since_ms_;
+  MemoryWait memory_wait_;
 };
 
 // Starts this replica's DigestTask when it writes or applies a marker.

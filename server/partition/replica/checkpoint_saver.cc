@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "server/partition/execution/memory_wait.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/node_limits.h"
 
@@ -28,6 +29,7 @@ struct CheckpointSaver::Running {
   storage::Status
       status;  // First failure; written by the worker's steps, which run one after another.
   size_t record_bytes = 0;  // See storage::RecordMemory.
+  MemoryWait memory_wait;
   uint64_t bytes = 0;
   uint64_t rows = 0;  // Counts changed and deleted keys.
   int slices_in_flight = 0;
@@ -98,12 +100,12 @@ void CheckpointSaver::WriteSlice(storage::CaptureSlice slice) {
 
 // Returns false if the capture must wait, or if the checkpoint has failed.
 bool CheckpointSaver::ReserveForRecords() {
-  constexpr uint64_t kWaitNs = 30'000'000'000;
   if (record_memory_.bytes() >= running_->record_bytes) return true;
   record_memory_ = base::Reservation(state_.options().memory, base::MemoryUse::kUpkeep);
   const base::Grant grant = record_memory_.GrowOrWait(running_->record_bytes);
   if (grant == base::Grant::kYes) return true;
-  if (grant == base::Grant::kNever || base::ReadAwakeNs() - running_->started_ns > kWaitNs) {
+  if (grant == base::Grant::kNever ||
+      running_->memory_wait.IsOverdue(/*lacks_memory=*/true, state_.monotonic_ms())) {
     Discard(Outcome::kFailed, "the server lacks " + std::to_string(running_->record_bytes) +
                                   " bytes of memory to encode its longest element");
     result_->lacks_memory = true;

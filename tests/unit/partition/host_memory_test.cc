@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "server/partition/execution/memory_wait.h"
 #include "server/partition/execution/partition_call.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
@@ -282,6 +283,16 @@ TEST_CASE("host: a checkpoint waits for the memory to encode a long element, but
   group.Run(1000);
   CHECK(is_saved());
   CHECK(member.budget.held_bytes == 0);
+
+  REQUIRE(other.Grow(kAmple - kScarce));
+  save();
+  group.Run(MemoryWait::kLongestMs - 2000);
+  CHECK_FALSE(member.host->checkpoints().failed());
+  group.Run(2000);
+  CHECK(member.host->checkpoints().failed());
+  other.ShrinkTo(0);
+  group.Run(20'000);
+  REQUIRE(is_saved());
 
   member.budget.bytes_max = kScarce;
   save();
