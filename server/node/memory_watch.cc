@@ -70,6 +70,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   }
   SharedState& shared = shards_.shared();
   const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
+  const uint64_t record_bytes = RecordBytesOf(shards_);
   const ProcessBudget::Sample sample{
       .now_ms = now_ms,
       .limit = limit,
@@ -79,7 +80,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
       .copying = SumOverShards(shards_, &ShardMemory::copying) != 0,
       .freeing = shared.lazy_free.pending() != 0,
       .temporary = reserved.temporary + reserved.awaited,
-      .promised = std::max(reserved.unwritten + reserved.awaited, RecordBytesOf(shards_))};
+      .promised = std::max(reserved.unwritten + reserved.awaited, record_bytes),
+      .lent = std::min(reserved.held - reserved.temporary, record_bytes)};
   const uint64_t budget = budget_.Update(sample);
   shared.memory.data_budget = budget;
   demand_ = ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample));

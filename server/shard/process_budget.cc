@@ -29,13 +29,13 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
       std::min<uint64_t>(sample.now_ms - std::exchange(updated_ms_, sample.now_ms), 100));
   const auto target = static_cast<int64_t>(TargetOf(sample.limit));
   const auto data = static_cast<int64_t>(sample.data);
-  const int64_t excess = static_cast<int64_t>(DemandOf(sample)) - target;
-  const int64_t with_waste = data - excess;
-  const int64_t without_waste = with_waste + static_cast<int64_t>(sample.waste);
+  const uint64_t demand = DemandOf(sample) - std::min(DemandOf(sample), sample.lent);
+  const int64_t excess = static_cast<int64_t>(demand) - target;
+  const int64_t with_waste = data - excess - static_cast<int64_t>(sample.lent);
+  const int64_t without_waste = data - excess + static_cast<int64_t>(sample.waste);
 
   if (excess > 0 && !sample.freeing) {
-    const bool is_critical =
-        PressureOf(sample.limit, DemandOf(sample)) >= MemoryPressure::kCritical;
+    const bool is_critical = PressureOf(sample.limit, demand) >= MemoryPressure::kCritical;
     // New values may not fit into the holes, so growth stops. While a replica is being loaded,
     // `data` is too low for that, and its leader would evict.
     if (is_critical && !sample.copying) bytes_ = std::min(bytes_, data);

@@ -30,6 +30,9 @@ class ProcessBudget {
     bool freeing = false;    // Deleted values are being freed in the background.
     uint64_t temporary = 0;  // Reserved for work and writes, or awaited by them.
     uint64_t promised = 0;   // Not resident yet, but reserved, awaited or kept free.
+    // The part of the memory kept free that a reader has reserved. It may be resident by now, so it
+    // neither raises nor lowers the budget.
+    uint64_t lent = 0;
   };
 
   // The resident memory at which a full server settles.

@@ -69,6 +69,20 @@ TEST_CASE("process budget: the copies of a checkpoint do not evict the rest") {
   CHECK(process.sample.data > 430 * kMb);
 }
 
+TEST_CASE("process budget: it stays while a reader uses the memory that was kept free for it") {
+  ModelProcess process;
+  process.sample.data = 400 * kMb;
+  process.sample.promised = 50 * kMb;
+  process.Run(1);
+  REQUIRE(process.bytes == 400 * kMb);
+  process.sample.lent = 50 * kMb;
+  process.Run(100);
+  CHECK(process.bytes == 400 * kMb);
+  process.other += 50 * kMb;
+  process.Run(1000);
+  CHECK(process.bytes == 400 * kMb);
+}
+
 TEST_CASE("process budget: it stays while a replica is unloaded, and never falls to nothing") {
   ModelProcess process;
   process.Run(1);
