@@ -15,7 +15,7 @@ DEADLINE = 4_000_000_000
 TEXT = base64.b64encode(random.Random(1).randbytes(3 << 20), b"xy")
 FLOATS = random.Random(2).randbytes(1 << 20).translate(bytes(byte & 0x87 | 0x38 for byte in range(256)))
 VECTOR_BYTES = 4096
-TOP_ITEM_BYTES = 32 << 10
+TOP_ITEM_BYTES = 4 << 10  # A sketch has at most 100,000 items, so shorter ones cannot fill a container.
 Command = Sequence[object]
 
 
