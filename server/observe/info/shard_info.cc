@@ -148,6 +148,7 @@ void TransactionStatus::Add(const TransactionStatus& other) {
   counts.uncertain += other.counts.uncertain;
   counts.recovered += other.counts.recovered;
   counts.combined_runs += other.counts.combined_runs;
+  counts.grouped_calls += other.counts.grouped_calls;
   counts.unlocked_reads += other.counts.unlocked_reads;
   counts.rechecked_reads += other.counts.rechecked_reads;
   counts.locking_reads += other.counts.locking_reads;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/random.h"
-
 namespace server {
 
 RunPtr Coordinator::NewRun() {
@@ -51,17 +49,13 @@ void Coordinator::Start(SpanningCall call) {
     if (outcome.status != Outcome::Status::kMisrouted) return call.answer(std::move(outcome));
     context_.sender.AwaitNextMap(version, {[this, call] { Start(call); }, call.answer});
   };
-  const TransactionId seed = context_.NextId();
   std::shared_ptr<Plan> plan = MakeProbePlan(*call.call, env);
   if (!plan) plan = MakeSplitPlan(*call.call, env);
-  if (!plan)
-    plan = MakeWorkspacePlan(*call.call, env, base::MixBits(seed.coordinator + seed.number));
-  if (!call.wait)
-    return std::make_shared<SpanningTransaction>(context_, std::move(call), std::move(plan),
-                                                 version)
-        ->Attempt();
-  const auto wait = waits_[seed.number] = std::make_shared<SpanningWait>(
-      context_, alarms_, seed.number, std::move(call), std::move(plan));
+  if (!plan) plan = MakeWorkspacePlan(*call.call, env, context_.NextSeed());
+  if (!call.wait) return groups_.Run(std::move(call), std::move(plan), version);
+  const uint64_t id = context_.NextId().number;
+  const auto wait = waits_[id] = std::make_shared<SpanningWait>(context_, groups_, alarms_, id,
+                                                                std::move(call), std::move(plan));
   wait->Run();
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/transaction/coordinator/call_groups.h"
 #include "server/transaction/coordinator/spanning_wait.h"
 #include "server/transaction/pipelines/combiner.h"
 #include "server/transaction/pipelines/command_batcher.h"
@@ -57,6 +58,7 @@ class Coordinator {
   TransactionContext context_;
   CommandBatcher batcher_{context_};
   Combiner combiner_{context_};
+  CallGroups groups_{context_};
   std::vector<RunPtr> spare_runs_;
   WaitAlarms alarms_;
   std::map<uint64_t, std::shared_ptr<SpanningWait>> waits_;  // By their ids in alarms_.

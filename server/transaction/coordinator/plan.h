@@ -19,8 +19,12 @@
 
 namespace server {
 
+struct CallSequence;
+
 template <typename T>
 using ByPartition = std::map<uint32_t, T>;
+
+inline constexpr std::string_view kIsAwaited = "+yes\r\n";  // See commands::kAwaitedKeys.
 
 // What a blocking command waits for. See commands::kAwaitKeys.
 struct Awaited {
@@ -52,6 +56,8 @@ class Plan {
   // the plan has passed its work to other transactions. This one then ends without a reply.
   virtual bool Regroup(std::span<const uint32_t> /*silent*/) { return false; }
   virtual bool may_regroup() const { return false; }
+  // Asked just before the commit. If it returns true, the transaction fails instead.
+  virtual bool HasLostClient() { return false; }
   // The transaction ends without having run, perhaps because of these partitions.
   virtual void OnFailed(std::span<const uint32_t> /*partitions*/) {}
   virtual void OnCommitted() {}
@@ -60,6 +66,12 @@ class Plan {
   virtual std::string Reply(ByPartition<std::vector<std::string>> replies) = 0;
   // After Reply: set if the command has found nothing and blocks.
   virtual std::optional<Awaited> Block() { return std::nullopt; }
+
+  // Whether the call may run with others instead; see CallGroups.
+  virtual bool may_join_group() const { return false; }
+  // Replaces Reply after such a run. Returns nullopt if the call has done nothing, and must run
+  // again by this plan.
+  virtual std::optional<std::string> AdoptReply(std::string reply) { return reply; }
 };
 
 // Whether a partition that refuses to grow for this reason also refuses the command.
@@ -78,5 +90,8 @@ std::unique_ptr<Plan> MakeSplitPlan(const PartitionCall& call, const Coordinator
 // Everything runs in a Workspace, and the partitions get the effects.
 std::unique_ptr<Plan> MakeWorkspacePlan(const PartitionCall& call,
                                         const CoordinatorEnvironment& env, uint64_t seed);
+// The same for several calls, whose replies it leaves in `sequence`.
+std::unique_ptr<Plan> MakeWorkspacePlan(CallSequence& sequence, const CoordinatorEnvironment& env,
+                                        uint64_t seed);
 
 }  // namespace server

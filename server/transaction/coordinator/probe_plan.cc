@@ -118,6 +118,18 @@ class ProbePlan final : public Plan {
     return awaited;
   }
 
+  bool may_join_group() const override {
+    const Verb verb = command_.row.verb();
+    return verb == Verb::kListPop || verb == Verb::kListMove || verb == Verb::kSortedSetPop;
+  }
+
+  // A command in a workspace does not block, and does not know that it has blocked before.
+  std::optional<std::string> AdoptReply(std::string reply) override {
+    if (command_.has_blocked && resp::IsError(reply)) return std::nullopt;
+    found_nothing_ = resp::IsNull(reply);
+    return found_nothing_ ? if_empty_.reply : std::move(reply);
+  }
+
  private:
   uint32_t PartitionOf(size_t key) const { return env_.PartitionOf(command_.key(key)); }
 

@@ -234,7 +234,7 @@ void SpanningTransaction::OnPrepared(Replies replies) {
   if (!decider_) return OnCommitted();
   (void)storage::Failpoint("transaction.prepared");
   // An element that is popped for a client that has left would be lost.
-  if (client_.wait && client_.wait->end.load() == KeyWait::End::kGone)
+  if (client_.has_lost_client() || plan_->HasLostClient())
     return Fail(Outcome::Of(Outcome::Status::kRoleChanged));
   commit_sent_ = context_.env.time;
   Send(std::move(commit_), kPersistMs, &SpanningTransaction::OnDecided);

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/random.h"
 #include "server/transaction/coordinator/step_sender.h"
 
 namespace server {
@@ -21,6 +22,7 @@ struct TransactionCounts {
   uint64_t uncertain = 0;
   uint64_t recovered = 0;  // Finished or aborted for a silent coordinator.
   uint64_t combined_runs = 0;
+  uint64_t grouped_calls = 0;
   // Reads of several partitions. The second count is a part of the other two.
   uint64_t unlocked_reads = 0;
   uint64_t rechecked_reads = 0;
@@ -38,6 +40,7 @@ struct TransactionContext {
   double usual_ms = 0;  // A moving average of the time until a decision.
 
   TransactionId NextId() { return {last_id.coordinator, ++last_id.number}; }
+  uint64_t NextSeed() { return base::MixBits(last_id.coordinator + ++last_id.number); }
 };
 
 struct SpanningCall {
@@ -45,6 +48,8 @@ struct SpanningCall {
   OnOutcome answer;
   std::shared_ptr<KeyWait> wait = nullptr;                     // For a blocking command.
   std::function<void(uint32_t partition)> on_write = nullptr;  // Optional, for WAIT.
+
+  bool has_lost_client() const { return wait && wait->end.load() == KeyWait::End::kGone; }
 };
 
 class SpanningTransaction : public std::enable_shared_from_this<SpanningTransaction> {

@@ -11,9 +11,10 @@
 
 namespace server {
 
-SpanningWait::SpanningWait(TransactionContext& context, WaitAlarms& alarms, uint64_t id,
-                           SpanningCall call, std::shared_ptr<Plan> plan)
+SpanningWait::SpanningWait(TransactionContext& context, CallGroups& groups, WaitAlarms& alarms,
+                           uint64_t id, SpanningCall call, std::shared_ptr<Plan> plan)
     : context_(context),
+      groups_(groups),
       alarms_(alarms),
       id_(id),
       client_(std::move(call)),
@@ -26,8 +27,7 @@ void SpanningWait::Run() {
   if (has_blocked_) map_version_ = context_.env.map.version();
   SpanningCall attempt = client_;
   attempt.answer = std::bind_front(&SpanningWait::OnReply, shared_from_this());
-  std::make_shared<SpanningTransaction>(context_, std::move(attempt), plan_, map_version_)
-      ->Attempt();
+  groups_.Run(std::move(attempt), plan_, map_version_);
 }
 
 void SpanningWait::OnReply(Outcome outcome) {

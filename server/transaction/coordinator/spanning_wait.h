@@ -7,15 +7,15 @@
 #include <vector>
 
 #include "server/partition/notification/wait_alarms.h"
-#include "server/transaction/coordinator/spanning_transaction.h"
+#include "server/transaction/coordinator/call_groups.h"
 
 namespace server {
 
 class SpanningWait : public std::enable_shared_from_this<SpanningWait> {
  public:
   // `alarms` reports `id` when Tick has work, and once the wait is answered.
-  SpanningWait(TransactionContext& context, WaitAlarms& alarms, uint64_t id, SpanningCall call,
-               std::shared_ptr<Plan> plan);
+  SpanningWait(TransactionContext& context, CallGroups& groups, WaitAlarms& alarms, uint64_t id,
+               SpanningCall call, std::shared_ptr<Plan> plan);
 
   void Run();
   // Ends the wait if it has timed out, or if its client has left or was unblocked.
@@ -34,6 +34,7 @@ class SpanningWait : public std::enable_shared_from_this<SpanningWait> {
   uint64_t deadline_ms() const { return has_timeout() ? began_ms_ + timeout_ms_ : 0; }
 
   TransactionContext& context_;
+  CallGroups& groups_;
   WaitAlarms& alarms_;
   const uint64_t id_;
   const SpanningCall client_;

@@ -12,8 +12,6 @@
 namespace server {
 namespace {
 
-constexpr std::string_view kIsAwaited = "+yes\r\n";
-
 bool MayServeBlocked(const Command& command) { return command.Has(kGrows); }
 bool MayTakeAway(const Command& command) {
   return command.Has(kWrite) && (!command.Has(kGrows) || command.verb() == Verb::kListMove);

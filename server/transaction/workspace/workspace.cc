@@ -35,13 +35,14 @@ bool EffectsMayGrow(base::MemoryBudget* budget, size_t bytes_before, size_t byte
 
 }  // namespace
 
-Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& env,
-                     KeyFetcher& fetched, RunConditions& conditions)
-    : call_(call),
+Workspace::Workspace(CallSequence& sequence, const CoordinatorEnvironment& env, KeyFetcher& fetched,
+                     RunConditions& conditions)
+    : sequence_(sequence),
+      call_(sequence.calls.front()),
       env_(env),
       conditions_(conditions),
       operations_(fetched.operations()),
-      writes_(call.may_write()),
+      writes_(call_->may_write()),
       environment_{.log = this,
                    .gate = this,
                    .random = &conditions.repetition.random,
@@ -58,20 +59,43 @@ Workspace::Workspace(const PartitionCall& call, const CoordinatorEnvironment& en
   operations_.BeginRun();
 }
 
-std::string Workspace::Run() {
+void Workspace::Run() {
+  sequence_.replies.clear();
+  for (const PartitionCall* call : sequence_.calls) {
+    call_ = call;
+    has_nested_error_ = false;
+    const uint64_t began = ReadTicks();
+    const bool has_failed = resp::IsError(sequence_.replies.emplace_back(RunCall()));
+    ticks_.push_back(ReadTicks() - began);
+    if (!error_.empty()) sequence_.failed_call = ticks_.size() - 1;
+    // The statistics recognize only the last nested error when a script returns it.
+    const bool returns_error = has_failed && has_nested_error_ && !lacks();
+    if (returns_error || may_serve_blocked_ || IsAbandoned() || HasDoneEnough()) return;
+  }
+}
+
+// Bounds the time and the replies of a run. The remaining calls get another transaction.
+bool Workspace::HasDoneEnough() const {
+  constexpr uint64_t kWorkMax = 8000;
+  constexpr uint64_t kWorkPerReport = 1000;
+  return progress_.work + progress_.commands_after_guess +
+             kWorkPerReport * (progress_.reports + progress_.reports_after_guess) >
+         kWorkMax;
+}
+
+std::string Workspace::RunCall() {
   std::string out;
-  resp::Writer reply(out, call_.caller.resp_version);
-  if (!call_.transaction) {
-    const PartitionCall::Step& step = call_.steps.front();
+  resp::Writer reply(out, call_->caller.resp_version);
+  if (!call_->transaction) {
+    const PartitionCall::Step& step = call_->steps.front();
     const uint64_t began = ReadTicks();
     RunCommand({*step.command, step.views(), step.database, reply});
-    ticks_ = ReadTicks() - began;
-    uses_.Add({step.command, step.views(), step.database, ticks_, out.size()});
+    uses_.Add({step.command, step.views(), step.database, ReadTicks() - began, out.size()});
     return out;
   }
   const auto has_reply = [](const PartitionCall::Step& step) { return !WatchTokenOf(step); };
-  reply.Array(static_cast<size_t>(std::ranges::count_if(call_.steps, has_reply)));
-  for (const PartitionCall::Step& step : call_.steps) {
+  reply.Array(static_cast<size_t>(std::ranges::count_if(call_->steps, has_reply)));
+  for (const PartitionCall::Step& step : call_->steps) {
     if (step.command == nullptr) {
       out += step.reply;
     } else if (has_reply(step) && !IsAbandoned()) {
@@ -91,6 +115,7 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
   const uint64_t began = ReadTicks();
   RunCommand({command, args, database, reply});
   ran_.Add(command, ReadTicks() - began, reply.FailureAt(begin));
+  has_nested_error_ = has_nested_error_ || !reply.FailureAt(begin).empty();
 }
 
 void Workspace::RunCommand(const Nested& nested) {
@@ -98,7 +123,7 @@ void Workspace::RunCommand(const Nested& nested) {
   Dispatch(nested);
   uses_.AddLookups(nested.command, nested.args, counts_.hits - before.hits,
                    counts_.misses - before.misses);
-  if (!call_.caller.tracker || !nested.command.Has(kRead) || IsScript(nested.command)) return;
+  if (!call_->caller.tracker || !nested.command.Has(kRead) || IsScript(nested.command)) return;
   (void)ForEachKey(nested.command, nested.args,
                    [this](std::string_view key) { splitter_.OnRead(key); });
 }
@@ -153,7 +178,7 @@ void Workspace::RunHere(const Nested& nested, const Carry* carry) {
              .may_expire = writes_,
              .reads = command.Has(kRead) && !nested.is_probe,
              .events = this,
-             .user = call_.caller.rights.get()});
+             .user = call_->caller.rights.get()});
   // Effects and plans are derived from the replies of writes and probes.
   nested.reply.BeginReply(command.Has(kWrite) || nested.is_probe ? nullptr : environment_.memory);
   if (carry != nullptr) keys_.BeginCarry(*carry);
@@ -165,7 +190,10 @@ void Workspace::RunHere(const Nested& nested, const Carry* carry) {
   }
   if (nested.reply.overflowed()) effects_.clear();  // The call fails; see Dispatch.
   if (carry != nullptr) keys_.EndCarry(*carry, changed_);
-  if (command.Has(kAllKeys) && !effects_.empty()) keys_.OnDatabasesChanged(effects_.front());
+  if (command.Has(kAllKeys) && !effects_.empty()) {
+    keys_.OnDatabasesChanged(effects_.front());
+    may_serve_blocked_ = true;
+  }
   AddEffects(std::string_view(nested.reply.out()).substr(begin), carry);
   running_ = outer;
 }
@@ -256,7 +284,10 @@ void Workspace::AddEffects(std::string_view reply, const Carry* carry) {
     const Nested* outer = std::exchange(running_, nullptr);
     const size_t before = splitter_.bytes();
     splitter_.Add(std::move(effects_), changed_, reply, carry);
-    for (const auto& [database, key] : changed_) splitter_.OnChanged(key);
+    for (const KeyName& name : changed_) {
+      splitter_.OnChanged(name.second);
+      may_serve_blocked_ = may_serve_blocked_ || !sequence_.unawaited.contains(name);
+    }
     running_ = outer;
     const size_t bytes = splitter_.bytes();
     if (bytes > kEffectBytesMax || splitter_.largest_share_bytes() > kExtendedBytesMax) {
@@ -274,13 +305,16 @@ void Workspace::Publish() {
   ran_.Report(env_.services);
   env_.services.OnLookups(counts_.hits, counts_.misses);
   if (env_.sampler != nullptr) env_.sampler->AddCoordinated(uses_);
-  if (call_.transaction) return;
-  const std::vector<std::string_view> args = call_.steps.front().views();
-  Request request;
-  request.command = call_.steps.front().command;
-  request.args = args;
-  request.caller.client = call_.caller.client;
-  env_.services.OnRan(request, ticks_, /*is_nested=*/false);
+  for (size_t i = 0; i < ticks_.size(); ++i) {
+    const PartitionCall& call = *sequence_.calls[i];
+    if (call.transaction) continue;
+    const std::vector<std::string_view> args = call.steps.front().views();
+    Request request;
+    request.command = call.steps.front().command;
+    request.args = args;
+    request.caller.client = call.caller.client;
+    env_.services.OnRan(request, ticks_[i], /*is_nested=*/false);
+  }
 }
 
 std::string_view Workspace::RefusalOf(const Command& command) {

@@ -1,4 +1,4 @@
-// One run of a call at its coordinator. Nothing outside changes until Publish, so it can be
+// One run of some calls at their coordinator. Nothing outside changes until Publish, so it can be
 // discarded.
 //
 // Commands run on copies of small values, and as operations on large ones. A run that lacks a key
@@ -23,6 +23,18 @@
 
 namespace server {
 
+// Calls that run one after another. Either all of them may write, or none.
+struct CallSequence {
+  std::vector<const PartitionCall*> calls;
+  // No client is blocked on these keys. A run ends after a call that changes any other key, so that
+  // blocked clients are served before the next call.
+  std::set<KeyName> unawaited = {};
+
+  // Of the last run. It has a reply for the first call, and for each later one that it has reached.
+  std::vector<std::string> replies = {};
+  std::optional<size_t> failed_call = {};  // See Workspace::error.
+};
+
 // What all runs of an attempt share.
 struct RunConditions {
   int64_t now_ms = 0;
@@ -43,11 +55,11 @@ class Workspace final : private CommandRunner,
                         private KeyEvents,
                         private storage::ChangeObserver {
  public:
-  Workspace(const PartitionCall& call, const CoordinatorEnvironment& env, KeyFetcher& fetched,
+  Workspace(CallSequence& sequence, const CoordinatorEnvironment& env, KeyFetcher& fetched,
             RunConditions& conditions);
 
-  // Returns the reply. It and the work are valid only if nothing is lacking or in error.
-  std::string Run();
+  // The replies and the work are valid only if nothing is lacking or in error.
+  void Run();
   bool lacks() const { return missing().size() + operations_.pending_count() > 0; }
   const CopyNeeds& missing() const { return keys_.missing(); }
   std::string_view error() const { return error_; }  // Empty unless the call must fail.
@@ -75,6 +87,8 @@ class Workspace final : private CommandRunner,
     uint64_t commands_after_guess = 0;
   };
 
+  std::string RunCall();
+  bool HasDoneEnough() const;
   void RunCommand(const Nested& nested);
   void Dispatch(const Nested& nested);
   bool Await();
@@ -114,7 +128,8 @@ class Workspace final : private CommandRunner,
   void OnChange(int database, const storage::HashedKey& key) override;
   void OnClear(int /*database*/) override {}
 
-  const PartitionCall& call_;
+  CallSequence& sequence_;
+  const PartitionCall* call_;  // The one that runs.
   const CoordinatorEnvironment& env_;
   RunConditions& conditions_;
   OperationLog& operations_;
@@ -127,10 +142,12 @@ class Workspace final : private CommandRunner,
   HeldMessages messages_;
   HeldCounts ran_;
   HeldUses uses_;
-  uint64_t ticks_ = 0;
+  std::vector<uint64_t> ticks_;  // For each call that has run.
   Progress progress_;
   bool has_guessed_ = false;
-  size_t script_bytes_ = 0;  // The writes and messages of scripts.
+  bool may_serve_blocked_ = false;
+  bool has_nested_error_ = false;  // In the call that runs.
+  size_t script_bytes_ = 0;        // The writes and messages of scripts.
   std::string_view error_;
   const Nested* running_ = nullptr;  // Null unless a handler runs.
   std::vector<StoredCommand> effects_;

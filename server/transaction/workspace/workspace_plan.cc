@@ -57,17 +57,16 @@ class Pace {
 class WorkspacePlan final : public Plan {
  public:
   WorkspacePlan(const PartitionCall& call, const CoordinatorEnvironment& env, uint64_t seed)
-      : call_(call), env_(env), seed_(seed) {
-    for (const PartitionCall::Step& step : call.steps) {
-      if (step.command != nullptr && !WatchTokenOf(step) && !step.command->Has(kPubSub))
-        AddNeeds(*step.command, step.views(), step.database);
-    }
-  }
+      : only_call_{.calls = {&call}}, sequence_(only_call_), env_(env), seed_(seed) {}
+  WorkspacePlan(CallSequence& sequence, const CoordinatorEnvironment& env, uint64_t seed)
+      : sequence_(sequence), env_(env), seed_(seed) {}
 
   bool is_unbounded() const override { return true; }
+  bool may_join_group() const override { return sequence_.calls.front()->has_script(); }
 
   // A later attempt starts with all keys that the earlier ones have found.
   ByPartition<LockRequest> Begin() override {
+    if (!fetcher_) AddDeclaredNeeds();
     EndWaitingRun();
     workspace_.reset();
     relay_.reset();
@@ -115,7 +114,7 @@ class WorkspacePlan final : public Plan {
   void OnCommitted() override { workspace_->Publish(); }
   bool needs_replies() const override { return false; }
   std::string Reply(ByPartition<std::vector<std::string>> /*replies*/) override {
-    return std::move(reply_);
+    return std::move(sequence_.replies.front());
   }
 
  private:
@@ -142,6 +141,15 @@ class WorkspacePlan final : public Plan {
     return {.locks = std::move(round), .relays = true};
   }
 
+  void AddDeclaredNeeds() {
+    for (const PartitionCall* call : sequence_.calls) {
+      for (const PartitionCall::Step& step : call->steps) {
+        if (step.command != nullptr && !WatchTokenOf(step) && !step.command->Has(kPubSub))
+          AddNeeds(*step.command, step.views(), step.database);
+      }
+    }
+  }
+
   void AddNeeds(const Command& command, std::span<const std::string_view> args, int database) {
     const auto need = [&](std::string_view key) -> bool& {
       return needs_.keys[{database, std::string(key)}];
@@ -159,11 +167,9 @@ class WorkspacePlan final : public Plan {
     }
     if (!fiber_) {
       if (!workspace_) conditions_.now_ms = env_.time.wall_ms;
-      workspace_.emplace(call_, env_, *fetcher_, conditions_);
-      if (!StartWaitingRun()) {
-        reply_ = workspace_->Run();
-        return;
-      }
+      sequence_.failed_call.reset();
+      workspace_.emplace(sequence_, env_, *fetcher_, conditions_);
+      if (!StartWaitingRun()) return workspace_->Run();
     }
     fiber_->Resume();
     if (fiber_->ended()) EndWaitingRun();
@@ -172,7 +178,7 @@ class WorkspacePlan final : public Plan {
   bool StartWaitingRun() {
     waits_left_ = pace_.waits();
     if (waits_left_ == 0) return false;
-    fiber_ = Fiber::Create([this] { reply_ = workspace_->Run(); });
+    fiber_ = Fiber::Create([this] { workspace_->Run(); });
     if (!fiber_) return false;
     if (!engine_ && env_.services.scripts() != nullptr)
       engine_ = env_.services.scripts()->NewSibling();
@@ -201,7 +207,8 @@ class WorkspacePlan final : public Plan {
     conditions_.await = nullptr;
   }
 
-  const PartitionCall& call_;
+  CallSequence only_call_;
+  CallSequence& sequence_;
   const CoordinatorEnvironment& env_;
   const uint64_t seed_;
   CopyNeeds needs_;
@@ -214,7 +221,6 @@ class WorkspacePlan final : public Plan {
   std::optional<ValueRelay> relay_;  // Set after the last run.
   // The current run.
   std::optional<Workspace> workspace_;
-  std::string reply_;
   std::unique_ptr<Fiber> fiber_;  // Set while it can wait.
   uint64_t waits_left_ = 0;
   std::unique_ptr<scripting::Engine> engine_;  // For the runs that can wait.
@@ -225,6 +231,11 @@ class WorkspacePlan final : public Plan {
 std::unique_ptr<Plan> MakeWorkspacePlan(const PartitionCall& call,
                                         const CoordinatorEnvironment& env, uint64_t seed) {
   return std::make_unique<WorkspacePlan>(call, env, seed);
+}
+
+std::unique_ptr<Plan> MakeWorkspacePlan(CallSequence& sequence, const CoordinatorEnvironment& env,
+                                        uint64_t seed) {
+  return std::make_unique<WorkspacePlan>(sequence, env, seed);
 }
 
 }  // namespace server

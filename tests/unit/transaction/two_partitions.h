@@ -45,9 +45,8 @@ class TwoPartitions final : public CommandServices {
     cost = {};
     const uint64_t retried = coordinator.counts().retried;
     std::string answer;
-    coordinator.Run({.call = std::make_shared<PartitionCall>(call),
-                     .answer = [&answer](Outcome outcome) { answer = std::move(outcome.reply); }});
-    for (Flush(); !steps_.empty(); Flush()) Deliver();
+    Send(call, answer);
+    Settle();
     cost.retries = coordinator.counts().retried - retried;
     REQUIRE(answer != "");
     return answer;
@@ -58,10 +57,30 @@ class TwoPartitions final : public CommandServices {
     RunPlainly(call, hosts[2].host->partition(), expected);
     const std::string answer = Run(call);
     CHECK(answer == expected);
-    storage::KeyspaceDigest digest = DigestOf(hosts[0]);
-    digest.Add(DigestOf(hosts[1]));
-    CHECK(digest == DigestOf(hosts[2]));
+    CompareData();
     return answer;
+  }
+  // Sends the calls at once, as different clients would. Checks their replies and the data against
+  // the single server, which runs them in order.
+  void CompareTogether(const std::vector<PartitionCall>& calls) {
+    std::vector<std::string> expected(calls.size());
+    std::vector<std::string> answers(calls.size());
+    for (size_t i = 0; i < calls.size(); ++i) {
+      RunPlainly(calls[i], hosts[2].host->partition(), expected[i]);
+      Send(calls[i], answers[i]);
+    }
+    Settle();
+    CHECK(answers == expected);
+    CompareData();
+  }
+  // The answer may arrive in Settle.
+  void Send(const PartitionCall& call, std::string& answer, std::shared_ptr<KeyWait> wait = {}) {
+    coordinator.Run({.call = std::make_shared<PartitionCall>(call),
+                     .answer = [&answer](Outcome outcome) { answer = std::move(outcome.reply); },
+                     .wait = std::move(wait)});
+  }
+  void Settle() {
+    for (Flush(); !steps_.empty(); Flush()) Deliver();
   }
   // Runs a command on one key at its partition and on the single server.
   void Prepare(const std::vector<std::string>& args) {
@@ -107,12 +126,19 @@ class TwoPartitions final : public CommandServices {
     return digest;
   }
 
+  void CompareData() {
+    storage::KeyspaceDigest digest = DigestOf(hosts[0]);
+    digest.Add(DigestOf(hosts[1]));
+    CHECK(digest == DigestOf(hosts[2]));
+  }
+
   void Flush() {
     while (coordinator.has_work()) coordinator.Flush();
   }
   void Deliver() {
     const auto locks = [](const auto& each) {
-      return StepRequestOf(*each.second.call)->kind == StepRequest::Kind::kLock;
+      const std::optional<StepRequest> step = StepRequestOf(*each.second.call);
+      return step && step->kind == StepRequest::Kind::kLock;
     };
     if (std::ranges::any_of(steps_, locks)) {
       ++cost.rounds;
