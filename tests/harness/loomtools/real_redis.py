@@ -17,8 +17,8 @@ def single(directory: str = "", *arguments: str, program: str = "redis-server") 
 class Replicated(Deployment):
     """The first server is the master of two replicas."""
 
-    def __init__(self, directory: str, *arguments: str) -> None:
-        super().__init__("redis-server", [*IN_MEMORY, "--repl-diskless-sync-delay", "0", *arguments], nodes=3,
+    def __init__(self, directory: str, *arguments: str, program: str = "redis-server") -> None:
+        super().__init__(program, [*IN_MEMORY, "--repl-diskless-sync-delay", "0", *arguments], nodes=3,
                          directory=directory)
         for replica in self.servers[1:]:
             replica.command += ["--replicaof", f"127.0.0.1 {self.first_port}"]

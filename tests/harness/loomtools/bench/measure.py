@@ -85,7 +85,7 @@ def bench_client(fleet_nodes, preset="release", tolerated=(), **options):
     result = json.loads(subprocess.run(command, check=True, capture_output=True, text=True).stdout)
     if result["errors"] and not result["first_error"].startswith(tolerated):
         raise RuntimeError(f"bench_client: {result['errors']} errors: {result['first_error']}")
-    return Sample({name: result[name] for name in ("operations", "rps", "p50", "p99", "p999", "max")})
+    return Sample({name: result[name] for name in ("operations", "rps", "p50", "p99", "p999", "max", "errors")})
 
 
 @contextlib.contextmanager
