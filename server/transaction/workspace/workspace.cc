@@ -35,14 +35,13 @@ bool EffectsMayGrow(base::MemoryBudget* budget, size_t bytes_before, size_t byte
 
 }  // namespace
 
-Workspace::Workspace(CallSequence& sequence, const CoordinatorEnvironment& env, KeyFetcher& fetched,
-                     RunConditions& conditions)
+Workspace::Workspace(const CallSequence& sequence, const CoordinatorEnvironment& env,
+                     KeyFetcher& fetched, RunConditions& conditions)
     : sequence_(sequence),
-      call_(sequence.calls.front()),
       env_(env),
       conditions_(conditions),
       operations_(fetched.operations()),
-      writes_(call_->may_write()),
+      writes_(sequence.calls.front()->may_write()),
       environment_{.log = this,
                    .gate = this,
                    .random = &conditions.repetition.random,
@@ -59,54 +58,32 @@ Workspace::Workspace(CallSequence& sequence, const CoordinatorEnvironment& env, 
   operations_.BeginRun();
 }
 
-void Workspace::Run() {
-  sequence_.replies.clear();
-  for (const PartitionCall* call : sequence_.calls) {
-    call_ = call;
-    has_nested_error_ = false;
-    const uint64_t began = ReadTicks();
-    const bool has_failed = resp::IsError(sequence_.replies.emplace_back(RunCall()));
-    ticks_.push_back(ReadTicks() - began);
-    if (!error_.empty()) sequence_.failed_call = ticks_.size() - 1;
-    // The statistics recognize only the last nested error when a script returns it.
-    const bool returns_error = has_failed && has_nested_error_ && !lacks();
-    if (returns_error || may_serve_blocked_ || IsAbandoned() || HasDoneEnough()) return;
-  }
-}
-
-// Bounds the time and the replies of a run. The remaining calls get another transaction.
-bool Workspace::HasDoneEnough() const {
-  constexpr uint64_t kWorkMax = 8000;
-  constexpr uint64_t kWorkPerReport = 1000;
-  return progress_.work + progress_.commands_after_guess +
-             kWorkPerReport * (progress_.reports + progress_.reports_after_guess) >
-         kWorkMax;
-}
-
-std::string Workspace::RunCall() {
+Workspace::Ran Workspace::Run(const PartitionCall& call) {
+  call_ = &call;
+  const uint64_t errors_before = nested_errors_;
+  const uint64_t call_began = ReadTicks();
   std::string out;
-  resp::Writer reply(out, call_->caller.resp_version);
-  if (!call_->transaction) {
-    const PartitionCall::Step& step = call_->steps.front();
-    const uint64_t began = ReadTicks();
-    RunCommand({*step.command, step.views(), step.database, reply});
-    uses_.Add({step.command, step.views(), step.database, ReadTicks() - began, out.size()});
-    return out;
-  }
+  resp::Writer reply(out, call.caller.resp_version);
   const auto has_reply = [](const PartitionCall::Step& step) { return !WatchTokenOf(step); };
-  reply.Array(static_cast<size_t>(std::ranges::count_if(call_->steps, has_reply)));
-  for (const PartitionCall::Step& step : call_->steps) {
+  if (call.transaction)
+    reply.Array(static_cast<size_t>(std::ranges::count_if(call.steps, has_reply)));
+  for (const PartitionCall::Step& step : call.steps) {
     if (step.command == nullptr) {
       out += step.reply;
     } else if (has_reply(step) && !IsAbandoned()) {
       const size_t begin = out.size();
       const uint64_t began = ReadTicks();
-      RunNested(*step.command, step.views(), step.database, reply);
+      call.transaction ? RunNested(*step.command, step.views(), step.database, reply)
+                       : RunCommand({*step.command, step.views(), step.database, reply});
       uses_.Add(
           {step.command, step.views(), step.database, ReadTicks() - began, out.size() - begin});
     }
   }
-  return out;
+  ticks_.push_back(ReadTicks() - call_began);
+  // The statistics recognize only the last nested error when a script returns it.
+  const bool returns_error = resp::IsError(out) && nested_errors_ != errors_before && !lacks();
+  return {std::move(out),
+          returns_error || may_serve_blocked_ || IsAbandoned() || progress_.is_long()};
 }
 
 void Workspace::RunNested(const Command& command, std::span<const std::string_view> args,
@@ -115,7 +92,7 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
   const uint64_t began = ReadTicks();
   RunCommand({command, args, database, reply});
   ran_.Add(command, ReadTicks() - began, reply.FailureAt(begin));
-  has_nested_error_ = has_nested_error_ || !reply.FailureAt(begin).empty();
+  if (!reply.FailureAt(begin).empty()) ++nested_errors_;
 }
 
 void Workspace::RunCommand(const Nested& nested) {

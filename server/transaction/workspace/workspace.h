@@ -55,11 +55,14 @@ class Workspace final : private CommandRunner,
                         private KeyEvents,
                         private storage::ChangeObserver {
  public:
-  Workspace(CallSequence& sequence, const CoordinatorEnvironment& env, KeyFetcher& fetched,
+  Workspace(const CallSequence& sequence, const CoordinatorEnvironment& env, KeyFetcher& fetched,
             RunConditions& conditions);
 
-  // The replies and the work are valid only if nothing is lacking or in error.
-  void Run();
+  struct Ran {
+    std::string reply;  // It and the work are valid only if nothing is lacking or in error.
+    bool is_last;       // Further calls need another transaction.
+  };
+  Ran Run(const PartitionCall& call);  // Takes the calls of the sequence in order.
   bool lacks() const { return missing().size() + operations_.pending_count() > 0; }
   const CopyNeeds& missing() const { return keys_.missing(); }
   std::string_view error() const { return error_; }  // Empty unless the call must fail.
@@ -85,10 +88,16 @@ class Workspace final : private CommandRunner,
     uint64_t reports = 0;  // See OnProgress.
     uint64_t reports_after_guess = 0;
     uint64_t commands_after_guess = 0;
+
+    // Bounds the time and the replies of a run of many calls.
+    bool is_long() const {
+      constexpr uint64_t kWorkMax = 8000;
+      constexpr uint64_t kWorkPerReport = 1000;
+      return work + commands_after_guess + kWorkPerReport * (reports + reports_after_guess) >
+             kWorkMax;
+    }
   };
 
-  std::string RunCall();
-  bool HasDoneEnough() const;
   void RunCommand(const Nested& nested);
   void Dispatch(const Nested& nested);
   bool Await();
@@ -128,8 +137,8 @@ class Workspace final : private CommandRunner,
   void OnChange(int database, const storage::HashedKey& key) override;
   void OnClear(int /*database*/) override {}
 
-  CallSequence& sequence_;
-  const PartitionCall* call_;  // The one that runs.
+  const CallSequence& sequence_;
+  const PartitionCall* call_ = nullptr;  // The one that runs.
   const CoordinatorEnvironment& env_;
   RunConditions& conditions_;
   OperationLog& operations_;
@@ -146,8 +155,8 @@ class Workspace final : private CommandRunner,
   Progress progress_;
   bool has_guessed_ = false;
   bool may_serve_blocked_ = false;
-  bool has_nested_error_ = false;  // In the call that runs.
-  size_t script_bytes_ = 0;        // The writes and messages of scripts.
+  uint64_t nested_errors_ = 0;
+  size_t script_bytes_ = 0;  // The writes and messages of scripts.
   std::string_view error_;
   const Nested* running_ = nullptr;  // Null unless a handler runs.
   std::vector<StoredCommand> effects_;

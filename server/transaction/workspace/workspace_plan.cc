@@ -167,18 +167,28 @@ class WorkspacePlan final : public Plan {
     }
     if (!fiber_) {
       if (!workspace_) conditions_.now_ms = env_.time.wall_ms;
-      sequence_.failed_call.reset();
       workspace_.emplace(sequence_, env_, *fetcher_, conditions_);
-      if (!StartWaitingRun()) return workspace_->Run();
+      if (!StartWaitingRun()) return RunCalls();
     }
     fiber_->Resume();
     if (fiber_->ended()) EndWaitingRun();
   }
 
+  void RunCalls() {
+    sequence_.replies.clear();
+    sequence_.failed_call.reset();
+    for (const PartitionCall* call : sequence_.calls) {
+      Workspace::Ran ran = workspace_->Run(*call);
+      if (!workspace_->error().empty()) sequence_.failed_call = sequence_.replies.size();
+      sequence_.replies.push_back(std::move(ran.reply));
+      if (ran.is_last) return;
+    }
+  }
+
   bool StartWaitingRun() {
     waits_left_ = pace_.waits();
     if (waits_left_ == 0) return false;
-    fiber_ = Fiber::Create([this] { workspace_->Run(); });
+    fiber_ = Fiber::Create([this] { RunCalls(); });
     if (!fiber_) return false;
     if (!engine_ && env_.services.scripts() != nullptr)
       engine_ = env_.services.scripts()->NewSibling();

@@ -1,4 +1,4 @@
-"""What applications send to one address: three nodes as one Redis with 16 partitions, against a master with two replicas."""
+"""Work through one address: three nodes as one Redis with 16 partitions, against a master with two replicas."""
 
 import argparse
 import dataclasses
