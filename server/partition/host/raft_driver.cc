@@ -1,11 +1,18 @@
 #include "server/partition/host/raft_driver.h"
 
+#include <algorithm>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "base/clock.h"
 
 namespace server {
+namespace {
+
+constexpr uint64_t kApplyNsMin = 2'000'000;  // For a backlog, in each Flush.
+
+}  // namespace
 
 RaftDriver::RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver* saver,
                        LogRetention& retention, Snapshots& snapshots, ReplicaRecovery& recovery,
@@ -58,7 +65,13 @@ void RaftDriver::Flush() {
   entry_.Seal();
   if (held_commit_ != 0 && !HoldsReplies()) [[unlikely]]
     OpenGates(held_commit_);
-  yield_at_ns_ = 0;
+  // A backlog gets as much time as the other work has taken since it yielded. A fixed time would
+  // starve it on a thread with slow clients.
+  const uint64_t yielded_ns = std::exchange(yield_at_ns_, 0);
+  if (yielded_ns != 0 && state_.replica().HasMoreToApply()) {
+    const uint64_t now_ns = base::ReadAwakeNs();
+    yield_at_ns_ = now_ns + std::max(kApplyNsMin, now_ns - std::min(now_ns, yielded_ns));
+  }
   state_.replica().Flush();
   gates_.CloseRound();
   if (const bool serves = state_.replica().IsServing(); serves != state_.serving()) {
@@ -92,9 +105,8 @@ void RaftDriver::Apply(const raft::Entry& entry) {
 
 // A short entry may take long, such as a change deep in a large JSON document.
 bool RaftDriver::ShouldYield() {
-  constexpr uint64_t kApplyNsMax = 2'000'000;
   const uint64_t now_ns = base::ReadAwakeNs();
-  if (yield_at_ns_ == 0) yield_at_ns_ = now_ns + kApplyNsMax;
+  if (yield_at_ns_ == 0) yield_at_ns_ = now_ns + kApplyNsMin;
   return now_ns >= yield_at_ns_;
 }
 
