@@ -81,6 +81,13 @@ void Reply(resp::Writer& reply, const acl::Denial& denial, int64_t now_ms) {
   reply.Integer(denial.at_ms);
 }
 
+// Estimates the memory that rules take in a user.
+size_t ParsedBytes(std::string_view rules) {
+  constexpr size_t kRuleBytes = 96;
+  const auto count = [rules](char c) { return static_cast<size_t>(std::ranges::count(rules, c)); };
+  return rules.size() + (count(' ') + 1) * kRuleBytes + count('(') * 2 * sizeof(acl::Selector);
+}
+
 }  // namespace
 
 void AclWhoAmI(SessionCall& call) { call.reply.Bulk(call.session.login.user); }
@@ -121,12 +128,11 @@ void AclGetUser(SessionCall& call) {
 
 void AclSetUser(SessionCall& call) {
   constexpr size_t kUserOverheadBytes = 256;
-  constexpr size_t kRuleOverheadBytes = 32;
   const acl::Users& known = *call.node.state.users;
   size_t bytes = 0;
-  for (const std::string_view word : call.args) bytes += word.size() + kRuleOverheadBytes;
+  for (const std::string_view word : call.args) bytes += ParsedBytes(word);
   for (const auto& [name, user] : known.all())
-    bytes += name.size() + user->Text().size() + kUserOverheadBytes;
+    bytes += name.size() + ParsedBytes(user->Text()) + kUserOverheadBytes;
   // It is always possible to take rights away.
   const auto revokes = [](std::string_view rule) {
     return rule.find_first_of("-<!") == 0 || EqualsIgnoreCase(rule, "off") ||

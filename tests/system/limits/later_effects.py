@@ -104,8 +104,16 @@ def unsaved_element(node: Server, options: argparse.Namespace) -> None:
     wait_until(lambda: node.answers("SAVE"), options.timeout, "a save succeeds")
 
 
-CASES = {case.__name__: case
-         for case in (replayed_copies, deleted_keys, removal_under_readers, many_consumers, unsaved_element)}
+def many_selectors(node: Server, options: argparse.Namespace) -> None:
+    """A selector takes far more memory than its text, and each change copies its user."""
+    count = options.limit_mb * 2000
+    while not send(node, [("ACL", "SETUSER", "user", *["(+get)"] * count)]):
+        count = count * 4 // 5
+    node.call("ACL", "SETUSER", "user", "off")
+
+
+CASES = {case.__name__: case for case in (replayed_copies, deleted_keys, removal_under_readers, many_consumers,
+                                          unsaved_element, many_selectors)}
 
 
 def main() -> int:
