@@ -93,6 +93,8 @@ std::string NodeUsers::Start(const Settings& settings) {
 
 void NodeUsers::Publish(bool reloaded) {
   all_ = definitions_ ? std::make_shared<const acl::Users>(Joined(*definitions_)) : own_;
+  joined_own_ = own_;
+  joined_definitions_ = definitions_;
   events_.publish(all_, reloaded);
 }
 
@@ -158,11 +160,23 @@ bool NodeUsers::EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) c
   return false;
 }
 
-// Definitions override this node's configuration.
+// Whether `all_` lacks only the definitions that are new or have changed.
+bool NodeUsers::ExtendsJoined(const DefinitionSet& definitions) const {
+  return joined_definitions_ && joined_own_ == own_ &&
+         std::ranges::all_of(
+             joined_definitions_->NamesWith(kUserDefinitions),
+             [&](const std::string& name) { return definitions.Find(name) != nullptr; });
+}
+
+// Definitions override this node's configuration. Parsing all of them at each change would take
+// quadratic time for many users.
 acl::Users NodeUsers::Joined(const DefinitionSet& definitions) const {
-  acl::Users users = *own_;
+  const bool extends = ExtendsJoined(definitions);
+  acl::Users users = extends ? *all_ : *own_;
   for (auto at = definitions.all.lower_bound(kUserDefinitions); at != definitions.all.end(); ++at) {
     if (!at->first.starts_with(kUserDefinitions)) break;
+    const Definition* const joined = extends ? joined_definitions_->Find(at->first) : nullptr;
+    if (joined != nullptr && joined->bytes == at->second.bytes) continue;
     const std::string name = at->first.substr(kUserDefinitions.size());
     if (at->second.bytes.empty()) {
       users.Delete(name);
@@ -172,7 +186,7 @@ acl::Users NodeUsers::Joined(const DefinitionSet& definitions) const {
   }
   const bool has_definition = definitions.Find(kDefaultUserDefinition) != nullptr;
   if (!password_.empty() && !has_definition) {
-    acl::User user = *users.default_user();
+    acl::User user = *own_->default_user();
     for (const std::string& hash : SharedPasswords(definitions)) (void)user.Apply("#" + hash);
     users.Put(std::move(user));
   }

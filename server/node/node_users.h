@@ -60,6 +60,7 @@ class NodeUsers {
  private:
   void Publish(bool reloaded = false);
   acl::Users Joined(const DefinitionSet& definitions) const;
+  bool ExtendsJoined(const DefinitionSet& definitions) const;
   void NoteRemoved(const acl::Users& before, const acl::Users& now);
   bool EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) const;
 
@@ -72,6 +73,8 @@ class NodeUsers {
   acl::UsersPtr own_;  // The configured users. On a single server, it includes later changes.
   DefinitionsPtr definitions_;
   acl::UsersPtr all_;
+  acl::UsersPtr joined_own_;  // `all_` was made of these two.
+  DefinitionsPtr joined_definitions_;
   acl::Denials denials_;
   size_t denials_max_ = 0;
   struct Password {
