@@ -101,8 +101,10 @@ void ReplyForRows(resp::Writer& reply, std::span<const Command* const> rows,
   std::map<const Command*, std::string> described;
   for (const Command* row : rows) {
     const auto [entry, is_new] = described.try_emplace(row);
-    resp::Writer writer(entry->second, reply.version());
-    if (is_new) row != nullptr ? describe(writer, *row) : writer.Null();
+    if (is_new) {
+      resp::Writer writer(entry->second, reply.version());
+      row != nullptr ? describe(writer, *row) : writer.Null();
+    }
     reply.Raw(entry->second);
   }
 }

@@ -88,9 +88,12 @@ void Tracking::InvalidateKey(const std::vector<TrackerPtr>& readers, const std::
 // A command may change a key several times. The leader must merge these changes for remote clients
 // too, because its messages may reach the client's shard in different iterations.
 void Tracking::AddToBroadcast(const TrackerPtr& reader, const std::string& key) {
-  const auto prefix = std::ranges::find_if(
-      reader->prefixes, [&](const std::string& each) { return key.starts_with(each); });
-  if (prefix != reader->prefixes.end()) broadcasts_[{reader, *prefix}].insert(key);
+  // The prefixes are sorted, and only the empty one may overlap with others.
+  const std::vector<std::string>& prefixes = reader->prefixes;
+  const auto after = std::ranges::upper_bound(prefixes, key);
+  const bool takes_first = prefixes.front().empty() || after == prefixes.begin();
+  const std::string& prefix = takes_first ? prefixes.front() : *(after - 1);
+  if (key.starts_with(prefix)) broadcasts_[{reader, prefix}].insert(key);
 }
 
 void Tracking::EndIteration() {

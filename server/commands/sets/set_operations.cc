@@ -27,10 +27,12 @@ std::optional<std::vector<const storage::Set*>> FindSets(Call& call,
     if (!call.FindSet(call.Hash(name)).ok) return std::nullopt;
   }
   std::vector<const storage::Set*> sets;
+  std::unordered_set<const storage::Set*> later;
   for (const std::string_view name : names) {
     storage::Item* item = call.db().Find(call.Hash(name));
-    const bool live = item != nullptr && !call.IsExpired(*item);
-    sets.push_back(live ? &item->set() : nullptr);
+    const storage::Set* set = item != nullptr && !call.IsExpired(*item) ? &item->set() : nullptr;
+    // Repeating a set after the first two changes no result, but would multiply the work.
+    if (sets.size() < 2 || later.insert(set).second) sets.push_back(set);
   }
   return sets;
 }

@@ -18,11 +18,25 @@ std::optional<References> ParseReferences(std::string_view word) {
   return std::nullopt;
 }
 
+StreamRemoval::StreamRemoval(Call& call, storage::Item& item, const storage::HashedKey& key,
+                             References references)
+    : call_(call), item_(item), stream_(item.stream()), key_(key), references_(references) {
+  if (references == References::kKeep) return;
+  for (const auto& [name, group] : stream_.groups()) {
+    if (group.pending().size() != 0) holders_.push_back({name, &group});
+    read_by_all_ = std::min(read_by_all_.value_or(group.last_id()), group.last_id());
+  }
+}
+
 bool StreamRemoval::Acknowledge(std::string_view group, StreamId id) {
-  if (!IsPending(group, id)) return false;
-  std::set<StreamId>& ids = acknowledged_[group];
+  return Acknowledge(Holder{group, stream_.FindGroup(group)}, id);
+}
+
+bool StreamRemoval::Acknowledge(const Holder& holder, StreamId id) {
+  if (!IsPending(holder, id)) return false;
+  std::set<StreamId>& ids = acknowledged_[holder.name];
   if (ids.empty())
-    logged_bytes_ += LoggedBytes("xack") + LoggedBytes(key_.key) + LoggedBytes(group);
+    logged_bytes_ += LoggedBytes("xack") + LoggedBytes(key_.key) + LoggedBytes(holder.name);
   ids.insert(id);
   logged_bytes_ += kLoggedIdBytes;
   return true;
@@ -74,25 +88,18 @@ size_t StreamRemoval::Apply() {
   return removed;
 }
 
-bool StreamRemoval::IsUnread(StreamId id) const {
-  return std::ranges::any_of(stream_.groups(),
-                             [id](const auto& named) { return named.second.last_id() < id; });
-}
-
-bool StreamRemoval::IsPending(std::string_view group, StreamId id) const {
-  if (stream_.FindGroup(group)->FindPending(id) == nullptr) return false;
-  const auto found = acknowledged_.find(group);
+bool StreamRemoval::IsPending(const Holder& holder, StreamId id) const {
+  if (holder.group->FindPending(id) == nullptr) return false;
+  const auto found = acknowledged_.find(holder.name);
   return found == acknowledged_.end() || !found->second.contains(id);
 }
 
 bool StreamRemoval::Release(StreamId id) {
   if (references_ == References::kRespect) {
-    const auto holds = [&](const auto& named) { return IsPending(named.first, id); };
-    return !IsUnread(id) && std::ranges::none_of(stream_.groups(), holds);
+    const auto holds = [&](const Holder& holder) { return IsPending(holder, id); };
+    return !IsUnread(id) && std::ranges::none_of(holders_, holds);
   }
-  if (references_ == References::kDelete) {
-    for (const auto& named : stream_.groups()) Acknowledge(named.first, id);
-  }
+  for (const Holder& holder : holders_) Acknowledge(holder, id);
   return true;
 }
 

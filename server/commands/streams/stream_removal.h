@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <vector>
 
 #include "server/call/call.h"
 #include "server/call/command_memory.h"
@@ -28,8 +29,7 @@ class StreamRemoval {
   enum class Outcome { kMissing = -1, kDeleted = 1, kReferenced = 2 };
 
   StreamRemoval(Call& call, storage::Item& item, const storage::HashedKey& key,
-                References references)
-      : call_(call), item_(item), stream_(item.stream()), key_(key), references_(references) {}
+                References references);
 
   // Returns false if the entry is not pending in the group, which must exist.
   bool Acknowledge(std::string_view group, storage::StreamId id);
@@ -47,8 +47,14 @@ class StreamRemoval {
   size_t Apply();
 
  private:
-  bool IsUnread(storage::StreamId id) const;
-  bool IsPending(std::string_view group, storage::StreamId id) const;
+  struct Holder {
+    std::string_view name;
+    const storage::StreamGroup* group;
+  };
+
+  bool IsUnread(storage::StreamId id) const { return read_by_all_ && *read_by_all_ < id; }
+  bool IsPending(const Holder& holder, storage::StreamId id) const;
+  bool Acknowledge(const Holder& holder, storage::StreamId id);
   // Treats the references to an entry that is to be removed. Returns false if it must stay.
   bool Release(storage::StreamId id);
   void ApplyDeletions();
@@ -58,6 +64,9 @@ class StreamRemoval {
   storage::Stream& stream_;
   const storage::HashedKey key_;
   const References references_;
+  // Unless references are kept: the groups with pending entries, and the lowest last id of all.
+  std::vector<Holder> holders_;
+  std::optional<storage::StreamId> read_by_all_;
   std::map<std::string_view, std::set<storage::StreamId>> acknowledged_;  // By group.
   size_t trimmed_ = 0;  // The number of oldest entries to remove.
   std::set<storage::StreamId> deleted_;
