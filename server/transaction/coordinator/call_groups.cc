@@ -1,16 +1,19 @@
 #include "server/transaction/coordinator/call_groups.h"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <utility>
 
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
+#include "server/call/replies.h"
 #include "server/transaction/coordinator/group_plan.h"
 
 namespace server {
 namespace {
 
+constexpr size_t kGroupSizeMax = 128;
 constexpr size_t kGroupBytesMax = 512 << 10;
 // Calls wait behind a slow transaction for this long, or twice as long. Then they wait at the
 // locks, where each wait has its deadline.
@@ -28,13 +31,35 @@ bool MayJoinGroup(const PartitionCall& call, const Plan& plan) {
 
 }  // namespace
 
+struct CallGroups::Member {
+  SpanningCall client;
+  std::shared_ptr<Plan> plan;
+  uint64_t map_version;
+  std::vector<KeyUses::iterator> keys = {};  // Its declared keys, until it is answered.
+  size_t group_size_max = kGroupSizeMax;
+};
+
+struct CallGroups::Queue {
+  // A group that ends early or fails has locked and run the rest in vain. So the size follows what
+  // has succeeded lately.
+  void OnCommitted(size_t calls, bool is_whole) {
+    group_size_max = std::min(2 * (is_whole ? group_size_max : calls), kGroupSizeMax);
+  }
+
+  std::deque<Member> waiting;
+  size_t group_size_max = kGroupSizeMax;
+  uint64_t started = 0;  // Counts its transactions.
+  bool is_busy = false;  // The last one has not ended.
+  bool has_timer = false;
+};
+
 struct CallGroups::Group {
   Members members;
   QueuePtr queue;
   uint64_t number;
   GroupResult result = {};
 
-  // The first members go first again.
+  // Moves the members from that index on to the front of the queue.
   void Requeue(size_t from = 0) {
     const auto first = members.begin() + static_cast<ptrdiff_t>(from);
     queue->waiting.insert(queue->waiting.begin(), std::make_move_iterator(first),
@@ -73,17 +98,30 @@ CallGroups::QueuePtr CallGroups::Register(Member& member) {
   return queue;
 }
 
-void CallGroups::StartNext(const QueuePtr& queue) {
-  std::deque<Member>& waiting = queue->waiting;
-  queue->is_busy = !waiting.empty();
-  if (waiting.empty()) return;
+CallGroups::Members CallGroups::TakeNext(Queue& queue) {
+  std::deque<Member>& waiting = queue.waiting;
   Members members;
-  size_t size_max = kCallsMax;
+  size_t size_max = queue.group_size_max;
   for (size_t bytes = 0; !waiting.empty() && bytes < kGroupBytesMax; waiting.pop_front()) {
     size_max = std::min(size_max, waiting.front().group_size_max);
     if (members.size() >= size_max) break;
-    bytes += members.emplace_back(std::move(waiting.front())).client.call->bytes();
+    if (!waiting.front().client.has_lost_client()) {
+      bytes += members.emplace_back(std::move(waiting.front())).client.call->bytes();
+      continue;
+    }
+    // It would make the group fail, so it finds nothing.
+    context_.sender.Post([this, member = std::move(waiting.front())] {
+      const std::string null = commands::NullArrayReply(member.client.call->caller.resp_version);
+      Answer(member, Outcome::Replied(member.plan->AdoptReply(null).value_or(null)));
+    });
   }
+  return members;
+}
+
+void CallGroups::StartNext(const QueuePtr& queue) {
+  Members members = TakeNext(*queue);
+  queue->is_busy = !members.empty();
+  if (members.empty()) return;
   Start(std::move(members), queue, ++queue->started);
   SetTimer(queue);
 }
@@ -101,6 +139,7 @@ void CallGroups::StartAlone(Member member, const QueuePtr& queue, uint64_t numbe
   const std::shared_ptr<Plan> plan = member.plan;
   const uint64_t map_version = member.map_version;
   call.answer = [this, member = std::move(member), queue, number](Outcome outcome) {
+    if (outcome.status == Outcome::Status::kReplied) queue->OnCommitted(1, /*is_whole=*/true);
     OnEnded(queue, number);
     Answer(member, std::move(outcome));
   };
@@ -140,6 +179,7 @@ void CallGroups::OnEnded(const QueuePtr& queue, uint64_t number) {
   if (queue->waiting.empty() && queue->started == number) queue->is_busy = false;
   if (queue->waiting.empty()) return;
   context_.sender.Post([this, queue, number] {
+    // The queue may wait for another transaction by now.
     queue->started == number || !queue->is_busy ? StartNext(queue) : SetTimer(queue);
   });
 }
@@ -147,9 +187,7 @@ void CallGroups::OnEnded(const QueuePtr& queue, uint64_t number) {
 void CallGroups::OnCommitted(Group& group) {
   std::vector<std::string>& replies = group.result.replies;
   context_.counts.grouped_calls += replies.size();
-  // The next group will probably end early too, and would lock the keys of the rest in vain.
-  if (replies.size() < group.members.size())
-    group.members[replies.size()].group_size_max = 2 * replies.size();
+  group.queue->OnCommitted(replies.size(), replies.size() == group.members.size());
   group.Requeue(replies.size());
   for (size_t i = 0; i < replies.size(); ++i) {
     Member& member = group.members[i];
@@ -164,10 +202,12 @@ void CallGroups::OnFailed(Group& group, const Outcome& error) {
   const GroupResult& result = group.result;
   Members& members = group.members;
   Members failed;
-  if (result.ended_call) {
-    const auto ended = members.begin() + static_cast<ptrdiff_t>(*result.ended_call);
-    failed.push_back(std::move(*ended));
-    members.erase(ended);
+  if (result.has_lost_client) {
+    group.queue->group_size_max = std::max<size_t>(members.size() / 4, 1);
+  } else if (result.killed_call) {
+    const auto killed = members.begin() + static_cast<ptrdiff_t>(*result.killed_call);
+    failed.push_back(std::move(*killed));
+    members.erase(killed);
   } else if (error.status == kRefused && result.failed_call) {
     members[0].group_size_max = std::max<size_t>(*result.failed_call, 1);
   } else if (error.status == kRefused) {

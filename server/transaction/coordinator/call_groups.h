@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <span>
@@ -23,8 +22,6 @@ class CallGroups {
   void Run(SpanningCall call, std::shared_ptr<Plan> plan, uint64_t map_version);
 
  private:
-  static constexpr size_t kCallsMax = 128;
-
   struct Queue;
   using QueuePtr = std::shared_ptr<Queue>;
   struct KeyUse {
@@ -33,24 +30,12 @@ class CallGroups {
   };
   using KeyUses = std::map<std::string, KeyUse>;
 
-  struct Member {
-    SpanningCall client;
-    std::shared_ptr<Plan> plan;
-    uint64_t map_version;
-    std::vector<KeyUses::iterator> keys = {};  // Its declared keys, until it is answered.
-    size_t group_size_max = kCallsMax;
-  };
+  struct Member;
   using Members = std::vector<Member>;
   struct Group;
 
-  struct Queue {
-    std::deque<Member> waiting;
-    uint64_t started = 0;  // Counts its transactions.
-    bool is_busy = false;  // The last one has not ended.
-    bool has_timer = false;
-  };
-
   QueuePtr Register(Member& member);
+  Members TakeNext(Queue& queue);
   void StartNext(const QueuePtr& queue);
   void SetTimer(const QueuePtr& queue);
   void Start(Members members, const QueuePtr& queue, uint64_t number);

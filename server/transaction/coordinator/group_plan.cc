@@ -55,7 +55,7 @@ Plan::Next GroupPlan::OnLocked(ByPartition<StepReply> granted) {
   sequence_.failed_call.reset();
   Next next = workspace_->OnLocked(std::move(granted));
   if (next.error == commands::kScriptKilled) {
-    result_.ended_call = sequence_.failed_call;
+    result_.killed_call = sequence_.failed_call;
   } else if (!next.error.empty() && next.error != kNotYetAdoptedError) {
     result_.failed_call = sequence_.failed_call;
   }
@@ -71,10 +71,9 @@ bool GroupPlan::Regroup(std::span<const uint32_t> silent) {
 }
 
 bool GroupPlan::HasLostClient() {
-  for (size_t i = 0; i < sequence_.replies.size() && !result_.ended_call; ++i) {
-    if (calls_[i].has_lost_client()) result_.ended_call = i;
-  }
-  return result_.ended_call.has_value();
+  result_.has_lost_client = std::ranges::any_of(std::span(calls_).first(sequence_.replies.size()),
+                                                &SpanningCall::has_lost_client);
+  return result_.has_lost_client;
 }
 
 void GroupPlan::OnFailed(std::span<const uint32_t> partitions) {

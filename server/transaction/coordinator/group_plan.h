@@ -18,7 +18,8 @@ namespace server {
 struct GroupResult {
   std::vector<std::string> replies;  // After a commit: those of the first calls, which have run.
   // After a failure, at most one of these says where to look for its cause.
-  std::optional<size_t> ended_call;   // It was killed, or its client has left.
+  bool has_lost_client = false;
+  std::optional<size_t> killed_call;
   std::optional<size_t> failed_call;  // It has exceeded a limit, perhaps with the calls before it.
   std::vector<uint32_t> failed_partitions;
 };

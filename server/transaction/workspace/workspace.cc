@@ -82,8 +82,7 @@ Workspace::Ran Workspace::Run(const PartitionCall& call) {
   ticks_.push_back(ReadTicks() - call_began);
   // The statistics recognize only the last nested error when a script returns it.
   const bool returns_error = resp::IsError(out) && nested_errors_ != errors_before && !lacks();
-  return {std::move(out),
-          returns_error || may_serve_blocked_ || IsAbandoned() || progress_.is_long()};
+  return {std::move(out), returns_error || may_serve_blocked_ || IsAbandoned()};
 }
 
 void Workspace::RunNested(const Command& command, std::span<const std::string_view> args,

@@ -88,14 +88,6 @@ class Workspace final : private CommandRunner,
     uint64_t reports = 0;  // See OnProgress.
     uint64_t reports_after_guess = 0;
     uint64_t commands_after_guess = 0;
-
-    // Bounds the time and the replies of a run of many calls.
-    bool is_long() const {
-      constexpr uint64_t kWorkMax = 8000;
-      constexpr uint64_t kWorkPerReport = 1000;
-      return work + commands_after_guess + kWorkPerReport * (reports + reports_after_guess) >
-             kWorkMax;
-    }
   };
 
   void RunCommand(const Nested& nested);

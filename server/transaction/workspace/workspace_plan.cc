@@ -12,6 +12,7 @@
 
 #include "server/call/features.h"
 #include "server/call/key_positions.h"
+#include "server/call/ticks.h"
 #include "server/scripting/engine.h"
 #include "server/transaction/workspace/fiber.h"
 #include "server/transaction/workspace/workspace.h"
@@ -174,14 +175,19 @@ class WorkspacePlan final : public Plan {
     if (fiber_->ended()) EndWaitingRun();
   }
 
+  // Later runs take no more calls than this one, so that they find no more to fetch.
   void RunCalls() {
+    constexpr uint64_t kTicksMax = 10'000'000;  // A few milliseconds.
+    constexpr size_t kReplyBytesMax = 256 << 10;
     sequence_.replies.clear();
     sequence_.failed_call.reset();
-    for (const PartitionCall* call : sequence_.calls) {
-      Workspace::Ran ran = workspace_->Run(*call);
-      if (!workspace_->error().empty()) sequence_.failed_call = sequence_.replies.size();
-      sequence_.replies.push_back(std::move(ran.reply));
-      if (ran.is_last) return;
+    const uint64_t began = ReadTicks();
+    for (size_t i = 0, reply_bytes = 0; i < calls_max_; ++i) {
+      Workspace::Ran ran = workspace_->Run(*sequence_.calls[i]);
+      if (!workspace_->error().empty()) sequence_.failed_call = i;
+      reply_bytes += sequence_.replies.emplace_back(std::move(ran.reply)).size();
+      if (ran.is_last || reply_bytes > kReplyBytesMax || ReadTicks() - began > kTicksMax)
+        calls_max_ = i + 1;
     }
   }
 
@@ -219,6 +225,7 @@ class WorkspacePlan final : public Plan {
 
   CallSequence only_call_;
   CallSequence& sequence_;
+  size_t calls_max_ = sequence_.calls.size();
   const CoordinatorEnvironment& env_;
   const uint64_t seed_;
   CopyNeeds needs_;

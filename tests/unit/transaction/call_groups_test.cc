@@ -6,8 +6,19 @@
 #include <random>
 
 #include "server/call/replies.h"
+#include "server/call/ticks.h"
 #include "tests/simulation/random.h"
 #include "tests/unit/transaction/two_partitions.h"
+
+namespace server::call_groups_test {
+uint64_t ticks_per_reading = 0;
+}  // namespace server::call_groups_test
+
+// Replaces the processor's counter, so that the groups do not depend on the machine's speed.
+uint64_t server::ReadTicks() {
+  static uint64_t ticks = 0;
+  return ticks += call_groups_test::ticks_per_reading;
+}
 
 namespace server::call_groups_test {
 namespace {
@@ -56,6 +67,45 @@ TEST_CASE("groups: scripts without a common key do not wait for each other") {
   cluster.CompareTogether({Count("{b}1", "{a}1"), Count("{b}2", "{a}2"), Count("{b}3", "{a}3")});
   CHECK(cluster.cost.rounds == 1);
   CHECK(cluster.coordinator.counts().grouped_calls == 0);
+}
+
+TEST_CASE("groups: slow scripts and large replies make small groups, and few runs") {
+  for (const bool is_slow : {true, false}) {
+    CAPTURE(is_slow);
+    TwoPartitions cluster;
+    ticks_per_reading = is_slow ? 10'000'000 : 0;
+    std::vector<PartitionCall> calls;
+    for (int i = 0; i < 50; ++i) {
+      calls.push_back(Script("redis.call('incr', ARGV[1]) return ('x'):rep(ARGV[2])", {"b"},
+                             {"n" + std::to_string(i), is_slow ? "1" : "300000"}));
+    }
+    cluster.CompareTogether(calls);
+    ticks_per_reading = 0;
+    CHECK(cluster.coordinator.counts().committed == calls.size());
+    CHECK(cluster.cost.runs <= 2 * calls.size());
+  }
+}
+
+TEST_CASE("groups: clients that keep leaving do not starve one that stays") {
+  TwoPartitions cluster;
+  FillList(cluster, "a", 100);
+  std::deque<std::string> answers;
+  std::vector<std::shared_ptr<KeyWait>> leaving;
+  const auto send = [&] {
+    const auto wait = std::make_shared<KeyWait>();
+    cluster.Send(CallWith({"blpop b a 0"}), answers.emplace_back(), wait);
+    return wait;
+  };
+  leaving.push_back(send());
+  send();
+  cluster.before_round = [&] {
+    for (const auto& wait : std::exchange(leaving, {})) wait->Stop(KeyWait::End::kGone);
+    while (answers[1].empty() && answers.size() < 1000 && leaving.size() < 10)
+      leaving.push_back(send());
+  };
+  cluster.Settle();
+  CHECK(answers[1] == "*2\r\n" + Bulk("a") + Bulk("job:0"));
+  CHECK(answers.size() < 100);
 }
 
 TEST_CASE("groups: pops from a long queue take few rounds together") {
@@ -137,7 +187,7 @@ TEST_CASE("groups: pops that find nothing block, and a client that leaves takes 
   };
   CHECK(answers[0] == job(0));
   CHECK(answers[1] == job(1));
-  CHECK(resp::IsError(answers[2]));
+  CHECK(answers[2] == "*-1\r\n");
   CHECK(answers[3] == job(2));
   CHECK(answers[4] == "");
   cluster.Run(Script("return redis.call('rpush', KEYS[2], 'job:3')", {"b", "a"}));
