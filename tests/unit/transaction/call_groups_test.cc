@@ -26,9 +26,10 @@ namespace {
 using Words = std::vector<std::string>;
 
 PartitionCall Script(const std::string& source, const Words& keys, const Words& rest = {}) {
-  PartitionCall call = CallWith({"eval"});
+  const std::string count = std::to_string(keys.size());
+  const std::string_view words[] = {"eval", source, count};
+  PartitionCall call = CallOf(*FindCommand("eval"), words, 0, 2);
   Words& args = call.steps[0].args;
-  args.insert(args.end(), {source, std::to_string(keys.size())});
   args.insert(args.end(), keys.begin(), keys.end());
   args.insert(args.end(), rest.begin(), rest.end());
   return call;
@@ -212,8 +213,8 @@ struct Played {
     for (; !steps.empty(); Pass(0)) {
       const auto [partition, step] = std::move(steps.front());
       steps.pop_front();
-      if (const auto outcome = play(partition, StepRequestOf(*step.call).value()))
-        step.answer(*outcome);
+      const auto outcome = play(partition, StepRequestOf(*step.call).value());
+      outcome ? step.answer(*outcome) : unanswered.push_back(step);
     }
   }
   static Outcome Grant(const StepRequest& request) {
@@ -236,6 +237,7 @@ struct Played {
   IterationTime time{1'700'000'000'000, 1000};
   discovery::PartitionMap map{2};
   std::deque<std::pair<uint32_t, Deferred>> steps;
+  std::vector<Deferred> unanswered;  // They keep their transactions alive.
   std::deque<Outcome> answers;
   HeldBatches batches;
   Coordinator coordinator{
