@@ -151,6 +151,28 @@ TEST_CASE("slot copier: changes that nobody takes need a bounded memory") {
   CHECK(copier.broken());
 }
 
+TEST_CASE("slot copier: the effects that have waited for a value follow a few at a time") {
+  HostFixture source;
+  source.Lead();
+  source.Submit({"set", "a", std::string(400'000, 'x')});
+  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(), {.slice_bytes = 4096});
+  int written = 0;
+  int64_t passed = 0;
+  int paced_chunks = 0;
+  for (int chunk = 0; chunk < 200 && (!copier.has_walked() || copier.backlog() > 0); ++chunk) {
+    const std::vector<KeyChange> changes = copier.Next(/*walks=*/true);
+    const auto effects = std::ranges::count(changes, KeyChange::Kind::kEffect, &KeyChange::kind);
+    REQUIRE(effects <= 40);
+    passed += effects;
+    paced_chunks += copier.is_paced() ? 1 : 0;
+    if (copier.has_walked() && copier.backlog() == 0) break;
+    for (int i = 0; i < 10; ++i, ++written) source.Submit({"append", "a", "y"});
+    source.Acknowledge();
+  }
+  CHECK(paced_chunks > 1);
+  CHECK(passed == written);
+}
+
 TEST_CASE("slot copier: a value under constant writes is copied once, in small pieces") {
   HostFixture source;
   source.Lead();

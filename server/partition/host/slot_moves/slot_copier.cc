@@ -12,6 +12,7 @@ SlotCopier::SlotCopier(Partition& partition, discovery::SlotSet slots, const Opt
 }
 
 void SlotCopier::OnChange(int database, const storage::HashedKey& key) {
+  ++recent_changes_;
   broken_ = broken_ || changed_.size() > options_.changed_keys_max;
   if (broken_ || !slots_.ContainsKey(key.key)) return;
   Key changed(key.key, database);
@@ -64,6 +65,7 @@ void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect
       if (changed_jointly_.contains(key)) StopFollowing(key);
     }
   } else if (followed_.contains(Key(keys[0], database))) {
+    ++recent_changes_;
     Add({.kind = KeyChange::Kind::kEffect,
          .database = database,
          .key = std::string(keys[0]),
@@ -234,9 +236,16 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
   return TakeReady(2 * bytes_max);
 }
 
+// The target applies a chunk in one piece, and an effect on a large value may be slow. So those
+// that have waited for a value follow a few at a time, but always faster than new changes come.
 std::vector<KeyChange> SlotCopier::TakeReady(size_t bytes_max) {
+  constexpr size_t kOldEffectsMax = 16;
+  const size_t effects_max = kOldEffectsMax + std::exchange(recent_changes_, 0);
   std::vector<KeyChange> changes;
-  for (size_t bytes = 0; !ready_.empty() && bytes < bytes_max; ready_.pop_front()) {
+  is_paced_ = false;
+  for (size_t bytes = 0, effects = 0; !ready_.empty() && bytes < bytes_max; ready_.pop_front()) {
+    is_paced_ = ready_.front().kind == KeyChange::Kind::kEffect && ++effects > effects_max;
+    if (is_paced_) break;
     bytes += ready_.front().bytes();
     ready_bytes_ -= ready_.front().bytes();
     if (ready_.front().kind == KeyChange::Kind::kEffect) effect_bytes_ -= ready_.front().bytes();

@@ -59,6 +59,8 @@ class SlotCopier final : private ChangeListener {
   }
   // The next value needs more memory than there is, or else Feature::kPieces.
   bool is_blocked() const { return is_blocked_; }
+  // The last call of Next has kept back effects, because the target would take long for them all.
+  bool is_paced() const { return is_paced_; }
   // The keys whose writers should wait now, or their values would be copied again and again.
   std::vector<std::string> KeysToHold() const;
   // The sequence cannot continue: copied keys were cleared, databases were swapped, or too many
@@ -117,7 +119,9 @@ class SlotCopier final : private ChangeListener {
   std::optional<uint64_t> feature_due_ms_;
   std::deque<KeyChange> ready_;
   size_t ready_bytes_ = 0;
-  size_t effect_bytes_ = 0;  // A part of those.
+  size_t effect_bytes_ = 0;    // A part of those.
+  size_t recent_changes_ = 0;  // Changes and effects since the last call of Next.
+  bool is_paced_ = false;
   bool broken_ = false;
 };
 

@@ -90,8 +90,8 @@ void SlotSender::Continue() {
 
 void SlotSender::CountChunk() {
   if (!copier_.has_walked()) return;
-  const bool progresses =
-      copier_.reads_huge_value() || copier_.large_backlog() < large_backlog_min_;
+  const bool progresses = copier_.reads_huge_value() || copier_.is_paced() ||
+                          copier_.large_backlog() < large_backlog_min_;
   large_backlog_min_ = std::min(large_backlog_min_, copier_.large_backlog());
   chunks_since_walk_ = progresses ? 1 : chunks_since_walk_ + 1;
 }
@@ -151,7 +151,7 @@ void SlotSender::OnReply(const Outcome& outcome) {
 bool SlotSender::ShouldLock() const {
   constexpr size_t kBacklogMax = 256;
   constexpr int kChunksToCatchUpMax = 16;
-  if (!copier_.has_walked() || copier_.is_blocked()) return false;
+  if (!copier_.has_walked() || copier_.is_blocked() || copier_.is_paced()) return false;
   return (copier_.backlog() <= kBacklogMax && copier_.large_backlog() == 0) ||
          chunks_since_walk_ > kChunksToCatchUpMax;
 }
