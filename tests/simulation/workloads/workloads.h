@@ -30,6 +30,7 @@ extern const Workload kBusyQueue;
 extern const Workload kGreed;
 extern const Workload kUnnoticed;
 extern const Workload kJobs;
+extern const Workload kLimiter;
 extern const Workload kDefragmentation;
 extern const Workload kMoves;
 extern const Workload kMisses;
@@ -51,11 +52,11 @@ extern const Workload kHealth;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
-    &kSaves,     &kShutdowns, &kConversions, &kReindexing, &kMemory,       &kHeavySlot,
-    &kBusyQueue, &kGreed,     &kMoves,       &kRegisters,  &kTransactions, &kChains,
-    &kQueues,    &kTags,      &kSessions,    &kUnnoticed,  &kJobs,         &kDefragmentation,
-    &kMirror,    &kSearch,    &kTracking,    &kChannels,   &kDefinitions,  &kBackups,
-    &kReplica,   &kObservers, &kHealth,      &kMisses,
+    &kSaves,           &kShutdowns, &kConversions, &kReindexing, &kMemory,       &kHeavySlot,
+    &kBusyQueue,       &kGreed,     &kMoves,       &kRegisters,  &kTransactions, &kChains,
+    &kQueues,          &kTags,      &kSessions,    &kUnnoticed,  &kJobs,         &kLimiter,
+    &kDefragmentation, &kMirror,    &kSearch,      &kTracking,   &kChannels,     &kDefinitions,
+    &kBackups,         &kReplica,   &kObservers,   &kHealth,     &kMisses,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
