@@ -127,7 +127,8 @@ class ProbePlan final : public Plan {
   std::optional<std::string> AdoptReply(std::string reply) override {
     if (command_.has_blocked && resp::IsError(reply)) return std::nullopt;
     found_nothing_ = resp::IsNull(reply);
-    return found_nothing_ ? if_empty_.reply : std::move(reply);
+    if (found_nothing_) return if_empty_.reply;
+    return reply;
   }
 
  private:
