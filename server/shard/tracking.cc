@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/parse_number.h"
+#include "server/call/tracker_prefix.h"
 #include "server/client/pushes.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
@@ -88,12 +89,8 @@ void Tracking::InvalidateKey(const std::vector<TrackerPtr>& readers, const std::
 // A command may change a key several times. The leader must merge these changes for remote clients
 // too, because its messages may reach the client's shard in different iterations.
 void Tracking::AddToBroadcast(const TrackerPtr& reader, const std::string& key) {
-  // The prefixes are sorted, and only the empty one may overlap with others.
-  const std::vector<std::string>& prefixes = reader->prefixes;
-  const auto after = std::ranges::upper_bound(prefixes, key);
-  const bool takes_first = prefixes.front().empty() || after == prefixes.begin();
-  const std::string& prefix = takes_first ? prefixes.front() : *(after - 1);
-  if (key.starts_with(prefix)) broadcasts_[{reader, prefix}].insert(key);
+  if (const std::string* prefix = FindPrefix(*reader, key))
+    broadcasts_[{reader, *prefix}].insert(key);
 }
 
 void Tracking::EndIteration() {

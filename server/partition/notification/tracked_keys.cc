@@ -4,6 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "server/call/tracker_prefix.h"
+
 namespace server {
 namespace {
 
@@ -71,8 +73,7 @@ std::vector<TrackedKeys::TrackerPtr> TrackedKeys::Take(std::string_view key, uin
     readers_.erase(found);
   }
   for (const TrackerPtr& tracker : broadcasts_) {
-    const auto is_under = [key](const std::string& prefix) { return key.starts_with(prefix); };
-    if (std::ranges::any_of(tracker->prefixes, is_under)) told.push_back(tracker);
+    if (FindPrefix(*tracker, key) != nullptr) told.push_back(tracker);
   }
   std::erase_if(told, [by](const TrackerPtr& tracker) {
     const TrackingClient& client = *tracker->state;
