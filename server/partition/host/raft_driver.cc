@@ -10,7 +10,9 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kApplyNsMin = 2'000'000;  // For a backlog, in each Flush.
+// For a backlog, in each Flush. Without the upper bound, several backlogs would inflate each other.
+constexpr uint64_t kApplyNsMin = 2'000'000;
+constexpr uint64_t kApplyNsMax = 25'000'000;
 
 }  // namespace
 
@@ -70,7 +72,8 @@ void RaftDriver::Flush() {
   const uint64_t yielded_ns = std::exchange(yield_at_ns_, 0);
   if (yielded_ns != 0 && state_.replica().HasMoreToApply()) {
     const uint64_t now_ns = base::ReadAwakeNs();
-    yield_at_ns_ = now_ns + std::max(kApplyNsMin, now_ns - std::min(now_ns, yielded_ns));
+    yield_at_ns_ =
+        now_ns + std::clamp(now_ns - std::min(now_ns, yielded_ns), kApplyNsMin, kApplyNsMax);
   }
   state_.replica().Flush();
   gates_.CloseRound();
