@@ -89,9 +89,9 @@ void SlotSender::Continue() {
 }
 
 void SlotSender::CountChunk() {
-  if (!copier_.has_walked()) return;
-  const bool progresses = copier_.reads_huge_value() || copier_.is_paced() ||
-                          copier_.large_backlog() < large_backlog_min_;
+  if (!copier_.has_walked() || copier_.is_paced()) return;
+  const bool progresses =
+      copier_.reads_huge_value() || copier_.large_backlog() < large_backlog_min_;
   large_backlog_min_ = std::min(large_backlog_min_, copier_.large_backlog());
   chunks_since_walk_ = progresses ? 1 : chunks_since_walk_ + 1;
 }
