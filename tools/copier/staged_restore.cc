@@ -47,14 +47,14 @@ class PieceSender {
   // The old value stays until the new one is complete, unless the target cannot hold both.
   Result<Reply> SendPiece(const Words& arguments) {
     constexpr int kPauseMs = 100;
-    constexpr int kPausesMax = 100;  // The target frees a large value in the background.
+    // The target frees a large value in the background, and a refusal may also be brief.
+    constexpr int kPausesMax = 100;
     for (int pauses = 0;; ++pauses) {
       Result<Reply> reply = Ask("restore.piece", arguments);
       if (!reply || !reply->text.starts_with("OOM") || pauses == kPausesMax) return reply;
-      if (!has_unlinked_) {
+      if (!std::exchange(has_unlinked_, true)) {
         const Result<Reply> deleted = Ask("unlink", {});
-        if (!deleted || deleted->integer != 1) return reply;
-        has_unlinked_ = true;
+        if (!deleted || deleted->is_error()) return reply;
       }
       SleepMs(kPauseMs);
     }
