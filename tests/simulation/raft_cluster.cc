@@ -261,7 +261,9 @@ void RaftCluster::OnCommitted(RaftNode& node, raft::Index from, raft::Index comm
     Require(it->second.term == entry.term && it->second.value == ValueOf(entry),
             "state machine safety: another entry was committed at this index");
     it->second.in_term = std::min(it->second.in_term, core.term());
-    if (entry.kind == raft::EntryKind::kCommands && !node.rebuild_due()) {
+    const bool is_due =
+        entry.index <= node.replica().executed() || !node.replica().HasMoreToApply();
+    if (entry.kind == raft::EntryKind::kCommands && !node.rebuild_due() && is_due) {
       const auto executed = node.state().find(entry.index);
       Require(executed != node.state().end() && executed->second == ValueOf(entry),
               "a committed command was not executed, or not as committed");
