@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "discovery/slots.h"
 #include "server/call/staged_names.h"
 #include "storage/keyspace/staged_value.h"
 
@@ -44,14 +45,18 @@ void StagingArea::DropAbandoned() {
   next_check_ms_ = now_ms + kCheckEveryMs;
   std::map<std::string, Progress> before = std::exchange(of_clients_, {});
   for (const std::string& name : storage::StagedValue::Names(partition_.keyspace())) {
+    const std::string key = name.substr(name.find(':') + 1);
     if (name.starts_with(commands::kStagedByTransaction)) {
       // A transaction holds the key's lock from its first piece until it has published the value.
-      if (!partition_.locked().Covers(name.substr(name.find(':') + 1))) Drop(name);
+      if (!partition_.locked().Covers(key)) Drop(name);
     } else if (name.starts_with(commands::kStagedByClient)) {
       const uint64_t bytes = storage::StagedValue(partition_.keyspace(), name).added_bytes();
       const Progress progress =
           before[name].bytes == bytes ? before[name] : Progress{bytes, now_ms};
-      if (now_ms < progress.since_ms + kIdleMsMax) {
+      // After a move, the client starts again at the new owner, which may be on this node too.
+      const bool has_moved =
+          partition_.state().map().PartitionOf(discovery::SlotOf(key)) != partition_.id();
+      if (!has_moved && now_ms < progress.since_ms + kIdleMsMax) {
         of_clients_[name] = progress;
       } else {
         Drop(name);

@@ -6,6 +6,7 @@
 #include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/omissions.h"
 #include "storage/keyspace/frozen_value.h"
+#include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/value_codec.h"
 #include "tests/unit/partition/host_fixture.h"
 
@@ -30,6 +31,19 @@ TEST_CASE("staging: a frozen value outlives a RESTORE.FINISH that finds it expir
   leader.Acknowledge();
   CHECK(keyspace.size() == 0);
   CHECK(frozen->preserved_bytes() >= text.size());
+}
+
+TEST_CASE("staging: the pieces of a key that is in another partition now are dropped at once") {
+  HostFixture leader({1, 2, 3}, false, nullptr, 0, /*partitions=*/2);
+  leader.Lead();
+  for (const std::string key : {"a", "b"})  // Key b is in this partition.
+    storage::StagedValue(leader.host->keyspace(), "client 1:" + key).Begin(0);
+  for (int i = 0; i < 20; ++i) {
+    leader.At(leader.now_ms + 50);
+    leader.Acknowledge();
+  }
+  CHECK(storage::StagedValue::Names(leader.host->keyspace()) ==
+        std::vector<std::string>{"client 1:b"});
 }
 
 TEST_CASE("staging: a later FLUSHALL does not replace the effects on a staged value") {
