@@ -261,8 +261,7 @@ void RaftCluster::OnCommitted(RaftNode& node, raft::Index from, raft::Index comm
     Require(it->second.term == entry.term && it->second.value == ValueOf(entry),
             "state machine safety: another entry was committed at this index");
     it->second.in_term = std::min(it->second.in_term, core.term());
-    const bool is_due =
-        entry.index <= node.replica().executed() || !node.replica().HasMoreToApply();
+    const bool is_due = entry.index <= node.replica().executed() || !node.yields();
     if (entry.kind == raft::EntryKind::kCommands && !node.rebuild_due() && is_due) {
       const auto executed = node.state().find(entry.index);
       Require(executed != node.state().end() && executed->second == ValueOf(entry),

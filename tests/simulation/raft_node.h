@@ -41,6 +41,7 @@ class RaftNode : public raft::StateMachine, public raft::Transport {
   std::optional<raft::Index> Propose(const std::string& value);
   void Flush();
   void ApplyOneEntryAtATime() { yields_ = true; }
+  bool yields() const { return yields_; }
   void SyncOne();  // The oldest write reaches the disk.
   // Takes a checkpoint of what is committed and drops the log up to it.
   void Checkpoint();
