@@ -75,6 +75,7 @@ enum Flag : Flags {
   kReadsClock = 1ull << 48,       // A script that is run again must get the same reply.
   kReturnsValues = 1ull << 49,    // A write whose reply may hold values or elements of its keys.
   kRelayed = 1ull << 50,          // Another node may run it here for its client; see RelayApi.
+  kReadsIfFresh = 1ull << 51,     // With kWrite: only a read while its key is fresh (lease_read.h).
   kNamesDatabase = 1ull << 52,    // An argument may name another database for its key.
   kOwnEffect = 1ull << 53,        // It is in the log, but means nothing to a Redis replica.
   kMayGrow = 1ull << 54,          // Keys are evicted before it, but only its handler may refuse it.
@@ -86,7 +87,8 @@ enum Flag : Flags {
 // What a command does, where the engine must treat that in a way of its own.
 enum class Verb : uint8_t {
   kPlain,
-  kSetString,  // SET, whose options decide whether its reply is known in advance.
+  kSetString,    // SET, whose options decide whether its reply is known in advance.
+  kScanMembers,  // Its cursor is valid only on the replica that has returned it.
 
   // They steer a connection or a replication stream.
   kMulti,
