@@ -74,7 +74,7 @@ def repeating(step: Callable[[], object]) -> Iterator[None]:
             yield
         finally:
             ended.set()
-        running.result()
+            running.result()  # Its failure is the likely cause of one in the context.
 
 
 class Ledger:

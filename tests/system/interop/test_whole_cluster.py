@@ -19,7 +19,9 @@ class Transfers:
     """Moves amounts between accounts, whose total therefore stays the same."""
 
     def __init__(self, node: Node) -> None:
-        self.client, self.chance, self.count = resp.Connection(node.port, timeout=WAIT_SECONDS), random.Random(1), 0
+        self.port, self.chance, self.count = node.port, random.Random(1), 0
+        self.client = resp.Connection(self.port, timeout=WAIT_SECONDS)
+        self.reconnects_left = 0
 
     def step(self) -> None:
         source, target = self.chance.sample(ACCOUNTS, 2)
@@ -32,6 +34,12 @@ class Transfers:
             self.count += 1
         except resp.ReplyError:  # A leader has died. The transfer has happened whole or not at all.
             pass
+        except resp.Incomplete:  # One Redis says the same by closing, if this node has no replica of the partition.
+            if self.reconnects_left == 0:
+                raise
+            self.reconnects_left -= 1
+            self.client.close()
+            self.client = resp.Connection(self.port, timeout=WAIT_SECONDS)
 
     def wait_for_more(self) -> None:
         before = self.count
@@ -50,7 +58,7 @@ class WholeCluster(Case):
 
     def transfers(self, node: Node) -> Transfers:
         transfers = Transfers(node)
-        self.enterContext(transfers.client)
+        self.addCleanup(lambda: transfers.client.close())
         return transfers
 
     def assert_total(self, file: pathlib.Path) -> None:
@@ -104,6 +112,7 @@ class WholeCluster(Case):
             transfers.wait_for_more()
         self.wait_same_keys(nodes[0], replica)
         with samples.repeating(transfers.step):
+            transfers.reconnects_left = 1
             nodes[4].kill()
             transfers.wait_for_more()
         self.wait_same_keys(nodes[0], replica)
