@@ -2,6 +2,7 @@
 //
 //   const cache = new Cache(client);  // A connected client, for one server or for a cluster.
 //   const user = await cache.getOrCompute("user:7", 60, ["users"], () => loadUser(7));
+//   const users = await cache.getOrComputeMany(["user:7", "user:8"], 60, ["users"], loadUsers);
 //   await cache.invalidate("users");
 //
 // All times in the interface are in seconds. See docs/cache/stampedes.md.
@@ -15,6 +16,23 @@ const TAGS_MAX = 64;
 const TAG_BYTES_MAX = 256;
 
 /** @typedef {{value: string | null, token: string | null}} Reply */
+/**
+ * @template T
+ * @typedef {Map<string, T> | Record<string, T>} Values
+ */
+/** @typedef {(keys: string[]) => Values<any> | Promise<Values<any>>} Compute */
+/**
+ * One key of a call.
+ *
+ * @typedef {object} Entry
+ * @property {string} key
+ * @property {string} name The key on the server.
+ * @property {string[]} read Its CACHE.GET.
+ * @property {string[]} setOptions
+ * @property {"pending" | "missing" | "done"} state This caller must compute the missing keys.
+ * @property {string | null} token Of the lease, while this caller holds it.
+ * @property {any} [value]
+ */
 /** @typedef {{stringify(value: any): string, parse(text: string): any}} Serializer */
 
 /** Another caller has been computing the value for longer than the timeout. */
@@ -60,34 +78,48 @@ export class Cache {
    * @returns {Promise<T>}
    */
   async getOrCompute(key, ttl, tags, compute, options = {}) {
-    checkArguments("key", key, options);
-    const { stale = 0, early = 0, acceptStale = true } = options;
-    const setOptions = storeOptions(ttl, stale, tags);
-    const name = this.#link.prefix + key;
-    const readOptions = [...timeOption("EARLY", early), ...(acceptStale ? [] : ["NOSTALE"])];
-    const reply = await this.#read(name, readOptions).catch((error) => (isFull(error) ? null : Promise.reject(error)));
-    if (reply === null) return compute();
-    const { value, token } = reply;
-    if (token === null) return this.#serializer.parse(/** @type {string} */ (value));
+    const computeOne = async () => new Map([[key, await compute()]]);
+    return /** @type {T} */ ((await this.getOrComputeMany([key], ttl, tags, computeOne, options)).get(key));
+  }
 
-    const renew = ["CACHE.RENEW", name, token, String(this.#leaseMs)];
-    const renewal = setInterval(() => this.#call(renew, Date.now() + this.#leaseMs).catch(ignore), this.#leaseMs / 4);
+  /**
+   * Returns the values by key, in the order of `keys`. It sends all reads before it awaits a reply.
+   * What `getOrCompute` promises holds for each key.
+   *
+   * @template T
+   * @param {string[]} keys
+   * @param {number | null} ttl
+   * @param {string[] | ((key: string) => string[])} tags Those of all keys, or a function of a key.
+   * @param {(keys: string[]) => Values<T> | Promise<Values<T>>} compute Gets the keys that this caller must compute,
+   *   and returns a value for each of them. It runs again for keys whose leases other callers give up.
+   * @param {{stale?: number, early?: number, acceptStale?: boolean}} [options] As for `getOrCompute`.
+   * @returns {Promise<Map<string, T>>}
+   */
+  async getOrComputeMany(keys, ttl, tags, compute, options = {}) {
+    if (!Array.isArray(keys)) throw new TypeError("keys must be an array of strings");
+    for (const key of keys) checkArguments("key", key, options);
+    const { stale = 0, early = 0, acceptStale = true } = options;
+    const readOptions = [...timeOption("EARLY", early), ...(acceptStale ? [] : ["NOSTALE"])];
+    const common = typeof tags === "function" ? [] : storeOptions(ttl, stale, tags);
+    /** @type {Entry[]} */
+    const entries = [...new Set(keys)].map((key) => ({
+      key,
+      name: this.#link.prefix + key,
+      read: ["CACHE.GET", this.#link.prefix + key, "LEASE", String(this.#leaseMs), ...readOptions],
+      setOptions: typeof tags === "function" ? storeOptions(ttl, stale, tags(key)) : common,
+      state: "pending",
+      token: null,
+    }));
+    const renewal = setInterval(() => entries.forEach((entry) => this.#renew(entry)), this.#leaseMs / 4);
     try {
-      const result = await compute();
-      const text = this.#serializer.stringify(result);
-      if (typeof text !== "string") throw new TypeError(`the value of ${key} cannot be serialized`);
-      const store = ["CACHE.SET", name, text, "LEASE", token, ...setOptions];
-      await this.#call(store, this.#deadline()).catch(async (error) => {
-        if (isFull(error)) await this.#release(name, token);
-        else if (!isTransient(error)) throw error; // The value is good even if the cache is unreachable.
-      });
-      return result;
+      await this.#fetch(entries, compute);
     } catch (error) {
-      await this.#release(name, token);
+      await Promise.all(entries.map((entry) => this.#release(entry.name, entry.token)));
       throw error;
     } finally {
       clearInterval(renewal);
     }
+    return new Map(entries.map(({ key, value }) => [key, value]));
   }
 
   /**
@@ -162,24 +194,85 @@ export class Cache {
     if (token !== null) await this.#call(["CACHE.RENEW", key, token, "0"], 0).catch(ignore);
   }
 
+  /** @param {Entry} entry */
+  #renew({ name, token }) {
+    if (token === null) return;
+    this.#call(["CACHE.RENEW", name, token, String(this.#leaseMs)], Date.now() + this.#leaseMs).catch(ignore);
+  }
+
   /**
-   * Returns a reply with a value, a token or both.
+   * Gives each entry its value. All leases end before the next wait, so two callers never wait for each other.
    *
-   * @param {string} key
-   * @param {string[]} options
-   * @returns {Promise<Reply>}
+   * @param {Entry[]} entries
+   * @param {Compute} compute
    */
-  async #read(key, options) {
-    const deadline = this.#deadline();
-    const command = ["CACHE.GET", key, "LEASE", String(this.#leaseMs), ...options];
-    const releaseUnused = (/** @type {unknown} */ unused) => this.#release(key, parseReply(unused).token);
+  async #fetch(entries, compute) {
+    const having = (/** @type {Entry["state"]} */ state) => entries.filter((entry) => entry.state === state);
+    let deadline = this.#deadline();
     for (;;) {
-      const reply = parseReply(await this.#call(command, deadline, releaseUnused));
-      if (reply.value !== null || reply.token !== null) return reply;
-      if (Date.now() >= deadline) throw new WaitTimeout(`another caller is still computing ${key}`);
-      const token = await this.#wait(key, command, Math.max(1, Math.min(WAIT_SLICE_MS, deadline - Date.now())));
-      if (token !== null) return { value: null, token };
+      await settleAll(having("pending").map((entry) => this.#read(entry, deadline)));
+      const missing = having("missing");
+      if (missing.length > 0) {
+        const began = Date.now();
+        await this.#compute(missing, compute);
+        deadline += Date.now() - began;
+      }
+      // It waits for the first key only. Keys that one caller computes together also arrive together.
+      const [first] = having("pending");
+      if (first === undefined) return;
+      if (Date.now() >= deadline) throw new WaitTimeout(`another caller is still computing ${first.name}`);
+      const waitMs = Math.max(1, Math.min(WAIT_SLICE_MS, deadline - Date.now()));
+      first.token = await this.#wait(first.name, first.read, waitMs);
+      if (first.token !== null) first.state = "missing";
     }
+  }
+
+  /**
+   * The entry stays pending while another caller computes it.
+   *
+   * @param {Entry} entry
+   * @param {number} deadline
+   */
+  async #read(entry, deadline) {
+    const releaseUnused = (/** @type {unknown} */ unused) => this.#release(entry.name, parseReply(unused).token);
+    try {
+      const { value, token } = parseReply(await this.#call(entry.read, deadline, releaseUnused));
+      if (token !== null) Object.assign(entry, { state: "missing", token });
+      else if (value !== null) Object.assign(entry, { state: "done", value: this.#serializer.parse(value) });
+    } catch (error) {
+      if (!isFull(error)) throw error;
+      entry.state = "missing"; // The server has no memory for a lease.
+    }
+  }
+
+  /**
+   * @param {Entry[]} entries
+   * @param {Compute} compute
+   */
+  async #compute(entries, compute) {
+    const results = await compute(entries.map(({ key }) => key));
+    const values = results instanceof Map ? results : new Map(Object.entries(results ?? {}));
+    const stores = entries.flatMap((entry) => {
+      if (!values.has(entry.key)) throw new TypeError(`the function returned no value for ${entry.key}`);
+      Object.assign(entry, { state: "done", value: values.get(entry.key) });
+      if (entry.token === null) return [];
+      const text = this.#serializer.stringify(entry.value);
+      if (typeof text !== "string") throw new TypeError(`the value of ${entry.key} cannot be serialized`);
+      return [{ entry, command: ["CACHE.SET", entry.name, text, "LEASE", entry.token, ...entry.setOptions] }];
+    });
+    await settleAll(stores.map(({ entry, command }) => this.#store(entry, command)));
+  }
+
+  /**
+   * @param {Entry} entry
+   * @param {string[]} command
+   */
+  async #store(entry, command) {
+    await this.#call(command, this.#deadline()).catch(async (error) => {
+      if (isFull(error)) await this.#release(entry.name, entry.token);
+      else if (!isTransient(error)) throw error; // The value is good even if the cache is unreachable.
+    });
+    entry.token = null;
   }
 
   /**
@@ -370,6 +463,17 @@ function within(limitMs, promise) {
     const timer = setTimeout(() => reject(new Error("the server did not answer in time")), limitMs);
     promise.then(resolve, reject).finally(() => clearTimeout(timer));
   });
+}
+
+/**
+ * Unlike Promise.all, it rejects only when all have ended, so that no token arrives after the leases were released.
+ *
+ * @param {Promise<unknown>[]} promises
+ */
+async function settleAll(promises) {
+  for (const result of await Promise.allSettled(promises)) {
+    if (result.status === "rejected") throw result.reason;
+  }
 }
 
 function pause() {

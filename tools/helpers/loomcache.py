@@ -2,6 +2,7 @@
 
     cache = Cache(redis.Redis())   # or redis.RedisCluster(...)
     user = cache.get_or_compute("user:7", 60, ["users"], lambda: load_user(7))
+    users = cache.get_or_compute_many(["user:7", "user:8"], 60, ["users"], load_users)
     cache.invalidate("users")
 
 All times are in seconds. See docs/cache/stampedes.md.
@@ -14,10 +15,10 @@ import pickle
 import re
 import threading
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property
-from typing import Any, NamedTuple, Optional, Union
+from typing import Any, Optional, Union
 
 import redis
 from redis import exceptions
@@ -32,20 +33,35 @@ _LAYOUT_FAILURES = (exceptions.RedisClusterException, IndexError)
 _FAILURES = (exceptions.RedisError, *_LAYOUT_FAILURES)
 
 Text = Union[str, bytes]
+_Commands = dict[Text, tuple[object, ...]]  # By their keys.
 
 
 class WaitTimeout(TimeoutError):
     """Another caller has been computing the value for longer than the timeout."""
 
 
-class _Reply(NamedTuple):
-    state: Text
-    value: Optional[Text]
-    token: Optional[Text]
+class _Leases:
+    """The tokens that one call holds, by key. From the first one on, a thread passes them to `renew` at intervals."""
 
-    @property
-    def must_wait(self) -> bool:
-        return self.value is None and self.token is None
+    def __init__(self, renew: Callable[[dict[Text, Text]], None], interval_s: float) -> None:
+        self.tokens: dict[Text, Text] = {}
+        self._renew = renew
+        self._interval_s = interval_s
+        self._closed: Optional[threading.Event] = None
+
+    def add(self, key: Text, token: Text) -> None:
+        self.tokens[key] = token
+        if self._closed is None:
+            self._closed = threading.Event()
+            threading.Thread(target=self._run, args=[self._closed], name="loomcache-lease", daemon=True).start()
+
+    def close(self) -> None:
+        if self._closed is not None:
+            self._closed.set()
+
+    def _run(self, closed: threading.Event) -> None:
+        while not closed.wait(self._interval_s):
+            self._renew(self.tokens)
 
 
 def _milliseconds(name: str, seconds: float) -> int:
@@ -113,27 +129,46 @@ class Cache:
         A result that a write or an invalidation has overtaken is returned to its caller, but not stored.
         Neither is one that a full server refuses.
         """
-        options = _store_options(ttl, stale, tags)
-        try:
-            reply = self._read(key, [*(("EARLY", _milliseconds("early", early)) if early else ()),
-                                     *(() if accept_stale else ("NOSTALE",))])
-        except exceptions.ResponseError as error:
-            if not _is_full(error):
-                raise
-            return function()
-        if reply.token is None:
-            return self._serializer.loads(reply.value)
-        with self._holding(key, reply.token):
-            value = function()
-            data = self._serializer.dumps(value)
-            try:
-                self._call(self._deadline(), "CACHE.SET", key, data, "LEASE", reply.token, *options)
-            except _FAILURES as error:
-                if _is_full(error):
-                    self._release(key, reply.token)
-                elif not _is_transient(error):  # The value is good even if the cache is unreachable.
-                    raise
-        return value
+        return self.get_or_compute_many([key], ttl, tags, lambda _: {key: function()}, stale=stale, early=early,
+                                        accept_stale=accept_stale)[key]
+
+    def get_or_compute_many(self, keys: Iterable[Text], ttl: Optional[float],
+                            tags: Union[Iterable[Text], Callable[[Any], Iterable[Text]]],
+                            function: Callable[[list[Any]], Mapping[Any, Any]], *, stale: float = 0, early: float = 0,
+                            accept_stale: bool = True) -> dict[Any, Any]:
+        """Returns the values by key, in the order of `keys`. It reads them with one pipeline.
+
+        `function` gets the keys that this caller must compute, and returns a value for each of them. It runs again
+        for keys whose leases other callers give up. `tags` are those of all keys, or a function of a key.
+        What `get_or_compute` promises holds for each key.
+        """
+        if isinstance(keys, (str, bytes)):
+            raise TypeError("keys must be a list of strings, not one string")
+        if callable(tags):
+            store_options = {key: _store_options(ttl, stale, tags(key)) for key in keys}
+        else:
+            store_options = dict.fromkeys(keys, _store_options(ttl, stale, tags))
+        read_options = ("LEASE", self._lease_ms, *(("EARLY", _milliseconds("early", early)) if early else ()),
+                        *(() if accept_stale else ("NOSTALE",)))
+        pending: _Commands = {key: ("CACHE.GET", key, *read_options) for key in store_options}
+        values: dict[Text, Any] = {}
+        deadline = self._deadline()
+        replies = self._call_all(deadline, pending)
+        while True:
+            # All leases end before the next wait, so two callers never wait for each other.
+            with self._holding() as leases:
+                found, missing = self._classify(replies, leases)
+                if missing:
+                    began = time.monotonic()
+                    values.update(self._compute(missing, function, leases.tokens, store_options))
+                    deadline += time.monotonic() - began
+            values.update({key: self._serializer.loads(data) for key, data in found.items()})
+            pending = {key: command for key, command in pending.items() if key not in values}
+            if not pending:
+                return {key: values[key] for key in store_options}
+            if time.monotonic() >= deadline:
+                raise WaitTimeout(f"another caller is still computing {next(iter(pending))!r}")
+            replies = self._read_after_wait(deadline, pending)
 
     def invalidate(self, tag: Text, *, stale: float = 0) -> int:
         """Deletes the keys with this tag, or marks them stale for `stale` seconds. Returns their number.
@@ -163,6 +198,36 @@ class Cache:
                     self._find_leaders()
             time.sleep(_RETRY_PAUSE_S)
 
+    def _call_all(self, deadline: float, commands: _Commands) -> Iterator[tuple[Text, Any]]:
+        """Yields each key with its reply, or with the error of a full server.
+
+        A command that fails in the pipeline is repeated alone. It raises only after the pipeline's other replies,
+        which may hold tokens.
+        """
+        replies = self._try_pipeline(commands) if len(commands) > 1 else {}
+        yield from replies.items()
+        for key, command in commands.items():
+            if key not in replies:
+                yield key, self._call_unless_full(deadline, *command)
+
+    def _call_unless_full(self, deadline: float, *command: object) -> Any:
+        """Returns the error of a full server instead of raising it."""
+        try:
+            return self._call(deadline, *command)
+        except exceptions.ResponseError as error:
+            if not _is_full(error):
+                raise
+            return error
+
+    def _try_pipeline(self, commands: _Commands) -> dict[Text, Any]:
+        """Leaves out the commands that fail, unless they fail because the server is full."""
+        with contextlib.suppress(*_FAILURES), self._client.pipeline(transaction=False) as pipeline:
+            for command in commands.values():
+                pipeline.execute_command(*command)
+            return {key: reply for key, reply in zip(commands, pipeline.execute(raise_on_error=False))
+                    if not isinstance(reply, Exception) or _is_full(reply)}
+        return {}
+
     def _reaches_a_server(self) -> bool:
         for node in self._client.get_nodes() if self._is_cluster else [None]:
             with contextlib.suppress(*_FAILURES):
@@ -178,20 +243,52 @@ class Cache:
                 self._client.get_redis_connection(node)
             self._client.nodes_manager.initialize()
 
-    def _read(self, key: Text, options: list[object]) -> _Reply:
-        """Returns a reply with a value, a token or both."""
-        deadline = self._deadline()
-        command = ("CACHE.GET", key, "LEASE", self._lease_ms, *options)
-        while True:
-            reply = _Reply(*self._call(deadline, *command))
-            if reply.must_wait:
-                reply = self._wait(key, command, deadline) or reply
-            if not reply.must_wait:
-                return reply
-            if time.monotonic() >= deadline:
-                raise WaitTimeout(f"another caller is still computing {key!r}")
+    @staticmethod
+    def _classify(replies: Iterable[tuple[Text, Any]], leases: _Leases) -> tuple[dict[Text, Text], list[Text]]:
+        """Returns the stored values, and the keys to compute. Other callers are computing the remaining keys."""
+        found, missing = {}, []
+        for key, reply in replies:
+            if isinstance(reply, Exception):  # The server has no memory for a lease.
+                missing.append(key)
+                continue
+            _state, data, token = reply
+            if token is not None:
+                leases.add(key, token)
+                missing.append(key)
+            elif data is not None:
+                found[key] = data
+        return found, missing
 
-    def _wait(self, key: Text, command: tuple[object, ...], deadline: float) -> Optional[_Reply]:
+    def _compute(self, keys: list[Text], function: Callable[[list[Any]], Mapping[Any, Any]], tokens: dict[Text, Text],
+                 options: dict[Text, list[object]]) -> dict[Text, Any]:
+        """Stores the results that have a token. Leaves in `tokens` those that are still to be released."""
+        results = function(list(keys))
+        if not isinstance(results, Mapping):
+            raise TypeError("the function must return a mapping from keys to values")
+        values = {key: results[key] for key in keys}
+        stores: _Commands = {
+            key: ("CACHE.SET", key, self._serializer.dumps(values[key]), "LEASE", token, *options[key])
+            for key, token in tokens.copy().items()}
+        try:
+            for key, reply in self._call_all(self._deadline(), stores):
+                if not isinstance(reply, Exception):
+                    tokens.pop(key, None)
+        except _FAILURES as error:
+            if not _is_transient(error):
+                raise
+            tokens.clear()  # The values are good even if the cache is unreachable. Their leases lapse.
+        return values
+
+    def _read_after_wait(self, deadline: float, commands: _Commands) -> Iterator[tuple[Text, Any]]:
+        """Waits for the first key only. Keys that one caller computes together also arrive together."""
+        others = dict(commands)
+        first = next(iter(others))
+        if reply := self._wait(first, others[first], deadline):
+            del others[first]
+            yield first, reply
+        yield from self._call_all(deadline, others)
+
+    def _wait(self, key: Text, command: tuple[object, ...], deadline: float) -> Any:
         """One thread for each key waits on the server, so that waiters do not drain the connection pool.
 
         The other threads ask again afterwards. A shared reply could predate an invalidation that they have seen.
@@ -203,36 +300,29 @@ class Cache:
             first.wait(seconds)
             return None
         try:
-            reply = self._call(deadline, *command, "WAIT", _milliseconds("wait", seconds))
-            return _Reply(*reply) if reply else None
+            return self._call_unless_full(deadline, *command, "WAIT", _milliseconds("wait", seconds))
         finally:
             del self._waits[key]
             own.set()
 
-    def _release(self, key: Text, token: Text) -> None:
-        with contextlib.suppress(*_FAILURES):  # The lease then lapses.
-            self._client.execute_command("CACHE.RENEW", key, token, 0)
+    def _renew(self, tokens: dict[Text, Text]) -> None:
+        """Removes the tokens that are no longer valid."""
+        renewals: _Commands = {key: ("CACHE.RENEW", key, token, self._lease_ms) for key, token in tokens.copy().items()}
+        with contextlib.suppress(*_FAILURES):  # The next round tries again.
+            for key, reply in self._call_all(time.monotonic() + self._lease_ms / 1000, renewals):
+                if reply == 0:
+                    tokens.pop(key, None)
 
     @contextlib.contextmanager
-    def _holding(self, key: Text, token: Text) -> Iterator[None]:
-        """Renews the lease while the block runs, and releases it if the block raises."""
-        done = threading.Event()
-
-        def renew() -> None:
-            while not done.wait(self._lease_ms / 4000):
-                with contextlib.suppress(*_FAILURES):  # The next round tries again.
-                    if not self._call(time.monotonic() + self._lease_ms / 1000, "CACHE.RENEW", key, token,
-                                      self._lease_ms):
-                        return
-
+    def _holding(self) -> Iterator[_Leases]:
+        """Renews the leases while the block runs, and then releases those that remain. If that fails, they lapse."""
+        leases = _Leases(self._renew, self._lease_ms / 4000)
         try:
-            threading.Thread(target=renew, name="loomcache-lease", daemon=True).start()
-            yield
-        except BaseException:
-            self._release(key, token)
-            raise
+            yield leases
         finally:
-            done.set()
+            leases.close()
+            if tokens := leases.tokens.copy():
+                self._try_pipeline({key: ("CACHE.RENEW", key, token, 0) for key, token in tokens.items()})
 
 
 class _Pickled:

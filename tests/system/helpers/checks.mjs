@@ -25,6 +25,8 @@ async function connect(options = {}) {
 const client = await connect();
 const cache = new Cache(client, PATIENT);
 const unexpected = () => assert.fail("the value was computed again");
+const keysOf = (key) => Array.from({ length: 20 }, (_, number) => `${key}:${number}`);
+const upper = (keys) => new Map(keys.map((key) => [key, key.toUpperCase()]));
 
 // Starts a computation, and returns once it holds the lease.
 async function hold(key, tags = [], holder = cache) {
@@ -97,6 +99,68 @@ const checks = {
     });
   },
 
+  async "many keys compute only their misses"(key, tag) {
+    const keys = keysOf(key);
+    await cache.getOrComputeMany(keys.slice(10), 600, [tag], (missing) => Object.fromEntries(upper(missing)));
+    const calls = [];
+    const compute = (missing) => (calls.push(missing), upper(missing));
+    const values = await cache.getOrComputeMany([...keys, ...keys], 600, (each) => [each], compute);
+    assert.deepEqual([[...values], calls], [[...upper(keys)], [keys.slice(0, 10)]]);
+    assert.deepEqual([await cache.invalidate(tag), await cache.invalidate(keys[0])], [10, 1]);
+    assert.deepEqual(await cache.getOrComputeMany([], 600, [], unexpected), new Map());
+  },
+
+  async "all reads are sent before the first reply"(key) {
+    const keys = keysOf(key);
+    await cache.getOrComputeMany(keys, 600, [], upper);
+    const spied = await connect();
+    await spied.get(key);
+    const send = spied.sendCommand.bind(spied);
+    let sent = 0;
+    let sentAtFirstReply;
+    spied.sendCommand = (...words) => (++sent, send(...words).finally(() => (sentAtFirstReply ??= sent)));
+    assert.deepEqual(await new Cache(spied, PATIENT).getOrComputeMany(keys, 600, [], unexpected), upper(keys));
+    assert.ok(sentAtFirstReply >= keys.length);
+  },
+
+  async "many keys are stored before their caller waits for another, whose lease may pass to it"(key) {
+    const keys = [key, ...keysOf(key)];
+    const query = await hold(key);
+    const waiter = cache.getOrComputeMany(keys, 600, [], upper);
+    while (!(await client.exists(keys.at(-1)))) await sleep(10);
+    await untilOneWaits();
+    query.fail(new Error("no such row"));
+    await assert.rejects(query.result, /no such row/);
+    assert.deepEqual(await waiter, upper(keys));
+    assert.deepEqual(await cache.getOrComputeMany(keys, 600, [], unexpected), upper(keys));
+  },
+
+  async "of many results only the overtaken one is not stored"(key) {
+    const keys = keysOf(key);
+    const overtaken = async (missing) => (await cache.invalidate(keys[0]), upper(missing));
+    assert.deepEqual(await cache.getOrComputeMany(keys, 600, (each) => [each], overtaken), upper(keys));
+    assert.deepEqual([await client.exists(keys[0]), await client.exists(keys[1])], [0, 1]);
+  },
+
+  async "a failure of one key releases the leases of all"(key) {
+    const keys = keysOf(key);
+    await (client.lpush ?? client.lPush).call(client, key, "x");
+    await assert.rejects(cache.getOrComputeMany([key, ...keys], 600, [], unexpected), /WRONGTYPE/);
+    await assert.rejects(cache.getOrComputeMany(keys, 600, [], () => upper(keys.slice(1))), /no value for/);
+    await assert.rejects(cache.getOrComputeMany(key, 600, [], unexpected), /must be an array/);
+    await assert.rejects(cache.getOrComputeMany(keys, 600, () => [""], unexpected), RangeError);
+    assert.deepEqual(await cache.getOrComputeMany(keys, 600, [], upper), upper(keys));
+  },
+
+  async "callers with overlapping keys compute each key once"(key) {
+    const keys = keysOf(key);
+    const orders = [keys.slice(5), [...keys].reverse(), keys];
+    const computed = [];
+    const compute = (missing) => (computed.push(...missing), upper(missing));
+    const results = await Promise.all(orders.map((order) => cache.getOrComputeMany(order, 600, [], compute)));
+    assert.deepEqual([results, computed.sort()], [orders.map(upper), [...keys].sort()]);
+  },
+
   async "a long computation renews its lease"(key) {
     if (mode === "cluster") return;
     // The helper renews often, but no stall of this machine can make the lease lapse.
@@ -129,6 +193,7 @@ const checks = {
     }
     assert.equal(await cache.getOrCompute(key, 600, [], () => limit("1")), "first");
     assert.equal(await cache.getOrCompute(key, 600, [], () => "again"), "again");
+    assert.deepEqual(await cache.getOrComputeMany(keysOf(key), 600, [], upper), upper(keysOf(key)));
     await limit("0");
     assert.equal(await client.get(key), null);
   },

@@ -32,8 +32,12 @@ NODE_FOLDER = ROOT / "tests/system/integration" / "client_node"
 LIBRARIES = ("redis", "ioredis")
 
 
-def unexpected() -> None:
+def unexpected(*_: object) -> None:
     raise AssertionError("the value was computed again")
+
+
+def upper(keys: list[str]) -> dict[str, str]:
+    return {key: key.upper() for key in keys}
 
 
 class Query:
@@ -58,6 +62,7 @@ class Servers(unittest.TestCase):
 
     def setUp(self) -> None:
         self.key, self.tag = f"key-{uuid.uuid4()}", f"tag-{uuid.uuid4()}"
+        self.keys = [f"{self.key}:{number}" for number in range(20)]
         self.pool = self.enterContext(ThreadPoolExecutor(16))
         self.port = self.fleet.servers[0].port
         self.client = self.connect()
@@ -151,6 +156,86 @@ class Single(Servers):
         self.hold("slow")
         with self.assertRaises(WaitTimeout):
             Cache(self.client, timeout=0.05).get_or_compute(self.key, 600, [], unexpected)
+
+    def test_many_keys_compute_only_their_misses(self) -> None:
+        function = mock.Mock(wraps=upper)
+        self.cache.get_or_compute_many(self.keys[::2], 600, [self.tag], upper)
+        values = self.cache.get_or_compute_many(iter(self.keys * 2), 600, lambda key: [key], function)
+        self.assertEqual(list(values.items()), list(upper(self.keys).items()))
+        function.assert_called_once_with(self.keys[1::2])
+        self.assertIn(self.client.ttl(self.keys[1]), range(1, 601))
+        self.assertEqual([self.cache.invalidate(self.tag), self.cache.invalidate(self.keys[1])], [10, 1])
+        self.assertEqual(self.cache.get_or_compute_many([], 600, [], unexpected), {})
+
+    def test_many_hits_take_one_write_to_each_node(self) -> None:
+        self.cache.get_or_compute_many(self.keys, 600, [], upper)
+        with mock.patch.object(redis.Connection, "send_packed_command", autospec=True,
+                               side_effect=redis.Connection.send_packed_command) as send:
+            self.assertEqual(self.cache.get_or_compute_many(self.keys, 600, [], unexpected), upper(self.keys))
+        self.assertIn(send.call_count, range(1, len(self.fleet.servers) + 1))
+
+    def test_many_keys_are_stored_before_their_caller_waits_for_another(self) -> None:
+        query, _ = self.hold("held")
+        waiter = self.pool.submit(self.new_cache().get_or_compute_many, [self.key, *self.keys], 600, [], upper)
+        eventually(lambda: fleets.blocked(self.fleet), "the caller waits")
+        self.assertEqual(self.cache.get_or_compute_many(self.keys, 600, [], unexpected), upper(self.keys))
+        query.may_end.set()
+        self.assertEqual(waiter.result(), {self.key: "held", **upper(self.keys)})
+
+    def test_many_leases_pass_on_after_an_exception(self) -> None:
+        query = Query(KeyError("no such rows"))
+        self.addCleanup(query.may_end.set)
+        holder = self.pool.submit(Cache(self.client, lease=3600).get_or_compute_many, self.keys, 600, [],
+                                  lambda _: query())
+        self.assertTrue(query.started.wait(WAIT_S))
+        with self.assertRaises(WaitTimeout):
+            Cache(self.client, timeout=0.05).get_or_compute_many(self.keys, 600, [], unexpected)
+        waiter = self.pool.submit(self.new_cache().get_or_compute_many, self.keys, 600, [], upper)
+        query.may_end.set()
+        self.assertRaises(KeyError, holder.result)
+        self.assertEqual(waiter.result(), upper(self.keys))
+
+    def test_of_many_results_only_the_overtaken_one_is_not_stored(self) -> None:
+        def overtaken(keys: list[str]) -> dict[str, str]:
+            self.cache.invalidate(keys[0])
+            return upper(keys)
+        self.assertEqual(self.cache.get_or_compute_many(self.keys, 600, lambda key: [key], overtaken), upper(self.keys))
+        self.assertEqual([key for key in self.keys if not self.client.exists(key)], self.keys[:1])
+
+    def test_a_failure_of_one_key_releases_the_leases_of_all(self) -> None:
+        cache = Cache(self.client, lease=3600, timeout=WAIT_S)
+        self.client.lpush(self.key, "x")
+        with self.assertRaisesRegex(redis.ResponseError, "WRONGTYPE"):
+            cache.get_or_compute_many([self.key, *self.keys], 600, [], unexpected)
+        self.assertRaises(KeyError, cache.get_or_compute_many, self.keys, 600, [], lambda keys: upper(keys[1:]))
+        self.assertRaisesRegex(TypeError, "mapping", cache.get_or_compute_many, self.keys, 600, [], list)
+        self.assertRaisesRegex(TypeError, "JSON", cache.get_or_compute_many, self.keys, 600, [],
+                               lambda keys: {**upper(keys), keys[-1]: object()})
+        self.assertRaises(TypeError, cache.get_or_compute_many, self.key, 600, [], unexpected)
+        self.assertRaises(ValueError, cache.get_or_compute_many, self.keys, 600, lambda _: [""], unexpected)
+        self.assertEqual(cache.get_or_compute_many(self.keys, 600, [], upper), upper(self.keys))
+
+    def test_callers_with_overlapping_keys_compute_each_key_once(self) -> None:
+        function = mock.Mock(wraps=upper)
+        orders = [self.keys, self.keys[::-1], self.keys[5:], self.keys[10:] + self.keys[:10]] * 2
+        callers = [self.pool.submit(self.cache.get_or_compute_many, keys, 600, [], function) for keys in orders]
+        self.assertEqual([caller.result() for caller in callers], list(map(upper, orders)))
+        self.assertCountEqual([key for call in function.call_args_list for key in call.args[0]], self.keys)
+
+    def test_a_long_computation_renews_all_its_leases(self) -> None:
+        def slow(keys: list[str]) -> dict[str, str]:
+            eventually(lambda: renewed == set(keys), "each lease is renewed")
+            return upper(keys)
+
+        def with_long_leases(pipeline: Any, *command: Any) -> Any:
+            if command[0] == "CACHE.RENEW":
+                renewed.add(command[1])
+            return queue(pipeline, *(600_000 if word == 40 else word for word in command))
+        kind, renewed = type(self.client.pipeline()), set()
+        queue = kind.execute_command
+        with mock.patch.object(kind, "execute_command", with_long_leases):
+            Cache(self.client, lease=0.04, timeout=WAIT_S).get_or_compute_many(self.keys, 600, [], slow)
+        self.assertEqual(self.cache.get_or_compute_many(self.keys, 600, [], unexpected), upper(self.keys))
 
     def test_a_long_computation_renews_its_lease(self) -> None:
         send, renewals = self.client.execute_command, []
@@ -253,6 +338,7 @@ class Full(Servers):
         self.cache = Cache(self.client, lease=3600, timeout=WAIT_S)
         self.assertEqual(self.cache.get_or_compute(self.key, 600, [], fill), "first")
         self.assertEqual(self.cache.get_or_compute(self.key, 600, [], lambda: "again"), "again")
+        self.assertEqual(self.cache.get_or_compute_many(self.keys, 600, [], upper), upper(self.keys))
         self.assertIsNone(self.client.get(self.key))
 
 
@@ -290,16 +376,24 @@ class Failover(Servers):
         leader = self.fleet.leader_of(self.key)
         query, holder = self.hold("survives")
         waiters = self.wait(self.new_cache(), count=3)
+        batch = Query(upper(self.keys))
+        self.addCleanup(batch.may_end.set)
+        many = self.pool.submit(self.new_cache().get_or_compute_many, [self.key, *self.keys], 600, [],
+                                lambda _: batch())
+        self.assertTrue(batch.started.wait(WAIT_S))
         with contextlib.ExitStack() as stack:
             nodes = [stack.enter_context(self.node(library, self.key + library))
                      for library in LIBRARIES if has_node_libraries()]
             for process in nodes:
                 self.assertEqual(process.stdout.readline(), "computing\n")
             leader.kill()
+            batch.may_end.set()
             query.may_end.set()
             for process in nodes:
                 process.stdin.close()
             self.assertEqual([each.result() for each in (holder, *waiters)], ["survives"] * 4)
+            self.assertEqual(many.result(), {self.key: "survives", **upper(self.keys)})
+            self.assertEqual(self.cache.get_or_compute_many(self.keys, 600, [], unexpected), upper(self.keys))
             self.cache.invalidate(self.tag)
             self.assertEqual(self.cache.get_or_compute(self.key, 600, [], lambda: "next"), "next")
 
