@@ -95,8 +95,7 @@ def _run(options: argparse.Namespace, row: Row, fleet: Deployment) -> measure.Sa
 def _load_data(fleet: Deployment) -> None:
     """Writes the keys of all rows, so that a row's figure does not depend on which other rows run."""
     def write(keys: int, command: str, value_bytes: int = 32) -> None:
-        measure.bench_client(fleet.nodes(), commands=command, keys=keys, requests=keys, sequential=1, connections=1,
-                             pipeline=50, value_bytes=value_bytes)
+        measure.for_each_key(fleet.nodes(), command, keys, value_bytes=value_bytes)
 
     measure.fill(fleet.nodes(), KEYS)
     write(COLLECTIONS, "SET expiring:__key__ __value__ EX 3600")

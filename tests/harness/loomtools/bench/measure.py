@@ -3,17 +3,19 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
-from ..server import ROOT, Fleet, Server
+from ..server import ROOT, TICKS_PER_SECOND, Fleet, Server
 
 Options = dict[str, Any]  # Of bench_client.
+QUIET_CORES, QUIET_STEP_SECONDS, QUIET_WAIT_SECONDS = 0.15, 0.03, 2.0
 
 
 class Sample(dict):
@@ -27,15 +29,40 @@ def median(samples):
 
 
 def cpu_seconds(system: Fleet | Server) -> float:
-    """The CPU time of all live threads. schedstat counts nanoseconds, whereas stat counts in steps of 10 ms."""
+    """The CPU time of all threads, including those that have ended, and of children such as Redis's AOF rewrite."""
     if isinstance(system, Fleet):
         return sum(map(cpu_seconds, system.servers))
-    tasks = f"/proc/{system.process.pid}/task"
-    nanoseconds = 0
-    for task in os.listdir(tasks):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"{tasks}/{task}/schedstat") as stat:
-            nanoseconds += int(stat.read().split()[0])
-    return nanoseconds / 1e9 or system.cpu_seconds()  # Some kernels have no schedstat.
+    pid = system.process.pid
+    stat = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    seconds = _process_seconds(pid) + (int(stat[13]) + int(stat[14])) / TICKS_PER_SECOND  # cutime and cstime.
+    with contextlib.suppress(OSError):  # A child may just have ended, and some kernels do not list children.
+        children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        seconds += sum(_process_seconds(int(child)) for child in children)
+    return seconds
+
+
+def _process_seconds(pid: int) -> float:
+    """Reads the clock of clock_getcpuclockid(3). It counts nanoseconds, whereas /proc counts in steps of 10 ms."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
+def quiet_cpu_seconds(fleet: Fleet) -> float:
+    """Reads the CPU time once replicas have caught up and background work has ended, or after QUIET_WAIT_SECONDS."""
+    deadline = time.monotonic() + QUIET_WAIT_SECONDS
+    used = cpu_seconds(fleet)
+    while True:
+        time.sleep(QUIET_STEP_SECONDS)
+        earlier, used = used, cpu_seconds(fleet)
+        if used - earlier < QUIET_CORES * QUIET_STEP_SECONDS or time.monotonic() > deadline:
+            return used
+
+
+def with_all_cpu(fleet: Fleet, run: Callable[[], Sample]) -> Sample:
+    """Like `with_cpu`, but includes the work that the run leaves behind, and excludes what earlier ones left."""
+    before = quiet_cpu_seconds(fleet)
+    sample = run()
+    sample["cpu_us"] = (quiet_cpu_seconds(fleet) - before) * 1e6 / sample["operations"]
+    return sample
 
 
 def with_cpu(fleet, operations, run):
@@ -47,10 +74,10 @@ def with_cpu(fleet, operations, run):
     return sample
 
 
-def redis_benchmark(port, test, requests, clients=50, pipeline=1, keys=0, size=3):
+def redis_benchmark(port, test, requests, clients=50, pipeline=1, keys=0, size=3, arguments=()):
     """`test`: one of its own by name, or the words of a call, in which __rand_int__ is below `keys`."""
     command = ["redis-benchmark", "-p", str(port), "-n", str(requests), "-c", str(clients),
-               "-P", str(pipeline), "-d", str(size), "--precision", "3"]
+               "-P", str(pipeline), "-d", str(size), "--precision", "3", *arguments]
     if keys:
         command += ["-r", str(keys)]
     command += ["-t", test] if isinstance(test, str) else test
@@ -65,11 +92,11 @@ def parse_benchmark(output):
     summary = re.search(r"avg +min +p50 +p95 +p99 +max\s+([\d. ]+)", output)
     if not throughput or not summary:
         raise RuntimeError("redis-benchmark: " + output[-500:])
-    _, _, p50, _, p99, _ = map(float, summary.group(1).split())
+    _, _, p50, _, p99, worst = map(float, summary.group(1).split())
     by_percentile = output.split("Latency by percentile distribution:")[1]
     steps = re.findall(r"([\d.]+)% <= ([\d.]+) milliseconds", by_percentile)
     p999 = next(float(ms) for percent, ms in steps if float(percent) >= 99.9)
-    return Sample(rps=float(throughput.group(1)), p50=p50, p99=p99, p999=p999)
+    return Sample(rps=float(throughput.group(1)), p50=p50, p99=p99, p999=p999, max=worst)
 
 
 def _client_command(nodes: str, options: Options, preset: str = "release") -> list[str]:
@@ -79,9 +106,9 @@ def _client_command(nodes: str, options: Options, preset: str = "release") -> li
     return command
 
 
-def bench_client(fleet_nodes, preset="release", tolerated=(), **options):
+def bench_client(fleet_nodes, preset="release", tolerated=(), wrapper=(), **options):
     """Raises an error if a reply was one, unless the first such reply starts with one of `tolerated`."""
-    command = _client_command(fleet_nodes, options, preset)
+    command = [*wrapper, *_client_command(fleet_nodes, options, preset)]
     result = json.loads(subprocess.run(command, check=True, capture_output=True, text=True).stdout)
     if result["errors"] and not result["first_error"].startswith(tolerated):
         raise RuntimeError(f"bench_client: {result['errors']} errors: {result['first_error']}")
@@ -111,6 +138,12 @@ def fill(fleet_nodes, keys, key_bytes=16, value_bytes=32, cluster=0):
     bench_client(fleet_nodes, requests=keys, keys=keys, sequential=0 if cluster else 1,
                  pipeline=64, connections=4, key_bytes=key_bytes, value_bytes=value_bytes,
                  cluster=cluster)
+
+
+def for_each_key(nodes: str, commands: str, keys: int, **options: Any) -> None:
+    """Sends the commands once for each key, in order."""
+    bench_client(nodes, commands=commands, requests=keys, keys=keys, sequential=1, connections=1, pipeline=50,
+                 **options)
 
 
 def interleaved(rounds, contestants, run):
