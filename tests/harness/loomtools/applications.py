@@ -15,7 +15,7 @@ from .bench import peers
 from .server import ROOT
 
 FOLDER = pathlib.Path(ROOT, "tests/compatibility/applications")
-INTERPRETERS = {".py": "/usr/bin/python3", ".mjs": "node", ".rb": "ruby"}
+INTERPRETERS = {".py": "/usr/bin/python3", ".mjs": "node", ".rb": "ruby", ".php": "php"}
 # Debian's redis-py has no client-side caching, so files with this prefix run in an environment from conda-forge.
 NEWER_PYTHON_FILES = "redis_py_"
 NEWER_PYTHON_PACKAGES = ("python=3.12", "redis-py=7.4")
