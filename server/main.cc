@@ -18,6 +18,7 @@
 #include "server/node/start_check.h"
 #include "server/platform/config/config.h"
 #include "server/platform/config/information.h"
+#include "server/platform/io/control_group.h"
 #include "server/platform/io/process_memory.h"
 #include "server/platform/io/process_signals.h"
 #include "server/platform/io/service_manager.h"
@@ -76,6 +77,7 @@ int main(int argc, char** argv) {
   for (char** variable = environ; *variable != nullptr; ++variable)
     sources.environment.emplace_back(*variable);
   sources.standard_input = &std::cin;
+  sources.cores = server::OwnCores();
   if (const auto text = server::Information(sources.arguments)) {
     std::fputs(*text ? (*text)->c_str() : text->error().c_str(), *text ? stdout : stderr);
     return *text ? 0 : 1;

@@ -59,7 +59,8 @@ bool Authenticate(SessionCall& call, std::string_view user, std::string_view pas
 
 void ReplyHello(SessionCall& call) {
   resp::Writer& reply = call.reply;
-  reply.Map(call.session.origin.sentinel ? 6 : 7);
+  const std::string& zone = call.node.settings().node_zone;
+  reply.Map((call.session.origin.sentinel ? 6 : 7) + (zone.empty() ? 0 : 1));
   reply.Bulk("server");
   reply.Bulk("redis");  // Clients compare it.
   reply.Bulk("version");
@@ -79,6 +80,9 @@ void ReplyHello(SessionCall& call) {
   }
   reply.Bulk("modules");
   ReplyModules(reply);
+  if (zone.empty()) return;
+  reply.Bulk("availability_zone");
+  reply.Bulk(zone);
 }
 
 }  // namespace

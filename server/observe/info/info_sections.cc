@@ -230,6 +230,7 @@ std::string ServerSection(const InfoParts& parts) {
   section.Add("executable", std::filesystem::read_symlink("/proc/self/exe", ignored).string());
   section.Add("config_file", parts.node.config_file);
   section.Add("io_threads_active", 0);
+  section.Add("availability_zone", settings.node_zone);
   AddListeners(settings, section);
   section.Add("io_uring_active", parts.caller.clients().uses_io_uring() ? 1 : 0);
   section.Add("threads", settings.threads);

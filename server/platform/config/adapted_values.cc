@@ -9,6 +9,7 @@
 
 #include "base/parse_number.h"
 #include "resp/split_args.h"
+#include "server/platform/config/process_values.h"
 
 namespace server {
 namespace {
@@ -41,9 +42,11 @@ std::string AdaptLimit(const Setting& setting, std::string& value) {
   if (std::ranges::find(kLimited, setting.name) == std::end(kLimited)) return {};
   const auto* const integer = std::get_if<IntegerKind>(&setting.kind);
   const auto* const memory = std::get_if<MemoryKind>(&setting.kind);
-  const int64_t max = integer != nullptr ? integer->max : memory->max;
+  int64_t max = kThreadsMax;
+  if (integer != nullptr) max = integer->max;
+  if (memory != nullptr) max = memory->max;
   const std::optional<int64_t> given =
-      integer != nullptr ? base::ParseNumber<int64_t>(value) : ParseMemory(value);
+      memory != nullptr ? ParseMemory(value) : base::ParseNumber<int64_t>(value);
   if (!given || *given <= max) return {};
   const std::string used = std::to_string(max);
   return Warning(setting, std::exchange(value, used), used, "more is not supported");

@@ -47,9 +47,11 @@ std::vector<Setting> ClusterRows() {
       {"heal-with-misses", When::kShared, "no", BoolKind{&Settings::heal_with_misses},
        "A partition that has lost its majority continues on the surviving nodes, even without its "
        "keys."},
-      {"node-zone", When::kAtStart, "", TextKind{&Settings::node_zone},
-       "This node's failure zone. A partition's replicas are placed in different zones if the "
-       "zones have equally many nodes."},
+      {"node-zone", When::kAnyTime, "", TextKind{&Settings::node_zone},
+       "This node's failure zone, which `INFO` and `HELLO` report as `availability_zone`. A "
+       "partition's replicas are placed in different zones if the zones have equally many nodes. "
+       "Placement uses the value from the node's start.",
+       "availability-zone"},
       {"cluster-view", When::kAnyTime, "redis-cluster",
        Enum<&Settings::cluster_view>(kClusterViews),
        "What clients see. `redis-cluster` answers `MOVED`. `forwarding` shows a cluster too, but "

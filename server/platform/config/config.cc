@@ -10,6 +10,7 @@
 #include "server/platform/config/adapted_values.h"
 #include "server/platform/config/conflicts.h"
 #include "server/platform/config/glob.h"
+#include "server/platform/config/process_values.h"
 #include "server/platform/config/sources.h"
 #include "server/platform/config/suggestion.h"
 #include "server/platform/config/version.h"
@@ -245,6 +246,7 @@ tl::expected<void, ConfigError> Config::Settle(const Sources& sources,
   const std::filesystem::path directory = std::filesystem::absolute(settings_.dir, ignored);
   settings_.dir = (directory / "").lexically_normal().parent_path().string();
   if (settings_.cluster_enabled) SettleCluster();
+  SettleThreads(sources.cores);
   if (settings_.profile == Profile::kCache) UseCacheDefaults();
   settings_.appendonly_is_given = OriginOf(*FindSetting("appendonly")) != Origin::kDefault;
   if (!settings_.import_file.empty()) {
@@ -324,6 +326,15 @@ void Config::SettleCluster() {
   }
 }
 
+// A single server executes one command at a time, and further threads cost it more CPU per command.
+// In a cluster, each thread has a log of up to two segments, and links to all nodes.
+void Config::SettleThreads(int64_t cores) {
+  constexpr int64_t kAutomaticThreadsMax = 8;
+  threads_are_auto_ = settings_.threads == kAutomaticThreads;
+  if (threads_are_auto_)
+    settings_.threads = settings_.cluster_enabled ? std::min(cores, kAutomaticThreadsMax) : 1;
+}
+
 // Emits one warning per reason, which lists all affected settings.
 void Config::WarnOfIgnored(const std::vector<const Setting*>& settings) {
   constexpr std::string_view kNoCluster = "this is a single server, see cluster-enabled";
@@ -397,6 +408,9 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   if (const std::string fault = FaultOfHttp(changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("http-data", fault));
   }
+  if (const std::string fault = FaultOfZone(changed); !fault.empty()) {
+    return tl::unexpected(ConfigSetError("node-zone", fault));
+  }
   if (const std::string fault = SwitchView(named, settings_, changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("cluster-view", fault));
   }
@@ -451,11 +465,13 @@ tl::expected<void, std::string> Config::Rewrite() {
   if (file_.empty()) {
     return tl::unexpected(std::string("ERR The server is running without a config file"));
   }
+  Settings written = settings_;
+  if (threads_are_auto_) written.threads = kAutomaticThreads;
   std::vector<NewLine> lines;
   for (size_t i = 0; i < origins_.size(); ++i) {
     if (origins_[i] < Origin::kCommandLine) continue;
     const Setting& setting = AllSettings()[i];
-    lines.push_back({.setting = &setting, .line = FormatLine(setting, settings_)});
+    lines.push_back({.setting = &setting, .line = FormatLine(setting, written)});
   }
   if (auto rewritten = RewriteConfigFile(file_, lines); !rewritten) {
     return tl::unexpected("ERR Rewriting config file: " + rewritten.error());

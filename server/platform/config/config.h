@@ -35,6 +35,7 @@ class Config {
     std::vector<std::string> arguments = {};    // Without the program's name.
     std::vector<std::string> environment = {};  // All variables, as "NAME=value".
     std::istream* standard_input = nullptr;     // Read if an argument is "-".
+    int64_t cores = 1;                          // For `threads auto`.
   };
 
   // Supplies the defaults that come from the node's cluster.
@@ -105,6 +106,7 @@ class Config {
   std::string SettleGrowth(const SettingValues& of_cluster);
   std::string SettleView();
   void SettleCluster();
+  void SettleThreads(int64_t cores);
   void UseCacheDefaults();
   void WarnOfIgnored(const std::vector<const Setting*>& settings);
   Origin& OriginOf(const Setting& setting);
@@ -113,6 +115,7 @@ class Config {
   std::vector<Origin> origins_;  // In the order of AllSettings.
   Settings configured_;          // See Configured.
   std::vector<Origin> configured_origins_;
+  bool threads_are_auto_ = false;  // Settings::threads has the outcome.
   std::string file_;
   std::vector<std::string> warnings_;
   std::set<const Setting*> warned_of_;  // Ignored settings that were already reported.

@@ -143,10 +143,16 @@ std::string FaultOfHttp(const Settings& settings) {
   return {};
 }
 
+// INFO and announcements consist of lines.
+std::string FaultOfZone(const Settings& settings) {
+  if (settings.node_zone.find_first_of("\r\n") == std::string::npos) return {};
+  return "'node-zone' must not contain a line break";
+}
+
 std::string FaultOfSettings(const Settings& settings) {
   for (const auto check :
        {settings.cluster_enabled ? FaultOfCluster : FaultOfSingleServer, FaultOfRedisClusterPort,
-        FaultOfSentinel, FaultOfPorts, FaultOfHttp, FaultOfFileNames}) {
+        FaultOfSentinel, FaultOfPorts, FaultOfHttp, FaultOfZone, FaultOfFileNames}) {
     if (std::string fault = check(settings); !fault.empty()) return fault;
   }
   return {};

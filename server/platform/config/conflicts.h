@@ -8,7 +8,9 @@
 namespace server {
 
 std::string FaultOfSettings(const Settings& settings);  // All rules.
-std::string FaultOfHttp(const Settings& settings);      // The one that CONFIG SET can break.
+// CONFIG SET can break these two.
+std::string FaultOfHttp(const Settings& settings);
+std::string FaultOfZone(const Settings& settings);
 // For a node of a cluster. `knows_cluster`: it has grown from one node, or has joined by asking.
 std::string FaultOfDiscovery(const Settings& settings, bool knows_cluster);
 

@@ -122,7 +122,6 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       {"array-slice-size", When::kShared, "4096", Integer(kEncodings)},
       {"array-sparse-kmax", When::kShared, "10", Integer(kEncodings)},
       {"array-sparse-kmin", When::kShared, "5", Integer(kEncodings)},
-      {"availability-zone", When::kAnyTime, "", Text("see node-zone")},
       {"cluster-announce-client-ipv4", When::kAnyTime, "", Text(kAnnounced)},
       {"cluster-announce-client-ipv6", When::kAnyTime, "", Text(kAnnounced)},
       {"cluster-announce-client-port", When::kAnyTime, "0", Integer(kAnnounced)},

@@ -113,6 +113,8 @@ std::string DescribeValues(const Setting& setting) {
   if (const auto* memory = std::get_if<MemoryKind>(&setting.kind)) {
     return DescribeRange(memory->min, memory->max) + " bytes";
   }
+  if (const auto* special = std::get_if<SpecialKind>(&setting.kind))
+    return std::string(special->values);
   std::string names;
   if (const auto* choice = std::get_if<EnumKind>(&setting.kind)) {
     for (const std::string_view name : choice->names)

@@ -21,6 +21,20 @@ constexpr ShutdownWord kShutdownWords[] = {{"save", &ShutdownOptions::save},
                                            {"now", &ShutdownOptions::now},
                                            {"force", &ShutdownOptions::force}};
 
+std::string ParseThreads(Settings& settings, Arguments arguments) {
+  if (arguments.size() != 1) return "wrong number of arguments";
+  const bool is_auto = strcasecmp(arguments[0].c_str(), "auto") == 0;
+  const int64_t count = base::ParseNumber<int64_t>(arguments[0]).value_or(0);
+  if (!is_auto && (count < 1 || count > kThreadsMax))
+    return "argument must be between 1 and " + std::to_string(kThreadsMax) + " inclusive, or auto";
+  settings.threads = is_auto ? kAutomaticThreads : count;
+  return {};
+}
+
+std::string FormatThreads(const Settings& settings) {
+  return settings.threads == kAutomaticThreads ? "auto" : std::to_string(settings.threads);
+}
+
 template <ShutdownOptions Settings::*kField>
 std::string ParseShutdown(Settings& settings, Arguments arguments) {
   constexpr const char* kUnknown =
@@ -144,6 +158,8 @@ std::string FormatRenamedCommands(const Settings& settings) {
 }
 
 }  // namespace
+
+SpecialKind ThreadsValue() { return {ParseThreads, FormatThreads, nullptr, "1 to 128, auto"}; }
 
 template <ShutdownOptions Settings::*kField>
 SpecialKind ShutdownValue() {

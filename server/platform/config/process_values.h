@@ -6,6 +6,10 @@
 
 namespace server {
 
+inline constexpr int64_t kThreadsMax = 128;
+inline constexpr int64_t kAutomaticThreads = 0;  // Config::Load replaces it with a number.
+SpecialKind ThreadsValue();                      // threads auto, or a number
+
 template <ShutdownOptions Settings::*kField>
 SpecialKind ShutdownValue();  // shutdown-on-sigterm nosave now
 template <std::string Settings::*kField>

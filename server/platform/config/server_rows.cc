@@ -173,8 +173,10 @@ std::vector<Setting> ProcessRows() {
       {"profile", When::kAtStart, "store", Enum<&Settings::profile>(kProfiles),
        "`cache` changes the defaults of other settings: the server fits its container, evicts, and "
        "keeps nothing on disk."},
-      {"threads", When::kAtStart, "1", IntegerKind{&Settings::threads, 1, 128},
-       "Number of event loops that serve clients and run their commands.", "io-threads"},
+      {"threads", When::kAtStart, "1", ThreadsValue(),
+       "Number of event loops that serve clients and run their commands. `auto` follows the CPU "
+       "limit in a cluster, and is 1 on a single server. Any restart may change it.",
+       "io-threads"},
       {"io-uring", When::kAtStart, "yes", BoolKind{&Settings::io_uring},
        "Serve many clients with one system call, if the system allows io_uring. `INFO` shows the "
        "outcome as `io_uring_active`."},

@@ -42,6 +42,7 @@ bool IsClusterSetting(const Setting& setting) {
   const auto has_it = [&setting](const std::vector<Setting>& rows) {
     return std::ranges::find(rows, setting.name, &Setting::name) != rows.end();
   };
+  if (setting.name == "node-zone") return false;  // Clients read it.
   // Replication with Redis uses these two.
   if (setting.name == "min-replicas-to-write" || setting.name == "discovery-dns-servers")
     return false;

@@ -50,7 +50,8 @@ struct EnumKind {
 struct SpecialKind {
   std::string (*parse)(Settings&, Arguments);
   std::string (*format)(const Settings&);
-  void (*clear)(Settings&);  // Called before a source's first line. Null: each line replaces.
+  void (*clear)(Settings&);      // Called before a source's first line. Null: each line replaces.
+  std::string_view values = {};  // For --help and the manual.
 };
 struct FixedKind {
   std::string_view value;

@@ -137,6 +137,8 @@ tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::stri
     const std::string value = equals < entry.size() ? entry.substr(equals + 1) : std::string();
     if (discovery::IsSeedVariable(variable)) continue;
     if (variable == kFailpoints) continue;
+    // Kubernetes leaves it empty if the pod has no zone. That must not hide a configured zone.
+    if (variable == "LOOMCACHE_NODE_ZONE" && value.empty()) continue;
 
     Directive directive{.where = "Reading the environment",
                         .text = entry,

@@ -8,8 +8,8 @@
 
 #include <algorithm>
 #include <fstream>
-#include <string>
 
+#include "server/platform/io/control_group.h"
 #include "server/platform/io/process_memory.h"
 
 namespace server {
@@ -19,16 +19,6 @@ namespace {
 uint64_t LimitIn(const std::filesystem::path& path) {
   uint64_t bytes = 0;
   return std::ifstream(path) >> bytes ? bytes : UINT64_MAX;
-}
-
-uint64_t LowestLimitAlong(std::filesystem::path folder, const std::filesystem::path& group,
-                          const char* file) {
-  uint64_t lowest = LimitIn(folder / file);
-  for (const std::filesystem::path& part : group.relative_path()) {
-    folder /= part;
-    lowest = std::min(lowest, LimitIn(folder / file));
-  }
-  return lowest;
 }
 
 uint64_t ResourceLimit(decltype(RLIMIT_AS) resource) {
@@ -73,24 +63,11 @@ uint64_t ContainerMemoryBytes() {
   return bytes < MachineMemoryBytes() ? bytes : 0;
 }
 
-// A line of /proc/self/cgroup is "0::/path" for version 2, and "4:memory:/path" for version 1.
 uint64_t ControlGroupBytesMax(const std::filesystem::path& root) {
-  const std::filesystem::path groups = root / "sys/fs/cgroup";
   uint64_t lowest = UINT64_MAX;
-  std::ifstream file(root / "proc/self/cgroup");
-  for (std::string line; std::getline(file, line);) {
-    const size_t slash = line.find('/');
-    if (slash == std::string::npos) continue;
-    const std::string group = line.substr(slash);
-    line.resize(slash);
-    if (line == "0::") {
-      lowest = std::min({lowest, LowestLimitAlong(groups, group, "memory.max"),
-                         LowestLimitAlong(groups, group, "memory.high")});
-    }
-    if (line.ends_with(":memory:")) {
-      lowest =
-          std::min(lowest, LowestLimitAlong(groups / "memory", group, "memory.limit_in_bytes"));
-    }
+  for (const std::filesystem::path& folder : ControlGroupFolders(root, "memory")) {
+    for (const char* file : {"memory.max", "memory.high", "memory.limit_in_bytes"})
+      lowest = std::min(lowest, LimitIn(folder / file));
   }
   return lowest;
 }

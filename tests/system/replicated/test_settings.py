@@ -2,7 +2,7 @@
 
 from fixture import ThreeNodes
 from loomtools import resp, server
-from loomtools.case import main
+from loomtools.case import Case, main
 from loomtools.deployment import ELECTING
 
 POLICY = "maxmemory-policy"
@@ -135,6 +135,16 @@ class SharedSettings(ThreeNodes):
         limited.call("AUTH", "limited", "any")
         self.refused("NOPERM", limited, "CONFIG", "SETLOCAL", "hz", 50)
         self.refused("NOPERM", limited, "CONFIG", "UNSET", "hz")
+
+
+class Zone(Case):
+    def test_info_and_hello_report_the_zone(self) -> None:
+        node = self.deploy("--availability-zone", "west", "--appendonly", "no").servers[0]
+        self.assertEqual(node.info("server")["availability_zone"], "west")
+        self.assertEqual(node.call("HELLO")[-2:], [b"availability_zone", b"west"])
+        node.call("CONFIG", "SET", "availability-zone", "")
+        self.assertEqual(node.info("server")["availability_zone"], "")
+        self.assertEqual(node.call("HELLO")[-2], b"modules")
 
 
 if __name__ == "__main__":

@@ -448,6 +448,35 @@ TEST_CASE("config: REWRITE keeps comments and order, and what it writes reads ba
   CHECK(without_file.Rewrite().error() == "ERR The server is running without a config file");
 }
 
+TEST_CASE("config: threads auto follows the cores in a cluster, and REWRITE keeps the word") {
+  const auto threads = [](int64_t cores, const char* allows_join) {
+    return GetOne(Loaded({.arguments = {"--threads", "auto", "--cluster-allow-join", allows_join},
+                          .cores = cores}),
+                  "threads");
+  };
+  CHECK(threads(3, "yes") == "3");
+  CHECK(threads(64, "yes") == "8");
+  CHECK(threads(64, "no") == "1");
+  for (const char* wrong : {"0", "-1", "many", ""})
+    CHECK_FALSE(Config::Load({.arguments = {"--threads", wrong}}).has_value());
+
+  const Directory directory;
+  const std::string file = directory.Write("a.conf", "threads 2\n");
+  REQUIRE(Loaded({.arguments = {file, "--threads", "auto"}}).Rewrite().has_value());
+  CHECK(directory.Read("a.conf") == "threads auto\n");
+}
+
+TEST_CASE("config: availability-zone is node-zone, also on a single server") {
+  const Directory directory;
+  const std::string file = directory.Write("a.conf", "availability-zone west\n");
+  Config config = Loaded({.arguments = {file}, .environment = {"LOOMCACHE_NODE_ZONE="}});
+  CHECK(GetOne(config, "node-zone") == "west");
+  CHECK(config.TakeWarnings().empty());
+  CHECK(Set(config, {"availability-zone", "east\r\nrole:slave"}) != "OK");
+  CHECK(Set(config, {"availability-zone", "east"}) == "OK");
+  CHECK(GetOne(config, "availability-zone") == "east");
+}
+
 TEST_CASE("config: REWRITE is not overruled by an include, and writes an empty list") {
   const Directory directory;
   const std::string other = directory.Write("b.conf", "hz 20\nsave 1 1\n");

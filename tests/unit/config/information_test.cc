@@ -28,8 +28,8 @@ TEST_CASE("information: --version and --help are answered") {
 TEST_CASE("information: --help lists the settings, and describes one by any of its names") {
   CHECK(Printed({"--help", "settings"}).find("\nmaxmemory  ") != std::string::npos);
   CHECK(Printed({"--help", "IO-THREADS"})
-            .ends_with(
-                "Values: 1 to 128\n  Default: 1\n  Also called: io-threads\n  CONFIG SET: no\n"));
+            .ends_with("Values: 1 to 128, auto\n  Default: 1\n  Also called: io-threads\n  CONFIG "
+                       "SET: no\n"));
   CHECK(Printed({"--help", "--loadmodule"}).starts_with("loadmodule\n  Refused: "));
   CHECK(Printed({"--help", "prot"}).starts_with("error: "));
 }
