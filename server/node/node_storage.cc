@@ -8,6 +8,7 @@
 #include "server/cluster/membership/registry.h"
 #include "server/node/instance_directory.h"
 #include "server/node/log_conversion.h"
+#include "server/node/log_redistribution.h"
 #include "server/node/start_check.h"
 #include "server/platform/config/growth_mode.h"
 #include "server/platform/logging/logging.h"
@@ -67,11 +68,6 @@ bool NodeStorage::Open() {
   const storage::NodeMeta& meta = directory_->meta();
   self_ = *NodeIdOf(meta.node_id);
   node_id_ = meta.node_id;
-  if (static_cast<int64_t>(meta.logs) > settings_.threads) {
-    logging::Error("threads {} is less than the {} logs with which {} was created",
-                   settings_.threads, meta.logs, dir);
-    return false;
-  }
   const bool was_cluster = !meta.cluster.empty();
   if (!directory_->is_new() && was_cluster != settings_.cluster_enabled &&
       (was_cluster || !meta.cluster_id.empty())) {
@@ -82,7 +78,15 @@ bool NodeStorage::Open() {
   if (meta.may_have_lost && meta.replicas.empty() && !MarkComplete()) return false;
   if (!OpenStore()) return false;
   MarkUnsyncedLost();
-  return true;
+  return FollowThreads();
+}
+
+// FoundCluster raises the number for a first node, together with its other changes.
+bool NodeStorage::FollowThreads() {
+  if (!settings_.cluster_enabled) return true;
+  const auto threads = static_cast<uint32_t>(settings_.threads);
+  const uint32_t wanted = may_found() ? std::min(threads, meta().logs) : threads;
+  return CheckAndLog(RedistributeLogs(*directory_, *disk_, LogOptions(0), wanted));
 }
 
 // Warns about data that the operator may expect this instance to load.
@@ -170,7 +174,8 @@ bool NodeStorage::may_found() const { return IsFirstNode(settings_) && meta().cl
 
 // A single server has one log. Its two groups stay in that one, however many are added.
 uint32_t NodeStorage::logs() const {
-  return may_found() ? static_cast<uint32_t>(settings_.threads) : meta().logs;
+  if (!settings_.cluster_enabled) return 1;
+  return std::max(may_found() ? static_cast<uint32_t>(settings_.threads) : 1, meta().logs);
 }
 
 bool NodeStorage::HasDataOfSingleServer() const {
@@ -231,6 +236,7 @@ bool NodeStorage::ConvertLogs() {
   for (const uint32_t index : changed.made_logs) {
     const auto log =
         storage::OpenLog(*directory_, *disk_, index, LogOptions(index), [](uint64_t, uint64_t) {});
+    if (log) DropStrays(**log, index, changed.logs);
     const storage::Status status =
         log ? ConvertLog(settings_, self_, *disk_, **log, *store_, shards_.shared().memory.reserved)
             : storage::Status(tl::unexpected(log.error()));
@@ -296,7 +302,7 @@ bool NodeStorage::OpenLog(uint32_t index) {
   }
   for (const storage::Error& damage : (*log)->damage())
     logging::Error("log {}: {}", index, damage.what);
-  recovered_[index] = (*log)->TakeRecovered();
+  recovered_[index] = DropStrays(**log, index, logs());
   if (meta.cluster.empty() && (!(*log)->damage().empty() || (*log)->lost_partitions())) {
     logging::Error("log {} is damaged; it is not used as if nothing were missing", index);
     return false;

@@ -25,7 +25,8 @@ class NodeStorage {
   NodeStorage(const Settings& settings, ShardGroup& shards)
       : settings_(settings), shards_(shards) {}
 
-  bool Open();  // Locks the directory and opens the checkpoint store.
+  // Locks the directory, opens the checkpoint store, and gives each thread a log if it can.
+  bool Open();
   // Reads the logs and hands them to the shards, which must exist. The first node of a cluster that
   // grows becomes its member here.
   bool OpenLogs(const Growth& growth);
@@ -61,6 +62,7 @@ class NodeStorage {
  private:
   void LogOtherData(const std::string& dir) const;
   bool OpenStore();
+  bool FollowThreads();
   storage::SharedLog::Options LogOptions(uint32_t index) const;
   bool OpenLog(uint32_t index);
   bool ConvertLogs();

@@ -27,12 +27,13 @@ void ShardGroup::Create(const Options& options, const NodeEvents& node) {
   const Settings& settings = *options.settings;
   logs_ = options.logs;
   lends_home_ = !settings.cluster_enabled && settings.threads > 1;
+  const uint32_t threads = std::max(static_cast<uint32_t>(settings.threads), logs_);
   ShardState state{.counters = shared_.counters,
                    .command_names = shared_.command_names,
                    .settings = options.settings,
                    .topology = options.topology,
                    .users = options.users,
-                   .shards = static_cast<size_t>(settings.threads) + first_with_tcp_clients(),
+                   .shards = threads + first_with_tcp_clients(),
                    .memory = &shared_.memory.reserved};
   if (settings.cluster_enabled) {
     const auto kill = [this](scripting::Kind kind) {

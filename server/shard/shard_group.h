@@ -128,6 +128,11 @@ struct SharedState {
   MessageOrder message_order;
 };
 
+// The shard that runs the partition, and whose log holds it. Data directories depend on this rule.
+constexpr uint32_t ShardOf(uint32_t partition, uint32_t logs) {
+  return partition == kControlGroup ? 0 : partition % logs;
+}
+
 class ShardGroup {
  public:
   using Task = std::function<void(Shard&)>;
@@ -135,7 +140,8 @@ class ShardGroup {
     std::shared_ptr<const Settings> settings;
     TopologyPtr topology;
     acl::UsersPtr users;
-    uint32_t logs = 1;  // Only the first `logs` shards hold partitions.
+    // Only the first `logs` shards hold partitions. They exist even if `threads` is lower.
+    uint32_t logs = 1;
   };
 
   ShardGroup();
@@ -163,9 +169,7 @@ class ShardGroup {
   Shard& operator[](size_t index) const { return *shards_[index]; }
   auto begin() const { return shards_.begin(); }
   auto end() const { return shards_.end(); }
-  uint32_t IndexOf(uint32_t partition) const {
-    return partition == kControlGroup ? 0 : partition % logs_;
-  }
+  uint32_t IndexOf(uint32_t partition) const { return ShardOf(partition, logs_); }
   uint64_t Sum(Counter ShardStats::*counter) const;
   uint64_t Max(Counter ShardStats::*counter) const;
 

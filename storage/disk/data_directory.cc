@@ -275,7 +275,6 @@ Status DataDirectory::Load(const Options& options) {
     return tl::unexpected(text.error());
   }
   meta_.node_id = meta.node_id;
-  meta_.logs = meta.logs;
   meta.boot_id = options.boot_id;
   meta.keeps = options.keeps;
   meta.clean_shutdown = false;
@@ -285,7 +284,7 @@ Status DataDirectory::Load(const Options& options) {
 
 Status DataDirectory::Save(const NodeMeta& meta) {
   assert(meta.node_id == meta_.node_id);
-  assert(meta.logs == meta_.logs || (meta.logs > meta_.logs && meta_.replicas.empty()));
+  assert(meta.logs > 0);
   const std::string text = EncodeNodeMeta(meta);
   Status status = Write(text);
   if (!status && status.error().code == Code::kNoSpace) {

@@ -47,7 +47,7 @@ enum class Keeps : uint8_t {
 struct NodeMeta {
   std::string node_id;          // 40 hexadecimal digits, drawn at the first start; never changes.
   std::string cluster_id;       // Empty until known.
-  uint32_t logs = 1;            // Shared logs; fixed in a cluster (`partition % logs`).
+  uint32_t logs = 1;            // Shared logs. It decides which log holds a partition.
   uint64_t starts = 0;          // Counts process starts, this one included.
   std::string boot_id;          // The machine's boot in which the node last ran.
   bool clean_shutdown = true;   // False while a process runs.
@@ -85,8 +85,8 @@ class DataDirectory {
 
   bool is_new() const { return is_new_; }
   const NodeMeta& meta() const { return meta_; }
-  // Durable when it returns. The node id must not change. The number of logs may only grow, and
-  // only while no replica is recorded.
+  // Durable when it returns. The node id must not change. Another number of logs moves
+  // partitions to other logs, which must hold their records already.
   Status Save(const NodeMeta& meta);
   // A failed log must not be reused, even after a restart: its files may show data that is not on
   // disk. If the mark cannot be saved, SharedLog::Open still trusts only data that it rewrites and

@@ -11,6 +11,8 @@
 //   wal.before_sync           | the shared log is about to be synced
 //   wal.after_sync            | it was synced, and the result is not reported yet
 //   wal.rotate                | the next segment is about to be used (and created, if not prepared)
+//   logs.before_commit        | `threads` has changed, and the logs are copied; it cannot fail
+//   logs.after_commit         | node.meta has the new number of logs; it cannot fail
 //   checkpoint.before_finish  | the checkpoint's rows are written, its last file is not closed
 //   checkpoint.after_finish   | its files are complete and synced
 //   checkpoint.before_ingest  | the files are about to become the current checkpoint

@@ -6,9 +6,6 @@
 // Threads: everything runs on the shard's thread except WriteJob::Run, which may run on any thread
 // while the shard keeps appending. At most one job of each kind (write, sync, prepare) exists at a
 // time.
-//
-// The number of logs is fixed when the data directory is created; a partition stays with its log
-// (`partition % logs`), whatever the number of threads is later.
 #pragma once
 
 #include <cstdint>

@@ -257,7 +257,11 @@ bool Inspection::IsSound() const {
 std::map<PartitionId, ReplayReport> Inspection::Replays() const {
   std::map<PartitionId, const storage::PartitionLog*> by_partition;
   for (const LogReport& log : logs) {
-    for (const auto& [id, partition] : log.partitions) by_partition[id] = &partition;
+    for (const auto& [id, partition] : log.partitions) {
+      // After a change of `threads`, a partition's earlier logs still name it.
+      const bool is_its_log = meta && id % meta->logs == log.number;
+      if (is_its_log || !by_partition.contains(id)) by_partition[id] = &partition;
+    }
   }
   for (const auto& [id, checkpoint] : checkpoints) by_partition.try_emplace(id, nullptr);
 

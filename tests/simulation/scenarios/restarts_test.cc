@@ -1,6 +1,8 @@
 #include <doctest/doctest.h>
 
+#include "server/shard/shard.h"
 #include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/scenarios/fleet.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/simulation/workloads/client.h"
 
@@ -15,6 +17,41 @@ TEST_CASE("restarts: an acknowledged write outlives a power failure of all nodes
   CHECK(Client(cluster).Insist({"GET", "key"}).text == "value");
   cluster.Settle();
   CHECK(cluster.violation() == "");
+}
+
+TEST_CASE("restarts: nodes change their threads without losing a replica") {
+  for (const bool logged : {true, false}) {
+    Fleet fleet({.partitions = 5, .logged = logged, .settings = {{"threads", "2"}}});
+    fleet.Form();
+    for (const auto& [seat, threads] : {std::pair<Seat, uint32_t>{1, 4}, {2, 1}, {3, 3}, {1, 1}}) {
+      fleet.Kill({seat});
+      fleet.node(seat).settings["threads"] = std::to_string(threads);
+      fleet.Start({seat});
+      fleet.AwaitWhole();
+      CHECK(fleet.node(seat).shards().size() == threads);
+      for (uint32_t partition = 0; partition < 5; ++partition) {
+        CHECK(fleet.node(seat).replica(partition)->shard->index() == partition % threads);
+        if (logged) CHECK(server::GenerationOf(fleet.ReplicaOn(seat, partition)) == 0);
+      }
+    }
+    CHECK(fleet.Read() == "first");
+  }
+}
+
+TEST_CASE("restarts: a node keeps its threads until its lost log is restored") {
+  Fleet fleet({.partitions = 2, .settings = {{"threads", "2"}}});
+  fleet.Form();
+  fleet.node(2).settings["threads"] = "1";
+  fleet.LoseLog(2, 1);
+  fleet.AwaitWhole();
+  CHECK(fleet.node(2).shards().size() == 2);
+  CHECK(server::GenerationOf(fleet.ReplicaOn(2, 1)) == 1);
+  fleet.Kill({2});
+  fleet.Start({2});
+  fleet.AwaitWhole();
+  CHECK(fleet.node(2).shards().size() == 1);
+  CHECK(server::GenerationOf(fleet.ReplicaOn(2, 1)) == 1);
+  CHECK(fleet.Read() == "first");
 }
 
 TEST_CASE("restarts: a member without replicas starts although its log is damaged") {

@@ -97,6 +97,6 @@ void RunConversions(Stage& stage) {
 }  // namespace
 
 const Workload kConversions = {"conversions", 40, PrepareConversions, RunConversions,
-                               "registers transactions queues unnoticed jobs"};
+                               "registers transactions queues unnoticed jobs threads"};
 
 }  // namespace sim

@@ -49,6 +49,7 @@ extern const Workload kBackups;
 extern const Workload kReplica;
 extern const Workload kObservers;
 extern const Workload kHealth;
+extern const Workload kThreadCounts;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
@@ -56,7 +57,7 @@ inline constexpr std::array kWorkloads = {
     &kBusyQueue,       &kGreed,     &kMoves,       &kRegisters,  &kTransactions, &kChains,
     &kQueues,          &kTags,      &kSessions,    &kUnnoticed,  &kJobs,         &kLimiter,
     &kDefragmentation, &kMirror,    &kSearch,      &kTracking,   &kChannels,     &kDefinitions,
-    &kBackups,         &kReplica,   &kObservers,   &kHealth,     &kMisses,
+    &kBackups,         &kReplica,   &kObservers,   &kHealth,     &kMisses,       &kThreadCounts,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }

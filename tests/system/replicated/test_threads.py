@@ -1,0 +1,102 @@
+"""Restarts with another number of threads. It takes the program, and the program with failpoints."""
+
+import os
+import pathlib
+import signal
+import sys
+import unittest
+
+from loomtools import case, growing, server
+from loomtools.deployment import Deployment
+from released import RELEASED
+
+KEYS = [f"key{number}" for number in range(12)]  # They cover all four partitions.
+PARTITIONS = ("--partitions", "4")
+
+
+def logs_of(node: server.Server) -> int:
+    """The number of logs that have files. Each belongs to a thread that runs partitions."""
+    return len({path.parent for path in pathlib.Path(node.directory).glob("wal/*/*.dat")})
+
+
+class Threads(case.Case):
+    def setUp(self) -> None:
+        self.writes = 0
+
+    def form(self, nodes: int, threads: int, *arguments: str, program: str = "") -> Deployment:
+        return self.enterContext(Deployment(
+            program or sys.argv[1], [*PARTITIONS, "--wal-segment-size", "1mb", *arguments], view="forwarding",
+            nodes=nodes, threads=threads, until="healed"))
+
+    def check_and_write(self, node: server.Server) -> None:
+        for key in KEYS:
+            self.eventually(lambda: node.answers("SCARD", key), self.writes)
+            self.eventually(lambda: node.answers("SADD", key, self.writes) is not None, True)
+        self.writes += 1
+
+    def restart(self, fleet: Deployment, threads: object, *arguments: str, number: int = 0,
+                program: str = "") -> server.Server:
+        node = fleet.make(number, "--threads", str(threads), *arguments, program=program or sys.argv[1])
+        return node.start().wait_ready()
+
+    def test_a_store_keeps_its_keys_with_more_and_with_fewer_threads(self) -> None:
+        fleet = self.form(1, 2)
+        node = fleet.servers[0]
+        self.check_and_write(node)
+        node.call("SAVE")
+        for threads in (4, 3, 1):
+            self.check_and_write(node)
+            node.kill()
+            node = self.restart(fleet, threads)
+            self.assertEqual(logs_of(node), threads)
+        self.check_and_write(node)
+
+    def test_a_kill_during_the_change_loses_nothing(self) -> None:
+        fleet = self.form(1, 2)
+        node = fleet.servers[0]
+        for failpoint, killed, threads in (("wal.after_write=crash@3", 3, 2), ("logs.before_commit=crash", 1, 3),
+                                           ("logs.after_commit=crash", 2, 1)):
+            self.check_and_write(node)
+            node = fleet.make(0, "--threads", str(killed), program=sys.argv[2])
+            node.start({"LOOMCACHE_FAILPOINTS": failpoint}).may_fail = True
+            self.assertEqual(node.process.wait(case.WAIT_SECONDS), -signal.SIGKILL)
+            self.assertIn("the partitions move", node.log().splitlines()[-1])
+            node = self.restart(fleet, threads)
+            self.assertEqual(logs_of(node), threads)
+        self.check_and_write(node)
+
+    def test_persistence_may_change_in_the_same_start(self) -> None:
+        fleet = self.form(1, 3)
+        self.check_and_write(fleet.servers[0])
+        for threads, appendonly in ((2, "no"), (1, "no"), (4, "yes")):
+            node = self.restart(fleet, threads, "--appendonly", appendonly)
+            self.check_and_write(node)
+            self.eventually(lambda: node.answers("SAVE"), "OK")
+
+    def test_a_server_that_has_grown_gets_the_cores_that_it_may_use(self) -> None:
+        nodes = self.enterContext(growing.Nodes(sys.argv[1], ["--wal-segment-size", "1mb"]))
+        node = self.restart(nodes, "auto")
+        self.assertEqual(node.info()["threads"], "1")
+        self.check_and_write(node)
+        node = self.restart(nodes, 2, "--cluster-allow-join", "yes")
+        self.check_and_write(node)
+        self.addCleanup(os.sched_setaffinity, 0, cores := os.sched_getaffinity(0))
+        os.sched_setaffinity(0, {min(cores)})
+        node = self.restart(nodes, "auto")
+        self.assertEqual([node.info()["threads"], logs_of(node)], ["1", 1])
+        self.check_and_write(node)
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_the_last_release_shares_the_cluster_and_takes_the_directory_back(self) -> None:
+        fleet = self.form(3, 2, program=RELEASED)
+        self.check_and_write(fleet.servers[0])
+        for number, threads, program in ((0, 3, sys.argv[1]), (1, 1, sys.argv[1]), (0, 3, RELEASED)):
+            node = self.restart(fleet, threads, number=number, program=program)
+            fleet.wait_healed()
+            self.check_and_write(node)
+            self.assertEqual(logs_of(node), threads)
+            self.assertNotIn("lost its replica", node.log())
+
+
+if __name__ == "__main__":
+    case.main(programs=2)
