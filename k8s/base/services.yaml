@@ -33,6 +33,8 @@ metadata:
     app.kubernetes.io/component: clients
 spec:
   type: ClusterIP
+  # A pod in the client's zone, if one is ready. Kubernetes 1.30 ignores this.
+  trafficDistribution: PreferClose
   selector:
     app.kubernetes.io/name: loomcache
   ports:

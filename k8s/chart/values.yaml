@@ -55,6 +55,7 @@ persistence:
   storageClass: ""
 
 # With the profile `store`, maxmemory is 3/4 of the memory limit, or half of one below 1Gi, unless `settings` names it.
+# A cluster's pods get one thread for each core of limits.cpu, up to 8, and one thread without that limit.
 resources:
   requests:
     cpu: 500m
@@ -85,6 +86,10 @@ networkPolicy:
   # Further NetworkPolicy rules.
   extraIngress: []
   extraEgress: []
+
+service:
+  # Send each client to a ready pod in its own zone, if there is one. Needs Kubernetes 1.31.
+  preferSameZone: true
 
 external:
   # A load balancer for clients outside Kubernetes. It has the TLS port if TLS is enabled.

@@ -8,6 +8,16 @@
 {{- if mod $megabytes 1024 }}{{ $megabytes }}mb{{ else }}{{ div $megabytes 1024 }}gb{{ end -}}
 {{- end -}}
 
+{{/*
+Not empty if `threads` defaults to auto. An installation that has never set it stays with one thread, so that it can still
+be rolled back to 0.2.0. Images before 0.3.0 do not know the word.
+*/}}
+{{- define "loomcache.automaticThreads" -}}
+{{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "loomcache.name" .) | dig "data" dict -}}
+{{- $isOld := or (and $before (not (hasKey $before "LOOMCACHE_THREADS"))) (regexMatch "^v?0[.][12][.]" (toString .Values.image.tag)) -}}
+{{- if not (or $isOld (hasKey (.Values.settings | default dict) "io-threads")) }}yes{{ end -}}
+{{- end -}}
+
 {{/* The server's settings as variables. */}}
 {{- define "loomcache.settings" -}}
 {{- $all := dict "http-port" 8080 "protected-mode" "yes" -}}
@@ -23,6 +33,7 @@
       "cluster-preferred-endpoint-type" "hostname" "bootstrap-expect" (toString .Values.cluster.bootstrapExpect)
       "discovery" "dns" "discovery-dns-service" (printf "%s-headless" (include "loomcache.name" .))) -}}
   {{- if not .Values.cluster.bootstrapExpect }}{{ $_ := set $all "cluster-allow-join" "yes" }}{{ end -}}
+  {{- if include "loomcache.automaticThreads" . }}{{ $_ := set $all "threads" "auto" }}{{ end -}}
   {{- if .Values.tls.enabled }}{{ $_ := set $all "tls-cluster" "yes" }}{{ end -}}
 {{- end -}}
 {{- if .Values.cluster.sentinel -}}

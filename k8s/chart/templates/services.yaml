@@ -28,6 +28,10 @@ metadata:
     app.kubernetes.io/component: clients
 spec:
   type: ClusterIP
+  {{- /* Reused values of an older chart have no `service`. Only 1.34 and later know the newer name, PreferSameZone. */}}
+  {{- if and (.Values.service).preferSameZone (semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version) }}
+  trafficDistribution: PreferClose
+  {{- end }}
   selector: {{- include "loomcache.selector" . | nindent 4 }}
   ports:
     {{- range $port, $number := $ports }}

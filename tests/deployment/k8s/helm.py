@@ -53,7 +53,8 @@ def api_paths(existing: Sequence[Thing]) -> dict[str, Thing]:
     return paths
 
 
-def template(values: Thing, existing: Sequence[Thing] | None = None, release: str = "loomcache") -> list[Thing]:
+def template(values: Thing, existing: Sequence[Thing] | None = None, release: str = "loomcache",
+             kubernetes: str = "") -> list[Thing]:
     """The objects of an installation, or with `existing` those of an upgrade. Hooks are among them."""
     paths = api_paths(existing or ())
 
@@ -74,6 +75,8 @@ def template(values: Thing, existing: Sequence[Thing] | None = None, release: st
         Path(home, "values.json").write_text(json.dumps(values))
         command = ["helm", "template", release, CHART, "--namespace", NAMESPACE, "--values", f"{home}/values.json",
                    "--kube-apiserver", f"http://127.0.0.1:{api.server_port}"]
+        if kubernetes:
+            command += ["--kube-version", kubernetes]
         if existing is not None:
             command += ["--is-upgrade", "--dry-run=server", "--disable-openapi-validation"]
         # Without the user's environment, helm cannot find a real cluster.

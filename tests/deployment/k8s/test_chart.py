@@ -90,7 +90,7 @@ def claims(generation: str) -> list[Thing]:
 def upgraded_from(replicas: int, earlier: list[Thing] | None = None) -> list[Thing]:
     """What is in Kubernetes, with the marks by which Helm knows its objects."""
     things = [thing for thing in helm.template({"replicas": replicas}, earlier)
-              if thing["kind"] in ("Secret", "StatefulSet")]
+              if thing["kind"] in ("Secret", "StatefulSet", "ConfigMap")]
     for thing in things:
         thing["metadata"].setdefault("annotations", {}).update(
             {"meta.helm.sh/release-name": "loomcache", "meta.helm.sh/release-namespace": helm.NAMESPACE})
@@ -144,6 +144,24 @@ class Chart(unittest.TestCase):
         given = {"maxmemory": 1500000000, "activedefrag": False, "save": "", "report-prefixes": 'a: "b" {{c}}'}
         settings = rules.Manifests(helm.template({"settings": given})).settings()
         self.assertEqual([settings[name] for name in given], ["1500000000", "no", "", 'a: "b" {{c}}'])
+
+    def test_threads_are_automatic_unless_they_are_set_or_the_installation_is_older(self) -> None:
+        def threads(values: Thing, existing: list[Thing] | None = None) -> str | None:
+            return rules.Manifests(helm.template(values, existing)).settings().get("threads")
+        before = upgraded_from(1)
+        self.assertEqual([threads({}), threads({}, before), threads({"settings": {"threads": 3}})],
+                         ["auto", "auto", "3"])
+        del helm.one(before, "ConfigMap", "loomcache")["data"]["LOOMCACHE_THREADS"]
+        self.assertEqual([threads({}, before), threads({"settings": {"io-threads": 3}}),
+                          threads({"image": {"tag": "0.2.0"}})], [None] * 3)
+
+    def test_the_service_prefers_the_zone_of_the_client_where_kubernetes_can(self) -> None:
+        cases: list[tuple[Thing, str, str | None]] = [
+            ({}, "1.31.2-eks-1", "PreferClose"), ({}, "1.30.9", None),
+            ({"service": {"preferSameZone": False}}, "", None), ({"service": None}, "", None)]
+        for values, version, expected in cases:
+            service = helm.one(helm.template(values, kubernetes=version), "Service", "loomcache")
+            self.assertEqual(service["spec"].get("trafficDistribution"), expected)
 
     def test_the_password_is_random_and_survives_an_upgrade(self) -> None:
         before = upgraded_from(1)
