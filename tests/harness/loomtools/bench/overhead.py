@@ -1,6 +1,7 @@
 """CPU cost against a lower bound, across threads, while idle, and against an earlier build (--before)."""
 
 import argparse
+import concurrent.futures
 import contextlib
 import functools
 import os
@@ -22,6 +23,8 @@ SETTLE_SECONDS = 400  # A node returns only four leaderships a second, and may h
 FIXED_RATE = 20_000
 ONE_THREAD = ("--threads", "1")
 TWO_PARTITIONS = ("--partitions", "2", "--replication-factor", "1", "--cluster-forward", "yes")
+KEYS_OF_TWO_PARTITIONS = ("b", "a")  # In the slots 3300 and 15495.
+COMPUTING = "local sum = 0 for i = 1, 50000 do sum = sum + i * i end return 1"
 
 Fleets = dict[str, Deployment]
 Samples = dict[str, measure.Sample]
@@ -109,7 +112,36 @@ def floor(options: argparse.Namespace, table: Table) -> None:
 
 
 def threads(options: argparse.Namespace, table: Table) -> None:
-    """CPU per operation with two threads against one. A fixed rate leaves the client a core of its own."""
+    """Two threads against one."""
+    if options.wants("script"):
+        _computing_script(options, table)
+    if options.wants("set-get"):
+        _cpu_of_threads(options, table)
+
+
+def _computing_script(options: argparse.Namespace, table: Table) -> None:
+    """The throughput of a node with two partitions. Each partition has its own clients, so none waits for the other."""
+    calls = options.scaled(4000)
+
+    def run(fleet: Deployment) -> measure.Sample:
+        def call_on(key: str) -> None:
+            measure.redis_benchmark(fleet.servers[0].port, ["EVAL", COMPUTING, "1", key], calls, clients=8)
+        began = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor(2) as pool:
+            list(pool.map(call_on, KEYS_OF_TWO_PARTITIONS))
+        return measure.Sample(rps=2 * calls / (time.monotonic() - began))
+
+    with Contestants(options) as systems:
+        for count in ("1", "2"):
+            systems.add(count, server.loomcache_path(), "--threads", count, *IN_MEMORY, *TWO_PARTITIONS, nodes=1)
+            systems.fleets[count].wait_healed(START_SECONDS)
+        found = systems.medians(run)
+    table.row("a partition for each of 2 threads (against 1): a script that only computes, calls/s", (">=", 1.7),
+              found["2"]["rps"], found["1"]["rps"])
+
+
+def _cpu_of_threads(options: argparse.Namespace, table: Table) -> None:
+    """CPU per operation. A fixed rate leaves the client a core of its own."""
     with Contestants(options) as systems:
         for count in ("1", "2"):
             systems.add_builds("--threads", count, *IN_MEMORY, suffix=count)
