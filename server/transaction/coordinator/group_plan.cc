@@ -28,11 +28,14 @@ ByPartition<LockRequest> GroupPlan::Begin() {
 void GroupPlan::AddProbes(ByPartition<LockRequest>& locks) {
   probed_.clear();
   for (auto& [partition, lock] : locks) {
+    const std::vector<StoredCommand> of_workspace = std::exchange(lock.probes, {});
     for (const WantedCopy& wanted : lock.copies) {
       probed_[partition].emplace_back(wanted.database, wanted.key);
       lock.probes.push_back(
           {wanted.database, {std::string(commands::kAwaitedKeys.name), wanted.key}});
     }
+    // The workspace takes the last replies for its own.
+    lock.probes.insert(lock.probes.end(), of_workspace.begin(), of_workspace.end());
   }
 }
 

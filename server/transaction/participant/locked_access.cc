@@ -141,11 +141,14 @@ class Prober {
       writer.Integer(static_cast<int64_t>(bytes));
     } else if (row == &commands::kAwaitedKeys) {
       writer.Simple(IsAwaited(rest, probe.database) ? "yes" : "no");
+    } else if (row->verb() == Verb::kScanKeys) {
+      lacks_memory_ = lacks_memory_ || !ReadPage(*row, probe.database, reply);
     } else {
       Read(*row, args_, probe.database, reply);
     }
     return reply;
   }
+  bool lacks_memory() const { return lacks_memory_; }  // A reply is incomplete then.
 
  private:
   // Returns false if the reply has outgrown `memory`.
@@ -159,6 +162,15 @@ class Prober {
     writer.BeginReply(memory);
     command.handler(call);
     return !writer.overflowed();
+  }
+
+  // The client chooses the size of a page. The coordinator has checked the arguments.
+  bool ReadPage(const Command& scan, int database, std::string& reply) {
+    base::MemoryBudget* memory = partition_.options().memory;
+    const bool is_whole = Read(scan, args_, database, reply, memory) && !resp::IsError(reply);
+    page_bytes_ += reply.size();
+    return is_whole && page_bytes_ <= kExtendedBytesMax &&
+           base::MayAllocate(memory, base::MemoryUse::kWork, kStepReplyCopies * page_bytes_);
   }
 
   size_t ReplyBytes(std::span<const std::string_view> args, int database) {
@@ -198,6 +210,8 @@ class Prober {
   std::vector<std::string_view> args_;
   std::string discarded_;
   size_t reply_bytes_ = 0;
+  size_t page_bytes_ = 0;
+  bool lacks_memory_ = false;
 };
 
 void Prefetch(std::span<const StoredCommand> next, storage::Keyspace& keyspace) {
@@ -281,7 +295,7 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
       return {.status = StepReply::Status::kAborted};
     reply.trials.push_back(runner.Run(trial));
   }
-  if (!copier.lacks_memory() && !runner.lacks_memory()) return reply;
+  if (!prober.lacks_memory() && !copier.lacks_memory() && !runner.lacks_memory()) return reply;
   return {.status = StepReply::Status::kFailed,
           .error = std::string(commands::kNoMemoryForCommand)};
 }

@@ -31,7 +31,9 @@ KeyFetcher::KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs)
   Request(needs);
 }
 
-void KeyFetcher::Want(const CopyNeeds& more) {
+// A later attempt may read other pages, so `needs_` keeps none.
+void KeyFetcher::Want(CopyNeeds more) {
+  pages_.Extend(more);
   for (const auto& [name, whole] : more.keys) needs_.keys[name] = whole;
   needs_.listed.insert(more.listed.begin(), more.listed.end());
   needs_.locks_all = needs_.locks_all || more.locks_all;
@@ -40,6 +42,7 @@ void KeyFetcher::Want(const CopyNeeds& more) {
 
 void KeyFetcher::Request(const CopyNeeds& needs) {
   for (const auto& [name, whole] : needs.keys) RequestCopy(name, whole);
+  pages_.Request(needs, requests_);
   if (!needs.locks_all && needs.listed.empty()) return;
   copies_.locks_all = true;
   copies_.listed.insert(needs.listed.begin(), needs.listed.end());
@@ -96,6 +99,9 @@ void KeyFetcher::WantResults(int64_t now_ms, bool copies) {
 
 ByPartition<LockRequest> KeyFetcher::TakeRequests() {
   if (requests_.empty()) {
+    if (CopyNeeds due = pages_.TakeDueKeys(env_.time.wall_ms); due.size() > 0) Want(std::move(due));
+  }
+  if (requests_.empty()) {
     std::erase_if(cursors_, [this](const auto& each) { return !copies_.keys.at(each.first); });
     for (const auto& [name, cursor] : cursors_) {
       requests_[env_.PartitionOf(name.second)].pieces.push_back(
@@ -111,7 +117,8 @@ ByPartition<LockRequest> KeyFetcher::TakeRequests() {
   return std::exchange(requests_, {});
 }
 
-void KeyFetcher::Accept(StepReply reply) {
+void KeyFetcher::Accept(uint32_t partition, StepReply reply) {
+  memory_bytes_ += pages_.Accept(partition, reply.replies);
   received_bytes_ += reply.value_bytes();
   if (reply.pieces.empty()) memory_bytes_ += 2 * reply.value_bytes();
   for (KeyCopy& copy : reply.copies) {

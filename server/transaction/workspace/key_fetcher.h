@@ -7,6 +7,7 @@
 
 #include "server/transaction/coordinator/plan.h"
 #include "server/transaction/workspace/operation_log.h"
+#include "server/transaction/workspace/page_fetcher.h"
 
 namespace server {
 
@@ -16,12 +17,12 @@ class KeyFetcher {
   // `needs` collects the keys of all attempts. The first requests are for those that it has.
   KeyFetcher(const CoordinatorEnvironment& env, CopyNeeds& needs);
 
-  void Want(const CopyNeeds& more);
+  void Want(CopyNeeds more);
   // Asks for trials of the pending operations, or for copies where those are cheaper or `copies`.
   void WantResults(int64_t now_ms, bool copies);
   // Returns nothing once all that was wanted has arrived.
   ByPartition<LockRequest> TakeRequests();
-  void Accept(StepReply reply);
+  void Accept(uint32_t partition, StepReply reply);
 
   const Copies& copies() const { return copies_; }
   OperationLog& operations() { return operations_; }
@@ -29,6 +30,7 @@ class KeyFetcher {
   size_t memory_bytes() const { return memory_bytes_; }
   // Whether a copy has replaced operations since the last call. A run cannot continue after that.
   bool TakeReplaced() { return std::exchange(replaced_, false); }
+  bool TakeOutdatedPages() { return pages_.TakeOutdated(); }  // Nor after that.
 
  private:
   void Request(const CopyNeeds& needs);
@@ -40,6 +42,7 @@ class KeyFetcher {
   const CoordinatorEnvironment& env_;
   CopyNeeds& needs_;
   Copies copies_;
+  PageFetcher pages_{env_.map, copies_};
   OperationLog operations_;
   ByPartition<LockRequest> requests_;
   std::map<KeyName, uint64_t> cursors_;  // Of the wanted values that have not fully arrived.

@@ -15,9 +15,7 @@
 #include "storage/types/family_value.h"
 
 namespace server {
-namespace {
 
-// Whether it is a SCAN that may ask for a type of a family.
 bool ScansForFamily(const Command& command, std::span<const std::string_view> args) {
   if (command.handler != commands::Scan) return false;
   for (const Family* family : AllFamilies()) {
@@ -30,8 +28,6 @@ bool ScansForFamily(const Command& command, std::span<const std::string_view> ar
   }
   return false;
 }
-
-}  // namespace
 
 Way WayOf(const Command& command, std::span<const std::string_view> args) {
   // After a SWAPDB in the script, the number of a database means another one at the partition.
@@ -128,6 +124,20 @@ void PartialKeyspace::Provide(int database, std::string_view key, bool needs_val
   keyspace_.set_observer(nullptr);
   keyspace_.database(database).Delete(keyspace_.Hash(key));
   keyspace_.set_observer(&observer_);
+}
+
+const ScanPage* PartialKeyspace::FindPage(const PageName& name) {
+  const auto page = copies_.pages.find(name);
+  if (page != copies_.pages.end()) return &page->second;
+  missing_.pages.insert(name);
+  return nullptr;
+}
+
+std::optional<uint64_t> PartialKeyspace::FindKeyCount(int origin) {
+  const auto count = copies_.key_counts.find(origin);
+  if (count != copies_.key_counts.end()) return count->second;
+  missing_.counted.insert(origin);
+  return std::nullopt;
 }
 
 const KeyName& PartialKeyspace::HolderOf(const KeyName& name) const {

@@ -5,6 +5,7 @@
 // and deadline.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/function_ref.h"
 #include "server/partition/execution/transaction_messages.h"
@@ -22,12 +24,34 @@ namespace server {
 
 using KeyName = std::pair<int, std::string>;  // With its database.
 
+// The arguments of a SCAN.
+struct PageName {
+  int database = 0;
+  uint64_t cursor = 0;
+  size_t count = 0;
+  std::string pattern = {};
+  std::string type = {};  // In lower case. Empty: any.
+
+  auto operator<=>(const PageName&) const = default;
+};
+
+// What a partition has replied to it.
+struct ScanPage {
+  std::vector<std::string> keys;
+  uint64_t next_cursor = 0;
+  bool ends_range = false;  // It is the last page of a range of slots.
+};
+
 struct CopyNeeds {
   std::map<KeyName, bool> keys;  // See WantedCopy::whole.
   std::set<int> listed;
   bool locks_all = false;
+  std::set<PageName> pages;
+  std::set<int> counted;  // Databases.
 
-  size_t size() const { return keys.size() + listed.size() + (locks_all ? 1 : 0); }
+  size_t size() const {
+    return keys.size() + listed.size() + (locks_all ? 1 : 0) + pages.size() + counted.size();
+  }
 };
 
 struct Copies {
@@ -35,6 +59,8 @@ struct Copies {
   std::set<int> listed = {};
   bool locks_all = false;
   std::set<KeyName> huge = {};  // RENAME and COPY should stage these values.
+  std::map<PageName, ScanPage> pages = {};
+  std::map<int, uint64_t> key_counts = {};  // Estimates, by database.
 };
 
 // A RENAME or COPY that runs on a stub.
@@ -56,8 +82,13 @@ Way WayOf(const Command& command, std::span<const std::string_view> args);
 void ForEachSource(const Command& command, std::span<const std::string_view> args,
                    base::FunctionRef<void(std::string_view key)> visit);
 
+// Whether it is a SCAN that may ask for a type of a family.
+bool ScansForFamily(const Command& command, std::span<const std::string_view> args);
+
 class PartialKeyspace {
  public:
+  static constexpr int kFlushed = -1;
+
   // `observer` sees the changes of commands, but not the loading of copies.
   PartialKeyspace(const Copies& copies, const WorkspaceOptions& options, int64_t now_ms,
                   storage::ChangeObserver& observer);
@@ -74,6 +105,13 @@ class PartialKeyspace {
   // Call it for each key that a command looks up.
   void Provide(int database, std::string_view key, bool needs_value);
 
+  // These three take a database's original index. What the first two do not find is missing.
+  const ScanPage* FindPage(const PageName& name);
+  std::optional<uint64_t> FindKeyCount(int origin);
+  bool HasNames(int origin) const {  // Or is going to have all of them.
+    return copies_.listed.contains(origin) || listed_.contains(origin);
+  }
+
   // Call it instead of Provide. It succeeds if the command renames or copies an unchanged huge
   // value.
   std::optional<Carry> FindCarry(const Command& command, std::span<const std::string_view> args,
@@ -82,6 +120,7 @@ class PartialKeyspace {
   void BeginCarry(const Carry& carry) { SetStubType(carry.from, storage::Type::kString); }
   void EndCarry(const Carry& carry, const std::set<KeyName>& changed);
 
+  int OriginOf(int database) const;  // The index that it had at the start, or kFlushed.
   // The key's name at its partition. SWAPDB may have changed its database since.
   KeyName OriginalName(int database, std::string_view key) const {
     return {OriginOf(database), std::string(key)};
@@ -94,14 +133,12 @@ class PartialKeyspace {
 
  private:
   enum class State : uint8_t { kHere, kStub, kMissing };
-  static constexpr int kFlushed = -1;
 
   State Load(int database, std::string_view key);
   void LoadNames(int database);
   State Insert(int database, const KeyCopy& copy);
   bool SetStubType(const KeyName& name, storage::Type type);
   const KeyName& HolderOf(const KeyName& name) const;
-  int OriginOf(int database) const;  // The index that it had at the start, or kFlushed.
 
   const Copies& copies_;
   const int64_t now_ms_;

@@ -51,6 +51,7 @@ Workspace::Workspace(const CallSequence& sequence, const CoordinatorEnvironment&
                    .databases = env.workspace.databases,
                    .memory = env.workspace.memory},
       keys_(fetched.copies(), env.workspace, conditions.now_ms, *this),
+      scan_(keys_, fetched.copies(), env.map, conditions.now_ms),
       splitter_(env, keys_.keyspace()),
       messages_(env.services) {
   conditions.repetition.random = conditions.seed;
@@ -60,6 +61,7 @@ Workspace::Workspace(const CallSequence& sequence, const CoordinatorEnvironment&
 
 Workspace::Ran Workspace::Run(const PartitionCall& call) {
   call_ = &call;
+  scan_.BeginCall();
   const uint64_t errors_before = nested_errors_;
   const uint64_t call_began = ReadTicks();
   std::string out;
@@ -108,6 +110,7 @@ void Workspace::Dispatch(const Nested& nested) {
   const size_t begin = nested.reply.out().size();
   Way way = Way::kHere;
   std::optional<Carry> carry;
+  std::optional<std::string> page;
   do {
     carry = keys_.FindCarry(nested.command, nested.args, nested.database);
     if (carry && !features().Has(Feature::kPieces)) {
@@ -115,7 +118,8 @@ void Workspace::Dispatch(const Nested& nested) {
       conditions_.unstaged.insert(carry->origin);
       carry.reset();
     }
-    way = carry ? Way::kHere : keys_.Provide(nested.command, nested.args, nested.database);
+    page = scan_.Reply(nested.command, nested.args, nested.database);
+    way = carry || page ? Way::kHere : keys_.Provide(nested.command, nested.args, nested.database);
   } while (Await());
   nested.reply.BeginReply(nested.is_probe ? nullptr : environment_.memory);
   if (way == Way::kRewritten && !RunRewritten(nested)) {
@@ -123,7 +127,8 @@ void Workspace::Dispatch(const Nested& nested) {
     way = Way::kHere;
   }
   if (way == Way::kOperation) Operate(nested);
-  if (way == Way::kHere) RunHere(nested, carry ? &*carry : nullptr);
+  if (page) nested.reply.Raw(*page);
+  if (way == Way::kHere && !page) RunHere(nested, carry ? &*carry : nullptr);
   if (nested.reply.overflowed()) error_ = commands::kNoMemoryForCommand;
   nested.reply.EndReply(/*has_effects=*/true);
   has_guessed_ = lacks();

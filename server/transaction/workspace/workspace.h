@@ -20,6 +20,7 @@
 #include "server/partition/execution/held_messages.h"
 #include "server/transaction/workspace/effect_splitter.h"
 #include "server/transaction/workspace/key_fetcher.h"
+#include "server/transaction/workspace/paged_scan.h"
 
 namespace server {
 
@@ -138,6 +139,7 @@ class Workspace final : private CommandRunner,
   KeyCounts counts_;
   const Call::Environment environment_;
   PartialKeyspace keys_;
+  PagedScan scan_;
   std::optional<storage::Keyspace> guessed_;  // Large values, as if they had been empty.
   EffectSplitter splitter_;
   HeldMessages messages_;

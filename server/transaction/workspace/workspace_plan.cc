@@ -83,7 +83,7 @@ class WorkspacePlan final : public Plan {
     for (auto& [partition, reply] : granted) {
       if (conditions_.refusal.empty()) conditions_.refusal = reply.error;
       conditions_.event_classes |= reply.event_classes;
-      fetcher_->Accept(std::move(reply));
+      fetcher_->Accept(partition, std::move(reply));
     }
     const size_t more = fetcher_->memory_bytes() - memory_.bytes();
     if (more > base::kUnreservedBytes && !memory_.Grow(more))
@@ -165,6 +165,10 @@ class WorkspacePlan final : public Plan {
     if (fetcher_->TakeReplaced()) {
       EndWaitingRun();
       pace_.OnValuesReplaced();
+    }
+    if (fetcher_->TakeOutdatedPages()) {
+      EndWaitingRun();
+      pace_ = {};
     }
     if (!fiber_) {
       if (!workspace_) conditions_.now_ms = env_.time.wall_ms;

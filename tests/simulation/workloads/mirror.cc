@@ -291,7 +291,9 @@ bool Mirror::Scan() {
   Words command = {"SCAN",        "0",     "MATCH",
                    prefix_ + "*", "COUNT", std::to_string(random_.Between(20, 200))};
   do {
-    const std::vector<Reply> replies = Send({command});
+    Words script = {"EVAL", "return redis.call(unpack(ARGV))", "0"};
+    script.insert(script.end(), command.begin(), command.end());
+    const std::vector<Reply> replies = Send({spans_ && random_.Percent(30) ? script : command});
     if (replies.empty() || IsError(replies[0])) return false;
     command[1] = replies[0].elements.at(0).text;
     for (const Reply& key : replies[0].elements.at(1).elements) keys.insert(key.text);

@@ -57,6 +57,30 @@ class Scripts(Spanning):
                   " cursor = page[1] until cursor == '0' return n")
         self.assertEqual(self.client.call("EVAL", script, 1, A), 2)
 
+    def test_scripts_and_plain_scans_continue_each_other(self) -> None:
+        keys = [f"user:{number}".encode() for number in range(3000)]
+        self.client.call("MSET", *(word for key in keys for word in (key, 1)))
+        script = ("local page = redis.call('scan', ARGV[1], 'count', 50) for _, key in ipairs(page[2]) do"
+                  " local _ = 1 + redis.call('memory', 'usage', key) end return page")
+        cursor, seen = b"0", list[bytes]()
+        for number in range(200):
+            client = self.clients[number % 3]
+            cursor, page = (client.call("SCAN", cursor, "COUNT", 50) if number % 2 else
+                            client.call("EVAL", script, 0, cursor))
+            seen += page
+            if cursor == b"0":
+                break
+        self.assertEqual((cursor, set(seen)), (b"0", set(keys)))
+
+    def test_a_script_scans_its_own_writes_and_deletes_what_it_finds(self) -> None:
+        self.client.call("MSET", *(word for number in range(3000) for word in (f"user:{number}", 1)), "other", 1)
+        script = ("redis.call('del', 'user:7') for i = 1, 20 do redis.call('set', 'user:new' .. i, 1) end"
+                  " local cursor, n = '0', 0 repeat local page = redis.call('scan', cursor, 'match', 'user:*',"
+                  " 'count', 500) for _, key in ipairs(page[2]) do n = n + 1 assert(redis.call('del', key) == 1) end"
+                  " cursor = page[1] until cursor == '0' return n")
+        self.assertEqual(self.client.call("EVAL", script, 0), 3019)
+        self.assertEqual(self.client.call("KEYS", "*"), [b"other"])
+
     def test_a_cursor_holds_for_the_copy_of_a_value(self) -> None:
         self.client.call("SADD", A, *(f"member:{number}" for number in range(1000)))
         script = ("if ARGV[2] then redis.call('sintercard', 2, unpack(KEYS)) end"

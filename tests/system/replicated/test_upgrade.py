@@ -42,6 +42,23 @@ class Upgrade(ThreeNodes):
             self.assertEqual(client.call("AUTH", "kept", "secret"), "OK")
         self.assertIsNone(why_replicas_differ(fleet, partitions))
 
+    def scan_and_report_through_all(self, fleet: Deployment) -> None:
+        """Each page of a script goes through another node, whose cursors may be of another kind."""
+        clients = [self.connect(node) for node in fleet.servers]
+        keys = {f"scanned:{number}".encode() for number in range(400)}
+        clients[0].call("MSET", *(word for key in keys for word in (key, 1)))
+        script = "return redis.call('scan', ARGV[1], 'match', 'scanned:*', 'count', 50)"
+        for callers in clients[:1], clients:
+            cursor, seen = b"0", set[bytes]()
+            for number in range(100):
+                cursor, page = callers[number % len(callers)].call("EVAL", script, 0, cursor)
+                seen.update(page)
+                if cursor == b"0":
+                    break
+            self.assertEqual((cursor, seen), (b"0", keys))
+        for client in clients:
+            self.eventually(lambda: resp.fields(client.call("CACHE.REPORT", "HOT"))["missing-nodes"], [])
+
     def upgrade(self, fleet: Deployment, partitions: int) -> None:
         first, second, third = fleet.servers
         first.call("FUNCTION", "LOAD", LIBRARY)
@@ -52,6 +69,7 @@ class Upgrade(ThreeNodes):
 
         replace(fleet, first, sys.argv[1])
         self.write_through_all(fleet, partitions)
+        self.scan_and_report_through_all(fleet)
         # An old follower would stop at the effect of such a command.
         known = write_commands(second)
         for name, arity in write_commands(first).items():
