@@ -42,6 +42,8 @@ constexpr CommandDoc kServerDocs[] = {
     {.name = "cache.report|misses", .complexity = "O(nodes)", .tips = "nondeterministic_output"},
     {.name = "cache.report|prefixes", .complexity = "O(nodes)",
      .arguments = "[COUNT=count:integer]", .tips = "nondeterministic_output"},
+    {.name = "cache.report|spanning", .complexity = "O(nodes)",
+     .arguments = "[COUNT=count:integer]", .tips = "nondeterministic_output"},
     {.name = "cache.sample"},
     {.name = "client", .complexity = "O(work of the subcommand)"},
     {.name = "client|caching", .arguments = "mode(YES|NO)"},

@@ -29,8 +29,9 @@ std::optional<ReportRequest> ParseReportRequest(std::span<const std::string_view
   const auto topic = static_cast<Topic>(what.Take<uint8_t>());
   const auto action = static_cast<SampleAction>(what.Take<uint8_t>());
   const std::optional<KeyReport> carrier = KeyReport::Decode(args[2]);
-  if (!what.AtEnd() || topic > Topic::kTracking || action > SampleAction::kResetTracking ||
-      !carrier || !carrier->tracking || carrier->tracking->options.sample_ratio == 0)
+  if (!what.AtEnd() || topic == Topic::kMetrics || topic > Topic::kSpanning ||
+      action > SampleAction::kResetTracking || !carrier || !carrier->tracking ||
+      carrier->tracking->options.sample_ratio == 0)
     return std::nullopt;
   return ReportRequest{topic, action, carrier->tracking->options};
 }
@@ -101,6 +102,7 @@ void HideForbiddenNames(const acl::User* user, const Command& command, KeyReport
   };
   for (std::vector<Tally>* rows : {&report.hot, &report.large, &report.prefixes})
     std::erase_if(*rows, is_forbidden);
+  if (report.spanning) std::erase_if(report.spanning->prefixes, is_forbidden);
   if (!report.tracking) return;
   std::erase_if(report.tracking->by_cpu, is_forbidden);
   std::erase_if(report.tracking->by_net, is_forbidden);

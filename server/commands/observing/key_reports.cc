@@ -66,7 +66,8 @@ void BeginKeyReport(const ClusterKeyReport& report, size_t fields, resp::Writer&
   WriteMissingNodes(report, reply);
 }
 
-std::span<const Tally> FirstRows(const std::vector<Tally>& rows, size_t count) {
+template <typename Row>
+std::span<const Row> FirstRows(const std::vector<Row>& rows, size_t count) {
   return std::span(rows).first(std::min(count, rows.size()));
 }
 
@@ -79,6 +80,28 @@ void WriteKeyName(const Tally& row, resp::Writer& reply) {
 void WriteKeysSampled(const KeyReport& report, resp::Writer& reply) {
   WriteFigure("total-keys", report.keys, reply);
   WriteFigure("sampled-keys", report.sampled_keys, reply);
+}
+
+struct SpanningFields {
+  std::string_view list;
+  std::string_view name;
+  std::string_view calls;
+};
+
+void WriteSpanningRows(const SpanningFields& fields, std::span<const SpanningTally> rows,
+                       double all_steps, resp::Writer& reply) {
+  reply.Bulk(fields.list);
+  reply.Array(rows.size());
+  for (const SpanningTally& row : rows) {
+    reply.Map(6);
+    reply.Bulk(fields.name);
+    reply.Bulk(row.name);
+    WriteFigure(fields.calls, row.calls, reply);
+    WriteRatio("per-second", row.per_second, 1, reply);
+    WriteRatio("mean-steps", row.rank, row.calls, reply);
+    WriteRatio("mean-ms", row.ms, row.calls, reply);
+    WriteRatio("share", std::min(row.rank, all_steps), all_steps, reply);
+  }
 }
 
 std::optional<int64_t> IntegerWithin(std::string_view text, int64_t min, int64_t max) {
@@ -334,6 +357,22 @@ void ReportPrefixes(SessionCall& call) {
                          WriteFigure("keys", row.keys, reply);
                          WriteFigure("bytes", row.bytes, reply);
                        }
+                     });
+}
+
+void ReportSpanning(SessionCall& call) {
+  const std::optional<size_t> count = ParseRowCount(call);
+  if (!count) return;
+  ReplyWithKeyReport(call, Topic::kSpanning,
+                     [count = *count](const ClusterKeyReport& report, resp::Writer& reply) {
+                       const SpanningReport sum = report.sum.spanning.value_or(SpanningReport());
+                       BeginKeyReport(report, 4, reply);
+                       WriteFigure("transactions", sum.transactions, reply);
+                       WriteFigure("steps", sum.steps, reply);
+                       WriteSpanningRows({"scripts", "script", "calls"},
+                                         FirstRows(sum.scripts, count), sum.steps, reply);
+                       WriteSpanningRows({"prefixes", "prefix", "transactions"},
+                                         FirstRows(sum.prefixes, count), sum.steps, reply);
                      });
 }
 

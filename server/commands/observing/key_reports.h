@@ -11,6 +11,7 @@ void ReportHot(SessionCall& call);
 void ReportLarge(SessionCall& call);
 void ReportMisses(SessionCall& call);
 void ReportPrefixes(SessionCall& call);
+void ReportSpanning(SessionCall& call);
 
 void HotKeysGet(SessionCall& call);
 void HotKeysReset(SessionCall& call);
@@ -31,6 +32,8 @@ inline constexpr Command kCacheReportSubcommands[] = {
      "server", "", "Estimates the miss ratio with less and with more memory"},
     {"cache.report|prefixes", -2, kAdmin | kNoScript, {}, nullptr, ReportPrefixes,
      "server", "", "Estimates the hits, misses, keys and bytes of each key prefix"},
+    {"cache.report|spanning", -2, kAdmin | kNoScript, {}, nullptr, ReportSpanning,
+     "server", "", "Lists the scripts and key prefixes that span partitions, and their cost"},
 };
 
 inline constexpr Command kHotKeysSubcommands[] = {

@@ -40,6 +40,10 @@ interface Sample {
 interface ClusterEvent { 'time-ms': number; kind: string; severity: string; text: Bytes }
 interface ReportedKey { key: Bytes; db: number; bytes: number; share: number; 'per-second': number }
 interface Prefix { prefix: Bytes; hits: number; misses: number; keys: number; bytes: number }
+interface SpanningCost { 'per-second': number; 'mean-steps': number; 'mean-ms': number; share: number }
+interface Spanning {
+  'missing-nodes': Bytes[]; scripts: (SpanningCost & { script: Bytes })[]; prefixes: (SpanningCost & { prefix: Bytes })[];
+}
 interface CurvePoint { size: number; bytes: number; 'miss-ratio': number }
 
 interface SlowCommand {

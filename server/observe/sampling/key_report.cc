@@ -17,7 +17,8 @@ constexpr size_t kRowsKept = 4 * KeyReport::kRowsMax;
 constexpr uint8_t kReportFormat = 1;
 
 constexpr double Tally::*kTallyFigures[] = {&Tally::rank,   &Tally::per_second, &Tally::hits,
-                                            &Tally::misses, &Tally::keys,       &Tally::bytes};
+                                            &Tally::misses, &Tally::keys,       &Tally::bytes,
+                                            &Tally::calls,  &Tally::ms};
 
 void SumFigures(Tally& sum, const Tally& other) {
   for (const auto figure : kTallyFigures) sum.*figure += other.*figure;
@@ -28,11 +29,12 @@ void KeepLarger(Tally& kept, const Tally& other) {
   if (other.rank > kept.rank) kept = other;
 }
 
-void JoinByName(std::vector<Tally>& rows, const std::vector<Tally>& more,
+template <typename Row>
+void JoinByName(std::vector<Row>& rows, const std::vector<Row>& more,
                 void (*join)(Tally&, const Tally&)) {
   rows.insert(rows.end(), more.begin(), more.end());
-  std::map<std::tuple<int, std::string, bool>, Tally> by_name;
-  for (const Tally& row : rows) {
+  std::map<std::tuple<int, std::string, bool>, Row> by_name;
+  for (const Row& row : rows) {
     const auto [known, is_new] = by_name.try_emplace({row.database, row.name, row.is_cut}, row);
     if (!is_new) join(known->second, row);
   }
@@ -40,12 +42,14 @@ void JoinByName(std::vector<Tally>& rows, const std::vector<Tally>& more,
   for (auto& [name, row] : by_name) rows.push_back(std::move(row));
 }
 
-void KeepHighest(std::vector<Tally>& rows) {
+template <typename Row>
+void KeepHighest(std::vector<Row>& rows) {
   std::ranges::stable_sort(rows, std::greater(), &Tally::rank);
   if (rows.size() > kRowsKept) rows.resize(kRowsKept);
 }
 
-void AddRows(std::vector<Tally>& rows, const std::vector<Tally>& more,
+template <typename Row>
+void AddRows(std::vector<Row>& rows, const std::vector<Row>& more,
              void (*join)(Tally&, const Tally&) = SumFigures) {
   JoinByName(rows, more, join);
   KeepHighest(rows);
@@ -75,6 +79,13 @@ void AddTracking(TrackingResult& sum, const TrackingResult& other) {
   AddRows(sum.by_net, other.by_net);
 }
 
+void AddSpanning(SpanningReport& sum, const SpanningReport& other) {
+  sum.transactions += other.transactions;
+  sum.steps += other.steps;
+  AddRows(sum.scripts, other.scripts);
+  AddRows(sum.prefixes, other.prefixes);
+}
+
 // Refuses a figure that does not fit a reply's integer.
 struct CheckedFigures : base::FixedWidth {
   using FixedWidth::Take;
@@ -102,6 +113,7 @@ void KeyReport::Add(const KeyReport& other) {
   JoinByName(prefixes, other.prefixes, SumFigures);
   RankPrefixes(prefixes);
   KeepHighest(prefixes);
+  if (other.spanning) AddSpanning(spanning ? *spanning : spanning.emplace(), *other.spanning);
   if (!other.tracking) return;
   if (!tracking || tracking->options.start_ms < other.tracking->options.start_ms)
     tracking = TrackingResult{.options = other.tracking->options};
@@ -109,11 +121,20 @@ void KeyReport::Add(const KeyReport& other) {
     AddTracking(*tracking, *other.tracking);
 }
 
-std::string KeyReport::Encode() const { return base::EncodeFields(kReportFormat, *this); }
+std::string KeyReport::Encode() const {
+  std::string bytes = base::EncodeFields(kReportFormat, *this);
+  if (spanning) base::PutFields(spanning, bytes);
+  return bytes;
+}
 
 std::optional<KeyReport> KeyReport::Decode(std::string_view bytes) {
   if (!bytes.starts_with(char{kReportFormat})) return std::nullopt;
-  return base::DecodeKnownFields<KeyReport, CheckedFigures>(bytes.substr(1));
+  base::Reader in(bytes.substr(1));
+  KeyReport report;
+  base::TakeFields<CheckedFigures>(in, report);
+  if (!in.AtEnd()) base::TakeFields<CheckedFigures>(in, report.spanning);
+  if (!in.ok()) return std::nullopt;
+  return report;  // Without what a later release has appended.
 }
 
 }  // namespace server

@@ -20,6 +20,7 @@ enum class Topic : uint8_t {
   kPrefixes,
   kTracking,
   kMetrics,  // The misses, and the prefixes of report-prefixes with counts that never fall.
+  kSpanning,
 };
 
 // The sizes for which misses are estimated, relative to the present one.
@@ -54,10 +55,32 @@ struct Tally {
   double misses = 0;
   double keys = 0;
   double bytes = 0;
+  double calls = 0;  // Only a SpanningTally encodes these two.
+  double ms = 0;
 
   static auto Fields(auto& self) {
     return std::tie(self.name, self.database, self.is_cut, self.rank, self.per_second, self.hits,
                     self.misses, self.keys, self.bytes);
+  }
+};
+
+// The calls of a script that have spanned partitions, or such transactions on keys with a prefix.
+// `rank` has their steps.
+struct SpanningTally : Tally {
+  static auto Fields(auto& self) {
+    return std::tie(self.name, self.is_cut, self.rank, self.per_second, self.calls, self.ms);
+  }
+};
+
+// Older transactions count less, as for the hot keys.
+struct SpanningReport {
+  double transactions = 0;
+  double steps = 0;
+  std::vector<SpanningTally> scripts = {};
+  std::vector<SpanningTally> prefixes = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.transactions, self.steps, self.scripts, self.prefixes);
   }
 };
 
@@ -115,6 +138,8 @@ struct KeyReport {
   std::vector<Tally> large;
   std::vector<Tally> prefixes;
   std::optional<TrackingResult> tracking;  // Of two sessions, the later one remains.
+  // If it is set, it follows `Fields`. A node of 0.2.0 refuses such a report, but never gets one.
+  std::optional<SpanningReport> spanning;
 
   void Add(const KeyReport& other);
 

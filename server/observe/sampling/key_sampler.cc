@@ -84,6 +84,28 @@ void KeySampler::AddCoordinated(const HeldUses& uses) {
   }
 }
 
+void KeySampler::CollectPrefixes(std::span<const std::string> keys,
+                                 std::vector<std::string>& prefixes) const {
+  constexpr size_t kKeysMax = 32;
+  constexpr size_t kPrefixesMax = 8;
+  for (const std::string& key : keys.first(std::min(keys.size(), kKeysMax))) {
+    if (prefixes.size() == kPrefixesMax) return;
+    const std::string_view prefix = prefixes_.PrefixOf(key);
+    if (std::ranges::find(prefixes, prefix) == prefixes.end()) prefixes.emplace_back(prefix);
+  }
+}
+
+void KeySampler::AddSpanningTransaction(std::span<const std::string> prefixes,
+                                        SpanningCounts::Cost cost) {
+  Age();
+  spanning_.AddTransaction(prefixes, cost);
+}
+
+void KeySampler::AddSpanningScript(std::string_view name, SpanningCounts::Cost cost) {
+  Age();
+  spanning_.AddScript(name, cost);
+}
+
 void KeySampler::CountCommand(const FinishedCommand& finished, uint64_t ticks, size_t reply_bytes) {
   const bool tracks = tracker_ && tracker_->IsActive(wall_ms_);
   if (tracks) tracker_->Add(finished, ticks, reply_bytes);
@@ -160,7 +182,7 @@ void KeySampler::UpdateHeldBytes() {
   events_until_measuring_ = std::max(std::min<size_t>(totals.keys / 100, 64), totals.partitions);
 }
 
-// Runs only in sampled commands and reports, so an idle server does nothing.
+// Runs only in sampled commands, transactions and reports, so an idle server does nothing.
 void KeySampler::Age() {
   constexpr int64_t kWalkEveryMs = 100;
   constexpr size_t kWalkedKeys = 512;
@@ -179,9 +201,15 @@ void KeySampler::Age() {
   const double factor = std::exp2(-static_cast<double>(elapsed_ms) / kHalfLifeMs);
   hot_.Fade(factor);
   prefixes_.recent().Fade(factor);
+  spanning_.Fade(factor);
   requests_ *= factor;
   window_ms_ = window_ms_ * factor + (1 - factor) * kHalfLifeMs / std::numbers::ln2;
   (void)survey_.Largest(wall_ms_);  // Deleted keys must not keep others out.
+}
+
+// The time that the faded counts stand for.
+double KeySampler::WindowSeconds() const {
+  return std::max((window_ms_ + static_cast<double>(wall_ms_ - aged_ms_)) / 1e3, 1.0);
 }
 
 void KeySampler::ResetCounts() {
@@ -189,6 +217,7 @@ void KeySampler::ResetCounts() {
   curve_.ResetCounts();
   hot_.Clear();
   prefixes_.recent().Clear();
+  spanning_.Clear();
   requests_ = window_ms_ = 0;
   aged_ms_ = 0;
   gaps_ = {};
@@ -253,10 +282,11 @@ KeyReport KeySampler::Report(Topic topic) {
   } else if (topic == Topic::kPrefixes) {
     AddRecentPrefixes(report);
   } else if (topic == Topic::kHot) {
-    const double window_ms = window_ms_ + static_cast<double>(wall_ms_ - aged_ms_);
     report.requests = requests_;
     report.hot = hot_.tallies();
-    for (Tally& tally : report.hot) tally.per_second = tally.rank / std::max(window_ms / 1e3, 1.0);
+    for (Tally& tally : report.hot) tally.per_second = tally.rank / WindowSeconds();
+  } else if (topic == Topic::kSpanning) {
+    report.spanning = spanning_.Report(WindowSeconds());
   } else if (topic == Topic::kLarge) {
     (void)survey_.Largest(wall_ms_);
     report.sampled_keys = static_cast<double>(

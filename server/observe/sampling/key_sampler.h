@@ -6,7 +6,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,6 +18,7 @@
 #include "server/observe/sampling/key_survey.h"
 #include "server/observe/sampling/miss_curve.h"
 #include "server/observe/sampling/prefix_counts.h"
+#include "server/observe/sampling/spanning_counts.h"
 #include "server/platform/config/settings.h"
 
 namespace server {
@@ -36,7 +39,7 @@ class CommandGaps {
 class KeySampler final : public KeyTap {
  public:
   static constexpr size_t kCurveBytesOfNode = 1 << 20;
-  static constexpr double kHalfLifeMs = 60'000;  // Of the hot keys and the prefixes.
+  static constexpr double kHalfLifeMs = 60'000;  // Of all counts but the curve's.
 
   // `wall_ms` is the shard's clock, and must outlive this. The node has that many `shards`.
   KeySampler(const int64_t& wall_ms, size_t shards);
@@ -47,6 +50,12 @@ class KeySampler final : public KeyTap {
   KeyReport Report(Topic topic);
   // They count for the hot keys, the prefixes and HOTKEYS. The miss curve sees only their writes.
   void AddCoordinated(const HeldUses& uses);
+
+  // For transactions across partitions, which are all counted and not sampled.
+  // Adds the prefixes of the first keys to the few that `prefixes` may hold.
+  void CollectPrefixes(std::span<const std::string> keys, std::vector<std::string>& prefixes) const;
+  void AddSpanningTransaction(std::span<const std::string> prefixes, SpanningCounts::Cost cost);
+  void AddSpanningScript(std::string_view name, SpanningCounts::Cost cost);
 
   // HOTKEYS. One shard of a node has `counts_process`.
   void StartTracking(const TrackingOptions& options, bool counts_process);
@@ -75,6 +84,7 @@ class KeySampler final : public KeyTap {
   void UpdateThreshold() { threshold_ = weight_ != 0 ? UINT32_MAX : curve_.threshold(); }
   void UpdateHeldBytes();
   void Age();
+  double WindowSeconds() const;
   void AddRecentPrefixes(KeyReport& report);
   void AddConfiguredPrefixes(KeyReport& report, const KeySurvey::Totals& totals);
 
@@ -83,6 +93,7 @@ class KeySampler final : public KeyTap {
   MissCurve curve_;
   TopNames hot_{2 * KeyReport::kRowsMax};
   PrefixCounts prefixes_;
+  SpanningCounts spanning_;
   KeySurvey survey_;
   std::optional<CostTracker> tracker_;
 

@@ -38,7 +38,8 @@ void TopNames::DropLowerHalf() {
 void TopNames::Fade(double factor) {
   dropped_max_ *= factor;
   for (auto& [hash, row] : rows_) {
-    for (double* figure : {&row.head_start, &row.tally.rank, &row.tally.hits, &row.tally.misses})
+    for (double* figure : {&row.head_start, &row.tally.rank, &row.tally.hits, &row.tally.misses,
+                           &row.tally.calls, &row.tally.ms})
       *figure *= factor;
   }
   std::erase_if(rows_, [](const auto& row) {

@@ -24,7 +24,7 @@ class TopNames {
 
   // Adds to the name's rank. The caller may add to the other figures until the next call.
   Tally& Add(int database, std::string_view name, double rank);
-  // Multiplies the ranks, hits and misses, and drops the names that have faded away.
+  // Multiplies the ranks and the counts of events, and drops the names that have faded away.
   void Fade(double factor);
   void Clear();
 

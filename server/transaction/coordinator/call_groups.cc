@@ -152,7 +152,12 @@ void CallGroups::Start(Members members, const QueuePtr& queue, uint64_t number) 
   for (const Member& member : members)
     calls.push_back({.call = member.client.call, .answer = nullptr, .wait = member.client.wait});
   const auto group = std::make_shared<Group>(Group{std::move(members), queue, number});
-  const auto answer = [this, group](const Outcome& outcome) {
+  const auto steps = std::make_shared<double>(0);
+  const auto answer = [this, group, steps](const Outcome& outcome) {
+    for (const Member& member : group->members) {
+      if (member.client.steps)
+        *member.client.steps += *steps / static_cast<double>(group->members.size());
+    }
     outcome.status == Outcome::Status::kReplied ? OnCommitted(*group) : OnFailed(*group, outcome);
     OnEnded(group->queue, group->number);
   };
@@ -169,8 +174,8 @@ void CallGroups::Start(Members members, const QueuePtr& queue, uint64_t number) 
   const auto described =
       std::make_shared<const PartitionCall>(PeerCallOf(commands::kTransactionWrite, {}));
   std::make_shared<SpanningTransaction>(context_,
-                                        SpanningCall{described, answer, nullptr, on_write}, plan,
-                                        context_.env.map.version())
+                                        SpanningCall{described, answer, nullptr, on_write, steps},
+                                        plan, context_.env.map.version())
       ->Attempt();
 }
 

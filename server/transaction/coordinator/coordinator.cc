@@ -1,8 +1,49 @@
 #include "server/transaction/coordinator/coordinator.h"
 
 #include <algorithm>
+#include <string>
+
+#include "base/ascii.h"
+#include "server/call/key_positions.h"
+#include "server/observe/sampling/key_sampler.h"
+#include "server/scripting/library.h"
 
 namespace server {
+namespace {
+
+bool RunsScript(const PartitionCall::Step& step) {
+  return step.command != nullptr && IsScript(*step.command);
+}
+
+// A script's digest, or a function's name.
+std::string NameOfScript(const PartitionCall::Step& step) {
+  const std::string& argument = step.args[1];
+  const Verb verb = step.command->verb();
+  if (verb == Verb::kRunSource) return std::string(scripting::Digest(argument).hex());
+  return verb == Verb::kRunDigest ? base::ToLower(argument) : argument;
+}
+
+// The scripts of one EXEC share its steps, and each waits for the whole of it.
+void ReportScripts(const PartitionCall& call, SpanningCounts::Cost cost, KeySampler& sampler) {
+  cost.steps /= static_cast<double>(std::ranges::count_if(call.steps, RunsScript));
+  for (const PartitionCall::Step& step : call.steps) {
+    if (RunsScript(step)) sampler.AddSpanningScript(NameOfScript(step), cost);
+  }
+}
+
+// A call may take part in several transactions, so it is counted when it is answered.
+void MeterScripts(SpanningCall& client, const CoordinatorEnvironment& env) {
+  if (env.sampler == nullptr || !client.call->has_script()) return;
+  client.steps = std::make_shared<double>(0);
+  client.answer = [&env, call = client.call, steps = client.steps, began_ms = env.time.monotonic_ms,
+                   answer = std::move(client.answer)](Outcome outcome) {
+    const auto ms = static_cast<double>(env.time.monotonic_ms - began_ms);
+    if (*steps > 0) ReportScripts(*call, {*steps, ms}, *env.sampler);
+    answer(std::move(outcome));
+  };
+}
+
+}  // namespace
 
 RunPtr Coordinator::NewRun() {
   if (spare_runs_.empty()) return std::make_shared<CommandRun>(context_.env);
@@ -33,6 +74,7 @@ void Coordinator::Serve(const RunPtr& run) {
 }
 
 void Coordinator::Run(SpanningCall call) {
+  MeterScripts(call, context_.env);
   context_.sender.Post([this, call = std::move(call)]() mutable { Start(std::move(call)); });
 }
 

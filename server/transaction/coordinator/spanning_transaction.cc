@@ -7,6 +7,7 @@
 #include "server/call/errors.h"
 #include "server/call/features.h"
 #include "server/call/replies.h"
+#include "server/observe/sampling/key_sampler.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
@@ -330,6 +331,16 @@ void SpanningTransaction::CountLookups() {
   }
 }
 
+// A script also comes here if it has only met a lock in its own partition.
+void SpanningTransaction::ReportCost() {
+  KeySampler* sampler = context_.env.sampler;
+  if (sampler == nullptr || shares_.size() < 2) return;
+  const auto steps = static_cast<double>(cost_.steps);
+  sampler->AddSpanningTransaction(cost_.prefixes,
+                                  {steps, static_cast<double>(now_ms() - cost_.began_ms)});
+  if (client_.steps) *client_.steps += steps;
+}
+
 void SpanningTransaction::Forget() {
   // A step that locks and prepares has no ticket. Only its outcome keeps a repetition from running
   // again, so that must outlast the decision.
@@ -366,6 +377,8 @@ PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest requ
   request.lock_ttl_ms = static_cast<uint32_t>(LockTtlMs());
   shares_[partition].locks_end_ms = now_ms() + request.lock_ttl_ms;
   request.lock.claim.writes = client_.call->may_write();
+  if (const KeySampler* sampler = context_.env.sampler)
+    sampler->CollectPrefixes(request.lock.claim.keys, cost_.prefixes);
   PartitionCall call = CallTo(partition, std::move(request));
   call.caller = client_.call->caller;
   call.caller.slot_epoch = context_.env.map.EpochOf(partition);
@@ -392,6 +405,7 @@ std::string_view SpanningTransaction::WhyTooLarge(const ByPartition<PartitionCal
 void SpanningTransaction::Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
                                void (SpanningTransaction::*next)(Replies)) {
   for (const auto& [partition, call] : calls) effort_ms_ += call.bytes() / kBytesPerEffortMs;
+  cost_.steps += calls.size();
   if (calls.empty()) return (this->*next)({});
   undecided_round_ =
       context_.sender.Send(std::move(calls), slow_ms() + repeat_ms, /*may_refuse=*/repeat_ms == 0,
@@ -460,6 +474,7 @@ void SpanningTransaction::Fail(Outcome outcome, std::span<const uint32_t> partit
 void SpanningTransaction::Answer(Outcome outcome) {
   assert(!ended_);
   ended_ = true;
+  ReportCost();
   client_.answer(std::move(outcome));
 }
 

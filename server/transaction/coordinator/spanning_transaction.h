@@ -48,6 +48,8 @@ struct SpanningCall {
   OnOutcome answer;
   std::shared_ptr<KeyWait> wait = nullptr;                     // For a blocking command.
   std::function<void(uint32_t partition)> on_write = nullptr;  // Optional, for WAIT.
+  // Optional. Each transaction that spans partitions adds this call's share of its steps.
+  std::shared_ptr<double> steps = nullptr;
 
   bool has_lost_client() const { return wait && wait->end.load() == KeyWait::End::kGone; }
 };
@@ -70,6 +72,13 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
     std::vector<std::string> replies;
     uint64_t hits = 0;
     uint64_t misses = 0;
+  };
+
+  // Of all attempts, for CACHE.REPORT SPANNING.
+  struct Cost {
+    uint64_t began_ms;
+    size_t steps = 0;
+    std::vector<std::string> prefixes = {};
   };
 
   void KeepLocksForPrepare(ByPartition<LockRequest>& locks);
@@ -103,6 +112,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   void Answer(Outcome outcome);
   void AnswerCommitted();
   void CountLookups();
+  void ReportCost();
   uint64_t now_ms() const { return context_.env.time.monotonic_ms; }
   uint64_t slow_ms() const { return context_.env.time.slow_ms(); }
 
@@ -115,6 +125,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   int attempts_ = 0;
   uint64_t lock_ttl_ms_;
   bool ended_ = false;  // It has answered, or its plan has regrouped.
+  Cost cost_{now_ms()};
 
   // The current attempt.
   TransactionId id_;

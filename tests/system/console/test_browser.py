@@ -114,6 +114,17 @@ class Cluster(ConsoleTest):
                 self.browser.see(MARKUP)
             client.call("SLOWLOG", "RESET")
 
+    def test_what_spans_partitions_is_named_as_text(self) -> None:
+        prefix = "<img/src=x/onerror=window.broken=1>:"
+        keys = [f"{prefix}{number}" for number in range(8)]
+        digest = self.call("SCRIPT", "LOAD", "return redis.call('exists', unpack(KEYS))")
+        self.call("EVALSHA", digest, len(keys), *keys)
+        self.browser.go("cache")
+        self.browser.see(digest.decode())
+        cards = self.browser.evaluate("[...document.querySelectorAll('.card')].map((card) => card.innerText)")
+        self.assertTrue(any("Across partitions" in text and prefix in text for text in cards), cards)
+        self.picture("cache-spanning")
+
     def test_search_pages_through_all_partitions(self) -> None:
         keys = {f"user:{i}" for i in range(160)}
         for key in (*keys, "other"):

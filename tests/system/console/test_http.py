@@ -51,7 +51,8 @@ class Console(unittest.TestCase):
         self.admin.call("SET", "k", "v")
         self.assertEqual(self.run_commands("PING", "DBSIZE"), (200, b"+PONG\r\n:1\r\n"))
         for command in ("GET k", "SCAN 0", "ANYKEY", "SLOWLOG GET", "OVERVIEW SLOWLOG", "CACHE.REPORT HOT", "DEL k",
-                        "CACHE.REPORT PREFIXES", "HOTKEYS GET", "ACL LOG", "CONFIG SET http-console-data yes"):
+                        "CACHE.REPORT PREFIXES", "CACHE.REPORT SPANNING", "HOTKEYS GET", "ACL LOG",
+                        "CONFIG SET http-console-data yes"):
             status, text = self.run_commands("PING", command)
             self.assertEqual(status, 403, command)
             self.assertIn(b"http-console-data", text)

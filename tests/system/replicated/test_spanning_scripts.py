@@ -1,9 +1,12 @@
 """Scripts and commands across partitions, on large values and on many keys."""
 
 import concurrent.futures
+import hashlib
 import itertools
+from typing import Any
 
 from fixture import pipeline
+from loomtools import resp
 from loomtools.case import main
 from spanning import A, B, C, NEAR_A, Spanning
 
@@ -80,6 +83,39 @@ class Scripts(Spanning):
                   " cursor = page[1] until cursor == '0' return n")
         self.assertEqual(self.client.call("EVAL", script, 0), 3019)
         self.assertEqual(self.client.call("KEYS", "*"), [b"other"])
+
+    def spanning(self, client: resp.Connection, rows: str, name: str) -> dict[bytes, dict[str, Any]]:
+        report = resp.fields(client.call("CACHE.REPORT", "SPANNING", "COUNT", 64))
+        return {row[name]: row for row in map(resp.fields, report[rows])}
+
+    def test_the_report_names_what_spans_partitions(self) -> None:
+        for node in self.cluster.servers:
+            node.call("CONFIG", "RESETSTAT")
+        users, teams = ([f"{prefix}{number}" for number in range(10)] for prefix in ("user:", "team:"))
+        script = "for _, key in ipairs(KEYS) do redis.call('incr', key) end"
+        digest = hashlib.sha1(script.encode()).hexdigest()
+        self.client.call("FUNCTION", "LOAD", "#!lua name=wide\nredis.register_function('wide', function(_, args)"
+                         " return redis.call('mget', unpack(args)) end)")
+        with concurrent.futures.ThreadPoolExecutor() as pool:  # Some of these run in groups.
+            callers = [self.connect(node) for node in self.cluster.servers[:3] * 3]
+            list(pool.map(lambda client: [client.call("EVAL", script, 10, *users) for _ in range(4)], callers))
+        self.client.call("EVALSHA", digest.upper(), 10, *users)
+        self.second.call("FCALL", "wide", 0, *teams)
+        self.second.call("MSET", *(word for number in range(10) for word in (f"page:{number}", 1)))
+        self.client.call("EVAL", script + " return 1", 2, "near:{a}1", "near:{a}2")
+        for client in self.clients:
+            self.eventually(lambda: list(self.spanning(client, "scripts", "script")), [digest.encode(), b"wide"])
+            self.eventually(lambda: set(self.spanning(client, "prefixes", "prefix")), {b"user:", b"team:", b"page:"})
+        row = self.spanning(self.third, "scripts", "script")[digest.encode()]
+        self.assertIn(row["calls"], range(1, 38))  # The counts fade.
+        self.assertGreater(float(row["mean-steps"]), 1)
+
+        self.client.call("ACL", "SETUSER", "teams", "on", "nopass", "+@all", "~team:*")
+        self.addCleanup(self.client.call, "ACL", "DELUSER", "teams")
+        limited = self.connect(self.cluster.servers[0])
+        limited.call("AUTH", "teams", "any")
+        self.assertEqual(list(self.spanning(limited, "prefixes", "prefix")), [b"team:"])
+        self.refused("between 1 and 64", self.client, "CACHE.REPORT", "SPANNING", "COUNT", 65)
 
     def test_a_cursor_holds_for_the_copy_of_a_value(self) -> None:
         self.client.call("SADD", A, *(f"member:{number}" for number in range(1000)))

@@ -58,6 +58,7 @@ class Upgrade(ThreeNodes):
             self.assertEqual((cursor, seen), (b"0", keys))
         for client in clients:
             self.eventually(lambda: resp.fields(client.call("CACHE.REPORT", "HOT"))["missing-nodes"], [])
+        self.assertEqual(len(resp.fields(clients[0].call("CACHE.REPORT", "SPANNING"))["missing-nodes"]), 2)
 
     def upgrade(self, fleet: Deployment, partitions: int) -> None:
         first, second, third = fleet.servers

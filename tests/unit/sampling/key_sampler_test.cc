@@ -177,6 +177,40 @@ TEST_CASE("sampler: tracking sees every command of a busy shard until its durati
   CHECK(result.by_net.front().rank == 100 * std::string("*2..$3..get..$1..k..$-1..").size());
 }
 
+TEST_CASE("sampler: the costliest script that spans partitions stays among many others") {
+  SampledShard shard;
+  for (int i = 0; i < 5000; ++i) {
+    shard.sampler.AddSpanningScript("rare" + std::to_string(i), {.steps = 4, .ms = 1});
+    if (i % 10 == 0) shard.sampler.AddSpanningScript("often", {.steps = 6, .ms = 2});
+  }
+  const KeyReport report = shard.sampler.Report(Topic::kSpanning);
+  KeyReport sum = KeyReport::Decode(report.Encode()).value();
+  sum.Add(report);
+  const std::vector<SpanningTally>& scripts = sum.spanning.value().scripts;
+  CHECK(scripts.size() <= 2 * KeyReport::kRowsMax);
+  CHECK(scripts.at(0).name == "often");
+  CHECK(scripts.at(0).calls == 1000);
+  CHECK(scripts.at(0).rank == 6000);
+  CHECK(scripts.at(0).ms == 2000);
+}
+
+TEST_CASE("sampler: a transaction counts once for each of its first prefixes, and then fades") {
+  SampledShard shard;
+  std::vector<std::string> keys = {"a:1", "a:2", "plain"};
+  for (int i = 0; i < 20; ++i) keys.push_back(std::to_string(i) + ":");
+  std::vector<std::string> prefixes;
+  shard.sampler.CollectPrefixes(keys, prefixes);
+  CHECK(prefixes == std::vector<std::string>{"a:", "", "0:", "1:", "2:", "3:", "4:", "5:"});
+  shard.sampler.AddSpanningTransaction(prefixes, {.steps = 8, .ms = 4});
+  shard.now_ms += static_cast<int64_t>(KeySampler::kHalfLifeMs);
+  const SpanningReport report = shard.sampler.Report(Topic::kSpanning).spanning.value();
+  CHECK(report.steps == 4);
+  CHECK(report.prefixes.at(0).calls == 0.5);
+  CHECK(report.prefixes.at(0).ms == 2);
+  shard.sampler.ResetCounts();
+  CHECK(shard.sampler.Report(Topic::kSpanning).spanning.value().prefixes.empty());
+}
+
 TEST_CASE("key report: it survives its encoding, and no part of that is accepted") {
   SampledShard shard;
   shard.sampler.StartTracking({.start_ms = 5, .by_cpu = true, .slots = {7629}}, false);

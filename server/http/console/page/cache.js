@@ -1,4 +1,4 @@
-// The Cache page: the miss ratio against memory, hot keys, large keys, prefixes and tags.
+// The Cache page: the miss ratio against memory, hot keys, large keys, prefixes, tags, and what spans partitions.
 import {escaped, unescaped} from './bytes.js';
 import {LineChart} from './charts.js';
 import {ask, button, card, dataIsOff, empty, field, fill, h, input, meter, missingNodes, pending, show, table} from './dom.js';
@@ -46,11 +46,37 @@ const hotKeys = (keys) => keys.length === 0 ? empty('No requests yet', 'The keys
 const largeKeys = (keys) => keys.length === 0 ? empty('No keys', 'The keys that take the most memory appear here.') :
   table(['Key', '>Size', ''], keys.map((row) => [keyLink(row.key, row.db), format.size(row.bytes), meter(row.bytes / keys[0].bytes)]));
 
+/** @param {Bytes} prefix */
+const prefixName = (prefix) => prefix ? h('code', 'name', escaped(prefix)) : h('span', 'muted', 'no prefix');
+
 /** @param {Prefix[]} rows */
 const prefixes = (rows) => rows.length === 0 ? empty('No keys', 'A prefix is the start of a key up to its first colon.') :
   table(['Prefix', '>Keys', '>Size', '>Reads', '>Hits'], rows.map((row) => [
-    row.prefix ? h('code', 'name', escaped(row.prefix)) : h('span', 'muted', 'no prefix'), format.count(row.keys), format.size(row.bytes),
+    prefixName(row.prefix), format.count(row.keys), format.size(row.bytes),
     format.compact(row.hits + row.misses), format.percent(row.hits / (row.hits + row.misses))]));
+
+/** @param {SpanningCost} row */
+const spanningCost = (row) => [
+  row['per-second'] < 1 ? '< 1' : format.count(row['per-second']), format.compact(row['mean-steps']),
+  row['mean-ms'] < 1 ? '< 1 ms' : format.nanoseconds(1e6 * row['mean-ms']), format.percent(row.share), meter(row.share)];
+
+/**
+ * A digest is shown whole, because SCRIPT SHOW needs all of it.
+ * @param {Bytes} name
+ */
+const scriptName = (name) => h('code', name.length > 40 ? 'name' : {}, escaped(name));
+
+/** @param {Spanning} report */
+function spanning({scripts, prefixes}) {
+  if (scripts.length + prefixes.length === 0)
+    return [empty('Nothing spans partitions', 'Scripts and transactions that lock keys of several partitions appear here.')];
+  const costs = ['>Per second', '>Steps each', '>Time each', '>Share of steps', ''];
+  return [
+    h('p', 'lead', 'A step is a request to a partition. Keys with the same hash tag share a partition, and need no steps.'),
+    ...scripts.length === 0 ? [] :
+      [table(['Script or function', ...costs], scripts.map((row) => [scriptName(row.script), ...spanningCost(row)]))],
+    ...prefixes.length === 0 ? [] : [table(['Prefix', ...costs], prefixes.map((row) => [prefixName(row.prefix), ...spanningCost(row)]))]];
+}
 
 /** @param {Bytes} tag @param {HTMLElement} outcome @param {number} database */
 function invalidate(tag, outcome, database) {
@@ -80,7 +106,7 @@ async function tags(reported, outcome) {
 /** @returns {import('./dom.js').Page} */
 export function cachePage() {
   const chart = new LineChart('Miss ratio against memory', format.percent);
-  const [curve, hot, large, prefix, tagged, outcome] = [pending(), pending(), pending(), pending(), pending(), h('div')];
+  const [curve, hot, large, prefix, tagged, across, outcome] = [pending(), pending(), pending(), pending(), pending(), pending(), h('div')];
   const showsData = session.showsData;
   let surveyedMs = -Infinity;
   chart.element.hidden = true;
@@ -97,6 +123,10 @@ export function cachePage() {
       return keys.slice(0, 10);
     };
     await show(hot, async () => [hotKeys(await top('HOT'))]);
+    await show(across, async () => {
+      const report = await call('CACHE.REPORT', 'SPANNING');
+      return [missingNodes(await namesOf(report['missing-nodes'])), ...spanning(report)];
+    });
     if (performance.now() - surveyedMs < SURVEY_MS) return;
     surveyedMs = performance.now();
     await show(large, async () => [largeKeys(await top('LARGE'))]);
@@ -107,7 +137,8 @@ export function cachePage() {
       card('Hot keys', 'about the last minute', hot), card('Large keys', 'from samples', large), card('Prefixes', 'from samples', prefix),
       card('Tags', button('Invalidate a tag…', () => invalidate('', outcome, session.database), 'quiet'), outcome, tagged));
   return {
-    content: [card('Miss ratio against memory', 'one copy of each key', curve, chart.element), reports],
+    content: [card('Miss ratio against memory', 'one copy of each key', curve, chart.element), reports,
+      ...showsData ? [card('Across partitions', 'about the last minute', across)] : []],
     refresh,
     close: () => chart.close(),
   };
