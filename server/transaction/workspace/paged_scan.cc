@@ -63,18 +63,23 @@ std::optional<std::string> PagedScan::Answer(const Query& query) {
   if (name.cursor == 0 || !own_keys_.contains(name.database)) FindOwnKeys(query);
   const std::set<std::string_view> own = OwnKeysOf(query);
   for (const std::string_view key : own) found.Add(key);
-  bool has_dropped = false;
+  size_t dropped = 0;
   for (const std::string& key : page->keys) {
     if (copies_.keys.contains({name.database, key}) && !Shows(query, key)) {
-      has_dropped = true;
+      ++dropped;
     } else if (!own.contains(key)) {
       found.Add(key);
     }
   }
-  // A script that deletes the first page and starts over expects other keys there.
-  const bool starts_over =
-      name.cursor == 0 && keys_.missing().size() == 0 && !first_pages_.insert(name).second;
-  if (starts_over && has_dropped) return std::nullopt;
+  if (name.cursor == 0 && keys_.missing().size() == 0) {
+    // A client that deletes the first page and starts over takes an empty page for the end.
+    const bool shows_all = name.pattern == "*" && name.type.empty();
+    if (shows_all && page->ends_range && own.empty() && dropped == page->keys.size())
+      return std::nullopt;
+    // A script that does so expects other keys there. And each start walks the workspace.
+    const bool starts_over = !first_pages_.insert(name).second;
+    if (starts_over && (dropped != 0 || query.call.db().size() > kFewKeys)) return std::nullopt;
+  }
   return commands::ScanReply(std::to_string(page->next_cursor), found);
 }
 

@@ -162,6 +162,16 @@ TEST_CASE("scan: a script that deletes the first page again and again reaches th
                      "return 1 end end"));
 }
 
+TEST_CASE("scan: a client that deletes the first page until it is empty deletes all keys") {
+  TwoPartitions cluster;
+  AddScannedKeys(cluster, 1000);
+  const PartitionCall delete_page = ScanningScript(
+      "local keys = r('scan', 0, 'count', 200)[2] "
+      "for _, key in ipairs(keys) do r('del', key) end return #keys");
+  for (int calls = 0; cluster.Run(delete_page) != ":0\r\n"; ++calls) REQUIRE(calls < 20);
+  CHECK(cluster.Run(ScanningScript("return r('dbsize')")) == ":0\r\n");
+}
+
 TEST_CASE("scan: wrong arguments are refused without a page") {
   TwoPartitions cluster;
   AddScannedKeys(cluster, 500);
