@@ -309,7 +309,10 @@ class Cache:
         """Removes the tokens that are no longer valid."""
         renewals: _Commands = {key: ("CACHE.RENEW", key, token, self._lease_ms) for key, token in tokens.copy().items()}
         with contextlib.suppress(*_FAILURES):  # The next round tries again.
-            for key, reply in self._call_all(time.monotonic() + self._lease_ms / 1000, renewals):
+            # Retrying one key would let the leases of the others lapse.
+            replies = (self._try_pipeline(renewals).items() if len(renewals) > 1
+                       else self._call_all(time.monotonic() + self._lease_ms / 1000, renewals))
+            for key, reply in replies:
                 if reply == 0:
                     tokens.pop(key, None)
 
