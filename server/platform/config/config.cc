@@ -7,6 +7,7 @@
 #include <map>
 #include <system_error>
 
+#include "base/ascii.h"
 #include "server/platform/config/adapted_values.h"
 #include "server/platform/config/conflicts.h"
 #include "server/platform/config/glob.h"
@@ -80,6 +81,18 @@ bool IsDefault(const Setting& setting, const Settings& settings) {
 
 int64_t ClampHz(int64_t hz) { return std::clamp<int64_t>(hz, 1, 500); }  // As Redis does.
 
+// Release 0.2.0 has ignored availability-zone, so a configuration may have both names.
+void PreferNodeZone(std::initializer_list<std::vector<Directive>*> sources) {
+  const auto names = [](std::string_view name) {
+    return [name](const Directive& each) { return base::EqualsIgnoreCase(each.args[0], name); };
+  };
+  const auto has_node_zone = [&](const std::vector<Directive>* source) {
+    return std::ranges::any_of(*source, names("node-zone"));
+  };
+  if (std::ranges::none_of(sources, has_node_zone)) return;
+  for (std::vector<Directive>* source : sources) std::erase_if(*source, names("availability-zone"));
+}
+
 }  // namespace
 
 std::string ConfigSetError(std::string_view name, const std::string& why) {
@@ -120,13 +133,15 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources,
   if (!environment) return tl::unexpected(environment.error());
   config.warnings_ = std::move(environment->warnings);
 
+  std::vector<Directive> argument_directives = command_line->directives;
+  PreferNodeZone({&file_directives, &environment->directives, &argument_directives});
   if (auto applied = config.Apply(file_directives, Origin::kFile); !applied) {
     return tl::unexpected(applied.error());
   }
   if (auto applied = config.Apply(environment->directives, Origin::kEnvironment); !applied) {
     return tl::unexpected(applied.error());
   }
-  if (auto applied = config.Apply(command_line->directives, Origin::kCommandLine); !applied) {
+  if (auto applied = config.Apply(argument_directives, Origin::kCommandLine); !applied) {
     return tl::unexpected(applied.error());
   }
   if (auto settled = config.SettleWith(sources, cluster); !settled)

@@ -67,6 +67,8 @@ def essence(things: list[Thing]) -> Thing:
         one_redis = "cluster-standalone" in settings or "cluster-allow-join" in settings
         other = "forwarding" if settings.pop("cluster-forward", None) else "redis-cluster"
         settings["cluster-view"] = "one-redis" if one_redis else other
+    if settings.get("threads") == "auto":  # Only the chart can tell whether its image knows that word.
+        del settings["threads"]
     del manifests.container["envFrom"], manifests.container["env"]
     policies = [policy["spec"] for policy in manifests.of_kind("NetworkPolicy")
                 if policy["metadata"]["name"] != "loomcache-ingress"]

@@ -475,6 +475,8 @@ TEST_CASE("config: availability-zone is node-zone, also on a single server") {
   CHECK(Set(config, {"availability-zone", "east\r\nrole:slave"}) != "OK");
   CHECK(Set(config, {"availability-zone", "east"}) == "OK");
   CHECK(GetOne(config, "availability-zone") == "east");
+  const Config both = Loaded({.arguments = {"--node-zone", "a", "--availability-zone", "b"}});
+  CHECK(both.settings().node_zone == "a");
 }
 
 TEST_CASE("config: REWRITE is not overruled by an include, and writes an empty list") {
