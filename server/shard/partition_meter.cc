@@ -1,6 +1,7 @@
 #include "server/shard/partition_meter.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/cluster/memory/memory_shares.h"
 #include "server/shard/data_budget.h"
@@ -18,12 +19,14 @@ void PartitionMeter::Measure() {
       traffic_.erase(host->id());
       continue;
     }
+    const Traffic& traffic = TrafficOf(*host);
     measured_.partitions.push_back({.partition = host->id(),
                                     .epoch = host->state().map().EpochOf(host->id()),
                                     .idle = host->slots().idle(),
                                     .vacant = host->slots().vacant(),
                                     .bytes = host->keyspace().memory_bytes(),
-                                    .load = LoadOf(*host)});
+                                    .load = traffic.load,
+                                    .overloaded = traffic.overload.overloaded()});
   }
   census_.Complete(measured_.partitions);
   if (measured_ == reported_) return;
@@ -31,18 +34,31 @@ void PartitionMeter::Measure() {
   node_.OnMeasured(loop_.index(), reported_);
 }
 
-uint64_t PartitionMeter::LoadOf(PartitionHost& host) {
+const PartitionMeter::Traffic& PartitionMeter::TrafficOf(PartitionHost& host) {
   constexpr uint64_t kPeriodMs = 10'000;
-  const uint64_t now_ms = loop_.monotonic_ms();
+  const Execution::Counts& ran = host.partition().execution().counts();
   const uint64_t changes = host.keyspace().changes();
-  Traffic& traffic = traffic_.try_emplace(host.id(), Traffic{now_ms, changes}).first->second;
+  const OverloadWatch::Period totals{.elapsed_ms = loop_.monotonic_ms(),
+                                     .busy_ms = loop_.stats().cpu_micros.total() / 1000,
+                                     .own_commands = loop_.stats().commands.total(),
+                                     .commands = ran.commands,
+                                     .nested = ran.nested};
+  Traffic& traffic = traffic_.try_emplace(host.id(), Traffic{totals, changes}).first->second;
   const KeyCounts& counts = host.state().key_counts();
   traffic.lookups += counts.hits + counts.misses;
-  if (now_ms - traffic.since_ms >= kPeriodMs) {
-    const uint64_t keys = traffic.lookups + changes - std::min(changes, traffic.changes_before);
-    traffic = {now_ms, changes, 0, keys * 1000 / (now_ms - traffic.since_ms)};
-  }
-  return traffic.load;
+  if (totals.elapsed_ms - traffic.before.elapsed_ms < kPeriodMs) return traffic;
+
+  const OverloadWatch::Period before = std::exchange(traffic.before, totals);
+  const uint64_t keys = std::exchange(traffic.lookups, 0) + changes -
+                        std::min(changes, std::exchange(traffic.changes_before, changes));
+  const OverloadWatch::Period period{.elapsed_ms = totals.elapsed_ms - before.elapsed_ms,
+                                     .busy_ms = totals.busy_ms - before.busy_ms,
+                                     .own_commands = totals.own_commands - before.own_commands,
+                                     .commands = totals.commands - before.commands,
+                                     .nested = totals.nested - before.nested};
+  traffic.load = keys * 1000 / period.elapsed_ms;
+  traffic.overload.Add(period);
+  return traffic;
 }
 
 // A full node has room for a small move: a cache evicts for it, and a store exceeds its budget.

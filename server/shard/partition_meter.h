@@ -6,6 +6,7 @@
 
 #include "server/partition/host/host_table.h"
 #include "server/shard/node_events.h"
+#include "server/shard/overload_watch.h"
 #include "server/shard/shard_loop.h"
 #include "server/shard/slot_census.h"
 
@@ -22,13 +23,14 @@ class PartitionMeter {
 
  private:
   struct Traffic {
-    uint64_t since_ms = 0;
+    OverloadWatch::Period before;  // The totals at the start of this period.
     uint64_t changes_before = 0;
     uint64_t lookups = 0;
     uint64_t load = 0;  // That of the last complete period.
+    OverloadWatch overload = {};
   };
 
-  uint64_t LoadOf(PartitionHost& host);
+  const Traffic& TrafficOf(PartitionHost& host);
   uint64_t Room() const;
 
   ShardLoop& loop_;

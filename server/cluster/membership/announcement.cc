@@ -95,6 +95,7 @@ std::string MemoryText(const MemoryShares& memory) {
 
 // These lines follow the measures that they add to:
 //   lacks-census=<partition>,...  heavy-slots=<partition>:<slot>:<bytes>,...
+//   overloaded=<partition>
 // Each partition with heavy slots has a line of its own.
 std::string CensusText(const NodeMeasures& node) {
   std::string text;
@@ -102,6 +103,7 @@ std::string CensusText(const NodeMeasures& node) {
   for (const PartitionMeasure& each : node.partitions) {
     const std::string id = std::to_string(each.partition);
     if (each.lacks_census) lacking += id + ",";
+    if (each.overloaded) text += "overloaded=" + id + "\n";
     if (each.heavy.empty()) continue;
     text += "heavy-slots=";
     for (const HeavySlot& heavy : each.heavy)
@@ -119,6 +121,11 @@ void DecodeCensusLine(std::string_view key, std::string_view value, NodeMeasures
   if (key == "lacks-census") {
     ForEachRow<1>(value, [&](const auto& row) {
       if (PartitionMeasure* measure = find(row[0])) measure->lacks_census = true;
+    });
+  }
+  if (key == "overloaded") {
+    ForEachRow<1>(value, [&](const auto& row) {
+      if (PartitionMeasure* measure = find(row[0])) measure->overloaded = true;
     });
   }
   if (key == "heavy-slots") {

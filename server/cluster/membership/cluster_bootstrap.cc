@@ -61,17 +61,20 @@ bool ClusterBootstrap::Propose(uint64_t now_ms) {
 
 Registry ClusterBootstrap::Compose(const std::vector<std::string>& names) const {
   std::vector<RegistryNode> nodes;
-  FeatureSet features =
-      FirstFeatures(settings_.forwards(), static_cast<size_t>(settings_.partitions));
+  bool stays_whole = settings_.partitions_auto && settings_.one_redis() &&
+                     std::ssize(names) <= settings_.replication_factor;
+  for (const std::string& name : names)
+    stays_whole = stays_whole && nodes_.entries().at(name).node.redis_cluster_port == 0;
+  const auto partitions = static_cast<uint32_t>(stays_whole ? 1 : settings_.partitions);
+  FeatureSet features = FirstFeatures(settings_.forwards(), partitions);
   for (const std::string& name : names) {
     const NodeTable::Entry& entry = nodes_.entries().at(name);
     const ClusterNode& node = entry.node;
     if (name != nodes_.self().name) features = features & entry.announced.features;
     nodes.push_back({name, StableNameOf(node), node.zone, RegistryNode::State::kActive, node.id});
   }
-  Registry registry =
-      FirstRegistry(cluster_id_, std::move(nodes), static_cast<uint32_t>(settings_.partitions),
-                    static_cast<uint32_t>(settings_.replication_factor), features);
+  Registry registry = FirstRegistry(cluster_id_, std::move(nodes), partitions,
+                                    static_cast<uint32_t>(settings_.replication_factor), features);
   if (settings_.partitions_auto) MakeAutomatic(registry);
   return registry;
 }

@@ -113,7 +113,10 @@ void FactCollector::AddSlots(ControlFacts& facts, const Registry& registry) cons
     facts.partition_bytes_max = static_cast<uint64_t>(sources_.partition_size_max);
   facts.map_is_known = sources_.map_is_known;
   facts.calm = sources_.calm;
+  facts.hides_partitions = settings_.one_redis();
   for (const auto& [name, entry] : nodes_.entries()) {
+    if (entry.node.redis_cluster_port != 0 && registry.IsMember(name))
+      facts.hides_partitions = false;
     if (!entry.node.connected || !registry.IsMember(name)) continue;
     const bool own = name == nodes_.self().name;
     const std::optional<ResizeRequest>& resize = own ? requests_.resize() : entry.announced.resize;

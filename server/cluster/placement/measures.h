@@ -27,6 +27,7 @@ struct PartitionMeasure {
   uint64_t load = 0;          // Keys read or changed per second.
   bool lacks_census = false;  // `heavy` is not known yet. Version 0.2.0 reports neither.
   std::vector<HeavySlot> heavy = {};
+  bool overloaded = false;  // See OverloadWatch. Version 0.2.0 does not report it.
   bool operator==(const PartitionMeasure&) const = default;
 };
 

@@ -1,6 +1,7 @@
 #include "server/cluster/placement/sizing.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/cluster/placement/control_ring.h"
 #include "server/cluster/placement/slot_planner.h"
@@ -11,7 +12,7 @@ namespace {
 using ResizeKind = ResizeRequest::Kind;
 
 constexpr uint64_t kPartitionsPerNode = 4;
-// The 16 partitions of a new cluster are close enough to this number, so they are never merged.
+// A cluster that forms with 16 partitions is close enough to this number, so it never merges.
 constexpr uint64_t kAutomaticPartitionsMin = 12;
 
 std::optional<std::string> WhyNotValid(const Registry& registry, const ResizeRequest& request) {
@@ -57,6 +58,28 @@ uint64_t CountForNodes(const Registry& registry, const ControlFacts& facts, uint
     if (nodes != registry.sizing.nodes && registry.IsMember(node.name)) threads += node.threads;
   }
   return RoundUp(std::max({kAutomaticPartitionsMin, kPartitionsPerNode * nodes, threads}), nodes);
+}
+
+// Whether there are more nodes than copies. If not, each node holds all keys, so more partitions
+// would save no memory. A node that replaces a lost one is no spare.
+bool HasSpareNodes(const Registry& registry, const ControlFacts& facts) {
+  const auto takes_replicas = [&](const NodeFacts& node) {
+    const auto member = std::ranges::find(registry.nodes, node.name, &RegistryNode::name);
+    return node.connected && member != registry.nodes.end() &&
+           member->state == RegistryNode::State::kActive;
+  };
+  return std::cmp_greater(std::ranges::count_if(facts.nodes, takes_replicas),
+                          registry.replication_factor);
+}
+
+// One partition for each thread, once a leader is overloaded.
+uint64_t CountForLoad(const Registry& registry, const ControlFacts& facts, uint32_t nodes) {
+  const auto is_overloaded = [](const auto& each) { return each.second.overloaded; };
+  if (std::ranges::none_of(facts.measures, is_overloaded)) return 1;
+  uint64_t threads = 0;
+  for (const NodeFacts& node : facts.nodes)
+    threads += registry.IsMember(node.name) ? node.threads : 0;
+  return RoundUp(threads, nodes);
 }
 
 struct Sizes {
@@ -198,14 +221,19 @@ Sizing ChooseSizing(const Registry& registry, const ControlFacts& facts) {
   const bool may_merge = !sizes->any_skewed && sizes->too_large == 0;
   const bool nodes_left = nodes < sizing.nodes || sizing.nodes == 0;
 
+  const bool spreads = !facts.hides_partitions || HasSpareNodes(registry, facts);
+  const uint64_t for_load = spreads ? 1 : std::min(CountForLoad(registry, facts, nodes), for_nodes);
+
   uint64_t wanted = present;
   if (sizes->too_large != 0) {
     wanted = std::max(sizes->any_skewed ? present + 1 : RoundUp(present + 1, nodes), for_bytes);
+  } else if (present < for_load) {
+    wanted = for_load;
   } else if (may_merge && present * 2 > ideal * (nodes_left ? 3 : 6)) {
     wanted = ideal;
-  } else if (nodes > 1 && present * 4 < for_nodes * 3) {
+  } else if (spreads && nodes > 1 && present * 4 < for_nodes * 3) {
     wanted = ideal;
-  } else if (nodes_changed && IsUneven(present * copies, nodes)) {
+  } else if (spreads && nodes_changed && IsUneven(present * copies, nodes)) {
     wanted = may_merge && present > ideal ? ideal : std::max(ideal, RoundUp(present, nodes));
   }
   wanted = std::min<uint64_t>(wanted + isolated, kPartitionsMax);

@@ -23,7 +23,8 @@ bool SlotState::SetMeasures(NodeMeasures measures) {
   measures = Steadied(measures_, std::move(measures));
   if (measures == measures_) return false;
   const auto state = [](const PartitionMeasure& each) {
-    return std::tuple(each.partition, each.epoch, each.idle, each.vacant, each.lacks_census);
+    return std::tuple(each.partition, each.epoch, each.idle, each.vacant, each.lacks_census,
+                      each.overloaded);
   };
   const bool same = std::ranges::equal(measures.partitions, measures_.partitions, {}, state, state);
   measures_ = std::move(measures);

@@ -149,6 +149,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
     }
   }
   running_ = &request;
+  ++counts_.commands;
   wrote_ = false;
   script_writes_.reset();
   gates_.BeginCommand();
@@ -272,6 +273,7 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
 }
 
 void Execution::OnNested(const Command& command, uint64_t ticks, std::string_view error) {
+  ++counts_.nested;
   savepoint_ != nullptr ? savepoint_->ran().Add(command, ticks, error)
                         : services_.OnNested(command, ticks, error);
 }

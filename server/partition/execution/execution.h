@@ -55,6 +55,11 @@ class Execution final : private CommandRunner, private EffectLog {
   CommandServices& services() { return services_; }
   // Counts a command of a transaction or script, once it is certain to take effect.
   void OnNested(const Command& command, uint64_t ticks, std::string_view error);
+  struct Counts {
+    uint64_t commands = 0;
+    uint64_t nested = 0;  // See OnNested.
+  };
+  const Counts& counts() const { return counts_; }
   Savepoint* savepoint() const { return savepoint_; }  // Null unless the commands may be undone.
   void set_savepoint(Savepoint* savepoint);
   // Returns the slot of a script's first key if another partition holds it. The script has then
@@ -108,6 +113,7 @@ class Execution final : private CommandRunner, private EffectLog {
   std::optional<WriteMeter> script_writes_;  // From the running script's first write or message.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
+  Counts counts_;
 };
 
 }  // namespace server

@@ -91,5 +91,46 @@ TEST_CASE("resizing: an automatic cluster splits a partition that outgrows parti
   CHECK(fleet.Read() == value);
 }
 
+TEST_CASE("resizing: one Redis stays whole when a new node replaces a dead one") {
+  Fleet fleet({.traits = {"forwarding", "one-redis"},
+               .nodes = 4,
+               .settings = {{"partitions", "auto"}, {"heal-after", "3"}}});
+  fleet.Form(/*spare=*/1);
+  fleet.Kill({3});
+  fleet.Run(kSecond);
+  fleet.Start({4});
+  REQUIRE(fleet.Until([&] { return fleet.PartitionsOn(4) == 1; }));
+  fleet.Run(20 * kSecond);
+  CHECK(fleet.registry().sizing.partitions == 1);
+}
+
+TEST_CASE("resizing: one Redis stays whole while each node holds all keys") {
+  Fleet fleet({.traits = {"forwarding", "one-redis"},
+               .nodes = 4,
+               .settings = {{"partitions", "auto"}, {"partition-size-max", "1mb"}}});
+  fleet.Form(/*spare=*/1);
+  fleet.Run(10 * kSecond);
+  REQUIRE(fleet.registry().map.groups() == 1);
+  std::string value = "first";
+  uint32_t partitions = 0;
+  SUBCASE("until it is too large") {
+    value.assign(50'000, 'v');
+    fleet.Write(value);
+    partitions = 3;
+  }
+  SUBCASE("until there are more nodes than copies") {
+    fleet.Start({4});
+    partitions = 16;
+  }
+  SUBCASE("until cluster clients can connect") {
+    fleet.Shutdown(2);
+    fleet.node(2).settings["redis-cluster-port"] = "7777";
+    fleet.Start({2});
+    partitions = 12;
+  }
+  REQUIRE(fleet.Until([&] { return fleet.registry().map.partitions() == partitions; }));
+  CHECK(fleet.Read() == value);
+}
+
 }  // namespace
 }  // namespace sim

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "server/cluster/healing/absent_members.h"
+#include "server/cluster/placement/sizing.h"
 #include "tests/unit/cluster/fixtures.h"
 
 namespace server {
@@ -114,6 +115,24 @@ TEST_CASE("versions: an older newcomer is not taken in where the features are in
   CHECK_FALSE(cluster.Settle().IsMember(NameOf(4)));
   cluster.at(4).features = FeatureSet::All();
   CHECK(cluster.Settle().IsMember(NameOf(4)));
+}
+
+TEST_CASE("sizing: one Redis splits for an overloaded leader, but not to replace a lost node") {
+  Controlled cluster(3, 1);
+  cluster.facts.hides_partitions = true;
+  for (NodeFacts& node : cluster.facts.nodes) node.threads = 2;
+  CHECK(cluster.Resize(Ask::kAutomatic) == 1);
+  SUBCASE("overloaded") {
+    cluster.facts.measures.at(0).overloaded = true;
+    cluster.registry.sizing = ChooseSizing(cluster.registry, cluster.facts);
+    CHECK(cluster.Settle().map.groups() == 6);
+  }
+  SUBCASE("lost") {
+    cluster.at(3).connected = false;
+    cluster.Add();
+    CHECK(cluster.Settle().IsMember(NameOf(4)));
+    CHECK(cluster.registry.sizing.partitions == 1);
+  }
 }
 
 TEST_CASE("healing: an upgraded store heals without adopting a feature") {
