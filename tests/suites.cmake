@@ -63,7 +63,8 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
 endif()
 
 foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access
-        overload resizing search search_commands sentinel settings spanning spanning_scripts statistics streams views)
+        overload replica_reads resizing search search_commands sentinel settings spanning spanning_scripts statistics
+        streams views)
   loom_test(replicated.${area} 300 ${python} tests/system/replicated/test_${area}.py ${server})
 endforeach()
 # The cases that need no particular shape, in one that no other test has.

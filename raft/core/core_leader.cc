@@ -264,10 +264,10 @@ std::vector<Core::Envelope> Core::KeepAlives() const {
 
 void Core::SendHeartbeats() {
   rounds_.MarkSent(now_ms_, attentive_ms_);
-  for (const Progress& follower : followers_) {
-    Send(follower.id, Heartbeat{.term = term_,
-                                .commit = std::min(follower.match, commit_),
-                                .round = rounds_.last_sent()});
+  for (Progress& follower : followers_) {
+    follower.told_commit = std::min(follower.match, commit_);
+    Send(follower.id,
+         Heartbeat{.term = term_, .commit = follower.told_commit, .round = rounds_.last_sent()});
   }
 }
 
@@ -277,6 +277,7 @@ void Core::SendAppends(Progress& follower) {
     if (!probing && follower.next > log_.last().index) return;
 
     const std::optional<Term> prev_term = log_.TermAt(follower.next - 1);
+    follower.told_commit = commit_;
     Append append{.term = term_,
                   .prev = {prev_term.value_or(0), follower.next - 1},
                   .commit = commit_,

@@ -57,8 +57,9 @@ struct Progress {
 
   NodeId id;
   State state = State::kProbe;
-  Index match = 0;  // Known to be equal to ours, and durable.
-  Index next = 1;   // The first entry to send.
+  Index match = 0;        // Known to be equal to ours, and durable.
+  Index next = 1;         // The first entry to send.
+  Index told_commit = 0;  // The last commit index that it was sent. The message may be lost.
   bool probe_sent = false;
   bool moved = false;            // `match` rose since the last heartbeat was answered.
   uint64_t confirmed_round = 0;  // The latest round that it answered.

@@ -8,6 +8,7 @@
 #include "server/call/family.h"
 #include "server/call/key_length.h"
 #include "server/call/key_positions.h"
+#include "server/call/lease_read.h"
 #include "server/client/flushed_definitions.h"
 #include "server/client/pause_rules.h"
 #include "server/client/transaction_plan.h"
@@ -247,7 +248,7 @@ bool Dispatcher::BypassesSequencer(const Command& command, Args args) const {
   }
   if (command.session != nullptr)
     return command.keys.first != 0 || command.Has(kPubSub) || MayAskAllShards(command);
-  if (command.Has(kBlocking | kAllKeys)) return true;
+  if (command.Has(kAllKeys) || MayBlock(command, args)) return true;
   if (!state_.clustered() || HasOneKey(command) || MaySpan(state_, ScopeOf(state_, session_)))
     return false;
   const Route::Kind route = RouteOf(state_, context_.hosts, session_, command, args).kind;

@@ -7,12 +7,14 @@
 #include "resp/memory_errors.h"
 #include "server/api/rerouting.h"
 #include "server/call/key_positions.h"
+#include "server/call/lease_read.h"
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
 #include "server/client/transaction_plan.h"
 #include "server/partition/execution/command_batch.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
+#include "server/partition/execution/replica_read.h"
 #include "server/partition/execution/savepoint.h"
 #include "server/transaction/coordinator/key_split.h"
 
@@ -62,13 +64,13 @@ inline DispatchOutcome KeyCommands::RunInOrder(const PreparedCommand& prepared,
     return RunAt(prepared, to);
   const Command& command = *prepared.command;
   const bool stale = state_.clustered() && !MayChangeKeys(command) && MayReadStale(command);
-  const bool may_join = MayBatch(command) && !sequencer_.PrefersCall(to.partition);
+  const bool may_join = MayBatch(command) && !MayBlock(command, prepared.parsed.args) &&
+                        !sequencer_.PrefersCall(to.partition);
   if (may_join && IsWorthRun(to.partition, stale) && AddToRun(prepared, to))
     return DispatchOutcome::kSubmitted;
   if (sequencer_.Pass(to.partition, stale)) return RunAt(prepared, to);
   if (may_join && AddToRun(prepared, to)) return DispatchOutcome::kSubmitted;
-  return command.Has(kBlocking) ? RunBlocking(command, prepared.parsed.args, to)
-                                : RunLater(prepared, to);
+  return RunLater(prepared, to);
 }
 
 // A command that could run here joins the run of its pipeline, which would otherwise have to wait
@@ -197,16 +199,21 @@ bool KeyCommands::MayReadStale(const Command& command) const {
 
 inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
-  if ((command.flags & kBlocking) != 0) return RunBlocking(command, prepared.parsed.args, to);
+  if ((command.flags & (kBlocking | kReadsIfFresh)) == kBlocking)
+    return RunBlocking(command, prepared.parsed.args, to);
   const bool stale = state_.clustered() && MayReadStale(command);
   PartitionHost* host = context_.hosts.Find(to.partition);
   if (host == nullptr || host->deferred().MayDelay(command, prepared.parsed.args, session_.id) ||
       FollowsForwarded(state_, context_.forwarder, to.partition, stale))
     return RunLater(prepared, to);
 
-  const Admission admission = host->partition().Admit(command, stale, state_.time.monotonic_ms);
-  if (admission != Admission::kYes) [[unlikely]]
+  if (command.Has(kReadsIfFresh)) [[unlikely]] {
+    if (!MayReadFresh(prepared, *host, stale)) return RunLater(prepared, to);
+  } else if (const Admission admission =
+                 host->partition().Admit(command, stale, state_.time.monotonic_ms);
+             admission != Admission::kYes) [[unlikely]] {
     return OnNotAdmitted(prepared, to, *host, admission);
+  }
   std::string_view value;
   resp::Writer reply = replies_.writer();
   reply.Borrow(value);
@@ -215,6 +222,16 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
     return FinishLarge(prepared, *host, gate, reply, value);
   Finish(*host, gate);
   return DispatchOutcome::kRan;
+}
+
+bool KeyCommands::MayReadFresh(const PreparedCommand& prepared, PartitionHost& host,
+                               bool stale) const {
+  Partition& partition = host.partition();
+  Request request{
+      .command = prepared.command, .args = prepared.parsed.args, .database = session_.database};
+  if (prepared.host == &host) request.first_key = prepared.first_key;
+  return IsFreshRead(partition, request, state_.time.wall_ms) &&
+         partition.Admit(kFreshRead, stale, state_.time.monotonic_ms) == Admission::kYes;
 }
 
 DispatchOutcome KeyCommands::FinishLarge(const PreparedCommand& prepared, PartitionHost& host,
@@ -316,7 +333,9 @@ DispatchOutcome KeyCommands::Fail(std::string_view error) {
 
 DispatchOutcome KeyCommands::RunLater(const PreparedCommand& prepared, const Destination& to) {
   const Command& command = *prepared.command;
-  Deferred deferred = DeferredOf(CallFor(command, prepared.parsed.args, to.partition), to.slot);
+  const Args args = prepared.parsed.args;
+  if (MayBlock(command, args)) return RunBlocking(command, args, to);
+  Deferred deferred = DeferredOf(CallFor(command, args, to.partition), to.slot);
   deferred.answer = replies_.Defer(command, deferred.call);
   Submit(to, std::move(deferred));
   return DispatchOutcome::kSubmitted;

@@ -52,6 +52,7 @@ class KeyCommands {
   PartitionHost* HostIfReady(uint32_t partition, const Command& command, bool stale) const;
   void Finish(PartitionHost& host, const Gate& gate, Savepoint* savepoint = nullptr);
   DispatchOutcome RunAt(const PreparedCommand& prepared, const Destination& to);
+  bool MayReadFresh(const PreparedCommand& prepared, PartitionHost& host, bool stale) const;
   DispatchOutcome RunScript(const PreparedCommand& prepared, const Destination& to);
   Gate Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,
                resp::Writer& reply);

@@ -14,7 +14,8 @@ constexpr size_t kBatchMax = 64;
 // True if the command often holds the session. It ends its batch, whose rest would need a copy.
 bool MayHold(const Command* command) {
   if (command == nullptr) return false;
-  if ((command->flags & kBlocking) != 0 || !command->subcommands.empty()) return true;
+  if ((command->flags & (kBlocking | kReadsIfFresh)) == kBlocking) return true;
+  if (!command->subcommands.empty()) return true;
   return MayAskAllShards(*command);
 }
 

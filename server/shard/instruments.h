@@ -16,6 +16,7 @@ struct HostLiveOptions;
 struct HostOptions;
 struct Registry;
 struct WorkspaceOptions;
+enum class ReplicaUse : uint8_t;
 
 class Instruments {
  public:
@@ -24,6 +25,7 @@ class Instruments {
   virtual void Adjust(HostOptions& options) = 0;
   virtual void Adjust(HostLiveOptions& options) = 0;
   virtual void Adjust(WorkspaceOptions& options) = 0;
+  virtual void Adjust(ReplicaUse& use) = 0;
 
   virtual void OnRegistry(const Registry& registry) = 0;  // Before its replicas are opened.
   virtual void OnStarted(Shard& shard) = 0;

@@ -69,6 +69,18 @@ bool ShardExchange::Send(ShardAddress to, BatchPart part, std::string& bytes) {
   return true;
 }
 
+ReplicaUse ShardExchange::ReplicaUseFor(raft::NodeId leader) const {
+  constexpr uint32_t kProofsCallFormat = 4;
+  const Topology& topology = *loop_.state().topology;
+  const ClusterNode* self = topology.Find(topology.self);
+  const ClusterNode* node = topology.Find(leader);
+  if (self == nullptr || node == nullptr || peers_.CallFormatOf(leader) < kProofsCallFormat)
+    return ReplicaUse::kNever;
+  ReplicaUse use = node->zone == self->zone ? ReplicaUse::kIfCheaper : ReplicaUse::kAcrossZones;
+  if (loop_.instruments()) loop_.instruments()->Adjust(use);
+  return use;
+}
+
 void ShardExchange::OnFrame(raft::NodeId from, BatchPart part, std::string_view bytes) {
   if (part == BatchPart::kCommands) {
     loop_.UpdateTime();

@@ -26,6 +26,7 @@ class ShardExchange final : public CommandBatchTransport {
   // CommandBatchTransport
   ShardAddress Locate(uint32_t partition, bool local) const override;
   bool Send(ShardAddress to, BatchPart part, std::string& bytes) override;
+  ReplicaUse ReplicaUseFor(raft::NodeId leader) const override;
 
   void OnFrame(raft::NodeId from, BatchPart part, std::string_view bytes);
   void PostCall(uint32_t shard, std::function<void()> submit, bool may_run_script);

@@ -22,8 +22,9 @@ inline constexpr Flags kCacheEffect = kWrite | kInternal | kOwnEffect;
 
 // clang-format off
 inline constexpr Command kCacheCommands[] = {
-    {"cache.get", -2, kWrite | kMayGrow | kBlocking | kNoScript | Verb::kLeaseKey, {1, 1, 1},
-     CacheGet, nullptr,
+    {"cache.get", -2,
+     kWrite | kReadsIfFresh | kReturnsValues | kMayGrow | kBlocking | kNoScript | Verb::kLeaseKey,
+     {1, 1, 1}, CacheGet, nullptr,
      "string", "", "Returns a value, or a lease to compute it, or waits for its holder"},
     {"cache.set", -3, kWrite | kGrows | kNoScript, {1, 1, 1}, CacheSet, nullptr,
      "string", "", "Stores a value with its tags, unless its lease was overtaken"},

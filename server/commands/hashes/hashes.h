@@ -52,7 +52,7 @@ inline constexpr Command kHashCommands[] = {
      "hash", "2.0.0", "Adds to an integer in a hash"},
     {"hincrbyfloat", 4, kWrite | kGrows | kFast, {1, 1, 1}, HIncrByFloat, nullptr,
      "hash", "2.6.0", "Adds to a floating-point number in a hash"},
-    {"hscan", -3, kRead, {1, 1, 1}, HScan, nullptr,
+    {"hscan", -3, kRead | Verb::kScanMembers, {1, 1, 1}, HScan, nullptr,
      "hash", "2.8.0", "Reads a hash a batch at a time"},
     {"hrandfield", -2, kRead, {1, 1, 1}, HRandField, nullptr,
      "hash", "6.2.0", "Picks fields of a hash at random"},

@@ -41,7 +41,7 @@ inline constexpr Command kSetCommands[] = {
      "set", "1.0.0", "Takes random members out of a set"},
     {"srandmember", -2, kRead, {1, 1, 1}, SRandMember, nullptr,
      "set", "1.0.0", "Picks members of a set at random"},
-    {"sscan", -3, kRead, {1, 1, 1}, SScan, nullptr,
+    {"sscan", -3, kRead | Verb::kScanMembers, {1, 1, 1}, SScan, nullptr,
      "set", "2.8.0", "Reads a set a batch at a time"},
     {"smove", 4, kWrite | kFast | Verb::kSetMove, {1, 2, 1}, SMove, nullptr,
      "set", "1.0.0", "Transfers a member between two sets"},

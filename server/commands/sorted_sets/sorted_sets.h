@@ -96,7 +96,7 @@ inline constexpr Command kSortedSetCommands[] = {
     {"bzmpop", -5,
      kWrite | kBlocking | kMovableKeys | Verb::kSortedSetPop, {.count_at = 2}, BZMPop, nullptr,
      "sorted-set", "7.0.0", "Like ZMPOP, but waits for a member"},
-    {"zscan", -3, kRead, {1, 1, 1}, ZScan, nullptr,
+    {"zscan", -3, kRead | Verb::kScanMembers, {1, 1, 1}, ZScan, nullptr,
      "sorted-set", "2.8.0", "Reads a sorted set a batch at a time"},
     {"zremrangebyrank", 4, kWrite, {1, 1, 1}, ZRemRangeByRank, nullptr,
      "sorted-set", "2.0.0", "Removes the members between two ranks"},

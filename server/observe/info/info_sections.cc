@@ -165,6 +165,13 @@ void AddEventLoops(const InfoParts& parts, InfoSection& section) {
               sampled.cpu_micros_per_second / std::max<uint64_t>(sampled.iterations_per_second, 1));
 }
 
+void AddReplicaReads(const InfoParts& parts, InfoSection& section) {
+  TransactionStatus status;
+  for (const ShardInfo& shard : parts.shards) status.Add(shard.transactions);
+  section.Add("replica_reads", status.counts.replica_reads);
+  section.Add("replica_reads_missed", status.counts.missed_replica_reads);
+}
+
 BackgroundUsage BackgroundUsageOf(const InfoParts& parts) {
   BackgroundUsage all;
   for (const ShardInfo& shard : parts.shards) {
@@ -375,6 +382,7 @@ std::string StatsSection(const InfoParts& parts) {
   AddEventLoops(parts, section);
   AddDenials(shared.counters, section);
   section.Add("keyspace_forwarded_hits", parts.Sum(&ShardInfo::forwarded_hits));
+  AddReplicaReads(parts, section);
   section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
   AddBackground(background, section);
   return section.text();

@@ -152,6 +152,8 @@ void TransactionStatus::Add(const TransactionStatus& other) {
   counts.unlocked_reads += other.counts.unlocked_reads;
   counts.rechecked_reads += other.counts.rechecked_reads;
   counts.locking_reads += other.counts.locking_reads;
+  counts.replica_reads += other.counts.replica_reads;
+  counts.missed_replica_reads += other.counts.missed_replica_reads;
   locks.holders += other.locks.holders;
   locks.prepared += other.locks.prepared;
   locks.oldest_ms = std::max(locks.oldest_ms, other.locks.oldest_ms);

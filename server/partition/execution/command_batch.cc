@@ -3,6 +3,7 @@
 #include <array>
 #include <cstring>
 
+#include "base/field_codec.h"
 #include "server/partition/execution/database_field.h"
 
 namespace server {
@@ -39,12 +40,14 @@ CommandBatchHeader TakeBatchHeader(base::Reader& in) {
   return {{in.Take<raft::NodeId>(), in.Take<uint16_t>()}, in.Take<uint32_t>(), in.Take<uint64_t>()};
 }
 
-void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out) {
+void PutBatchCaller(const Caller& caller, const BatchService& service, std::string& out) {
   out.push_back(static_cast<char>(kCallerTag));
   base::PutInteger(caller.client, out);
   out.append({static_cast<char>(caller.resp_version), static_cast<char>(caller.stale),
               static_cast<char>(caller.touches), static_cast<char>(caller.any_slot),
-              static_cast<char>(wants)});
+              static_cast<char>(static_cast<int>(service.replica_use) << 4 |
+                                static_cast<int>(service.wants))});
+  if (service.wants == BatchWants::kRepeatedReplies) base::PutFields(service.proof, out);
 }
 
 void PutBatchCommand(const BatchCommand& command, std::string& out) {
@@ -57,17 +60,20 @@ void PutBatchCommand(const BatchCommand& command, std::string& out) {
 
 bool IsAtBatchCaller(base::Reader in) { return in.Take<uint8_t>() == kCallerTag; }
 
-BatchWants TakeBatchCaller(base::Reader& in, Caller& caller) {
+BatchService TakeBatchCaller(base::Reader& in, Caller& caller) {
   if (in.Take<uint8_t>() != kCallerTag) in.Fail();
   caller.client = in.Take<uint64_t>();
   caller.resp_version = in.Take<uint8_t>();
   caller.stale = in.TakeBool();
   caller.touches = in.TakeBool();
   caller.any_slot = in.TakeBool();
-  const auto wants = in.Take<BatchWants>();
-  if ((caller.resp_version != 2 && caller.resp_version != 3) || wants > BatchWants::kAges)
+  const auto both = in.Take<uint8_t>();
+  BatchService service{static_cast<BatchWants>(both & 15), static_cast<ReplicaUse>(both >> 4)};
+  if ((caller.resp_version != 2 && caller.resp_version != 3) ||
+      service.wants > BatchWants::kRepeatedReplies || service.replica_use > ReplicaUse::kAlways)
     in.Fail();
-  return wants;
+  if (service.wants == BatchWants::kRepeatedReplies) base::TakeFields(in, service.proof);
+  return service;
 }
 
 BatchCommand TakeBatchCommand(base::Reader& in) {
@@ -99,7 +105,7 @@ std::optional<BatchResult> TakeBatchResult(base::Reader& in) {
   const auto head = in.Take<ResultHead>();
   const BatchResult result{head.index,   head.status, head.term,
                            head.written, head.age_ms, in.TakeBytes(head.size)};
-  if (!in.ok() || result.status > BatchResult::Status::kUnknown) return std::nullopt;
+  if (!in.ok() || result.status > BatchResult::Status::kProven) return std::nullopt;
   return result;
 }
 

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "base/little_endian.h"
 #include "raft/core/types.h"
@@ -18,8 +19,10 @@
 
 namespace server {
 
-// Whether the command needs nothing but its arguments, and always replies at once.
+// Whether the command needs nothing but its arguments, and always replies at once. A batch declines
+// a kReadsIfFresh command unless it only reads, and its sender must rule out that it blocks.
 constexpr bool MayBatch(const Command& command) {
+  if (command.Has(kReadsIfFresh)) return true;
   constexpr auto kExcluded = kBlocking | kAllKeys | kPubSub | kMayWrite | kInternal | kNeedsLoop;
   return command.handler != nullptr && command.session == nullptr &&
          (command.flags & kExcluded) == 0 && !IsScript(command);
@@ -35,6 +38,22 @@ struct ShardAddress {
 
 enum class BatchPart : uint8_t { kCommands, kResults };
 
+// Which replies a sender would rather take from its own replica (replica_read.h).
+enum class ReplicaUse : uint8_t { kNever, kIfCheaper, kAcrossZones, kAlways };
+
+// What a leader has seen when it ran a read.
+struct ReadProof {
+  raft::NodeId replica = raft::kNobody;  // The one that may repeat the read.
+  raft::Term term = 0;
+  raft::Index written = 0;  // None of its keys has changed after this entry,
+  raft::Index commit = 0;   // up to this one.
+  int64_t wall_ms = 0;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.replica, self.term, self.written, self.commit, self.wall_ms);
+  }
+};
+
 // Carries batches between shards.
 class CommandBatchTransport {
  public:
@@ -45,6 +64,7 @@ class CommandBatchTransport {
   // It may swap `bytes` with a spare buffer, and never delivers them before it returns. Returns
   // false if they have certainly not been sent.
   virtual bool Send(ShardAddress to, BatchPart part, std::string& bytes) = 0;
+  virtual ReplicaUse ReplicaUseFor(raft::NodeId /*leader*/) const { return ReplicaUse::kNever; }
 };
 
 // Both parts begin with it. All numbers are little-endian.
@@ -60,7 +80,15 @@ CommandBatchHeader TakeBatchHeader(base::Reader& in);
 enum class BatchWants : uint8_t {
   kReplies,
   kRepliesAndAges,
-  kAges,  // The commands do not run.
+  kAges,             // The commands do not run.
+  kRepeatedReplies,  // From this node's replica, under a proof. It never leaves the node.
+};
+
+// How a batch is to serve one client.
+struct BatchService {
+  BatchWants wants = BatchWants::kReplies;
+  ReplicaUse replica_use = ReplicaUse::kNever;  // Anything else needs call format 4.
+  ReadProof proof = {};                         // With kRepeatedReplies.
 };
 
 struct BatchCommand {
@@ -73,15 +101,15 @@ struct BatchCommand {
 
 // The commands:  header | (caller | command)*
 //   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 |
-//             wants u8
+//             replica use << 4 | wants u8 | proof, with kRepeatedReplies
 //   command:  database (database_field.h) | partition u16 | slot epoch u32 | index u32 |
 //             size u32 | raw
-void PutBatchCaller(const Caller& caller, BatchWants wants, std::string& out);
+void PutBatchCaller(const Caller& caller, const BatchService& service, std::string& out);
 void PutBatchCommand(const BatchCommand& command, std::string& out);
 
 // These read untrusted bytes, and make `in` fail if they are malformed.
 bool IsAtBatchCaller(base::Reader in);
-BatchWants TakeBatchCaller(base::Reader& in, Caller& caller);
+BatchService TakeBatchCaller(base::Reader& in, Caller& caller);
 BatchCommand TakeBatchCommand(base::Reader& in);
 
 struct BatchResult {
@@ -91,6 +119,7 @@ struct BatchResult {
     kSkipped,      // It has not run, because the replies are too large already.
     kNotExecuted,  // See Outcome for these two. The reply is an error.
     kUnknown,
+    kProven,  // It has run. The reply is a ReadProof.
   };
 
   uint32_t index = 0;

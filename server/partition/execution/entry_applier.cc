@@ -83,6 +83,8 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
   environment_.lacking_bytes = &lack_.bytes;
   environment_.asked_bytes = &asked_bytes_;
   applying_ = true;
+  index_ = entry.index;
+  if (first_index_ == 0) first_index_ = entry.index;
   // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
   uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
   EffectBatchReader reader(*entry.payload);

@@ -35,6 +35,11 @@ class EntryApplier {
   bool applying() const { return applying_; }
   // Returns the index of the entry being applied if it is uncommitted, else 0.
   raft::Index uncommitted_index() const { return uncommitted_index_; }
+  raft::Index index() const { return index_; }  // Of the entry being applied.
+  // Whether the changes of all later entries have come through Apply, and none by a snapshot.
+  bool HasAppliedAllAfter(raft::Index index) const {
+    return first_index_ != 0 && first_index_ <= index + 1;
+  }
   // For a keyspace that was loaded without this data. It holds until OnGap.
   void set_omissions(Omissions omissions) { omissions_ = std::move(omissions); }
   const Omissions& omissions() const { return omissions_; }
@@ -44,6 +49,7 @@ class EntryApplier {
   void OnGap() {
     receipts_.OnGap();
     omissions_ = {};
+    first_index_ = 0;
   }
   CommittedReceipts TakeReceipts();
 
@@ -58,6 +64,8 @@ class EntryApplier {
   PartitionOwner& owner_;
   Call::Environment environment_;
   bool applying_ = false;
+  raft::Index index_ = 0;
+  raft::Index first_index_ = 0;  // The first since the last gap; 0: none.
   raft::Index uncommitted_index_ = 0;
   ReceiptReader receipts_;
   Omissions omissions_;

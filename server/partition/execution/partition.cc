@@ -93,8 +93,7 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
     if (running == nullptr || running->command->verb() != Verb::kLeaseKey)
       notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
   }
-  const raft::Index index = changing_index();
-  if (index != 0) gates_.hazards().Wrote(key.hash, index);
+  gates_.hazards().Wrote(key.hash, written_index());
   execution_.OnChange(database, key);
   if (notifier_.tracking() || !watches_.list().empty() || !key_waits_.empty()) [[unlikely]] {
     const Request* running = execution_.running();
@@ -104,7 +103,7 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
     if (!is_quiet && savepoint != nullptr) savepoint->OnWatchedChange(database, key.key);
     if (!is_quiet && savepoint == nullptr) watches_.list().KeyChanged(database, key.key);
     if (!is_quiet && notifier_.tracking()) {
-      notifier_.Invalidate(index, database, key.key,
+      notifier_.Invalidate(changing_index(), database, key.key,
                            running != nullptr ? running->caller.client : 0);
     }
   }
@@ -114,12 +113,11 @@ void Partition::OnClear(int database) {
   const auto exists = [&](std::string_view key) {
     return keyspace().database(database).Find(keyspace().Hash(key)) != nullptr;
   };
-  const raft::Index index = changing_index();
-  if (index != 0) gates_.hazards().WroteAll(index);
+  gates_.hazards().WroteAll(written_index());
   if (DigestTask* task = digests_.task()) task->walk().BeforeClear(database);
   if (ChangeListener* listener = entry_.listener()) listener->OnClear(database);
   key_waits_.DatabaseChanged(database, exists);
-  if (notifier_.tracking()) notifier_.InvalidateAll(index, database);
+  if (notifier_.tracking()) notifier_.InvalidateAll(changing_index(), database);
   if (!watches_.list().empty()) watches_.list().DatabaseCleared(database, exists);
   execution_.OnClear(database);
 }

@@ -14,10 +14,10 @@ namespace server {
 struct Request {
   const Command* command = nullptr;
   std::span<const std::string_view> args;
-  std::string_view raw;  // The received bytes, if they were an array of bulk strings.
+  std::string_view raw = {};  // The received bytes, if they were an array of bulk strings.
   int database = 0;
   bool is_decided = false;  // It is a part of a transaction that has committed elsewhere too.
-  std::optional<storage::HashedKey> first_key;
+  std::optional<storage::HashedKey> first_key = {};
   BlockRequest* block = nullptr;  // Set if the command may block, and filled if it does.
   Caller caller = {};
 };

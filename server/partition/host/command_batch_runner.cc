@@ -5,10 +5,13 @@
 #include <span>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
+#include "server/call/lease_read.h"
 #include "server/call/ticks.h"
 #include "server/partition/execution/refusals.h"
+#include "server/partition/execution/replica_read.h"
 #include "server/partition/host/reply_congestion.h"
 
 namespace server {
@@ -19,18 +22,6 @@ using Fate = BatchResult::Status;
 // Further commands are skipped. Small commands may have large replies, which must fit the link.
 constexpr size_t kResultBytesMax = 4 << 20;
 constexpr size_t kKeptResultBytesMax = 256 << 10;
-
-raft::Index LastWriteOf(Partition& partition, const Command& command,
-                        std::span<const std::string_view> args,
-                        const std::optional<storage::HashedKey>& first_key) {
-  raft::Index written = 0;
-  (void)ForEachKeyIndex(command, args, [&](size_t index) {
-    const storage::HashedKey key =
-        index == 1 && first_key ? *first_key : partition.keyspace().Hash(args[index]);
-    written = std::max(written, partition.gates().hazards().LastWrite(key.hash));
-  });
-  return written;
-}
 
 // Returns `results` with `failure` in place of each.
 std::string FailAll(std::string_view results, const Outcome& failure) {
@@ -105,7 +96,7 @@ size_t CommandBatchRunner::ParseSome(base::Reader& in) {
   while (count < parsed_.size() && in.ok() && !in.AtEnd()) {
     if (clients_.empty() || IsAtBatchCaller(in)) {
       Client& client = clients_.emplace_back();
-      client.wants = TakeBatchCaller(in, client.caller);
+      client.service = TakeBatchCaller(in, client.caller);
       client.number = ++clients_seen_;
       client.caller.remote = header_.sender.remote();
       client.caller.counted_by = header_.sender.node;
@@ -141,7 +132,7 @@ bool CommandBatchRunner::PassOn(const BatchCommand& item) {
   if (std::exchange(passed.client, client.number) != client.number) {
     Caller as_sent = client.caller;
     as_sent.client = RemoteClientId(header_.sender.node, as_sent.client);
-    PutBatchCaller(as_sent, client.wants, passed.commands);
+    PutBatchCaller(as_sent, client.service, passed.commands);
   }
   PutBatchCommand(item, passed.commands);
   return true;
@@ -184,14 +175,54 @@ BatchResult::Status CommandBatchRunner::Admit(const Parsed& next, const Client& 
       next.host->deferred().MayDelay(*next.command, next.parsed.args, client.caller.client);
   const bool is_misrouted = next.item.slot_epoch != partition.state().slot_record().epoch;
   if (is_congested || must_wait || is_misrouted) return Fate::kDeclined;
-  const Admission admission =
-      partition.Admit(*next.command, client.caller.stale, partition.monotonic_ms());
+  const bool is_fresh = IsFreshRead(partition, request_, partition.state().wall_ms());
+  if (next.command->Has(kReadsIfFresh) && !is_fresh) return Fate::kDeclined;
+  const Admission admission = partition.Admit(is_fresh ? kFreshRead : *next.command,
+                                              client.caller.stale, partition.monotonic_ms());
   refusal = RefusalText(admission);
   return admission == Admission::kYes || !refusal.empty() ? Fate::kRan : Fate::kDeclined;
 }
 
+inline void CommandBatchRunner::SetRequest(const Parsed& next, const Client& client) {
+  request_.command = next.command;
+  request_.args = next.parsed.args;
+  request_.raw = next.item.raw;
+  request_.database = next.item.database;
+  request_.first_key = next.first_key;
+  if (std::exchange(request_client_, client.number) != client.number)
+    request_.caller = client.caller;
+}
+
+// The leader has seen to the locks and the gate.
+void CommandBatchRunner::Repeat(const Parsed& next, const Client& client) {
+  const size_t offset = BeginBatchResult(results_);
+  const size_t begin = results_.size();
+  resp::Writer reply(results_, client.caller.resp_version);
+  reply.set_is_copied(true);
+  const bool has_run = next.command != nullptr && !header_.sender.remote() &&
+                       result_bytes_ <= 2 * result_bytes_max_ &&
+                       next.item.slot_epoch == next.host->state().slot_record().epoch &&
+                       RepeatRead(next.host->partition(), request_, client.service.proof, reply);
+  if (!has_run) results_.resize(begin);
+  result_bytes_ += results_.size() - offset;
+  EndBatchResult({next.item.index, has_run ? Fate::kRan : Fate::kDeclined}, offset, results_);
+}
+
+bool CommandBatchRunner::ReplaceByProof(Partition& partition, ReplicaUse use, size_t reply_begin) {
+  const std::string_view reply = std::string_view(results_).substr(reply_begin);
+  if (!IsWorthProof(use, *request_.command, reply.size()) || resp::IsError(reply)) return false;
+  const std::optional<ReadProof> proof = ProveRead(partition, request_, header_.sender.node);
+  if (!proof) return false;
+  results_.resize(reply_begin);
+  base::PutFields(*proof, results_);
+  return true;
+}
+
 void CommandBatchRunner::RunOne(const Parsed& next) {
   Client& client = clients_[next.client];
+  const BatchService& service = client.service;
+  SetRequest(next, client);
+  if (service.wants == BatchWants::kRepeatedReplies) return Repeat(next, client);
   std::string_view refusal;
   client.fate = Admit(next, client, refusal);
   BatchResult result{next.item.index, client.fate};
@@ -201,8 +232,9 @@ void CommandBatchRunner::RunOne(const Parsed& next) {
   PartitionHost& host = *next.host;
   Partition& partition = host.partition();
   Gates& gates = partition.gates();
+  const size_t reply_begin = results_.size();
   Gate gate;
-  if (client.wants == BatchWants::kAges) {
+  if (service.wants == BatchWants::kAges) {
     gates.BeginCommand();
     gate = gates.GateOfRead();
   } else if (refusal.empty()) {
@@ -211,29 +243,25 @@ void CommandBatchRunner::RunOne(const Parsed& next) {
     resp::Writer(results_, 2).Error(refusal);
   }
   const bool wrote = gate.index == partition.entry().index();
-  if (client.wants != BatchWants::kReplies) {
+  if (service.wants != BatchWants::kReplies) {
     // This follows the command, because a read deletes a key that has expired.
-    result.written = LastWriteOf(partition, *next.command, next.parsed.args, next.first_key);
+    result.written = LastWriteOf(partition, request_);
     result.term = static_cast<uint32_t>(partition.term());
     gates.NoteTime();
     result.age_ms = gates.AgeMs(result.written);
     // A later write to the same entry would go unnoticed by a reader that compares indexes.
     if (result.written == partition.entry().index()) partition.Seal();
   }
+  result_bytes_ += results_.size() - offset;  // A proof saves the sender no memory.
+  if (service.replica_use != ReplicaUse::kNever && gate.index == 0 &&
+      ReplaceByProof(partition, service.replica_use, reply_begin))
+    result.status = Fate::kProven;
   EndBatchResult(result, offset, results_);
-  result_bytes_ += results_.size() - offset;
   if (!partition.IsOpen(gate)) Hold(host, gate, wrote, offset);
   host.deferred().AfterDirectCommand();
 }
 
 Gate CommandBatchRunner::Execute(const Parsed& next, Client& client) {
-  request_.command = next.command;
-  request_.args = next.parsed.args;
-  request_.raw = next.item.raw;
-  request_.database = next.item.database;
-  request_.first_key = next.first_key;
-  if (std::exchange(request_client_, client.number) != client.number)
-    request_.caller = client.caller;
   const size_t begin = results_.size();
   resp::Writer reply(results_, client.caller.resp_version);
   reply.set_is_copied(true);

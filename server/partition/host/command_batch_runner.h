@@ -43,7 +43,7 @@ class CommandBatchRunner {
  private:
   struct Client {
     Caller caller;
-    BatchWants wants = BatchWants::kReplies;
+    BatchService service;
     uint64_t number = 0;  // Counts the clients of all batches.
     uint64_t ticks = 0;   // Of its commands that may be slow.
     // Once one of its commands has not run, this is the result of the later ones.
@@ -74,8 +74,11 @@ class CommandBatchRunner {
   bool PassOn(const BatchCommand& item);
   void Prepare(Parsed& next);
   void RunOne(const Parsed& next);
+  void SetRequest(const Parsed& next, const Client& client);
+  void Repeat(const Parsed& next, const Client& client);
   BatchResult::Status Admit(const Parsed& next, const Client& client, std::string_view& refusal);
   Gate Execute(const Parsed& next, Client& client);
+  bool ReplaceByProof(Partition& partition, ReplicaUse use, size_t reply_begin);
   void Charge(Client& client, uint64_t ticks);
   void Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset);
   void SendWhenOpen(Held held);

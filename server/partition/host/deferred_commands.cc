@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/call/lease_read.h"
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
+#include "server/partition/execution/replica_read.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
 #include "server/partition/replica/memory_shortage.h"
 
@@ -25,6 +27,16 @@ bool NamesOnlyPartitionsBelow(uint32_t count, const StepRequest& request) {
 bool DependsOnSlots(const Command& command) {
   return &command != &commands::kBarrier && &command != &commands::kCountReplicas &&
          &command != &commands::kSlotChunk && !commands::IsTransactionStep(command);
+}
+
+// A command that would wait for a lock is asked again before it runs.
+const Command& AdmittedRowOf(const Deferred& command, const Partition& partition) {
+  const Command& row = *command.command;
+  if (!row.Has(kReadsIfFresh) || !command.call || command.call->transaction) return row;
+  const PartitionCall::Step& step = command.call->steps.front();
+  const std::vector<std::string_view> args = step.views();
+  const Request request{.command = &row, .args = args, .database = step.database};
+  return IsFreshRead(partition, request, partition.state().wall_ms()) ? kFreshRead : row;
 }
 
 // For a leader without a keyspace.
@@ -57,8 +69,11 @@ DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, Gat
 
 // A leader whose address is unknown counts as no leader.
 Admission DeferredCommands::Admit(const Deferred& command) {
+  // DEBUG OBJECT in a transaction comes between two steps, which must stay in one entry.
+  const bool is_nested = (running_ && !command.call) || partition_.execution().running() != nullptr;
   const Admission admission =
-      partition_.Admit(*command.command, command.caller.stale, partition_.monotonic_ms());
+      partition_.admission().Admit(AdmittedRowOf(command, partition_), command.caller.stale,
+                                   partition_.monotonic_ms(), is_nested);
   // The sender has learned of a move before this node.
   if (admission == Admission::kYes && command.caller.slot_epoch > slot_epoch())
     return Admission::kNoLeader;

@@ -27,6 +27,9 @@ struct TransactionCounts {
   uint64_t unlocked_reads = 0;
   uint64_t rechecked_reads = 0;
   uint64_t locking_reads = 0;
+  // Proven reads that this node's replica has repeated, or could not repeat.
+  uint64_t replica_reads = 0;
+  uint64_t missed_replica_reads = 0;
 };
 
 // What the transactions of a coordinator share.

@@ -5,6 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "base/field_codec.h"
+
 namespace server {
 namespace {
 
@@ -17,6 +19,7 @@ constexpr size_t kKeptBatchBytesMax = 64 << 10;
 // A read that has waited this long is repeated if its partition has a new leader.
 constexpr uint64_t kFollowLeaderAfterMs = 100;
 constexpr uint64_t kResultsTimeoutMs = 10'000;
+constexpr size_t kMissesAtOnceMax = 16;
 
 constexpr auto kEveryPiece = [](const CommandRun&, const RunPiece&) { return true; };
 
@@ -26,18 +29,26 @@ bool Predates(const RunPiece& piece, uint64_t elapsed_ms) {
   return 9 * uint64_t{piece.age_ms} >= 10 * (elapsed_ms + 1);
 }
 
+bool HasFailed(Result status) {
+  return status == Result::kNotExecuted || status == Result::kUnknown;
+}
+
+void KeepAge(const BatchResult& result, RunPiece& piece) {
+  piece.age_ms = result.age_ms;
+  piece.term = result.term;
+  piece.written = result.written;
+}
+
 void TakeResult(const BatchResult& result, CommandRun& run, RunPiece& piece) {
   const bool ran = result.status == Result::kRan;
-  const bool has_failed = result.status >= Result::kNotExecuted;
+  const bool has_failed = HasFailed(result.status);
   if (run.batches.rechecks) {
     if (ran && result.term == piece.term && result.written == piece.written) return;
     piece.state = RunPiece::State::kOpen;
     run.batches.must_wait = true;
   } else if (ran) {
     run.SetReply(piece, result.reply);
-    piece.age_ms = result.age_ms;
-    piece.term = result.term;
-    piece.written = result.written;
+    KeepAge(result, piece);
   } else if (has_failed && run.writes()) {  // Even a read would overtake the writes behind it.
     run.SetReply(piece, result.reply,
                  result.status == Result::kUnknown ? Outcome::Status::kUnknown
@@ -46,6 +57,12 @@ void TakeResult(const BatchResult& result, CommandRun& run, RunPiece& piece) {
     run.batches.must_wait = true;
     run.batches.lost_read = run.batches.lost_read || has_failed;
   }
+}
+
+// The piece keeps the age that the leader has sent.
+void TakeRepeated(const BatchResult& result, CommandRun& run, RunPiece& piece) {
+  if (result.status == Result::kRan) return run.SetReply(piece, result.reply);
+  run.batches.lost_read = run.batches.missed_replica = true;
 }
 
 // Returns the pieces of the units before the first one that has not run, and reopens the rest. A
@@ -68,7 +85,9 @@ void CommandBatcher::Add(const RunPtr& run) {
   };
   if (run->writes() && run->options.needs_receipts && std::ranges::any_of(run->pieces(), leaves))
     return AddAsCalls(run);
-  run->batches = {.began_ms = context_.env.time.monotonic_ms};
+  // A read that a replica fails to repeat must run again, so no write may follow it.
+  run->batches = {.began_ms = context_.env.time.monotonic_ms,
+                  .uses_replicas = !run->writes() && !run->batches.missed_replica};
   Append(run, run->needs_one_instant() ? BatchWants::kRepliesAndAges : BatchWants::kReplies);
 }
 
@@ -113,18 +132,37 @@ void CommandBatcher::Append(const RunPtr& run, BatchWants wants) {
     CommandBatch& batch = OpenBatchFor(piece.partition, local);
     if (batch.runs.empty() || batch.runs.back() != run) {
       batch.runs.push_back(run);
-      PutBatchCaller(run->options.caller, wants, batch.commands);
+      const ReplicaUse use = run->batches.uses_replicas ? batch.replica_use : ReplicaUse::kNever;
+      PutBatchCaller(run->options.caller, {wants, use}, batch.commands);
     }
-    PutBatchCommand({static_cast<uint32_t>(batch.entries.size()), piece.partition,
-                     run->commands()[piece.command].database, run->RawOf(piece), piece.slot_epoch},
-                    batch.commands);
-    batch.entries.push_back({&piece, static_cast<uint32_t>(batch.runs.size() - 1)});
-    ++batch.unanswered;
-    ++run->batches.unanswered;
+    Put(batch, *run, piece);
     is_full = is_full || batch.commands.size() >= kBatchBytesMax;
   }
   assert(run->batches.unanswered > 0);
   if (is_full) CloseBatches();
+}
+
+// The run must be the batch's last.
+inline void CommandBatcher::Put(CommandBatch& batch, CommandRun& run, RunPiece& piece) {
+  PutBatchCommand({static_cast<uint32_t>(batch.entries.size()), piece.partition,
+                   run.commands()[piece.command].database, run.RawOf(piece), piece.slot_epoch},
+                  batch.commands);
+  batch.entries.push_back({&piece, static_cast<uint32_t>(batch.runs.size() - 1)});
+  ++batch.unanswered;
+  ++run.batches.unanswered;
+}
+
+void CommandBatcher::RepeatOnReplica(const RunPtr& run, RunPiece& piece,
+                                     const BatchResult& result) {
+  const std::optional<ReadProof> proof = base::DecodeFields<ReadProof>(result.reply);
+  KeepAge(result, piece);
+  CommandBatch& batch = OpenBatchFor(piece.partition, /*local=*/true);
+  batch.runs.push_back(run);
+  PutBatchCaller(run->options.caller,
+                 {.wants = BatchWants::kRepeatedReplies, .proof = proof.value_or(ReadProof())},
+                 batch.commands);
+  Put(batch, *run, piece);
+  batch.entries.back().repeats = true;
 }
 
 CommandBatcher::CommandBatch& CommandBatcher::OpenBatchFor(uint32_t partition, bool local) {
@@ -146,6 +184,8 @@ CommandBatcher::CommandBatch& CommandBatcher::OpenBatchFor(uint32_t partition, b
   CommandBatch& batch = *unsent_.emplace_back(free_.back());
   free_.pop_back();
   batch.to = to;
+  batch.replica_use =
+      to.remote() ? context_.env.batches.ReplicaUseFor(to.node) : ReplicaUse::kNever;
   batch.serial = ++last_serial_;
   batch.commands.clear();
   PutBatchHeader({{.shard = context_.env.shard}, batch.slot, batch.serial}, batch.commands);
@@ -189,10 +229,21 @@ void CommandBatcher::Take(CommandBatch& batch, const BatchResult& result) {
   CommandBatch::Entry& entry = batch.entries[result.index];
   if (entry.piece == nullptr) return;
   const RunPtr& run = batch.runs[entry.run];
-  const bool has_reply = result.status == Result::kRan ? !run->batches.rechecks
-                                                       : result.status >= Result::kNotExecuted;
+  const bool has_reply =
+      result.status == Result::kRan ? !run->batches.rechecks : HasFailed(result.status);
   if (has_reply && result.reply.empty()) return;
-  TakeResult(result, *run, *std::exchange(entry.piece, nullptr));
+  const bool is_proven = result.status == Result::kProven;
+  if (is_proven && (!run->batches.uses_replicas || run->batches.rechecks || entry.repeats)) return;
+  RunPiece& piece = *std::exchange(entry.piece, nullptr);
+  if (is_proven) {
+    RepeatOnReplica(run, piece, result);
+  } else if (entry.repeats) {
+    ++(result.status == Result::kRan ? context_.counts.replica_reads
+                                     : context_.counts.missed_replica_reads);
+    TakeRepeated(result, *run, piece);
+  } else {
+    TakeResult(result, *run, piece);
+  }
   if (--run->batches.unanswered == 0) OnAllAnswered(run);
   if (--batch.unanswered > 0) return;
   batch.in_flight = false;
@@ -259,7 +310,12 @@ void CommandBatcher::OnAllAnswered(const RunPtr& run) {
   const auto open = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
   if (open == pieces.end()) return run->EndRound(CommandRun::Way::kBatches);
   const size_t answered = open->unit - pieces.front().unit;
+  if (run->batches.missed_replica && !run->batches.must_wait)
+    return run->EndRound(CommandRun::Way::kBatches);
   if (!run->batches.must_wait) run->Narrow(answered);
+  // A transaction would also log the values of the hits that follow a miss.
+  if (run->needs_one_instant() && run->CommandOf(*open).Has(kReadsIfFresh))
+    run->Narrow(answered > 0 ? 1 : std::min(run->round_units(), kMissesAtOnceMax));
   const bool retries = answered > 0 && !run->batches.must_wait;
   run->EndRound(retries ? CommandRun::Way::kBatches : CommandRun::Way::kWaiting);
 }

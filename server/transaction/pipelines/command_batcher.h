@@ -39,9 +39,11 @@ class CommandBatcher {
     struct Entry {
       CommandRun::Piece* piece;  // Null once it is answered.
       uint32_t run;              // Index in `runs`.
+      bool repeats = false;      // It is repeated on this node's replica.
     };
 
     ShardAddress to;
+    ReplicaUse replica_use = ReplicaUse::kNever;
     uint32_t slot = 0;  // Its index in batches_.
     uint64_t serial = 0;
     bool in_flight = false;
@@ -58,6 +60,8 @@ class CommandBatcher {
   };
 
   void Append(const RunPtr& run, BatchWants wants);
+  static void Put(CommandBatch& batch, CommandRun& run, CommandRun::Piece& piece);
+  void RepeatOnReplica(const RunPtr& run, CommandRun::Piece& piece, const BatchResult& result);
   CommandBatch& OpenBatchFor(uint32_t partition, bool local);
   void CloseBatches();
   void Send();

@@ -53,9 +53,10 @@ void CommandRun::Clear() {
   ClearForReuse(parsed_.args);
   ClearForReuse(scratch_);
   options = {};
+  batches.missed_replica = false;
   taken_ = round_units_ = 0;
   window_ = SIZE_MAX;
-  has_separated_ = has_errors_ = false;
+  has_separated_ = has_errors_ = has_written_ = false;
   way_ = Way::kBatches;
 }
 
@@ -162,6 +163,7 @@ void CommandRun::BeginRound() {
     if (!is_answered && has_separated_ && IsSeparated(i)) break;
     if (!is_answered) AddPieces(static_cast<uint32_t>(i));
   }
+  has_written_ = has_written_ || writes_;
   const auto is_elsewhere = [this](const Piece& piece) {
     return piece.partition != pieces_[0].partition;
   };
@@ -178,13 +180,19 @@ inline void CommandRun::AddPiece(uint32_t unit, uint32_t command, uint32_t key,
   piece.slot_epoch = env_.map.EpochOf(partition);
 }
 
+// A batch declines a kReadsIfFresh command that would write, but a transaction runs it.
+inline bool CommandRun::Writes(const Command& command) const {
+  if (!command.Has(kReadsIfFresh)) return command.Has(kWrite);
+  return way() != Way::kBatches || (env_.notifies_misses && env_.notifies_misses());
+}
+
 void CommandRun::AddPieces(uint32_t unit) {
   ++round_units_;
   if (units_[unit].is_transaction()) needs_one_instant_ = true;
   const size_t end = EndOf(unit);
   for (uint32_t command = units_[unit].first; command < end; ++command) {
     const CommandList::Item& item = commands_[command];
-    writes_ = writes_ || item.command->Has(kWrite);
+    writes_ = writes_ || Writes(*item.command);
     if (item.slot != kSeveralSlots) {
       AddPiece(unit, command, /*key=*/0, env_.map.PartitionOf(item.slot));
       continue;
@@ -305,7 +313,7 @@ void CommandRun::SetReply(Piece& piece, std::string_view reply, Outcome::Status 
 
 // The earlier replies count, because they are copied when the buffer grows and when they are taken.
 void CommandRun::AppendIfMemory(const Command& command, std::string_view reply) {
-  const bool writes = command.Has(kWrite);
+  const bool writes = writes_ && command.Has(kWrite);
   base::Reservation reserved(memory, writes ? base::MemoryUse::kUpkeep : base::MemoryUse::kWork);
   if (reserved.Grow(reply_bytes_.size() + reply.size())) {
     reply_bytes_ += reply;
@@ -323,7 +331,7 @@ CommandRun::Postponed CommandRun::FindPostponed() const {
     const Unit& unit = units_[i];
     if (unit.reply_size == 0) continue;
     const size_t wanted = resp::WantedMemoryOf({&reply_bytes_[unit.reply_begin], unit.reply_size});
-    if (unit.is_transaction() || (wanted == 0 && unit.command->Has(kWrite))) break;
+    if (unit.is_transaction() || (wanted == 0 && has_written_ && unit.command->Has(kWrite))) break;
     if (wanted != 0) first = {i - taken_, wanted};
   }
   return first;

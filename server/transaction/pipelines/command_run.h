@@ -147,6 +147,8 @@ class CommandRun {
   struct {
     uint64_t began_ms = 0;
     size_t unanswered = 0;
+    bool uses_replicas = false;
+    bool missed_replica = false;  // The next round gets all replies from the leaders.
     bool rechecks = false;
     bool must_wait = false;
     bool lost_read = false;
@@ -162,6 +164,7 @@ class CommandRun {
   base::MemoryBudget* memory = nullptr;  // For the replies.
 
  private:
+  bool Writes(const Command& command) const;
   void AppendIfMemory(const Command& command, std::string_view reply);
   void FollowMap();
   size_t EndOf(size_t unit) const;
@@ -181,6 +184,7 @@ class CommandRun {
   uint64_t map_version_ = 0;
   bool has_errors_ = false;
   bool has_separated_ = false;
+  bool has_written_ = false;  // In any round.
   size_t taken_ = 0;
   size_t window_ = SIZE_MAX;  // The most units that a round takes.
   Way way_ = Way::kBatches;

@@ -199,6 +199,10 @@ void NodeMachine::Adjust(server::WorkspaceOptions& options) {
     Lower(options.staged_bytes_min, stage_.plan.limits.small_value_bytes);
 }
 
+void NodeMachine::Adjust(server::ReplicaUse& use) {
+  if (stage_.plan.limits.proves_small_reads) use = server::ReplicaUse::kAlways;
+}
+
 void NodeMachine::OnRegistry(const server::Registry& registry) {
   registry_ = registry;
   for (NodeObserver* observer : observers_) observer->OnRegistry(*this);

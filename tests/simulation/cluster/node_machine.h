@@ -87,6 +87,7 @@ class NodeMachine final : public Machine, private server::Instruments {
   void Adjust(server::HostOptions& options) override;
   void Adjust(server::HostLiveOptions& options) override;
   void Adjust(server::WorkspaceOptions& options) override;
+  void Adjust(server::ReplicaUse& use) override;
   void OnRegistry(const server::Registry& registry) override;
   void OnStarted(server::Shard& shard) override;
   void OnStopped(server::Shard& shard) override;

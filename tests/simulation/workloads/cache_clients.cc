@@ -31,26 +31,48 @@ void CacheClients::Repeat(Action action, Time pause_max) {
 }
 
 void CacheClients::Read() {
+  if (random_.Percent(20)) return ReadMany();
   const size_t group = random_.Below(kGroups);
   const std::string key = AnyKeyOf(group);
-  const auto check = [this, key, least = invalidated_[group]](const std::string& value) {
-    stage_.Count("tags: fresh reads");
-    if (std::stoull(value) >= least) return;
-    stage_.Violation("stale read: " + key + " has version " + value +
-                     " after the invalidation for version " + std::to_string(least));
-  };
+  const uint64_t least = invalidated_[group];
   if (random_.Percent(30)) {
-    return Send({"GET", key}, [check](const Reply& reply) {
-      if (reply.kind == Reply::Kind::kText) check(reply.text);
+    return Send({"GET", key}, [this, key, least](const Reply& reply) {
+      if (reply.kind == Reply::Kind::kText) Check(key, reply.text, least);
     });
   }
   Send({"CACHE.GET", key, "LEASE", "1500", "WAIT", "300", "EARLY", "500"},
-       [this, check, group, key](const Reply& reply) {
-         if (reply.kind != Reply::Kind::kArray) return;
-         if (reply.elements[0].text == "fresh") check(reply.elements[1].text);
-         if (reply.elements[2].kind == Reply::Kind::kText)
-           Store(group, key, reply.elements[2].text);
-       });
+       [this, group, key, least](const Reply& reply) { OnLeased(group, key, reply, least); });
+}
+
+// Hits are reads and misses are writes, in one pipeline.
+void CacheClients::ReadMany() {
+  const std::shared_ptr<ClientLink> link = ClientLink::Connect(stage_, stage_.AnySeat());
+  if (!link) return;
+  const size_t group = random_.Below(kGroups);
+  std::vector<Words> commands(random_.Between(1, 6));
+  for (Words& each : commands)
+    each = {"CACHE.GET", AnyKeyOf(group), "LEASE", "1500", "EARLY", "500"};
+  link->Send(commands, [this, weak = std::weak_ptr(link), group, commands,
+                        least = invalidated_[group]](const std::vector<std::string>& replies) {
+    if (const auto own = weak.lock()) own->EndInput();
+    size_t next = 0;
+    for (const Reply& reply : RespValuesOf(replies))
+      OnLeased(group, commands.at(next++)[1], reply, least);
+  });
+}
+
+void CacheClients::Check(const std::string& key, const std::string& value, uint64_t least) {
+  stage_.Count("tags: fresh reads");
+  if (std::stoull(value) >= least) return;
+  stage_.Violation("stale read: " + key + " has version " + value +
+                   " after the invalidation for version " + std::to_string(least));
+}
+
+void CacheClients::OnLeased(size_t group, const std::string& key, const Reply& reply,
+                            uint64_t least) {
+  if (reply.kind != Reply::Kind::kArray) return;
+  if (reply.elements[0].text == "fresh") Check(key, reply.elements[1].text, least);
+  if (reply.elements[2].kind == Reply::Kind::kText) Store(group, key, reply.elements[2].text);
 }
 
 // Reads the database now, and takes its time. Some holders die.

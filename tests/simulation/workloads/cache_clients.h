@@ -30,6 +30,9 @@ class CacheClients {
 
   void Repeat(Action action, Time pause_max);
   void Read();
+  void ReadMany();
+  void Check(const std::string& key, const std::string& value, uint64_t least);
+  void OnLeased(size_t group, const std::string& key, const Reply& reply, uint64_t least);
   void Store(size_t group, const std::string& key, const std::string& token);
   void Invalidate();
   void Rename();

@@ -26,9 +26,10 @@ struct Limits {
   uint64_t snapshot_chunk_bytes = kNone;
   uint64_t window_bytes = kNone;  // Entries kept in memory for lagging followers.
   uint64_t catch_up_bytes = kNone;
-  uint64_t append_bytes = kNone;  // The entries in one message.
+  uint64_t append_bytes = kNone;  // The entries in one message, and the commands in one entry.
   uint64_t slot_slice_bytes = kNone;
   uint64_t small_value_bytes = kNone;  // A transaction fetches larger values in pieces.
+  bool proves_small_reads = false;     // Followers repeat reads of any size.
 };
 
 struct Plan {

@@ -90,7 +90,7 @@ struct Batched : Leader {
     PutBatchHeader({}, batch);
     uint32_t index = 0;
     for (const std::vector<std::string>& commands : clients) {
-      PutBatchCaller({}, BatchWants::kRepliesAndAges, batch);
+      PutBatchCaller({}, {BatchWants::kRepliesAndAges}, batch);
       for (const std::string& text : commands) {
         std::string command;
         resp::Writer writer(command, 2);

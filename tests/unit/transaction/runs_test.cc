@@ -3,6 +3,7 @@
 
 #include <deque>
 
+#include "base/field_codec.h"
 #include "server/call/command.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
@@ -79,7 +80,7 @@ struct Served {
     PutBatchHeader(TakeBatchHeader(in), out);
     for (BatchResult result : results) {
       Caller caller;
-      if (IsAtBatchCaller(in)) CHECK(TakeBatchCaller(in, caller) == wants);
+      if (IsAtBatchCaller(in)) CHECK(TakeBatchCaller(in, caller).wants == wants);
       result.index = TakeBatchCommand(in).index;
       result.term = term;
       PutBatchResult(result, out);
@@ -146,6 +147,40 @@ TEST_CASE("runs: the reads of all clients share one batch for each node, and tak
   CHECK(first.replies == "*3\r\n:1\r\n:2\r\n:3\r\n");
   CHECK(second.replies == ":7\r\n:2\r\n");
   CHECK(served.coordinator.counts().unlocked_reads == 2);
+  CHECK(served.quiet());
+}
+
+TEST_CASE("runs: a proven read comes from this node's replica, or else again from the leader") {
+  Served served;
+  const auto& client = served.Start({"get b", "strlen c"});
+  std::string proof;
+  base::PutFields(ReadProof{.term = 1}, proof);
+  served.Results(0, Wants::kReplies,
+                 {{.status = BatchResult::Status::kProven, .reply = proof}, ValueOf(":1\r\n")});
+  CHECK(client.replies == "");
+  served.batches.leaders.clear();  // Results looks at this node.
+  SUBCASE("repeated") {
+    served.Results(0, Wants::kRepeatedReplies, {ValueOf(":2\r\n")});
+    CHECK(client.replies == ":2\r\n:1\r\n");
+  }
+  SUBCASE("changed meanwhile") {
+    served.Results(0, Wants::kRepeatedReplies, {kDeclined});
+    // The later read must not stay older than the first.
+    served.Results(0, Wants::kReplies, {ValueOf(":3\r\n"), ValueOf(":4\r\n")});
+    CHECK(client.replies == ":3\r\n:4\r\n");
+  }
+  CHECK(served.quiet());
+}
+
+TEST_CASE("runs: CACHE.GET travels as a read, and a miss alone as a write") {
+  Served served;
+  const auto& client = served.Start({"cache.get b", "cache.get a", "cache.get c"});
+  served.Results(0, Wants::kRepliesAndAges, {ValueOf(":1\r\n"), ValueOf(":9\r\n")});
+  served.Results(1, Wants::kRepliesAndAges, {kDeclined});
+  CHECK(client.replies == ":1\r\n");
+  served.Reply(1, "cache.get a", ":2\r\n");
+  served.Results(0, Wants::kReplies, {ValueOf(":3\r\n")});
+  CHECK(client.replies == ":1\r\n:2\r\n:3\r\n");
   CHECK(served.quiet());
 }
 
