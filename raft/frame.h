@@ -41,14 +41,15 @@ void AppendFrame(const FrameHeader& header, std::string_view payload, std::strin
 size_t BeginFrame(const FrameHeader& header, std::string& out);
 void EndFrame(size_t begin, std::string& out);
 
-// Feed it what the socket delivered, then call Next until it stops returning kFrame.
+// Feed it what the socket delivered, then call Next until it stops returning kFrame. The bytes must
+// stay valid until then, because it copies only the frames that arrive in pieces.
 class FrameReader {
  public:
   enum class Outcome { kFrame, kNeedMore, kCorrupt };
 
   struct Frame {
     FrameHeader header;
-    std::string_view payload;  // Valid until the next Feed.
+    std::string_view payload;  // Valid until the next call of Next.
   };
 
   // A longer payload counts as corrupt, so an unidentified peer cannot make us buffer it.
@@ -57,14 +58,17 @@ class FrameReader {
   // Raises the limit once the peer is identified.
   void set_payload_bytes_max(size_t bytes) { payload_bytes_max_ = bytes; }
 
-  void Feed(std::string_view bytes);
+  void Feed(std::string_view bytes) { input_ = bytes; }
   // After kCorrupt, parsing cannot resume and the caller must close the connection.
   [[nodiscard]] Outcome Next(Frame& frame);
 
  private:
+  void FillBuffer(size_t size);
+
   size_t payload_bytes_max_;
-  std::string buffer_;
-  size_t begin_ = 0;  // Earlier bytes were already returned.
+  std::string_view input_;
+  std::string buffer_;  // The start of a frame, which input_ continues.
+  bool has_returned_buffer_ = false;
   bool corrupt_ = false;
 };
 

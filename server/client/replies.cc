@@ -132,6 +132,10 @@ size_t Replies::TakeFrom(CommandRun& run) {
     if (context_.stats.IsLargeReply(reply.size())) [[unlikely]]
       context_.stats.OnLarge(kLargeReplyLog, *unit.command, ArgsOf(run, unit), reply.size(),
                              session_);
+    if (ends && !unit.discards && joined_.empty() && reply.size() <= kCopiedBytesMax) {
+      ++completed;
+      return OnFilled(queue_.FillWithCopy(reservation, reply));
+    }
     if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax && !has_failed) {
       joined_ = run.TakeReply(unit);
     } else if (!unit.discards) {

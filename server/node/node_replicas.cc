@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/system_random.h"
+#include "server/cluster/peer/send_queue.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
@@ -137,7 +138,8 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   raft::Core::Options& core = options.partition.raft;
   core.catch_up_bytes_max =
       std::clamp<size_t>(LogMemoryOf(settings_) / 8 / partitions, 4 << 10, 256 << 10);
-  core.append_bytes_max = std::min(core.append_bytes_max, core.catch_up_bytes_max);
+  // A larger append would be cut into parts, and joined again.
+  core.append_bytes_max = std::min(SendQueue::kChunkBytes, core.catch_up_bytes_max);
   // Without a log on disk, a partition may need all of wal-memory-size during a snapshot.
   if (!settings_.appendonly && id != kControlGroup) core.window_bytes_max = SIZE_MAX / 2;
   if (const auto* recovered = storage_.FindRecovered(id)) options.recovered = *recovered;

@@ -8,10 +8,22 @@
 
 #include "base/little_endian.h"
 
+// The same hash with the processor's widest instructions. Only the library for x86 has it.
+// NOLINTNEXTLINE(readability-identifier-naming): the library's name.
+extern "C" [[gnu::weak]] uint64_t XXH3_64bits_withSeed_dispatch(const void* bytes, size_t size,
+                                                                uint64_t seed);
+
 namespace storage {
 namespace {
 
 static_assert(std::endian::native == std::endian::little, "the format is written as it lies");
+
+uint64_t ChecksumOfRecord(const char* bytes, size_t size, uint64_t seed) {
+  constexpr size_t kShortBytes = 240;  // The library has no wide path for these.
+  return size > kShortBytes && XXH3_64bits_withSeed_dispatch != nullptr
+             ? XXH3_64bits_withSeed_dispatch(bytes, size, seed)
+             : XXH3_64bits_withSeed(bytes, size, seed);
+}
 
 constexpr size_t kChecksummedFrom = 12;  // After the length and the checksum itself.
 constexpr std::string_view kMagic = "LOOMWAL\n";
@@ -38,7 +50,7 @@ void EncodeRecordHeader(char* at, uint64_t seed, const RecordHeader& header, siz
   Store(at + 20, header.ordinal);
   Store(at + 24, header.term);
   Store(at + 32, header.index);
-  Store(at + 4, static_cast<uint64_t>(XXH3_64bits_withSeed(at + kChecksummedFrom, length, seed)));
+  Store(at + 4, ChecksumOfRecord(at + kChecksummedFrom, length, seed));
 }
 
 }  // namespace
@@ -64,8 +76,7 @@ std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed) {
   if (size == 0 || size > bytes.size()) return std::nullopt;
   const char* at = bytes.data();
   const size_t length = base::GetInteger<uint32_t>(at);
-  if (XXH3_64bits_withSeed(at + kChecksummedFrom, length, seed) !=
-      base::GetInteger<uint64_t>(at + 4)) {
+  if (ChecksumOfRecord(at + kChecksummedFrom, length, seed) != base::GetInteger<uint64_t>(at + 4)) {
     return std::nullopt;
   }
   Record record;

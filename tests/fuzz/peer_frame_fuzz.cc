@@ -156,7 +156,8 @@ std::string ReadRaw(std::string_view wire, size_t piece_bytes) {
   FrameReader reader(kPayloadBytesMax);
   std::string seen;
   for (size_t at = 0; at < wire.size(); at += piece_bytes) {
-    reader.Feed(std::string(wire.substr(at, piece_bytes)));
+    const std::string piece(wire.substr(at, piece_bytes));
+    reader.Feed(piece);
     FrameReader::Frame frame;
     FrameReader::Outcome outcome = FrameReader::Outcome::kNeedMore;
     while ((outcome = reader.Next(frame)) == FrameReader::Outcome::kFrame) {

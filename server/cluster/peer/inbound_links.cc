@@ -28,7 +28,7 @@ InboundLink::InboundLink(const Context& context, Stream stream, std::unique_ptr<
       reader_(kFirstFrameBytesMax) {
   SetPeerOptions(socket_->file_descriptor());
   socket_->PaceHandshake(context.env.loop, SetupKind::kPeerHandshake);
-  (void)socket_->Read(context.env.loop.read_buffer());
+  (void)socket_->Read(context.read_buffer);
 }
 
 void InboundLink::Close() {
@@ -193,6 +193,7 @@ InboundLinks::InboundLinks(const PeerEnvironment& env, const LocalIdentity& iden
                .router = router,
                .clock = clock_,
                .traffic = traffic,
+               .read_buffer = *read_buffer_,
                .on_beat = std::move(on_beat),
                .on_closed = [this](InboundLink& link) { OnClosed(link); }} {}
 

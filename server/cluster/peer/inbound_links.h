@@ -1,9 +1,11 @@
 // Listens on the cluster bus, owns the accepted links, and closes them when they time out.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -27,6 +29,7 @@ class InboundLink final : public Socket::User {
     FrameRouter& router;
     const RunningClock& clock;
     std::map<raft::NodeId, PeerTraffic>& traffic;
+    std::span<char> read_buffer;
     std::function<void(raft::NodeId)> on_beat;  // A heartbeat frame or an announcement arrived.
     // The closed link must stay alive until the end of the event loop iteration.
     std::function<void(InboundLink&)> on_closed;
@@ -104,6 +107,9 @@ class InboundLinks {
   const PeerEnvironment& env_;
   RunningClock clock_;
   uint64_t checked_ms_ = 0;  // On clock_.
+  // Larger than the clients' buffer, so that most frames arrive whole and need no copy.
+  std::unique_ptr<std::array<char, 4 * SendQueue::kChunkBytes>> read_buffer_ =
+      std::make_unique_for_overwrite<std::array<char, 4 * SendQueue::kChunkBytes>>();
   const InboundLink::Context context_;
   std::vector<std::unique_ptr<InboundLink>> links_;  // Oldest first.
   std::vector<std::unique_ptr<InboundLink>> closed_;

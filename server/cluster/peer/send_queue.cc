@@ -10,6 +10,10 @@
 namespace server {
 
 std::string& SendQueue::BeginBulk(const raft::FrameHeader& header) {
+  if (open_.size() >= kChunkBytes * 3 / 4) {
+    runs_.emplace_back().bytes.swap(open_);
+    open_.reserve(kChunkBytes);
+  }
   header_ = header;
   frame_begin_ = raft::BeginFrame(header, open_);
   return open_;
@@ -17,14 +21,12 @@ std::string& SendQueue::BeginBulk(const raft::FrameHeader& header) {
 
 void SendQueue::EndBulk() {
   const size_t size = open_.size() - frame_begin_;
-  const bool splits = frame_begin_ != 0 && open_.size() > kChunkBytes;
-  if (splits) runs_.push_back({open_.substr(0, frame_begin_)});
   if (size <= 2 * kChunkBytes) {
     raft::EndFrame(frame_begin_, open_);
-    if (splits) open_.erase(0, frame_begin_);
     bulk_bytes_ += size;
     return;
   }
+  if (frame_begin_ != 0) runs_.push_back({open_.substr(0, frame_begin_)});
   runs_.push_back({.bytes = std::exchange(open_, {}),
                    .large = header_,
                    .begin = frame_begin_ + raft::kFramePrefixBytes + raft::kFrameHeaderBytes});
@@ -34,9 +36,13 @@ void SendQueue::EndBulk() {
 
 bool SendQueue::Take(std::string& out) {
   out.clear();
-  std::swap(out, urgent_);
+  if (!urgent_.empty()) std::swap(out, urgent_);
+  const auto take = [&out](std::string& frames) {
+    if (out.empty()) return out.swap(frames);
+    out += frames;
+  };
   if (runs_.empty()) {
-    out += open_;
+    take(open_);
     open_.clear();
     bulk_bytes_ = 0;
     return !out.empty();
@@ -51,7 +57,7 @@ bool SendQueue::Take(std::string& out) {
     bulk_bytes_ += run.size();
     if (run.size() != 0) return true;
   } else {
-    out += run.bytes;
+    take(run.bytes);
   }
   runs_.pop_front();
   return true;

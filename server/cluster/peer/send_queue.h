@@ -29,7 +29,7 @@ class SendQueue {
   void EndBulk();
 
   // Replaces `out` with the next bytes to write: all urgent frames, and whole bulk frames up to
-  // about kChunkBytes. Returns false if the queue is empty.
+  // three times kChunkBytes. Returns false if the queue is empty.
   bool Take(std::string& out);
 
   size_t bytes() const { return urgent_.size() + bulk_bytes_; }

@@ -24,7 +24,7 @@ bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
 Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
                                   bool nested) {
   if (!state_.started() || replacing_) return Admission::kLoading;
-  if (entry_.large() && !nested) [[unlikely]]
+  if (entry_.full() && !nested) [[unlikely]]
     entry_.Seal();
   const raft::Replica& replica = state_.replica();
   // serving() is stale if leadership was lost earlier in this event loop iteration.

@@ -57,7 +57,8 @@ void EffectBatch::Reserve(size_t size) {
 
 void EffectBatch::BeginEffect(int database, size_t size, int64_t now_ms) {
   if (empty()) {
-    bytes_.reserve(last_taken_bytes_ + last_taken_bytes_ / 4);
+    const size_t expected = std::max(last_taken_bytes_, std::min(size, kPieceBytes / 2));
+    bytes_.reserve(expected + std::min(expected, kExpectedBytesMax) / 4);
     bytes_.push_back(kVersion);
     bytes_.append(reinterpret_cast<const char*>(&now_ms), sizeof now_ms);
   }

@@ -37,7 +37,9 @@ KeyScope KeyScopeOf(const PartitionState& state, bool any_slot) {
     element = *target->list().At(MovesToFront(effect) ? 0 : target->list().size() - 1, digits);
   }
   // The command was admitted with room for its own size only.
-  if (entry.large() || 2 * EffectBytesMax(effect) + element.size() > entry.BytesLeft())
+  constexpr size_t kLargeEntryBytes = 64 << 20;
+  if (entry.bytes() > kLargeEntryBytes ||
+      2 * EffectBytesMax(effect) + element.size() > entry.BytesLeft())
     return false;
   for (const auto& part : SplitMove(*row, effect, element)) entry.Add(database, part);
   return true;

@@ -26,8 +26,8 @@ class OpenEntry {
   bool empty() const { return batch_.empty() && !unlogged_changes_; }
   // Returns the index of the last command that changed data, or a later index.
   raft::Index last_write() const { return index_ - (empty() ? 1 : 0); }
-  // Whether the next command should begin a new entry.
-  bool large() const { return batch_.bytes() > kUsualBytesMax; }
+  // Whether admitting the next command begins a new entry.
+  bool full() const { return batch_.bytes() > state_.options().full_entry_bytes; }
   size_t BytesLeft() const {
     return logs_effects_ ? bytes_max_ - std::min(batch_.bytes(), bytes_max_) : SIZE_MAX;
   }
@@ -68,8 +68,6 @@ class OpenEntry {
   void FollowLog();
 
  private:
-  static constexpr size_t kUsualBytesMax = 64 << 20;
-
   PartitionState& state_;
   const size_t bytes_max_;
   bool logs_effects_;

@@ -177,7 +177,7 @@ bool MayContinue(const PartitionCall& call, const Command& next, Partition& part
                  size_t reply_bytes) {
   constexpr size_t kReplyBytesMax = 16 << 10;
   return reply_bytes < kReplyBytesMax && !partition.key_waits().has_changed() &&
-         !partition.entry().large() &&
+         !partition.entry().full() &&
          partition.Admit(next, call.caller.stale, partition.monotonic_ms()) == Admission::kYes;
 }
 
@@ -185,8 +185,10 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
   std::string replies;
   size_t count = 0;
   Gate last;
+  const raft::Index index = partition.entry().index();
   for (const PartitionCall::Step& step : call.steps) {
     if (count > 0 && !MayContinue(call, *step.command, partition, replies.size())) break;
+    assert(partition.entry().index() == index);  // One receipt stands for all scripts.
     Savepoint savepoint(partition);
     const size_t begin = replies.size();
     resp::Writer writer(replies, call.caller.resp_version);

@@ -33,6 +33,7 @@ struct PartitionOptions {
   uint64_t hash_seed = 0;
   uint64_t random_seed = 0;
   size_t entry_bytes_max = 0;           // 0: the largest possible size.
+  size_t full_entry_bytes = 48 << 10;   // An entry that fits one frame is copied less often.
   bool log_effects = true;              // False for a single server without files.
   bool reads_by_round = false;          // read-consistency readindex; see set_reads_by_round.
   storage::Thresholds thresholds;       // See set_thresholds.

@@ -87,8 +87,10 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   StepReply reply{.event_classes = partition_.notifier().event_classes(),
                   .extended = request.extended};
   // Admission may evict, so it precedes the check of the watched keys.
-  if (wanted.claim.writes && partition_.CanPropose())
+  if (wanted.claim.writes && partition_.CanPropose()) {
     reply.error = MakeRoom(wanted.claim.keys.size());
+    if (!partition_.CanPropose()) return AbortedStep();  // The evictions have filled the log.
+  }
   // As in Redis, an admitted command may exceed maxmemory. Its own pieces must not stop it.
   if (reply.error == kOutOfMemoryError && (wanted.staged || !wanted.pieces.empty()))
     reply.error.clear();

@@ -182,6 +182,7 @@ void NodeMachine::Adjust(server::HostOptions& options) {
   Lower(core.window_bytes_max, limits.window_bytes);
   Lower(core.catch_up_bytes_max, limits.catch_up_bytes);
   Lower(core.append_bytes_max, limits.append_bytes);
+  Lower(options.partition.full_entry_bytes, limits.append_bytes);
   // The registry may have changed again by the time that a shard opens the replica.
   if (const auto* group = registry_ ? registry_->PlacementOf(options.partition.id) : nullptr)
     foundings_.try_emplace({options.partition.id, core.id}, group->founding.revision);

@@ -16,6 +16,7 @@ Plan PlanOfRig(const RigShape& shape) {
   if (shape.mode == ServerMode::kSingle) plan.traits = {"single"};
   if (shape.mode == ServerMode::kForwarding) plan.traits = {"forwarding"};
   if (shape.mode == ServerMode::kOneRedis) plan.traits = {"forwarding", "one-redis"};
+  plan.settings["enable-debug-command"] = "yes";
   plan.hardware.sync_max = 200;
   plan.network.delay_max = plan.network.delay_min;  // A pipeline arrives in one piece.
   return plan;

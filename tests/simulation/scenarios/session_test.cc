@@ -21,6 +21,17 @@ TEST_CASE("session: input may be cut at any byte") {
   }
 }
 
+TEST_CASE("session: a transaction stays one entry around a command that is admitted within it") {
+  SessionRig rig;
+  auto& client = rig.Connect();
+  CHECK(rig.Ask(client, "SET a 1") == "+OK|");
+  const raft::Index before = rig.host(0).core().last().index;
+  const std::string reply = rig.Ask(
+      client, "MULTI;SETNX big " + std::string(60'000, 'v') + ";DEBUG OBJECT a;INCR a;EXEC");
+  CHECK(reply.find("*3|:1|+Value at") != std::string::npos);
+  CHECK(rig.host(0).core().last().index == before + 1);
+}
+
 TEST_CASE("session: commands wait for the CONFIG SET before them") {
   SessionRig rig({.mode = ServerMode::kCluster, .threads = 2, .partitions = 2});
   auto& client = rig.Connect(1);
