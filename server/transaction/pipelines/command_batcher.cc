@@ -233,7 +233,7 @@ void CommandBatcher::Take(CommandBatch& batch, const BatchResult& result) {
       result.status == Result::kRan ? !run->batches.rechecks : HasFailed(result.status);
   if (has_reply && result.reply.empty()) return;
   const bool is_proven = result.status == Result::kProven;
-  if (is_proven && (!run->batches.uses_replicas || run->batches.rechecks || entry.repeats)) return;
+  if (is_proven && (!run->batches.uses_replicas || entry.repeats)) return;
   RunPiece& piece = *std::exchange(entry.piece, nullptr);
   if (is_proven) {
     RepeatOnReplica(run, piece, result);
@@ -299,6 +299,7 @@ void CommandBatcher::OnAllAnswered(const RunPtr& run) {
     if (!std::ranges::all_of(KeepPrefix(*run), predates) && !run->batches.rechecks) {
       // If nothing has changed by then, all values were current between the two rounds.
       run->batches.rechecks = true;
+      run->batches.uses_replicas = false;
       ++context_.counts.rechecked_reads;
       return Append(run, BatchWants::kAges);
     }
