@@ -57,7 +57,7 @@ TEST_CASE("released bytes: a report on keys") {
   const Tally tally{"k", 2, true, 3, 4, 5, 6, 7, 8};
   const TrackingOptions options{2, true, false, 3, 4, 5, {6}};
   const TrackingResult tracking{options, true, 7, {3, 4}, {5, 6}, {7, 8}, 1, 2, {tally}, {}};
-  KeyReport report{{1, 2, 3, 4, {5}}, 6, 7, 8, 9, {tally}, {}, {tally, tally}, tracking};
+  KeyReport report{{1, 2, 3, 4, {5}}, 6, 7, 8, 9, {tally}, {}, {tally, tally}, tracking, {}};
   const std::string row = U32(1) + "k" + U32(2) + U8(1) + Wire<double>(3, 4, 5, 6, 7, 8);
   const std::string bytes = U8(1) + Wire<double>(1, 2, 3, 4, 5) +
                             std::string(12 * sizeof(double), '\0') + Wire<double>(6, 7, 8, 9) +
