@@ -7,6 +7,14 @@
 #include "storage/keyspace/undo_log.h"
 
 namespace server {
+namespace {
+
+// Committed entries count too, so that a follower can check a ReadProof.
+raft::Index IndexOfChange(const EntryApplier& applier, const OpenEntry& entry) {
+  return applier.applying() ? applier.index() : entry.index();
+}
+
+}  // namespace
 
 Partition::Partition(const Options& options, PartitionOwner& owner, CommandServices& services)
     : state_(options),
@@ -93,7 +101,7 @@ void Partition::OnChange(int database, const storage::HashedKey& key) {
     if (running == nullptr || running->command->verb() != Verb::kLeaseKey)
       notifier_.OnKeyEvent(KeyEvent::kNew, "new", database, key.key);
   }
-  gates_.hazards().Wrote(key.hash, written_index());
+  gates_.hazards().Wrote(key.hash, IndexOfChange(applier_, entry_));
   execution_.OnChange(database, key);
   if (notifier_.tracking() || !watches_.list().empty() || !key_waits_.empty()) [[unlikely]] {
     const Request* running = execution_.running();
@@ -113,7 +121,7 @@ void Partition::OnClear(int database) {
   const auto exists = [&](std::string_view key) {
     return keyspace().database(database).Find(keyspace().Hash(key)) != nullptr;
   };
-  gates_.hazards().WroteAll(written_index());
+  gates_.hazards().WroteAll(IndexOfChange(applier_, entry_));
   if (DigestTask* task = digests_.task()) task->walk().BeforeClear(database);
   if (ChangeListener* listener = entry_.listener()) listener->OnClear(database);
   key_waits_.DatabaseChanged(database, exists);

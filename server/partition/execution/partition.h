@@ -105,11 +105,6 @@ class Partition final : private storage::ChangeObserver {
     return applier_.applying() ? applier_.uncommitted_index() : entry_.index();
   }
 
-  // The same, but also for a committed entry.
-  raft::Index written_index() const {
-    return applier_.applying() ? applier_.index() : entry_.index();
-  }
-
   PartitionState state_;
   OpenEntry entry_;
   KeyNotifier notifier_;

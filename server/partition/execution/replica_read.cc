@@ -4,7 +4,6 @@
 
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
-#include "server/partition/replica/replica_id.h"
 
 namespace server {
 namespace {
@@ -83,19 +82,16 @@ bool IsWorthProof(ReplicaUse use, const Command& command, size_t reply_bytes) {
 // The hazard table may lack the writes of earlier terms. A follower that has applied an entry of
 // this term has them all.
 std::optional<ReadProof> ProveRead(Partition& partition, const Request& request,
-                                   raft::NodeId node) {
+                                   const raft::Progress& follower) {
   const PartitionState& state = partition.state();
   if (!state.serving()) return std::nullopt;
   const raft::Core& core = state.core();
-  const auto follower = std::ranges::find_if(
-      core.followers(), [node](const raft::Progress& each) { return NodeOf(each.id) == node; });
-  if (follower == core.followers().end() || !core.configuration().IsVoter(follower->id))
-    return std::nullopt;
-  const raft::Index told = std::min(follower->told_commit, follower->match);
+  if (!core.configuration().IsVoter(follower.id)) return std::nullopt;
+  const raft::Index told = std::min(follower.told_commit, follower.match);
   const raft::Index written = LastWriteOf(partition, request);
   if (written > told || state.TermAt(told) != core.term() || !IsAlikeOnReplicas(partition, request))
     return std::nullopt;
-  return ReadProof{.replica = follower->id,
+  return ReadProof{.replica = follower.id,
                    .term = core.term(),
                    .written = written,
                    .commit = core.commit(),

@@ -24,9 +24,10 @@ bool IsFreshRead(const Partition& partition, const Request& request, int64_t now
 // Whether it pays to make a reply of that size twice.
 bool IsWorthProof(ReplicaUse use, const Command& command, size_t reply_bytes);
 
-// On the leader, after the request has run and changed nothing. Returns nullopt unless the replica
-// on `node` has been told to apply the last writes of its keys.
-std::optional<ReadProof> ProveRead(Partition& partition, const Request& request, raft::NodeId node);
+// On the leader, after the request has run and changed nothing. Returns nullopt unless the follower
+// has been told to apply the last writes of its keys.
+std::optional<ReadProof> ProveRead(Partition& partition, const Request& request,
+                                   const raft::Progress& follower);
 
 // On the follower. Counts nothing and notifies nobody, because the leader has. Returns false if it
 // cannot give the leader's reply; the caller must then discard what was written.

@@ -13,6 +13,7 @@
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/replica_read.h"
 #include "server/partition/host/reply_congestion.h"
+#include "server/partition/replica/replica_id.h"
 
 namespace server {
 namespace {
@@ -211,7 +212,12 @@ void CommandBatchRunner::Repeat(const Parsed& next, const Client& client) {
 bool CommandBatchRunner::ReplaceByProof(Partition& partition, ReplicaUse use, size_t reply_begin) {
   const std::string_view reply = std::string_view(results_).substr(reply_begin);
   if (!IsWorthProof(use, *request_.command, reply.size()) || resp::IsError(reply)) return false;
-  const std::optional<ReadProof> proof = ProveRead(partition, request_, header_.sender.node);
+  const auto& followers = partition.state().core().followers();
+  const auto sender = std::ranges::find_if(followers, [this](const raft::Progress& each) {
+    return NodeOf(each.id) == header_.sender.node;
+  });
+  if (sender == followers.end()) return false;
+  const std::optional<ReadProof> proof = ProveRead(partition, request_, *sender);
   if (!proof) return false;
   results_.resize(reply_begin);
   base::PutFields(*proof, results_);

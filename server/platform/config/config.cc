@@ -7,7 +7,6 @@
 #include <map>
 #include <system_error>
 
-#include "base/ascii.h"
 #include "server/platform/config/adapted_values.h"
 #include "server/platform/config/conflicts.h"
 #include "server/platform/config/glob.h"
@@ -80,18 +79,6 @@ bool IsDefault(const Setting& setting, const Settings& settings) {
 }
 
 int64_t ClampHz(int64_t hz) { return std::clamp<int64_t>(hz, 1, 500); }  // As Redis does.
-
-// Release 0.2.0 has ignored availability-zone, so a configuration may have both names.
-void PreferNodeZone(std::initializer_list<std::vector<Directive>*> sources) {
-  const auto names = [](std::string_view name) {
-    return [name](const Directive& each) { return base::EqualsIgnoreCase(each.args[0], name); };
-  };
-  const auto has_node_zone = [&](const std::vector<Directive>* source) {
-    return std::ranges::any_of(*source, names("node-zone"));
-  };
-  if (std::ranges::none_of(sources, has_node_zone)) return;
-  for (std::vector<Directive>* source : sources) std::erase_if(*source, names("availability-zone"));
-}
 
 }  // namespace
 

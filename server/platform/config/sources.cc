@@ -217,4 +217,15 @@ std::string FillFromEnvironment(std::span<const std::string> environment, Settin
   return {};
 }
 
+void PreferNodeZone(std::initializer_list<std::vector<Directive>*> sources) {
+  const auto names = [](std::string_view name) {
+    return [name](const Directive& each) { return base::EqualsIgnoreCase(each.args[0], name); };
+  };
+  const auto has_node_zone = [&](const std::vector<Directive>* source) {
+    return std::ranges::any_of(*source, names("node-zone"));
+  };
+  if (std::ranges::none_of(sources, has_node_zone)) return;
+  for (std::vector<Directive>* source : sources) std::erase_if(*source, names("availability-zone"));
+}
+
 }  // namespace server

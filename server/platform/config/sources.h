@@ -40,4 +40,8 @@ tl::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::stri
 // Returns the error, or an empty string.
 std::string FillFromEnvironment(std::span<const std::string> environment, Settings& settings);
 
+// Drops availability-zone if any source has node-zone. Release 0.2.0 has ignored the former, so a
+// configuration may have both.
+void PreferNodeZone(std::initializer_list<std::vector<Directive>*> sources);
+
 }  // namespace server
