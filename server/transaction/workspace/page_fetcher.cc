@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/parse_number.h"
 #include "resp/reply_size.h"
+#include "resp/reply_type.h"
 #include "server/commands/keys/scan_cursor.h"
 #include "server/transaction/coordinator/rewrites.h"
 
@@ -109,9 +109,8 @@ size_t PageFetcher::Accept(uint32_t partition, const std::vector<std::string>& r
     const std::string_view reply = replies[index++];
     if (!probe.counts) {
       bytes += AcceptPage(probe.page, reply);
-    } else if (reply.starts_with(':')) {
-      copies_.key_counts[probe.page.database] +=
-          base::ParseNumber<uint64_t>(reply.substr(1, reply.size() - 3)).value_or(0);
+    } else {
+      copies_.key_counts[probe.page.database] += resp::IntegerOf<uint64_t>(reply).value_or(0);
     }
   }
   return bytes;
