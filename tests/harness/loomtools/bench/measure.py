@@ -41,6 +41,19 @@ def cpu_seconds(system: Fleet | Server) -> float:
     return seconds
 
 
+def user_and_kernel_ticks(fleet: Fleet) -> tuple[int, int]:
+    """The kernel samples these, so only their proportion over a second or more is of use."""
+    stats = [pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
+             for node in fleet.servers]
+    return sum(int(stat[11]) for stat in stats), sum(int(stat[12]) for stat in stats)
+
+
+def kernel_share(fleet: Fleet, before: tuple[int, int]) -> float:
+    """Of the CPU time since `user_and_kernel_ticks` has returned `before`."""
+    user, kernel = (now - then for now, then in zip(user_and_kernel_ticks(fleet), before))
+    return kernel / max(user + kernel, 1)
+
+
 def _process_seconds(pid: int) -> float:
     """Reads the clock of clock_getcpuclockid(3). It counts nanoseconds, whereas /proc counts in steps of 10 ms."""
     return time.clock_gettime(~pid << 3 | 2)
@@ -60,8 +73,10 @@ def quiet_cpu_seconds(fleet: Fleet) -> float:
 def with_all_cpu(fleet: Fleet, run: Callable[[], Sample]) -> Sample:
     """Like `with_cpu`, but includes the work that the run leaves behind, and excludes what earlier ones left."""
     before = quiet_cpu_seconds(fleet)
+    ticks = user_and_kernel_ticks(fleet)
     sample = run()
     sample["cpu_us"] = (quiet_cpu_seconds(fleet) - before) * 1e6 / sample["operations"]
+    sample["kernel_us"] = sample["cpu_us"] * kernel_share(fleet, ticks)
     return sample
 
 

@@ -65,5 +65,5 @@ def _over_tls(test: str, options: argparse.Namespace, fleet: Deployment) -> meas
     run(TLS_CLIENTS)  # The first handshakes of a process cost more.
     requests = options.scaled(TLS_REQUESTS)
     handshakes_us, sample = run(TLS_CLIENTS)["cpu_us"] * TLS_CLIENTS, run(TLS_CLIENTS + requests)
-    return measure.Sample(rps=sample["rps"], p99=sample["p99"],
+    return measure.Sample(rps=sample["rps"], p99=sample["p99"], kernel_us=sample["kernel_us"],
                           cpu_us=(sample["cpu_us"] * sample["operations"] - handshakes_us) / requests)

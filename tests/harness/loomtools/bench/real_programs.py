@@ -53,9 +53,13 @@ class Program:
                     raise RuntimeError(f"{self.file} did not reach its {mark.decode()}: {log.read()[-2000:]}")
                 return time.monotonic(), measure.cpu_seconds(fleet)
 
-            (began, used), (ended, total) = reach(b"start"), reach(b"end")
+            began, used = reach(b"start")
+            ticks = measure.user_and_kernel_ticks(fleet)
+            ended, total = reach(b"end")
         count = share * len(ports)
-        return measure.Sample(rps=count / (ended - began), cpu_us=(total - used) * 1e6 / count)
+        cpu_us = (total - used) * 1e6 / count
+        return measure.Sample(rps=count / (ended - began), cpu_us=cpu_us,
+                              kernel_us=cpu_us * measure.kernel_share(fleet, ticks))
 
 
 def _bullmq(queue: str) -> Program:

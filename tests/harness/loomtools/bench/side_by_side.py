@@ -1,8 +1,10 @@
 """Measures rows of work on each build and on the peers in one run, and prints a line for each row and system."""
 
 import argparse
+import contextlib
 import dataclasses
 import functools
+import re
 import subprocess
 import sys
 import tempfile
@@ -11,7 +13,7 @@ from typing import Any
 
 from .. import real_redis, resp
 from ..deployment import Deployment
-from . import measure, peers
+from . import measure, peers, profile
 from .overhead import Contestants, Fleets, Samples
 from .table import Table, show_goal, show_ratio
 
@@ -118,7 +120,9 @@ def _start(systems: Contestants, setup: Setup, others: dict[str, str]) -> None:
 
 def _run(options: argparse.Namespace, row: Row, system: str, fleet: Deployment) -> measure.Sample:
     try:
-        return row.run(options, fleet)
+        is_profiled = options.profile and re.search(options.profile, system, re.IGNORECASE)
+        with profile.profiled(fleet, f"{row.name} on {system}") if is_profiled else contextlib.nullcontext():
+            return row.run(options, fleet)
     except (OSError, RuntimeError, subprocess.SubprocessError, resp.ReplyError) as error:
         raise RunFailed(f"{row.name} has failed on {system}: {error}") from error
 
@@ -132,6 +136,7 @@ def _show(table: Table, row: Row, found: dict[str, Samples], fleets: Fleets, oth
         table.line({"work": row.name, "system": name, "partitions": partitions_of(fleets[name]),
                     "ops/s": sample["rps"], "p99 ms": sample.get("p99"), "worst ms": sample.get("max"),
                     "errors": sample.get("errors"), "CPU us/op": sample["cpu_us"],
+                    "in the kernel": sample.get("kernel_us"),
                     f"against {others[-1]}": show_ratio(to_peer, None if row.against else goal),
                     "against its own": f"{row.against.name}: {show_ratio(ratio, goal)}" if row.against else "",
                     "goal": show_goal(goal)})
