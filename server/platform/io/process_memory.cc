@@ -5,14 +5,17 @@
 #else
 #include <malloc.h>
 #endif
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
 
 #include "base/mapped_bytes.h"
+#include "base/parse_number.h"
 #include "server/platform/logging/logging.h"
 
 #ifdef LOOM_JEMALLOC
@@ -29,13 +32,16 @@ const char* malloc_conf =
 
 namespace server {
 
+// A node with a memory limit calls this in each tick, where opening the file would cost the most.
 uint64_t ResidentBytes() {
-  std::ifstream file("/proc/self/statm");
-  uint64_t total = 0;
-  uint64_t resident = 0;
-  if (!(file >> total >> resident))
-    return ReadAllocatorMemory().resident;  // No descriptor is free.
-  return resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+  static const int file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  std::array<char, 128> text;
+  const ssize_t size = pread(file, text.data(), text.size(), 0);
+  std::string_view pages(text.data(), static_cast<size_t>(std::max<ssize_t>(size, 0)));
+  pages.remove_prefix(pages.find(' ') + 1);  // The resident ones follow the mapped ones.
+  const auto resident = base::ParseNumber<uint64_t>(pages.substr(0, pages.find(' ')));
+  if (!resident) return ReadAllocatorMemory().resident;  // No descriptor was free.
+  return *resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
 #ifdef LOOM_JEMALLOC
