@@ -198,6 +198,12 @@ std::optional<size_t> Socket::TryWriteEncrypted(std::string_view bytes) {
   return taken;
 }
 
+// Returns nothing if the bytes must take the usual way. Otherwise the result must be sent next.
+std::string Socket::EncryptForBatch(std::string_view bytes) {
+  const bool may_encrypt = ready_ && encrypted_bytes_ == 0 && bytes.size() <= kRecordBytes;
+  return may_encrypt && session_->Encrypt(bytes) ? session_->TakeOutput() : std::string();
+}
+
 // uv_try_write would use write(), which takes a detour through the kernel's file layer.
 std::optional<size_t> Socket::TryWriteRaw(std::string_view bytes) {
   if (stream_->write_queue_size != 0) return 0;

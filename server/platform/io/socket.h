@@ -82,6 +82,7 @@ class Socket {
   void OnResult(ssize_t result, const char* bytes);
   std::optional<size_t> TryWriteRaw(std::string_view bytes);
   std::optional<size_t> TryWriteEncrypted(std::string_view bytes);
+  std::string EncryptForBatch(std::string_view bytes);
   void Deliver(std::string_view bytes);
   void QueueHandshake();
   void ContinueHandshake();

@@ -94,17 +94,21 @@ void SocketBatch::Receive() {
 }
 
 void SocketBatch::Send(Socket& socket, std::string_view bytes) {
-  if (!ring_ || socket.encrypted() || socket.stream_->write_queue_size != 0) return;
+  if (!ring_ || socket.stream_->write_queue_size != 0) return;
   if (std::ranges::find(sending_, &socket, &Sending::socket) != sending_.end()) return;
-  sending_.push_back({&socket, bytes.substr(0, kBatchSendBytesMax)});
+  std::string encrypted = socket.encrypted() ? socket.EncryptForBatch(bytes) : std::string();
+  if (socket.encrypted() && encrypted.empty()) return;
+  sending_.push_back({&socket, bytes.substr(0, kBatchSendBytesMax), std::move(encrypted)});
   if (sending_.size() == kSocketsMax) FinishSending();
 }
 
 void SocketBatch::FinishSending() {
   // For one socket, the caller's own system call is cheaper.
-  if (sending_.size() < 2) return sending_.clear();
+  if (sending_.empty() || (sending_.size() == 1 && sending_[0].encrypted.empty()))
+    return sending_.clear();
   for (size_t i = 0; i < sending_.size(); ++i) {
-    const auto& [socket, bytes] = sending_[i];
+    const auto& [socket, plain, encrypted] = sending_[i];
+    const std::string_view bytes = encrypted.empty() ? plain : std::string_view(encrypted);
     io_uring_sqe* operation = io_uring_get_sqe(ring_.get());
     io_uring_prep_send(operation, socket->file_descriptor(), bytes.data(), bytes.size(),
                        MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -113,8 +117,12 @@ void SocketBatch::FinishSending() {
   Results sent;
   Submit(static_cast<unsigned>(sending_.size()), sent);
   for (size_t i = 0; i < sending_.size(); ++i) {
-    const int size = sent[i].value_or(0);
-    if (size > 0) sending_[i].socket->user_.OnBatchSent(static_cast<size_t>(size));
+    auto& [socket, plain, encrypted] = sending_[i];
+    const auto size = static_cast<size_t>(std::max(sent[i].value_or(0), 0));
+    const size_t taken = encrypted.empty() ? size : plain.size();
+    // Encrypted bytes cannot be taken back. Reading detects a broken connection.
+    if (size < encrypted.size()) (void)socket->Send(std::move(encrypted), size, /*done=*/nullptr);
+    if (taken > 0) socket->user_.OnBatchSent(taken);
   }
   sending_.clear();
 }

@@ -38,8 +38,7 @@ class SocketBatch {
   bool active() const { return ring_ != nullptr; }
 
   // Attempts to send `bytes`, which must stay valid until FinishSending. Socket::User::OnBatchSent
-  // reports what has left. The caller writes the rest as usual, and so learns of errors. TLS
-  // sockets are skipped.
+  // reports what has left. The caller writes the rest as usual, and so learns of errors.
   void Send(Socket& socket, std::string_view bytes);
   void FinishSending();
 
@@ -55,6 +54,7 @@ class SocketBatch {
   struct Sending {
     Socket* socket;
     std::string_view bytes;
+    std::string encrypted = {};  // With TLS, it is sent instead.
   };
 
   SocketBatch(EventLoop& loop, Ring ring);

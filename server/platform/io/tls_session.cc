@@ -24,6 +24,11 @@ int ModeOf(TlsSession::Verify verify) {
   return SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
 }
 
+// Clearing an empty queue takes many times as long as looking at it.
+void ClearOldErrors() {
+  if (ERR_peek_last_error() != 0) ERR_clear_error();
+}
+
 int Bounded(size_t size) { return static_cast<int>(std::min<size_t>(size, INT_MAX)); }
 
 }  // namespace
@@ -61,7 +66,11 @@ void TlsSession::Feed(std::string_view bytes) {
 
 TlsSession::Outcome TlsSession::Decrypt(char* out, size_t capacity, size_t& size) {
   size = 0;
-  ERR_clear_error();
+  // A read that finds nothing costs nearly as much as one that decrypts a short record.
+  if (ready() && BIO_ctrl_pending(SSL_get_rbio(ssl_.get())) == 0 &&
+      SSL_has_pending(ssl_.get()) == 0)
+    return Outcome::kNeedMore;
+  ClearOldErrors();
   const int result = SSL_read(ssl_.get(), out, Bounded(capacity));
   if (result > 0) {
     size = static_cast<size_t>(result);
@@ -99,7 +108,7 @@ std::string TlsSession::Explain(unsigned long code) const {
 }
 
 bool TlsSession::Encrypt(std::string_view bytes) {
-  ERR_clear_error();
+  ClearOldErrors();
   while (!bytes.empty()) {
     const int written = SSL_write(ssl_.get(), bytes.data(), Bounded(bytes.size()));
     if (written <= 0) {
