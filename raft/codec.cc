@@ -15,7 +15,8 @@ namespace {
 //   1 PreVoteReply     term u64 | granted u8
 //   2 VoteRequest      term u64 | last (position) | forced u8
 //   3 VoteReply        term u64 | granted u8
-//   4 Append           term u64 | prev (position) | commit u64 | round u64 | count u32 | entries
+//   4 Append           term u64 | prev (position) | commit u64 | round u64 | count u32 | entries |
+//                      replicated u64, unless it is 0
 //   5 AppendReply      term u64 | round u64 | rejected u8 | match u64 | prev u64 | hint (position)
 //   6 Heartbeat        term u64 | commit u64 | round u64
 //   7 HeartbeatReply   term u64 | round u64 | last u64
@@ -65,17 +66,18 @@ void VisitFields(M& m, const auto& visit) {
   }
 }
 
-void Put(const auto& field, std::string& out) { base::PutFields(field, out); }
-void Put(Bounded<const uint64_t> field, std::string& out) { Put(field.number, out); }
-void Put(const Position& at, std::string& out) { Put(std::tie(at.term, at.index), out); }
-void Put(const Configuration& members, std::string& out) { Put(EncodeConfiguration(members), out); }
+void Put(const auto& field, base::Rope& out) { base::PutFields(field, out.own()); }
+void Put(Bounded<const uint64_t> field, base::Rope& out) { Put(field.number, out); }
+void Put(const Position& at, base::Rope& out) { Put(std::tie(at.term, at.index), out); }
+void Put(const Configuration& members, base::Rope& out) { Put(EncodeConfiguration(members), out); }
 
-void Put(const Payload& payload, std::string& out) {
+void Put(const Payload& payload, base::Rope& out) {
   assert(!payload || payload->size() <= UINT32_MAX);
-  Put(payload ? std::string_view(*payload) : std::string_view(""), out);
+  Put(static_cast<uint32_t>(payload ? payload->size() : 0), out);
+  if (payload) out.Append(payload);
 }
 
-void Put(const std::vector<Entry>& entries, std::string& out) {
+void Put(const std::vector<Entry>& entries, base::Rope& out) {
   Put(static_cast<uint32_t>(entries.size()), out);
   for (const Entry& entry : entries) {
     Put(std::tie(entry.term, entry.kind), out);
@@ -126,6 +128,7 @@ std::optional<Message> DecodeAs(uint8_t kind, base::Reader& in) {
     if constexpr (std::is_same_v<decltype(m), Append>) {
       Index index = m.prev.index;
       for (Entry& entry : m.entries) entry.index = ++index;
+      if (!in.AtEnd() && (m.replicated = in.TakeAtMost(kIndexMax)) == 0) return std::nullopt;
     }
     if (!in.AtEnd()) return std::nullopt;
     return m;
@@ -134,10 +137,19 @@ std::optional<Message> DecodeAs(uint8_t kind, base::Reader& in) {
 
 }  // namespace
 
-void Encode(const Message& message, std::string& out) {
+void Encode(const Message& message, base::Rope& out) {
   const auto put = [&out](const auto&... fields) { (Put(fields, out), ...); };
   put(static_cast<uint8_t>(message.index()), TermOf(message));
   std::visit([&put](const auto& m) { VisitFields(m, put); }, message);
+  if (const auto* append = std::get_if<Append>(&message); append && append->replicated != 0)
+    put(append->replicated);
+}
+
+void Encode(const Message& message, std::string& out) {
+  base::Rope rope;
+  rope.own().swap(out);
+  Encode(message, rope);
+  out = rope.is_flat() ? std::move(rope.own()) : rope.Copy();
 }
 
 std::optional<Message> Decode(std::string_view bytes) {

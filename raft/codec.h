@@ -5,11 +5,13 @@
 #include <string>
 #include <string_view>
 
+#include "base/rope.h"
 #include "raft/core/message.h"
 
 namespace raft {
 
-// Appends the message to `out`.
+// Append the message to `out`. A rope shares the large payloads.
+void Encode(const Message& message, base::Rope& out);
 void Encode(const Message& message, std::string& out);
 
 // Decodes exactly one message. Returns nullopt if the bytes are malformed, or any are left over.

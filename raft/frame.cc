@@ -1,23 +1,21 @@
 #include "raft/frame.h"
 
-#include <xxhash.h>
-
 #include <algorithm>
 #include <cassert>
 #include <utility>
 
 #include "base/field_codec.h"
-
-// The same hash with the processor's widest instructions. Only the library for x86 has it.
-// NOLINTNEXTLINE(readability-identifier-naming): the library's name.
-extern "C" [[gnu::weak]] uint64_t XXH3_64bits_dispatch(const void* bytes, size_t size);
+#include "raft/core/checksum.h"
 
 namespace raft {
 namespace {
 
-uint64_t ChecksumOfFrame(std::string_view body) {
-  return XXH3_64bits_dispatch != nullptr ? XXH3_64bits_dispatch(body.data(), body.size())
-                                         : XXH3_64bits(body.data(), body.size());
+void PutPrefix(size_t body_bytes, uint64_t checksum, char* at) {
+  assert(body_bytes >= kFrameHeaderBytes);
+  assert(body_bytes <= UINT32_MAX);
+  const auto length = static_cast<uint32_t>(body_bytes);
+  std::memcpy(at, &length, sizeof length);
+  std::memcpy(at + sizeof length, &checksum, sizeof checksum);
 }
 
 }  // namespace
@@ -36,13 +34,14 @@ size_t BeginFrame(const FrameHeader& header, std::string& out) {
 }
 
 void EndFrame(size_t begin, std::string& out) {
-  const size_t body = begin + kFramePrefixBytes;
-  assert(out.size() >= body + kFrameHeaderBytes);
-  assert(out.size() - body <= UINT32_MAX);
-  const auto length = static_cast<uint32_t>(out.size() - body);
-  const uint64_t checksum = ChecksumOfFrame(std::string_view(out).substr(body));
-  std::memcpy(out.data() + begin, &length, sizeof length);
-  std::memcpy(out.data() + begin + sizeof length, &checksum, sizeof checksum);
+  const std::string_view body = std::string_view(out).substr(begin + kFramePrefixBytes);
+  PutPrefix(body.size(), Checksum(body), &out[begin]);
+}
+
+void EndFrame(size_t begin, size_t size, base::Rope& out) {
+  if (out.own().size() - begin == size) return EndFrame(begin, out.own());
+  const size_t body_bytes = size - kFramePrefixBytes;
+  PutPrefix(body_bytes, Checksum(out.Pieces(out.size() - body_bytes)), &out.own()[begin]);
 }
 
 void FrameReader::FillBuffer(size_t size) {
@@ -72,7 +71,7 @@ FrameReader::Outcome FrameReader::Next(Frame& frame) {
     input_.remove_prefix(size);
   }
   const std::string_view body = bytes.substr(kFramePrefixBytes, length);
-  corrupt_ = ChecksumOfFrame(body) != base::GetInteger<uint64_t>(bytes.data() + sizeof length);
+  corrupt_ = Checksum(body) != base::GetInteger<uint64_t>(bytes.data() + sizeof length);
   if (corrupt_) return Outcome::kCorrupt;
 
   base::Reader fields(body);

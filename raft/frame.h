@@ -14,6 +14,8 @@
 #include <string_view>
 #include <tuple>
 
+#include "base/rope.h"
+
 namespace raft {
 
 inline constexpr uint8_t kFrameVersion = 2;
@@ -40,6 +42,8 @@ void AppendFrame(const FrameHeader& header, std::string_view payload, std::strin
 // AppendFrame in two steps, to avoid a copy: append the payload to `out` between the calls.
 size_t BeginFrame(const FrameHeader& header, std::string& out);
 void EndFrame(size_t begin, std::string& out);
+// The same for a frame that was begun in out.own(), and has the last `size` bytes of `out`.
+void EndFrame(size_t begin, size_t size, base::Rope& out);
 
 // Feed it what the socket delivered, then call Next until it stops returning kFrame. The bytes must
 // stay valid until then, because it copies only the frames that arrive in pieces.

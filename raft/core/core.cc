@@ -138,13 +138,17 @@ void Core::CommitAll() {
   CommitTo(log_.last().index);
 }
 
+Index Core::replicated() const {
+  if (role_ != Role::kLeader) return replicated_;
+  Index everywhere = commit_;
+  for (const Progress& follower : followers_) everywhere = std::min(everywhere, follower.match);
+  return everywhere;
+}
+
 void Core::TrimWindowTo(Index executed) {
   const Index done = std::min(executed, commit_);
-  if (role_ == Role::kLeader) {
-    Index everywhere = done;  // No follower will ask for entries that all of them have.
-    for (const Progress& follower : followers_) everywhere = std::min(everywhere, follower.match);
-    log_.Release(everywhere);
-  }
+  // No follower will ask for entries that all of them have.
+  if (role_ == Role::kLeader) log_.Release(std::min(done, replicated()));
   log_.ReleaseAbove(options_.window_bytes_max, done);
 }
 

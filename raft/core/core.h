@@ -174,6 +174,8 @@ class Core {
   Index commit() const { return commit_; }
   // The highest commit index that this member has heard of. A follower's log may end before it.
   Index known_commit() const { return std::max(known_commit_, commit_); }
+  // The committed entries that every member has stored, as far as this one knows.
+  Index replicated() const;
   Position last() const { return log_.last(); }
   const Log& log() const { return log_; }
   const Configuration& configuration() const { return history_.current(); }
@@ -283,6 +285,7 @@ class Core {
   NodeId leader_ = kNobody;
   Index commit_;
   Index known_commit_ = 0;
+  Index replicated_ = 0;  // From the leader.
   bool may_lead_ = true;
 
   uint64_t random_;

@@ -62,6 +62,7 @@ bool Core::On(NodeId from, const Append& append) {
     if (known < append.entries.size()) Take(append, known);
     reply.match = append.prev.index + append.entries.size();
     CommitTo(std::min(append.commit, reply.match));
+    replicated_ = std::min(append.replicated, commit_);
   }
   // Acknowledge only stored entries: the leader counts the acknowledgement as a durable copy.
   Emit(from, reply, /*promise=*/reply.match > log_.stored());

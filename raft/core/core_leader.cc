@@ -282,7 +282,8 @@ void Core::SendAppends(Progress& follower) {
                   .prev = {prev_term.value_or(0), follower.next - 1},
                   .commit = commit_,
                   .round = rounds_.last_sent(),
-                  .entries = {}};
+                  .entries = {},
+                  .replicated = replicated()};
     if (!prev_term || !log_.Read(follower.next, options_.append_bytes_max, append.entries)) {
       follower.BecomeSnapshot();
       pending_.snapshots_needed.push_back(follower.id);

@@ -41,6 +41,7 @@ struct Append {
   Index commit = 0;
   uint64_t round = 0;  // Echoed in the reply, to prove that this round arrived.
   std::vector<Entry> entries = {};
+  Index replicated = 0;  // Every member has stored the log up to here. 0: unknown.
 };
 
 struct AppendReply {

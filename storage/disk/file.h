@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,6 +19,13 @@ class File {
  public:
   virtual ~File() = default;
   virtual Status WriteAt(uint64_t offset, std::string_view bytes) = 0;  // All of it, or an error.
+  virtual Status WritePiecesAt(uint64_t offset, std::span<const std::string_view> pieces) {
+    for (const std::string_view piece : pieces) {
+      if (Status status = WriteAt(offset, piece); !status) return status;
+      offset += piece.size();
+    }
+    return {};
+  }
   // Calls fdatasync. After an error the contents on disk are unknown.
   virtual Status SyncData() = 0;
   virtual Result<size_t> ReadAt(uint64_t offset, char* out,

@@ -5,9 +5,11 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstring>
 
@@ -46,6 +48,24 @@ class PosixFile : public File {
       offset += static_cast<uint64_t>(count);
     }
     return {};
+  }
+
+  // After a short write or an error, the pieces are written one by one, which names the cause.
+  Status WritePiecesAt(uint64_t offset, std::span<const std::string_view> pieces) override {
+    while (pieces.size() > 1) {
+      std::array<iovec, 256> vectors;
+      const std::span some = pieces.first(std::min(pieces.size(), vectors.size()));
+      for (size_t i = 0; i < some.size(); ++i)
+        vectors[i] = {const_cast<char*>(some[i].data()), some[i].size()};
+      ssize_t count = pwritev(descriptor_, vectors.data(), static_cast<int>(some.size()),
+                              static_cast<off_t>(offset));
+      for (const std::string_view piece : some) {
+        if ((count -= std::ssize(piece)) < 0) return File::WritePiecesAt(offset, pieces);
+        offset += piece.size();
+        pieces = pieces.subspan(1);
+      }
+    }
+    return File::WritePiecesAt(offset, pieces);
   }
 
   // Does not retry on EINTR: an interrupted sync may have dropped the dirty pages.

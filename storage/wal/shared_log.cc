@@ -11,10 +11,6 @@ namespace {
 constexpr size_t kSpareBytesMax = 8 << 20;          // A buffer that once held more is not kept.
 constexpr uint64_t kSyncAheadBytesMin = 512 << 10;  // Less is synced quickly anyway.
 
-std::string_view PayloadOf(const raft::Entry& entry) {
-  return entry.payload ? std::string_view(*entry.payload) : std::string_view();
-}
-
 PartitionState StateOf(const PartitionLog& log) {
   return {.hard_state = log.hard_state,
           .last = log.last(),
@@ -108,13 +104,12 @@ uint64_t SharedLog::AppendEntries(PartitionId partition, std::span<const raft::E
   for (const raft::Entry& entry : entries) {
     assert(entry.index > log.base().index);       // Checkpointed entries are never replaced.
     assert(entry.index <= log.last().index + 1);  // The log has no holes.
-    const std::string_view payload = PayloadOf(entry);
-    LogPart& part = PartFor(RecordBytes(payload.size()));
+    LogPart& part = PartFor(RecordBytes(entry.payload_bytes()));
     const bool replaces_first = entry.index == log.base().index + 1 && !log.empty();
     if (replaces_first) lowest_segment_stale_ = true;
     log.Append(entry.index, {.offset = part.end(),
                              .segment = static_cast<uint32_t>(part.segment),
-                             .payload_bytes = static_cast<uint32_t>(payload.size()),
+                             .payload_bytes = static_cast<uint32_t>(entry.payload_bytes()),
                              .term = entry.term});
     AppendRecord(part.bytes, part.seed,
                  {.kind = RecordKind::kEntry,
@@ -123,7 +118,7 @@ uint64_t SharedLog::AppendEntries(PartitionId partition, std::span<const raft::E
                   .ordinal = ++log.ordinal,
                   .term = entry.term,
                   .index = entry.index},
-                 payload);
+                 entry.payload);
     tail_offset_ = part.end();
   }
   if (!pending_.empty()) pending_.back().sequence = sequence_;
@@ -182,7 +177,7 @@ uint64_t SharedLog::AppendRecordOf(PartitionId partition, PartitionLog& log, Rec
   LogPart& part = PartFor(RecordBytes(payload.size()));
   header.partition = partition;
   header.ordinal = ++log.ordinal;
-  AppendRecord(part.bytes, part.seed, header, payload);
+  AppendRecord(part.bytes.own(), part.seed, header, payload);
   tail_offset_ = part.end();
   part.sequence = ++sequence_;
   return sequence_;
@@ -249,8 +244,8 @@ LogPart& SharedLog::StartPart(bool begins_segment) {
   part.seed = SegmentSeed(target_->header.node_id, target_->header.shard, tail_segment_);
   part.begins_segment = begins_segment;
   part.must_sync = begins_segment;
-  part.bytes = std::move(spare_);
-  part.bytes.resize(kBatchHeaderBytes);  // Filled in when the part is sealed.
+  part.bytes.own() = std::move(spare_);
+  part.bytes.own().resize(kBatchHeaderBytes);  // Filled in when the part is sealed.
   spare_.clear();
   tail_offset_ = part.end();
   return part;
@@ -270,7 +265,7 @@ LogPart& SharedLog::Rotate() {
 void SharedLog::AppendState(LogPart& part, PartitionId partition, const PartitionLog& log) {
   const RecordHeader header{
       .kind = RecordKind::kState, .partition = partition, .ordinal = log.ordinal};
-  AppendRecord(part.bytes, part.seed, header, EncodePartitionState(StateOf(log)));
+  AppendRecord(part.bytes.own(), part.seed, header, EncodePartitionState(StateOf(log)));
 }
 
 void SharedLog::AppendSyncMarker() {
@@ -327,7 +322,7 @@ void SharedLog::SealParts(Job& job) {
   for (LogPart& part : job.parts) {
     // All earlier segments are synced before the first write to a new one.
     if (part.begins_segment) job.durable_batch = next_batch_ - 1;
-    EncodeBatchHeader(part.bytes.data(), part.seed,
+    EncodeBatchHeader(part.bytes.own().data(), part.seed,
                       {.number = next_batch_,
                        .durable = job.durable_batch,
                        .bytes = part.bytes.size(),
@@ -380,8 +375,8 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
     durable_sequence_ = job.sequence;
     durable_batch_ = job.last_batch;
   }
-  if (!job.parts.empty() && job.parts.front().bytes.capacity() <= kSpareBytesMax) {
-    spare_ = std::move(job.parts.front().bytes);
+  if (!job.parts.empty() && job.parts.front().bytes.own().capacity() <= kSpareBytesMax) {
+    spare_ = std::move(job.parts.front().bytes.own());
     spare_.clear();
   }
   return {};

@@ -179,7 +179,7 @@ class SharedLog {
   void SealParts(Job& job);
   void Requeue(Job& job);
   Status Fail(Error error);
-  std::string_view Unwritten(const EntryAddress& address) const;
+  std::string Unwritten(const EntryAddress& address) const;
   Result<const File*> ReaderOf(uint64_t segment) const;
   uint64_t LowestSegmentInUse() const;
 

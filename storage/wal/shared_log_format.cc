@@ -7,23 +7,12 @@
 #include <cstring>
 
 #include "base/little_endian.h"
-
-// The same hash with the processor's widest instructions. Only the library for x86 has it.
-// NOLINTNEXTLINE(readability-identifier-naming): the library's name.
-extern "C" [[gnu::weak]] uint64_t XXH3_64bits_withSeed_dispatch(const void* bytes, size_t size,
-                                                                uint64_t seed);
+#include "raft/core/checksum.h"
 
 namespace storage {
 namespace {
 
 static_assert(std::endian::native == std::endian::little, "the format is written as it lies");
-
-uint64_t ChecksumOfRecord(const char* bytes, size_t size, uint64_t seed) {
-  constexpr size_t kShortBytes = 240;  // The library has no wide path for these.
-  return size > kShortBytes && XXH3_64bits_withSeed_dispatch != nullptr
-             ? XXH3_64bits_withSeed_dispatch(bytes, size, seed)
-             : XXH3_64bits_withSeed(bytes, size, seed);
-}
 
 constexpr size_t kChecksummedFrom = 12;  // After the length and the checksum itself.
 constexpr std::string_view kMagic = "LOOMWAL\n";
@@ -38,8 +27,9 @@ void Store(char* at, T value) {
 //   ordinal u32 | term u64 | index u64 | payload | zeros up to a multiple of 8
 //
 // The length counts what is checksummed; it is not zero, so a zero-filled tail is no record.
-// The payload must be in place already, because it is checksummed.
-void EncodeRecordHeader(char* at, uint64_t seed, const RecordHeader& header, size_t payload_bytes) {
+void EncodeRecordHeader(char* at, uint64_t seed, const RecordHeader& header,
+                        std::string_view payload) {
+  const size_t payload_bytes = payload.size();
   assert(payload_bytes <= kRecordPayloadBytesMax);
   const size_t length = kRecordHeaderBytes - kChecksummedFrom + payload_bytes;
   Store(at, static_cast<uint32_t>(length));
@@ -50,7 +40,10 @@ void EncodeRecordHeader(char* at, uint64_t seed, const RecordHeader& header, siz
   Store(at + 20, header.ordinal);
   Store(at + 24, header.term);
   Store(at + 32, header.index);
-  Store(at + 4, ChecksumOfRecord(at + kChecksummedFrom, length, seed));
+  const std::string_view pieces[] = {{at + kChecksummedFrom, length - payload_bytes}, payload};
+  Store(at + 4, payload.data() == at + kRecordHeaderBytes
+                    ? raft::Checksum(std::string_view(at + kChecksummedFrom, length), seed)
+                    : raft::Checksum(pieces, seed));
 }
 
 }  // namespace
@@ -61,7 +54,19 @@ void AppendRecord(std::string& out, uint64_t seed, const RecordHeader& header,
   const size_t end = begin + RecordBytes(payload.size());
   out.reserve(end);  // Otherwise the padding could double a large buffer.
   out.append(kRecordHeaderBytes, '\0').append(payload).resize(end);
-  EncodeRecordHeader(out.data() + begin, seed, header, payload.size());
+  EncodeRecordHeader(&out[begin], seed, header,
+                     {out.data() + begin + kRecordHeaderBytes, payload.size()});
+}
+
+void AppendRecord(base::Rope& out, uint64_t seed, const RecordHeader& header,
+                  const raft::Payload& payload) {
+  std::string& own = out.own();
+  if (!payload || payload->size() < base::Rope::kSharedBytesMin)
+    return AppendRecord(own, seed, header, payload ? std::string_view(*payload) : "");
+  own.append(kRecordHeaderBytes, '\0');
+  EncodeRecordHeader(&own[own.size() - kRecordHeaderBytes], seed, header, *payload);
+  out.Append(payload);
+  own.append(RecordBytes(payload->size()) - kRecordHeaderBytes - payload->size(), '\0');
 }
 
 size_t ClaimedRecordBytes(std::string_view bytes) {
@@ -76,7 +81,8 @@ std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed) {
   if (size == 0 || size > bytes.size()) return std::nullopt;
   const char* at = bytes.data();
   const size_t length = base::GetInteger<uint32_t>(at);
-  if (ChecksumOfRecord(at + kChecksummedFrom, length, seed) != base::GetInteger<uint64_t>(at + 4)) {
+  if (raft::Checksum(bytes.substr(kChecksummedFrom, length), seed) !=
+      base::GetInteger<uint64_t>(at + 4)) {
     return std::nullopt;
   }
   Record record;
@@ -98,7 +104,8 @@ void EncodeBatchHeader(char* at, uint64_t seed, const WriteBatchHeader& batch) {
   Store(at + kRecordHeaderBytes + 8, batch.offset);
   const RecordHeader header{
       .kind = RecordKind::kBatch, .term = batch.number, .index = batch.durable};
-  EncodeRecordHeader(at, seed, header, kBatchHeaderBytes - kRecordHeaderBytes);
+  EncodeRecordHeader(at, seed, header,
+                     {at + kRecordHeaderBytes, kBatchHeaderBytes - kRecordHeaderBytes});
 }
 
 std::optional<WriteBatchHeader> DecodeBatchHeader(std::string_view bytes, uint64_t seed,

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/rope.h"
 #include "raft/core/types.h"
 #include "storage/result.h"
 
@@ -50,6 +51,8 @@ constexpr size_t RecordBytes(size_t payload_bytes) {
 
 void AppendRecord(std::string& out, uint64_t seed, const RecordHeader& header,
                   std::string_view payload);
+void AppendRecord(base::Rope& out, uint64_t seed, const RecordHeader& header,
+                  const raft::Payload& payload);
 // Returns nullopt unless `bytes` begins with a complete, valid record. Zeros are never valid.
 std::optional<Record> DecodeRecord(std::string_view bytes, uint64_t seed);
 // Returns the unverified size in the record's header, or 0 if that size is impossible.

@@ -18,12 +18,12 @@ const LogPart* PartHolding(const std::vector<LogPart>& parts, const EntryAddress
 
 }  // namespace
 
-// Returns the buffered bytes from the record on, or an empty view if its write has completed.
-std::string_view SharedLog::Unwritten(const EntryAddress& address) const {
+// Returns the record, or nothing if its write has completed.
+std::string SharedLog::Unwritten(const EntryAddress& address) const {
   const LogPart* part = PartHolding(pending_, address);
   if (part == nullptr && in_flight_ != nullptr) part = PartHolding(*in_flight_, address);
   if (part == nullptr) return {};
-  return std::string_view(part->bytes).substr(address.offset - part->offset);
+  return part->bytes.Copy(address.offset - part->offset, RecordBytes(address.payload_bytes));
 }
 
 // Readers open their own files, because a worker may be writing through the others.
@@ -49,7 +49,8 @@ std::vector<raft::Entry> SharedLog::Read(PartitionId partition, raft::Index firs
   size_t bytes = 0;
   for (raft::Index index = first; const EntryAddress* address = log.Find(index); ++index) {
     if (!entries.empty() && bytes + address->payload_bytes > bytes_max) break;
-    std::string_view raw = Unwritten(*address);
+    const std::string unwritten = Unwritten(*address);
+    std::string_view raw = unwritten;
     if (raw.empty()) {
       if (!window || window_segment != address->segment) {
         const Result<const File*> file = ReaderOf(address->segment);

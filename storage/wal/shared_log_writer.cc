@@ -32,7 +32,8 @@ Status PartWriter::WritePart(const LogPart& part) {
     if (Status status = MoveTo(part.segment); !status) return status;
   }
   if (Failpoint("wal.before_write")) return Failed("wal.before_write");
-  if (Status status = file_->WriteAt(part.offset, part.bytes); !status) return status;
+  if (Status status = file_->WritePiecesAt(part.offset, part.bytes.Pieces()); !status)
+    return status;
   if (Failpoint("wal.after_write")) return Failed("wal.after_write");
   return {};
 }

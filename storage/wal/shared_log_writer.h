@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/rope.h"
 #include "storage/disk/file.h"
 #include "storage/wal/shared_log_format.h"
 #include "storage/wal/tail_mark.h"
@@ -21,7 +22,7 @@ struct LogPart {
   bool begins_segment = false;  // Earlier segments must be synced before it is written.
   bool must_sync = false;
   uint64_t sequence = 0;  // The last sequence that this part completes.
-  std::string bytes;
+  base::Rope bytes;
 
   uint64_t end() const { return offset + bytes.size(); }
 };

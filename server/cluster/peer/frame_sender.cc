@@ -11,6 +11,8 @@
 namespace server {
 namespace {
 
+constexpr uint32_t kCallFormatOfReplicated = 4;  // Older versions refuse that field.
+
 bool IsWritable(const PeerLink* link) { return link != nullptr && link->writable(); }
 bool TakesBulk(const PeerLink* link) { return link != nullptr && link->takes_bulk(); }
 
@@ -38,7 +40,14 @@ std::optional<HeartbeatRow> HeartbeatRowOf(uint32_t partition, raft::NodeId from
 template <typename Encoder>
 void QueueBulk(PeerLink& link, const raft::FrameHeader& header, const Encoder& encode) {
   SendQueue& queue = link.Queue();
-  encode(queue.BeginBulk(header));
+  encode(queue.BeginBulk(header).own());
+  queue.EndBulk();
+  ++link.messages_sent;
+}
+
+void QueueShared(PeerLink& link, const raft::FrameHeader& header, const raft::Message& message) {
+  SendQueue& queue = link.Queue();
+  raft::Encode(message, queue.BeginBulk(header));
   queue.EndBulk();
   ++link.messages_sent;
 }
@@ -51,7 +60,7 @@ class FrameSender::PartitionTransport final : public raft::Transport {
       : sender_(sender), partition_(partition) {}
   void set_self(raft::NodeId self) { self_ = self; }
   void Send(raft::NodeId to, raft::Message message) override {
-    sender_.SendRaft(partition_, self_, to, message);
+    sender_.SendRaft(partition_, self_, to, std::move(message));
   }
   void SetKeepAlives(std::span<const raft::Core::Envelope> messages) override {
     sender_.SetKeepAlives(partition_, self_, messages);
@@ -123,7 +132,7 @@ void FrameSender::SendDigest(uint32_t partition, raft::NodeId from, raft::NodeId
 }
 
 void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
-                           const raft::Message& message) {
+                           raft::Message message) {
   const bool is_chunk = std::holds_alternative<raft::SnapshotChunk>(message);
   const bool is_snapshot = is_chunk || std::holds_alternative<raft::SnapshotReply>(message);
   PeerLink* const link = is_chunk ? links_.OrderedLinkTo(NodeOf(to)) : links_.LinkTo(NodeOf(to));
@@ -137,12 +146,12 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
   }
   if (const std::optional<HeartbeatRow> row = HeartbeatRowOf(partition, from, to, message))
     return link->AddHeartbeat(*row, raft::IsReply(message));
-  const bool is_append = std::holds_alternative<raft::Append>(message);
-  if (is_append && (!link->takes_appends() || !MayQueueMore(state_, link->queued_bytes()))) return;
+  auto* const append = std::get_if<raft::Append>(&message);
+  if (append != nullptr && (!link->takes_appends() || !MayQueueMore(state_, link->queued_bytes())))
+    return;
   if (is_chunk) link->carries_ordered = true;
-  if (is_chunk || is_append) {
-    return QueueBulk(*link, header, [&](std::string& out) { raft::Encode(message, out); });
-  }
+  if (append != nullptr && link->call_format < kCallFormatOfReplicated) append->replicated = 0;
+  if (is_chunk || append != nullptr) return QueueShared(*link, header, message);
   std::string& out = link->Queue().urgent();
   const size_t begin = raft::BeginFrame(header, out);
   raft::Encode(message, out);

@@ -43,8 +43,7 @@ class FrameSender {
 
   bool SendRequest(raft::NodeId to, const raft::FrameHeader& header, Encoder encode);
   void SendResponse(raft::NodeId to, const raft::FrameHeader& header, Encoder encode);
-  void SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
-                const raft::Message& message);
+  void SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to, raft::Message message);
   void SetKeepAlives(uint32_t partition, raft::NodeId from,
                      std::span<const raft::Core::Envelope> messages);
   raft::FrameHeader ReplicaHeader(PeerFrame kind, uint32_t partition, raft::NodeId from,

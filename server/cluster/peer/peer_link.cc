@@ -160,15 +160,16 @@ void PeerLink::Flush() {
     const std::optional<size_t> sent = socket_->TryWrite(writing_);
     if (!sent) return Close();
     bytes_sent_ += writing_.size();
-    if (*sent < writing_.size()) SendLater(std::string_view(writing_).substr(*sent));
+    if (*sent < writing_.size()) SendLater(writing_.Copy(*sent));
   }
+  writing_.Clear();  // It may share entries.
 }
 
 // The socket is full. The queue waits until these bytes have been written.
-void PeerLink::SendLater(std::string_view bytes) {
+void PeerLink::SendLater(std::string bytes) {
   assert(sending_bytes_ == 0);  // One write is pending at most.
   sending_bytes_ = bytes.size();
-  const bool begun = socket_->Write(std::string(bytes), 0, [this](bool ok) {
+  const bool begun = socket_->Write(std::move(bytes), 0, [this](bool ok) {
     sending_bytes_ = 0;
     context_.flush_needed = true;
     ok ? Flush() : Close();

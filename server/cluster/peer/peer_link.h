@@ -131,7 +131,7 @@ class PeerLink final : public Socket::User {
   void OnAnnouncement(std::string_view text);
   void OnEnded(Socket::End) override { Close(); }
   void OnTlsFailed(const std::string& why) override { context_.owner.OnTlsFailed(*this, why); }
-  void SendLater(std::string_view bytes);
+  void SendLater(std::string bytes);
   void Break(DialSchedule::Retry retry, bool port_closed = false);
 
   const Context context_;
@@ -150,7 +150,7 @@ class PeerLink final : public Socket::User {
   Heartbeats heartbeats_;
   Heartbeats heartbeat_replies_;
   SendQueue queue_;
-  std::string writing_;  // A member, so that its memory is reused.
+  base::Rope writing_;  // A member, so that its memory is reused.
   size_t sending_bytes_ = 0;
   uint64_t bytes_sent_ = 0;
 };

@@ -9,24 +9,26 @@
 
 namespace server {
 
-std::string& SendQueue::BeginBulk(const raft::FrameHeader& header) {
+base::Rope& SendQueue::BeginBulk(const raft::FrameHeader& header) {
   if (open_.size() >= kChunkBytes * 3 / 4) {
-    runs_.emplace_back().bytes.swap(open_);
-    open_.reserve(kChunkBytes);
+    const size_t expected_bytes = open_.is_flat() ? kChunkBytes : 0;
+    runs_.push_back({std::exchange(open_, {})});
+    open_.own().reserve(expected_bytes);
   }
   header_ = header;
-  frame_begin_ = raft::BeginFrame(header, open_);
+  frame_begin_ = open_.size();
+  own_frame_begin_ = raft::BeginFrame(header, open_.own());
   return open_;
 }
 
 void SendQueue::EndBulk() {
   const size_t size = open_.size() - frame_begin_;
   if (size <= 2 * kChunkBytes) {
-    raft::EndFrame(frame_begin_, open_);
+    raft::EndFrame(own_frame_begin_, size, open_);
     bulk_bytes_ += size;
     return;
   }
-  if (frame_begin_ != 0) runs_.push_back({open_.substr(0, frame_begin_)});
+  if (frame_begin_ != 0) runs_.emplace_back().bytes.own() = open_.Copy(0, frame_begin_);
   runs_.push_back({.bytes = std::exchange(open_, {}),
                    .large = header_,
                    .begin = frame_begin_ + raft::kFramePrefixBytes + raft::kFrameHeaderBytes});
@@ -34,16 +36,15 @@ void SendQueue::EndBulk() {
   excess_bytes_ += runs_.back().excess();
 }
 
-bool SendQueue::Take(std::string& out) {
-  out.clear();
-  if (!urgent_.empty()) std::swap(out, urgent_);
-  const auto take = [&out](std::string& frames) {
-    if (out.empty()) return out.swap(frames);
-    out += frames;
+bool SendQueue::Take(base::Rope& out) {
+  out.Clear();
+  if (!urgent_.empty()) std::swap(out.own(), urgent_);
+  const auto take = [&out](base::Rope& frames) {
+    out.empty() ? std::swap(out, frames) : out.Append(frames);
   };
   if (runs_.empty()) {
     take(open_);
-    open_.clear();
+    open_.Clear();
     bulk_bytes_ = 0;
     return !out.empty();
   }
@@ -52,7 +53,7 @@ bool SendQueue::Take(std::string& out) {
   if (run.large) {
     assert(excess_bytes_ >= run.excess());
     excess_bytes_ -= run.excess();
-    TakePart(run, out);
+    TakePart(run, out.own());
     excess_bytes_ += run.excess();
     bulk_bytes_ += run.size();
     if (run.size() != 0) return true;
@@ -70,7 +71,7 @@ void SendQueue::TakePart(Run& run, std::string& out) {
   const size_t begin = raft::BeginFrame(header, out);
   out.push_back(static_cast<char>(run.large->kind));
   out.push_back(size == run.size() ? 1 : 0);
-  out.append(run.bytes, run.begin, size);
+  for (const std::string_view piece : run.bytes.Pieces(run.begin, size)) out += piece;
   raft::EndFrame(begin, out);
   run.begin += size;
 }
@@ -78,14 +79,14 @@ void SendQueue::TakePart(Run& run, std::string& out) {
 void SendQueue::Clear() {
   urgent_.clear();
   runs_.clear();
-  open_.clear();
+  open_.Clear();
   bulk_bytes_ = 0;
   excess_bytes_ = 0;
 }
 
 size_t SendQueue::memory() const {
-  size_t bytes = urgent_.capacity() + open_.capacity();
-  for (const Run& run : runs_) bytes += run.bytes.capacity();
+  size_t bytes = urgent_.capacity() + open_.memory();
+  for (const Run& run : runs_) bytes += run.bytes.memory();
   return bytes;
 }
 

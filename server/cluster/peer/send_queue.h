@@ -12,6 +12,7 @@
 #include <string>
 
 #include "base/memory_budget.h"
+#include "base/rope.h"
 #include "raft/frame.h"
 
 namespace server {
@@ -25,12 +26,12 @@ class SendQueue {
   std::string& urgent() { return urgent_; }
 
   // Queues a bulk frame. Append its payload between the two calls.
-  std::string& BeginBulk(const raft::FrameHeader& header);
+  base::Rope& BeginBulk(const raft::FrameHeader& header);
   void EndBulk();
 
   // Replaces `out` with the next bytes to write: all urgent frames, and whole bulk frames up to
   // three times kChunkBytes. Returns false if the queue is empty.
-  bool Take(std::string& out);
+  bool Take(base::Rope& out);
 
   size_t bytes() const { return urgent_.size() + bulk_bytes_; }
   size_t urgent_bytes() const { return urgent_.size(); }
@@ -44,7 +45,7 @@ class SendQueue {
  private:
   // Some whole frames, or one large frame that is cut into parts as it is sent.
   struct Run {
-    std::string bytes;
+    base::Rope bytes;
     std::optional<raft::FrameHeader> large = {};
     size_t begin = 0;  // The unsent payload of a large frame starts here.
 
@@ -56,11 +57,12 @@ class SendQueue {
 
   std::string urgent_;
   std::deque<Run> runs_;  // These precede open_.
-  std::string open_;      // The newest whole frames. A member, so that its memory is reused.
+  base::Rope open_;       // The newest whole frames. A member, so that its memory is reused.
   size_t bulk_bytes_ = 0;
   size_t excess_bytes_ = 0;
   raft::FrameHeader header_;  // Belongs to the frame being appended.
   size_t frame_begin_ = 0;
+  size_t own_frame_begin_ = 0;  // The same in open_.own().
 };
 
 // Reassembles frames from their parts. Each connection has one.

@@ -80,6 +80,8 @@ LogWindow::Needs LogWindow::NeedsOfFollowers(const raft::Core& core) const {
 void LogWindow::ReleaseOld(raft::Replica& replica, uint64_t monotonic_ms) {
   constexpr uint64_t kKeptMs = 2000;
   constexpr size_t kTailBytes = 64 << 10;
+  constexpr size_t kFeedBytes = 1 << 20;  // For a stream to Redis replicas that changes its source.
+  replica.TrimWindow(replica.core().replicated(), kFeedBytes);
   if (monotonic_ms - sampled_ms_ < kKeptMs) return;
   replica.TrimWindow(sampled_, kTailBytes);
   sampled_ms_ = monotonic_ms;

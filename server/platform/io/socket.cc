@@ -213,13 +213,17 @@ std::optional<size_t> Socket::TryWriteRaw(std::string_view bytes) {
   return std::nullopt;
 }
 
+std::optional<size_t> Socket::TryWrite(base::Rope& bytes) {
+  if (bytes.is_flat()) return TryWrite(bytes.own());
+  return session_ ? TryWriteEncrypted(bytes.Copy()) : TryWriteParts(bytes.Pieces());
+}
+
 size_t Socket::TryWriteParts(std::span<const std::string_view> parts) {
   if (session_ || stream_->write_queue_size != 0) return 0;
-  std::array<iovec, 3> vectors{};
-  assert(parts.size() <= vectors.size());
+  std::array<iovec, 64> vectors;
   msghdr message{};
   message.msg_iov = vectors.data();
-  for (const std::string_view part : parts)
+  for (const std::string_view part : parts.first(std::min(parts.size(), vectors.size())))
     vectors[message.msg_iovlen++] = {const_cast<char*>(part.data()), part.size()};
   return static_cast<size_t>(std::max<ssize_t>(sendmsg(descriptor_, &message, MSG_NOSIGNAL), 0));
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/rope.h"
 #include "server/platform/io/stream.h"
 #include "server/platform/io/tls_session.h"
 
@@ -58,7 +59,8 @@ class Socket {
   std::optional<size_t> TryWrite(std::string_view bytes) {
     return session_ ? TryWriteEncrypted(bytes) : TryWriteRaw(bytes);
   }
-  // The same for up to three parts, in one system call. Takes nothing with TLS or after an error.
+  std::optional<size_t> TryWrite(base::Rope& bytes);
+  // The same for several parts, in one system call. Takes nothing with TLS or after an error.
   size_t TryWriteParts(std::span<const std::string_view> parts);
   // Sends the bytes from `begin` on, without a timeout. `done` is not called after the socket is
   // destroyed. Returns false if the write cannot start.

@@ -13,11 +13,31 @@
 #include "base/little_endian.h"
 #include "base/parse_number.h"
 #include "base/random.h"
+#include "base/rope.h"
 
 namespace base {
 namespace {
 
 using namespace std::string_view_literals;
+
+TEST_CASE("rope: any range has the bytes in the order in which they were appended") {
+  Rope rope;
+  std::string flat;
+  for (const char letter : {'a', 'b', 'c', 'd'}) {
+    const size_t size = letter == 'c' ? 3 : Rope::kSharedBytesMin;
+    Rope more;
+    more.Append(std::make_shared<const std::string>(size, letter));
+    flat.append(size, letter);
+    if (letter != 'a') more.own() += '-';
+    if (letter != 'a') flat += '-';
+    rope.Append(more);
+  }
+  CHECK(rope.own() == "-ccc--");
+  for (size_t begin = 0; begin <= flat.size(); begin += Rope::kSharedBytesMin / 2) {
+    for (const size_t count : {size_t{0}, size_t{1}, Rope::kSharedBytesMin + 2, SIZE_MAX})
+      CHECK(rope.Copy(begin, count) == flat.substr(begin, count));
+  }
+}
 
 TEST_CASE("ascii: every byte converts as in the C locale") {
   for (int byte = 0; byte < 256; ++byte) {

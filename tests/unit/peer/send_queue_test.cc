@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,8 +20,16 @@ constexpr auto kRaft = static_cast<uint8_t>(PeerFrame::kRaft);
 constexpr auto kPart = static_cast<uint8_t>(PeerFrame::kPart);
 
 void PutBulk(SendQueue& queue, uint32_t partition, const std::string& payload) {
-  queue.BeginBulk({.kind = kRaft, .partition = partition}) += payload;
+  queue.BeginBulk({.kind = kRaft, .partition = partition})
+      .Append(std::make_shared<const std::string>(payload));
   queue.EndBulk();
+}
+
+bool TakeFlat(SendQueue& queue, std::string& out) {
+  base::Rope bytes;
+  const bool has_bytes = queue.Take(bytes);
+  out = bytes.Copy();
+  return has_bytes;
 }
 
 void PutUrgent(SendQueue& queue, const std::string& payload) {
@@ -57,11 +66,23 @@ TEST_CASE("send queue: urgent frames go first, and small frames share one write"
   PutUrgent(queue, "heartbeats");
   std::string out;
   Receiver receiver;
-  REQUIRE(queue.Take(out));
+  REQUIRE(TakeFlat(queue, out));
   receiver.Feed(out);
   CHECK(receiver.payloads == std::vector<std::string>{"heartbeats", "entries", "more entries"});
-  CHECK_FALSE(queue.Take(out));
+  CHECK_FALSE(TakeFlat(queue, out));
   CHECK(queue.bytes() == 0);
+}
+
+TEST_CASE("send queue: frames of any sizes arrive whole and in order, shared or not") {
+  SendQueue queue;
+  std::vector<std::string> sent;
+  for (const size_t size : {10, 9000, 20, 9000, 300'000, 40'000, 5, 40'000, 9000, 200'000, 7}) {
+    PutBulk(queue, 1, sent.emplace_back(size, static_cast<char>('a' + sent.size())));
+  }
+  PutUrgent(queue, *sent.insert(sent.begin(), "first"));
+  Receiver receiver;
+  for (std::string out; TakeFlat(queue, out);) receiver.Feed(out);
+  CHECK(receiver.payloads == sent);
 }
 
 TEST_CASE("send queue: a heartbeat waits for one piece of a large entry, not for all of it") {
@@ -73,7 +94,7 @@ TEST_CASE("send queue: a heartbeat waits for one piece of a large entry, not for
   std::string out;
   Receiver receiver;
   size_t written = 0;
-  for (int i = 0; queue.Take(out); ++i) {
+  for (int i = 0; TakeFlat(queue, out); ++i) {
     CHECK(out.size() < 2 * SendQueue::kChunkBytes);
     receiver.Feed(out);
     written += out.size();
@@ -96,7 +117,7 @@ TEST_CASE("send queue: a huge frame counts as 8 MiB, and keeps its place among s
   CHECK(queue.bytes() > 3 * SendQueue::kHugeBytes);
   CHECK(queue.capped_bytes() < SendQueue::kHugeBytes + 100);
   Receiver receiver;
-  for (std::string out; queue.Take(out);) receiver.Feed(out);
+  for (std::string out; TakeFlat(queue, out);) receiver.Feed(out);
   CHECK(receiver.partitions == std::vector<uint32_t>{1, 2, 3});
   CHECK_FALSE(queue.has_huge());
   CHECK(queue.capped_bytes() == 0);
@@ -118,12 +139,12 @@ TEST_CASE("send queue: a queue that never runs empty frees the sent bytes") {
   size_t received = 0;
   for (int i = 0; i < 2000; ++i) {
     PutBulk(queue, 1, payload);
-    REQUIRE(queue.Take(out));
+    REQUIRE(TakeFlat(queue, out));
     received += count();
     REQUIRE(queue.bytes() > 9 * payload.size());
     REQUIRE(queue.memory() < 8 << 20);
   }
-  while (queue.Take(out)) received += count();
+  while (TakeFlat(queue, out)) received += count();
   CHECK(received == 2010);
 }
 

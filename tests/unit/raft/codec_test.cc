@@ -62,6 +62,25 @@ TEST_CASE("codec: every kind of message comes back as it was") {
   }
 }
 
+TEST_CASE("codec: a frame that shares its payloads equals one that copies them") {
+  for (const size_t size : {size_t{1}, base::Rope::kSharedBytesMin, size_t{100'003}}) {
+    CAPTURE(size);
+    const Entry entry{1, 1, EntryKind::kCommands, Bytes(std::string(size, 'x') + "y")};
+    const Append append{.term = 1, .entries = {entry, entry}, .replicated = 5};
+    std::string copied = "before";
+    AppendFrame({}, Encoded(append), copied);
+
+    base::Rope shared;
+    shared.own() = "before";
+    const size_t begin = BeginFrame({}, shared.own());
+    Encode(append, shared);
+    EndFrame(begin, shared.size() - begin, shared);
+    CHECK(shared.Copy() == copied);
+    CHECK(shared.is_flat() == (size == 1));
+    CHECK(std::get<Append>(*Decode(Encoded(append))).replicated == 5);
+  }
+}
+
 TEST_CASE("codec: the fields of an append come back as they were") {
   const std::optional<Message> back = Decode(Encoded(OneOfEach()[4]));
   REQUIRE(back);

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "storage/disk/file.h"
 
@@ -99,6 +100,15 @@ std::string Pattern(size_t size) {
 }
 
 }  // namespace
+
+TEST_CASE_FIXTURE(DiskFixture, "posix disk: more pieces than one call takes are written in order") {
+  const std::string bytes = Pattern(51'300);
+  std::vector<std::string_view> pieces;
+  for (size_t at = 0; at < bytes.size(); at += 100)
+    pieces.push_back(std::string_view(bytes).substr(at, 100));
+  REQUIRE(file_->WritePiecesAt(3, pieces));
+  CHECK(Content(3 + bytes.size()).substr(3) == bytes);
+}
 
 TEST_CASE_FIXTURE(DiskFixture,
                   "posix disk: interrupted and short calls are continued, without a hole") {

@@ -834,3 +834,20 @@ TEST_CASE("shared log: a worker writes to real files while the shard appends and
   CHECK(disk.List(options.directory)->size() <= 3);
   std::filesystem::remove_all(directory);
 }
+
+TEST_CASE("shared log: a payload that it shares reads the same before and after its write") {
+  sim::SimulatedDisk disk(1);
+  auto log = Open(disk);
+  const std::string payloads[] = {"small", std::string(9001, 'a'), std::string(9002, 'b'), "last"};
+  raft::Index index = 0;
+  for (const std::string& payload : payloads) Append(*log, 0, Entry(1, ++index, payload));
+  for (const bool is_written : {false, true}) {
+    CAPTURE(is_written);
+    const std::vector<raft::Entry> read = log->Read(0, 1, SIZE_MAX);
+    REQUIRE(read.size() == std::size(payloads));
+    for (size_t i = 0; i < read.size(); ++i) CHECK(*read[i].payload == payloads[i]);
+    REQUIRE(Write(*log));
+    log.reset();
+    log = Open(disk);
+  }
+}
