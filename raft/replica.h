@@ -132,6 +132,7 @@ class Replica {
 
   // See Core.
   void SetDeaf(bool deaf) { core_.SetDeaf(deaf); }
+  void HurrySpares() { core_.HurrySpares(); }
   void ClearStall(NodeId follower) { core_.ClearStall(follower); }
 
   void TransferLeadership(NodeId to);

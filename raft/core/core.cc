@@ -1,6 +1,7 @@
 #include "raft/core/core.h"
 
 #include <cassert>
+#include <utility>
 
 #include "base/random.h"
 
@@ -80,7 +81,7 @@ uint64_t Core::AttentiveStepMaxMs() const {
 
 bool Core::WantsTick(uint64_t now_ms) const {
   if (!started_) return true;
-  if (role_ == Role::kLeader) return transferring();
+  if (role_ == Role::kLeader) return transferring() || AreSparesOverdue(now_ms);
   if (!votes_.empty()) return true;
   const uint64_t passed_ms = std::min(now_ms - now_ms_, AttentiveStepMaxMs());
   return attentive_ms_ + passed_ms >= election_deadline_ms_ && MayCampaign();
@@ -169,15 +170,7 @@ void Core::TakeOutput(Output& output) {
   if (role_ != Role::kLeader) return;
   std::swap(output, pending_);  // The calls below append to the messages in pending_.
   if (rounds_.pending()) SendHeartbeats();
-  if (appends_due_) {
-    appends_due_ = false;
-    const size_t bytes_max =
-        std::min(options_.inflight_bytes_max, options_.catch_up_bytes_max + 2 * uncommitted_bytes_);
-    for (Progress& follower : followers_) {
-      follower.inflights.set_bytes_max(bytes_max);
-      SendAppends(follower);
-    }
-  }
+  if (std::exchange(appends_due_, false)) SendDueAppends();
   std::swap(output, pending_);
 }
 

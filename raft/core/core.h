@@ -52,6 +52,9 @@ class Core {
     // each MiB in flight, counts as unreachable: the path may drop large packets only. 0 means 4
     // times the election timeout.
     uint64_t stall_timeout_ms = 0;
+    // Followers that a majority does not need get their entries in batches, at about this interval
+    // (core_spares.cc). 0 sends each entry to all at once.
+    uint64_t spare_interval_ms = 0;
   };
 
   // The state recovered from disk.
@@ -126,6 +129,10 @@ class Core {
   bool ProposeConfiguration(const Configuration& target);
 
   void StoredUpTo(Index index);
+  // Sends each entry to all followers at once for a while, because a client counts the copies.
+  void HurrySpares();
+  // Whether entries wait for a spare follower's next batch. Tick sends them in time.
+  bool holds_appends() const { return role_ == Role::kLeader && spares_.are_owed; }
 
   bool HasOutput() const;
   // Replaces `output` and reuses its memory.
@@ -201,6 +208,14 @@ class Core {
     NodeId from;
     bool granted;
   };
+  struct Spares {
+    Index acknowledged = 0;  // By enough followers for a majority with the leader.
+    Index sent = 0;          // The end of the log at their last batch,
+    uint64_t sent_ms = 0;    // and its time.
+    size_t new_bytes = 0;    // Appended since then.
+    uint64_t hurried_until_ms = 0;
+    bool are_owed = false;
+  };
 
   // core.cc
   void RestoreConfigurations(const LogReader& log);
@@ -216,6 +231,11 @@ class Core {
 
   // core_quiet.cc
   bool LeaderIsDue() const;
+
+  // core_spares.cc
+  void ChooseSpares();
+  bool AreSparesOverdue(uint64_t now_ms) const;
+  void SendDueAppends();
 
   // core_election.cc
   bool MayCampaign() const;
@@ -317,6 +337,7 @@ class Core {
   Index first_own_ = 0;
   size_t uncommitted_bytes_ = 0;
   bool appends_due_ = false;
+  Spares spares_;
   NodeId transfer_to_ = kNobody;
   uint64_t transfer_deadline_ms_ = 0;
   bool transfer_asked_ = false;  // TimeoutNow was sent for this transfer.

@@ -195,6 +195,9 @@ bool Core::On(NodeId from, const PreVoteRequest& request) {
     const uint64_t yield_until_ms = attentive_ms_ + options_.election_timeout_ms / 5;
     election_deadline_ms_ = std::max(election_deadline_ms_, yield_until_ms);
   }
+  // This candidate, perhaps a spare follower, cannot win. The later ranks need not wait for it.
+  if (suspected_ && request.last < log_.last() && election_deadline_ms_ > attentive_ms_)
+    election_deadline_ms_ = attentive_ms_ + (election_deadline_ms_ - attentive_ms_) / 5;
   // A refusal names our term, so that a candidate that is behind catches up.
   Send(from, PreVoteReply{.term = granted ? request.term : term_, .granted = granted});
   return true;

@@ -16,6 +16,7 @@ void Core::TickLeader() {
     transfer_asked_ = false;  // The first TimeoutNow may have been lost.
     MaybeTimeoutNow();
   }
+  if (AreSparesOverdue(now_ms_)) appends_due_ = true;
   if (transferring() && now_ms_ >= transfer_deadline_ms_) {
     EndTransfer();
     // A TimeoutNow that was sent may still arrive, so this term can never have a lease again. Start
@@ -64,7 +65,9 @@ std::optional<Index> Core::Propose(EntryKind kind, Payload payload) {
 }
 
 void Core::AppendOwn(EntryKind kind, Payload payload) {
-  uncommitted_bytes_ += payload ? payload->size() : 0;
+  const size_t bytes = payload ? payload->size() : 0;
+  uncommitted_bytes_ += bytes;
+  spares_.new_bytes += bytes;
   log_.Append({term_, log_.last().index + 1, kind, std::move(payload)});
   appends_due_ = !followers_.empty();
 }
@@ -99,6 +102,8 @@ void Core::ConfigurationChanged() {
       followers_.insert(LowerBound(id), Progress(id, log_.last().index + 1, limits));
     }
   }
+  spares_ = {};
+  for (Progress& follower : followers_) follower.is_spare = false;
   // New voters form a different majority, so recompute the lease.
   confirmed_sent_ms_ = 0;
   leader_since_ms_ = attentive_ms_;
@@ -167,6 +172,7 @@ void Core::TransferLeadership(NodeId to) {
   transfer_deadline_ms_ = now_ms_ + options_.election_timeout_ms;
   transfer_asked_ = false;
   pending_.role_changed = true;  // From here on there is no lease and no proposal.
+  appends_due_ = appends_due_ || holds_appends();
   MaybeTimeoutNow();
 }
 
@@ -330,6 +336,7 @@ bool Core::On(NodeId from, const AppendReply& reply) {
       break;
   }
   appends_due_ = appends_due_ || follower->next <= log_.last().index;
+  if (advanced) ChooseSpares();
   if (advanced) MaybeCommit();
   if (role_ == Role::kLeader) MaybeTimeoutNow();
   return true;

@@ -8,7 +8,7 @@ namespace raft {
 
 bool Core::LeaderIsDue() const {
   const uint64_t early_ms = options_.heartbeat_interval_ms / 8;  // See TickLeader.
-  return transferring() || now_ms_ + early_ms >= next_heartbeat_ms_ ||
+  return transferring() || holds_appends() || now_ms_ + early_ms >= next_heartbeat_ms_ ||
          (attentive_ms_ + early_ms >= quorum_until_ms_ && !IsSoleVoter());
 }
 
@@ -37,7 +37,7 @@ bool Core::TakeQuietly(uint64_t now_ms, NodeId from, const HeartbeatReply& reply
 }
 
 bool Core::BeatQuietly(uint64_t now_ms, std::vector<Envelope>& out) {
-  if (role_ != Role::kLeader || transferring() || HasOutput()) return false;
+  if (role_ != Role::kLeader || transferring() || holds_appends() || HasOutput()) return false;
   PassTime(now_ms);
   TickLeader();
   if (role_ != Role::kLeader) return false;  // It lost its majority and stepped down.

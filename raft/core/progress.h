@@ -61,6 +61,7 @@ struct Progress {
   Index next = 1;         // The first entry to send.
   Index told_commit = 0;  // The last commit index that it was sent. The message may be lost.
   bool probe_sent = false;
+  bool is_spare = false;         // Faster followers have made the last majority.
   bool moved = false;            // `match` rose since the last heartbeat was answered.
   uint64_t confirmed_round = 0;  // The latest round that it answered.
   uint64_t heard_ms = 0;         // When it last answered in time, by the attentive clock; 0: never.

@@ -115,6 +115,8 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   options.partition.raft.election_timeout_ms = static_cast<uint64_t>(settings_.election_timeout_ms);
   options.partition.raft.heartbeat_interval_ms =
       static_cast<uint64_t>(settings_.heartbeat_interval_ms);
+  options.partition.raft.spare_interval_ms =
+      id == kControlGroup ? 0 : static_cast<uint64_t>(settings_.spare_replica_interval_ms);
   options.partition.raft.campaigns_first =
       !founders.empty() && founders.front() == options.partition.raft.id;
   options.partition.hash_seed = random_seed_ * (2 * uint64_t{id} + 1);

@@ -45,10 +45,12 @@ class VirtualNetwork {
     }
     return bytes;
   }
+  size_t SentAppends() const { return appends_; }
   bool IsCut(raft::NodeId from, raft::NodeId to) const { return cut_.contains({from, to}); }
 
   void Send(uint64_t now_ms, raft::NodeId from, raft::NodeId to, const raft::Message& message) {
     if (cut_.contains({from, to}) || random_.Percent(faults_.drop_percent)) return;
+    appends_ += std::holds_alternative<raft::Append>(message) ? 1 : 0;
     Packet packet{from, to, {}};
     raft::Encode(message, packet.bytes);
     const auto limit = bytes_max_.find(from);
@@ -84,6 +86,7 @@ class VirtualNetwork {
   std::map<raft::NodeId, size_t> bytes_max_;                // By sender.
   std::map<std::pair<uint64_t, uint64_t>, Packet> flying_;  // By the time it is due, then as sent.
   uint64_t next_ = 0;
+  size_t appends_ = 0;
 };
 
 }  // namespace sim

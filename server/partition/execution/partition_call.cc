@@ -72,6 +72,7 @@ Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, std::s
   const std::string& digits = step.args[1];
   std::from_chars(digits.data(), digits.data() + digits.size(), index);
   if (index == 0) index = partition.entry().last_write();
+  partition.state().replica().HurrySpares();
   const int64_t replicas =
       partition.state().ReplicasWith(index) + partition.feed().ReplicasWith(index);
   WriteReplicaCount({.replicas = replicas, .index = index}, out);

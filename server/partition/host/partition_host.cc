@@ -9,7 +9,7 @@ constexpr uint64_t kQuietTickMs = 1000;
 
 bool HasStableLeader(const PartitionState& state) {
   const raft::Core& core = state.core();
-  if (core.role() == raft::Role::kLeader) return !core.transferring();
+  if (core.role() == raft::Role::kLeader) return !core.transferring() && !core.holds_appends();
   return core.HearsItsLeader(state.monotonic_ms());
 }
 

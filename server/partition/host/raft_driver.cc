@@ -65,6 +65,8 @@ void RaftDriver::OnStored(uint64_t ticket) {
 void RaftDriver::Flush() {
   if (!state_.started()) return;
   entry_.Seal();
+  // No message moves the core's clock while the follower that it relies on is silent.
+  if (state_.core().holds_appends()) state_.replica().Tick(state_.monotonic_ms());
   if (held_commit_ != 0 && !HoldsReplies()) [[unlikely]]
     OpenGates(held_commit_);
   // A backlog gets as much time as the other work has taken since it yielded. A fixed time would

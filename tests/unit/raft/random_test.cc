@@ -15,6 +15,7 @@ raft::Core::Options SmallLimits() {
   options.inflight_messages_max = 4;
   options.inflight_bytes_max = 256;
   options.window_bytes_max = 1024;
+  options.spare_interval_ms = 25;  // Longer than most round trips.
   return options;
 }
 
