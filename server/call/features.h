@@ -22,12 +22,13 @@ enum class Feature : uint8_t {
   kHealing,       // The cluster replaces dead nodes by itself.
   kFamilies,      // Values of families: JSON, filters, sketches and vector sets.
   kPieces,        // Large values are staged in pieces (storage/keyspace/staged_value.h).
+  kCommits,       // Transactions commit in one round, and their values are logged once.
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
 inline constexpr std::string_view kFeatureNames[] = {
     "",      "drain", "calls",   "transactions", "streams", "databases",
-    "cache", "slots", "healing", "families",     "pieces"};
+    "cache", "slots", "healing", "families",     "pieces",  "commits"};
 
 class FeatureSet {
  public:
@@ -64,8 +65,8 @@ class FeatureSet {
 inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
 // What an upgraded cluster adopts only once a client has tried to use it, or a setting needs it.
 inline constexpr FeatureSet kFeaturesOnDemand = {
-    Feature::kStreams, Feature::kDatabases, Feature::kCache, Feature::kSlots,
-    Feature::kHealing, Feature::kFamilies,  Feature::kPieces};
+    Feature::kStreams, Feature::kDatabases, Feature::kCache,  Feature::kSlots,
+    Feature::kHealing, Feature::kFamilies,  Feature::kPieces, Feature::kCommits};
 
 // Formats the lines of an announcement or a registry that list features:
 //   features=<level>  feature-names=<name>,...

@@ -15,7 +15,8 @@ namespace server {
 
 Cluster::Cluster(const Settings& settings, const std::string& name, std::string new_cluster_id,
                  std::optional<Registry> known, Events events)
-    : events_(std::move(events)),
+    : settings_(settings),
+      events_(std::move(events)),
       sync_(name, std::move(known), events_, [this] { OnRegistryChanged(); }),
       nodes_(settings, name, sync_.registry(), events_),
       leaders_(nodes_.self().id),
@@ -129,6 +130,12 @@ void Cluster::RunRound() {
     events_.settled(lead.partition, lead.settled);
   }
   requests_.DropFinished(*registry(), now_ms_);
+  if (settings_.cluster_features == ClusterFeatures::kAll) {
+    for (size_t each = 1; each < std::size(kFeatureNames); ++each) {
+      if (kFeaturesOnDemand.Has(static_cast<Feature>(each)))
+        WantFeature(static_cast<Feature>(each));
+    }
+  }
   if (healer_.WantsFeature()) WantFeature(Feature::kHealing);
   for (const std::string& name : requests_.Names(RequestKind::kGiveUp)) {
     const ClusterNode* node = nodes_.Find(*NodeIdOf(name));

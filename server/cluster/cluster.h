@@ -120,6 +120,7 @@ class Cluster {
                                               std::optional<std::string> refusal);
   const ControlFacts& Facts() const { return facts_.Collect(*registry(), now_ms_).facts; }
 
+  const Settings& settings_;
   const Events events_;
   RegistrySync sync_;
   NodeTable nodes_;

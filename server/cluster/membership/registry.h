@@ -29,9 +29,9 @@ constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
                                     : kDefaultFeatures;
 }
 
-// Those of a cluster that forms without data. Until it needs pieces, nodes of 0.2.0 can join it.
+// Those of a cluster that forms without data. Nodes of 0.2.0 can still join it.
 constexpr FeatureSet FirstFeatures(bool forwards, size_t partitions) {
-  return WantedFeatures(forwards, partitions).Without({Feature::kPieces});
+  return WantedFeatures(forwards, partitions).Without({Feature::kPieces, Feature::kCommits});
 }
 
 // An edit without the control group starts a new epoch: its revision is a later multiple of this

@@ -447,6 +447,7 @@ std::string TransactionsSection(const InfoParts& parts) {
   section.Add("transactions_recovered", status.counts.recovered);
   section.Add("transactions_combined_runs", status.counts.combined_runs);
   section.Add("transactions_grouped_calls", status.counts.grouped_calls);
+  section.Add("transactions_one_round_commits", status.counts.one_round_commits);
   section.Add("transactions_unlocked_reads", status.counts.unlocked_reads);
   section.Add("transactions_rechecked_reads", status.counts.rechecked_reads);
   section.Add("transactions_locking_reads", status.counts.locking_reads);

@@ -148,6 +148,7 @@ void TransactionStatus::Add(const TransactionStatus& other) {
   counts.uncertain += other.counts.uncertain;
   counts.recovered += other.counts.recovered;
   counts.combined_runs += other.counts.combined_runs;
+  counts.one_round_commits += other.counts.one_round_commits;
   counts.grouped_calls += other.counts.grouped_calls;
   counts.unlocked_reads += other.counts.unlocked_reads;
   counts.rechecked_reads += other.counts.rechecked_reads;

@@ -9,6 +9,7 @@
 #include "resp/split_args.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
+#include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/key_prefetcher.h"
 #include "server/partition/execution/ledger.h"
 #include "storage/disk/failpoint.h"
@@ -91,9 +92,17 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
   EffectsAhead effects(reader, state_.keyspace());
   const bool is_incomplete = entry.index <= omissions_.last_index();
   EffectPosition at{entry.index, 0};
+  std::vector<std::string_view> loans;  // The marker for the next effect.
+  std::vector<std::string_view> completed;
   while (const std::optional<EffectsAhead::Effect> effect = effects.Next()) {
-    const auto [database, args] = *effect;
+    auto [database, args] = *effect;
     ++at.number;
+    if (database == kMarkerDatabase && args[0] == kBorrowMarker) {
+      loans.assign(args.begin(), args.end());
+      continue;
+    }
+    if (!loans.empty()) [[unlikely]]
+      args = completed = CompleteEffect(std::exchange(loans, {}), args, state_.keyspace());
     if (database == kMarkerDatabase && args[0] == kPositionMarker) {
       state_.keyspace().set_master_position(args.back());
       continue;

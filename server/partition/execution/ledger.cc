@@ -16,10 +16,13 @@ T DecodeStored(std::string_view bytes) {
   return std::move(*value);
 }
 
-// A decider_epoch other than 0 follows the fields. That needs Feature::kSlots.
+// decider_epoch and awaited follow the fields, as far as they are set. The first needs
+// Feature::kSlots.
 std::string EncodeRecord(const LedgerRecord& record) {
   std::string bytes = base::EncodeFields(record);
-  if (record.decider_epoch != 0) base::PutFields(record.decider_epoch, bytes);
+  if (record.decider_epoch != 0 || !record.awaited.empty())
+    base::PutFields(record.decider_epoch, bytes);
+  if (!record.awaited.empty()) base::PutFields(record.awaited, bytes);
   return bytes;
 }
 
@@ -28,18 +31,22 @@ LedgerRecord DecodeRecord(std::string_view bytes) {
   LedgerRecord record;
   base::TakeFields(in, record);
   if (!in.AtEnd()) base::TakeFields(in, record.decider_epoch);
+  if (!in.AtEnd()) base::TakeFields(in, record.awaited);
   assert(in.AtEnd() && "a record in the ledger does not parse");
   return record;
 }
 
 }  // namespace
 
+std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& keyspace) {
+  const storage::Item* item = keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(key));
+  return item == nullptr ? std::string_view() : item->string();
+}
+
 std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
-  const storage::Keyspace& keyspace = state_.keyspace();
-  const storage::Item* item =
-      keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(base::EncodeFields(id)));
-  if (item == nullptr) return std::nullopt;
-  return DecodeRecord(item->string());
+  const std::string_view bytes = LedgerBytesOf(base::EncodeFields(id), state_.keyspace());
+  if (bytes.empty()) return std::nullopt;
+  return DecodeRecord(bytes);
 }
 
 void Ledger::ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)> visit) const {

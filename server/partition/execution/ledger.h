@@ -18,7 +18,9 @@ namespace server {
 inline constexpr std::string_view kLedgerMarker = "ledger";
 
 struct LedgerRecord {
-  enum class Kind : uint8_t { kPrepared, kCommitted };
+  // kRefused keeps a transaction from preparing here. It needs Feature::kCommits, as `awaited`
+  // does.
+  enum class Kind : uint8_t { kPrepared, kCommitted, kRefused };
 
   Kind kind = Kind::kPrepared;
   // While it is prepared:
@@ -27,8 +29,9 @@ struct LedgerRecord {
   int64_t locked_ms = 0;  // Unix time.
   Claim claim = {};
   Work work = {};
+  std::vector<WritingPartition> awaited = {};  // See StepRequest::Kind::kCommitIf.
   // Once it is committed:
-  std::vector<uint32_t> prepared = {};  // The other writers, if this partition has decided.
+  std::vector<uint32_t> prepared = {};  // The writers that the record must outlast.
   std::vector<std::string> replies = {};
 
   static auto Fields(auto& self) {
@@ -55,6 +58,9 @@ class Ledger {
   PartitionState& state_;
   OpenEntry& entry_;
 };
+
+// Returns the encoded record, or nothing if there is none. `key` is the encoded id.
+std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& keyspace);
 
 void ApplyLedgerMarker(std::span<const std::string_view> marker, storage::Keyspace& keyspace);
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/call/call.h"
+#include "server/partition/execution/borrowed_arguments.h"
 
 namespace server {
 namespace {
@@ -28,6 +29,11 @@ OpenEntry::OpenEntry(PartitionState& state)
     : state_(state),
       bytes_max_(EntryBytesMax(state.options())),
       logs_effects_(state.options().log_effects) {}
+
+void OpenEntry::AddArguments(int database, std::span<const std::string_view> effect) {
+  borrower_ != nullptr ? borrower_->AddEffect(database, effect, state_.wall_ms(), batch_)
+                       : batch_.AddCommand(database, effect, state_.wall_ms());
+}
 
 size_t OpenEntry::MemoryFor(size_t bytes) const {
   if (!logs_effects_) return 0;

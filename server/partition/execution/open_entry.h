@@ -12,6 +12,8 @@
 
 namespace server {
 
+class ArgumentBorrower;
+
 // Follows what a leader changes.
 class ChangeListener : public storage::ChangeObserver {
  public:
@@ -41,7 +43,7 @@ class OpenEntry {
     } else if (!raw.empty()) {
       batch_.AddRaw(database, raw, state_.wall_ms());
     } else {
-      batch_.AddCommand(database, effect, state_.wall_ms());
+      AddArguments(database, effect);
     }
   }
   size_t bytes() const { return batch_.bytes(); }
@@ -61,6 +63,8 @@ class OpenEntry {
 
   ChangeListener* listener() const { return listener_; }  // Usually null.
   void set_listener(ChangeListener* listener) { listener_ = listener; }
+  // While it is set, it logs the effects.
+  void set_borrower(ArgumentBorrower* borrower) { borrower_ = borrower; }
 
   // Proposes the entry, unless it is empty.
   void Seal();
@@ -68,6 +72,8 @@ class OpenEntry {
   void FollowLog();
 
  private:
+  void AddArguments(int database, std::span<const std::string_view> effect);
+
   PartitionState& state_;
   const size_t bytes_max_;
   bool logs_effects_;
@@ -75,6 +81,7 @@ class OpenEntry {
   raft::Index index_ = 1;
   EffectBatch batch_;
   ChangeListener* listener_ = nullptr;
+  ArgumentBorrower* borrower_ = nullptr;
 };
 
 }  // namespace server

@@ -82,7 +82,9 @@ bool IsValid(const StepRequest& request) {
   const Work& work = request.work;
   // The ledger reserves the zero id.
   const bool named = request.id != TransactionId() || request.kind == StepRequest::Kind::kForget;
-  return request.kind <= StepRequest::Kind::kLockAndPrepare && named && HasValidExtension(lock) &&
+  const bool is_conditional = request.kind == StepRequest::Kind::kCommitIf;
+  return request.kind <= StepRequest::Kind::kVerify && named &&
+         is_conditional != request.awaited.empty() && HasValidExtension(lock) &&
          all_of(work.events, IsDatabase, &StoredEvent::database) &&
          all_of(lock.listed, IsDatabase) &&
          all_of(lock.watches, IsDatabase, &WatchToken::database) &&
@@ -131,6 +133,10 @@ size_t OperationResult::bytes() const {
 PartitionCall CallOf(const StepRequest& request) {
   std::string message;
   PutMessage(request, message);
+  if (request.kind == StepRequest::Kind::kCommitIf) {
+    if (!request.extended) base::PutFields(StepRequest::Extension(request), message);
+    base::PutFields(request.awaited, message);
+  }
   if (request.lock.staged) base::PutFields(*request.lock.staged, message);
   return PeerCallOf(RowOfStep(request), std::move(message));
 }
@@ -140,6 +146,7 @@ std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
   const PartitionCall::Step& step = call.steps.front();
   base::Reader in(step.args[1]);
   auto request = TakeMessage<StepRequest>(in);
+  if (request.kind == StepRequest::Kind::kCommitIf) base::TakeFields(in, request.awaited);
   if (!in.AtEnd()) base::TakeFields(in, request.lock.staged.emplace());
   if (!in.AtEnd() || !IsValid(request) || step.command != &RowOfStep(request)) return std::nullopt;
   return request;

@@ -238,6 +238,14 @@ struct LockRequest {
   }
 };
 
+// A partition that writes in a transaction, with its epoch in the coordinator's map.
+struct WritingPartition {
+  uint32_t partition = 0;
+  discovery::SlotEpoch epoch = 0;
+
+  static auto Fields(auto& self) { return std::tie(self.partition, self.epoch); }
+};
+
 struct StepRequest {
   enum class Kind : uint8_t {
     kLock,     // Takes locks in the leader's memory, or adds to those of `ticket`.
@@ -246,10 +254,16 @@ struct StepRequest {
     kCommit,   // On the deciding partition: runs the work and logs the decision.
     kFinish,   // Runs the prepared work.
     kAbort,
-    kResolve,  // Asks the deciding partition for its decision, and rules out a later one.
-    kForget,   // Drops outcomes, and ends the watches in `lock`.
+    // Asks the deciding partition for its decision, and rules out a later one. It fails while the
+    // decision is conditional.
+    kResolve,
+    kForget,  // Drops outcomes, and ends the watches in `lock`.
     // Both at once if the keys are free, and otherwise neither. Needs call format 3.
     kLockAndPrepare,
+    // The rest commits in one round, and needs Feature::kCommits.
+    kCommitIf,  // Prepares the deciding partition, and commits if all of `awaited` prepare too.
+    kWithdraw,  // Aborts a conditional decision unless it has committed. It replies like kResolve.
+    kVerify,    // Asks an awaited partition whether it has prepared, and rules out that it will.
   };
 
   Kind kind = Kind::kLock;
@@ -259,10 +273,12 @@ struct StepRequest {
   uint32_t lock_ttl_ms = 0;
   LockRequest lock = {};
   Work work = {};
-  uint32_t decider = 0;                       // For kPrepare.
-  discovery::SlotEpoch decider_epoch = 0;     // An extension; see Overdue.
-  std::vector<uint32_t> prepared = {};        // For kCommit.
-  std::vector<TransactionId> forgotten = {};  // For kForget.
+  uint32_t decider = 0;                    // For kPrepare.
+  discovery::SlotEpoch decider_epoch = 0;  // An extension; see Overdue.
+  // For kCommit and kFinish: the outcome must be kept until these partitions have finished.
+  std::vector<uint32_t> prepared = {};
+  std::vector<WritingPartition> awaited = {};  // For kCommitIf. It follows the extension.
+  std::vector<TransactionId> forgotten = {};   // For kForget.
   // If the first kLock is extended, so are all replies while the locks are held.
   bool extended = false;
 
@@ -320,6 +336,7 @@ struct Overdue {
   std::vector<uint32_t> prepared;   // and these partitions may not have finished it.
   // A decider that was retired in a later epoch has made no decision, or it would still exist.
   discovery::SlotEpoch decider_epoch = 0;
+  std::vector<WritingPartition> awaited = {};  // Set if this partition's decision is conditional.
 };
 
 PartitionCall CallOf(const StepRequest& request);

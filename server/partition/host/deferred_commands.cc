@@ -18,8 +18,9 @@ namespace {
 
 // Recovery sends steps to these partitions, and the ledger would keep a wrong one forever.
 bool NamesOnlyPartitionsBelow(uint32_t count, const StepRequest& request) {
-  return request.decider < count &&
-         std::ranges::all_of(request.prepared, [count](uint32_t each) { return each < count; });
+  const auto exists = [count](uint32_t partition) { return partition < count; };
+  return exists(request.decider) && std::ranges::all_of(request.prepared, exists) &&
+         std::ranges::all_of(request.awaited, exists, &WritingPartition::partition);
 }
 
 // The others address the partition whatever its slots are. A transaction's step depends on them if

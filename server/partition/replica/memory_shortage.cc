@@ -6,6 +6,7 @@
 
 #include "resp/split_args.h"
 #include "server/call/key_positions.h"
+#include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/replica/replica_id.h"
 
 namespace server {
@@ -21,21 +22,24 @@ size_t GrowthOf(const raft::Entry& entry, const Omissions& omissions,
   resp::Parser::Command effect;
   int database = 0;
   size_t bytes = 0;
+  size_t borrowed_bytes = 0;  // By the next effect.
   for (size_t number = 1; reader.Next(database, effect); ++number) {
     if (database == kMarkerDatabase) {
       if (effect.args[0] == kSlotsMarker) bytes += effect.raw.size();
+      if (effect.args[0] == kBorrowMarker) borrowed_bytes = BorrowedBytes(effect.args);
       continue;
     }
+    const size_t effect_bytes = effect.raw.size() + std::exchange(borrowed_bytes, 0);
     const Command* command = CommandOf(effect.args);
     if (command == nullptr) continue;
     const bool stages = ChangesStagedValue(*command) && effect.args.size() > 2;  // Not a drop.
     if (!(stages || command->Has(kGrows | kMayGrow)) ||
         omissions.OmitsEffect({entry.index, number}, database, effect.args))
       continue;
-    bytes += effect.raw.size();
+    bytes += effect_bytes;
     if (HasOneKey(*command))
       NoteLargeKey(largest, database, effect.args[static_cast<size_t>(command->keys.first)],
-                   effect.raw.size());
+                   effect_bytes);
   }
   return bytes;
 }

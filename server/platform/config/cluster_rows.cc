@@ -6,6 +6,7 @@ namespace server::setting_rows {
 namespace {
 
 // In the order of the enumerators in settings.h.
+constexpr std::string_view kClusterFeatures[] = {"on-demand", "all"};
 constexpr std::string_view kClusterViews[] = {"redis-cluster", "forwarding", "one-redis"};
 constexpr std::string_view kDiscoveryKinds[] = {"static", "env", "dns"};
 constexpr std::string_view kEndpointTypes[] = {"ip", "hostname", "unknown-endpoint"};
@@ -29,6 +30,10 @@ std::vector<Setting> ClusterRows() {
       {"cluster-require-proof", When::kShared, "yes", BoolKind{&Settings::cluster_require_proof},
        "In a cluster with a password or key, peers must prove that they know it. `no` on any "
        "member turns that off for all, so that version 0.2.0 can connect."},
+      {"cluster-features", When::kShared, "on-demand",
+       Enum<&Settings::cluster_features>(kClusterFeatures),
+       "`all` adopts every feature that all members support, such as the commit in one round. The "
+       "cluster can then never go back to an older version."},
       {"cluster-join", When::kAtStart, "", JoinValue(),
        "Members that a new node asks for admission: `host:port,...`, with their ports for "
        "clients."},

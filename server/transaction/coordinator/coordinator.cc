@@ -43,6 +43,11 @@ void MeterScripts(SpanningCall& client, const CoordinatorEnvironment& env) {
   };
 }
 
+// A partition is retired only when its ledger has no transactions.
+bool HasRetired(const WritingPartition& writer, const discovery::PartitionMap& map) {
+  return map.IsRetired(writer.partition) && map.EpochOf(writer.partition) > writer.epoch;
+}
+
 }  // namespace
 
 RunPtr Coordinator::NewRun() {
@@ -103,25 +108,45 @@ void Coordinator::Start(SpanningCall call) {
 
 void Coordinator::Recover(uint32_t partition, const Overdue& transaction) {
   context_.sender.Post([=, this] {
+    if (!transaction.awaited.empty()) return Decide(partition, transaction);
     transaction.decider ? Resolve(partition, transaction) : CleanUp(partition, transaction);
   });
 }
 
+void Coordinator::Settle(uint32_t partition, const TransactionId& id, bool has_committed) {
+  ++context_.counts.recovered;
+  context_.sender.Send(
+      partition,
+      {.kind = has_committed ? StepRequest::Kind::kFinish : StepRequest::Kind::kAbort, .id = id});
+}
+
 void Coordinator::Resolve(uint32_t partition, const Overdue& transaction) {
   const TransactionId id = transaction.id;
-  const auto settle = [=, this](const StepReply& decision) {
-    if (decision.status == StepReply::Status::kFailed) return;
-    ++context_.counts.recovered;
-    context_.sender.Send(
-        partition,
-        {.kind = decision.ok() ? StepRequest::Kind::kFinish : StepRequest::Kind::kAbort, .id = id});
-  };
-  const discovery::PartitionMap& map = context_.env.map;
-  if (map.IsRetired(*transaction.decider) &&
-      map.EpochOf(*transaction.decider) > transaction.decider_epoch)
-    return settle({.status = StepReply::Status::kAborted});
+  if (HasRetired({*transaction.decider, transaction.decider_epoch}, context_.env.map))
+    return Settle(partition, id, /*has_committed=*/false);
   context_.sender.Send(*transaction.decider, {.kind = StepRequest::Kind::kResolve, .id = id},
-                       settle);
+                       [=, this](const StepReply& decision) {
+                         if (decision.status != StepReply::Status::kFailed)
+                           Settle(partition, id, decision.ok());
+                       });
+}
+
+// Turns a conditional decision into a final one. The other participants ask for it themselves.
+void Coordinator::Decide(uint32_t partition, const Overdue& transaction) {
+  const TransactionId id = transaction.id;
+  ByPartition<PartitionCall> calls;
+  for (const WritingPartition& each : transaction.awaited) {
+    if (HasRetired(each, context_.env.map)) return Settle(partition, id, /*has_committed=*/false);
+    calls[each.partition] = CallOf({.kind = StepRequest::Kind::kVerify, .id = id});
+  }
+  const auto has_refused = [](const auto& each) {
+    return each.second.status == StepReply::Status::kAborted;
+  };
+  context_.sender.Send(std::move(calls), /*until_ms=*/0, /*may_refuse=*/false,
+                       [=, this](const StepSender::Replies& replies) {
+                         if (AllOk(replies) || std::ranges::any_of(replies, has_refused))
+                           Settle(partition, id, AllOk(replies));
+                       });
 }
 
 // A decision must outlast every prepared record, whose partition would otherwise abort.
@@ -133,12 +158,10 @@ void Coordinator::CleanUp(uint32_t partition, const Overdue& transaction) {
     if (!context_.env.map.IsRetired(each))
       calls[each] = CallOf({.kind = StepRequest::Kind::kFinish, .id = id});
   }
-  context_.sender.Send(
-      std::move(calls), /*until_ms=*/0, /*may_refuse=*/false,
-      [=, this](const StepSender::Replies& replies) {
-        if (std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); }))
-          context_.sender.Forget(partition, id);
-      });
+  context_.sender.Send(std::move(calls), /*until_ms=*/0, /*may_refuse=*/false,
+                       [=, this](const StepSender::Replies& replies) {
+                         if (AllOk(replies)) context_.sender.Forget(partition, id);
+                       });
 }
 
 void Coordinator::Tick() {

@@ -53,6 +53,8 @@ class Coordinator {
  private:
   void Start(SpanningCall call);
   void Resolve(uint32_t partition, const Overdue& transaction);
+  void Decide(uint32_t partition, const Overdue& transaction);
+  void Settle(uint32_t partition, const TransactionId& id, bool has_committed);
   void CleanUp(uint32_t partition, const Overdue& transaction);
 
   TransactionContext context_;

@@ -8,6 +8,7 @@
 #include "server/call/features.h"
 #include "server/call/replies.h"
 #include "server/observe/sampling/key_sampler.h"
+#include "server/transaction/coordinator/commit_choice.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
@@ -16,13 +17,6 @@ namespace {
 using Kind = StepRequest::Kind;
 using Status = StepReply::Status;
 
-// Participants take the coordinator for dead after the locks' time to live. It grows if
-// transactions are slow.
-constexpr uint64_t kLockTtlMs = 500;
-// For a transaction of little effort. Commands that wait for its keys outlast this.
-constexpr uint64_t kLockTtlMsMax = 4000;
-constexpr size_t kBytesPerEffortMs = 1000;
-constexpr uint64_t kRelayEffortMs = 1000;
 // For attempts, and for learning the decision and the replies.
 constexpr uint64_t kPersistMs = 5000;
 constexpr int kAttemptsMin = 3;
@@ -46,29 +40,6 @@ std::vector<uint32_t> FailedAlike(const StepSender::Replies& replies, std::strin
 
 Outcome Refusal(std::string_view error) { return Outcome::Of(Outcome::Status::kRefused, error); }
 
-uint64_t FirstLockTtlMs(const PartitionCall& call, double usual_ms) {
-  constexpr size_t kLoggedBytesPerMs = 20'000;
-  const uint64_t lock_ttl_ms = std::max(static_cast<uint64_t>(4 * usual_ms), kLockTtlMs);
-  return std::min(lock_ttl_ms + call.bytes() / kLoggedBytesPerMs, kLockTtlMsMax);
-}
-
-// The decider logs its work only once, and a step on this node needs no message.
-std::optional<uint32_t> ChooseDecider(const ByPartition<Work>& work,
-                                      const CoordinatorEnvironment& env) {
-  constexpr size_t kBytesPerMessage = 64 << 10;
-  std::optional<uint32_t> decider;
-  size_t saved_max = 0;
-  for (const auto& [partition, its] : work) {
-    if (!its.writes()) continue;
-    const bool is_here = env.leads && env.leads(partition);
-    const size_t saved = its.bytes() / kBytesPerMessage + (is_here ? 1 : 0);
-    if (decider && saved <= saved_max) continue;
-    decider = partition;
-    saved_max = saved;
-  }
-  return decider;
-}
-
 // The larger of both clocks counts, because the monotonic one may stop while a machine is
 // suspended.
 bool MayBeForgotten(const IterationTime& sent, const IterationTime& now) {
@@ -86,15 +57,15 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       map_version_(map_version),
       rank_{context.env.time.wall_ms, context.NextId()},
       began_slow_ms_(slow_ms()),
-      lock_ttl_ms_(FirstLockTtlMs(*client_.call, context.usual_ms)) {}
+      lifetime_(client_.call->bytes(), context.usual_ms) {}
 
 void SpanningTransaction::Attempt() {
   assert(!ended_);
   ++attempts_;
   id_ = context_.NextId();
-  attempt_began_ms_ = now_ms();
-  effort_ms_ = 0;
+  lifetime_.BeginAttempt(now_ms());
   shares_.clear();
+  conditional_.reset();
   if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
   ByPartition<LockRequest> locks = plan_->Begin();
   for (const PartitionCall::Step& step : client_.call->steps) {
@@ -131,10 +102,21 @@ void SpanningTransaction::WatchProgress() {
     if (const auto round = self->undecided_round_.lock(); round && round->done) {
       std::vector<uint32_t> silent = round->asked;
       std::erase_if(silent, [&](uint32_t each) { return round->replies.contains(each); });
-      self->ended_ = self->plan_->Regroup(silent);
+      if (self->OnSilence(std::move(silent))) return self->Abort();
     }
-    self->ended_ ? self->Abort() : self->WatchProgress();
+    self->WatchProgress();
   });
+}
+
+// Returns true if the plan has regrouped. A conditional decision must be withdrawn first.
+bool SpanningTransaction::OnSilence(std::vector<uint32_t> silent) {
+  if (!conditional_ || !commit_.empty()) return ended_ = plan_->Regroup(silent);
+  const bool is_slow = now_ms() - commit_sent_.monotonic_ms >= kRegroupAfterMs / 2;
+  if (is_slow && std::ranges::count(silent, *decider_) == 0) {
+    conditional_->silent = std::move(silent);
+    Withdraw();
+  }
+  return false;
 }
 
 void SpanningTransaction::Lock(ByPartition<LockRequest> locks) {
@@ -153,7 +135,7 @@ void SpanningTransaction::OnLocked(Replies replies) {
   for (const auto& [partition, reply] : replies) {
     if (RefusalApplies(reply.error, strictest)) return Fail(Refusal(reply.error));
     shares_[partition].ticket = reply.ticket;
-    effort_ms_ += reply.value_bytes() / kBytesPerEffortMs;
+    lifetime_.AddMovedBytes(reply.value_bytes());
   }
   granted_ = std::move(replies);
   // Nothing is sent while a script runs, so all locks must outlast the next run.
@@ -177,12 +159,11 @@ void SpanningTransaction::OnRenewed(Replies replies) {
     return context_.sender.After(kAdoptionPollMs, [self = shared_from_this()] { self->Attempt(); });
   }
   if (!next.error.empty()) return Fail(Refusal(next.error));
-  if (next.relays) effort_ms_ = std::min(effort_ms_, kRelayEffortMs);
+  if (next.relays) lifetime_.OnRelayed();
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
-  effort_ms_ += now_ms() - before_ms;  // Sending a step reads the clock.
+  lifetime_.AddScriptTime(now_ms() - before_ms);  // Sending a step reads the clock.
 }
 
-// The deciding partition needs no prepared state: its commit checks the ticket.
 void SpanningTransaction::Prepare(ByPartition<Work> work) {
   decider_.reset();
   prepared_.clear();
@@ -196,6 +177,10 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
   } else {
     decider_ = ChooseDecider(work, context_.env);
   }
+  // Later attempts take two rounds, whose failures need no help from the decider.
+  if (attempts_ == 1 && decider_ && MayCommitInOneRound(work, *decider_, context_.env))
+    conditional_.emplace();
+  // Recovery cannot ask a reader whether it has kept its locks, so reads precede the commit.
   ByPartition<PartitionCall> calls;
   for (auto& [partition, share] : shares_) {
     Work& its = work[partition];
@@ -204,18 +189,28 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
       calls[partition] = CallTo(partition, {.kind = Kind::kRead, .work = std::move(its)});
     } else if (partition != decider_) {
       prepared_.push_back(partition);
-      calls[partition] = PrepareCall(partition, std::move(its));
+      (conditional_ ? commit_ : calls)[partition] = PrepareCall(partition, std::move(its));
     }
   }
   assert(work.size() == shares_.size() && "work for a partition without locks");
-  if (decider_)
-    commit_[*decider_] =
-        CallTo(*decider_,
-               {.kind = Kind::kCommit, .work = std::move(work[*decider_]), .prepared = prepared_});
+  if (decider_) commit_[*decider_] = CommitCall(std::move(work[*decider_]));
   for (const std::string_view error : {WhyTooLarge(calls), WhyTooLarge(commit_)}) {
     if (!error.empty()) return Fail(Refusal(error));
   }
   Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnPrepared);
+}
+
+PartitionCall SpanningTransaction::CommitCall(Work work) {
+  StepRequest request{.kind = Kind::kCommit, .work = std::move(work)};
+  if (!conditional_) {
+    request.prepared = prepared_;
+    return CallTo(*decider_, std::move(request));
+  }
+  request.kind = Kind::kCommitIf;
+  request.decider = *decider_;
+  for (const uint32_t each : prepared_)
+    request.awaited.push_back({each, context_.env.map.EpochOf(each)});
+  return CallTo(*decider_, std::move(request));
 }
 
 PartitionCall SpanningTransaction::PrepareCall(uint32_t partition, Work work) {
@@ -238,13 +233,41 @@ void SpanningTransaction::OnPrepared(Replies replies) {
   if (client_.has_lost_client() || plan_->HasLostClient())
     return Fail(Outcome::Of(Outcome::Status::kRoleChanged));
   commit_sent_ = context_.env.time;
+  if (conditional_)
+    return Send(std::exchange(commit_, {}), /*repeat_ms=*/0, &SpanningTransaction::OnVoted);
   Send(std::move(commit_), kPersistMs, &SpanningTransaction::OnDecided);
   undecided_round_.reset();
+}
+
+// If all have prepared, the transaction has committed. But after a long time, a participant may
+// have prepared only because it has forgotten its refusal.
+void SpanningTransaction::OnVoted(Replies replies) {
+  if (AllOk(replies) && !MayBeForgotten(commit_sent_, context_.env.time)) {
+    ++context_.counts.one_round_commits;
+    return OnCommitted();
+  }
+  conditional_->votes = std::move(replies);
+  Withdraw();
+}
+
+// A step that has failed may have run, and recovery may have committed. Only the decider knows.
+void SpanningTransaction::Withdraw() {
+  ByPartition<PartitionCall> calls;
+  calls[*decider_] = CallTo(*decider_, {.kind = Kind::kWithdraw});
+  Send(std::move(calls), kPersistMs, &SpanningTransaction::OnDecided);
+  undecided_round_.reset();
+}
+
+void SpanningTransaction::OnWithdrawn() {
+  const Conditional withdrawn = *std::exchange(conditional_, std::nullopt);
+  if (!withdrawn.silent.empty()) ended_ = plan_->Regroup(withdrawn.silent);
+  if (Succeeded(withdrawn.votes)) Retry();
 }
 
 void SpanningTransaction::OnDecided(Replies replies) {
   const Status status = replies.at(*decider_).status;
   if (status == Status::kAborted && !MayBeForgotten(commit_sent_, context_.env.time)) {
+    if (conditional_) return OnWithdrawn();
     const std::string& refusal = replies.at(*decider_).error;
     return refusal.empty() ? Retry() : Fail(Refusal(refusal), {&*decider_, 1});
   }
@@ -252,12 +275,7 @@ void SpanningTransaction::OnDecided(Replies replies) {
     ++context_.counts.uncertain;
     return Answer(Outcome::Of(Outcome::Status::kUnknown));
   }
-  (void)storage::Failpoint("transaction.committed");
   KeepReplies(std::move(replies));
-  if (client_.on_write) {
-    client_.on_write(*decider_);
-    std::ranges::for_each(prepared_, client_.on_write);
-  }
   OnCommitted();
 }
 
@@ -270,14 +288,23 @@ bool SpanningTransaction::MayLoseDecision() const {
 // The reply may leave before the others finish, because their locks hide the old values.
 void SpanningTransaction::OnCommitted() {
   constexpr double kWeight = 1.0 / 32;
+  if (decider_) (void)storage::Failpoint("transaction.committed");
+  if (decider_ && client_.on_write) {
+    client_.on_write(*decider_);
+    std::ranges::for_each(prepared_, client_.on_write);
+  }
   context_.usual_ms +=
-      kWeight * (static_cast<double>(now_ms() - attempt_began_ms_) - context_.usual_ms);
+      kWeight * (static_cast<double>(lifetime_.AttemptMs(now_ms())) - context_.usual_ms);
   ++context_.counts.committed;
   plan_->OnCommitted();
   EndWatchesOfReaders();
   ByPartition<PartitionCall> calls;
-  for (const uint32_t partition : prepared_)
-    calls[partition] = CallTo(partition, {.kind = Kind::kFinish});
+  StepRequest finish{.kind = Kind::kFinish};
+  if (conditional_) {
+    calls[*decider_] = CallTo(*decider_, finish);
+    finish.prepared = {*decider_};  // Until that has finished, it may verify the others.
+  }
+  for (const uint32_t partition : prepared_) calls[partition] = CallTo(partition, finish);
   Send(std::move(calls), kPersistMs, &SpanningTransaction::OnFinished);
   undecided_round_.reset();
   if (!ended_ && !plan_->needs_replies() && !MayLoseDecision())
@@ -295,8 +322,7 @@ void SpanningTransaction::EndWatchesOfReaders() {
 }
 
 void SpanningTransaction::OnFinished(Replies replies) {
-  const bool all_finished =
-      std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); });
+  const bool all_finished = AllOk(replies);
   const bool all_ran =
       std::ranges::all_of(replies, [](const auto& each) { return each.second.ticket != 0; });
   KeepReplies(std::move(replies));
@@ -347,7 +373,7 @@ void SpanningTransaction::Forget() {
   if (!unlocked_.empty()) return context_.sender.Forget(*decider_, id_, prepared_);
   context_.sender.Forget(*decider_, id_);
   for (const uint32_t partition : prepared_) {
-    if (shares_[partition].commands > 0) context_.sender.Forget(partition, id_);
+    if (conditional_ || shares_[partition].commands > 0) context_.sender.Forget(partition, id_);
   }
 }
 
@@ -386,13 +412,6 @@ PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest requ
   return call;
 }
 
-// The next run may take a few times as long as all earlier ones, and must handle the bytes that
-// have arrived. Time without effort was spent waiting, and does not count.
-uint64_t SpanningTransaction::LockTtlMs() const {
-  if (!plan_->is_unbounded()) return lock_ttl_ms_;
-  return lock_ttl_ms_ + effort_ms_ / 8 + 8 * std::min(now_ms() - attempt_began_ms_, effort_ms_);
-}
-
 std::string_view SpanningTransaction::WhyTooLarge(const ByPartition<PartitionCall>& calls) const {
   const bool is_large = plan_->is_unbounded();
   const bool fits = std::ranges::all_of(calls, [is_large](const auto& each) {
@@ -404,12 +423,14 @@ std::string_view SpanningTransaction::WhyTooLarge(const ByPartition<PartitionCal
 
 void SpanningTransaction::Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
                                void (SpanningTransaction::*next)(Replies)) {
-  for (const auto& [partition, call] : calls) effort_ms_ += call.bytes() / kBytesPerEffortMs;
+  for (const auto& [partition, call] : calls) lifetime_.AddMovedBytes(call.bytes());
   cost_.steps += calls.size();
   if (calls.empty()) return (this->*next)({});
-  undecided_round_ =
-      context_.sender.Send(std::move(calls), slow_ms() + repeat_ms, /*may_refuse=*/repeat_ms == 0,
-                           std::bind_front(next, shared_from_this()));
+  const auto done = [self = shared_from_this(), next, round = ++rounds_](Replies replies) {
+    if (round == self->rounds_) (*self.*next)(std::move(replies));  // Withdraw abandons a round.
+  };
+  undecided_round_ = context_.sender.Send(std::move(calls), slow_ms() + repeat_ms,
+                                          /*may_refuse=*/repeat_ms == 0, done);
 }
 
 // For the steps before the decision. Returns false after ending the attempt.
@@ -418,9 +439,7 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
     Abort();
     return false;
   }
-  bool all_ok = true;
   for (const auto& [partition, reply] : replies) {
-    all_ok = all_ok && reply.ok();
     if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure)) {
       Fail(Outcome::Of(reply.failure, reply.error), FailedAlike(replies, reply.error));
       return false;
@@ -431,8 +450,8 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
       return false;
     }
   }
-  if (!all_ok) Retry();
-  return all_ok;
+  if (!AllOk(replies)) Retry();
+  return AllOk(replies);
 }
 
 void SpanningTransaction::KeepReplies(Replies replies) {
@@ -457,10 +476,7 @@ void SpanningTransaction::Retry() {
   Abort();
   ++context_.counts.retried;
   if (!unlocked_.empty()) context_.careful_until_ms = now_ms() + kCarefulMs;
-  // An attempt that was slow without effort has waited, mostly for an election. Long-lived locks
-  // would not help the next one, and would hold up others if this node died.
-  lock_ttl_ms_ = std::max(
-      lock_ttl_ms_, std::min(2 * (now_ms() - attempt_began_ms_), kLockTtlMsMax + 2 * effort_ms_));
+  lifetime_.OnRetry(now_ms());
   if (attempts_ < kAttemptsAtOnce) return Attempt();
   context_.sender.After(1, [self = shared_from_this()] { self->Attempt(); });
 }

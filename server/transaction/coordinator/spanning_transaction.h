@@ -12,12 +12,14 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/transaction/coordinator/lock_lifetime.h"
 #include "server/transaction/coordinator/step_sender.h"
 
 namespace server {
 
 struct TransactionCounts {
   uint64_t committed = 0;
+  uint64_t one_round_commits = 0;
   uint64_t retried = 0;
   uint64_t uncertain = 0;
   uint64_t recovered = 0;  // Finished or aborted for a silent coordinator.
@@ -77,6 +79,12 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
     uint64_t misses = 0;
   };
 
+  // Why a commit in one round is being withdrawn.
+  struct Conditional {
+    Replies votes = {};
+    std::vector<uint32_t> silent = {};
+  };
+
   // Of all attempts, for CACHE.REPORT SPANNING.
   struct Cost {
     uint64_t began_ms;
@@ -86,12 +94,17 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
 
   void KeepLocksForPrepare(ByPartition<LockRequest>& locks);
   void WatchProgress();
+  bool OnSilence(std::vector<uint32_t> silent);
   void Lock(ByPartition<LockRequest> locks);
   void OnLocked(Replies replies);
   void OnRenewed(Replies replies);
   void Prepare(ByPartition<Work> work);
   PartitionCall PrepareCall(uint32_t partition, Work work);
+  PartitionCall CommitCall(Work work);
   void OnPrepared(Replies replies);
+  void OnVoted(Replies replies);
+  void Withdraw();
+  void OnWithdrawn();
   void OnDecided(Replies replies);
   bool MayLoseDecision() const;
   void OnCommitted();
@@ -103,7 +116,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   PartitionCall LockCall(uint32_t partition, StepRequest request);
   void Send(ByPartition<PartitionCall> calls, uint64_t repeat_ms,
             void (SpanningTransaction::*next)(Replies));
-  uint64_t LockTtlMs() const;
+  uint64_t LockTtlMs() const { return lifetime_.TtlMs(plan_->is_unbounded(), now_ms()); }
   std::string_view WhyTooLarge(const ByPartition<PartitionCall>& calls) const;
   bool Succeeded(const Replies& replies);
   void KeepReplies(Replies replies);
@@ -126,21 +139,21 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const Rank rank_;
   const uint64_t began_slow_ms_;
   int attempts_ = 0;
-  uint64_t lock_ttl_ms_;
+  uint64_t rounds_ = 0;
+  LockLifetime lifetime_;
   bool ended_ = false;  // It has answered, or its plan has regrouped.
   Cost cost_{now_ms()};
 
   // The current attempt.
   TransactionId id_;
-  uint64_t attempt_began_ms_ = 0;
-  uint64_t effort_ms_ = 0;  // The time of its scripts, and an estimate for the bytes it moves.
   ByPartition<Share> shares_;
   Replies granted_;                    // While the locks are renewed.
   ByPartition<LockRequest> unlocked_;  // These lock and prepare in one step.
   std::weak_ptr<const StepSender::Round> undecided_round_;
   std::optional<uint32_t> decider_;  // Empty if nothing is written.
   std::vector<uint32_t> prepared_;
-  ByPartition<PartitionCall> commit_;
+  std::optional<Conditional> conditional_;  // Set if it commits in one round.
+  ByPartition<PartitionCall> commit_;  // The steps of the round that commits, until it is sent.
   IterationTime commit_sent_;
 };
 

@@ -2,6 +2,7 @@
 // answers from within its own functions, where it must not be given the next step.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -69,5 +70,9 @@ class StepSender {
   ByPartition<std::vector<std::pair<uint32_t, TransactionId>>> forgotten_next_;
   base::Lifetime lifetime_;  // Replies may outlive this.
 };
+
+inline bool AllOk(const StepSender::Replies& replies) {
+  return std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); });
+}
 
 }  // namespace server

@@ -32,9 +32,10 @@ struct LockHolder {
   // Set once it is prepared. Until then its locks may be revoked at any time.
   std::optional<uint32_t> decider = {};
   discovery::SlotEpoch decider_epoch = 0;
-  int64_t locked_ms = 0;  // Unix time. Its commands run as of this time.
-  uint64_t since_ms = 0;  // Monotonic.
-  uint64_t due_ms = 0;    // By the slow clock.
+  std::vector<WritingPartition> awaited = {};  // Set if its decision here is conditional.
+  int64_t locked_ms = 0;                       // Unix time. Its commands run as of this time.
+  uint64_t since_ms = 0;                       // Monotonic.
+  uint64_t due_ms = 0;                         // By the slow clock.
   uint32_t lock_ttl_ms = 0;
   std::vector<WatchToken> watches = {};
   Caller caller = {};

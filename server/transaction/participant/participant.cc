@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cassert>
+#include <optional>
 #include <utility>
 
+#include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/transaction/participant/locked_access.h"
@@ -38,6 +40,14 @@ bool CannotHold(Partition& partition, const Work& work) {
          std::ranges::any_of(work.effects, is_too_large);
 }
 
+// A move of slots and a stream for Redis replicas read whole effects from the entries.
+bool IsWorthBorrowing(Partition& partition, const Work& work) {
+  CommandServices& services = partition.services();
+  return work.bytes() >= ArgumentBorrower::kBytesMin &&
+         services.features().Has(Feature::kCommits) && partition.entry().listener() == nullptr &&
+         !services.HasRedisReplicas();
+}
+
 }  // namespace
 
 Gate Participant::Run(StepRequest request, const PartitionCall& call, std::string& out) {
@@ -55,6 +65,7 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
       reply = Read(request, gate);
       break;
     case Kind::kPrepare:
+    case Kind::kCommitIf:
       reply = Prepare(std::move(request));
       break;
     case Kind::kLockAndPrepare:
@@ -64,10 +75,16 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
       reply = Commit(request);
       break;
     case Kind::kFinish:
-      reply = Finish(request.id);
+      reply = Finish(request);
       break;
     case Kind::kResolve:
       reply = Resolve(request.id);
+      break;
+    case Kind::kWithdraw:
+      reply = Withdraw(request.id);
+      break;
+    case Kind::kVerify:
+      reply = Verify(request.id);
       break;
     case Kind::kAbort:
       Abort(request.id);
@@ -171,8 +188,10 @@ StepReply Participant::Prepare(StepRequest request) {
                       .decider_epoch = request.decider_epoch,
                       .locked_ms = holder->locked_ms,
                       .claim = std::move(holder->claim),
-                      .work = std::move(request.work)};
+                      .work = std::move(request.work),
+                      .awaited = std::move(request.awaited)};
   ledger_.Put(request.id, record);
+  holder->awaited = std::move(record.awaited);
   holder->claim = std::move(record.claim);
   holder->work = std::move(record.work);
   return {};
@@ -193,25 +212,48 @@ StepReply Participant::Commit(const StepRequest& request) {
   const LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return RepeatOutcome(request.id);
   if (CannotHold(partition_, request.work))
-    return {.status = Resolve(request.id).status, .error = std::string(kOutOfMemoryError)};
+    return {.status = Withdraw(request.id).status, .error = std::string(kOutOfMemoryError)};
   StepReply reply = RunAndRelease(*holder, request.work);
   KeepOutcome(request.id, request.prepared, reply);
   return reply;
 }
 
-StepReply Participant::Finish(const TransactionId& id) {
+StepReply Participant::Finish(const StepRequest& request) {
+  const TransactionId& id = request.id;
   const LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
   const uint64_t ticket = holder->ticket;
+  std::vector<uint32_t> outlasted = request.prepared;
+  if (!holder->awaited.empty()) outlasted.clear();
+  for (const WritingPartition& each : holder->awaited) outlasted.push_back(each.partition);
   StepReply reply = RunAndRelease(*holder, holder->work);
   reply.ticket = ticket;  // It proves that the work has run; a repetition cannot tell.
-  reply.replies.empty() ? ledger_.Erase(id) : KeepOutcome(id, {}, reply);
+  const bool keeps = !reply.replies.empty() || !outlasted.empty();
+  keeps ? KeepOutcome(id, std::move(outlasted), reply) : ledger_.Erase(id);
   return reply;
 }
 
-// Without its ticket the transaction cannot commit any more, so the abort needs no record.
+// The client may have been told of a conditional decision, so the question must not abort it.
 StepReply Participant::Resolve(const TransactionId& id) {
+  const LockHolder* holder = locks_.Find(id);
+  if (holder != nullptr && !holder->awaited.empty()) return {.status = StepReply::Status::kFailed};
+  return Withdraw(id);
+}
+
+// Without its ticket the transaction cannot commit any more, so the abort needs no record.
+StepReply Participant::Withdraw(const TransactionId& id) {
   Abort(id);
+  return {.status = RepeatOutcome(id).status};
+}
+
+// A step that locks and prepares needs no ticket, so only a record can keep it out.
+StepReply Participant::Verify(const TransactionId& id) {
+  if (const LockHolder* holder = locks_.Find(id); holder != nullptr && holder->decider) {
+    ledger_.LogNothing();
+    return {};
+  }
+  locks_.Release(id);
+  if (!outcomes_.contains(id)) KeepOutcome(id, {.kind = LedgerRecord::Kind::kRefused});
   return {.status = RepeatOutcome(id).status};
 }
 
@@ -235,7 +277,11 @@ StepReply Participant::RunAndRelease(const LockHolder& holder, const Work& work)
   if (work.writes()) EndWatches(holder.watches);
   KeyCounts& counts = partition_.state().key_counts();
   const KeyCounts before = counts;
+  std::optional<ArgumentBorrower> borrower;
+  if (holder.decider && IsWorthBorrowing(partition_, work))
+    partition_.entry().set_borrower(&borrower.emplace(holder.id, partition_.keyspace()));
   StepReply reply{.replies = RunWork(partition_, holder, work), .extended = holder.extended};
+  partition_.entry().set_borrower(nullptr);
   if (holder.extended) {
     reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
     reply.misses = std::exchange(counts.misses, before.misses) - before.misses;
@@ -246,11 +292,15 @@ StepReply Participant::RunAndRelease(const LockHolder& holder, const Work& work)
 
 void Participant::KeepOutcome(const TransactionId& id, std::vector<uint32_t> prepared,
                               const StepReply& reply) {
-  assert(!outcomes_.contains(id));  // The work has run once.
   LedgerRecord record{.kind = LedgerRecord::Kind::kCommitted, .prepared = std::move(prepared)};
   size_t bytes = 0;
   for (const std::string& each : reply.replies) bytes += each.size();
   if (bytes <= kKeptReplyBytesMax) record.replies = reply.replies;
+  KeepOutcome(id, record);
+}
+
+void Participant::KeepOutcome(const TransactionId& id, const LedgerRecord& record) {
+  assert(!outcomes_.contains(id));  // The work has run once.
   ledger_.Put(id, record);
   outcomes_[id] = partition_.state().slow_ms() + kOutcomeKeptMs;
 }
@@ -259,7 +309,9 @@ void Participant::KeepOutcome(const TransactionId& id, std::vector<uint32_t> pre
 StepReply Participant::RepeatOutcome(const TransactionId& id) {
   ledger_.LogNothing();
   if (!outcomes_.contains(id)) return AbortedStep();
-  return {.replies = ledger_.Find(id)->replies};
+  LedgerRecord record = *ledger_.Find(id);
+  if (record.kind == LedgerRecord::Kind::kRefused) return AbortedStep();
+  return {.replies = std::move(record.replies)};
 }
 
 void Participant::OnRoleChanged() {
@@ -270,7 +322,7 @@ void Participant::OnRoleChanged() {
   if (term == 0) return;
   const uint64_t now_ms = partition_.monotonic_ms();
   ledger_.ForEach([&](const TransactionId& id, LedgerRecord record) {
-    if (record.kind == LedgerRecord::Kind::kCommitted) {
+    if (record.kind != LedgerRecord::Kind::kPrepared) {
       outcomes_[id] = partition_.state().slow_ms() + kOutcomeKeptMs;
       return;
     }
@@ -278,6 +330,7 @@ void Participant::OnRoleChanged() {
                 .claim = std::move(record.claim),
                 .decider = record.decider,
                 .decider_epoch = record.decider_epoch,
+                .awaited = std::move(record.awaited),
                 .locked_ms = record.locked_ms,
                 .since_ms = now_ms,
                 .due_ms = partition_.state().slow_ms(),
@@ -293,8 +346,9 @@ std::vector<Overdue> Participant::Tick() {
     LockHolder& holder = next++->second;
     if (now_ms < holder.due_ms) continue;
     holder.due_ms = now_ms + kResolveEveryMs;
-    holder.decider ? overdue.push_back({holder.id, holder.decider, {}, holder.decider_epoch})
-                   : locks_.Release(holder.id);
+    holder.decider
+        ? overdue.push_back({holder.id, holder.decider, {}, holder.decider_epoch, holder.awaited})
+        : locks_.Release(holder.id);
   }
   for (auto& [id, due_ms] : outcomes_) {
     if (now_ms < due_ms) continue;

@@ -51,13 +51,16 @@ class Participant {
   StepReply Prepare(StepRequest request);
   StepReply LockAndPrepare(StepRequest request, const PartitionCall& call);
   StepReply Commit(const StepRequest& request);
-  StepReply Finish(const TransactionId& id);
+  StepReply Finish(const StepRequest& request);
   StepReply Resolve(const TransactionId& id);
+  StepReply Withdraw(const TransactionId& id);
+  StepReply Verify(const TransactionId& id);
   void Abort(const TransactionId& id);
   void Forget(const TransactionId& id);
   void EndWatches(const std::vector<WatchToken>& watches);
   StepReply RunAndRelease(const LockHolder& holder, const Work& work);
   void KeepOutcome(const TransactionId& id, std::vector<uint32_t> prepared, const StepReply& reply);
+  void KeepOutcome(const TransactionId& id, const LedgerRecord& record);
   StepReply RepeatOutcome(const TransactionId& id);
 
   Partition& partition_;
@@ -65,7 +68,7 @@ class Participant {
   LockTable locks_;
   StagingArea staging_{partition_};
   raft::Term term_ = 0;  // 0 unless this replica serves.
-  // The committed records of the ledger, with the monotonic time at which each is overdue.
+  // The ledger's records that are not prepared, with the monotonic time at which each is overdue.
   std::map<TransactionId, uint64_t> outcomes_;
 };
 

@@ -90,6 +90,10 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
                std::bind_front(&ChangeStream::OnFeedEnded, this)}) {
   if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
   ++loop_.shared().memory.change_streams;
+  // Leaders borrow arguments until they hear of this stream.
+  constexpr uint64_t kAnnouncementMs = 500;
+  if (loop_.state().features.Has(Feature::kCommits) && loop_.state().partitions() > 1)
+    takes_readers_ms_ = loop_.monotonic_ms() + kAnnouncementMs;
   FollowPartitions();
 }
 
@@ -161,7 +165,8 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
   const EntryScope scope = merged.counts
                                ? backlog_.AddEntry(feeds_.at(merged.partition), merged.entry)
                                : EntryScope::kKeys;
-  if (scope == EntryScope::kStaged) return Break("a large value has arrived in pieces");
+  if (scope == EntryScope::kStaged && TakesReaders())
+    return Break("a value has arrived in several entries of the log");
   // Redis has no command that flushes only the keys of one partition.
   if (scope == EntryScope::kDatabases && !merged.has_all_slots)
     return Break("a database was flushed or swapped");

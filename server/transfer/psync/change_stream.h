@@ -58,6 +58,8 @@ class ChangeStream final : private RetainedLogs {
   // Whether a single server's keyspace equals the end of the stream.
   bool IsComplete();
 
+  // Until then it may lack writes, so no replica may join it.
+  bool TakesReaders() const { return loop_.monotonic_ms() >= takes_readers_ms_; }
   bool HasStarted() const;  // It reads the logs of all its partitions.
   bool HasReached(const PartitionIndexes& indexes) const;
   // For a full synchronisation: call BeginCut before the checkpoints begin.
@@ -102,6 +104,7 @@ class ChangeStream final : private RetainedLogs {
   std::map<uint32_t, uint32_t> feeds_;  // The running ones, by partition.
   discovery::SlotEpoch awaited_ = 0;
   int awaited_seconds_ = 0;
+  uint64_t takes_readers_ms_ = 0;
   PartitionIndexes streamed_;
   std::optional<CutFinder> cut_;
   int64_t resumable_offset_ = 0;  // Below it, some replica has received other bytes.

@@ -18,8 +18,13 @@ FullSync::FullSync(RdbWorker& worker, ExportCalls& calls, ChangeStream* stream,
       done_(std::move(done)),
       began_ms_(worker.loop().monotonic_ms()) {
   result_.id = stream != nullptr ? stream->id() : std::string(40, '0');
+  Begin();
+}
+
+void FullSync::Begin() {
+  if (!options_.rdb_only && !stream_->TakesReaders()) return Soon([this] { Begin(); });
   if (!options_.wants_keys) {
-    result_.cut.offset = stream->backlog().end();
+    result_.cut.offset = stream_->backlog().end();
     Export(std::make_shared<CheckpointReaders>());
     return;
   }

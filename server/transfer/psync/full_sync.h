@@ -38,6 +38,7 @@ class FullSync {
   }
 
  private:
+  void Begin();
   bool NeedsLeaders() const;
   void OpenOwnCheckpoints();
   void AskLeaders();

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/receipts.h"
 #include "server/transfer/redis/encode_command.h"
@@ -47,10 +48,11 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
   resp::Parser::Command effect;
   std::string message;
   for (int database = 0; reader.Next(database, effect);) {
-    if (database == kMarkerDatabase || IsReceipt(effect.args)) continue;
+    const bool borrows = database == kMarkerDatabase && effect.args[0] == kBorrowMarker;
+    if (!borrows && (database == kMarkerDatabase || IsReceipt(effect.args))) continue;
     const Command* row = FindCommand(effect.args[0]);
     const Flags flags = row != nullptr ? row->flags : 0;
-    if (row != nullptr && row->verb() == Verb::kStoreStaged) {
+    if (borrows || (row != nullptr && row->verb() == Verb::kStoreStaged)) {
       out.resize(begin);  // Replicas must not see a part of the entry.
       return EntryScope::kStaged;
     }

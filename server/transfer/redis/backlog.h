@@ -28,7 +28,7 @@ namespace server {
 enum class EntryScope {
   kKeys,
   kDatabases,  // It contains FLUSHALL, FLUSHDB or SWAPDB.
-  kStaged,     // It stores a value whose pieces are in earlier entries.
+  kStaged,     // It stores a value whose bytes are in earlier entries.
 };
 
 EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& names,

@@ -27,6 +27,9 @@ bool LockWatch::OnStep(const Step& step) {
   const auto request = server::StepRequestOf(*step.command.call);
   if (request->kind == Kind::kLock || request->kind == Kind::kLockAndPrepare)
     coordinators_[request->id.coordinator] = step.node.seat();
+  if (request->kind == Kind::kCommitIf) world_.Count("transactions: conditional decisions");
+  if (request->kind == Kind::kWithdraw) world_.Count("transactions: withdrawals");
+  if (request->kind == Kind::kVerify) world_.Count("transactions: verified participants");
   return true;
 }
 

@@ -16,10 +16,11 @@ using StepKind = server::StepRequest::Kind;
 
 // The steps around the decision come up more often.
 constexpr StepKind kAmbushedSteps[] = {
-    StepKind::kLock,          StepKind::kRead,   StepKind::kPrepare, StepKind::kPrepare,
-    StepKind::kCommit,        StepKind::kCommit, StepKind::kCommit,  StepKind::kFinish,
-    StepKind::kFinish,        StepKind::kAbort,  StepKind::kResolve, StepKind::kForget,
-    StepKind::kLockAndPrepare};
+    StepKind::kLock,           StepKind::kRead,     StepKind::kPrepare,  StepKind::kPrepare,
+    StepKind::kCommit,         StepKind::kCommit,   StepKind::kCommit,   StepKind::kFinish,
+    StepKind::kFinish,         StepKind::kAbort,    StepKind::kResolve,  StepKind::kForget,
+    StepKind::kLockAndPrepare, StepKind::kCommitIf, StepKind::kCommitIf, StepKind::kCommitIf,
+    StepKind::kWithdraw,       StepKind::kVerify};
 
 }  // namespace
 
@@ -90,8 +91,11 @@ bool Nemesis::Ambush(const Step& step) {
   const bool at_coordinator = random_.Percent(40);
   // Another participant's new leader asks for the decision while the commit is still under way.
   std::vector<uint32_t> others;
-  if (server::commands::IsTransactionStep(*step.command.command))
-    others = server::StepRequestOf(*step.command.call)->prepared;
+  if (server::commands::IsTransactionStep(*step.command.command)) {
+    const auto request = server::StepRequestOf(*step.command.call);
+    others = request->prepared;
+    for (const auto& each : request->awaited) others.push_back(each.partition);
+  }
   const uint32_t target = !others.empty() && random_.Percent(50) ? others.back() : step.partition;
   const auto strike = [this, &coordinator = step.node, target, at_coordinator] {
     NodeMachine* victim = at_coordinator ? &coordinator : cluster_.LeaderOf(target);

@@ -102,6 +102,20 @@ class WholeCluster(Case):
             client.socket.sendall(b"SYNC\r\n")
             self.assertRegex(client.socket.makefile("rb").read().strip(), rb"^-NOMASTERLINK no RDB file can be made")
 
+    def test_a_replica_joins_while_transactions_log_their_values_once(self) -> None:
+        nodes = self.start("one-redis", "cluster-features all")
+        chance = random.Random(3)
+
+        def write() -> None:
+            nodes[1].call("MSET", *(x for key in chance.sample(ACCOUNTS, 8) for x in (key, chance.randbytes(1000))))
+        with samples.repeating(write):
+            self.eventually(lambda: int(nodes[1].info()["transactions_one_round_commits"]) > 10)
+            replica = self.redis(replicaof(nodes[0]))
+            self.wait_info(replica, master_link_status="up")
+            write()
+        self.wait_same_keys(nodes[0], replica)
+        self.assertEqual(nodes[0].synchronisations(), (1, 0))
+
     def test_a_replica_gets_all_keys_across_a_failover_and_a_split(self) -> None:
         nodes = self.start("one-redis", "threads 2")
         samples.fill(nodes[0])

@@ -8,6 +8,7 @@ from typing import Any
 from fixture import pipeline
 from loomtools import forwarding, resp, server
 from loomtools.case import WAIT_SECONDS, main
+from loomtools.crash.campaign import why_replicas_differ
 from loomtools.deployment import ELECTING
 from spanning import A, B, C, D, NEAR_A, Spanning, transaction
 
@@ -67,7 +68,26 @@ def text(reply: Any) -> Any:
     return reply.decode() if isinstance(reply, bytes) else reply
 
 
+ALL_FEATURES = ("--cluster-features", "all")  # The tests of scripts commit in two rounds.
+
+
 class Commands(Spanning):
+    arguments = ALL_FEATURES
+
+    def test_a_transaction_commits_in_one_round_and_logs_its_values_once(self) -> None:
+        def commits_in_one_round() -> bool:
+            before = self.cluster.total("transactions_one_round_commits")
+            self.client.call("MSET", A, 1, B, 1)
+            return self.cluster.total("transactions_one_round_commits") > before
+        self.eventually(commits_in_one_round)
+        first, second = "x" * 400_000, "y" * 400_000
+        before = self.cluster.total("total_net_repl_output_bytes")
+        self.client.call("MSET", A, first, B, second)
+        self.assertEqual(self.client.call("WAIT", 2, 0), 2)
+        # Each value goes to two followers, and perhaps to its leader first.
+        self.assertLess(self.cluster.total("total_net_repl_output_bytes") - before, 3.5 * (len(first) + len(second)))
+        self.assertIsNone(why_replicas_differ(self.cluster, forwarding.PARTITIONS))
+
     def test_each_family_works_alone_in_a_transaction_and_in_a_script(self) -> None:
         ways = {"alone": lambda client, command: client.call(*command.split()),
                 "MULTI": lambda client, command: transaction(client, command)[0],
@@ -428,7 +448,7 @@ class Commands(Spanning):
 
 
 class KilledLeader(Spanning):
-    arguments = ELECTING
+    arguments = (*ELECTING, *ALL_FEATURES)
 
     def test_transactions_take_effect_once_and_blocked_clients_wait_on(self) -> None:
         victim = self.cluster.leader_of(A)

@@ -2,6 +2,7 @@
 
 #include <random>
 
+#include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/entry_feed.h"
 #include "server/partition/execution/receipts.h"
@@ -50,6 +51,16 @@ TEST_CASE("entry commands: effects form a transaction, and internal ones are lef
   CHECK(out == del + EncodeCommand({"MULTI"}) + del + EncodeCommand({"SELECT", "3"}) +
                    EncodeCommand({"FlushDB"}) + EncodeCommand({"EXEC"}) +
                    EncodeCommand({"SELECT", "0"}));
+}
+
+TEST_CASE("entry commands: an entry that borrows an argument yields nothing") {
+  EffectBatch batch;
+  batch.AddRaw(0, EncodeCommand({"del", "a"}), 0);
+  batch.AddRaw(kMarkerDatabase, EncodeCommand({kBorrowMarker, "id", "loans"}), 0);
+  batch.AddRaw(0, EncodeCommand({"set", "a", ""}), 0);
+  std::string out;
+  CHECK(AppendEntryCommands(EntryOf(1, batch), {}, out) == EntryScope::kStaged);
+  CHECK(out == "");
 }
 
 TEST_CASE("backlog: bytes that are rebuilt from the log equal the original ones") {

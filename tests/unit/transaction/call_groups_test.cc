@@ -228,7 +228,7 @@ struct Played {
     }));
   }
 
-  struct Services : CommandServices {
+  struct Services : UpgradedServices {
     scripting::Engine* scripts() override { return &engine; }
     scripting::Library library;
     scripting::FunctionStore functions;

@@ -1,10 +1,11 @@
-// Shorthand for commands, whose words are separated by spaces.
+// Shorthand for commands, whose words are separated by spaces, and for their coordinator.
 #pragma once
 
 #include <sstream>
 #include <string>
 #include <vector>
 
+#include "server/partition/execution/command_services.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/transaction_messages.h"
 
@@ -25,5 +26,11 @@ inline PartitionCall CallWith(const std::vector<std::string>& commands) {
     call.steps.push_back({Stored(text).row(), Stored(text).args, 0, {}});
   return call;
 }
+
+// Transactions commit in two rounds, until the test adopts the feature.
+struct UpgradedServices : CommandServices {
+  FeatureSet features() const override { return adopted; }
+  FeatureSet adopted = FeatureSet::All().Without({Feature::kCommits});
+};
 
 }  // namespace server

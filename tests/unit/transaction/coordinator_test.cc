@@ -47,6 +47,11 @@ struct Coordinated {
   void ReachCommit() {
     for (const Sent kind : {Sent::kLock, Sent::kLock, Sent::kPrepare}) Grant(kind);
   }
+  void LockForOneRound() {
+    services.adopted = FeatureSet::All();
+    Grant(Sent::kLock);
+    Grant(Sent::kLock);
+  }
   void AcceptAborts() {
     Grant(Sent::kAbort);
     Grant(Sent::kAbort);
@@ -55,7 +60,7 @@ struct Coordinated {
 
   IterationTime time{1'700'000'000'000, 1000};
   discovery::PartitionMap map{2};
-  CommandServices services;
+  UpgradedServices services;
   std::deque<Deferred> steps;
   std::vector<std::string> answers;
   HeldBatches batches;
@@ -113,6 +118,96 @@ TEST_CASE(
   }
   REQUIRE(run.answers.size() == 1);
   CHECK(run.answers[0].starts_with(expected));
+}
+
+TEST_CASE("one round: the client is answered when all have prepared") {
+  Coordinated run("mset a 1 b 2");
+  run.LockForOneRound();
+  CHECK(run.steps.size() == 2);
+  CHECK(run.Grant(Sent::kCommitIf).awaited.at(0).partition == 1);
+  CHECK(run.answers.empty());
+  run.Grant(Sent::kPrepare);
+  CHECK(run.answers == std::vector<std::string>{"+OK\r\n"});
+  run.Grant(Sent::kFinish);
+  run.Pass(1000);
+  CHECK(run.steps.size() == 1);  // Nothing is forgotten yet.
+  CHECK(run.Grant(Sent::kFinish).prepared == std::vector<uint32_t>{0});
+  run.Pass(1000);
+  CHECK(run.Grant(Sent::kForget).forgotten == run.Grant(Sent::kForget).forgotten);
+}
+
+TEST_CASE("one round: after a failed step, only the decider knows the outcome") {
+  Coordinated run("mset a 1 b 2");
+  run.LockForOneRound();
+  run.Grant(Sent::kCommitIf);
+  run.Grant(Sent::kPrepare, kGone);  // A duplicate may have prepared.
+  CHECK(run.steps.size() == 1);
+  SUBCASE("it has aborted, and the next attempt takes two rounds") {
+    run.Grant(Sent::kWithdraw, kGone);
+    run.AcceptAborts();
+    run.ReachCommit();
+    run.Grant(Sent::kCommit);
+    CHECK(run.answers == std::vector<std::string>{"+OK\r\n"});
+  }
+  SUBCASE("recovery has committed") {
+    run.Grant(Sent::kWithdraw);
+    CHECK(run.answers == std::vector<std::string>{"+OK\r\n"});
+    run.Grant(Sent::kFinish);
+    run.Grant(Sent::kFinish);
+  }
+  SUBCASE("it does not answer") {
+    for (; run.answers.empty(); run.Pass(1000)) run.LoseReply(Sent::kWithdraw);
+    CHECK(run.answers[0].starts_with("-UNCERTAIN "));
+    CHECK(run.steps.empty());
+  }
+}
+
+TEST_CASE("one round: a participant that is down fails the transaction for certain") {
+  Coordinated run("mset a 1 b 2");
+  run.LockForOneRound();
+  run.Grant(Sent::kCommitIf);
+  const std::string down = Outcome::Of(Outcome::Status::kNoLeader).reply;
+  run.Reply(Sent::kPrepare, down);
+  CHECK(run.answers.empty());
+  run.Grant(Sent::kWithdraw, kGone);
+  run.AcceptAborts();
+  CHECK(run.answers == std::vector<std::string>{down});
+}
+
+TEST_CASE("one round: votes that may have outlived a refusal commit nothing") {
+  Coordinated run("mset a 1 b 2");
+  run.LockForOneRound();
+  run.Grant(Sent::kCommitIf);
+  run.Pass(kOutcomeKeptMs);
+  run.Grant(Sent::kPrepare);
+  CHECK(run.answers.empty());
+  run.Grant(Sent::kWithdraw, kGone);
+  CHECK(run.answers.at(0).starts_with("-UNCERTAIN "));
+}
+
+TEST_CASE("one round: it is not for partitions that may restart empty") {
+  Coordinated run("mset a 1 b 2");
+  run.may_restart_empty = true;
+  run.LockForOneRound();
+  run.Grant(Sent::kPrepare);
+  run.Grant(Sent::kCommit);
+}
+
+TEST_CASE("one round: recovery commits only if all have prepared, and waits while it cannot tell") {
+  Coordinated run("mget a b");
+  run.steps.clear();
+  run.coordinator.Recover(0, {.id = {7, 7}, .decider = 0, .prepared = {}, .awaited = {{1, 0}}});
+  run.Pass(0);
+  SUBCASE("prepared") {
+    run.Grant(Sent::kVerify);
+    run.Grant(Sent::kFinish);
+  }
+  SUBCASE("refused") {
+    run.Grant(Sent::kVerify, kGone);
+    run.Grant(Sent::kAbort);
+  }
+  SUBCASE("silent") { run.LoseReply(Sent::kVerify); }
+  CHECK(run.steps.empty());
 }
 
 TEST_CASE("coordinator: a commit without an answer is repeated and never aborted") {

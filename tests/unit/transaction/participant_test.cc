@@ -348,6 +348,99 @@ TEST_CASE("participant: a step that locks and prepares never waits, and runs onc
   CHECK_FALSE(leader.locked());
 }
 
+TEST_CASE("participant: a question leaves a conditional decision open, also under a new leader") {
+  const TemporaryDirectory directory;
+  const auto store = storage::CheckpointStore::Open(directory.path() + "/checkpoints");
+  REQUIRE(store);
+  {
+    Leader first(store->get(), {1});
+    StepRequest commit = Leader::Increment(Step::kCommitIf, first.Lock().ticket);
+    commit.awaited = {{1, 0}};
+    REQUIRE(first.Ask(commit).ok());
+    CHECK(first.Ask({.kind = Step::kResolve, .id = kId}).status == StepReply::Status::kFailed);
+    first.TakeCheckpoint();
+  }
+  Leader leader(store->get(), {1});
+  CHECK(leader.Ask({.kind = Step::kResolve, .id = kId}).status == StepReply::Status::kFailed);
+  CHECK(leader.locked());
+  SUBCASE("it commits") {
+    CHECK(leader.Ask({.kind = Step::kFinish, .id = kId}).replies == Texts{":1\r\n"});
+    CHECK(leader.Ask({.kind = Step::kWithdraw, .id = kId}).ok());
+    CHECK(leader.Ask({.kind = Step::kResolve, .id = kId}).ok());
+  }
+  SUBCASE("it is withdrawn") {
+    CHECK(leader.Ask({.kind = Step::kWithdraw, .id = kId}).status == kAborted);
+    leader.Ask({.kind = Step::kFinish, .id = kId});  // From a recovery that has come too late.
+    CHECK(leader.Ask({.kind = Step::kResolve, .id = kId}).status == kAborted);
+    CHECK(leader.Ask("exists a") == ":0\r\n");
+  }
+}
+
+TEST_CASE("participant: no prepare follows the answer that there was none") {
+  Leader leader;
+  StepRequest step = Leader::Increment(Step::kLockAndPrepare, /*ticket=*/0);
+  SUBCASE("without a ticket") { step.lock.claim = {{"a"}, false, true}; }
+  SUBCASE("with one") { step = Leader::Increment(Step::kPrepare, leader.Lock().ticket); }
+  for (int i = 0; i < 2; ++i) {
+    CHECK(leader.Ask({.kind = Step::kVerify, .id = kId}).status == kAborted);
+    CHECK(leader.Ask(step).status == kAborted);
+  }
+  CHECK_FALSE(leader.locked());
+}
+
+TEST_CASE("participant: it counts as prepared until it forgets, even if it has finished") {
+  Leader leader;
+  const Work effects{.effects = {Stored("set a 1")}};
+  REQUIRE(leader
+              .Ask({.kind = Step::kPrepare,
+                    .id = kId,
+                    .ticket = leader.Lock().ticket,
+                    .work = effects,
+                    .decider = 1})
+              .ok());
+  const Answer verified = leader.Send(CallOf({.kind = Step::kVerify, .id = kId}));
+  CHECK(*verified == "");  // A deposed leader must not answer.
+  leader.Replicate();
+  CHECK(DecodeStepReply(Outcome::Replied(*verified)).ok());
+  leader.Ask({.kind = Step::kFinish, .id = kId, .prepared = {1}});
+  CHECK(leader.Ask({.kind = Step::kVerify, .id = kId}).ok());
+}
+
+TEST_CASE("ledger: prepared values are logged once, and a follower still gets them") {
+  const std::string first(5000, 'x');
+  const std::string second(5000, 'y');
+  const std::string long_key(5000, 'k');
+  const Work work{.commands = {Stored("set a " + first + " ex 100"), Stored("incr n"),
+                               Stored("rpush list " + second + " small " + second),
+                               Stored("set " + long_key + " 1")},
+                  .effects = {Stored("hset hash field " + first)}};
+  for (const bool has_feature : {true, false}) {
+    CAPTURE(has_feature);
+    Leader leader;
+    if (!has_feature) leader.owner.adopted = FeatureSet::All().Without({Feature::kCommits});
+    leader.Acknowledge(3);
+    REQUIRE(leader
+                .Ask({.kind = Step::kPrepare,
+                      .id = kId,
+                      .ticket = leader.Lock().ticket,
+                      .work = work,
+                      .decider = 1})
+                .ok());
+    REQUIRE(leader.Ask({.kind = Step::kFinish, .id = kId}).ok());
+
+    HostFixture follower({1, 2, 3}, false, nullptr, 0, /*partitions=*/2);
+    size_t finish_bytes = 0;
+    for (raft::Append append : leader.transport.Of<raft::Append>()) {
+      append.commit = leader.last().index;
+      follower.From(2, append);
+      if (!append.entries.empty()) finish_bytes = append.entries.back().payload_bytes();
+    }
+    CHECK(finish_bytes / first.size() == (has_feature ? 1 : 5));
+    CHECK(follower.owner.errors == "");
+    CHECK(storage::Digest(follower.host->keyspace()) == storage::Digest(leader.keyspace()));
+  }
+}
+
 TEST_CASE("batch: a locked key declines the rest of its client's commands, and no others") {
   Batched leader;
   leader.Prepare();

@@ -115,7 +115,7 @@ struct Served {
 
   IterationTime time{1'700'000'000'000, 1000};
   discovery::PartitionMap map{2};
-  CommandServices services;
+  UpgradedServices services;
   uint32_t term = 1;
   HeldBatches batches;
   base::Lifetime lifetime;
@@ -382,6 +382,33 @@ TEST_CASE("runs: a silent partition does not hold up the clients that do not use
   served.Grant(1, Expected::kLock);
   served.Grant(0, Expected::kAbort);
   CHECK(stuck.replies == "");
+}
+
+TEST_CASE("runs: a commit in one round is withdrawn before a silent partition is left behind") {
+  Served served;
+  served.services.adopted = FeatureSet::All();
+  const auto& stuck = served.Start({"incr a", "incr b"});
+  const auto& bystander = served.Start({"incr c", "incr c"}, Order::kAtomic);
+  served.Grant(0, Expected::kLock);
+  served.Grant(0, Expected::kCommitIf);
+  served.Pass(200);
+  CHECK(served.calls[0].size() == 1);
+  SUBCASE("the withdrawal succeeds") {
+    served.Grant(0, Expected::kWithdraw, {StepReply::Status::kAborted});
+    CHECK(served.Grant(0, Expected::kLock).lock.claim.keys == Words{"c"});
+    served.Grant(1, Expected::kLockAndPrepare);  // It is too late to commit anything.
+    served.Grant(1, Expected::kAbort);
+    CHECK(stuck.replies == "");
+  }
+  SUBCASE("recovery has committed") {
+    served.Grant(1, Expected::kLockAndPrepare);
+    CHECK(served.calls[1].empty());
+    served.Grant(0, Expected::kWithdraw);
+    served.Grant(0, Expected::kFinish, {.replies = {":1\r\n", ":1\r\n", ":2\r\n"}});
+    served.Grant(1, Expected::kFinish, {.replies = {":7\r\n"}});
+    CHECK(stuck.replies == ":7\r\n:1\r\n");
+    CHECK(bystander.replies == "*2\r\n:1\r\n:2\r\n");
+  }
 }
 
 TEST_CASE("runs: a transaction takes fewer commands if their replies would be large") {

@@ -1,0 +1,19 @@
+// Chooses how the work of a transaction commits (docs/internals/transactions.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "server/transaction/coordinator/plan.h"
+
+namespace server {
+
+// Returns nullopt if nothing is written.
+std::optional<uint32_t> ChooseDecider(const ByPartition<Work>& work,
+                                      const CoordinatorEnvironment& env);
+
+// Whether the decider should prepare together with the other writers, and not commit after them.
+bool MayCommitInOneRound(const ByPartition<Work>& work, uint32_t decider,
+                         const CoordinatorEnvironment& env);
+
+}  // namespace server
