@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
@@ -34,13 +35,17 @@ namespace server {
 
 // A node with a memory limit calls this in each tick, where opening the file would cost the most.
 uint64_t ResidentBytes() {
-  static const int file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  static std::atomic<int> file = -1;
+  if (int none = file; none < 0) {
+    const int opened = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+    if (!file.compare_exchange_strong(none, opened)) close(opened);
+  }
   std::array<char, 128> text;
   const ssize_t size = pread(file, text.data(), text.size(), 0);
   std::string_view pages(text.data(), static_cast<size_t>(std::max<ssize_t>(size, 0)));
   pages.remove_prefix(pages.find(' ') + 1);  // The resident ones follow the mapped ones.
   const auto resident = base::ParseNumber<uint64_t>(pages.substr(0, pages.find(' ')));
-  if (!resident) return ReadAllocatorMemory().resident;  // No descriptor was free.
+  if (!resident) return ReadAllocatorMemory().resident;  // No descriptor is free.
   return *resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
 }
 
