@@ -1,7 +1,6 @@
 #include "raft/core/core.h"
 
 #include <cassert>
-#include <utility>
 
 #include "base/random.h"
 
@@ -107,6 +106,7 @@ bool Core::Step(NodeId from, const Message& message) {
 void Core::StoredUpTo(Index index) {
   if (index <= log_.stored()) return;
   log_.StoredUpTo(index);
+  if (role_ == Role::kLeader) WatchOwnDisk();
   if (role_ == Role::kLeader) MaybeCommit();  // A leader counts its own copy only once stored.
 }
 
@@ -170,7 +170,7 @@ void Core::TakeOutput(Output& output) {
   if (role_ != Role::kLeader) return;
   std::swap(output, pending_);  // The calls below append to the messages in pending_.
   if (rounds_.pending()) SendHeartbeats();
-  if (std::exchange(appends_due_, false)) SendDueAppends();
+  if (appends_due_) SendDueAppends();
   std::swap(output, pending_);
 }
 

@@ -129,8 +129,9 @@ class Core {
   bool ProposeConfiguration(const Configuration& target);
 
   void StoredUpTo(Index index);
-  // Sends each entry to all followers at once for a while, because a client counts the copies.
-  void HurrySpares();
+  // Sends each entry to all followers at once for a while, for a client that counts the copies.
+  static constexpr uint64_t kHurriedMs = 1000;
+  void HurrySpares(uint64_t duration_ms = kHurriedMs);
   // Whether entries wait for a spare follower's next batch. Tick sends them in time.
   bool holds_appends() const { return role_ == Role::kLeader && spares_.are_owed; }
 
@@ -202,6 +203,8 @@ class Core {
   // On a leader: whether `node` is active, accepts appends and is at most `entries_max` behind.
   // Promoting a learner earlier could stall commits (Raft thesis §4.2.1).
   bool IsCaughtUp(NodeId node, Index entries_max) const;
+  // Counts the entries that it lacks, except those that wait for its next batch.
+  Index LagOf(const Progress& follower) const;
 
  private:
   struct Vote {
@@ -214,6 +217,8 @@ class Core {
     uint64_t sent_ms = 0;    // and its time.
     size_t new_bytes = 0;    // Appended since then.
     uint64_t hurried_until_ms = 0;
+    Index unstored = 0;  // It was acknowledged before the leader had stored it. 0: none.
+    uint64_t unstored_ms = 0;
     bool are_owed = false;
   };
 
@@ -234,6 +239,8 @@ class Core {
 
   // core_spares.cc
   void ChooseSpares();
+  void WatchOwnDisk();
+  bool Holds(const Progress& follower) const;
   bool AreSparesOverdue(uint64_t now_ms) const;
   void SendDueAppends();
 
@@ -242,6 +249,7 @@ class Core {
   bool LeaderMayBeAlive() const;
   bool IsDisruptive(const Message& message) const;
   uint64_t ReadLeaseMs() const;
+  uint64_t CampaignRank() const;
   void SetElectionTimer();
   void HeardFrom(NodeId leader);
   void BecomeFollower(Term term);

@@ -45,21 +45,26 @@ void Core::HeardFrom(NodeId leader) {
   SetElectionTimer();
 }
 
+// This member's position among the voters that may replace the leader.
+uint64_t Core::CampaignRank() const {
+  uint64_t rank = 0;
+  for (const NodeId voter : configuration().voters) {
+    if (voter == options_.id) break;
+    if (voter != leader_) ++rank;
+  }
+  return std::min<uint64_t>(rank, 3);
+}
+
 // The suspicion may be wrong, so wait for the leader's lease, but skip the rest of the randomised
 // timeout. Voters campaign in rank order to avoid a split vote.
 void Core::Suspect(NodeId node) {
   if (node != leader_ || role_ != Role::kFollower || !heard_ || suspected_) return;
   suspected_ = true;
 
-  uint64_t rank = 0;
-  for (const NodeId voter : configuration().voters) {
-    if (voter == options_.id) break;
-    if (voter != node) ++rank;
-  }
   const uint64_t lease_end_ms = heard_ms_ + (ReadLeaseMs() * 10 + 8) / 9;
   no_vote_until_ms_ = std::min(no_vote_until_ms_, lease_end_ms);
   election_deadline_ms_ = attentive_ms_ + (std::max(lease_end_ms, now_ms_) - now_ms_) +
-                          std::min<uint64_t>(rank, 3) * options_.election_timeout_ms / 5;
+                          CampaignRank() * options_.election_timeout_ms / 5;
   if (attentive_ms_ >= election_deadline_ms_ && MayCampaign()) StartPreVote();
 }
 
@@ -196,8 +201,10 @@ bool Core::On(NodeId from, const PreVoteRequest& request) {
     election_deadline_ms_ = std::max(election_deadline_ms_, yield_until_ms);
   }
   // This candidate, perhaps a spare follower, cannot win. The later ranks need not wait for it.
-  if (suspected_ && request.last < log_.last() && election_deadline_ms_ > attentive_ms_)
-    election_deadline_ms_ = attentive_ms_ + (election_deadline_ms_ - attentive_ms_) / 5;
+  if (suspected_ && leader_ != kNobody && yielded_to_ == kNobody && request.last < log_.last()) {
+    const uint64_t soon_ms = attentive_ms_ + CampaignRank() * options_.election_timeout_ms / 25;
+    election_deadline_ms_ = std::min(election_deadline_ms_, soon_ms);
+  }
   // A refusal names our term, so that a candidate that is behind catches up.
   Send(from, PreVoteReply{.term = granted ? request.term : term_, .granted = granted});
   return true;

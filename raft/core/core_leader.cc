@@ -134,8 +134,8 @@ bool Core::IsActive(NodeId node) const {
 bool Core::IsCaughtUp(NodeId node, Index entries_max) const {
   if (!IsActive(node)) return false;
   const Progress* follower = Find(node);
-  return follower == nullptr || (follower->state == Progress::State::kReplicate &&
-                                 follower->match + entries_max >= log_.last().index);
+  return follower == nullptr ||
+         (follower->state == Progress::State::kReplicate && LagOf(*follower) <= entries_max);
 }
 
 // Commits only by counting copies of an entry of this term; older ones follow. Raft paper figure 8.

@@ -10,8 +10,8 @@
 
 namespace raft {
 
-// Call it when a follower has acknowledged entries. The leader's own write does not matter, because
-// it may finish after all followers'.
+// Call it when a follower has acknowledged entries. It counts on the leader's own write, which
+// often finishes just after a follower's.
 void Core::ChooseSpares() {
   if (options_.spare_interval_ms == 0) return;
   const Index acknowledged = QuorumValue(configuration(), [&](NodeId id) -> uint64_t {
@@ -21,14 +21,35 @@ void Core::ChooseSpares() {
   });
   if (acknowledged <= spares_.acknowledged) return;
   spares_.acknowledged = acknowledged;
+  if (spares_.unstored == 0 && acknowledged > log_.stored()) {
+    spares_.unstored = acknowledged;
+    spares_.unstored_ms = now_ms_;
+  }
   for (Progress& follower : followers_)
     follower.is_spare = follower.match < acknowledged && configuration().IsVoter(follower.id);
 }
 
-void Core::HurrySpares() {
-  constexpr uint64_t kHurriedMs = 1000;
-  spares_.hurried_until_ms = now_ms_ + kHurriedMs;
+// While the leader's disk is slower than the followers', a majority needs the spares instead.
+void Core::WatchOwnDisk() {
+  constexpr uint64_t kSlowMs = 3;
+  if (spares_.unstored == 0) return;
+  const uint64_t lag_ms = now_ms_ - spares_.unstored_ms;
+  if (lag_ms >= kSlowMs) HurrySpares(std::min(2 * lag_ms, kHurriedMs));
+  if (log_.stored() >= spares_.unstored) spares_.unstored = 0;
+}
+
+void Core::HurrySpares(uint64_t duration_ms) {
+  spares_.hurried_until_ms = std::max(spares_.hurried_until_ms, now_ms_ + duration_ms);
   appends_due_ = appends_due_ || holds_appends();
+}
+
+bool Core::Holds(const Progress& follower) const {
+  return follower.is_spare && follower.state == Progress::State::kReplicate &&
+         follower.next > spares_.sent && follower.next <= log_.last().index;
+}
+
+Index Core::LagOf(const Progress& follower) const {
+  return (Holds(follower) ? follower.next - 1 : log_.last().index) - follower.match;
 }
 
 bool Core::AreSparesOverdue(uint64_t now_ms) const {
@@ -37,6 +58,8 @@ bool Core::AreSparesOverdue(uint64_t now_ms) const {
 
 void Core::SendDueAppends() {
   constexpr size_t kBatchBytes = 32 << 10;  // A larger batch saves next to nothing.
+  WatchOwnDisk();
+  appends_due_ = false;
   const bool is_for_all = now_ms_ >= spares_.sent_ms + options_.spare_interval_ms ||
                           spares_.new_bytes >= kBatchBytes || now_ms_ < spares_.hurried_until_ms ||
                           transferring() || ConfigurationChanging();
@@ -50,8 +73,7 @@ void Core::SendDueAppends() {
       std::min(options_.inflight_bytes_max, options_.catch_up_bytes_max + 2 * uncommitted_bytes_);
   for (Progress& follower : followers_) {
     follower.inflights.set_bytes_max(bytes_max);
-    const bool waits = follower.is_spare && follower.state == Progress::State::kReplicate &&
-                       follower.next > spares_.sent && follower.next <= log_.last().index;
+    const bool waits = Holds(follower);
     spares_.are_owed = spares_.are_owed || waits;
     if (!waits) SendAppends(follower);
   }

@@ -29,8 +29,8 @@ std::string UnlessUnblocked(const WaitRequest& request, const std::string& reply
   return failed ? commands::ErrorReply(kClientUnblockedError) : reply;
 }
 
-void AskLeader(Services& services, ClientWrites::Write write, OnOutcome answer) {
-  Deferred question = DeferredOf(ReplicasCall(write.index),
+void AskLeader(Services& services, ClientWrites::Write write, int64_t goal, OnOutcome answer) {
+  Deferred question = DeferredOf(ReplicasCall(write.index, goal),
                                  services.state.partition_map.FirstSlot(write.partition));
   question.caller.forwards = true;  // The leader may have changed since the write.
   question.answer = std::move(answer);
@@ -64,9 +64,9 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
     const size_t count = missing_ = writes_.size();
     replicas_.resize(count);
     for (size_t i = 0; i < count; ++i) {
-      AskLeader(services_, writes_[i], [self = shared_from_this(), i](const Outcome& outcome) {
-        self->OnReply(i, outcome);
-      });
+      AskLeader(
+          services_, writes_[i], request_.goal.replicas,
+          [self = shared_from_this(), i](const Outcome& outcome) { self->OnReply(i, outcome); });
     }
   }
 
@@ -162,12 +162,14 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
 
   void AskIndex(size_t i) {
     if (std::exchange(progress_[i].asks_index, true)) return;
-    AskLeader(services_, writes_[i], [self = shared_from_this(), i](const Outcome& outcome) {
-      self->progress_[i].asks_index = false;
-      if (outcome.is_error()) return;
-      self->writes_[i].index = std::max<raft::Index>(ParseReplicaCount(outcome.reply).index, 1);
-      self->AskReplicas(i);
-    });
+    AskLeader(services_, writes_[i], request_.goal.replicas,
+              [self = shared_from_this(), i](const Outcome& outcome) {
+                self->progress_[i].asks_index = false;
+                if (outcome.is_error()) return;
+                self->writes_[i].index =
+                    std::max<raft::Index>(ParseReplicaCount(outcome.reply).index, 1);
+                self->AskReplicas(i);
+              });
   }
 
   void AskReplicas(size_t i) {
@@ -190,10 +192,11 @@ class SyncWait : public std::enable_shared_from_this<SyncWait> {
         return replica.synced_offset >= *self->stream_offset_;
       });
     };
-    AskLeader(services_, writes_[0], [&services = services_, on_status](const Outcome& outcome) {
-      if (ParseReplicaCount(outcome.reply).replicas > 0)
-        services.replication.DescribeReplication(on_status);
-    });
+    AskLeader(services_, writes_[0], /*goal=*/0,
+              [&services = services_, on_status](const Outcome& outcome) {
+                if (ParseReplicaCount(outcome.reply).replicas > 0)
+                  services.replication.DescribeReplication(on_status);
+              });
   }
 
   // Without a goal, it reports what is confirmed by the first timer.

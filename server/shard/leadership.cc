@@ -9,7 +9,7 @@ namespace {
 bool HasCaughtUp(const raft::Core& core, const raft::Progress& follower) {
   constexpr raft::Index kEntriesBehindMax = 64;  // A few iterations of a busy partition.
   return follower.state == raft::Progress::State::kReplicate &&
-         follower.match + kEntriesBehindMax >= core.last().index;
+         core.LagOf(follower) <= kEntriesBehindMax;
 }
 
 // Null if all other voters are stopping too, or lack memory.

@@ -28,6 +28,11 @@ bool HasCommittedEntry(Shard& shard, uint32_t partition, raft::Index index) {
 void SyncEntry(ShardGroup& group, uint32_t partition, raft::Index index,
                const std::function<void(Shard&)>& done) {
   group.On(group.IndexOf(partition), [partition, index, done](Shard& owner) {
+    if (PartitionHost* host = owner.hosts().FindStarted(partition);
+        host && host->state().IsLeader()) {
+      host->replica().HurrySpares();
+      owner.hosts().Activate(*host);
+    }
     if (!HasCommittedEntry(owner, partition, index)) return;
     owner.log().writer().SyncNow([&owner, done] {
       if (!owner.log().failed() && !owner.log().writer().failed()) done(owner);

@@ -40,6 +40,8 @@ class RaftCluster {
   void Start(raft::NodeId id) { Restart(*nodes_.at(id)); }
   // Suspends a node while its clock keeps running, as SIGSTOP or a long command does.
   void Pause(raft::NodeId id, uint64_t ms) { nodes_.at(id)->paused_until = now_ms_ + ms; }
+  // Its disk completes no write for that long.
+  void StallDisk(raft::NodeId id, uint64_t ms) { nodes_.at(id)->sync_due = now_ms_ + ms; }
   VirtualNetwork& network() { return network_; }
 
   // Proposes at a serving leader. Returns false if there is none.

@@ -70,9 +70,13 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
 Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, std::string& out) {
   raft::Index index = 0;
   const std::string& digits = step.args[1];
-  std::from_chars(digits.data(), digits.data() + digits.size(), index);
+  const char* const end = digits.data() + digits.size();
+  const char* const space = std::from_chars(digits.data(), end, index).ptr;
+  size_t goal = 0;
+  if (space != end) std::from_chars(space + 1, end, goal);
   if (index == 0) index = partition.entry().last_write();
-  partition.state().replica().HurrySpares();
+  if (goal > partition.state().core().configuration().voters.size() / 2)
+    partition.state().replica().HurrySpares();
   const int64_t replicas =
       partition.state().ReplicasWith(index) + partition.feed().ReplicasWith(index);
   WriteReplicaCount({.replicas = replicas, .index = index}, out);
@@ -306,12 +310,12 @@ std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {
   return WatchTokenIn(step.reply);
 }
 
-PartitionCall ReplicasCall(raft::Index index) {
+// The goal follows the index after a space, where version 0.2.0 stops reading.
+PartitionCall ReplicasCall(raft::Index index, int64_t goal) {
+  const std::string digits = std::to_string(index) + (goal > 0 ? " " + std::to_string(goal) : "");
   PartitionCall call;
-  call.steps.push_back({&commands::kCountReplicas,
-                        {std::string(commands::kCountReplicas.name), std::to_string(index)},
-                        0,
-                        {}});
+  call.steps.push_back(
+      {&commands::kCountReplicas, {std::string(commands::kCountReplicas.name), digits}, 0, {}});
   return call;
 }
 

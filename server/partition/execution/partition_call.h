@@ -93,8 +93,8 @@ uint64_t WatchTokenIn(std::string_view reply);
 std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step);
 
 // Counts the followers that hold the log up to `index`, for WAIT. Index 0 means the last write. The
-// reply is a ReplicaCount.
-PartitionCall ReplicasCall(raft::Index index);
+// reply is a ReplicaCount. `goal` is the count that a client waits for.
+PartitionCall ReplicasCall(raft::Index index, int64_t goal = 0);
 
 // Makes the leader refuse all earlier calls of the sender in this term, and gets a receipt.
 PartitionCall BarrierCall();

@@ -58,6 +58,7 @@ void RaftDriver::Tick(uint64_t monotonic_ms) {
 
 void RaftDriver::OnStored(uint64_t ticket) {
   entry_.Seal();  // Stored entries may commit, and a commit may end leadership.
+  if (state_.IsLeader()) state_.replica().Tick(state_.monotonic_ms());  // It times its disk.
   state_.replica().OnStored(ticket);
   entry_.FollowLog();
 }

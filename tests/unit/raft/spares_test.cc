@@ -84,6 +84,28 @@ TEST_CASE("spares: one takes over from a follower that fails, and only one write
   }
 }
 
+TEST_CASE("spares: they stand in for a leader whose disk is slow") {
+  for (const uint64_t seed : sim::Seeds(5)) {
+    CAPTURE(seed);
+    WithSpares group(seed);
+    group.WriteUntilHeld();
+    int slow = 0;
+    for (int sync = 0; sync < 10; ++sync) {
+      group.cluster.StallDisk(group.core().id(), 50);
+      for (const uint64_t end_ms = group.cluster.now_ms() + 55; group.cluster.now_ms() < end_ms;)
+        slow += group.Write() >= 10 ? 1 : 0;
+    }
+    CHECK(slow <= 1);
+  }
+}
+
+TEST_CASE("spares: entries that wait for their batch do not count as a lag") {
+  WithSpares group(1);
+  group.WriteUntilHeld();
+  for (int i = 0; i < 100; ++i) REQUIRE(group.cluster.Propose("many" + std::to_string(i)));
+  CHECK(group.core().IsCaughtUp(group.Follower(/*is_spare=*/true), 64));
+}
+
 TEST_CASE("spares: one that campaigns first does not delay the election") {
   for (const uint64_t seed : sim::Seeds(20)) {
     CAPTURE(seed);
