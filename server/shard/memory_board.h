@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,13 @@ class MemoryBoard {
     const auto found = peers_.find(node);
     if (found == peers_.end() || found->second.definitions < definitions_min_) return nullptr;
     return found->second.shares;
+  }
+  // By its last announcement, of any age. Returns nullopt if there was none.
+  std::optional<bool> FeedsRedis(raft::NodeId node) const {
+    const std::lock_guard lock(mutex_);
+    const auto found = peers_.find(node);
+    if (found == peers_.end()) return std::nullopt;
+    return found->second.shares->feeds_redis;
   }
 
  private:

@@ -239,13 +239,17 @@ uint64_t ReplicaDispatch::RoomOnReplicas(uint32_t partition, uint64_t bytes) {
   return MeasureReplicaRoom(loop_, partition, bytes);
 }
 
-bool ReplicaDispatch::HasRedisReplicas() {
-  const auto feeds_redis = [this](const ClusterNode& node) {
-    const auto shares = loop_.shared().memory_board.Peer(node.id);
-    return node.connected && shares && shares->feeds_redis;
-  };
-  return loop_.shared().memory.change_streams != 0 ||
-         std::ranges::any_of(loop_.state().topology->nodes, feeds_redis);
+RedisReplicas ReplicaDispatch::FindRedisReplicas() {
+  if (loop_.shared().memory.change_streams != 0) return RedisReplicas::kSome;
+  const Topology& topology = *loop_.state().topology;
+  RedisReplicas found = RedisReplicas::kNone;
+  for (const ClusterNode& node : topology.nodes) {
+    if (node.id == topology.self) continue;
+    const std::optional<bool> feeds = loop_.shared().memory_board.FeedsRedis(node.id);
+    if (feeds == true && node.connected) return RedisReplicas::kSome;
+    if (feeds != false) found = RedisReplicas::kPossible;
+  }
+  return found;
 }
 
 // A fifth of the disk is reserved for checkpoints, which need space before they free any.

@@ -66,7 +66,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   bool AdmitBulk(raft::NodeId node) override;
   void OnBulkEnded(raft::NodeId node, bool ok) override;
   bool TakeMoveBytes(size_t bytes) override;
-  bool HasRedisReplicas() override;
+  RedisReplicas FindRedisReplicas() override;
   uint64_t RoomOnReplicas(uint32_t partition, uint64_t bytes) override;
   bool DiskIsShort() const override;
   void SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) override;

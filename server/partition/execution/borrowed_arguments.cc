@@ -82,6 +82,13 @@ void ArgumentBorrower::AddEffect(int database, std::span<const std::string_view>
   batch.AddCommand(database, shortened, now_ms);
 }
 
+bool MayBorrow(std::string_view payload, const storage::Keyspace& keyspace) {
+  constexpr std::string_view kEncodedName = "$6\r\nborrow\r\n";
+  static_assert(kEncodedName.substr(4, 6) == kBorrowMarker);
+  return keyspace.database(storage::kLedgerDatabase).size() != 0 &&
+         payload.find(kEncodedName) != std::string_view::npos;
+}
+
 size_t BorrowedBytes(std::span<const std::string_view> marker) {
   size_t bytes = 0;
   ForEachLoan(marker, [&bytes](const Loan& loan) { bytes += loan.size; });

@@ -41,6 +41,8 @@ class ArgumentBorrower {
   size_t offset_ = 0;  // Effects follow the order of the work, so the search continues here.
 };
 
+// False if the entry certainly has no such marker. It is much faster than reading the effects.
+bool MayBorrow(std::string_view payload, const storage::Keyspace& keyspace);
 size_t BorrowedBytes(std::span<const std::string_view> marker);
 // Returns the effect that has followed the marker, with all its arguments.
 std::vector<std::string_view> CompleteEffect(std::span<const std::string_view> marker,

@@ -11,6 +11,13 @@ namespace server {
 
 struct PartitionCall;
 
+// Whether any node of the cluster keeps a stream for Redis replicas.
+enum class RedisReplicas : uint8_t {
+  kNone,
+  kPossible,  // A member has not announced itself, or did have one before it fell silent.
+  kSome,
+};
+
 class CommandServices {
  public:
   virtual ~CommandServices() = default;
@@ -30,7 +37,7 @@ class CommandServices {
   // The bytes that a partition of that size may gain on its fullest node, including OverdraftOf and
   // disregarding maxmemory. This shard must lead it.
   virtual uint64_t RoomOnReplicas(uint32_t /*partition*/, uint64_t /*bytes*/) { return UINT64_MAX; }
-  virtual bool HasRedisReplicas() { return false; }  // At any node of the cluster.
+  virtual RedisReplicas FindRedisReplicas() { return RedisReplicas::kNone; }
   // Returns what Publish would.
   virtual int64_t CountReceivers(ChannelKind /*kind*/, std::string_view /*channel*/) { return 0; }
   // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.

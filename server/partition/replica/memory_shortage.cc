@@ -79,7 +79,7 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
     granted_bytes_ = bytes + growth + kStepBytes;
     return true;
   };
-  if (fits(entry.payload_bytes())) return true;
+  if (!MayBorrow(*entry.payload, state_.keyspace()) && fits(entry.payload_bytes())) return true;
   std::vector<LargeKey> largest;
   const size_t growth = GrowthOf(entry, partition_.applier().omissions(), largest);
   if (growth == 0 || fits(growth)) return true;

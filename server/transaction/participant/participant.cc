@@ -45,7 +45,7 @@ bool IsWorthBorrowing(Partition& partition, const Work& work) {
   CommandServices& services = partition.services();
   return work.bytes() >= ArgumentBorrower::kBytesMin &&
          services.features().Has(Feature::kCommits) && partition.entry().listener() == nullptr &&
-         !services.HasRedisReplicas();
+         services.FindRedisReplicas() == RedisReplicas::kNone;
 }
 
 }  // namespace

@@ -17,8 +17,9 @@ bool IsHugeCopy(const KeyCopy& copy, const CoordinatorEnvironment& env) {
   const WorkspaceOptions& options = env.workspace;
   if (!copy.value.empty() || copy.memory_bytes < options.staged_bytes_min / 8) return false;
   // Staging would cost Redis replicas a full sync.
-  const size_t bytes_min =
-      env.services.HasRedisReplicas() ? kRedisArgumentBytesMax : options.staged_bytes_min;
+  const size_t bytes_min = env.services.FindRedisReplicas() == RedisReplicas::kSome
+                               ? kRedisArgumentBytesMax
+                               : options.staged_bytes_min;
   return copy.memory_bytes >= bytes_min ||
          !base::MayAllocate(options.memory, base::MemoryUse::kWork,
                             kCopiesWithoutStaging * copy.memory_bytes);

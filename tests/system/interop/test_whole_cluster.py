@@ -112,7 +112,8 @@ class WholeCluster(Case):
             self.eventually(lambda: int(nodes[1].info()["transactions_one_round_commits"]) > 10)
             replica = self.redis(replicaof(nodes[0]))
             self.wait_info(replica, master_link_status="up")
-            write()
+            before = int(nodes[1].info()["transactions_one_round_commits"])
+            self.eventually(lambda: int(nodes[1].info()["transactions_one_round_commits"]) > before + 10)
         self.wait_same_keys(nodes[0], replica)
         self.assertEqual(nodes[0].synchronisations(), (1, 0))
 

@@ -2,6 +2,7 @@
 
 #include "server/partition/execution/memory_wait.h"
 #include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/transaction_messages.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/unit/fixed_budget.h"
@@ -90,12 +91,12 @@ struct Group {
     REQUIRE((found != members.end()));
     return *found;
   }
-  std::string Ask(Words args) {
-    auto call = std::make_shared<PartitionCall>();
-    Deferred deferred;
-    deferred.command = FindCommand(args[0]);
-    call->steps.push_back({deferred.command, std::move(args), 0, {}});
-    deferred.call = call;
+  std::string Ask(const Words& args) {
+    const std::vector<std::string_view> views(args.begin(), args.end());
+    return Submit(CallOf(*FindCommand(args[0]), views, 0, 2));
+  }
+  std::string Submit(PartitionCall call) {
+    Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     const auto reply = std::make_shared<std::string>();
     deferred.answer = [reply](const Outcome& outcome) { *reply = outcome.reply; };
     Find(true).host->Submit(std::move(deferred));
@@ -118,6 +119,25 @@ struct Group {
   bool is_worker_stuck = false;
   uint64_t now_ms = 1;
 };
+
+TEST_CASE("shortage: a follower asks for the memory of borrowed arguments") {
+  using Kind = StepRequest::Kind;
+  Group group(3);
+  StepRequest step{
+      .id = {1, 1}, .lock_ttl_ms = 60'000, .lock = {.claim = {{"large"}, false, true}}};
+  step.kind = Kind::kLockAndPrepare;
+  step.work.commands = {{0, {"set", "large", std::string(2 * kScarce, 'x')}}};
+  REQUIRE(DecodeStepReply(Outcome::Replied(group.Submit(CallOf(step)))).ok());
+  group.Run(200);
+  Group::Member& follower = group.Find(/*leads=*/false);
+  follower.budget.bytes_max = kScarce;
+  group.Submit(CallOf({.kind = Kind::kFinish, .id = step.id}));
+  group.Run(200);
+  CHECK(follower.host->keyspace().size() == 0);
+  follower.budget.bytes_max = kAmple;
+  group.Run(10'000);
+  CHECK(follower.host->keyspace().size() == 1);
+}
 
 TEST_CASE("shortage: data that no replica can load waits for memory or a deletion") {
   struct Case {

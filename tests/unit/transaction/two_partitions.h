@@ -159,7 +159,9 @@ class TwoPartitions final : public CommandServices {
   }
 
   // CommandServices
-  bool HasRedisReplicas() override { return has_redis_replicas; }
+  RedisReplicas FindRedisReplicas() override {
+    return has_redis_replicas ? RedisReplicas::kSome : RedisReplicas::kNone;
+  }
   scripting::Engine* scripts() override {
     ++cost.runs;
     return &engine_;
