@@ -17,12 +17,18 @@ bool Has(const std::vector<raft::NodeId>& ids, raft::NodeId id) {
   return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
 
+// Adopts a feature once all members support it. A disconnected member blocks this, because it may
+// return with an older version.
 void AdoptFeatures(Round& round) {
   const bool forwards = std::ranges::any_of(round.facts().nodes, &NodeFacts::forwards);
   FeatureSet added =
       WantedFeatures(forwards, round.next().placements.size()).Without(round.next().features);
   added = added.Without(kFeaturesOnDemand.Without(round.facts().wanted));
-  added = added & round.SupportedFeatures();
+  for (const RegistryNode& node : round.next().nodes) {
+    if (node.state == State::kRemoved) continue;
+    const NodeFacts* facts = round.FactsOf(node);
+    added = added & (facts != nullptr && facts->connected ? facts->features : FeatureSet());
+  }
   if (added.empty()) return;
   round.next().features = round.next().features | added;
   round.Log("all members have these features, which are now in use: " + added.Names());

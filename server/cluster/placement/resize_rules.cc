@@ -274,9 +274,6 @@ void ChangeSizing(Round& round) {
   // Every version with kSlots supports transactions.
   if (WantedPartitions(next) != next.map.groups())
     next.features = next.features | FeatureSet{Feature::kTransactions};
-  // A cluster that meets its first transactions gets the newest protocol.
-  if (WantedPartitions(next) > 1 && next.map.groups() == 1)
-    next.features = next.features | (round.SupportedFeatures() & FeatureSet{Feature::kCommits});
   RetireGroups(round);
 }
 

@@ -24,16 +24,6 @@ const NodeFacts* Round::FactsOf(const RegistryNode& node) const {
   return found == by_id_.end() || found->second->name != node.name ? nullptr : found->second;
 }
 
-FeatureSet Round::SupportedFeatures() const {
-  FeatureSet supported = FeatureSet::All();
-  for (const RegistryNode& node : next_.nodes) {
-    if (node.state == RegistryNode::State::kRemoved) continue;
-    const NodeFacts* facts = FactsOf(node);
-    supported = supported & (facts != nullptr && facts->connected ? facts->features : FeatureSet());
-  }
-  return supported;
-}
-
 bool Round::IsConnected(raft::NodeId node) const {
   const RegistryNode* listed = next_.Find(node);
   const NodeFacts* facts = listed == nullptr ? nullptr : FactsOf(*listed);

@@ -27,9 +27,6 @@ class Round {
   bool IsConnected(raft::NodeId node) const;
   bool IsLeaving(raft::NodeId node) const;
   bool IsDead(raft::NodeId node) const;  // Leaving and disconnected.
-  // Those of all members. A disconnected member has none, because it may return with an older
-  // version.
-  FeatureSet SupportedFeatures() const;
 
   bool HasLeader(uint32_t group) const { return facts_.settled.contains(group); }
   bool IsTouched(uint32_t group) const { return touched_.contains(group); }  // By this round.

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from fixture import ThreeNodes
 from loomtools import forwarding, resp, server
 from loomtools.case import main
-from loomtools.deployment import STEADY
+from loomtools.deployment import ELECTING, STEADY
 
 KEYS = [f"key:{number}" for number in range(2000)]
 COUNTERS = [f"counter:{number}" for number in range(32)]
@@ -81,6 +81,21 @@ class Resizing(ThreeNodes):
                 self.resize(0, f"REPLICATION-FACTOR {factor}", 2)
                 self.eventually(lambda: {len(each) - 2 for each in self.ranges()}, {factor})
         self.assertEqual(self.connect(self.nodes[1]).call("DBSIZE"), len(KEYS) + len(COUNTERS))
+
+
+class FirstSplit(ThreeNodes):
+    def test_it_brings_commits_in_one_round_even_if_a_member_was_away(self) -> None:
+        fleet = self.deploy(*ELECTING, view="one-redis")
+        node, _, away = sorted(fleet.servers, key=lambda each: each is not fleet.leader_of(KEYS[0]))
+        away.kill()
+        self.eventually(lambda: node.answers("CLUSTER", "PARTITIONS", 4), "OK")
+        self.eventually(lambda: fields(node, "REBALANCE", "STATUS")["partitions_wanted"], "4")
+        away.start().wait_ready()
+
+        def commits_in_one_round() -> bool:
+            node.answers("MSET", *(word for key in COUNTERS for word in (key, 1)))
+            return node.info()["transactions_one_round_commits"] != "0"
+        self.eventually(commits_in_one_round, True)
 
 
 class NewReplica(ThreeNodes):

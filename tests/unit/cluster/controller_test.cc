@@ -117,20 +117,6 @@ TEST_CASE("versions: an older newcomer is not taken in where the features are in
   CHECK(cluster.Settle().IsMember(NameOf(4)));
 }
 
-TEST_CASE("versions: only the split of a single partition adopts commits by itself") {
-  for (const uint32_t partitions : {1U, 4U}) {
-    for (const bool has_older_node : {false, true}) {
-      Controlled cluster(3, partitions, FirstFeatures(/*forwards=*/true, partitions));
-      for (int node = has_older_node ? 2 : 1; node <= 3; ++node)
-        cluster.at(node).features = FeatureSet::All();
-      CHECK_FALSE(cluster.Settle().features.Has(Feature::kCommits));
-      CHECK(cluster.Resize(Ask::kPartitions, 8) == 8);
-      CHECK(cluster.registry.features.Has(Feature::kCommits) ==
-            (partitions == 1 && !has_older_node));
-    }
-  }
-}
-
 TEST_CASE("sizing: one Redis splits for an overloaded leader, but not to replace a lost node") {
   Controlled cluster(3, 1);
   cluster.facts.hides_partitions = true;
