@@ -30,14 +30,6 @@ bool IsWorthRetrying(Outcome::Status failure) {
          failure == Outcome::Status::kNotLeader;
 }
 
-std::vector<uint32_t> FailedAlike(const StepSender::Replies& replies, std::string_view error) {
-  std::vector<uint32_t> partitions;
-  for (const auto& [partition, reply] : replies) {
-    if (reply.status == Status::kFailed && reply.error == error) partitions.push_back(partition);
-  }
-  return partitions;
-}
-
 Outcome Refusal(std::string_view error) { return Outcome::Of(Outcome::Status::kRefused, error); }
 
 // The larger of both clocks counts, because the monotonic one may stop while a machine is
@@ -108,11 +100,12 @@ void SpanningTransaction::WatchProgress() {
   });
 }
 
-// Returns true if the plan has regrouped. A conditional decision must be withdrawn first.
+// Returns true if the plan has regrouped. Prepared locks do not expire, so a conditional decision
+// is withdrawn in time. Otherwise a writer that is down would block the keys of the others.
 bool SpanningTransaction::OnSilence(std::vector<uint32_t> silent) {
   if (!conditional_ || !commit_.empty()) return ended_ = plan_->Regroup(silent);
-  const bool is_slow = now_ms() - commit_sent_.monotonic_ms >= kRegroupAfterMs / 2;
-  if (is_slow && std::ranges::count(silent, *decider_) == 0) {
+  const bool is_overdue = now_ms() - commit_sent_.monotonic_ms >= LockTtlMs() / 2;
+  if (is_overdue && std::ranges::count(silent, *decider_) == 0) {
     conditional_->silent = std::move(silent);
     Withdraw();
   }
@@ -233,6 +226,7 @@ void SpanningTransaction::OnPrepared(Replies replies) {
   if (client_.has_lost_client() || plan_->HasLostClient())
     return Fail(Outcome::Of(Outcome::Status::kRoleChanged));
   commit_sent_ = context_.env.time;
+  if (conditional_ && !plan_->may_regroup()) WatchProgress();
   if (conditional_)
     return Send(std::exchange(commit_, {}), /*repeat_ms=*/0, &SpanningTransaction::OnVoted);
   Send(std::move(commit_), kPersistMs, &SpanningTransaction::OnDecided);
@@ -266,7 +260,10 @@ void SpanningTransaction::OnWithdrawn() {
 
 void SpanningTransaction::OnDecided(Replies replies) {
   const Status status = replies.at(*decider_).status;
-  if (status == Status::kAborted && !MayBeForgotten(commit_sent_, context_.env.time)) {
+  const uint64_t ticket = replies.at(*decider_).ticket;
+  const bool was_open = ticket != 0 && ticket == shares_[*decider_].ticket;
+  if (status == Status::kAborted &&
+      (was_open || !MayBeForgotten(commit_sent_, context_.env.time))) {
     if (conditional_) return OnWithdrawn();
     const std::string& refusal = replies.at(*decider_).error;
     return refusal.empty() ? Retry() : Fail(Refusal(refusal), {&*decider_, 1});

@@ -10,6 +10,15 @@ constexpr uint64_t kForgetAfterMs = 100;
 
 }  // namespace
 
+std::vector<uint32_t> FailedAlike(const StepSender::Replies& replies, std::string_view error) {
+  std::vector<uint32_t> partitions;
+  for (const auto& [partition, reply] : replies) {
+    if (reply.status == StepReply::Status::kFailed && reply.error == error)
+      partitions.push_back(partition);
+  }
+  return partitions;
+}
+
 void StepSender::SubmitOwn(uint32_t partition, Deferred command, OnOutcome done) {
   command.caller.forwards = true;
   command.slot = env_.map.FirstSlot(partition);

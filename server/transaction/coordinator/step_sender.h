@@ -71,6 +71,9 @@ class StepSender {
   base::Lifetime lifetime_;  // Replies may outlive this.
 };
 
+// The partitions whose steps have failed with this error.
+std::vector<uint32_t> FailedAlike(const StepSender::Replies& replies, std::string_view error);
+
 inline bool AllOk(const StepSender::Replies& replies) {
   return std::ranges::all_of(replies, [](const auto& each) { return each.second.ok(); });
 }

@@ -242,8 +242,11 @@ StepReply Participant::Resolve(const TransactionId& id) {
 
 // Without its ticket the transaction cannot commit any more, so the abort needs no record.
 StepReply Participant::Withdraw(const TransactionId& id) {
+  const LockHolder* holder = locks_.Find(id);
+  const uint64_t ticket =
+      holder != nullptr ? holder->ticket : 0;  // It proves the abort at any age.
   Abort(id);
-  return {.status = RepeatOutcome(id).status};
+  return {.status = RepeatOutcome(id).status, .ticket = ticket};
 }
 
 // A step that locks and prepares needs no ticket, so only a record can keep it out.

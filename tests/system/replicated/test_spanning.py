@@ -79,7 +79,7 @@ class Commands(Spanning):
             before = self.cluster.total("transactions_one_round_commits")
             self.client.call("MSET", A, 1, B, 1)
             return self.cluster.total("transactions_one_round_commits") > before
-        self.eventually(commits_in_one_round)
+        self.eventually(commits_in_one_round, True)
         first, second = "x" * 400_000, "y" * 400_000
         before = self.cluster.total("total_net_repl_output_bytes")
         self.client.call("MSET", A, first, B, second)

@@ -174,11 +174,38 @@ TEST_CASE("one round: a participant that is down fails the transaction for certa
   CHECK(run.answers == std::vector<std::string>{down});
 }
 
+TEST_CASE("one round: a silent participant does not keep the others' keys locked") {
+  Coordinated run("mset a 1 b 2");
+  run.LockForOneRound();
+  run.Grant(Sent::kCommitIf);
+  const Deferred unanswered = run.steps.at(0);
+  run.steps.clear();
+  run.Pass(200);
+  CHECK(run.steps.empty());
+  run.Pass(100);
+  run.Grant(Sent::kWithdraw, kGone);
+  run.AcceptAborts();
+  run.ReachCommit();
+}
+
+TEST_CASE("one round: a withdrawal that has found the locks is certain at any age") {
+  Coordinated run("mset a 1 b 2");
+  run.services.adopted = FeatureSet::All();
+  run.Grant(Sent::kLock, {.ticket = 7});
+  run.Grant(Sent::kLock);
+  run.Grant(Sent::kCommitIf);
+  run.time.wall_ms += kOutcomeKeptMs;
+  const std::string down = Outcome::Of(Outcome::Status::kNoLeader).reply;
+  run.Reply(Sent::kPrepare, down);
+  run.Grant(Sent::kWithdraw, {.status = StepReply::Status::kAborted, .ticket = 7});
+  CHECK(run.answers == std::vector<std::string>{down});
+}
+
 TEST_CASE("one round: votes that may have outlived a refusal commit nothing") {
   Coordinated run("mset a 1 b 2");
   run.LockForOneRound();
   run.Grant(Sent::kCommitIf);
-  run.Pass(kOutcomeKeptMs);
+  run.time.wall_ms += kOutcomeKeptMs;
   run.Grant(Sent::kPrepare);
   CHECK(run.answers.empty());
   run.Grant(Sent::kWithdraw, kGone);

@@ -391,7 +391,7 @@ TEST_CASE("runs: a commit in one round is withdrawn before a silent partition is
   const auto& bystander = served.Start({"incr c", "incr c"}, Order::kAtomic);
   served.Grant(0, Expected::kLock);
   served.Grant(0, Expected::kCommitIf);
-  served.Pass(200);
+  served.Pass(300);
   CHECK(served.calls[0].size() == 1);
   SUBCASE("the withdrawal succeeds") {
     served.Grant(0, Expected::kWithdraw, {StepReply::Status::kAborted});
