@@ -211,8 +211,11 @@ StepReply Participant::LockAndPrepare(StepRequest request, const PartitionCall& 
 StepReply Participant::Commit(const StepRequest& request) {
   const LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return RepeatOutcome(request.id);
-  if (CannotHold(partition_, request.work))
-    return {.status = Withdraw(request.id).status, .error = std::string(kOutOfMemoryError)};
+  if (CannotHold(partition_, request.work)) {
+    StepReply refusal = Withdraw(request.id);
+    refusal.error = kOutOfMemoryError;
+    return refusal;
+  }
   StepReply reply = RunAndRelease(*holder, request.work);
   KeepOutcome(request.id, request.prepared, reply);
   return reply;
