@@ -69,6 +69,14 @@ void NodeTable::SetHealing(HealingReport report, HealingPolicy policy) {
   ++version_;
 }
 
+bool NodeTable::AnyMemberLacks(Feature feature) const {
+  return registry_ && std::ranges::any_of(entries_, [&](const auto& named) {
+           const Announcement& announced = named.second.announced;
+           return !announced.node.empty() && !announced.features.Has(feature) &&
+                  registry_->IsMember(named.first);
+         });
+}
+
 std::vector<std::string> NodeTable::AbsentMembers() const {
   std::vector<std::string> absent;
   for (const auto& [name, entry] : entries_) {
