@@ -94,7 +94,7 @@ class FirstSplit(ThreeNodes):
 
         def commits_in_one_round() -> bool:
             node.answers("MSET", *(word for key in COUNTERS for word in (key, 1)))
-            return node.info()["transactions_one_round_commits"] != "0"
+            return node.info().get("transactions_one_round_commits", "0") != "0"
         self.eventually(commits_in_one_round, True)
 
 
