@@ -225,6 +225,8 @@ void Replicas::FlushHost(PartitionHost& host) {
   const uint64_t sequence = log != nullptr ? log->last_sequence() : 0;
   // Only this flush stores, so a host that awaits the log is listed already.
   const bool was_awaiting = host.awaits_log();
+  // Several partitions share their messages and syncs, so batches would only delay commits.
+  if (loop_.state().partitions() > 1 && host.state().IsLeader()) host.replica().HurrySpares();
   host.Flush();
   if (!was_awaiting && host.awaits_log()) awaiting_log_.push_back(&host);
   // The control group always syncs, whatever appendfsync says.

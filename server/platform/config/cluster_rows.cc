@@ -90,8 +90,8 @@ std::vector<Setting> ClusterRows() {
        "this for one connection."},
       {"spare-replica-interval-ms", When::kAtStart, "5",
        IntegerKind{&Settings::spare_replica_interval_ms, 0, 100},
-       "Replicas that a majority does not need get their writes in batches, at about this "
-       "interval. 0 sends each write to all at once, which costs more CPU."},
+       "With one partition, replicas that a majority does not need get their writes in batches, at "
+       "about this interval. 0 sends each write to all at once, which costs more CPU."},
       {"read-consistency", When::kShared, "lease",
        Enum<&Settings::read_consistency>(kReadConsistencies),
        "How a leader proves for a read that it still leads: by its lease, or by a round trip to a "
