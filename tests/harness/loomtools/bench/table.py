@@ -26,6 +26,9 @@ class Table:
     def __init__(self) -> None:
         self._columns: list[str] = []
 
+    def is_empty(self) -> bool:
+        return not self._columns
+
     def line(self, cells: dict[str, Figure]) -> None:
         """Prints cells by the names of their columns. Other columns than the last line's start a new table."""
         if list(cells) != self._columns:
