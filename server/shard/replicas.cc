@@ -226,7 +226,8 @@ void Replicas::FlushHost(PartitionHost& host) {
   // Only this flush stores, so a host that awaits the log is listed already.
   const bool was_awaiting = host.awaits_log();
   // Several partitions share their messages and syncs, so batches would only delay commits.
-  if (loop_.state().partitions() > 1 && host.state().IsLeader()) host.replica().HurrySpares();
+  if (loop_.state().partitions() > 1 && host.partition().started() && host.state().IsLeader())
+    host.replica().HurrySpares();
   host.Flush();
   if (!was_awaiting && host.awaits_log()) awaiting_log_.push_back(&host);
   // The control group always syncs, whatever appendfsync says.

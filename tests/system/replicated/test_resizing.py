@@ -1,5 +1,6 @@
 """Partitions split and merge, and the replication factor changes, while a client writes."""
 
+import concurrent.futures
 import contextlib
 import signal
 import threading
@@ -116,6 +117,24 @@ class NewReplica(ThreeNodes):
         for node in others * 50:  # The replica opens meanwhile.
             self.refused(f"MOVED .*:{leader.port}", node, "GET", key)
             time.sleep(0.01)
+
+    def test_its_node_serves_transactions_while_it_opens(self) -> None:
+        fleet = self.deploy(*ELECTING, "--replication-factor", "1", view="forwarding", partitions=4, until="healed")
+        stop = threading.Event()
+
+        def transact(client: resp.Connection) -> None:
+            while not stop.is_set():
+                for key in COUNTERS:
+                    client.call_all([("MULTI",), ("INCR", key), ("EXEC",)])
+        with concurrent.futures.ThreadPoolExecutor(9) as pool:
+            clients = [pool.submit(transact, self.connect(node)) for node in fleet.servers * 3]
+            try:
+                fleet.servers[0].call("CLUSTER", "REPLICATION-FACTOR", 3)
+                self.eventually(lambda: {len(ports) for *_, ports in resp.slot_ranges(fleet.ports[0])}, {3})
+                fleet.wait_for("healed")
+            finally:
+                stop.set()
+        self.assertEqual([client.exception() for client in clients], [None] * 9)
 
 
 if __name__ == "__main__":
