@@ -129,7 +129,7 @@ class Servers(case.Case):
             second.stop()
             second.start().wait_ready()
             until(lambda: "data-lost" in codes(second) and "no-leader" not in codes(second), "the restart")
-            self.assertIn("data-lost", events(first))
+            until(lambda: "data-lost" in events(first), "the event")
             until(lambda: second.answers("OVERVIEW", "ACKNOWLEDGE") == "OK", "the acknowledgement")
             until(lambda: all("data-lost" not in codes(node) for node in nodes), "the end of the finding")
 
