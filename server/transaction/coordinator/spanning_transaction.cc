@@ -172,7 +172,7 @@ void SpanningTransaction::Prepare(ByPartition<Work> work) {
   }
   // Later attempts take two rounds, whose failures need no help from the decider.
   if (attempts_ == 1 && decider_ && MayCommitInOneRound(work, *decider_, context_.env))
-    conditional_.emplace();
+    conditional_ = Conditional{};
   // Recovery cannot ask a reader whether it has kept its locks, so reads precede the commit.
   ByPartition<PartitionCall> calls;
   for (auto& [partition, share] : shares_) {
