@@ -84,6 +84,8 @@ class SpooledFamily final : private storage::StoredChunks {
         type_(storage::FindFamilyType(head.family_name)),
         head_(head.family_head) {}
 
+  bool builds_value() const { return type_ == nullptr || type_->stored_to_rdb == nullptr; }
+
   void Add(std::string_view chunk) {
     spool_.Append(chunk);
     offsets_.push_back(spool_.size());
@@ -91,8 +93,7 @@ class SpooledFamily final : private storage::StoredChunks {
 
   bool Finish() {
     if (type_ == nullptr) return false;
-    if (type_->stored_to_rdb != nullptr)
-      return rdb::AppendStoredModuleValue(*type_, head_, *this, out_);
+    if (!builds_value()) return rdb::AppendStoredModuleValue(*type_, head_, *this, out_);
     const std::unique_ptr<storage::FamilyBuilder> builder = type_->build(head_);
     if (builder == nullptr) return false;
     for (size_t i = 0; i < count(); ++i) {
@@ -129,7 +130,8 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
       const std::string_view step = piece.substr(at, kStepBytes);
       element_bytes_ += step.size();
       if (element_bytes_ > 4 * kStepBytes &&
-          !options_.await_memory(copies_ * element_bytes_ + kStepBytes)) {
+          !options_.await_memory(
+              static_cast<size_t>(copies_ * static_cast<double>(element_bytes_)) + kStepBytes)) {
         return tl::unexpected(
             storage::Error{storage::Code::kInvalid,
                            "the server lacks the memory to convert an element of more than " +
@@ -171,8 +173,8 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
         break;
       case storage::Type::kFamily:
         type_ = rdb::ValueType::kModule;
-        copies_ = 2;
         family_ = std::make_unique<SpooledFamily>(out_, spool_, head);
+        copies_ = family_->builds_value() ? 2 : 1.5;  // A vector set takes 1.3.
         break;
       case storage::Type::kStream:
         type_ = rdb::ValueType::kStreamListpacks2;
@@ -271,7 +273,7 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
   Spool spool_{options_.new_file};
   rdb::ValueType type_ = rdb::ValueType::kString;
   size_t element_bytes_ = 0;  // What the parser holds of an incomplete element.
-  size_t copies_ = 2;         // Further ones, once it is complete; see storage::RecordMemoryOf.
+  double copies_ = 2;         // Further ones, once it is complete; see storage::RecordMemoryOf.
 
   std::unique_ptr<rdb::StringWriter> string_;
   std::unique_ptr<SpooledHash> hash_;
