@@ -6,7 +6,7 @@ import time
 
 from .. import resp
 from .calls import PASSWORD, USERS
-from .scene import ANSWER_SECONDS, Scene, connect
+from .scene import ANSWER_SECONDS, UNCERTAIN_SECONDS, Scene, connect
 
 LIBRARIES = (
     "#!lua name=lib1\nredis.register_function('f1', function(keys) return redis.call('get', keys[1]) end)",
@@ -39,15 +39,16 @@ class Changes(threading.Thread):
                 if not self.scene.is_cluster:
                     self.scene.fail(f"{self.name}: {type(error).__name__}: {error}")
 
-    def call(self, port: int, *words: str) -> None:
-        """Ignores error replies, because a user may have been deleted or an election may be in progress."""
+    def call(self, port: int, *words: str) -> bool:
+        """Returns False for an error reply, because a user may have been deleted or an election may be in progress."""
         if port not in self.connections:
             self.connections[port] = connect(port)
         self.said = words
         try:
             self.connections[port].call(*words)
         except resp.ReplyError:
-            pass
+            return False
+        return True
 
     def calm(self) -> None:
         """Restores the settings that affect all clients."""
@@ -89,9 +90,26 @@ class Changes(threading.Thread):
             return
         with self.scene.wipes.one(settling_seconds=3.0 if self.scene.is_cluster else 0.0):
             policy = self.random.choice(("allkeys-lru", "allkeys-random", "volatile-ttl", "noeviction"))
-            self.call(port, "CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", "1")
+            try:
+                self.call(port, "CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", "1")
+                time.sleep(0.05)
+            except OSError:
+                time.sleep(UNCERTAIN_SECONDS)
+                raise
+            finally:
+                self.lift_memory_limit(port)
+
+    def lift_memory_limit(self, port: int) -> None:
+        """The node may be restarting, and its limit holds for the whole cluster meanwhile."""
+        deadline = time.monotonic() + ANSWER_SECONDS
+        while time.monotonic() < deadline and not self.scene.is_stopping.is_set():
+            try:
+                if self.call(port, "CONFIG", "SET", "maxmemory", "0"):
+                    return
+            except OSError:
+                self.connections.pop(port, None)
             time.sleep(0.05)
-            self.call(port, "CONFIG", "SET", "maxmemory", "0")
+        self.scene.fail(f"port {port} does not lift maxmemory")
 
     def limit_clients(self, port: int) -> None:
         self.call(port, "CONFIG", "SET", "maxclients", "5")
