@@ -55,6 +55,8 @@ struct Connection {
   std::string out;  // What the kernel has not taken yet.
   bool waits_for_room = false;
   std::string in;
+  // With keyed values, for each reply that is due: the key of a get, or nothing for a set.
+  std::deque<std::string> keys_to_check;
 };
 
 class Generator {
@@ -172,7 +174,11 @@ class Generator {
           static_cast<uint32_t>(std::min<uint64_t>(options_.pipeline, options_.requests - sent_));
     }
     for (uint32_t i = 0; i < connection.operations; ++i) {
-      workload_.AppendCommand(KeyFor(connection), connection.out);
+      const std::string& key = KeyFor(connection);
+      const bool is_checked = workload_.AppendCommand(key, connection.out);
+      if (options_.workload.values == Values::kKeyed) {
+        connection.keys_to_check.push_back(is_checked ? key : std::string());
+      }
     }
     sent_ += connection.operations;
     connection.replies_due = connection.operations * workload_.replies();
@@ -238,18 +244,33 @@ class Generator {
     size_t at = 0;
     const std::string_view all = connection.in;
     while (connection.replies_due > 0) {
-      const std::optional<size_t> size = ReplySize(all.substr(at));
-      if (!size) break;
-      if (all[at] == '-') {
-        ++connection.errors;
-        NoteError(all.substr(at, *size));
-      }
-      at += *size;
+      const std::optional<Reply> reply =
+          options_.workload.memcached ? ScanMemcached(all.substr(at)) : ScanResp(all.substr(at));
+      if (!reply) break;
+      Count(*reply, connection);
+      at += reply->size;
       if (--connection.replies_due == connection.operations) SendFollowUps(connection);
     }
     connection.in.erase(0, at);
     if (connection.replies_due == 0 && connection.operations > 0) Finish(connection);
     return true;
+  }
+
+  void Count(const Reply& reply, Connection& connection) {
+    if (reply.kind == Reply::Kind::kError) {
+      ++connection.errors;
+      NoteError(reply.text);
+    }
+    if (reply.kind == Reply::Kind::kMiss) ++report_.misses;
+    if (connection.keys_to_check.empty()) return;
+
+    const std::string& key = connection.keys_to_check.front();
+    const bool claims_value =
+        reply.kind == Reply::Kind::kValue || reply.kind == Reply::Kind::kOther;
+    if (!key.empty() && claims_value && !workload_.IsValueOf(key, reply.text)) {
+      ++report_.wrong_values;
+    }
+    connection.keys_to_check.pop_front();
   }
 
   void SendFollowUps(Connection& connection) {
@@ -262,7 +283,7 @@ class Generator {
 
   void NoteError(std::string_view error) {
     ++report_.errors;
-    if (report_.first_error.empty()) report_.first_error = error.substr(0, error.find('\r'));
+    if (report_.first_error.empty()) report_.first_error = error;
     if (error.starts_with("-MOVED")) owners_ = FindSlotOwners(options_.nodes);
   }
 

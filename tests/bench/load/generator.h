@@ -36,6 +36,8 @@ struct Sample {
 struct Report {
   uint64_t operations = 0;
   uint64_t errors = 0;
+  uint64_t misses = 0;
+  uint64_t wrong_values = 0;  // Only keyed values are checked.
   std::string first_error;
   double seconds = 0;
   std::vector<uint32_t> latencies_us;  // Sorted. Of a pipeline: of the whole of it.

@@ -7,12 +7,15 @@
 //                [--key-bytes 16] [--value-bytes 32] [--sequential 1] [--follow-up "WAIT 1 0"]
 //                [--follow-up-apart 1] [--operation transfer|transfer-script [--partitions N]]
 //                [--commands "MULTI; SET __key__ __value__; INCR count:__key__; EXEC"]
+//                [--zipf 0.99] [--hottest N]
+//                [--values keyed|random] [--write-percent 10] [--ttl S] [--memcached 1]
 //
 // With --phases, a line for each pipeline comes first: its due time, its latency and its errors.
 #include <cstdio>
 #include <cstdlib>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tests/bench/load/generator.h"
@@ -74,6 +77,20 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
       options.workload.follow_up = value;
     } else if (name == "--follow-up-apart") {
       options.workload.follow_up_apart = number != 0;
+    } else if (name == "--zipf") {
+      options.workload.zipf = std::strtod(value, nullptr);
+    } else if (name == "--hottest") {
+      options.workload.hottest = number;
+    } else if (name == "--values" && std::string_view(value) == "keyed") {
+      options.workload.values = load::Values::kKeyed;
+    } else if (name == "--values" && std::string_view(value) == "random") {
+      options.workload.values = load::Values::kRandom;
+    } else if (name == "--write-percent") {
+      options.workload.write_percent = static_cast<uint32_t>(number);
+    } else if (name == "--ttl") {
+      options.workload.ttl_s = static_cast<uint32_t>(number);
+    } else if (name == "--memcached") {
+      options.workload.memcached = number != 0;
     } else if (name == "--seed") {
       options.workload.seed = number;
     } else {
@@ -81,8 +98,7 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
       return false;
     }
   }
-  return !options.nodes.empty() && options.pipeline > 0 && options.workload.keys > 0 &&
-         options.workload.partitions > 0 && load::Workload(options.workload).replies() > 0 &&
+  return !options.nodes.empty() && options.pipeline > 0 && load::IsValid(options.workload) &&
          (options.requests > 0 || options.seconds > 0 || options.until_eof);
 }
 
@@ -104,11 +120,14 @@ int main(int argc, char** argv) {
   }
   std::printf(
       "{\"operations\": %llu, \"seconds\": %.6f, \"rps\": %.1f, \"p50\": %.3f, \"p99\": %.3f, "
-      "\"p999\": %.3f, \"max\": %.3f, \"errors\": %llu, \"first_error\": \"%s\"}\n",
+      "\"p999\": %.3f, \"max\": %.3f, \"errors\": %llu, \"misses\": %llu, "
+      "\"wrong_values\": %llu, \"first_error\": \"%s\"}\n",
       static_cast<unsigned long long>(report.operations), report.seconds,
       report.seconds > 0 ? static_cast<double>(report.operations) / report.seconds : 0.0,
       Percentile(report.latencies_us, 50), Percentile(report.latencies_us, 99),
       Percentile(report.latencies_us, 99.9), Percentile(report.latencies_us, 100),
-      static_cast<unsigned long long>(report.errors), error.c_str());
+      static_cast<unsigned long long>(report.errors),
+      static_cast<unsigned long long>(report.misses),
+      static_cast<unsigned long long>(report.wrong_values), error.c_str());
   return 0;
 }

@@ -21,4 +21,30 @@ std::optional<size_t> ReplySize(std::string_view bytes) {
   return at;
 }
 
+std::optional<Reply> ScanResp(std::string_view bytes) {
+  const std::optional<size_t> size = ReplySize(bytes);
+  if (!size) return std::nullopt;
+  if (bytes[0] == '-') return Reply{Reply::Kind::kError, *size, bytes.substr(0, *size - 2)};
+  if (bytes[0] != '$') return Reply{Reply::Kind::kOther, *size, {}};
+  if (bytes[1] == '-') return Reply{Reply::Kind::kMiss, *size, {}};
+  const size_t begin = bytes.find('\n') + 1;
+  return Reply{Reply::Kind::kValue, *size, bytes.substr(begin, *size - 2 - begin)};
+}
+
+std::optional<Reply> ScanMemcached(std::string_view bytes) {
+  const size_t line_end = bytes.find("\r\n");
+  if (line_end == std::string_view::npos) return std::nullopt;
+  const std::string_view line = bytes.substr(0, line_end);
+  const size_t begin = line_end + 2;
+  if (line == "STORED") return Reply{Reply::Kind::kOther, begin, {}};
+  if (line == "END") return Reply{Reply::Kind::kMiss, begin, {}};
+  if (!line.starts_with("VALUE ")) return Reply{Reply::Kind::kError, begin, line};
+
+  // VALUE key flags length
+  const size_t length = std::strtoull(bytes.data() + line.rfind(' '), nullptr, 10);
+  const size_t size = begin + length + std::string_view("\r\nEND\r\n").size();
+  if (size > bytes.size()) return std::nullopt;
+  return Reply{Reply::Kind::kValue, size, bytes.substr(begin, length)};
+}
+
 }  // namespace load

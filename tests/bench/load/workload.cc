@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cctype>
+#include <cstring>
+#include <functional>
 #include <sstream>
 
 #include "discovery/partition_map.h"
@@ -29,7 +31,33 @@ std::string CommandsOf(const WorkloadOptions& options) {
   return name + (options.operation == "set" ? " __key__ __value__" : " __key__");
 }
 
+// SplitMix64.
+void FillWithNoise(uint64_t seed, std::string& bytes) {
+  const auto next = [&seed] {
+    uint64_t word = seed += 0x9e3779b97f4a7c15;
+    word = (word ^ (word >> 30)) * 0xbf58476d1ce4e5b9;
+    word = (word ^ (word >> 27)) * 0x94d049bb133111eb;
+    return word ^ (word >> 31);
+  };
+  char* at = bytes.data();
+  size_t left = bytes.size();
+  for (; left >= sizeof(uint64_t); at += sizeof(uint64_t), left -= sizeof(uint64_t)) {
+    const uint64_t word = next();
+    std::memcpy(at, &word, sizeof word);
+  }
+  const uint64_t word = next();
+  std::memcpy(at, &word, left);
+}
+
 }  // namespace
+
+bool IsValid(const WorkloadOptions& options) {
+  const bool is_set_or_get = options.commands.empty() && options.follow_up.empty() &&
+                             (options.operation == "set" || options.operation == "get");
+  return options.keys > 0 && options.partitions > 0 && options.hottest <= options.keys &&
+         options.zipf >= 0 && options.zipf < 1 && (is_set_or_get || !options.is_varied()) &&
+         Workload(options).replies() > 0;
+}
 
 Workload::Workload(const WorkloadOptions& options)
     : options_(options),
@@ -61,15 +89,68 @@ void Workload::AddCommand(const std::string& line) {
   }
 }
 
+uint64_t Workload::NextNumber() {
+  uint64_t rank = 0;
+  if (options_.sequential) {
+    rank = next_++ % ranks_;
+  } else if (options_.zipf > 0) {
+    rank = zipf_.RankAt(static_cast<double>(random_() >> 11) * 0x1p-53);
+  } else {
+    rank = random_() % ranks_;
+  }
+  if (options_.zipf == 0 && options_.hottest == 0) return rank;
+  // A prime scatters the hot keys. As neighbours they would share blocks on a disk.
+  return rank * 2'654'435'761 % options_.keys;
+}
+
 const std::string& Workload::NextKey() {
-  uint64_t number = options_.sequential ? next_++ % options_.keys : random_() % options_.keys;
+  uint64_t number = NextNumber();
   for (size_t at = key_.size(); at > 4; --at, number /= 10) {
     key_[at - 1] = static_cast<char>('0' + number % 10);
   }
   return key_;
 }
 
-void Workload::AppendCommand(const std::string& key, std::string& out) {
+const std::string& Workload::ValueFor(std::string_view key) {
+  if (options_.values == Values::kKeyed) FillWithNoise(std::hash<std::string_view>()(key), value_);
+  if (options_.values == Values::kRandom) FillWithNoise(random_(), value_);
+  return value_;
+}
+
+bool Workload::IsValueOf(std::string_view key, std::string_view value) {
+  return value == ValueFor(key);
+}
+
+void Workload::AppendGet(const std::string& key, std::string& out) const {
+  if (options_.memcached) {
+    out.append("get ").append(key).append("\r\n");
+  } else {
+    out.append("*2\r\n$3\r\nGET\r\n").append(Bulk(key));
+  }
+}
+
+void Workload::AppendSet(const std::string& key, std::string& out) {
+  const std::string size = std::to_string(options_.value_bytes);
+  const std::string ttl = std::to_string(options_.ttl_s);
+  if (options_.memcached) {
+    out.append("set ").append(key).append(" 0 ").append(ttl).append(" ");
+  } else if (options_.ttl_s > 0) {
+    out.append("*4\r\n$5\r\nSETEX\r\n").append(Bulk(key)).append(Bulk(ttl)).append("$");
+  } else {
+    out.append("*3\r\n$3\r\nSET\r\n").append(Bulk(key)).append("$");
+  }
+  out.append(size).append("\r\n").append(ValueFor(key)).append("\r\n");
+}
+
+bool Workload::AppendCommand(const std::string& key, std::string& out) {
+  if (options_.is_varied()) {
+    if (options_.operation == "set" || random_() % 100 < options_.write_percent) {
+      AppendSet(key, out);
+      return false;
+    }
+    AppendGet(key, out);
+    return options_.values == Values::kKeyed;
+  }
   if (is_transfer_) {
     AppendTransfer(std::string(key), out);
   } else {
@@ -79,6 +160,7 @@ void Workload::AppendCommand(const std::string& key, std::string& out) {
     }
   }
   if (!options_.follow_up_apart) out.append(follow_up_);
+  return false;
 }
 
 void Workload::AppendTransfer(const std::string& from, std::string& out) {

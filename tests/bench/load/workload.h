@@ -7,7 +7,15 @@
 #include <string_view>
 #include <vector>
 
+#include "tests/bench/load/zipf.h"
+
 namespace load {
+
+enum class Values {
+  kConstant,  // One letter, repeated.
+  kKeyed,     // Incompressible, and a function of the key, so that a reply can be checked.
+  kRandom,    // Incompressible, and new for each write.
+};
 
 struct WorkloadOptions {
   std::string operation = "set";  // set, get, incr, transfer (MULTI) or transfer-script.
@@ -24,7 +32,22 @@ struct WorkloadOptions {
   // The follow-up leaves only when the command's own reply has come, as most clients use WAIT.
   bool follow_up_apart = false;
   uint64_t seed = 1;
+  double zipf = 0;       // The exponent, below 1. With 0, all keys are equally likely.
+  uint64_t hottest = 0;  // Only so many keys are used: those that `zipf` draws most often.
+  // The rest is only for the operations set and get.
+  Values values = Values::kConstant;
+  uint32_t write_percent = 0;  // This share of the gets become sets.
+  uint32_t ttl_s = 0;
+  bool memcached = false;  // Its text protocol instead of RESP.
+
+  // Whether commands are encoded one by one, instead of in advance.
+  bool is_varied() const {
+    return values != Values::kConstant || write_percent > 0 || ttl_s > 0 || memcached;
+  }
 };
+
+// Whether the options make sense together.
+bool IsValid(const WorkloadOptions& options);
 
 class Workload {
  public:
@@ -33,8 +56,9 @@ class Workload {
   // The next key; with `sequential` each of them once.
   const std::string& NextKey();
   // Appends the command for `key` to `out`; a follow-up is part of it unless it is to be sent
-  // apart.
-  void AppendCommand(const std::string& key, std::string& out);
+  // apart. Returns whether it is a get whose reply can be checked with IsValueOf.
+  bool AppendCommand(const std::string& key, std::string& out);
+  bool IsValueOf(std::string_view key, std::string_view value);
   // What is to be sent for each operation once its first reply is there; empty if nothing.
   std::string_view FollowUpApart() const {
     return options_.follow_up_apart ? std::string_view(follow_up_) : std::string_view();
@@ -46,15 +70,22 @@ class Workload {
 
  private:
   void AddCommand(const std::string& line);
+  uint64_t NextNumber();
+  const std::string& ValueFor(std::string_view key);
+  void AppendGet(const std::string& key, std::string& out) const;
+  void AppendSet(const std::string& key, std::string& out);
   void AppendTransfer(const std::string& from, std::string& out);
   std::string PayeeOf(const std::string& from);
 
   const WorkloadOptions options_;
   const bool is_transfer_ = options_.commands.empty() && options_.operation.starts_with("transfer");
   const bool is_transaction_ = is_transfer_ && options_.operation == "transfer";
+  const uint64_t ranks_ = options_.hottest > 0 ? options_.hottest : options_.keys;
+  const Zipf zipf_ = Zipf(ranks_, options_.zipf);
   std::mt19937_64 random_;
   uint64_t next_ = 0;
   std::string key_;
+  std::string value_ = std::string(options_.value_bytes, 'x');
   std::vector<std::string> pieces_ = {""};  // The encoded commands. A key goes between two pieces.
   uint32_t command_count_ = 0;
   std::string follow_up_;
