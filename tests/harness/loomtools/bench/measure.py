@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from ..server import ROOT, TICKS_PER_SECOND, Fleet, Server
 
@@ -122,12 +122,32 @@ def _client_command(nodes: str, options: Options, preset: str = "release") -> li
 
 
 def bench_client(fleet_nodes, preset="release", tolerated=(), wrapper=(), **options):
-    """Raises an error if a reply was one, unless the first such reply starts with one of `tolerated`."""
+    """Raises an error for a wrong value, and for error replies unless the first starts with one of `tolerated`."""
     command = [*wrapper, *_client_command(fleet_nodes, options, preset)]
     result = json.loads(subprocess.run(command, check=True, capture_output=True, text=True).stdout)
     if result["errors"] and not result["first_error"].startswith(tolerated):
         raise RuntimeError(f"bench_client: {result['errors']} errors: {result['first_error']}")
-    return Sample({name: result[name] for name in ("operations", "rps", "p50", "p99", "p999", "max", "errors")})
+    return _sample_of(result)
+
+
+def _sample_of(result: dict[str, Any]) -> Sample:
+    if result["wrong_values"]:
+        raise RuntimeError(f"bench_client: {result['wrong_values']} wrong values")
+    return Sample({name: result[name]
+                   for name in ("operations", "rps", "p50", "p99", "p999", "max", "errors", "misses")})
+
+
+class Request(NamedTuple):
+    due: float  # In seconds since the start.
+    latency: float  # In seconds.
+    errors: float
+
+
+def timeline(nodes: str, rate: float, seconds: float, **options: Any) -> tuple[Sample, list[Request]]:
+    """Sends at a fixed rate, and sheds requests while all connections are busy. It only counts errors."""
+    command = _client_command(nodes, options | {"phases": rate, "seconds": seconds})
+    *lines, result = subprocess.run(command, check=True, capture_output=True, text=True).stdout.splitlines()
+    return _sample_of(json.loads(result)), [Request(*map(float, line.split())) for line in lines]
 
 
 @contextlib.contextmanager
