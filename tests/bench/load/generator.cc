@@ -29,6 +29,7 @@ int ConnectTo(const std::string& node) {
   if (!endpoint || inet_pton(AF_INET, endpoint->host.c_str(), &address.sin_addr) != 1) return -1;
   address.sin_port = htons(endpoint->port);
   const int file = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (file < 0) return -1;
   if (connect(file, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
     close(file);
     return -1;
