@@ -22,6 +22,7 @@ pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing>=2.3)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 find_path(HTTP_PARSER_INCLUDE http_parser.h REQUIRED)  # It brings no file for pkg-config.
 find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
 find_package(simdjson REQUIRED)
@@ -56,7 +57,7 @@ loom_library(loom_transaction FOLDERS server/transaction EXCLUDE "/transaction/p
 loom_library(loom_storage FOLDERS storage EXCLUDE "/failpoints_o(n|ff).cc$" REPLACEABLE posix_disk
              PRECOMPILE storage/keyspace/keyspace.h
              LINK loom_raft_core loom_failpoints RocksDB::rocksdb-shared PkgConfig::XXHASH
-                  ${LZF_LIBRARY} tl::expected)
+                  PkgConfig::LZ4 ${LZF_LIBRARY} tl::expected)
 loom_library(loom_cluster FOLDERS server/cluster EXCLUDE "/cluster/(peer|forwarding)/" LINK loom_api loom_logging)
 loom_library(loom_redis FOLDERS server/transfer/redis LINK loom_api)
 loom_library(loom_peer FOLDERS server/cluster/peer LINK loom_cluster loom_forwarding loom_io)

@@ -66,9 +66,10 @@ class PersistenceApi {
   virtual void ConfirmSync(raft::NodeId node, uint32_t partition, raft::Index index,
                            std::function<void()> done) = 0;
   virtual int64_t last_checkpoint_s() const = 0;
-  // Hands over leadership, syncs the logs and ends the process. With `save`, a checkpoint comes
-  // first, and the node keeps running if that fails.
-  virtual void Shutdown(bool save, std::function<void(std::string error)> done) = 0;
+  // Hands over leadership, syncs the logs and ends the process. With kAlways, a checkpoint comes
+  // first, and the node keeps running if that fails. kToStayWarm concerns only a tiered cache.
+  enum class FinalSave { kNever, kToStayWarm, kAlways };
+  virtual void Shutdown(FinalSave save, std::function<void(std::string error)> done) = 0;
 };
 
 class MembershipApi {

@@ -45,6 +45,9 @@ class MaintenanceApi {
   virtual void Verify(uint32_t partition, std::function<void(const Verifier::Outcome&)> done) = 0;
   // DEBUG SET-ACTIVE-EXPIRE. If off, keys expire only when they are accessed.
   virtual void SetActiveExpiry(bool active) = 0;
+  // DEBUG TIERING. While forced, every value leaves memory as soon as it can, however small it is.
+  // `done` follows once the present ones have.
+  virtual void ForceTiering(bool forces, std::function<void()> done) = 0;
   // MIGRATE. Connects to another server, and disconnects after the outcome.
   virtual void CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> done) = 0;
 };

@@ -203,7 +203,9 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
     return RunBlocking(command, prepared.parsed.args, to);
   const bool stale = state_.clustered() && MayReadStale(command);
   PartitionHost* host = context_.hosts.Find(to.partition);
-  if (host == nullptr || host->deferred().MayDelay(command, prepared.parsed.args, session_.id) ||
+  const KeyUse use{command, prepared.parsed.args, session_.database,
+                   prepared.host == host ? &prepared.first_key : nullptr};
+  if (host == nullptr || host->deferred().MayDelay(use, session_.id) ||
       FollowsForwarded(state_, context_.forwarder, to.partition, stale))
     return RunLater(prepared, to);
 
@@ -305,6 +307,7 @@ inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost&
   request.args = prepared.parsed.args;
   request.raw = prepared.parsed.raw;
   request.database = session_.database;
+  request.has_values = true;  // The callers have asked MayDelay.
   FillCaller(state_, session_, stale, request.caller);
   if (prepared.host == &host) request.first_key = prepared.first_key;
   return host.partition().Execute(request, reply);

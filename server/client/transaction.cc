@@ -251,8 +251,9 @@ void Transaction::RunOnPartition() {
   deferred.command = strictest;
   if (watch_) {
     // The keys are watched on this node, so the call must not be forwarded.
-    deferred.run = [self = shared_from_this(), own = std::exchange(deferred.call, nullptr)](
-                       Partition& on, std::string& out) {
+    deferred.local_call = std::exchange(deferred.call, nullptr);
+    deferred.run = [self = shared_from_this(), own = deferred.local_call](Partition& on,
+                                                                          std::string& out) {
       if (!self->WatchedChanged(on)) return RunPlainly(*own, on, out);
       resp::Writer(out, own->caller.resp_version).NullArray();
       return Gate{};

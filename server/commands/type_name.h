@@ -23,7 +23,7 @@ inline std::string_view TypeName(const storage::Item& item) {
     case storage::Type::kStream:
       return "stream";
     case storage::Type::kFamily:
-      return item.family().type().name;
+      return item.family_type().name;
   }
   return "none";
 }

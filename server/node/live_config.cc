@@ -202,6 +202,8 @@ std::string LiveConfig::SystemRefusal(const Settings& before, const Settings& no
         "The operating system is not able to handle the specified number of clients, try with " +
             std::to_string(possible));
   }
+  if (now.tiering != before.tiering && now.tiering != TieringMode::kNo && MayOnlyRead(now))
+    return ConfigSetError("tiering", "the data directory cannot be written");
   if (!SetsOomScore(before, now) || oom_score_.Apply(now)) return {};
   return ConfigSetError("oom-score-adj",
                         "Failed to apply new oom_score_adj configuration, check server logs.");

@@ -94,8 +94,10 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
       {.now_ms = now_ms,
        .limit = limit,
        .available_bytes = settings.available_memory,
-       .evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof &&
-                 !budget_.is_eviction_stuck(),
+       .evicts =
+           ((settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof) ||
+            SumOverShards(shards_, &ShardMemory::placed_bytes) > limit / 16) &&
+           !budget_.is_eviction_stuck(),
        .transient_bytes = sample.freeing || sample.copying
                               ? resident - std::min(resident, data)
                               : SumOverShards(shards_, &ShardMemory::log_bytes) +

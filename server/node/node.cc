@@ -77,6 +77,7 @@ bool Node::Open(const Growth& growth) {
   if (!storage_.OpenLogs(growth)) return false;
   rdb_worker_ = std::make_unique<RdbWorker>(shards_[0], storage_.store(), storage_.path());
   if (!rdb_worker_->RemoveLeftovers()) return false;
+  tier_watch_.emplace(settings_, shards_, storage_.store(), *rdb_worker_).Tick(0);
   replication_ = std::make_unique<RedisReplication>(*rdb_worker_, live_config_,
                                                     std::bind_front(&Node::OnFatal, this));
   takeover_.Start(shards_.shared().counters);
@@ -123,6 +124,7 @@ void Node::StopParts() {
   assert(!shards_.running());  // Running shards would call the parts.
   http_.reset();
   saves_.Cancel();
+  if (shutdown_.keeps_warm()) rdb_worker_->MarkWarm();
   replication_.reset();
   membership_.Stop();
   replicas_.Stop();
@@ -131,6 +133,7 @@ void Node::StopParts() {
 void Node::OnTick(uint64_t monotonic_ms) {
   assert(shards_.IsCurrent(0));  // The node's parts have no locks.
   memory_watch_.Tick(monotonic_ms);
+  tier_watch_->Tick(monotonic_ms);
   membership_.Tick(monotonic_ms);
   rebalancing_.Tick(monotonic_ms, stopping());
   if (NodeRelay* relay = shards_.relay()) relay->Tick();

@@ -17,6 +17,7 @@
 #include "server/node/shard_services.h"
 #include "server/node/startup.h"
 #include "server/node/takeover.h"
+#include "server/node/tier_watch.h"
 
 namespace server {
 
@@ -88,6 +89,7 @@ class Node final : ShardOwner, NodeStatus {
   ShardGroup shards_;
   std::unique_ptr<HttpServer> http_;  // Null without http-port.
   std::unique_ptr<RdbWorker> rdb_worker_;
+  std::optional<TierWatch> tier_watch_;
   std::unique_ptr<RedisReplication> replication_;
   ListenGate listen_gate_;
   bool listening_ = false;  // The client ports accept connections.

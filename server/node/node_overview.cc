@@ -29,7 +29,7 @@ overview::NodeFacts ShardFactsOf(Shard& shard) {
     for (const int index : keyspace.databases_in_use())
       keys += keyspace.database(index).Visible().keys;
     facts.replicas.push_back(
-        {report.id, report.loaded, report.voter, report.executed, keys, keyspace.memory_bytes()});
+        {report.id, report.loaded, report.voter, report.executed, keys, keyspace.full_bytes()});
   }
   return facts;
 }

@@ -46,6 +46,10 @@ bool CheckAndLog(const storage::Status& status) {
 bool NodeStorage::Open() {
   const std::string dir = InstanceDirectory(settings_);
   if (MayOnlyRead(settings_)) {
+    if (settings_.tiering != TieringMode::kNo) {
+      logging::Error("{} cannot be written, which 'tiering' needs", dir);
+      return false;
+    }
     logging::Warn("{} cannot be written: SAVE and BGSAVE will fail", dir);
     overlay_ = storage::MakeVolatileDisk();
     disk_ = overlay_.get();
@@ -139,7 +143,14 @@ bool NodeStorage::OpenStore() {
   if (opened->replaced) {
     logging::Error("{}; it is put aside as {}.damaged", opened->replaced->what, directory);
   }
-  store_ = std::move(opened->store);
+  auto tiered = storage::TieredStore::Open(std::move(opened->store), storage::SystemDisk(),
+                                           directory, !MayOnlyRead(settings_));
+  if (!tiered) {
+    logging::Error("{}", tiered.error().what);
+    return false;
+  }
+  store_ = std::move(*tiered);
+  shards_.shared().memory.value_disk = store_->disk();
   store_->set_allows_chunks(!settings_.cluster_enabled);  // See Membership::Adopt.
   return true;
 }

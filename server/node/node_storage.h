@@ -11,7 +11,7 @@
 
 #include "server/node/growth.h"
 #include "server/shard/shard_group.h"
-#include "storage/checkpoint/checkpoint_store.h"
+#include "storage/checkpoint/tiered_store.h"
 #include "storage/disk/data_directory.h"
 #include "storage/disk/file.h"
 #include "storage/wal/shared_log.h"
@@ -54,7 +54,7 @@ class NodeStorage {
   const storage::NodeMeta& meta() const { return directory_->meta(); }
   const std::string& path() const { return directory_->path(); }
   storage::Disk& disk() { return *disk_; }
-  storage::CheckpointStore& store() { return *store_; }
+  storage::TieredStore& store() { return *store_; }
   // Any thread may read these two after Open.
   const std::string& node_id() const { return node_id_; }
   raft::NodeId self() const { return self_; }
@@ -78,7 +78,7 @@ class NodeStorage {
   std::unique_ptr<storage::Disk> overlay_;  // Set if the directory cannot be written.
   storage::Disk* disk_ = &storage::SystemDisk();
   std::unique_ptr<storage::DataDirectory> directory_;
-  std::unique_ptr<storage::CheckpointStore> store_;
+  std::unique_ptr<storage::TieredStore> store_;
   std::string node_id_;
   raft::NodeId self_ = raft::kNobody;
   std::vector<std::map<storage::PartitionId, Recovered>> recovered_;  // By log.

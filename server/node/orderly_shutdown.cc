@@ -54,15 +54,16 @@ void OrderlyShutdown::OnSignal(int signal) {
       signal == SIGTERM ? settings_.shutdown_on_sigterm : settings_.shutdown_on_sigint;
   if (options.force) {
     waiters_.push_back([this](const std::string& error) {
-      if (!error.empty()) Begin(/*save=*/false);
+      if (!error.empty()) Begin(FinalSave::kNever);
     });
   }
   // As in Redis, a server with save points and no log saves before it exits.
   const bool saves = !options.nosave && !settings_.appendonly && !settings_.save.empty();
-  Begin(options.save || saves);
+  const FinalSave otherwise = options.nosave ? FinalSave::kNever : FinalSave::kToStayWarm;
+  Begin(options.save || saves ? FinalSave::kAlways : otherwise);
 }
 
-void OrderlyShutdown::Request(bool save, Done done) {
+void OrderlyShutdown::Request(FinalSave save, Done done) {
   waiters_.push_back(std::move(done));
   if (stopping()) return;
   logging::Info("a client has sent SHUTDOWN, shutting down");
@@ -83,8 +84,9 @@ void OrderlyShutdown::Tick(uint64_t now_ms) {
   if (stage_ == Stage::kClosing) CloseClients();
 }
 
-void OrderlyShutdown::Begin(bool save) {
-  if (!save) return BeginHandOver();
+void OrderlyShutdown::Begin(FinalSave save) {
+  keeps_warm_ = save == FinalSave::kToStayWarm && saves_.worker().MayStopWarm();
+  if (save != FinalSave::kAlways && !keeps_warm_) return BeginHandOver();
   Enter(Stage::kSaving);
   PauseWrites(true);
   Save();
@@ -102,6 +104,7 @@ void OrderlyShutdown::Save() {
   if (shards_[0].state().loading()) return BeginHandOver();
   if (saves_.status().running) return saves_.Cancel();  // The next tick tries again.
   saving_ = true;
+  if (keeps_warm_) return saves_.worker().CheckpointToStopWarm([this] { BeginHandOver(); });
   saves_.Start(0, Saves::Cause::kShutdown, [this](const std::string& error) {
     saving_ = false;
     // CLIENT UNPAUSE may have let writes in. The next tick saves again.

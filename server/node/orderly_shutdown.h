@@ -8,12 +8,14 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/node_apis.h"
 #include "server/node/saves.h"
 
 namespace server {
 
 class OrderlyShutdown {
  public:
+  using FinalSave = PersistenceApi::FinalSave;
   using Done = std::function<void(std::string error)>;
   using FinishOutput = std::function<bool()>;  // True once replicas and HTTP clients are served.
 
@@ -27,7 +29,7 @@ class OrderlyShutdown {
   void OnSignal(int signal);
   // SHUTDOWN. `done` gets an empty string once the logs are synced. If it gets an error, the node
   // keeps running.
-  void Request(bool save, Done done);
+  void Request(FinalSave save, Done done);
   // Skips all stages, and makes the exit code 1.
   void Abort(const std::string& what);
   void Tick(uint64_t now_ms);
@@ -36,11 +38,12 @@ class OrderlyShutdown {
   // Until this is true, a failed save can cancel the shutdown.
   bool irrevocable() const { return stage_ > Stage::kSaving; }
   int exit_code() const { return exit_code_; }
+  bool keeps_warm() const { return keeps_warm_; }  // See RdbWorker::MayStopWarm.
 
  private:
   enum class Stage { kServing, kSaving, kHandingOver, kSyncing, kReplying, kClosing, kDone };
 
-  void Begin(bool save);
+  void Begin(FinalSave save);
   void PauseWrites(bool paused);
   void Save();
   void Notify(const std::string& error);
@@ -63,6 +66,7 @@ class OrderlyShutdown {
   std::vector<Done> waiters_;
   int exit_code_ = 0;
   bool saving_ = false;
+  bool keeps_warm_ = false;
   bool asking_shards_ = false;
   uint64_t now_ms_ = 0;
   uint64_t stage_began_ms_ = 0;

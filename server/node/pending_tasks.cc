@@ -5,6 +5,7 @@
 
 #include "base/random.h"
 #include "server/observe/info/probes.h"
+#include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -77,7 +78,8 @@ void PendingTasks::Survey(std::optional<uint64_t> rebalancing) {
 uint64_t PendingTasks::UsefulMoveBytes(uint64_t revision) {
   const uint64_t sent = shards_.Sum(&ShardStats::move_bytes);
   if (std::exchange(revision_, revision) != revision)
-    move_bytes_max_ = sent + 8 * shards_.Sum(&ShardStats::keyspace_bytes);
+    move_bytes_max_ = sent + 8 * (shards_.Sum(&ShardStats::keyspace_bytes) +
+                                  SumOverShards(shards_, &ShardMemory::cold_bytes));
   return std::min(sent, move_bytes_max_);
 }
 

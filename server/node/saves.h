@@ -50,6 +50,7 @@ class Saves {
   void ResetStats() { count_ = 0; }
 
   // Any shard may call the rest. `done` runs on the shard `caller`, and gets the first error.
+  RdbWorker& worker() { return *worker_; }
   void Start(size_t caller, Cause cause, const Done& done);
   SaveStatus status() const;
 

@@ -121,8 +121,8 @@ void ShardServices::ConfirmSync(raft::NodeId node, uint32_t partition, raft::Ind
 
 int64_t ShardServices::last_checkpoint_s() const { return node_.saves.status().last_s; }
 
-void ShardServices::Shutdown(bool save, Done done) {
-  if (!save && commands::LongScriptOf(node_.shards[shard_].services())) {
+void ShardServices::Shutdown(FinalSave save, Done done) {
+  if (save != FinalSave::kAlways && commands::LongScriptOf(node_.shards[shard_].services())) {
     // A busy thread cannot take part in an orderly shutdown. Its script's changes are in no log
     // yet, and every acknowledged write is.
     logging::Warn("ends at once: a script is still running, and SHUTDOWN NOSAVE was asked for");

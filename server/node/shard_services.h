@@ -154,7 +154,7 @@ class ShardServices final : ConfigApi,
   void ConfirmSync(raft::NodeId node, uint32_t partition, raft::Index index,
                    std::function<void()> done) override;
   int64_t last_checkpoint_s() const override;
-  void Shutdown(bool save, Done done) override;
+  void Shutdown(FinalSave save, Done done) override;
   void Forget(std::string name, Done answer) override;
   void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> answer) override;
   void Admit(Applicant applicant, Done answer) override;

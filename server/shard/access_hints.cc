@@ -7,6 +7,7 @@
 #include "base/field_codec.h"
 #include "server/shard/partition_settings.h"
 #include "server/shard/shard.h"
+#include "storage/keyspace/hinted_keys.h"
 
 namespace server {
 namespace {
@@ -14,7 +15,18 @@ namespace {
 bool EvictsByUse(const Settings& settings) {
   using Order = storage::EvictionPolicy::Order;
   const Order order = EvictionOf(settings).order;
-  return order == Order::kIdle || order == Order::kFrequency || order == Order::kDensity;
+  return settings.tiering != TieringMode::kNo || order == Order::kIdle ||
+         order == Order::kFrequency || order == Order::kDensity;
+}
+
+// A key that is read often is hinted often, so a few reads find the hottest values over time.
+void WarmSome(PartitionHost& host, std::string_view hints) {
+  constexpr size_t kKeysBetweenReads = 64;
+  size_t count = 0;
+  storage::ForEachHinted(hints, host.keyspace(), [&](int database, storage::Item& item, uint8_t) {
+    if (item.is_cold() && count++ % kKeysBetweenReads == 0)
+      host.tier().Anticipate(database, item, storage::Urgency::kScan);
+  });
 }
 
 }  // namespace
@@ -55,8 +67,9 @@ void AccessHints::OnFrame(Shard& shard, std::string_view payload) {
   shard.group().On(shard.group().IndexOf(partition),
                    [partition, hints = std::string(in.TakeBytes(in.rest()))](Shard& owner) {
                      PartitionHost* host = owner.hosts().FindStarted(partition);
-                     if (host != nullptr && !host->partition().serving())
-                       storage::ApplyAccessHints(hints, host->keyspace());
+                     if (host == nullptr || host->partition().serving()) return;
+                     storage::ApplyAccessHints(hints, host->keyspace());
+                     if (host->keyspace().has_cold_values()) WarmSome(*host, hints);
                    });
 }
 

@@ -27,6 +27,7 @@ enum class BackgroundTask {
   kQueries,
   kTags,
   kMoves,
+  kTiering,
 };
 
 struct BackgroundPolicy {
@@ -52,8 +53,9 @@ inline constexpr auto kBackgroundPolicies = std::to_array<BackgroundPolicy>({
     {"queries", BackgroundPolicy::kEager, 50},
     {"tags", BackgroundPolicy::kEager, 50},
     {"moves", BackgroundPolicy::kEager, 50},
+    {"tiering", BackgroundPolicy::kShare, 40},
 });
-static_assert(kBackgroundPolicies.size() == static_cast<size_t>(BackgroundTask::kMoves) + 1);
+static_assert(kBackgroundPolicies.size() == static_cast<size_t>(BackgroundTask::kTiering) + 1);
 
 struct BackgroundUsage {
   uint64_t ns_of(BackgroundTask task) const { return task_ns[static_cast<size_t>(task)]; }

@@ -15,8 +15,11 @@ uint64_t LowerLimit(uint64_t one, uint64_t other) {
 }  // namespace
 
 uint64_t DataBudget(const ShardGroup& group, const Settings& settings) {
-  return LowerLimit(static_cast<uint64_t>(settings.maxmemory),
-                    group.shared().memory.data_budget.load(std::memory_order_relaxed));
+  const uint64_t budget =
+      LowerLimit(static_cast<uint64_t>(settings.maxmemory),
+                 group.shared().memory.data_budget.load(std::memory_order_relaxed));
+  if (budget != 0 || settings.tiering == TieringMode::kNo) return budget;
+  return static_cast<uint64_t>(settings.available_memory) / 2;  // Else no value would ever leave.
 }
 
 uint64_t ReservationLimit(const Settings& settings) {

@@ -104,6 +104,32 @@ void Maintenance::Verify(uint32_t partition, OnVerified done) {
   });
 }
 
+void Maintenance::ForceTiering(bool forces, std::function<void()> done) {
+  ShardGroup& group = loop_.group();
+  const bool begins = !group.shared().forces_tiering.exchange(forces) && forces;
+  auto missing = std::make_shared<size_t>(group.size());
+  group.OnAll(
+      [&group, begins, caller = loop_.index(), missing, done = std::move(done)](Shard& shard) {
+        Maintenance& own = shard.maintenance();
+        for (const auto& host : own.hosts_.all()) {
+          if (begins)
+            host->keyspace().tier().set_adopted(false);  // Small values have no place yet.
+        }
+        own.tiering_.Tick();
+        std::vector<uint32_t> partitions;
+        for (const auto& host : own.hosts_.all()) {
+          if (HasSlots(*host) && host->partition().started() && own.tiering_.HasUnplaced(*host))
+            partitions.push_back(host->id());
+        }
+        own.Checkpoint(partitions, [&group, &own, caller, missing, done](const CheckpointErrors&) {
+          if (group.shared().forces_tiering) own.tiering_.DropAll();
+          group.On(caller, [missing, done](Shard&) {
+            if (--*missing == 0) done();
+          });
+        });
+      });
+}
+
 void Maintenance::CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> done) {
   std::unique_ptr<TlsSession> tls =
       loop_.settings().tls_cluster ? loop_.tls()->DialPeer() : nullptr;
@@ -173,10 +199,14 @@ bool Maintenance::AdvanceCheckpoints() {
   // A slice takes a small part of a millisecond, and the slices add up to about 100 MB a second.
   constexpr size_t kSliceBytes = 128 << 10;
   size_t running = 0;
-  for (const auto& host : hosts_.all()) running += host->checkpoints().running() ? 1 : 0;
+  for (const auto& host : hosts_.all()) {
+    if (tiering_.is_used()) host->checkpoints().TakeResult();  // Memory waits for the next one.
+    running += host->checkpoints().running() ? 1 : 0;
+  }
   if (running == 0) return false;
   // The copies of values that have changed meanwhile are freed only as the checkpoint proceeds.
-  const bool hurries = loop_.shared().memory.pressure >= MemoryPressure::kHigh;
+  const bool hurries =
+      loop_.shared().memory.pressure >= MemoryPressure::kHigh || tiering_.is_tight();
   const size_t bytes = (hurries ? 4 : 1) * kSliceBytes / running;
   for (const auto& host : hosts_.all()) {
     if (host->checkpoints().running()) host->checkpoints().Advance(bytes);

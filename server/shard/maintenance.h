@@ -16,6 +16,7 @@
 #include "server/shard/memory_limit.h"
 #include "server/shard/migration_client.h"
 #include "server/shard/shard_loop.h"
+#include "server/shard/tiering.h"
 #include "server/shard/upkeep_cycle.h"
 
 namespace server {
@@ -55,6 +56,7 @@ class Maintenance final : public MaintenanceApi {
 
   void Verify(uint32_t partition, OnVerified done) override;
   void SetActiveExpiry(bool active) override { loop_.shared().expires_actively = active; }
+  void ForceTiering(bool forces, std::function<void()> done) override;
   void CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> done) override;
 
   // The first error of each kind, or empty strings.
@@ -77,6 +79,7 @@ class Maintenance final : public MaintenanceApi {
   ShardMemory& gauges() { return gauges_; }
   DefragCycle& defrag() { return defrag_; }
   UpkeepCycle& upkeep() { return upkeep_; }
+  Tiering& tiering() { return tiering_; }
   ExpiryCycle& expiry() { return expiry_; }
   MemoryLimit& memory() { return memory_; }
   AccessHints& hints() { return hints_; }
@@ -110,6 +113,7 @@ class Maintenance final : public MaintenanceApi {
   ShardMemory gauges_;
   DefragCycle defrag_{loop_, hosts_, gauges_};
   UpkeepCycle upkeep_{loop_, hosts_};
+  Tiering tiering_{loop_, hosts_, gauges_};
   CheckpointRound round_;
   std::vector<std::unique_ptr<MigrationClient>> migrations_;
 };

@@ -9,6 +9,7 @@
 #include "server/shard/data_budget.h"
 #include "server/shard/replica_room.h"
 #include "server/shard/shard.h"
+#include "server/shard/tiering.h"
 
 namespace server {
 namespace {
@@ -17,7 +18,7 @@ constexpr uint64_t kEvictionPerCommandNs = 500'000;
 
 // True if one command has taken the partition far beyond its limit.
 bool IsFarOver(const Partition& partition, uint64_t limit, const PartitionPlan& plan) {
-  const uint64_t bytes = partition.keyspace().memory_bytes();
+  const uint64_t bytes = partition.keyspace().charged_bytes();
   return bytes > limit && bytes - limit > static_cast<uint64_t>(plan.reserve / 4);
 }
 
@@ -33,6 +34,7 @@ void MemoryLimit::OnOpened(PartitionHost& host) {
   AccountOf(host) = {};
   Eviction& eviction = host.partition().eviction();
   eviction.set_on_limit([this, &host] { OnLimitReached(host); });
+  host.keyspace().set_rates(TierRatesOf(loop_, host, FixedLimitOf(host)));
   // With a limit of 0, the first write asks for a plan.
   eviction.SetAllowance({.bytes_max = UsesPlan() ? 0 : FixedLimitOf(host)});
 }
@@ -75,6 +77,8 @@ void MemoryLimit::SetAllowances() {
       state.settings->replicaof ? 0 : DataBudget(loop_.group(), loop_.settings());
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
+    host->keyspace().set_rates(
+        TierRatesOf(loop_, *host, UsesPlan() ? budget : FixedLimitOf(*host)));
     host->partition().eviction().set_budget(budget);
     host->partition().eviction().set_exhausted(exhausted_);
   }
@@ -87,7 +91,7 @@ void MemoryLimit::SetAllowances() {
     if (!HasSlots(*host)) continue;
     AccountOf(*host).plan = {};
     const uint64_t limit = FixedLimitOf(*host);
-    const uint64_t free_bytes = limit - std::min(limit, host->keyspace().memory_bytes());
+    const uint64_t free_bytes = limit - std::min(limit, host->keyspace().charged_bytes());
     host->partition().eviction().SetAllowance(
         {.bytes_max = limit, .growth_max = GrowthMax(limit, free_bytes)});
   }
@@ -153,7 +157,7 @@ void MemoryLimit::CountKeys() {
       population.keys += keys;
       if (!host->partition().serving()) continue;
       population.led_keys += keys;
-      population.led_bytes += host->keyspace().memory_bytes();
+      population.led_bytes += host->keyspace().full_bytes();
     }
   }
   loop_.hit_density().SetPopulation(population);
@@ -172,7 +176,7 @@ void MemoryLimit::Report() {
     Partition& partition = host->partition();
     Account& account = AccountOf(*host);
     ReplicaMemory& surveyed = account.surveyed;
-    const uint64_t bytes = partition.keyspace().memory_bytes();
+    const uint64_t bytes = partition.keyspace().charged_bytes();
     const uint64_t moved = std::max(bytes, surveyed.bytes) - std::min(bytes, surveyed.bytes);
     const bool refreshes = refreshes_left > 0 && now_ms - account.surveyed_ms >= kSurveyIntervalMs;
     if (refreshes) --refreshes_left;
@@ -227,7 +231,7 @@ void MemoryLimit::PaceCuts(const std::vector<PartitionPlan>& plans, uint64_t lea
   step_ends_ms_ = paces ? now_ms + kStepMs : 0;
   for (const auto& host : hosts_.all()) {
     if (host->id() >= plans.size()) continue;
-    const uint64_t bytes = host->keyspace().memory_bytes();
+    const uint64_t bytes = host->keyspace().charged_bytes();
     AccountOf(*host).bytes_min = paces ? bytes - std::min(bytes, plans[host->id()].cut / 2) : 0;
   }
 }
@@ -238,7 +242,7 @@ void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has
   Partition& partition = host.partition();
   Account& account = AccountOf(host);
   account.plan = plan;
-  const uint64_t bytes = partition.keyspace().memory_bytes();
+  const uint64_t bytes = partition.keyspace().charged_bytes();
   const uint64_t before = partition.eviction().allowance().bytes_max;
   uint64_t limit = bytes;
   if (plan.growth == UINT64_MAX) {

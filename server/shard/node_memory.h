@@ -3,11 +3,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 
 #include "server/client/shard_stats.h"
 #include "server/platform/io/spare_memory.h"
 #include "server/shard/process_budget.h"
 #include "server/shard/reserved_memory.h"
+#include "storage/tier/value_file.h"
 
 namespace server {
 
@@ -19,8 +21,11 @@ struct NodeMemory {
   std::atomic<uint64_t> defrag_pass = 0;  // See DefragSchedule, also for the next.
   std::atomic<uint32_t> defrag_effort = 0;
   std::atomic<uint32_t> change_streams = 0;  // See MemoryShares::feeds_redis.
-  Counter defrag_ms;                         // The time during which passes were running.
-  Counter current_defrag_ms;                 // The same since the last pause between passes.
+  std::atomic<uint64_t> tier_disk_max = 0;   // See TierWatch, also for the next.
+  std::atomic<bool> tier_may_write = true;
+  std::shared_ptr<const storage::ValueDisk> value_disk;  // Set before the shards run.
+  Counter defrag_ms;          // The time during which passes were running.
+  Counter current_defrag_ms;  // The same since the last pause between passes.
 };
 
 // One shard writes it.
@@ -31,6 +36,14 @@ struct ShardMemory {
   Counter peer_bytes;
   Counter record_bytes;  // What must stay free for its long elements (storage::RecordMemory).
   Counter copying;       // Partitions that write or load a checkpoint.
+  Counter placed_bytes;  // See storage::TierTally, also for the next four.
+  Counter unplaced_bytes;
+  Counter cold_keys;
+  Counter cold_bytes;
+  Counter stored_bytes;
+  Counter disk_hits;  // Values that were loaded for commands.
+  Counter disk_hit_bytes;
+  Counter blocking_reads;
   Counter defrag_pass_done;
   Counter defrag_hits;  // Allocations that were moved.
   Counter defrag_misses;

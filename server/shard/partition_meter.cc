@@ -24,7 +24,7 @@ void PartitionMeter::Measure() {
                                     .epoch = host->state().map().EpochOf(host->id()),
                                     .idle = host->slots().idle(),
                                     .vacant = host->slots().vacant(),
-                                    .bytes = host->keyspace().memory_bytes(),
+                                    .bytes = host->keyspace().charged_bytes(),
                                     .load = traffic.load,
                                     .overloaded = traffic.overload.overloaded()});
   }

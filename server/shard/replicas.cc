@@ -102,7 +102,8 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .log = files.logged ? log_.Join(id) : nullptr,
       .transport = peers_.TransportFor(id, options.partition.raft.id),
       // The control group writes little, and must never wait for the partitions.
-      .limits = id == kControlGroup ? nullptr : &loop_.shared().limits};
+      .limits = id == kControlGroup ? nullptr : &loop_.shared().limits,
+      .readers = &loop_.readers()};
   PartitionHost::Options budgeted = options;
   if (id != kControlGroup) budgeted.partition.memory = loop_.state().memory;
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(budgeted, environment));

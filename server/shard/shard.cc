@@ -199,13 +199,15 @@ void Shard::OnTick() {
   if (walks || maintenance_.expiry().has_deadlines()) maintenance_.expiry().Tick();
   if (walks) maintenance_.upkeep().Tick(services());
   tracking_.EnforceLimit();
-  health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms());
+  health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms(),
+                         maintenance_.tiering().slow_read_ms());
   if (schedule_.Every(100)) {
     if (walks) replica_dispatch_.meter().Measure();
     if (walks) health_.PublishStats();
     health_.CheckCoverage();
     maintenance_.hints().Send(*this);
   }
+  maintenance_.tiering().Tick();
   maintenance_.memory().Tick();
   WatchMemory(*this, schedule_, walks);
   if (schedule_.Every(1000)) {
@@ -236,8 +238,9 @@ bool Shard::IsIdle() {
   return replicas_.idle() && router_.idle() && coordinator_.idle() &&
          call_sender_.forwarder().calls() == 0 && !log_.failed() && !state().pause.active() &&
          !maintenance_.expiry().behind() && stats().over_memory.get() == 0 && peers_.idle() &&
-         !maintenance_.defrag().running() && !clients_.has_throttled() &&
-         !clients_.backlog().slows_publishers() && (index() != 0 || node_.idle());
+         !maintenance_.defrag().running() && maintenance_.tiering().idle() &&
+         !clients_.has_throttled() && !clients_.backlog().slows_publishers() &&
+         (index() != 0 || node_.idle());
 }
 
 void Shard::KeepAwake() {

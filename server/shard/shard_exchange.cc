@@ -76,6 +76,8 @@ ReplicaUse ShardExchange::ReplicaUseFor(raft::NodeId leader) const {
   const ClusterNode* node = topology.Find(leader);
   if (self == nullptr || node == nullptr || peers_.CallFormatOf(leader) < kProofsCallFormat)
     return ReplicaUse::kNever;
+  // A follower's values are mostly on disk.
+  if (loop_.settings().tiering != TieringMode::kNo) return ReplicaUse::kNever;
   ReplicaUse use = node->zone == self->zone ? ReplicaUse::kIfCheaper : ReplicaUse::kAcrossZones;
   if (loop_.instruments()) loop_.instruments()->Adjust(use);
   return use;

@@ -121,6 +121,8 @@ struct SharedState {
   MemoryBoard memory_board;
   NodeLimits limits;
   std::atomic<bool> expires_actively = true;
+  std::atomic<bool> forces_tiering = false;  // DEBUG TIERING
+  Worker value_readers{"values", Worker::OnDemand{.threads_max = 32}};
   Worker checkpoint_worker{"checkpoints", /*background=*/true};
   Worker rdb_worker{"rdb", /*background=*/true};
   LazyFree lazy_free;

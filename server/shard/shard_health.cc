@@ -14,7 +14,7 @@ ShardHealth::ShardHealth(ShardLoop& loop, HostTable& hosts, ShardLog& log)
   loop.stats().entries_to_apply.Set(UINT64_MAX);  // Until they have been counted.
 }
 
-void ShardHealth::MeasureFitness(uint64_t tick_ms) {
+void ShardHealth::MeasureFitness(uint64_t tick_ms, uint64_t slow_read_ms) {
   constexpr double kWeight = 0.125;  // One long command says little.
   mean_tick_ms_ += kWeight * (static_cast<double>(tick_ms) - mean_tick_ms_);
   ShardStats& stats = loop_.stats();
@@ -22,7 +22,7 @@ void ShardHealth::MeasureFitness(uint64_t tick_ms) {
   // The log is preallocated, so checkpoints usually notice a full disk first.
   stats.disk_is_full.Set(log_.full() || checkpoint_failed_ ? 1 : 0);
   const uint64_t excuse = loop_.monotonic_ms() < disk_busy_until_ms_ ? SlowClock::kSlowdown : 1;
-  stats.log_write_ms.Set(log_.writer().write_ms() / excuse);
+  stats.log_write_ms.Set(std::max<uint64_t>(log_.writer().write_ms(), slow_read_ms) / excuse);
 }
 
 // A huge entry, and then its checkpoint, slow down the disks of all replicas alike. Moving
@@ -50,7 +50,7 @@ void ShardHealth::PublishStats() {
   for (const auto& host : hosts_.all()) {
     checkpoint_failed_ = checkpoint_failed_ || host->checkpoints().stops_writes();
     to_apply = std::max(to_apply, EntriesToApply(*host));
-    bytes += host->keyspace().memory_bytes();
+    bytes += host->keyspace().charged_bytes();
     if (host->logged() && !log_.failed()) log_bytes += host->checkpoints().log_bytes_since();
     if (!HasSlots(*host)) continue;
     changes += host->keyspace().changes();

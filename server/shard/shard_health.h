@@ -15,7 +15,7 @@ class ShardHealth {
   ShardHealth(ShardLoop& loop, HostTable& hosts, ShardLog& log);
 
   // `tick_ms` is the time since the last tick. It grows when iterations take long.
-  void MeasureFitness(uint64_t tick_ms);
+  void MeasureFitness(uint64_t tick_ms, uint64_t slow_read_ms);
   // Copies the partitions' counts into the shard's counters.
   void PublishStats();
   // Updates ShardState::cluster_is_down.

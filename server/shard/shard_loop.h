@@ -89,6 +89,7 @@ class ShardLoop final : public Scheduler {
   EventLoop& events() { return events_; }
   Mailbox& mailbox() { return mailbox_; }
   Executor& executor() { return executor_; }  // The node's checkpoint thread.
+  Executor& readers() { return readers_; }    // The node's threads for cold values.
   DnsResolver& resolver() { return resolver_; }
 
  private:
@@ -105,6 +106,7 @@ class ShardLoop final : public Scheduler {
   EventLoop events_;
   Mailbox mailbox_;
   ShardExecutor executor_;
+  ShardExecutor readers_{group_.shared().value_readers, mailbox_};
   DnsResolver resolver_;
   std::vector<std::function<void()>> deferred_;
   std::multimap<uint64_t, std::function<void()>> delayed_;  // By monotonic milliseconds.

@@ -77,14 +77,20 @@ void SlotCensus::Advance() {
   PartitionHost* host = hosts_.Find(walk_->partition);
   if (host == nullptr || !host->partition().serving()) return walk_.reset();
   walk_->keys.Next(host->keyspace(), kSliceKeys, [this](int, const storage::Item& item) {
-    walk_->bytes[discovery::SlotOf(item.key())] += item.memory_bytes();
+    walk_->bytes[discovery::SlotOf(item.key())] += item.full_bytes();
   });
   if (!walk_->keys.done()) return;
+  const uint64_t charged = host->keyspace().charged_bytes();
+  if (const uint64_t full = host->keyspace().full_bytes(); full != charged) {
+    const double rate = static_cast<double>(charged) / static_cast<double>(full);
+    for (uint64_t& bytes : walk_->bytes)
+      bytes = static_cast<uint64_t>(rate * static_cast<double>(bytes));
+  }
   results_[walk_->partition] = {
       .slots = std::move(walk_->slots),
       .repeat_ms =
           now_ms + kPauseMsMin + kPausePerWalk * results_.size() * (now_ms - walk_->began_ms),
-      .heavy = HeaviestSlots(walk_->bytes, host->keyspace().memory_bytes())};
+      .heavy = HeaviestSlots(walk_->bytes, charged)};
   walk_.reset();
 }
 

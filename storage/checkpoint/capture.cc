@@ -90,8 +90,8 @@ Status CaptureSlice::WriteTo(CheckpointWriter& writer) const {
 size_t CaptureSlice::bytes() const { return rows_.size(); }
 size_t CaptureSlice::rows() const { return count_; }
 
-std::unique_ptr<Capture> Capture::Begin(Keyspace& keyspace, bool everything) {
-  return std::make_unique<CaptureWalk>(keyspace, everything);
+std::unique_ptr<Capture> Capture::Begin(Keyspace& keyspace, bool everything, const TierPlan* plan) {
+  return std::make_unique<CaptureWalk>(keyspace, everything, plan != nullptr ? *plan : TierPlan());
 }
 
 }  // namespace storage

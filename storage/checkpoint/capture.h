@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,18 @@
 namespace storage {
 
 class ValueBuilder;
+class ValueFile;
+struct TierPlan;
+
+// A value that a checkpoint has put into a value file.
+struct Placement {
+  int database;
+  uint64_t hash;
+  std::string key;
+  Place from;  // Its file is 0 if the value came from memory.
+  Place to;
+  std::shared_ptr<ValueFile> file;
+};
 
 // Rows that own their bytes, for a worker to write. They are in stored order across slices.
 class CaptureSlice {
@@ -46,7 +59,9 @@ class Capture {
   static constexpr size_t kBulkBytes = 3 << 20;
 
   // A keyspace has at most one capture at a time. `everything` includes clean keys (Kind::kFull).
-  static std::unique_ptr<Capture> Begin(Keyspace& keyspace, bool everything);
+  // With a plan, the rows are for a PlacingWriter with the same plan.
+  static std::unique_ptr<Capture> Begin(Keyspace& keyspace, bool everything,
+                                        const TierPlan* plan = nullptr);
   // Without a call to Succeed the checkpoint counts as not ingested, and its keys are dirty again.
   virtual ~Capture() = default;
 
@@ -58,11 +73,15 @@ class Capture {
   virtual bool continues() const = 0;
   // The memory that only the capture keeps. Reading it takes time for each frozen value.
   virtual size_t preserved_bytes() const = 0;
-  virtual void Succeed() = 0;  // Call once the checkpoint is the current one.
+  // Tells the items of their places. The keyspace must have no undo log.
+  virtual void Apply(std::span<const Placement> placements) = 0;
+  // Call it once the checkpoint is the current one, and all placements are applied.
+  virtual void Succeed() = 0;
 };
 
 // Fills an empty keyspace from a checkpoint, a slice at a time: several rows a call. The keys are
 // clean afterwards. Rows must come in stored order, each with its hash under the keyspace's seed.
+// References become cold items, whose files the keyspace's ValueTier must have.
 class Loader {
  public:
   explicit Loader(Keyspace& keyspace);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/keyspace/value_codec.h"
+#include "storage/keyspace/value_reference.h"
 
 namespace storage {
 namespace {
@@ -17,10 +18,14 @@ bool PrefersCopy(size_t item_bytes, size_t copied_bytes) {
 
 }  // namespace
 
-CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything)
+CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything, const TierPlan& plan)
     : keyspace_(keyspace),
       state_(keyspace.state_),
-      everything_(everything || state_.checkpoint_lost) {
+      everything_(everything || state_.checkpoint_lost),
+      places_(plan.places),
+      adopts_(plan.adopts),
+      places_small_(plan.places_small),
+      emptied_(plan.emptied) {
   assert(state_.capture == nullptr);  // At most one at a time.
   BeginEpoch();
   std::vector<int> databases = state_.databases_in_use;
@@ -70,7 +75,11 @@ bool CaptureWalk::IsPassed(size_t part, uint64_t hash) const {
 }
 
 bool CaptureWalk::IsWanted(const Part& part, const Item& item) const {
-  return item.epoch_ != state_.epoch && (TakesAll(part) || item.epoch_ != 0);
+  if (item.epoch_ == state_.epoch) return false;
+  if (TakesAll(part) || item.epoch_ != 0) return true;
+  return item.is_placed()
+             ? emptied_.contains(item.place().file)
+             : adopts_ && part.database != kLedgerDatabase && IsMovable(item, places_small_);
 }
 
 void CaptureWalk::BeforeSwap(int database, int other) {
@@ -89,7 +98,8 @@ void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   // The item has the current epoch from now on, so it is preserved only once.
   item.set_flag(Item::kPersisted, true);
   const size_t bytes = item.memory_bytes();
-  if (bytes <= PreservedRows::kSmallItemBytes) return preserved_.Add(database, hash, item);
+  if (bytes <= PreservedRows::kSmallItemBytes || item.is_placed())
+    return preserved_.Add(database, hash, item);
   PreservedRows::Value value;
   if (PrefersCopy(bytes, preserved_.copied_bytes())) {
     EncodeValue(item, value.encoded);
@@ -127,6 +137,7 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
   // Skipping clean data takes time too, so it is charged as bytes.
   constexpr size_t kSegmentCost = 16;
   constexpr size_t kBucketCost = 32;
+  constexpr size_t kReviewedBucketCost = 256;  // Each of its items is a cache miss.
   CaptureSlice slice;
   // Large slices are for throughput. Small ones run between commands, and must not take longer.
   const bool in_bulk = everything_ && std::min(bytes_max, keyspace_.memory_bytes()) >= kBulkBytes;
@@ -144,13 +155,13 @@ CaptureSlice CaptureWalk::Next(size_t bytes_max) {
       const Table::SegmentRange segment = table.SegmentAt(position_);
       next_hash = segment.next_hash;
       looked += kSegmentCost;
-      if (TakesAll(part()) || segment.dirty) {
+      if (SeesAll(part()) || segment.dirty) {
         if (in_bulk && position_ == segment.first_hash) Prefetch(table, segment);
         const Table::BucketRange bucket = table.BucketAt(position_);
         Collect(table, bucket);
         if (bucket.next_hash == next_hash) segment_left = bucket.first_hash;
         next_hash = bucket.next_hash;
-        looked += kBucketCost;
+        looked += SeesAll(part()) && !TakesAll(part()) ? kReviewedBucketCost : kBucketCost;
         if (next_hash != 0) Table::PrefetchItemsOf(table.BucketAt(next_hash).bucket);
       }
     }
@@ -182,6 +193,7 @@ void CaptureWalk::Prefetch(const Table& table, const Table::SegmentRange& segmen
   for (Bucket& bucket : buckets) {
     Table::ForEachIn(&bucket, [&](const Table::SlotRef& ref) {
       const Item& item = *ref.item();
+      if (item.is_placed()) return;
       if (item.type() == Type::kString) {
         prefetch(item.string().data(), std::min<size_t>(item.string().size() / kLineBytes + 1, 16));
       } else {
@@ -193,7 +205,7 @@ void CaptureWalk::Prefetch(const Table& table, const Table::SegmentRange& segmen
 
 void CaptureWalk::Collect(const Table& table, const Table::BucketRange& range) {
   Table::ForEachIn(range.bucket, [&](const Table::SlotRef& ref) {
-    if (!TakesAll(part()) && !ref.dirty()) return;
+    if (!SeesAll(part()) && !ref.dirty()) return;
     const Item* item = ref.item();
     if (!IsWanted(part(), *item)) return;
     // After a merge, or between two slices, a bucket may begin before position_.
@@ -257,12 +269,21 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
 
 void CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted) {
   Item* item = wanted.ref.item();
-  if (item->memory_bytes() < kLargeValueBytes && queued_.empty()) {
-    EncodeValue(*item,
-                slice.BeginRow(CaptureSlice::Kind::kPut, part().database, wanted.hash, wanted.key));
+  const bool is_small = item->is_placed() || item->memory_bytes() < kLargeValueBytes;
+  const auto encode = [&](std::string& out) {
+    if (places_ && !item->is_placed() && part().database != kLedgerDatabase &&
+        IsMovable(*item, places_small_))
+      out.push_back(kMovableMark);
+    EncodeRow(*item, out);
+  };
+  if (is_small && queued_.empty()) {
+    encode(slice.BeginRow(CaptureSlice::Kind::kPut, part().database, wanted.hash, wanted.key));
     slice.EndRow();
   } else {
-    Queue({wanted.hash, wanted.key}, {.frozen = FrozenValue::Freeze(keyspace_, *item)});
+    PreservedRows::Value value;
+    if (is_small) encode(value.encoded);
+    if (!is_small) value.frozen = FrozenValue::Freeze(keyspace_, *item);
+    Queue({wanted.hash, wanted.key}, std::move(value));
   }
   item->epoch_ = 0;
   item->set_flag(Item::kPersisted, true);
@@ -329,8 +350,24 @@ void CaptureWalk::LeaveDatabase() {
   entering_ = true;
 }
 
+// A clean item is unchanged since this walk has read it.
+void CaptureWalk::Apply(std::span<const Placement> placements) {
+  assert(state_.undo == nullptr);
+  for (const Placement& placement : placements) {
+    const Part& its = *std::ranges::find(parts_, placement.database, &Part::database);
+    Database& database = keyspace_.database(its.now);
+    Item* item = database.Find({placement.key, placement.hash});
+    if (item == nullptr || item->place().id() != placement.from.id()) continue;
+    if (placement.from.file == 0 && item->epoch_ != 0) continue;
+    keyspace_.tier().AddFile(placement.file);
+    database.SetPlace(item, placement.hash, placement.to);
+  }
+}
+
 void CaptureWalk::Succeed() {
   assert(done());
+  keyspace_.tier().set_adopted(places_);
+  keyspace_.tier().ReleaseEmptyFiles(&emptied_);
   succeeded_ = true;
 }
 

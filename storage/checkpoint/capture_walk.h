@@ -12,17 +12,19 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/preserved_rows.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace storage {
 
 class CaptureWalk : public Capture, public CaptureSink {
  public:
-  CaptureWalk(Keyspace& keyspace, bool everything);
+  CaptureWalk(Keyspace& keyspace, bool everything, const TierPlan& plan);
   ~CaptureWalk() override;
   CaptureWalk(const CaptureWalk&) = delete;
   CaptureWalk& operator=(const CaptureWalk&) = delete;
@@ -31,6 +33,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   bool done() const override { return done_ && queued_.empty(); }
   bool continues() const override { return !queued_.empty(); }
   size_t preserved_bytes() const override;
+  void Apply(std::span<const Placement> placements) override;
   void Succeed() override;
 
   void BeforeChange(int database, uint64_t hash, Item& item) override;
@@ -73,6 +76,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   Part& part() { return parts_[part_]; }
   bool IsPassed(size_t part, uint64_t hash) const;
   bool TakesAll(const Part& part) const { return everything_ || part.changes.replaced; }
+  bool SeesAll(const Part& part) const { return TakesAll(part) || adopts_ || !emptied_.empty(); }
   bool IsWanted(const Part& part, const Item& item) const;
   Table& CurrentTable();
   static void Prefetch(const Table& table, const Table::SegmentRange& segment);
@@ -89,6 +93,10 @@ class CaptureWalk : public Capture, public CaptureSink {
   Keyspace& keyspace_;
   KeyspaceState& state_;
   const bool everything_;
+  const bool places_;  // These four are from the TierPlan.
+  const bool adopts_;
+  const bool places_small_;
+  const std::set<uint32_t> emptied_;
   std::vector<Part> parts_;        // In stored order.
   std::map<int, size_t> part_of_;  // By Part::now.
 

@@ -24,11 +24,14 @@
 
 namespace storage {
 
+class TieredStore;
+
 struct CheckpointInfo {
   raft::SnapshotInfo snapshot;
   uint64_t hash_seed = 0;
-  uint64_t keys = 0;                 // In all databases.
-  std::string master_position = {};  // See Keyspace.
+  uint64_t keys = 0;                       // In all databases.
+  std::string master_position = {};        // See Keyspace.
+  std::vector<uint32_t> value_files = {};  // See TieredStore.
 };
 
 // A reader returns a larger value in pieces of at most this size. It may also cut one of this size.
@@ -131,6 +134,8 @@ class CheckpointStore {
   virtual Result<std::unique_ptr<CheckpointWriter>> NewWriter(PartitionId partition, Kind kind) = 0;
   virtual Result<std::unique_ptr<CheckpointReader>> NewReader(
       PartitionId partition) = 0;  // kNotFound if none.
+
+  virtual TieredStore* tiered() { return nullptr; }  // Null: values cannot leave memory.
 
   // Whether new writers store large values in chunks, which version 0.1.0 cannot read.
   bool allows_chunks() const { return allows_chunks_; }

@@ -15,6 +15,7 @@ constexpr int kWidePrefix = kLowDatabases + 2;
 constexpr uint64_t kInfoVersion = 1;
 constexpr uint64_t kInfoVersionOfReplica = 2;   // Written only with a master position.
 constexpr uint64_t kInfoVersionWithChunks = 3;  // Written only while a value is stored as chunks.
+constexpr uint64_t kInfoVersionWithFiles = 4;   // Written only while there are value files.
 
 void PutBigEndian(std::string& out, uint64_t value) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
@@ -114,11 +115,15 @@ std::string ChunkListKey(std::string_view address) {
 
 // All numbers are u64, big-endian like those in the keys:
 //   version | term | index | voters, outgoing, learners (each: count, ids) | hash seed | keys |
-//   from version 2 on: master position, as text | XXH3 of all before
+//   from version 4 on: value files (count, numbers) | from version 2 on: master position, as text |
+//   XXH3 of all before
 std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
   std::string out;
   const uint64_t version = info.master_position.empty() ? kInfoVersion : kInfoVersionOfReplica;
-  PutBigEndian(out, has_chunks ? kInfoVersionWithChunks : version);
+  const bool has_files = !info.value_files.empty();
+  PutBigEndian(out, has_files    ? kInfoVersionWithFiles
+                    : has_chunks ? kInfoVersionWithChunks
+                                 : version);
   PutBigEndian(out, info.snapshot.last.term);
   PutBigEndian(out, info.snapshot.last.index);
   const raft::Configuration& configuration = info.snapshot.configuration;
@@ -129,6 +134,8 @@ std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
   }
   PutBigEndian(out, info.hash_seed);
   PutBigEndian(out, info.keys);
+  if (has_files) PutBigEndian(out, info.value_files.size());
+  for (const uint32_t file : info.value_files) PutBigEndian(out, file);
   out += info.master_position;
   PutBigEndian(out, XXH3_64bits(out.data(), out.size()));
   return out;
@@ -143,7 +150,7 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   }
   Numbers numbers(body);
   const uint64_t version = numbers.Next();
-  if (version < kInfoVersion || version > kInfoVersionWithChunks) {
+  if (version < kInfoVersion || version > kInfoVersionWithFiles) {
     return tl::unexpected(Error{Code::kInvalid, "checkpoint format version " +
                                                     std::to_string(version) +
                                                     " is not one that this program knows"});
@@ -156,6 +163,10 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   info.snapshot.configuration.learners = numbers.NextList();
   info.hash_seed = numbers.Next();
   info.keys = numbers.Next();
+  if (version >= kInfoVersionWithFiles) {
+    for (const uint64_t file : numbers.NextList())
+      info.value_files.push_back(static_cast<uint32_t>(file));
+  }
   if (version >= kInfoVersionOfReplica) info.master_position = numbers.TakeRest();
   if (!numbers.AllTaken()) return corrupt;
   return info;

@@ -44,11 +44,16 @@ class CountedReader final : public CheckpointReader {
 
 }  // namespace
 
+std::unique_ptr<CheckpointReader> CountRows(std::unique_ptr<CheckpointReader> rows,
+                                            PartitionId partition) {
+  return std::make_unique<CountedReader>(std::move(rows), partition);
+}
+
 Result<std::unique_ptr<CheckpointReader>> NewCountedReader(CheckpointStore& store,
                                                            PartitionId partition) {
   Result<std::unique_ptr<CheckpointReader>> rows = store.NewReader(partition);
   if (!rows) return rows;
-  return std::make_unique<CountedReader>(std::move(*rows), partition);
+  return CountRows(std::move(*rows), partition);
 }
 
 }  // namespace storage

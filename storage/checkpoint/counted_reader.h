@@ -11,5 +11,7 @@ namespace storage {
 // keys differs from CheckpointInfo::keys.
 Result<std::unique_ptr<CheckpointReader>> NewCountedReader(CheckpointStore& store,
                                                            PartitionId partition);
+std::unique_ptr<CheckpointReader> CountRows(std::unique_ptr<CheckpointReader> rows,
+                                            PartitionId partition);
 
 }  // namespace storage

@@ -5,6 +5,8 @@
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/keyspace/value_reference.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace storage {
 namespace {
@@ -32,8 +34,12 @@ Status Loader::Add(const CheckpointRow& row) {
     builder_ = std::make_unique<ValueBuilder>(keyspace_.hash_seed(), row.size);
     next_offset_ = 0;
   } else {
-    Result<ItemPtr> item = DecodeValue(row.key, row.value, keyspace_.hash_seed());
+    Result<ItemPtr> item = row.value.starts_with(kReferenceMark)
+                               ? DecodeReference(row.key, row.value)
+                               : DecodeValue(row.key, row.value, keyspace_.hash_seed());
     if (!item) return tl::unexpected(item.error());
+    if ((*item)->is_cold() && !keyspace_.tier().files().contains((*item)->place().file))
+      return Corrupt("its value file is not listed");
     keyspace_.database(row.database).AddLoaded(row.hash, item->release());
   }
   last_database_ = row.database;

@@ -4,7 +4,7 @@
 #include <cassert>
 #include <functional>
 
-#include "storage/keyspace/value_codec.h"
+#include "storage/keyspace/value_reference.h"
 
 namespace storage {
 
@@ -21,7 +21,7 @@ void PreservedRows::Add(int database, uint64_t hash, const Item& item) {
   Bin& bin = BinOf(database, hash);
   const size_t offset = bin.bytes.size();
   bin.bytes += item.key();
-  EncodeValue(item, bin.bytes);
+  EncodeRow(item, bin.bytes);
   bin.Push(hash, offset, item.key().size());
   Recount(bin);
 }

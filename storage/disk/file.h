@@ -62,6 +62,8 @@ class Disk {
     return CreatePreallocated(path, size);
   }
   virtual Result<std::unique_ptr<File>> Open(const std::string& path) = 0;  // Read and write.
+  // For small reads at random, which would only churn the page cache. Several threads may read.
+  virtual Result<std::unique_ptr<File>> OpenUncached(const std::string& path) { return Open(path); }
   virtual Status Remove(const std::string& path) = 0;  // And syncs the directory.
   virtual Status Rename(const std::string& from,
                         const std::string& to) = 0;           // And syncs the directory.

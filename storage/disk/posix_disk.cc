@@ -12,6 +12,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <memory>
 
 #include "storage/disk/file.h"
 
@@ -77,12 +78,10 @@ class PosixFile : public File {
   Result<size_t> ReadAt(uint64_t offset, char* out, size_t size) const override {
     size_t done = 0;
     while (done < size) {
-      const ssize_t count =
-          pread(descriptor_, out + done, size - done, static_cast<off_t>(offset + done));
-      if (count < 0 && errno == EINTR) continue;
-      if (count < 0) return Failed("read", path_ + " at " + std::to_string(offset), errno);
-      if (count == 0) break;
-      done += static_cast<size_t>(count);
+      const Result<size_t> count = ReadOnce(offset + done, out + done, size - done);
+      if (!count) return count;
+      if (*count == 0) break;
+      done += *count;
     }
     return done;
   }
@@ -103,6 +102,15 @@ class PosixFile : public File {
     if (Status status = writes_zeros ? WriteZeros(size) : Status(); !status) return status;
     if (fsync(descriptor_) < 0) return Failed("fsync", path_, errno);
     return {};
+  }
+
+ protected:
+  Result<size_t> ReadOnce(uint64_t offset, char* out, size_t size) const {
+    while (true) {
+      const ssize_t count = pread(descriptor_, out, size, static_cast<off_t>(offset));
+      if (count >= 0) return static_cast<size_t>(count);
+      if (errno != EINTR) return Failed("read", path_ + " at " + std::to_string(offset), errno);
+    }
   }
 
  private:
@@ -129,6 +137,25 @@ class PosixFile : public File {
 
   int descriptor_;
   std::string path_;
+};
+
+// Reads whole blocks, as O_DIRECT requires.
+class UncachedFile final : public PosixFile {
+ public:
+  using PosixFile::PosixFile;
+
+  Result<size_t> ReadAt(uint64_t offset, char* out, size_t size) const override {
+    constexpr size_t kBlockBytes = 4096;
+    const size_t skipped = offset % kBlockBytes;
+    size_t room = (skipped + size + 2 * kBlockBytes - 1) / kBlockBytes * kBlockBytes;
+    const size_t whole = room - kBlockBytes;
+    const auto memory = std::make_unique_for_overwrite<char[]>(room);
+    void* start = memory.get();
+    auto* blocks = static_cast<char*>(std::align(kBlockBytes, whole, start, room));
+    const Result<size_t> count = ReadOnce(offset - skipped, blocks, whole);
+    if (!count) return count;
+    return std::string_view(blocks, *count).substr(std::min(skipped, *count)).copy(out, size);
+  }
 };
 
 // Disables copy-on-write on Btrfs, where overwriting a preallocated file would need new space. Has
@@ -199,6 +226,13 @@ class PosixDisk : public Disk {
     }
     if (descriptor < 0) return Failed("open", path, errno);
     return std::make_unique<PosixFile>(descriptor, path);
+  }
+
+  Result<std::unique_ptr<File>> OpenUncached(const std::string& path) override {
+    const int flags = O_RDONLY | O_DIRECT | O_CLOEXEC;
+    const int descriptor = Retry([&] { return open(path.c_str(), flags); });
+    if (descriptor < 0) return Open(path);  // Not all file systems can.
+    return std::make_unique<UncachedFile>(descriptor, path);
   }
 
   Status Remove(const std::string& path) override {

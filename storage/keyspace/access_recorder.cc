@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "storage/keyspace/hinted_keys.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace storage {
@@ -29,16 +30,9 @@ void AccessRecorder::AddHint(const Item& item, int database, uint32_t before) {
 void ApplyAccessHints(std::string_view hints, Keyspace& keyspace) {
   const AccessClock* clock = keyspace.access_clock();
   if (clock == nullptr || clock->kind == AccessClock::Kind::kModification) return;
-  base::Reader in(hints);
-  while (!in.AtEnd()) {
-    const int database = in.Take<uint16_t>();
-    const auto history = in.Take<uint8_t>();
-    const std::string_view key = in.TakeBytes(in.Take<uint16_t>());
-    if (!in.ok()) return;
-    if (!std::ranges::binary_search(keyspace.databases_in_use(), database)) continue;
-    if (Item* item = keyspace.database(database).Find(keyspace.Hash(key)))
-      item->set_access(clock->WithHistory(history));
-  }
+  ForEachHinted(hints, keyspace, [clock](int, Item& item, uint8_t history) {
+    item.set_access(clock->WithHistory(history));
+  });
 }
 
 }  // namespace storage

@@ -16,6 +16,7 @@ constexpr size_t kElementsFreedAtOnce = 128;
 constexpr size_t kFamilyBytesFreedAtOnce = 64 << 10;
 
 bool IsSlowToFree(const Item& item) {
+  if (item.is_cold()) return false;
   if (item.type() == Type::kString) return item.string().size() > kHeapStringBytesMax;
   if (item.type() != Type::kFamily && item.value_size() > kElementsFreedAtOnce) return true;
   // The groups of a stream, like a family's value, may be many allocations.
@@ -27,9 +28,12 @@ bool IsSlowToFree(const Item& item) {
 // table.
 constexpr size_t kBucketsPerKey = 10;
 
-// Scans from the hash `position`. Returns the hash to resume at, or 0 at the end.
-uint64_t ScanTable(const Table& table, uint64_t position, size_t count, Database::Visitor visit) {
+}  // namespace
+
+uint64_t Database::ScanTable(const Table& table, uint64_t cursor, size_t count, Visitor visit) {
+  static_assert(Table::kDepthMax + Table::kBucketBits <= 64 - kCursorShift);
   if (table.size() == 0) return 0;
+  uint64_t position = HashAt(cursor);
   size_t visited = 0;
   size_t buckets = 0;
   do {
@@ -42,10 +46,8 @@ uint64_t ScanTable(const Table& table, uint64_t position, size_t count, Database
     });
     position = range.next_hash;
   } while (position != 0 && visited < count && buckets < count * kBucketsPerKey);
-  return position;
+  return position >> kCursorShift;
 }
-
-}  // namespace
 
 void Database::MarkDirty(const Table::SlotRef& ref, uint64_t hash) {
   Item* item = ref.item();
@@ -64,8 +66,7 @@ void Database::NoteUse() {
 }
 
 void Database::AccountResize(Item& item, size_t bytes_before) {
-  const size_t bytes = item.memory_bytes();
-  AccountItems(bytes, bytes_before);
+  const size_t bytes = AccountAdded(item);
   state_.access.BeforeResize(bytes_before);
   state_.access.AfterResize(item, bytes);
 }
@@ -80,12 +81,13 @@ Item* Database::AddNew(const HashedKey& key, Item* item) {
 Item* Database::AddUsed(const HashedKey& key, Item* item) {
   item->epoch_ = state_.epoch;
   if (!in_use_) NoteUse();
-  AccountItem(key.hash, *item, item->memory_bytes());
+  AccountItem(key.hash, *item);
   table_.Insert(key.hash, item, /*dirty=*/true);
   if (slot_index_) [[unlikely]]
     SlotIndex::OnAdded(*this, {item->key(), key.hash});
   if (item->expires()) expiring_.Insert(key.hash, item, /*dirty=*/false);
   if (item->fields_expire()) hashes_expiring_.Insert(key.hash, item, /*dirty=*/false);
+  if (item->is_droppable()) droppable_.Insert(key.hash, item, /*dirty=*/false);
   if (item->has_note()) [[unlikely]]
     notes().Add(key.hash, *item);
   return item;
@@ -96,7 +98,7 @@ void Database::AddLoaded(uint64_t hash, Item* item) {
   state_.access.OnLoaded(*item);
   item->set_flag(Item::kPersisted, true);
   if (!in_use_) NoteUse();
-  AccountItem(hash, *item, item->memory_bytes());
+  AccountItem(hash, *item);
   table_.Insert(hash, item, /*dirty=*/false);
   slot_index_.reset();
   if (item->expires()) expiring_.Insert(hash, item, /*dirty=*/false);
@@ -134,7 +136,8 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   const bool had_expiry = item->expires();
   const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
   const bool is_kept = state_.undo != nullptr && !item->has_flag(Item::kCovered);
-  if (expiry_fits && !is_kept && !(state_.pins && state_.pins->Has(*item)) &&
+  if (item->is_droppable()) Unplace(item, key.hash);
+  if (expiry_fits && !is_kept && !item->is_cold() && !(state_.pins && state_.pins->Has(*item)) &&
       ItemFactory::Overwrite(item, value)) {
     if (!had_expiry && expire_at_ms == kNoExpiry) return item;
     ItemFactory::WithExpiry(item, expire_at_ms);
@@ -145,7 +148,7 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   fresh->epoch_ = item->epoch_;
   fresh->set_access(item->access());
   fresh->set_flag(Item::kPersisted, item->has_flag(Item::kPersisted));
-  AccountResize(*fresh, item->memory_bytes());
+  AccountResize(*fresh, AccountRemoved(*item));
   slot().Replace(fresh);
   TrackExpiry(key.hash, item, had_expiry, fresh);
   if (item->fields_expire()) {
@@ -176,7 +179,8 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
     state_.pins->BeforeWrite(*item, offset, bytes.size());
     frozen = item->value_address();
   }
-  const size_t bytes_before = item->memory_bytes();
+  if (item->is_placed()) Unplace(item, key.hash);
+  const size_t bytes_before = AccountRemoved(*item);
   const Item* before = item;
   const bool expires = item->expires();
   item = ItemFactory::Resize(item, std::max(item->string().size(), offset + bytes.size()),
@@ -275,17 +279,14 @@ void Database::BeginChange(Item* item, const HashedKey& key) {
   if (item->epoch_ != state_.epoch) MarkDirty(table_.FindItem(key.hash, item), key.hash);
   if (state_.undo != nullptr) [[unlikely]]
     state_.undo->BeginChange({this, key}, *item);
-  const size_t bytes = item->memory_bytes();
-  AccountItems(0, bytes);
-  state_.access.BeforeResize(bytes);
+  if (item->is_placed()) Unplace(item, key.hash);
+  state_.access.BeforeResize(AccountRemoved(*item));
 }
 
 void Database::EndChange(Item* item, const HashedKey& key) {
   if (state_.undo != nullptr) [[unlikely]]
     UndoLog::EndChange(*item);
-  const size_t bytes = item->memory_bytes();
-  AccountItem(key.hash, *item, bytes);
-  state_.access.AfterResize(*item, bytes);
+  state_.access.AfterResize(*item, AccountItem(key.hash, *item));
   state_.access.OnModified(*item);
   TrackFields(key.hash, item);
   if (!item->is_empty_collection()) return;
@@ -307,14 +308,21 @@ Item* Database::SetExpiry(Item* item, const HashedKey& key, int64_t expire_at_ms
   AccountItems(after->memory_bytes(), bytes_before);
   ref.Replace(after);
   state_.access.OnModified(*after);
-  TrackExpiry(key.hash, item, had_expiry, after);
-  if (after->fields_expire()) hashes_expiring_.FindItem(key.hash, item).Replace(after);
+  OnMoved(key.hash, item, had_expiry, after);
   return after;
+}
+
+// Updates all tables but table_. `before` may be freed already, or be `after`.
+void Database::OnMoved(uint64_t hash, const Item* before, bool had_expiry, Item* after) {
+  TrackExpiry(hash, before, had_expiry, after);
+  if (after->fields_expire()) hashes_expiring_.FindItem(hash, before).Replace(after);
+  if (after->is_droppable()) droppable_.FindItem(hash, before).Replace(after);
 }
 
 // Updates hashes_expiring_ for a new or changed item.
 void Database::TrackFields(uint64_t hash, Item* item) {
-  const bool expire = item->type() == Type::kHash && item->hash().deadlines() != nullptr;
+  const bool expire =
+      item->type() == Type::kHash && !item->is_cold() && item->hash().deadlines() != nullptr;
   if (expire == item->fields_expire()) return;
   item->set_flag(Item::kFieldsExpire, expire);
   if (expire) {
@@ -354,7 +362,8 @@ Item* Database::Remove(const Table::SlotRef& ref, uint64_t hash) {
   if (item->fields_expire()) hashes_expiring_.Erase(hashes_expiring_.FindItem(hash, item), hash);
   if (item->has_note()) [[unlikely]]
     notes_->Remove(hash, *item);
-  AccountItems(0, item->memory_bytes());
+  if (item->is_droppable()) droppable_.Erase(droppable_.FindItem(hash, item), hash);
+  AccountRemoved(*item);
   table_.Erase(ref, hash);
   return item;
 }
@@ -393,24 +402,23 @@ int64_t Database::average_expiry_ms(int64_t now_ms) const {
 }
 
 uint64_t Database::Scan(uint64_t cursor, size_t count, Visitor visit) const {
-  static_assert(Table::kDepthMax + Table::kBucketBits <= 64 - kCursorShift);
-  return ScanTable(table_, HashAt(cursor), count, visit) >> kCursorShift;
+  return ScanTable(table_, cursor, count, visit);
 }
 
 uint64_t Database::ScanExpiring(uint64_t cursor, size_t count, Visitor visit) const {
-  return ScanTable(expiring_, HashAt(cursor), count, visit) >> kCursorShift;
+  return ScanTable(expiring_, cursor, count, visit);
 }
 
 uint64_t Database::ScanExpiringHashes(uint64_t cursor, size_t count, Visitor visit) const {
-  return ScanTable(hashes_expiring_, HashAt(cursor), count, visit) >> kCursorShift;
+  return ScanTable(hashes_expiring_, cursor, count, visit);
 }
 
 void Database::SwapWith(Database& other) {
   if (key_index_) key_index_->OnReplaced();
   if (other.key_index_) other.key_index_->OnReplaced();
   Table spare(state_.hash_seed, &state_.table_bytes);
-  for (Table Database::*const table :
-       {&Database::table_, &Database::expiring_, &Database::hashes_expiring_}) {
+  for (Table Database::*const table : {&Database::table_, &Database::expiring_,
+                                       &Database::hashes_expiring_, &Database::droppable_}) {
     spare.TakeFrom(this->*table);
     (this->*table).TakeFrom(other.*table);
     (other.*table).TakeFrom(spare);
@@ -418,6 +426,7 @@ void Database::SwapWith(Database& other) {
   std::swap(slot_index_, other.slot_index_);
   std::swap(notes_, other.notes_);
   std::swap(item_bytes_, other.item_bytes_);
+  std::swap(places_, other.places_);
   std::swap(foreign_, other.foreign_);
   NoteUse();
   other.NoteUse();

@@ -24,7 +24,7 @@ KeyTally Database::Visible() const {
 
 size_t Database::table_bytes() const {
   return table_.memory_bytes() + expiring_.memory_bytes() + hashes_expiring_.memory_bytes() +
-         (notes_ ? notes_->memory_bytes() : 0) + key_index_bytes_;
+         droppable_.memory_bytes() + (notes_ ? notes_->memory_bytes() : 0) + key_index_bytes_;
 }
 
 Item* Database::Annotate(Item* item, const HashedKey& key, const Note& note) {
@@ -85,8 +85,7 @@ Item* Database::PutNote(Item* item, const HashedKey& key, std::string_view packe
   AccountItems(after->memory_bytes(), bytes_before);
   if (after != item) {
     ref.Replace(after);
-    TrackExpiry(key.hash, item, expires, after);
-    if (after->fields_expire()) hashes_expiring_.FindItem(key.hash, item).Replace(after);
+    OnMoved(key.hash, item, expires, after);
   }
   if (after->has_note()) notes().Add(key.hash, *after);
   return after;

@@ -12,7 +12,7 @@
 namespace storage {
 namespace {
 
-constexpr size_t kTablesPerDatabase = 3;
+constexpr size_t kTablesPerDatabase = 4;
 
 }  // namespace
 
@@ -46,7 +46,7 @@ bool Defragmenter::Step(Keyspace& keyspace, Mover& mover) {
 void Defragmenter::StepInTable(Database& database, Mover& mover) {
   constexpr int kBucketsPerStep = 4;
   Table* const tables[kTablesPerDatabase] = {&database.table_, &database.expiring_,
-                                             &database.hashes_expiring_};
+                                             &database.hashes_expiring_, &database.droppable_};
   Table& table = *tables[table_];
   if (table.size() == 0) position_ = 0;
   for (int i = 0; i < kBucketsPerStep && table.size() != 0; ++i) {
@@ -78,9 +78,8 @@ void Defragmenter::MoveItem(Database& database, const Table::SlotRef& ref, Mover
   if (!is_pinned && mover.Selects(item)) {
     auto* moved = static_cast<Item*>(Mover::Copy(item, item->allocated_bytes()));
     ref.Replace(moved);
-    const uint64_t hash = item->may_expire() ? database.table_.HashOf(item) : 0;
-    if (item->expires()) database.expiring_.FindItem(hash, item).Replace(moved);
-    if (item->fields_expire()) database.hashes_expiring_.FindItem(hash, item).Replace(moved);
+    if (item->may_expire() || item->is_droppable())
+      database.OnMoved(database.table_.HashOf(item), item, item->expires(), moved);
     std::free(item);
   }
   ++(counts.hits != hits_before ? counts.key_hits : counts.key_misses);
@@ -88,6 +87,7 @@ void Defragmenter::MoveItem(Database& database, const Table::SlotRef& ref, Mover
 
 uint64_t Defragmenter::MoveValue(const KeyspaceState& state, Item& item, uint64_t cursor,
                                  Mover& mover) {
+  if (item.is_cold()) return 0;
   if (state.pins && state.pins->Has(item)) return 0;  // Views point into it.
   const auto move = [&](auto& collection) {
     auto* moved = cursor == 0 ? mover.Object(&collection) : &collection;

@@ -14,6 +14,7 @@
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/value_parser.h"
 #include "storage/keyspace/value_pins.h"
+#include "storage/keyspace/value_tier.h"
 #include "storage/types/bytes_view.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"
@@ -384,7 +385,10 @@ KeyspaceDigest Digest(const Keyspace& keyspace,
   KeyspaceDigest digest;
   const auto add = [&](int database) {
     keyspace.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
-      if (is_counted(item.key())) digest.Add(Digest(database, item));
+      if (!is_counted(item.key())) return;
+      if (!item.is_cold()) return digest.Add(Digest(database, item));
+      if (const Result<ItemPtr> copy = keyspace.tier().Copy(item))
+        digest.Add(Digest(database, **copy));
     });
   };
   for (const int database : keyspace.databases_in_use()) add(database);

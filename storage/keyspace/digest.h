@@ -31,7 +31,7 @@ struct KeyspaceDigest {
 
 // Digests one key. A collection is read completely.
 KeyspaceDigest Digest(int database, const Item& item);
-// Digests all keys in all databases in one call.
+// Digests all keys in all databases in one call. It waits for cold values, and skips damaged ones.
 KeyspaceDigest Digest(const Keyspace& keyspace);
 // Digests the keys that `is_counted` accepts, such as a range of slots.
 KeyspaceDigest Digest(const Keyspace& keyspace,

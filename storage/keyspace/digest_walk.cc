@@ -23,6 +23,9 @@ constexpr size_t kFrozenSliceBytes = 16 << 10;
 constexpr size_t kFreezeCost = 4 << 10;  // Freezing is of no use for a cheaper value.
 // Above this number, changes help to read the frozen values, which may keep deleted ones alive.
 constexpr size_t kFrozenValuesMax = 4;
+// Of cold values. The walk pauses at the first, and only changes can take it to the second.
+constexpr size_t kReadAheadBytes = 256 << 10;
+constexpr size_t kColdBytesMax = 16 << 20;
 
 size_t CostOf(const Item& item) {
   if (item.type() == Type::kString) return kKeyCost + item.value_size();
@@ -57,6 +60,13 @@ bool DigestWalk::IsPassed(int database, uint64_t hash) const {
 }
 
 void DigestWalk::Add(int database, const Item& item, size_t& cost) {
+  if (item.is_cold()) {
+    cold_bytes_ += item.full_bytes();
+    cost += kKeyCost;
+    if (lost_ || cold_bytes_ > kColdBytesMax) return Abandon();
+    return cold_.push_back({database, ItemPtr(ItemFactory::CloneCold(item)),
+                            keyspace_.tier().Fetch(item, Urgency::kScan)});
+  }
   const size_t range = range_of_(item.key());
   const size_t own_cost = CostOf(item);
   if (own_cost > kFreezeCost && cost + own_cost >= kLargeValueBytes) {
@@ -86,6 +96,21 @@ size_t DigestWalk::ReadFrozen() {
          4;  // It goes faster than other keys, because changes cost memory meanwhile.
 }
 
+// Returns the cost, which is 0 if the next value has not arrived.
+size_t DigestWalk::ReadCold() {
+  if (cold_.empty() || !cold_.front().ticket->has_arrived) return 0;
+  const Cold cold = std::move(cold_.front());
+  cold_.pop_front();
+  cold_bytes_ -= cold.item->full_bytes();
+  const Result<ItemPtr> copy = keyspace_.tier().Copy(*cold.item, *cold.ticket);
+  if (!copy) {
+    Abandon();
+    return kKeyCost;
+  }
+  digests_[range_of_(cold.item->key())].Add(Digest(cold.database, **copy));
+  return kKeyCost + cold.item->full_bytes() / 8;  // Data on disk is large, and must take no days.
+}
+
 void DigestWalk::BeforeChange(int database, const HashedKey& key) {
   if (done() || lost_) return;
   if (!IsPassed(database, key.hash) && !cleared_[static_cast<size_t>(database)] &&
@@ -94,6 +119,7 @@ void DigestWalk::BeforeChange(int database, const HashedKey& key) {
     const size_t frozen_max = std::max(frozen_.size(), kFrozenValuesMax);
     if (const Item* item = keyspace_.database(database).Find(key)) Add(database, *item, cost);
     while (frozen_.size() > frozen_max && cost < kLargeValueBytes / 2) cost += ReadFrozen();
+    for (int i = 0; i < 2 && cold_bytes_ > 2 * kReadAheadBytes; ++i) ReadCold();
   }
   if (known_.size() > kKnownKeysMax) ReadSome(kHurryKeys);
 }
@@ -117,6 +143,7 @@ void DigestWalk::Abandon() {
   lost_ = true;
   known_.clear();
   frozen_.clear();
+  cold_.clear();
   memory_.ShrinkTo(wanted_bytes_ = 0);
 }
 
@@ -127,7 +154,11 @@ void DigestWalk::Step(size_t cost_max) {
 // Advances by about `keys` keys and returns the cost.
 size_t DigestWalk::ReadSome(size_t keys) {
   if (!frozen_.empty()) return ReadFrozen();
-  if (done()) return 0;
+  if (const size_t cost = ReadCold(); cost != 0 || done()) return cost;
+  if (database_ == kDatabases || cold_bytes_ > kReadAheadBytes) {
+    if (known_.size() > 2 * kKnownKeysMax) Abandon();
+    return kLargeValueBytes;
+  }
   size_t cost = kKeyCost;  // Empty buckets cost time too.
   if (!cleared_[static_cast<size_t>(database_)]) {
     const int database = database_;

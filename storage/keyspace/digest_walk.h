@@ -8,6 +8,7 @@
 
 #include <bitset>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace storage {
 
@@ -35,9 +37,10 @@ class DigestWalk {
 
   // Reads keys that cost about `cost_max` bytes of work. A large value takes several steps.
   void Step(size_t cost_max);
-  bool done() const { return database_ == kDatabases && frozen_.empty(); }
-  // True if a database was cleared that was too large to read first, or a long record did not fit
-  // into memory. The walk has no result then.
+  bool done() const { return database_ == kDatabases && frozen_.empty() && cold_.empty(); }
+  // True if a database was cleared that was too large to read first, a long record did not fit
+  // into memory, or cold values were damaged or changed faster than they were read. The walk has no
+  // result then.
   bool lost() const { return lost_; }
   // Steps make no progress until there is memory for a long record. The owner sets the deadline.
   bool awaits_memory() const { return memory_.bytes() < wanted_bytes_; }
@@ -61,9 +64,16 @@ class DigestWalk {
     std::unique_ptr<FrozenDigest> digest;
   };
 
+  struct Cold {
+    int database;
+    ItemPtr item;
+    ValueTicket ticket;
+  };
+
   bool IsPassed(int database, uint64_t hash) const;
   size_t ReadSome(size_t keys);
   size_t ReadFrozen();
+  size_t ReadCold();
   // Reads or freezes the item. `cost` is the work of the caller so far, and grows.
   void Add(int database, const Item& item, size_t& cost);
 
@@ -80,7 +90,9 @@ class DigestWalk {
   // Keys ahead of the cursor to skip: they are new, or were read before a change.
   std::unordered_set<KeyId, LowBits> known_;
   std::vector<Frozen> frozen_;  // They are read before further keys.
-  size_t wanted_bytes_ = 0;     // For the longest record among them.
+  std::deque<Cold> cold_;
+  size_t cold_bytes_ = 0;
+  size_t wanted_bytes_ = 0;  // For the longest record among them.
   base::Reservation memory_;
 };
 

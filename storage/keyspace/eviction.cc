@@ -36,7 +36,7 @@ std::array<Rated, 2> LowestTwo(std::span<const Item* const> sample, const HitDen
   Rated first = {nullptr, HUGE_VALF};
   Rated second = first;
   for (const Item* item : sample) {
-    const float worth = density.Worth({item->access()}, item->memory_bytes() + kTableBytes);
+    const float worth = density.Worth({item->access()}, item->full_bytes() + kTableBytes);
     if (worth >= second.second) continue;
     second = {item, worth};
     if (worth < first.second) std::swap(first, second);
@@ -123,7 +123,7 @@ class Evictor::Scale {
     const uint32_t age = mark.AgeAt(density_->now());
     if (age < HitDensity::kTurnoverTicks / 64) return INT64_MAX;
     const double seconds = (age + HitDensity::kTurnoverTicks / 16.0) / density_->ticks_per_second();
-    const auto bytes = static_cast<double>(item.memory_bytes());
+    const auto bytes = static_cast<double>(item.full_bytes());
     return std::lround(8 * std::log2((mark.uses() + 1) / (seconds * bytes)));
   }
 
@@ -132,6 +132,14 @@ class Evictor::Scale {
   const HitDensity* density_;
   const Order order_;
 };
+
+double Evictor::WorthOf(const Keyspace& keyspace, Order order, const Item& item) {
+  if (keyspace.access_clock() == nullptr || order == Order::kRandom) return 0;
+  const HitDensity* density = keyspace.access().density();
+  if (order == Order::kDensity && density != nullptr)
+    return density->Worth({item.access()}, item.memory_bytes());
+  return Scale(keyspace, order == Order::kFrequency ? order : Order::kIdle).WorthOf(item);
+}
 
 std::optional<Evictor::Victim> Evictor::Next(Keyspace& keyspace, const EvictionPolicy& policy,
                                              uint64_t& random) {
@@ -148,7 +156,9 @@ std::optional<Evictor::Victim> Evictor::Next(Keyspace& keyspace, const EvictionP
       // Skip a key that was deleted or accessed since it was sampled.
       if (item == nullptr || MarkOf(policy.order, *item) != taken_.mark) continue;
       if (policy.only_expiring && !item->expires()) continue;
-      if (round < kLeasedSamplesMax && item->is_leased(now_ms)) continue;
+      if (round < kLeasedSamplesMax &&
+          (item->is_leased(now_ms) || (policy.spares_placed && item->is_placed())))
+        continue;
       if (policy.order == Order::kDensity)
         keyspace.access().density()->OnEvicted(key.hash, {item->access()});
       return Victim{taken_.database, key, IsUseless(*item, now_ms), item->hidden()};
@@ -266,7 +276,8 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
         Offer(keyspace, index, item, MarkOf(policy.order, item), worth);
     };
     const auto spared = [&](const Item* item) {
-      return item->has_note() && item->is_leased(now_ms);
+      return (item->has_note() && item->is_leased(now_ms)) ||
+             (policy.spares_placed && item->is_placed());
     };
     if (learns) {
       Sweep(database, policy.only_expiring, 2 * policy.samples, CursorsOf(index).sample);
@@ -340,7 +351,7 @@ MemoryLayers Evictor::Survey(const Keyspace& keyspace, const EvictionPolicy& pol
     // A visit ends at the end of the table. In a small table, a key may be sampled twice.
     while (sample.size() - first < std::min(count, size)) {
       VisitSome(database, policy.only_expiring, count, random, [&](const Item& item) {
-        sample.push_back({scale.WarmthOf(item), item.memory_bytes() + table_bytes});
+        sample.push_back({scale.WarmthOf(item), item.full_bytes() + table_bytes});
       });
     }
     uint64_t estimated_bytes = 0;
@@ -348,11 +359,18 @@ MemoryLayers Evictor::Survey(const Keyspace& keyspace, const EvictionPolicy& pol
       key.bytes = key.bytes * size / (sample.size() - first);
       estimated_bytes += key.bytes;
     }
-    const uint64_t all_bytes = database.item_bytes() + database.table_bytes();
+    const uint64_t all_bytes =
+        database.item_bytes() + database.cold_bytes() + database.table_bytes();
     bytes += size == database.size() ? all_bytes : std::min(estimated_bytes, all_bytes);
   }
   std::ranges::sort(sample, {}, &MemoryLayer::warmth);
-  return LayersOf(sample, bytes);
+  MemoryLayers layers = LayersOf(sample, bytes);
+  if (keyspace.charged_bytes() == keyspace.full_bytes()) return layers;
+  const double rate =
+      static_cast<double>(keyspace.charged_bytes()) / static_cast<double>(keyspace.full_bytes());
+  for (MemoryLayer& layer : layers)
+    layer.bytes = static_cast<uint64_t>(rate * static_cast<double>(layer.bytes));
+  return layers;
 }
 
 }  // namespace storage

@@ -21,6 +21,7 @@ struct EvictionPolicy {
   Order order = Order::kNone;
   bool only_expiring = false;  // Keys without an expiry stay.
   size_t samples = 5;          // Keys sampled per database and eviction; see Evictor::Sample.
+  bool spares_placed = false;  // Values that are on disk go last.
   bool operator==(const EvictionPolicy&) const = default;
 };
 
@@ -39,6 +40,8 @@ class Evictor {
   void Forget() { pool_.clear(); }
   // Returns the next key to evict, if any.
   std::optional<Victim> Next(Keyspace& keyspace, const EvictionPolicy& policy, uint64_t& random);
+  // The lowest goes first. For an order that says nothing about use, it is that of kIdle.
+  static double WorthOf(const Keyspace& keyspace, EvictionPolicy::Order order, const Item& item);
   // Estimates from a sample what eviction would free, in its order.
   static MemoryLayers Survey(const Keyspace& keyspace, const EvictionPolicy& policy,
                              uint64_t& random);

@@ -101,20 +101,20 @@ int64_t Item::NoteEndMs() const {
 }
 
 Hash& Item::hash() {
-  assert(type_ == Type::kHash);
+  assert(type_ == Type::kHash && !is_cold());
   static_assert(sizeof(Hash) == sizeof(void*) && alignof(Hash) == 1);
   return *reinterpret_cast<Hash*>(bytes() + kCollectionOffset);
 }
 List& Item::list() {
-  assert(type_ == Type::kList);
+  assert(type_ == Type::kList && !is_cold());
   return *static_cast<List*>(pointer());
 }
 Set& Item::set() {
-  assert(type_ == Type::kSet);
+  assert(type_ == Type::kSet && !is_cold());
   return *static_cast<Set*>(pointer());
 }
 SortedSet& Item::sorted_set() {
-  assert(type_ == Type::kSortedSet);
+  assert(type_ == Type::kSortedSet && !is_cold());
   return *static_cast<SortedSet*>(pointer());
 }
 Stream& Item::stream() {
@@ -122,8 +122,13 @@ Stream& Item::stream() {
   return *static_cast<Stream*>(pointer());
 }
 FamilyValue& Item::family() {
-  assert(type_ == Type::kFamily);
+  assert(type_ == Type::kFamily && !is_cold());
   return *static_cast<FamilyValue*>(pointer());
+}
+// A cold item keeps the type in place of the value.
+const FamilyType& Item::family_type() const {
+  assert(type_ == Type::kFamily);
+  return is_cold() ? *static_cast<const FamilyType*>(pointer()) : family().type();
 }
 const FamilyValue& Item::family() const { return const_cast<Item*>(this)->family(); }
 const Hash& Item::hash() const { return const_cast<Item*>(this)->hash(); }
@@ -174,6 +179,7 @@ bool Item::is_packed() const {
 }
 
 const void* Item::value_address() const {
+  if (is_cold()) return nullptr;
   return type_ != Type::kFamily && (is_inline() || is_packed()) ? nullptr : pointer();
 }
 
@@ -191,11 +197,13 @@ size_t Item::memory_bytes() const {
 
 size_t Item::value_bytes() const {
   if (type_ == Type::kString) return has_flag(kExternal) ? external_capacity() : 0;
+  if (is_cold()) return 0;
   return MeasureValue(*this, [](const auto& value) { return value.memory_bytes(); });
 }
 
 size_t Item::value_size() const {
   if (type_ == Type::kString) return value_size_;
+  if (is_cold()) return place().value_bytes();
   return MeasureValue(*this, [](const auto& value) { return value.size(); });
 }
 
@@ -207,6 +215,7 @@ Item* ItemFactory::NewShell(std::string_view key, Type type, uint8_t flags, size
   assert(key.size() <= UINT32_MAX);
   const size_t key_offset = Item::ExpiryOffset(type) + ((flags & Item::kExpirySlot) ? 8 : 0) +
                             ((flags & Item::kExternal) ? 16 : 0) +
+                            ((flags & Item::kPlaceSlot) ? sizeof(Place) : 0) +
                             ((flags & Item::kNoteSlot) ? 8 : 0);
   const size_t bytes = AllocationBytes(key_offset + key.size() + inline_bytes);
   Item* item = new (Allocate(bytes)) Item;
@@ -302,6 +311,7 @@ Item* ItemFactory::CloneSmall(const Item& item) {
 }
 
 void ItemFactory::FreeValue(Item* item) {
+  if (item->is_cold()) return;
   switch (item->type_) {
     case Type::kString:
       if (item->is_inline()) return;
@@ -341,6 +351,7 @@ char* ItemFactory::MutableString(Item* item) {
 
 bool ItemFactory::Overwrite(Item* item, std::string_view value) {
   if (item->type_ != Type::kString) return false;
+  assert(!item->is_placed());
   size_t capacity = 0;
   size_t wanted = 0;
   if (item->has_flag(Item::kExternal)) {
@@ -431,20 +442,22 @@ Item* ItemFactory::AppendPiece(Item* item, std::string_view bytes, size_t final_
   return item;
 }
 
-Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, bool note_slot) {
+Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, uint8_t more_slots) {
   // An inline value becomes external if the new key is too long. An external one stays external.
   const bool was_inline = item->type_ == Type::kString && !item->has_flag(Item::kExternal);
-  const bool stays_inline = was_inline && key.size() <= kInlineKeyBytes;
+  const bool stays_inline =
+      was_inline && key.size() <= kInlineKeyBytes && (more_slots & Item::kPlaceSlot) == 0;
   const bool external = item->type_ == Type::kString && !stays_inline;
   auto flags = static_cast<uint8_t>(item->flags_ & ~(Item::kExpirySlot | Item::kExternal));
   if (expiry_slot) flags = static_cast<uint8_t>(flags | Item::kExpirySlot);
   if (external) flags = static_cast<uint8_t>(flags | Item::kExternal);
-  if (note_slot) flags = static_cast<uint8_t>(flags | Item::kNoteSlot);
+  flags |= more_slots;
 
   Item* shaped = NewShell(key, item->type_, flags, stays_inline ? item->value_size_ : 0);
   shaped->epoch_ = item->epoch_;
   shaped->set_access(item->access());
   if (expiry_slot) shaped->set_expiry(item->expire_at_ms());
+  if (shaped->has_flag(Item::kPlaceSlot)) shaped->Store(shaped->place_offset(), item->place());
   if (shaped->has_flag(Item::kNoteSlot))
     shaped->set_note_pointer(item->has_note() ? item->note_pointer() : nullptr);
   if (item->type_ != Type::kString) {
@@ -485,7 +498,7 @@ Item* ItemFactory::WithNote(Item* item, std::string_view packed) {
   char* const note = NewNote(packed);
   if (!item->has_flag(Item::kNoteSlot)) {
     if (note == nullptr) return item;
-    item = Reshape(item, item->key(), item->has_flag(Item::kExpirySlot), /*note_slot=*/true);
+    item = Reshape(item, item->key(), item->has_flag(Item::kExpirySlot), Item::kNoteSlot);
   }
   std::free(item->note_pointer());
   item->set_note_pointer(note);

@@ -3,13 +3,15 @@
 //
 // An item is one allocation, so that reading a short string costs one cache miss:
 //   header (16 bytes) | expiry i64, if it ever had one | value pointer, unless inline |
-//   note pointer, if it ever had a note | key | inline value
+//   place, if it ever had one | note pointer, if it ever had a note | key | inline value
 #pragma once
 
 #include <cassert>
 #include <cstdint>
 #include <cstring>
 #include <string_view>
+
+#include "storage/tier/place.h"
 
 namespace storage {
 
@@ -19,6 +21,7 @@ class List;
 class Set;
 class SortedSet;
 class Stream;
+struct FamilyType;
 struct Note;
 
 // As in RDB's and TYPE's order; values are stored in checkpoints and never change.
@@ -60,11 +63,19 @@ class Item {
   int64_t discard_at_ms() const { return has_note() ? NoteEndMs() : expire_at_ms(); }
   int64_t stale_until_ms() const;  // Requires expires().
 
-  // Each requires the type it names.
+  // A placed value has a copy in a value file, and a cold one is only there; see ValueTier.
+  Place place() const { return has_flag(kPlaceSlot) ? Load<Place>(place_offset()) : Place(); }
+  bool is_placed() const { return has_flag(kPlaceSlot) && place().file != 0; }
+  bool is_cold() const { return has_flag(kPlaceSlot) && place().is_cold; }
+  bool is_droppable() const { return is_placed() && !is_cold(); }
+  const FamilyType& family_type() const;  // Requires Type::kFamily.
+
+  // Each requires the type it names, and a value that is not cold.
   std::string_view string() const {
     assert(type_ == Type::kString);
-    if (flags_ & kExternal) return {external_bytes(), value_size_};
-    return {bytes() + key_offset_ + key_size_, value_size_};
+    if (!has_flag(kExternal)) return {bytes() + key_offset_ + key_size_, value_size_};
+    assert(external_bytes() != nullptr);
+    return {external_bytes(), value_size_};
   }
   Hash& hash();
   List& list();
@@ -94,11 +105,14 @@ class Item {
 
   // The size of the item and its value, as the allocator rounds it.
   size_t memory_bytes() const;
-  // Elements of a collection, bytes of a string.
+  size_t value_bytes() const;  // The part of that which is the value's own allocations.
+  // About what memory_bytes is once the value is loaded.
+  size_t full_bytes() const { return memory_bytes() + (is_cold() ? place().value_bytes() : 0); }
+  // Elements of a collection, bytes of a string or of a cold collection.
   size_t value_size() const;
   // True for a list, set, sorted set or hash without elements. A keyspace must not hold one.
   bool is_empty_collection() const;
-  // Identifies the value while the item moves. Null for an inline string or a packed collection.
+  // Identifies the value while the item moves. Null if it is inline, packed or cold.
   const void* value_address() const;
 
  private:
@@ -120,6 +134,7 @@ class Item {
     kFieldsExpire = 16,  // See fields_expire(). The database maintains it.
     kCovered = 32,       // The active UndoLog can restore the key, whatever happens to this item.
     kNoteSlot = 64,      // The item has a pointer to a note, which may be null.
+    kPlaceSlot = 128,    // The item has a field for a Place, which may name no file.
   };
 
   // The capture epoch of the last change, or 0 if the item is clean. See KeyspaceState::epoch.
@@ -165,7 +180,9 @@ class Item {
     Store<uint64_t>(pointer_offset() + 8, capacity);
   }
   size_t allocated_bytes() const;
-  size_t value_bytes() const;
+  size_t place_offset() const {
+    return ExpiryOffset(type_) + (has_flag(kExpirySlot) ? 8 : 0) + (has_flag(kExternal) ? 16 : 0);
+  }
 
   // A note is an allocation of its own:  size u16 | Note::Pack
   char* note_pointer() const { return Load<char*>(key_offset_ - sizeof(char*)); }
@@ -220,6 +237,22 @@ class ItemFactory {
   static Item* WithExpiry(Item* item, int64_t expire_at_ms);
   // Takes the result of Note::Pack. The item moves only when it gets its first note.
   static Item* WithNote(Item* item, std::string_view packed);
+  // The item moves only when it gets its first place. An inline string leaves it then.
+  static Item* WithPlace(Item* item, const Place& place);
+
+  struct Cold {
+    Type type;
+    const FamilyType* family;
+    uint32_t string_size;
+    int64_t expire_at_ms;
+    Place place;
+  };
+  static Item* NewCold(std::string_view key, const Cold& cold);
+  static Item* CloneCold(const Item& item) { return CloneShell(item); }
+  // These make a placed item cold, and warm again. FillValue takes a ValueRead's value, and returns
+  // false if it is not that of the item.
+  static void DropValue(Item* item);
+  static bool FillValue(Item* item, std::string_view value, uint64_t hash_seed);
 
  private:
   friend class UndoLog;
@@ -227,7 +260,7 @@ class ItemFactory {
   static Item* CloneShell(const Item& item);  // The clone shares the value, but not the note.
   static Item* CloneSmall(const Item& item);  // An inline string or a packed collection.
   static Item* NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes);
-  static Item* Reshape(Item* item, std::string_view key, bool expiry_slot, bool note_slot = false);
+  static Item* Reshape(Item* item, std::string_view key, bool expiry_slot, uint8_t more_slots = 0);
   static size_t CapacityOf(const Item& string);
   static Item* Reserve(Item* item, size_t capacity, bool owns_buffer);
   static void FreeValue(Item* item);

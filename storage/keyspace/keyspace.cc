@@ -78,6 +78,8 @@ void Keyspace::Clear(int index) {
   Table unused(state_.hash_seed, &state_.table_bytes);  // The main table owns the items.
   unused.TakeFrom(database.expiring_);
   unused.TakeFrom(database.hashes_expiring_);
+  unused.TakeFrom(database.droppable_);
+  state_.tally.Subtract(std::exchange(database.places_, {}).tally);
   database.notes_.reset();
   database.foreign_ = {};
   database.AccountItems(0, database.item_bytes_);

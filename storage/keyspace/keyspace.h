@@ -35,6 +35,19 @@ struct DeleteSlotIndex {
   void operator()(SlotIndex* index) const;
 };
 
+class ValueReader;
+class ValueTier;
+struct DeleteValueTier {
+  void operator()(ValueTier* tier) const;
+};
+
+// What values count for under `tiering`; see Keyspace::charged_bytes.
+struct TierRates {
+  double resident_share = 1;        // Of the values, this much should fit into memory.
+  double memory_per_disk_byte = 0;  // The memory limit divided by the data that fits on disk.
+  bool may_write = true;            // False: values without a place must fit into memory.
+};
+
 // A count of keys that are not hidden.
 struct KeyTally {
   size_t keys = 0;
@@ -51,7 +64,8 @@ class Database {
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
 
-  // Null if the key is not there. The pointer lives until the next change to this database.
+  // Null if the key is not there. The pointer lives until the next change to this database. The
+  // value may be cold; see ValueTier.
   Item* Find(const HashedKey& key) { return LookUp(key).item; }
   const Item* Find(const HashedKey& key) const { return const_cast<Database*>(this)->Find(key); }
 
@@ -131,6 +145,7 @@ class Database {
   const KeyTally& foreign() const { return foreign_; }
   size_t expiring_size() const { return expiring_.size(); }  // Keys with an expiry.
   size_t item_bytes() const { return item_bytes_; }          // Keys and values.
+  size_t cold_bytes() const { return places_.tally.cold_bytes; }
   size_t table_bytes() const;
   // Returns the average time to live of a sample, or 0 if no key expires.
   int64_t average_expiry_ms(int64_t now_ms) const;
@@ -159,6 +174,7 @@ class Database {
   friend class LongRecords;
   friend class SlotIndex;
   friend class UndoLog;
+  friend class ValueTier;
 
   // A cursor is a hash without its lowest 11 bits, which are 0 at the start of a bucket. Clients
   // can therefore hold it exactly in a double or a signed int64.
@@ -169,8 +185,10 @@ class Database {
         index_(index),
         table_(state->hash_seed, &state->table_bytes),
         expiring_(state->hash_seed, &state->table_bytes),
-        hashes_expiring_(state->hash_seed, &state->table_bytes) {}
+        hashes_expiring_(state->hash_seed, &state->table_bytes),
+        droppable_(state->hash_seed, &state->table_bytes) {}
 
+  static uint64_t ScanTable(const Table& table, uint64_t cursor, size_t count, Visitor visit);
   Item* AddNew(const HashedKey& key, Item* item);  // Adds a dirty item under a key that was free.
   Item* AddUsed(const HashedKey& key,
                 Item* item);  // Keeps its access bits. The caller tells the undo log.
@@ -195,16 +213,38 @@ class Database {
   void BeforeLeaving(const HashedKey& key);
   void SwapWith(Database& other);
   void NoteUse();
-  void AccountResize(Item& item, size_t bytes_before);
-  void AccountItem(uint64_t hash, const Item& item, size_t bytes) {  // It is new or has changed.
+  void OnMoved(uint64_t hash, const Item* before, bool had_expiry, Item* after);
+  // A change in place is bracketed by these. They return the item's memory.
+  size_t AccountRemoved(const Item& item) {
+    const size_t bytes = item.memory_bytes();
+    AccountItems(0, bytes);
+    if (bytes > kResidentValueBytes || item.has_flag(Item::kPlaceSlot)) AccountValue(item, false);
+    return bytes;
+  }
+  size_t AccountAdded(const Item& item) {
+    const size_t bytes = item.memory_bytes();
     AccountItems(bytes, 0);
+    if (bytes > kResidentValueBytes || item.has_flag(Item::kPlaceSlot)) AccountValue(item, true);
+    return bytes;
+  }
+  size_t AccountItem(uint64_t hash, const Item& item) {  // It is new or has changed.
+    const size_t bytes = AccountAdded(item);
     if (bytes >= kLongRecordBytes) [[unlikely]]
       state_.long_records.OnChanged(hash, item);
+    return bytes;
   }
+  void AccountResize(Item& item, size_t bytes_before);
+  void AccountValue(const Item& item, bool adds);
   void AccountItems(size_t added, size_t removed) {
     item_bytes_ += added - removed;
     state_.item_bytes += added - removed;
   }
+
+  Item* SetPlace(Item* item, uint64_t hash, Place place);  // The item may move.
+  void Unplace(Item* item, uint64_t hash);                 // Call it before the value changes.
+  void DropValue(Item* item, uint64_t hash);
+  bool FillValue(Item* item, uint64_t hash, std::string_view value);
+  uint64_t ScanDroppable(uint64_t cursor, size_t count, Visitor visit) const;
 
   KeyspaceState& state_;
   const int index_;
@@ -212,6 +252,8 @@ class Database {
   Table table_;
   Table expiring_;         // The items of table_ that have an expiry.
   Table hashes_expiring_;  // The items of table_ that have field deadlines.
+  Table droppable_;        // The items of table_ whose values are both in memory and on disk.
+  DatabasePlaces places_;
   std::unique_ptr<NoteIndex, DeleteNoteIndex> notes_;  // Null until it is needed.
   std::unique_ptr<KeyIndex> key_index_;
   std::unique_ptr<SlotIndex, DeleteSlotIndex> slot_index_;  // Usually null.
@@ -253,6 +295,21 @@ class Keyspace {
 
   // Items, collections and tables, as the allocator rounds them.
   size_t memory_bytes() const { return state_.item_bytes + state_.table_bytes; }
+  // What counts against the memory limit. Unlike memory_bytes, it does not depend on which values
+  // are cold, so it is about equal on all replicas.
+  size_t charged_bytes() const {
+    return rates_.memory_per_disk_byte == 0 ? full_bytes() : ChargeByRates();
+  }
+  // Whether evicting a value that is on disk would not lower that.
+  bool is_charged_for_unplaced() const;
+  size_t full_bytes() const { return memory_bytes() + state_.tally.cold_bytes; }
+  const TierTally& tally() const { return state_.tally; }
+  bool has_cold_values() const { return state_.tally.cold_keys != 0; }
+  ValueTier& tier() const;  // It is created on first use.
+  const TierRates& rates() const { return rates_; }
+  void set_rates(const TierRates& rates) { rates_ = rates; }
+  ValueReader* value_reader() const { return value_reader_; }
+  void set_value_reader(ValueReader* reader) { value_reader_ = reader; }
   // The most that one value needs. It falls only after some calls of ReviewLongRecords.
   const RecordMemory& record_memory() const { return state_.long_records.most(); }
   void ReviewLongRecords() { state_.long_records.Review(*this); }
@@ -292,6 +349,7 @@ class Keyspace {
   friend class Loader;
   friend class UndoLog;
   friend class ValuePins;
+  friend class ValueTier;
 
   Database& At(int index) const {
     const auto at = static_cast<size_t>(index);
@@ -299,6 +357,7 @@ class Keyspace {
     return database != nullptr ? *database : FindOrCreate(index);
   }
   [[gnu::cold]] Database& FindOrCreate(int index) const;
+  size_t ChargeByRates() const;
 
   mutable KeyspaceState state_;  // Mutable because At() hands it to new databases.
   mutable std::vector<std::unique_ptr<Database>> databases_;  // Up to the highest one named.
@@ -307,6 +366,9 @@ class Keyspace {
   std::string master_position_;
   std::function<bool(std::string_view key)> is_foreign_;
   uint64_t swaps_ = 0;
+  TierRates rates_;
+  ValueReader* value_reader_ = nullptr;
+  mutable std::unique_ptr<ValueTier, DeleteValueTier> tier_;
 };
 
 }  // namespace storage

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -79,6 +80,32 @@ struct DatabaseChanges {
   bool replaced = false;  // All keys count as dirty, whatever their epoch.
 };
 
+// Sums over the values that may leave memory.
+struct TierTally {
+  size_t movable_bytes = 0;  // What they take in memory.
+  size_t placed_bytes = 0;   // The part of that which can be dropped at once.
+  size_t cold_bytes = 0;     // About what the cold ones would take.
+  size_t cold_keys = 0;
+  size_t record_bytes = 0;  // What they take in value files.
+
+  size_t unplaced_bytes() const { return movable_bytes - placed_bytes; }
+  void Add(const TierTally& other) {
+    *this = {movable_bytes + other.movable_bytes, placed_bytes + other.placed_bytes,
+             cold_bytes + other.cold_bytes, cold_keys + other.cold_keys,
+             record_bytes + other.record_bytes};
+  }
+  void Subtract(const TierTally& other) {
+    *this = {movable_bytes - other.movable_bytes, placed_bytes - other.placed_bytes,
+             cold_bytes - other.cold_bytes, cold_keys - other.cold_keys,
+             record_bytes - other.record_bytes};
+  }
+};
+
+struct DatabasePlaces {
+  TierTally tally;
+  std::map<uint32_t, uint64_t> record_bytes;  // By file.
+};
+
 struct KeyspaceState {
   explicit KeyspaceState(uint64_t seed) : hash_seed(seed) {}
 
@@ -86,6 +113,7 @@ struct KeyspaceState {
   size_t item_bytes = 0;
   size_t table_bytes = 0;
   size_t cleared_table_bytes = 0;  // Of tables that have left their database.
+  TierTally tally;
   std::vector<int> databases_in_use = {0};
   ChangeObserver* observer = nullptr;
   UndoLog* undo = nullptr;

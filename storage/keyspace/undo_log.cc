@@ -205,10 +205,13 @@ void UndoLog::RecordChangesOf(Database& database) {
 
 void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& table) {
   struct Indexes {
-    explicit Indexes(uint64_t seed) : expiring(seed, &bytes), hashes_expiring(seed, &bytes) {}
+    explicit Indexes(uint64_t seed)
+        : expiring(seed, &bytes), hashes_expiring(seed, &bytes), droppable(seed, &bytes) {}
     size_t bytes = 0;
     Table expiring;
     Table hashes_expiring;
+    Table droppable;
+    DatabasePlaces places;
     std::unique_ptr<NoteIndex, DeleteNoteIndex> notes;
   };
   Uncover();  // The marks could not find their items afterwards.
@@ -216,6 +219,8 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
   auto indexes = std::make_unique<Indexes>(state_.hash_seed);
   indexes->expiring.TakeFrom(database.expiring_);
   indexes->hashes_expiring.TakeFrom(database.hashes_expiring_);
+  indexes->droppable.TakeFrom(database.droppable_);
+  indexes->places = database.places_;
   indexes->notes = std::move(database.notes_);
   if (indexes->notes) indexes->notes->MoveAccountTo(indexes->bytes);
   steps_.Add([this, &database, table = table.get(), indexes = std::move(indexes),
@@ -226,6 +231,9 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
     database.slot_index_.reset();
     database.expiring_.TakeFrom(indexes->expiring);
     database.hashes_expiring_.TakeFrom(indexes->hashes_expiring);
+    database.droppable_.TakeFrom(indexes->droppable);
+    database.places_ = std::move(indexes->places);
+    state_.tally.Add(database.places_.tally);
     database.notes_ = std::move(indexes->notes);
     if (database.notes_) database.notes_->MoveAccountTo(state_.table_bytes);
     database.AccountItems(item_bytes, 0);

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "storage/checkpoint/tiered_store.h"
 #include "storage/disk/tolerant_file.h"
 #include "storage/keyspace/keyspace_state.h"
 #include "storage/wal/shared_log_recovery.h"
@@ -164,7 +165,10 @@ void ReadCheckpoints(storage::Disk& disk, const Options& options, Inspection& ou
   const std::string directory = out.path + "/checkpoints";
   const auto names = disk.List(directory);
   if (!names || names->empty()) return;
-  const auto store = storage::CheckpointStore::OpenReadOnly(directory);
+  auto rows = storage::CheckpointStore::OpenReadOnly(directory);
+  const auto store = rows ? storage::TieredStore::Open(std::move(*rows), storage::SystemDisk(),
+                                                       directory, /*may_write=*/false)
+                          : tl::unexpected(rows.error());
   if (!store) {
     out.checkpoints_damage = store.error().what;
     return;

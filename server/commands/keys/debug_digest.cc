@@ -11,10 +11,12 @@
 #include "discovery/partition_map.h"
 #include "server/api/scatter.h"
 #include "server/call/call.h"
+#include "server/call/cold_values.h"
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
 #include "server/call/sha1.h"
 #include "server/partition/execution/partition_call.h"
+#include "storage/keyspace/value_tier.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"
 
@@ -103,6 +105,7 @@ void DigestKeys(Call& call) {
   call.ReadsWholeKeyspace();
   if (!call.MayUse(call.keyspace().record_memory().to_encode)) return;
   std::string all;
+  storage::Status status;
   for (const int index : call.keyspace().databases_in_use()) {
     if (call.db(index).Visible().keys == 0) continue;
     Sha1Digest sum = {};
@@ -110,13 +113,16 @@ void DigestKeys(Call& call) {
       if (item.hidden() || call.keyspace().IsForeign(item.key())) return;
       Sha1Digest digest = {};
       MixIn(digest, item.key());
-      AddValue(digest, item);
+      storage::Result<storage::ItemPtr> copy;
+      if (item.is_cold()) copy = call.keyspace().tier().Copy(item);
+      if (copy) AddValue(digest, *copy ? **copy : item);
+      if (!copy) status = tl::unexpected(copy.error());
       Xor(sum, Sha1(BytesOf(digest)));
     });
     base::PutInteger(static_cast<uint16_t>(index), all);
     all.append(BytesOf(sum));
   }
-  call.reply.Bulk(all);
+  status ? call.reply.Bulk(all) : call.reply.Error(LoadError(status.error()));
 }
 
 constexpr Command kDigestKeys = {

@@ -11,6 +11,7 @@
 
 #include "server/call/access.h"
 #include "server/call/call.h"
+#include "server/call/cold_values.h"
 #include "server/call/command.h"
 #include "server/call/command_memory.h"
 #include "server/call/errors.h"
@@ -18,6 +19,7 @@
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
 #include "server/commands/hashes/hash_fields.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server::commands {
 namespace {
@@ -91,24 +93,34 @@ std::optional<SortQuery> ParseQuery(Call& call, bool may_store) {
   return query;
 }
 
+struct Named {
+  std::string key;
+  std::string_view field;
+};
+
+std::optional<Named> NameOf(std::string_view pattern, std::string_view element) {
+  const size_t star = pattern.find('*');
+  if (star == std::string_view::npos) return std::nullopt;
+  std::string_view suffix = pattern.substr(star + 1);
+  Named named{std::string(pattern.substr(0, star)), {}};
+  const size_t arrow = suffix.find("->");
+  if (arrow != std::string_view::npos && arrow + 2 < suffix.size()) {
+    named.field = suffix.substr(arrow + 2);
+    suffix = suffix.substr(0, arrow);
+  }
+  named.key.append(element).append(suffix);
+  return named;
+}
+
 // Resolves a pattern for an element: a key (`weight_*`), a hash field (`user_*->name`) or the
 // element itself (`#`). The result is valid until the next key lookup. Integers are formatted into
 // `buffer`.
 std::optional<std::string_view> LookUp(Call& call, std::string_view pattern,
                                        std::string_view element, storage::IntegerBuffer& buffer) {
   if (pattern == "#") return element;
-  const size_t star = pattern.find('*');
-  if (star == std::string_view::npos) return std::nullopt;
-  std::string_view suffix = pattern.substr(star + 1);
-  std::string_view field;
-  const size_t arrow = suffix.find("->");
-  if (arrow != std::string_view::npos && arrow + 2 < suffix.size()) {
-    field = suffix.substr(arrow + 2);
-    suffix = suffix.substr(0, arrow);
-  }
-  std::string key(pattern.substr(0, star));
-  key.append(element).append(suffix);
-
+  const std::optional<Named> named = NameOf(pattern, element);
+  if (!named) return std::nullopt;
+  const auto& [key, field] = *named;
   storage::Item* item = call.Find(key);
   if (item == nullptr) return std::nullopt;
   if (!field.empty()) {
@@ -174,6 +186,26 @@ std::vector<Entry> Elements(storage::Item& item, const SortQuery& query, Range r
                                [&](std::string_view member, double) { return add(member); });
   }
   return entries;
+}
+
+// Loads the cold values that the patterns name. Returns false if it has replied with an error.
+bool LoadNamed(Call& call, std::span<const std::string_view> patterns,
+               std::span<const Entry> entries) {
+  storage::Keyspace& keyspace = call.keyspace();
+  if (!keyspace.has_cold_values()) return true;
+  ValueLoader loader(call.memory());
+  storage::Status status;
+  for (const std::string_view pattern : patterns) {
+    for (const Entry& entry : entries) {
+      const std::optional<Named> named = NameOf(pattern, entry.element);
+      storage::Item* item = named ? call.db().Find(call.Hash(named->key)) : nullptr;
+      if (item != nullptr && status && !keyspace.tier().Misses(*item))
+        status = loader.Load(keyspace, call.database(), *item);
+    }
+  }
+  if (status && !keyspace.tier().has_missed()) return true;
+  call.reply.Error(status ? kMissedValuesError : LoadError(status.error()));
+  return false;
 }
 
 // Returns false if a numeric sort key is not a number.
@@ -286,6 +318,7 @@ void RunSort(Call& call, bool may_store) {
   if (!memory.Check()) return;
   std::span<const Entry> wanted = entries;
   if (!query->keeps_order) {
+    if (query->by && !LoadNamed(call, {&*query->by, 1}, entries)) return;
     if (!Weigh(call, *query, entries, memory)) {
       return call.reply.Error("ERR One or more scores can't be converted into double");
     }
@@ -293,6 +326,7 @@ void RunSort(Call& call, bool may_store) {
     OrderEntries(*query, is_set, entries);
     wanted = wanted.subspan(limit.first, limit.count);
   }
+  if (!LoadNamed(call, query->get, wanted)) return;
   query->store ? Store(call, *query, wanted, memory) : Reply(call, *query, wanted);
 }
 

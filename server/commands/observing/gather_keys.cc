@@ -29,7 +29,7 @@ std::optional<ReportRequest> ParseReportRequest(std::span<const std::string_view
   const auto topic = static_cast<Topic>(what.Take<uint8_t>());
   const auto action = static_cast<SampleAction>(what.Take<uint8_t>());
   const std::optional<KeyReport> carrier = KeyReport::Decode(args[2]);
-  if (!what.AtEnd() || topic == Topic::kMetrics || topic > Topic::kSpanning ||
+  if (!what.AtEnd() || topic == Topic::kMetrics || topic > Topic::kDisk ||
       action > SampleAction::kResetTracking || !carrier || !carrier->tracking ||
       carrier->tracking->options.sample_ratio == 0)
     return std::nullopt;

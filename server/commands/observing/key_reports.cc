@@ -278,16 +278,14 @@ void ChangeTracking(SessionCall& call, TrackingAction action, TrackingDecision d
                   });
 }
 
-}  // namespace
-
-void ReportMisses(SessionCall& call) {
-  ReplyWithKeyReport(call, Topic::kMisses, [](const ClusterKeyReport& report, resp::Writer& reply) {
+void ReportCurve(SessionCall& call, Topic topic, std::string_view ratio) {
+  ReplyWithKeyReport(call, topic, [ratio](const ClusterKeyReport& report, resp::Writer& reply) {
     const MissEstimate& estimate = report.sum.misses;
     BeginKeyReport(report, 5, reply);
     WriteFigure("lookups", estimate.lookups, reply);
     WriteFigure("sampled-lookups", estimate.sampled, reply);
     WriteFigure("bytes", estimate.bytes, reply);
-    WriteRatio("miss-ratio", estimate.misses, estimate.lookups, reply);
+    WriteRatio(ratio, estimate.misses, estimate.lookups, reply);
     reply.Bulk("curve");
     const size_t points = estimate.has_curve() ? kSizeFactors.size() : 0;
     reply.Array(points);
@@ -295,10 +293,15 @@ void ReportMisses(SessionCall& call) {
       reply.Map(3);
       WriteRatio("size", kSizeFactors[i], 1, reply);
       WriteFigure("bytes", kSizeFactors[i] * estimate.bytes, reply);
-      WriteRatio("miss-ratio", estimate.misses_at[i], estimate.lookups, reply);
+      WriteRatio(ratio, estimate.misses_at[i], estimate.lookups, reply);
     }
   });
 }
+
+}  // namespace
+
+void ReportMisses(SessionCall& call) { ReportCurve(call, Topic::kMisses, "miss-ratio"); }
+void ReportDisk(SessionCall& call) { ReportCurve(call, Topic::kDisk, "disk-ratio"); }
 
 void ReportHot(SessionCall& call) {
   const std::optional<size_t> count = ParseRowCount(call);

@@ -7,6 +7,7 @@
 
 namespace server::commands {
 
+void ReportDisk(SessionCall& call);
 void ReportHot(SessionCall& call);
 void ReportLarge(SessionCall& call);
 void ReportMisses(SessionCall& call);
@@ -22,6 +23,8 @@ void AnswerReportRequest(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kCacheReportSubcommands[] = {
+    {"cache.report|disk", 2, kAdmin | kNoScript | kRevealsNoData, {}, nullptr, ReportDisk,
+     "server", "", "Estimates the share of reads that go to disk, with less and with more memory"},
     {"cache.report|help", 2, kLoading | kStale, {}, nullptr, Help,
      "server", "", "Lists the subcommands"},
     {"cache.report|hot", -2, kAdmin | kNoScript, {}, nullptr, ReportHot,

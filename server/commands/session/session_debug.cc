@@ -66,6 +66,15 @@ void SetActiveExpire(SessionCall& call) {
   call.reply.Ok();
 }
 
+void ForceTiering(SessionCall& call) {
+  const bool forces = EqualsIgnoreCase(call.args[2], "force");
+  if (!forces && !EqualsIgnoreCase(call.args[2], "auto")) return call.reply.Error(kSyntaxError);
+  if (call.node.settings().tiering == TieringMode::kNo)
+    return call.reply.Error("ERR tiering is off");
+  call.node.maintenance.ForceTiering(forces,
+                                     [answer = call.session.Defer()] { answer("+OK\r\n"); });
+}
+
 bool MayDebug(const SessionCall& call) {
   const EnableDebugCommand enabled = call.node.settings().enable_debug_command;
   if (enabled != EnableDebugCommand::kLocal) return enabled == EnableDebugCommand::kYes;
@@ -93,6 +102,8 @@ void DebugHelp(SessionCall& call) {
       "    Turns the background search for expired keys off or on.",
       "SLEEP <seconds>",
       "    Blocks this connection's thread.",
+      "TIERING (FORCE|AUTO)",
+      "    Moves this node's values to disk now and from now on, or only as memory requires.",
   };
   ReplyLines(call.reply, kLines);
 }
@@ -138,6 +149,7 @@ void Debug(SessionCall& call) {
     return AskKey(call, kDescribeObject, call.args[2], call.session.DeferOutcome());
   }
   if (EqualsIgnoreCase(name, "set-active-expire") && count == 3) return SetActiveExpire(call);
+  if (EqualsIgnoreCase(name, "tiering") && count == 3) return ForceTiering(call);
   if (EqualsIgnoreCase(name, "protocol") && count == 3) return Protocol(call);
   if (EqualsIgnoreCase(name, "help") && count == 2) return DebugHelp(call);
   call.reply.Error("ERR unknown subcommand or wrong number of arguments for '" +

@@ -177,7 +177,9 @@ void Shutdown(SessionCall& call) {
   const auto script = LongScriptOf(call.node);
   if (script && !nosave) return call.reply.Error(scripting::BusyError(*script));
 
-  const bool saves = save || (!nosave && !call.node.settings().save.empty());
+  using FinalSave = PersistenceApi::FinalSave;
+  FinalSave saves = nosave ? FinalSave::kNever : FinalSave::kToStayWarm;
+  if (save || (!nosave && !call.node.settings().save.empty())) saves = FinalSave::kAlways;
   auto answer = call.session.Defer();
   Services& node = call.node;
   // As in Redis, a successful shutdown sends no reply.
@@ -186,7 +188,7 @@ void Shutdown(SessionCall& call) {
   };
   node.persistence.Shutdown(saves, [force, &node, end](const std::string& error) {
     if (error.empty() || !force) return end(error);
-    node.persistence.Shutdown(/*save=*/false, end);
+    node.persistence.Shutdown(FinalSave::kNever, end);
   });
 }
 

@@ -79,6 +79,8 @@ void LiveIndex::Clear() {
   table_id = 0;
   build_cursor_ = 0;
   scanned_keys_.clear();
+  scanned_values_.clear();
+  awaited_.reset();
   scanned_ = refused_bytes_ = 0;
   key_growth_bytes_ = 0;
   is_built_ = false;
@@ -93,11 +95,11 @@ void LiveIndex::FreeUnused() {
 
 size_t LiveIndex::BytesOfKey(std::string_view key) const {
   const storage::Item* item = keyspace_.database(0).Find(keyspace_.Hash(key));
-  return item != nullptr ? item->memory_bytes() : 0;
+  return item != nullptr ? item->full_bytes() : 0;
 }
 
 size_t LiveIndex::BytesOfAllKeys() const {
-  const size_t bytes = keyspace_.memory_bytes();
+  const size_t bytes = keyspace_.full_bytes();
   return bytes -
          std::min(bytes, keyspace_.database(0).table_bytes());  // These include the indexes.
 }
@@ -182,7 +184,19 @@ bool LiveIndex::Run(int64_t now_ms, int64_t& work, Operation operation) {
 
 bool LiveIndex::Begin(std::string_view key, int64_t now_ms, int64_t& work) {
   const storage::Item* item = keyspace_.database(0).Find(keyspace_.Hash(key));
-  const bool fits = item != nullptr && indexes::Source::Fits(schema(), *item, now_ms);
+  bool fits = item != nullptr && indexes::Source::Fits(schema(), *item, now_ms);
+  storage::Result<storage::ItemPtr> copy;
+  if (fits && item->is_cold()) {
+    storage::ValueTier& tier = keyspace_.tier();
+    awaited_ = tier.Fetch(*item, storage::Urgency::kScan);
+    if (awaited_->has_arrived) copy = tier.Copy(*item, *std::exchange(awaited_, nullptr));
+    if (awaited_ || (!copy && !storage::IsDamage(copy.error()))) {
+      work = 0;
+      return false;
+    }
+    fits = copy.has_value();
+    if (fits) item = copy->get();
+  }
   if (fits && item->memory_bytes() >= kLargeDocumentBytes) large_key_ = key;
   work -= kLookupWork;
   return Run(now_ms, work, [&](indexes::MayAllocate may_allocate) -> std::optional<uint64_t> {
@@ -243,20 +257,26 @@ int64_t LiveIndex::Build(int64_t now_ms, int64_t work) {
   const auto visit = [&](const storage::Item& item) {
     ++scanned_;
     work -= kLookupWork / 3;
-    if (schema().Covers(item.key()) && indexes::Source::Fits(schema(), item, now_ms))
+    if (schema().Covers(item.key()) && indexes::Source::Fits(schema(), item, now_ms)) {
       scanned_keys_.emplace_back(item.key());
+      if (item.is_cold())
+        scanned_values_.push_back(keyspace_.tier().Fetch(item, storage::Urgency::kScan));
+    }
   };
   while (!is_built_ && Finish(now_ms, work, Pace::kQuery)) {
     if (!scanned_keys_.empty()) {
       if (!Begin(scanned_keys_.back(), now_ms, work)) break;
       scanned_keys_.pop_back();
     } else if (build_cursor_) {
-      const uint64_t next = keyspace_.database(0).Scan(*build_cursor_, kKeysPerScan, visit);
+      scanned_values_.clear();
+      const size_t count = keyspace_.has_cold_values() ? 4 * kKeysPerScan : kKeysPerScan;
+      const uint64_t next = keyspace_.database(0).Scan(*build_cursor_, count, visit);
       build_cursor_ = next != 0 ? std::optional(next) : std::nullopt;
       work -= kLookupWork;
     } else {
       is_built_ = true;
       scanned_keys_.shrink_to_fit();
+      scanned_values_ = {};
       EndDisplacing();
     }
     refused_since_ms_.reset();

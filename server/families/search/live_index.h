@@ -18,6 +18,7 @@
 #include "server/families/search/indexes/key_table.h"
 #include "server/families/search/parsed_catalog.h"
 #include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server::search {
 
@@ -120,7 +121,9 @@ class LiveIndex {
   std::shared_ptr<Backlog> backlog_;
 
   std::optional<uint64_t> build_cursor_ = 0;
-  std::vector<std::string> scanned_keys_;  // They are not in the table yet.
+  std::vector<std::string> scanned_keys_;             // They are not in the table yet.
+  std::vector<storage::ValueTicket> scanned_values_;  // The cold ones among them.
+  storage::ValueTicket awaited_;                      // That of the key that is next.
   size_t scanned_ = 0;
   bool is_built_ = false;
 

@@ -2,16 +2,19 @@
 
 #include <algorithm>
 #include <cassert>
+#include <deque>
 #include <utility>
 
 #include "base/field_codec.h"
 #include "server/call/call.h"
+#include "server/call/cold_values.h"
 #include "server/call/errors.h"
 #include "server/families/search/family.h"
 #include "server/families/search/indexes/source.h"
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
 #include "server/platform/acl/user.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server::search {
 namespace {
@@ -34,6 +37,7 @@ class StepRun {
   bool Admits(std::string_view key) const;
   int64_t CatchUp();
   void Describe();
+  const storage::Item& Warm(const storage::Item& item);
   queries::Result<void> Find(const queries::Query& query, int64_t work);
   queries::Result<bool> IsDocument(const storage::Item& item) const;
   queries::Result<void> FindWithoutIndex(int64_t work);
@@ -45,6 +49,8 @@ class StepRun {
   LiveIndex& index_;
   const acl::User* const user_;  // Null: it may use all keys.
   StepReply reply_;
+  std::deque<storage::ItemPtr> copies_;
+  std::string cold_error_;
 };
 
 bool StepRun::Admits(std::string_view key) const {
@@ -95,11 +101,25 @@ void StepRun::Describe() {
   reply_.status.last_failed_key = table.last_failed_key();
 }
 
+// A query must not displace hot values, so it reads copies. An empty document stands in for one
+// that is not at hand, and the result is discarded then. The last few copies stay valid.
+const storage::Item& StepRun::Warm(const storage::Item& item) {
+  constexpr size_t kCopiesMax = 4;
+  if (!item.is_cold()) return item;
+  storage::ValueTier& tier = call_.keyspace().tier();
+  storage::Result<storage::ItemPtr> copy;
+  if (cold_error_.empty() && !tier.Misses(item)) copy = tier.Copy(item);
+  if (!copy) cold_error_ = LoadError(copy.error());
+  if (!copy || !*copy) copy = indexes::EmptyDocument(item);
+  if (copies_.size() == kCopiesMax) copies_.pop_front();
+  return *copies_.emplace_back(std::move(*copy));
+}
+
 queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
   const auto find = [this](std::string_view key) -> const storage::Item& {
     const storage::Item* item = call_.db().Find(call_.Hash(key));
     assert(item != nullptr);  // The index is current.
-    return *item;
+    return Warm(*item);
   };
   const auto admits_key = [this](std::string_view key) { return Admits(key); };
   const base::FunctionRef<bool(std::string_view)> admits = admits_key;
@@ -149,7 +169,7 @@ queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
   const auto visit = [&](const storage::Item& item) {
     work -= kScannedKeyWork;
     if (!schema.Covers(item.key()) || !indexes::Source::Fits(schema, item, call_.now_ms)) return;
-    work -= static_cast<int64_t>(item.memory_bytes() / 4);
+    work -= static_cast<int64_t>(item.full_bytes() / 4);
     if (Admits(item.key())) items.push_back(&item);
   };
   uint64_t& cursor = reply_.next.position.next;
@@ -157,7 +177,7 @@ queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
     cursor = call_.db().Scan(cursor, 1, visit);
   } while (cursor != 0 && --work > 0);
   for (const storage::Item* item : items) {
-    const queries::Result<bool> is_document = IsDocument(*item);
+    const queries::Result<bool> is_document = IsDocument(Warm(*item));
     if (!is_document) return tl::unexpected(is_document.error());
     if (*is_document) reply_.hits.emplace_back().key = item->key();
   }
@@ -197,6 +217,8 @@ queries::Result<StepReply> StepRun::Run() {
   } else if (const queries::Result<void> found = Find(*query, work); !found) {
     return tl::unexpected(found.error());
   }
+  if (!cold_error_.empty()) return tl::unexpected(cold_error_);
+  if (call_.keyspace().tier().has_missed()) return tl::unexpected(std::string(kMissedValuesError));
   if (request_.task == Task::kDelete) DeleteHits();
   if (describes) Describe();
   return std::move(reply_);

@@ -6,6 +6,7 @@
 
 #include "server/commands/observing/info_selection.h"
 #include "server/observe/info/info_parts.h"
+#include "server/observe/info/info_tiering.h"
 #include "server/observe/info/shard_info.h"
 #include "server/shard/gather_reports.h"
 #include "server/shard/shard.h"
@@ -23,6 +24,7 @@ constexpr SectionRow kSections[] = {
     {"server", ServerSection},
     {"clients", ClientsSection},
     {"memory", MemorySection},
+    {"tiering", TieringSection},
     {"persistence", PersistenceSection},
     {"stats", StatsSection},
     {"replication", ReplicationSection},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "server/observe/info/info_tiering.h"
 #include "server/platform/io/process_memory.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
@@ -85,6 +86,7 @@ void AddMemoryMetrics(const ShardGroup& group, const Settings& settings, http::E
   out.Counter("memory_refusals_total", "Reservations that were refused.", reserved.refusals);
   out.Counter("defrag_moves_total", "Allocations that defragmentation has moved.",
               SumOverShards(group, &ShardMemory::defrag_hits, &Counter::total));
+  AddTieringMetrics(group, settings, out);
 }
 
 }  // namespace server

@@ -21,6 +21,7 @@ enum class Topic : uint8_t {
   kTracking,
   kMetrics,  // The misses, and the prefixes of report-prefixes with counts that never fall.
   kSpanning,
+  kDisk,  // Like kMisses, for the reads that miss memory and hit the disk.
 };
 
 // The sizes for which misses are estimated, relative to the present one.

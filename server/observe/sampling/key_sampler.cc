@@ -16,7 +16,7 @@ constexpr size_t kSampledKeysOfNode = 16'384;  // About a millisecond of work.
 constexpr size_t kSampledKeysMin = 2048;
 
 MissCurve::Value CurveValueOf(const storage::Item& item) {
-  return {.bytes = item.memory_bytes(), .deadline_ms = item.expire_at_ms()};
+  return {.bytes = item.full_bytes(), .deadline_ms = item.expire_at_ms()};
 }
 
 // Of a borrowed value, the reply has only the header (resp::Writer::Borrow).
@@ -240,7 +240,7 @@ void KeySampler::AddRecentPrefixes(KeyReport& report) {
   TopNames stored(2 * KeyReport::kRowsMax);
   const size_t taken =
       survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::Item& item, double weight) {
-        const double bytes = weight * static_cast<double>(item.memory_bytes());
+        const double bytes = weight * static_cast<double>(item.full_bytes());
         Tally& tally = stored.Add(0, prefixes_.PrefixOf(item.key()), bytes);
         tally.keys += weight;
         tally.bytes += bytes;
@@ -260,7 +260,7 @@ void KeySampler::AddConfiguredPrefixes(KeyReport& report, const KeySurvey::Total
   survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::Item& item, double weight) {
     Tally& tally = report.prefixes[prefixes_.TotalOf(item.key())];
     tally.keys += weight;
-    tally.bytes += weight * static_cast<double>(item.memory_bytes());
+    tally.bytes += weight * static_cast<double>(item.full_bytes());
   });
 }
 
@@ -271,11 +271,14 @@ KeyReport KeySampler::Report(Topic topic) {
   const KeySurvey::Totals totals = survey_.Measure();
   report.partitions = static_cast<double>(totals.partitions);
   report.keys = static_cast<double>(totals.keys - totals.hidden_keys);
-  if (topic == Topic::kMisses || topic == Topic::kMetrics) {
+  if (topic == Topic::kMisses || topic == Topic::kMetrics || topic == Topic::kDisk) {
     curve_.AddLookups(std::exchange(hits_, 0), std::exchange(misses_, 0));
     curve_.SetHeldBytes(totals.item_bytes);
-    report.misses = curve_.Estimate();
-    report.misses.bytes = static_cast<double>(totals.memory_bytes);
+    const bool is_disk = topic == Topic::kDisk;
+    report.misses = is_disk ? curve_.EstimateDiskHits(totals.item_bytes - totals.cold_bytes)
+                            : curve_.Estimate();
+    report.misses.bytes =
+        static_cast<double>(totals.memory_bytes - (is_disk ? totals.cold_bytes : 0));
   }
   if (topic == Topic::kMetrics) {
     AddConfiguredPrefixes(report, totals);

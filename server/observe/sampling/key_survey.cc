@@ -26,12 +26,14 @@ KeySurvey::Totals KeySurvey::Measure() const {
   Totals totals;
   keyspaces_([&totals](const storage::Keyspace& keyspace) {
     ++totals.partitions;
-    totals.memory_bytes += keyspace.memory_bytes();
+    totals.memory_bytes += keyspace.full_bytes();
+    totals.cold_bytes += keyspace.tally().cold_bytes;
     for (const int index : keyspace.databases_in_use()) {
       totals.keys += keyspace.database(index).size();
       totals.hidden_keys +=
           keyspace.database(index).size() - keyspace.database(index).Visible().keys;
-      totals.item_bytes += keyspace.database(index).item_bytes();
+      totals.item_bytes +=
+          keyspace.database(index).item_bytes() + keyspace.database(index).cold_bytes();
     }
   });
   return totals;
@@ -88,7 +90,7 @@ void KeySurvey::Walk(size_t count) {
 }
 
 void KeySurvey::Offer(const storage::Keyspace& keyspace, int database, const storage::Item& item) {
-  const size_t bytes = item.memory_bytes();
+  const size_t bytes = item.full_bytes();
   if (bytes <= candidate_bytes_min_) return;
   const uint64_t hash = keyspace.Hash(item.key()).hash;
   const auto known = std::ranges::find_if(candidates_, [&](const Candidate& candidate) {
@@ -113,7 +115,7 @@ std::vector<Tally> KeySurvey::Largest(int64_t now_ms) {
       if (candidate.hash_seed != keyspace.hash_seed()) continue;
       const storage::Item* item = FindByHash(keyspace, candidate.tally, candidate.hash);
       if (item != nullptr && IsVisible(*item, now_ms) && !keyspace.IsForeign(item->key()))
-        candidate.tally.rank = static_cast<double>(item->memory_bytes());
+        candidate.tally.rank = static_cast<double>(item->full_bytes());
     }
   });
   std::erase_if(candidates_, [](const Candidate& each) { return each.tally.rank == 0; });

@@ -24,7 +24,8 @@ class KeySurvey {
     size_t keys = 0;
     size_t hidden_keys = 0;  // They are among `keys`.
     size_t item_bytes = 0;
-    size_t memory_bytes = 0;  // Including the tables.
+    size_t memory_bytes = 0;  // Including the tables, and like the above the cold values.
+    size_t cold_bytes = 0;
   };
   // `weight` is the number of keys that the item stands for.
   using ItemVisitor = base::FunctionRef<void(const storage::Item& item, double weight)>;

@@ -219,4 +219,19 @@ MissEstimate MissCurve::Estimate() const {
   return estimate;
 }
 
+MissEstimate MissCurve::EstimateDiskHits(size_t warm_bytes) const {
+  MissEstimate estimate{.lookups = counts_.lookups, .sampled = counts_.sampled};
+  const double hits = counts_.lookups - counts_.misses;
+  const auto at = [&](double bytes) {
+    return bytes >= held_bytes_
+               ? 0
+               : std::clamp(ReusesBelow(bytes) - ReusesBelow(held_bytes_), 0.0, hits);
+  };
+  const auto warm = static_cast<double>(warm_bytes);
+  estimate.misses = at(warm);
+  for (size_t i = 0; i < kSizeFactors.size(); ++i)
+    estimate.misses_at[i] = at(kSizeFactors[i] * warm);
+  return estimate;
+}
+
 }  // namespace server

@@ -49,6 +49,8 @@ class MissCurve {
   void PassTime(int64_t elapsed_ms);
   void ResetCounts() { counts_ = {}; }
   MissEstimate Estimate() const;  // Without `bytes`.
+  // The hits that go to disk under LRU, if memory holds a multiple of these bytes.
+  MissEstimate EstimateDiskHits(size_t warm_bytes) const;
 
  private:
   // A sampled read or write costs some 50 ns.

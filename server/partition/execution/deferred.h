@@ -7,14 +7,28 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "server/call/key_wait.h"
 #include "server/partition/execution/outcome.h"
 #include "server/partition/execution/partition.h"
+#include "storage/tier/value_reads.h"
 
 namespace server {
 
 struct PartitionCall;
+
+// The values on disk that a command waits for; see AwaitedValues.
+struct ColdValues {
+  bool have_arrived() const {
+    return std::ranges::all_of(tickets, [](const auto& ticket) { return ticket->has_arrived; });
+  }
+
+  std::vector<std::shared_ptr<const storage::ValueRead>> tickets;
+  bool is_postponed = false;  // Other commands hold too many.
+  bool is_refused = false;    // They do not fit into memory.
+  int runs = 0;               // It has missed values this often.
+};
 
 struct Deferred {
   const Command* command = nullptr;  // For admission.
@@ -27,6 +41,8 @@ struct Deferred {
   uint64_t deadline_ms = 0;  // Slow clock; set when it begins to wait.
   // Set if the command can be forwarded to another node; see Forwarder.
   std::shared_ptr<const PartitionCall> call;
+  std::shared_ptr<const PartitionCall> local_call;  // What `run` runs, if that is a call.
+  ColdValues cold;
   // When the search for a remote leader ends, by the slow clock. 0: it has not begun.
   uint64_t forward_deadline_ms = 0;
   std::shared_ptr<KeyWait> wait;  // Set for a local client's blocking command.

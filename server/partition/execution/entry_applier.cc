@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "resp/split_args.h"
+#include "server/call/cold_values.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/partition/execution/borrowed_arguments.h"
@@ -14,6 +15,7 @@
 #include "server/partition/execution/ledger.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server {
 namespace {
@@ -149,6 +151,14 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   }
   assert(command != nullptr && command->handler != nullptr && "unknown effect in the log");
   assert(database < storage::kDatabases);
+  if (state_.keyspace().has_cold_values()) [[unlikely]] {
+    const storage::Status loaded =
+        ValueLoader().Load(state_.keyspace(), {*command, effect, database});
+    // Without peers, the key just stays damaged.
+    const bool is_alone = state_.IsLeader() && state_.core().configuration().voters.size() == 1;
+    if (!loaded && is_alone && HasOneKey(*command) && storage::IsDamage(loaded.error())) return;
+    if (!loaded) return owner_.OnValueLost(loaded.error().what);
+  }
   reply_.clear();
   resp::Writer writer(reply_, 2);
   Call call(effect, writer, environment_,
@@ -157,6 +167,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   storage::CountChanges(state_.keyspace(), 1);
   if (writer.FailureAt(0).empty()) [[likely]]
     return;
+  if (state_.keyspace().tier().has_failed()) return owner_.OnValueLost(reply_);
   if (lack_.bytes == 0) return owner_.OnEffectFailed(std::string(command->name) + ": " + reply_);
   if (HasOneKey(*command))
     NoteLargeKey(lack_.keys, database, effect[static_cast<size_t>(command->keys.first)],

@@ -36,6 +36,8 @@ inline constexpr std::string_view kSlotsMovedError =
     "TRYAGAIN The command was not executed: slots have moved, and this node does not know where";
 inline constexpr std::string_view kLockedError =
     "TRYAGAIN The command was not executed: another transaction holds its keys";
+inline constexpr std::string_view kSlowDiskError =
+    "TRYAGAIN The command was not executed: its values have not come from the disk in time";
 inline constexpr std::string_view kAttemptsFailedError =
     "TRYAGAIN The command was not executed: its locks were lost again and again";
 inline constexpr std::string_view kNoMemoryForTransactionError =

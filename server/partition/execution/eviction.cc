@@ -33,7 +33,7 @@ bool Eviction::CutSome() {
   constexpr int kKeysMax = 64;
   if (state_.paused() || !state_.CanPropose()) return false;
   for (int i = 0; i < kKeysMax && allowance_.cut != 0; ++i) {
-    const uint64_t before = state_.keyspace().memory_bytes();
+    const uint64_t before = state_.keyspace().charged_bytes();
     // A cut of less than a key is rounded at random, or every partition would give up a whole one.
     const uint64_t key_bytes = before / std::max<size_t>(state_.keyspace().size(), 1);
     const bool is_rounded_off =
@@ -42,7 +42,7 @@ bool Eviction::CutSome() {
     const Outcome outcome = is_rounded_off ? Outcome::kNoKey : EvictOne();
     if (outcome == Outcome::kNoKey) allowance_.cut = 0;
     if (outcome != Outcome::kEvicted) return false;
-    const uint64_t freed = before - std::min(before, state_.keyspace().memory_bytes());
+    const uint64_t freed = before - std::min(before, state_.keyspace().charged_bytes());
     allowance_.cut -= std::min(allowance_.cut, freed);
     allowance_.bytes_max -= std::min(allowance_.bytes_max, freed);
   }
@@ -62,7 +62,10 @@ storage::MemoryLayers Eviction::Survey() {
 
 Eviction::Outcome Eviction::EvictOne() {
   storage::Keyspace& keyspace = state_.keyspace();
-  const auto next = [&] { return evictor_.Next(keyspace, policy_, state_.random_state()); };
+  storage::EvictionPolicy policy = policy_;
+  policy.spares_placed = keyspace.is_charged_for_unplaced();
+  if (policy.spares_placed) policy.samples = std::max<size_t>(policy.samples, 64);
+  const auto next = [&] { return evictor_.Next(keyspace, policy, state_.random_state()); };
   auto victim = next();
   constexpr int kForeignKeysMax = 32;
   for (int skipped = 0; victim && keyspace.IsForeign(victim->key.key); victim = next()) {
@@ -75,11 +78,11 @@ Eviction::Outcome Eviction::EvictOne() {
   if (state_.locked().Covers(victim->key.key)) return Outcome::kLocked;
   const std::string_view effect[] = {"del", victim->key.key};
   entry_.Add(victim->database, effect);
-  const auto before = static_cast<int64_t>(keyspace.memory_bytes());
+  const auto before = static_cast<int64_t>(keyspace.charged_bytes());
   storage::Database& database = keyspace.database(victim->database);
   if (storage::KeyIndex* index = database.key_index()) index->BeforeEviction(victim->key.key);
   database.Delete(victim->key);
-  survey_credit_bytes_ -= before - static_cast<int64_t>(keyspace.memory_bytes());
+  survey_credit_bytes_ -= before - static_cast<int64_t>(keyspace.charged_bytes());
   if (victim->hidden) return Outcome::kEvicted;  // Clients already know that the key is gone.
   if (victim->expired) {
     notifier_.OnKeyEvent(KeyEvent::kExpired, "expired", victim->database, victim->key.key);

@@ -49,7 +49,7 @@ class Eviction {
   void set_exhausted(bool exhausted) { exhausted_ = exhausted; }
   bool exhausted() const { return exhausted_; }
 
-  bool over_memory() const { return state_.keyspace().memory_bytes() > allowance_.bytes_max; }
+  bool over_memory() const { return state_.keyspace().charged_bytes() > allowance_.bytes_max; }
   // Call it on a leader that is over its limit. Returns false if no room can be made.
   bool EvictSome();
   // Evicts a few keys towards the cut, and lowers the limit by as much. False if it cannot.

@@ -13,6 +13,7 @@
 #include "server/partition/execution/savepoint.h"
 #include "server/partition/execution/split_move.h"
 #include "storage/keyspace/change_count.h"
+#include "storage/keyspace/value_tier.h"
 #include "storage/types/list.h"
 
 namespace server {
@@ -134,6 +135,43 @@ bool MayPreserve(const Request& request, const storage::Keyspace& keyspace,
   return fits ? "" : commands::kNoMemoryForCommand;
 }
 
+storage::Status Execution::LoadValue(ValueLoader& loader, int database, std::string_view key) {
+  storage::Keyspace& keyspace = state_.keyspace();
+  const storage::HashedKey hashed = keyspace.Hash(key);
+  storage::Item* item = keyspace.database(database).Find(hashed);
+  storage::Status status =
+      item != nullptr ? loader.Load(keyspace, database, *item) : storage::Status();
+  const storage::EvictionPolicy& policy = eviction_.policy();
+  if (status || !storage::IsDamage(status.error()) || !state_.CanPropose() ||
+      state_.follows_master() || policy.order == storage::EvictionPolicy::Order::kNone ||
+      (policy.only_expiring && !item->expires()))
+    return status;
+  const std::string_view effect[] = {"del", key};
+  entry_.Add(database, effect);
+  keyspace.database(database).Delete(hashed);
+  notifier_.OnKeyEvent(KeyEvent::kEvicted, "evicted", database, key);
+  return {};
+}
+
+// Returns false if it has replied with an error.
+[[gnu::noinline]] bool Execution::LoadValues(const Request& request, resp::Writer& reply) {
+  storage::ValueTier& tier = state_.keyspace().tier();
+  if (running_ == nullptr)
+    loader_ = ValueLoader(request.is_decided ? nullptr : environment_.memory);
+  if (IsScript(*request.command)) return true;  // Its commands load what they need.
+  storage::Status status;
+  ForEachColdValue(state_.keyspace(),
+                   {*request.command, request.args, request.database, nullptr, state_.expiry_ms()},
+                   [&](storage::Item& item) {
+                     const bool is_missed = savepoint_ != nullptr && tier.Misses(item);
+                     if (status && !is_missed)
+                       status = LoadValue(loader_, request.database, std::string(item.key()));
+                   });
+  if (status && !tier.has_missed()) return true;
+  reply.Error(status ? kMissedValuesError : LoadError(status.error()));
+  return false;
+}
+
 Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   const Flags flags = request.command->flags;
   if ((flags & kWrite) != 0) {
@@ -150,6 +188,8 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
       if (environment_.tap != nullptr) environment_.tap->OnLargeWrite();
     }
   }
+  if (!request.has_values && state_.keyspace().has_cold_values() && !LoadValues(request, reply))
+    return {};
   running_ = &request;
   ++counts_.commands;
   wrote_ = false;
@@ -189,6 +229,9 @@ void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply,
 }
 
 void Execution::ApplyEffect(const Request& effect) {
+  // Without its value the effect is not logged either, so the replicas stay equal.
+  if (!ValueLoader().Load(state_.keyspace(), {*effect.command, effect.args, effect.database}))
+    return;
   const Call::Environment applying{.applying = true, .thresholds = &state_.thresholds()};
   const uint16_t event_classes = notifier_.event_classes();
   notifier_.set_event_classes(0);
@@ -205,10 +248,11 @@ void Execution::ApplyEffect(const Request& effect) {
   notifier_.set_event_classes(event_classes);
 }
 
-// A script with a savepoint may name any key, and MayRun decides.
+// A script that may span may name any key, and MayRun decides.
 void Execution::set_savepoint(Savepoint* savepoint) {
   savepoint_ = savepoint;
-  scopes_[1] = savepoint != nullptr ? KeyScope::kAll : KeyScopeOf(state_, true);
+  scopes_[1] =
+      savepoint != nullptr && savepoint->may_span() ? KeyScope::kAll : KeyScopeOf(state_, true);
 }
 
 bool Execution::ExpireIfDue(int database, std::string_view key) {
@@ -257,6 +301,7 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   request.database = database;
   request.first_key.reset();
   request.block = nullptr;
+  if (state_.keyspace().has_cold_values() && !LoadValues(request, reply)) return;
   const Request* outer = std::exchange(running_, &request);
   const size_t begin = reply.out().size();
   const uint64_t began = ReadTicks();

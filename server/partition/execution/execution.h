@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/call/cold_values.h"
 #include "server/partition/execution/admission_control.h"
 #include "server/partition/execution/command_services.h"
 #include "server/partition/execution/gates.h"
@@ -35,6 +36,8 @@ class Execution final : private CommandRunner, private EffectLog {
   void ApplyEffect(const Request& effect);
   // Deletes the key if it has expired. Returns false if it is live or was already absent.
   bool ExpireIfDue(int database, std::string_view key);
+  // In a cache, a damaged value is deleted instead, and that counts as a success.
+  storage::Status LoadValue(ValueLoader& loader, int database, std::string_view key);
 
   // `tap` must outlive this. It sees the commands that run here, and their changes.
   void set_tap(KeyTap& tap) { environment_.tap = &tap; }
@@ -94,6 +97,7 @@ class Execution final : private CommandRunner, private EffectLog {
 
   Call::Context ContextFor(const Request& request, Flags flags);
   std::string_view WhyNotStored(const Request& request, size_t bytes) const;
+  bool LoadValues(const Request& request, resp::Writer& reply);
   void RunSampled(const Request& request, Call& call);
   void AfterHandler(Flags flags);
 
@@ -113,6 +117,7 @@ class Execution final : private CommandRunner, private EffectLog {
   std::optional<WriteMeter> script_writes_;  // From the running script's first write or message.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
+  ValueLoader loader_;  // Of the running command and those that it nests.
   Counts counts_;
 };
 

@@ -24,6 +24,7 @@ constexpr UsualError kUsualErrors[] = {
     {Outcome::Status::kNotExecuted, kNotExecutedError},
     {Outcome::Status::kNotExecuted, kAttemptsFailedError},
     {Outcome::Status::kLocked, kLockedError},
+    {Outcome::Status::kLocked, kSlowDiskError},
     {Outcome::Status::kUnsupported, kUnknownCallError},
     {Outcome::Status::kRoleChanged, kUnblockedError},
     {Outcome::Status::kUnblocked, kClientUnblockedError},

@@ -31,7 +31,7 @@ struct Outcome {
     kNotExecuted,  // leadership moved before it committed;
     kLocked,       // a transaction held its keys for too long;
     kUnsupported,  // the leader runs an older version;
-    kSpans,        // it is a script that needs other partitions. There is no reply;
+    kSpans,        // it is a script that needs other partitions or values on disk. No reply;
 
     kMisrouted,  // the slots of its partition have changed; see next_map.h.
     // It has blocked,

@@ -40,6 +40,8 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   digests_.DropTask();
   loaded->set_access_clock(keyspace().access_clock());
   loaded->access().set_density(keyspace().access().density());
+  loaded->set_rates(keyspace().rates());
+  loaded->set_value_reader(keyspace().value_reader());
   state_.SwapKeyspace(loaded);
   keyspace().set_observer(this);
   slots_.OnKeyspaceReplaced();

@@ -15,6 +15,7 @@
 #include "server/partition/execution/replica_count.h"
 #include "server/partition/execution/savepoint.h"
 #include "server/partition/execution/write_meter.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server {
 namespace {
@@ -61,7 +62,9 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const bool waits = block != nullptr && !block->keys.empty();
   CommandServices& services = partition.services();
   const bool is_nested = call.transaction && !call.pipeline;
-  if (!waits) services.OnRan(request, ticks, is_nested);
+  const bool runs_again =
+      partition.keyspace().has_cold_values() && partition.keyspace().tier().has_missed();
+  if (!waits && !runs_again) services.OnRan(request, ticks, is_nested);
   writer.BeginReply(nullptr);  // The session may write the next reply of a transaction.
   if (is_nested) partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
   return gate;
@@ -129,7 +132,8 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   for (size_t i = 0; i < call.steps.size(); ++i) {
     const PartitionCall::Step& step = call.steps[i];
     if (step.command == &commands::kWatchKey) continue;
-    if (call.may_span && partition.execution().savepoint()->abandoned()) break;
+    const Savepoint* savepoint = partition.execution().savepoint();
+    if (savepoint != nullptr && savepoint->abandoned()) break;
     if (call.session && call.session->Take(i, step.args, writer)) continue;
     if (step.command == nullptr) {
       out += step.reply;
@@ -163,9 +167,9 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   return {};
 }
 
-// Returns nullopt if the call has to run across partitions.
+// Returns nullopt if the call has to run across partitions, or has missed values.
 std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, Outcome& outcome) {
-  Savepoint savepoint(partition);
+  Savepoint savepoint(partition, call.may_span);
   const Gate gate = RunDirectly(call, partition, outcome.reply, /*block=*/nullptr);
   if (savepoint.abandoned()) {
     savepoint.Undo();
@@ -220,9 +224,15 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
 Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
               BlockRequest* block) {
   if (call.pipeline) return RunPipeline(call, partition, outcome);
-  const std::optional<Gate> gate = call.may_span
-                                       ? RunUndoably(call, partition, outcome)
-                                       : RunDirectly(call, partition, outcome.reply, block);
+  const storage::ValueTier& tier = partition.keyspace().tier();
+  const bool is_undoable =
+      call.may_span || (tier.expects_misses() && (call.transaction || call.has_script()));
+  const std::optional<Gate> gate = is_undoable ? RunUndoably(call, partition, outcome)
+                                               : RunDirectly(call, partition, outcome.reply, block);
+  if (tier.has_missed()) {
+    outcome = {.status = Outcome::Status::kSpans};
+    return {};
+  }
   if (!gate) return {};
   for (const PartitionCall::Step& step : call.steps) {
     if (call.transaction && step.command == &commands::kWatchKey)

@@ -19,6 +19,8 @@ class PartitionOwner {
   virtual void OnGatesFailed(raft::Index above, GateFailure failure) = 0;
   // An effect from the log returned an error, so this replica has diverged from its leader.
   virtual void OnEffectFailed(const std::string& /*reply*/) {}
+  // An effect was skipped, because its value cannot be read. The keyspace is useless now.
+  virtual void OnValueLost(const std::string& why) { OnEffectFailed(why); }
   // Delivers committed notifications in order.
   virtual void OnNotifications(const std::vector<KeyNotification>& /*notifications*/) {}
 };

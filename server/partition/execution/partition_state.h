@@ -69,6 +69,8 @@ class PartitionState {
   void set_follows_master(bool follows) { follows_master_ = follows; }
   bool follows_master() const { return follows_master_; }
   bool expires_keys() const { return !paused_ && !follows_master_; }
+  // The time by which reads delete expired keys, or 0 if they only hide them.
+  int64_t expiry_ms() const { return expires_keys() && CanPropose() ? wall_ms() : 0; }
   // No command runs from this monotonic time on; see cluster/healing/node_lease.h.
   void set_node_lease_end_ms(uint64_t end_ms) { node_lease_end_ms_ = end_ms; }
   uint64_t node_lease_end_ms() const { return node_lease_end_ms_; }

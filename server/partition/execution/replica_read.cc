@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/call/cold_values.h"
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
 
@@ -22,6 +23,7 @@ const storage::Item* ItemAt(const Partition& partition, const Request& request, 
 // Each replica has its own hash seed, but clients expect HKEYS and HVALS to agree in their order.
 // Only the leader knows when a stream's consumers have last polled.
 bool DiffersOnReplicas(const storage::Item& item) {
+  if (item.is_cold()) return true;  // Its encoding is unknown.
   if (item.type() == storage::Type::kHash) return !item.hash().packed();
   if (item.type() == storage::Type::kSet) return !item.set().packed();
   return item.type() == storage::Type::kStream;
@@ -101,6 +103,8 @@ std::optional<ReadProof> ProveRead(Partition& partition, const Request& request,
 bool RepeatRead(Partition& partition, const Request& request, const ReadProof& proof,
                 resp::Writer& reply) {
   if (!MatchesProof(partition, request, proof) || !IsAlikeOnReplicas(partition, request))
+    return false;
+  if (HasColdValue(partition.keyspace(), {*request.command, request.args, request.database}))
     return false;
   if (request.command->Has(kWrite) && !IsFreshRead(partition, request, proof.wall_ms)) return false;
   PartitionState& state = partition.state();

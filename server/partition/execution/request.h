@@ -17,6 +17,7 @@ struct Request {
   std::string_view raw = {};  // The received bytes, if they were an array of bulk strings.
   int database = 0;
   bool is_decided = false;  // It is a part of a transaction that has committed elsewhere too.
+  bool has_values = false;  // The caller knows that it needs no cold value.
   std::optional<storage::HashedKey> first_key = {};
   BlockRequest* block = nullptr;  // Set if the command may block, and filled if it does.
   Caller caller = {};

@@ -5,11 +5,13 @@
 #include "server/call/key_positions.h"
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/partition.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server {
 
-Savepoint::Savepoint(Partition& partition)
+Savepoint::Savepoint(Partition& partition, bool may_span)
     : partition_(partition),
+      may_span_(may_span),
       entry_bytes_(partition.entry().bytes()),
       notifications_(partition.notifier().size()),
       counts_(partition.state().key_counts()),
@@ -23,13 +25,18 @@ void Savepoint::OnWatchedChange(int database, std::string_view key) {
 }
 
 bool Savepoint::MayRun(const Command& command, std::span<const std::string_view> args) {
-  if (abandoned_ || command.Has(kPubSub)) return !abandoned_;
+  if (abandoned()) return false;
+  if (!may_span_ || command.Has(kPubSub)) return true;
   abandoned_ = UsesUnnamedKeys(command, args);
   (void)ForEachKey(command, args, [&](std::string_view key) {
     abandoned_ =
         abandoned_ || !IsHere(key) || partition_.locked().Conflicts(key, command.Has(kWrite));
   });
   return !abandoned_;
+}
+
+bool Savepoint::abandoned() const {
+  return abandoned_ || partition_.keyspace().tier().has_missed();
 }
 
 bool Savepoint::IsHere(std::string_view key) {

@@ -1,5 +1,6 @@
 // Undoes a script that began in one partition and then needs a key that is elsewhere or locked. The
-// client's node then runs it as a transaction across partitions.
+// client's node then runs it as a transaction across partitions. It also undoes a script that meets
+// a value on disk, which runs again once that has arrived.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +23,7 @@ class Partition;
 class Savepoint {
  public:
   // Covers the partition's commands until Keep or Undo.
-  explicit Savepoint(Partition& partition);
+  explicit Savepoint(Partition& partition, bool may_span = true);
 
   // WATCH, subscribers and the statistics learn only of what is kept.
   void OnWatchedChange(int database, std::string_view key);
@@ -31,7 +32,8 @@ class Savepoint {
 
   // Whether a script's command may run here. If not, the call is abandoned.
   bool MayRun(const Command& command, std::span<const std::string_view> args);
-  bool abandoned() const { return abandoned_; }
+  bool abandoned() const;
+  bool may_span() const { return may_span_; }
 
   void Keep();
   void Undo();
@@ -42,6 +44,7 @@ class Savepoint {
   void End();
 
   Partition& partition_;
+  const bool may_span_;
   const size_t entry_bytes_;
   const size_t notifications_;
   const KeyCounts counts_;

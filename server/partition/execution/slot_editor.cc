@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "server/call/cold_values.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/value_codec.h"
@@ -166,6 +167,7 @@ bool SlotEditor::RunEffect(const KeyChange& change) {
   const Command* row = effect.row();
   if (row == nullptr) return false;
   const std::vector<std::string_view> args = effect.views();
+  if (!ValueLoader().Load(state_.keyspace(), {*row, args, change.database})) return false;
   const Call::Environment environment{.applying = true, .thresholds = &state_.thresholds()};
   std::string reply;
   resp::Writer writer(reply, 2);

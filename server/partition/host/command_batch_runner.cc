@@ -173,7 +173,9 @@ BatchResult::Status CommandBatchRunner::Admit(const Parsed& next, const Client& 
       header_.sender.remote() &&
       AreRepliesCongested(partition.gates().held_reply_bytes(), partition.options().memory);
   const bool must_wait =
-      next.host->deferred().MayDelay(*next.command, next.parsed.args, client.caller.client);
+      next.host->deferred().MayDelay({*next.command, next.parsed.args, next.item.database,
+                                      next.first_key ? &*next.first_key : nullptr},
+                                     client.caller.client);
   const bool is_misrouted = next.item.slot_epoch != partition.state().slot_record().epoch;
   if (is_congested || must_wait || is_misrouted) return Fate::kDeclined;
   const bool is_fresh = IsFreshRead(partition, request_, partition.state().wall_ms());
@@ -190,6 +192,7 @@ inline void CommandBatchRunner::SetRequest(const Parsed& next, const Client& cli
   request_.raw = next.item.raw;
   request_.database = next.item.database;
   request_.first_key = next.first_key;
+  request_.has_values = true;  // Admit sees to that.
   if (std::exchange(request_client_, client.number) != client.number)
     request_.caller = client.caller;
 }
@@ -224,6 +227,17 @@ bool CommandBatchRunner::ReplaceByProof(Partition& partition, ReplicaUse use, si
   return true;
 }
 
+// The sender will repeat these commands, so their values can be read together meanwhile.
+void CommandBatchRunner::Anticipate(const Parsed& next) {
+  const int database = next.item.database;
+  ForEachColdValue(
+      next.host->keyspace(),
+      {*next.command, next.parsed.args, database, nullptr, next.host->state().expiry_ms()},
+      [&](const storage::Item& item) {
+        next.host->tier().Anticipate(database, item, storage::Urgency::kCommand);
+      });
+}
+
 void CommandBatchRunner::RunOne(const Parsed& next) {
   Client& client = clients_[next.client];
   const BatchService& service = client.service;
@@ -233,6 +247,7 @@ void CommandBatchRunner::RunOne(const Parsed& next) {
   client.fate = Admit(next, client, refusal);
   BatchResult result{next.item.index, client.fate};
   const size_t offset = BeginBatchResult(results_);
+  if (client.fate == Fate::kDeclined && next.command != nullptr) Anticipate(next);
   if (client.fate != Fate::kRan) return EndBatchResult(result, offset, results_);
 
   PartitionHost& host = *next.host;

@@ -73,6 +73,7 @@ class CommandBatchRunner {
   size_t ParseSome(base::Reader& in);
   bool PassOn(const BatchCommand& item);
   void Prepare(Parsed& next);
+  static void Anticipate(const Parsed& next);
   void RunOne(const Parsed& next);
   void SetRequest(const Parsed& next, const Client& client);
   void Repeat(const Parsed& next, const Client& client);

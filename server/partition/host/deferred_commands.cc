@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/call/errors.h"
 #include "server/call/lease_read.h"
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/errors.h"
@@ -12,6 +13,7 @@
 #include "server/partition/execution/replica_read.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
 #include "server/partition/replica/memory_shortage.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server {
 namespace {
@@ -64,9 +66,11 @@ DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, Gat
       election_wait_ms_(options.election_wait_ms),
       blocked_(partition, replies),
       participant_(partition),
-      lock_queue_(participant_.locks(), {.hash_seed = options.partition.random_seed,
-                                         .waiters_max = waiting_commands_max_,
-                                         .bytes_max = waiting_bytes_max_}) {}
+      lock_queue_(participant_.locks(),
+                  {.hash_seed = options.partition.random_seed,
+                   .waiters_max = waiting_commands_max_,
+                   .bytes_max = waiting_bytes_max_,
+                   .has_values = std::bind_front(&AwaitedValues::AreAtHand, &values_)}) {}
 
 // A leader whose address is unknown counts as no leader.
 Admission DeferredCommands::Admit(const Deferred& command) {
@@ -109,6 +113,7 @@ void DeferredCommands::Submit(Deferred command) {
 void DeferredCommands::Run(Deferred command, bool has_waited) {
   status_.RequestFlush();
   const Admission admission = Admit(command);
+  if (admission != Admission::kYes) command.cold = {};  // It may go to another thread.
   switch (admission) {
     case Admission::kYes:
       break;
@@ -129,21 +134,38 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
     return command.answer(Outcome::Misrouted());
   if (!has_waited && lock_queue_.Delay(command, partition_.state().slow_ms())) return;
+  if (command.cold.is_refused)
+    return command.answer(Outcome::Refused(commands::kNoMemoryForCommand));
   // DEBUG OBJECT in a transaction nests this call. Blocked clients are served after the
   // transaction.
   const bool is_nested = std::exchange(running_, true);
   const bool may_block =
       command.call && !command.call->transaction && (command.command->flags & kBlocking) != 0;
   if (may_block) {
+    const ColdValues held = std::exchange(command.cold, {});
     blocked_.Run(std::move(command));
   } else {
-    Outcome outcome;
-    const Gate gate = command.run ? command.run(partition_, outcome.reply)
-                                  : server::Run(*command.call, partition_, outcome);
-    replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+    RunAtOnce(std::move(command), has_waited);
   }
   running_ = is_nested;
   if (!is_nested) ServeBlocked();
+}
+
+void DeferredCommands::RunAtOnce(Deferred command, bool has_waited) {
+  const bool may_miss = partition_.execution().running() == nullptr && values_.MayMiss(command);
+  if (may_miss) partition_.keyspace().tier().ExpectMisses();
+  Outcome outcome;
+  const Gate gate = command.run ? command.run(partition_, outcome.reply)
+                                : server::Run(*command.call, partition_, outcome);
+  if (may_miss) {
+    std::vector<storage::ValueTicket> missed = partition_.keyspace().tier().TakeMissed();
+    if (!missed.empty() && outcome.status == Outcome::Status::kSpans) {
+      command.cold.tickets.insert(command.cold.tickets.end(), missed.begin(), missed.end());
+      ++command.cold.runs;
+      return lock_queue_.Repeat(std::move(command), has_waited, partition_.state().slow_ms());
+    }
+  }
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
 }
 
 void DeferredCommands::RunStep(Deferred command, bool has_waited) {
@@ -161,11 +183,20 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   if (may_wait && lock_queue_.Delay(command, *request, partition_.state().slow_ms())) return;
   if (kind == Kind::kLockAndPrepare && !lock_queue_.IsFreeFor(*request))
     return command.answer(Outcome::Replied(EncodeStepReply({StepReply::Status::kAborted})));
+  const bool runs_work = kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish;
+  if (runs_work && !has_waited && lock_queue_.DelayForValues(command, partition_.state().slow_ms()))
+    return;
+  if (kind == Kind::kLock) {
+    if (std::string error = values_.Load(*request); !error.empty()) {
+      return command.answer(Outcome::Replied(
+          EncodeStepReply({.status = StepReply::Status::kFailed, .error = std::move(error)})));
+    }
+  }
 
   Outcome outcome;
   const Gate gate = participant_.Run(std::move(*request), *command.call, outcome.reply);
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
-  blocked_.OnUnlocked(kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish);
+  blocked_.OnUnlocked(runs_work);
   ServeBlocked();
 }
 

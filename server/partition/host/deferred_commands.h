@@ -1,13 +1,15 @@
 // Runs a partition's deferred commands in arrival order, and queues them while it has no reachable
-// leader or their keys are locked.
+// leader, their keys are locked, or their values are on disk.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <vector>
 
+#include "server/call/cold_values.h"
 #include "server/partition/execution/deferred.h"
 #include "server/partition/execution/partition.h"
+#include "server/partition/host/awaited_values.h"
 #include "server/partition/host/blocked_calls.h"
 #include "server/partition/host/gated_replies.h"
 #include "server/partition/replica/host_options.h"
@@ -34,13 +36,15 @@ class DeferredCommands {
            blocked_.WantsTick(monotonic_ms);
   }
   // False if the command may bypass Submit.
-  bool MayDelay(const Command& command, std::span<const std::string_view> args,
-                uint64_t client) const {
-    return MayDelayAny() && (has_waiting() || lock_queue_.MayDelay(command, args, client));
+  bool MayDelay(const KeyUse& use, uint64_t client) const {
+    if (partition_.keyspace().has_cold_values() && values_.MayAwait(use)) [[unlikely]]
+      return true;
+    return has_waiting() || (HasLocks() && lock_queue_.MayDelay(use.command, use.args, client));
   }
   bool MayDelayAny() const {
-    return has_waiting() || !lock_queue_.empty() || !partition_.locked().empty();
+    return has_waiting() || HasLocks() || partition_.keyspace().has_cold_values();
   }
+  void OnValuesArrived() { lock_queue_.OnValuesArrived(); }
   // Call it after a command that bypassed Submit, once its reply is complete.
   void AfterDirectCommand() {
     status_.RequestFlush();
@@ -68,8 +72,10 @@ class DeferredCommands {
   }
 
  private:
+  bool HasLocks() const { return !lock_queue_.empty() || !partition_.locked().empty(); }
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
+  void RunAtOnce(Deferred command, bool has_waited);
   void RunStep(Deferred command, bool has_waited);
   void RunChunk(Deferred command);
   discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }
@@ -85,6 +91,7 @@ class DeferredCommands {
   int64_t election_wait_ms_;
   BlockedCalls blocked_;
   Participant participant_;
+  AwaitedValues values_{status_, partition_, participant_};
   LockQueue lock_queue_;
   std::deque<Deferred> waiting_;
   size_t waiting_bytes_ = 0;

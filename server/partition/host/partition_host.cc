@@ -42,7 +42,10 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
       leader_watch_(status_, partition_.state()),
       replies_(status_, partition_),
       deferred_(status_, partition_, replies_, options),
-      driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_),
+      tier_(status_, partition_, snapshots_, environment.readers,
+            [this] { deferred_.OnValuesArrived(); }),
+      driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_,
+              tier_),
       slots_({status_, partition_, replies_, deferred_},
              {options.slot_slice_bytes, options.slot_slice_bytes / 8}) {}
 
@@ -153,6 +156,7 @@ void PartitionHost::Flush() {
     }
   }
   if (partition_.started()) driver_.TrimWindow();
+  tier_.Flush();
 }
 
 void PartitionHost::OnLogSafe(uint64_t sequence) {

@@ -14,6 +14,7 @@
 #include "server/partition/host/deferred_commands.h"
 #include "server/partition/host/gated_replies.h"
 #include "server/partition/host/raft_driver.h"
+#include "server/partition/host/replica_tier.h"
 #include "server/partition/host/slot_moves/slot_keeper.h"
 #include "server/partition/replica/checkpoint_loader.h"
 #include "server/partition/replica/checkpoint_schedule.h"
@@ -80,6 +81,7 @@ class PartitionHost final : private PartitionOwner {
   DeferredCommands& deferred() { return deferred_; }
   const DeferredCommands& deferred() const { return deferred_; }
   const SlotKeeper& slots() const { return slots_; }
+  ReplicaTier& tier() { return tier_; }
   GatedReplies& replies() { return replies_; }
   CheckpointLoader& loader() { return loader_; }
   MemoryShortage& shortage() const { return status_.shortage(); }
@@ -120,6 +122,9 @@ class PartitionHost final : private PartitionOwner {
     replies_.OnGatesFailed(above, failure);
   }
   void OnEffectFailed(const std::string& reply) override;
+  void OnValueLost(const std::string& why) override {
+    status_.Lose("cannot apply a change: " + why);
+  }
   void OnNotifications(const std::vector<KeyNotification>& notifications) override {
     status_.owner().OnNotifications(*this, notifications);
   }
@@ -144,6 +149,7 @@ class PartitionHost final : private PartitionOwner {
   LeaderWatch leader_watch_;
   GatedReplies replies_;
   DeferredCommands deferred_;
+  ReplicaTier tier_;
   RaftDriver driver_;
   SlotKeeper slots_;
 };

@@ -18,14 +18,15 @@ constexpr uint64_t kApplyNsMax = 25'000'000;
 
 RaftDriver::RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver* saver,
                        LogRetention& retention, Snapshots& snapshots, ReplicaRecovery& recovery,
-                       DeferredCommands& deferred)
+                       DeferredCommands& deferred, ReplicaTier& tier)
     : status_(status),
       partition_(partition),
       saver_(saver),
       retention_(retention),
       snapshots_(snapshots),
       recovery_(recovery),
-      deferred_(deferred) {}
+      deferred_(deferred),
+      tier_(tier) {}
 
 void RaftDriver::Start(const raft::Replica::Restored& restored, raft::Transport& transport,
                        raft::LogStorage& log) {
@@ -117,19 +118,22 @@ bool RaftDriver::ShouldYield() {
 }
 
 bool RaftDriver::IsPaused() {
-  return status_.shortage().IsPaused() || (saver_ != nullptr && saver_->is_behind() &&
-                                           !state_.IsLeader() && !retention_.window_overdrawn());
+  // After a crash, the log may hold more values than memory does. A leader has to wait then too.
+  if (tier_.is_behind() && state_.IsLeader() && state_.executed() <= gates_.commit()) return true;
+  return status_.shortage().IsPaused() ||
+         (IsBehind() && !state_.IsLeader() && !retention_.window_overdrawn());
 }
 
 bool RaftDriver::HasRoomFor(const raft::Entry& entry) {
-  return status_.shortage().HasRoomFor(entry,
+  return tier_.HasValuesFor(entry) &&
+         status_.shortage().HasRoomFor(entry,
                                        !retention_.has_log() && retention_.window_overdrawn());
 }
 
 // Writers wait for a checkpoint as they would for a slow log, wherever they are connected.
 bool RaftDriver::HoldsReplies() const {
   constexpr uint64_t kHeldMsMax = 100;
-  return saver_ != nullptr && saver_->is_behind() && state_.replica().IsServing() &&
+  return IsBehind() && state_.replica().IsServing() &&
          state_.monotonic_ms() < opened_ms_ + kHeldMsMax;
 }
 

@@ -10,6 +10,7 @@
 #include "raft/replica.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/deferred_commands.h"
+#include "server/partition/host/replica_tier.h"
 #include "server/partition/replica/checkpoint_saver.h"
 #include "server/partition/replica/host_owner.h"
 #include "server/partition/replica/log_retention.h"
@@ -23,7 +24,7 @@ class RaftDriver final : public raft::StateMachine {
   // `saver` is null without a checkpoint store.
   RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver* saver,
              LogRetention& retention, Snapshots& snapshots, ReplicaRecovery& recovery,
-             DeferredCommands& deferred);
+             DeferredCommands& deferred, ReplicaTier& tier);
 
   // Joins the Raft group. The keyspace must be loaded up to `restored.executed`. `transport` and
   // `log` must outlive the partition.
@@ -56,6 +57,7 @@ class RaftDriver final : public raft::StateMachine {
   }
 
   void AnnounceRole();
+  bool IsBehind() const { return (saver_ != nullptr && saver_->is_behind()) || tier_.is_behind(); }
   bool HoldsReplies() const;
   void OpenGates(raft::Index commit);
 
@@ -71,6 +73,7 @@ class RaftDriver final : public raft::StateMachine {
   Snapshots& snapshots_;
   ReplicaRecovery& recovery_;
   DeferredCommands& deferred_;
+  ReplicaTier& tier_;
   raft::Index held_commit_ = 0;  // The gates have not learned it yet.
   uint64_t opened_ms_ = 0;
   uint64_t yield_at_ns_ = 0;  // 0 until this Flush has applied an entry.

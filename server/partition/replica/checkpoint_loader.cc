@@ -5,6 +5,7 @@
 
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/counted_reader.h"
+#include "storage/checkpoint/tiered_store.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
@@ -91,13 +92,16 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
                                         const storage::AccessClock& now, LoadTerms terms,
                                         Shared& shared) {
   if (storage::Failpoint("checkpoint.load")) return {.error = "failpoint checkpoint.load"};
-  auto reader = storage::NewCountedReader(store, id);
+  storage::ValueFiles files;  // The values in these stay on disk.
+  auto reader = store.tiered() ? store.tiered()->NewReader(id, files) : store.NewReader(id);
   if (!reader && reader.error().code == storage::Code::kNotFound) return {};
   if (!reader) return {.error = reader.error().what};
+  *reader = storage::CountRows(std::move(*reader), id);
   const storage::CheckpointInfo& info = (*reader)->info();
   shared.keys_to_load.store(info.keys);
   auto keyspace = std::make_unique<storage::Keyspace>(info.hash_seed);
   keyspace->set_access_clock(&now);
+  for (const auto& [number, file] : files) keyspace->tier().AddFile(file);
   keyspace->set_master_position(info.master_position);
   LoadedCheckpoint loaded{.keyspace = std::move(keyspace), .snapshot = info.snapshot};
   terms.drops_keys = terms.drops_keys && info.master_position.empty();

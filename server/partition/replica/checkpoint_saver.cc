@@ -7,12 +7,14 @@
 #include "server/partition/execution/memory_wait.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/node_limits.h"
+#include "storage/checkpoint/placing_writer.h"
 
 namespace server {
 namespace {
 
 // The limit keeps the worker busy and bounds memory.
 constexpr int kSlicesInFlightMax = 4;
+constexpr size_t kPlacementsAtOnce = 1024;
 constexpr size_t kHurriedSliceBytes = 512 << 10;
 // What a node's captures may preserve before they hurry, and before changes wait for them.
 constexpr size_t kHurriedBytes = 4 << 20;
@@ -25,6 +27,8 @@ struct CheckpointSaver::Running {
   std::unique_ptr<storage::Capture>
       capture;  // Owner's thread only; null once the keyspace is gone.
   std::unique_ptr<storage::CheckpointWriter> writer;  // The worker owns it during a step.
+  storage::PlacingWriter* placing = nullptr;          // The same, if the store is tiered.
+  std::vector<storage::Placement> placements;         // They have yet to be applied.
   storage::CheckpointInfo info;
   storage::Status
       status;  // First failure; written by the worker's steps, which run one after another.
@@ -37,6 +41,25 @@ struct CheckpointSaver::Running {
   bool finishing = false;
   bool aborted = false;
   uint64_t started_ns = base::ReadAwakeNs();
+
+  // The worker calls these.
+  storage::Status Open(storage::CheckpointStore& store, storage::PartitionId id,
+                       const storage::TierPlan& plan) {
+    using Kind = storage::CheckpointStore::Kind;
+    const Kind kind = full ? Kind::kFull : Kind::kIncremental;
+    const auto take = [this](auto opened) -> storage::Status {
+      if (!opened) return tl::unexpected(opened.error());
+      writer = std::move(*opened);
+      return {};
+    };
+    if (store.tiered() == nullptr) return take(store.NewWriter(id, kind));
+    auto opened = store.tiered()->NewWriter(id, kind, plan);
+    if (opened) placing = opened->get();
+    return take(std::move(opened));
+  }
+  std::vector<storage::Placement> TakePlacements() const {
+    return placing != nullptr ? placing->TakePlacements() : std::vector<storage::Placement>();
+  }
 };
 
 CheckpointSaver::CheckpointSaver(Partition& partition, storage::CheckpointStore& store,
@@ -63,19 +86,12 @@ bool CheckpointSaver::Start() {
   running_->info.master_position = state_.keyspace().master_position();
   running_->record_bytes = state_.keyspace().record_memory().to_encode;
   running_->full = full_next_ || damaged_;
-  running_->capture = storage::Capture::Begin(state_.keyspace(), running_->full);
-
-  executor_.Run(
-      [run = running_, &store = store_, id = state_.id()] {
-        using Kind = storage::CheckpointStore::Kind;
-        auto writer = store.NewWriter(id, run->full ? Kind::kFull : Kind::kIncremental);
-        if (writer) {
-          run->writer = std::move(*writer);
-        } else {
-          run->status = tl::unexpected(writer.error());
-        }
-      },
-      [] {});
+  storage::TierPlan plan = state_.keyspace().tier().Plan(
+      placing_.places && store_.tiered() != nullptr, placing_.places_small);
+  running_->capture = storage::Capture::Begin(state_.keyspace(), running_->full, &plan);
+  executor_.Run([run = running_, &store = store_, id = state_.id(),
+                 plan = std::move(plan)] { run->status = run->Open(store, id, plan); },
+                [] {});
   return true;
 }
 
@@ -88,14 +104,28 @@ void CheckpointSaver::WriteSlice(storage::CaptureSlice slice) {
   running_->rows += slice.rows();
   ++running_->slices_in_flight;
   auto shared = std::make_shared<storage::CaptureSlice>(std::move(slice));
+  auto placed = std::make_shared<std::vector<storage::Placement>>();
   executor_.Run(
-      [run = running_, shared] {
+      [run = running_, shared, placed] {
         if (run->status) run->status = shared->WriteTo(*run->writer);
+        *placed = run->TakePlacements();
       },
-      [run = running_, shared] {
+      [run = running_, shared, placed] {
+        std::ranges::move(*placed, std::back_inserter(run->placements));
         run->bytes += shared->bytes();
         --run->slices_in_flight;
       });
+}
+
+// Returns false if some are left. A running script's undo log points to the items.
+bool CheckpointSaver::ApplyPlacements(size_t count_max) {
+  std::vector<storage::Placement>& placements = running_->placements;
+  if (placements.empty()) return true;
+  if (state_.keyspace().has_undo_log()) return false;
+  const size_t count = std::min(count_max, placements.size());
+  running_->capture->Apply(std::span(placements).last(count));
+  placements.resize(placements.size() - count);
+  return placements.empty();
 }
 
 // Returns false if the capture must wait, or if the checkpoint has failed.
@@ -128,7 +158,8 @@ void CheckpointSaver::SetPreserved(size_t bytes) {
 }
 
 bool CheckpointSaver::Advance(size_t bytes_max) {
-  if (running_ == nullptr || running_->finishing) return false;
+  if (running_ == nullptr || !ApplyPlacements(kPlacementsAtOnce) || running_->finishing)
+    return false;
   SetPreserved(running_->capture->preserved_bytes());
   if (pace_ != Pace::kUsual)
     bytes_max = std::max(bytes_max, std::min(4 * bytes_max, kHurriedSliceBytes));
@@ -153,14 +184,17 @@ bool CheckpointSaver::Advance(size_t bytes_max) {
 
 void CheckpointSaver::FinishAndIngest() {
   running_->finishing = true;
+  auto placed = std::make_shared<std::vector<storage::Placement>>();
   executor_.Run(
-      [run = running_] {
+      [run = running_, placed] {
         if (run->status) run->status = run->writer->Finish(run->info);
         if (run->status) run->status = run->writer->Ingest();
+        *placed = run->TakePlacements();
         run->writer.reset();
       },
-      [this, run = running_] {
+      [this, run = running_, placed] {
         if (run->aborted) return;  // `this` may be gone.
+        std::ranges::move(*placed, std::back_inserter(run->placements));
         Result result;
         if (!run->status) {
           // An incremental checkpoint reads its base, so its retry would fail too.
@@ -178,11 +212,14 @@ void CheckpointSaver::FinishAndIngest() {
 }
 
 void CheckpointSaver::End(Result result) {
+  // An item that does not know its row's place must be written again.
+  const bool has_placed = ApplyPlacements(SIZE_MAX);
   if (result.outcome == Outcome::kDone) {
-    running_->capture->Succeed();
+    if (has_placed) running_->capture->Succeed();
     newest_ = result.last;
     if (running_->full) full_next_ = damaged_ = false;
   }
+  running_->capture.reset();
   running_.reset();
   result_ = std::move(result);
 }

@@ -26,6 +26,14 @@ class CheckpointSaver {
                   NodeLimits* limits = nullptr);
   ~CheckpointSaver();
 
+  // For the checkpoints that start from now on; see storage::TierPlan.
+  struct Placing {
+    bool places = false;
+    bool places_small = false;
+  };
+  const Placing& placing() const { return placing_; }
+  void set_placing(const Placing& placing) { placing_ = placing; }
+
   // Starts a checkpoint unless one is running. The partition must be sealed.
   bool Start();
   bool running() const { return running_ != nullptr; }
@@ -77,6 +85,7 @@ class CheckpointSaver {
   struct Running;
   enum class Pace { kUsual, kHurried, kBehind };
 
+  bool ApplyPlacements(size_t count_max);
   bool ReserveForRecords();
   void SetPreserved(size_t bytes);
   void WriteSlice(storage::CaptureSlice slice);
@@ -95,6 +104,7 @@ class CheckpointSaver {
   std::shared_ptr<Running> running_;  // Shared with the worker during a step.
   std::optional<Result> result_;
   raft::Position newest_;
+  Placing placing_;
   bool full_next_ = false;
   bool damaged_ = false;
 };

@@ -34,7 +34,7 @@ void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
 
 void CheckpointSchedule::Tick() {
   if (!saver_) return;
-  if (const auto result = saver_->TakeResult()) OnEnded(*result);
+  TakeResult();
   // Without a majority, a deposed leader's checkpoint would wait forever for its last entry to
   // commit, and with it SAVE or a shutdown.
   const bool undecided = !state_.IsLeader() && state_.executed() > partition_.commit();
@@ -52,6 +52,14 @@ void CheckpointSchedule::Tick() {
   if (!running()) StartIfLogIsLong();
 }
 
+void CheckpointSchedule::TakeResult() {
+  if (!saver_) return;
+  const auto result = saver_->TakeResult();
+  if (!result) return;
+  status_.RequestFlush();
+  OnEnded(*result);
+}
+
 bool CheckpointSchedule::LogIsLong() {
   if (checkpoint_log_bytes_ != 0 && retention_.has_log()) {
     if (log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) return true;
@@ -63,8 +71,17 @@ bool CheckpointSchedule::LogIsLong() {
 
 // Under an even load, the logs of all partitions become too long at the same time.
 void CheckpointSchedule::StartIfLogIsLong() {
-  if (state_.monotonic_ms() < postponed_until_ms_ || !LogIsLong()) return ticket_.Return();
+  if (!is_wanted_ && (state_.monotonic_ms() < postponed_until_ms_ || !LogIsLong()))
+    return ticket_.Return();
   if (ticket_.Admit() && !Start()) ticket_.Return();
+}
+
+void CheckpointSchedule::Want() {
+  is_wanted_ = true;
+  status_.set_quiet(false);
+  if (!CanStart()) return;
+  Tick();
+  if (running()) status_.RequestFlush();
 }
 
 bool CheckpointSchedule::CanStart() const {
@@ -79,7 +96,8 @@ bool CheckpointSchedule::Start() {
   const bool nothing_new = state_.executed() <= saver_->newest().index;
   // After a failure, even a checkpoint without changes shows whether the disk has recovered.
   const bool repairs = saver_->damaged() && state_.executed() == saver_->newest().index;
-  if (nothing_new && retention_.has_log() && !failed_ && !repairs) return false;
+  if (nothing_new && retention_.has_log() && !failed_ && !repairs && !is_wanted_) return false;
+  is_wanted_ = false;
   began_ms_ = state_.monotonic_ms();
   return saver_->Start();
 }

@@ -25,9 +25,16 @@ class CheckpointSchedule {
 
   void SetLive(const HostLiveOptions& live);
   void Tick();
+  void TakeResult();  // Of a checkpoint that has ended. Tick does it too.
   // Returns false if a checkpoint is unnecessary or impossible now.
   bool Start();
   bool CanStart() const;
+  // For `tiering`. The checkpoint starts in its turn, even if the log has nothing new.
+  void Want();
+  void set_placing(const CheckpointSaver::Placing& placing) {
+    if (saver_) saver_->set_placing(placing);
+  }
+  bool has_changes() const { return state_.executed() > newest().index; }
   // Prevents new checkpoints while the keyspace does not match the log.
   void set_suspended(bool suspended) { suspended_ = suspended; }
   // Until that monotonic time, the size of the log starts no checkpoint.
@@ -77,6 +84,7 @@ class CheckpointSchedule {
   uint64_t decided_ms_ = 0;  // When the replica last led, or had executed only committed entries.
   uint64_t retry_at_ms_ = 0;
   uint64_t postponed_until_ms_ = 0;
+  bool is_wanted_ = false;
   bool failed_ = false;
   bool lacks_memory_ = false;
   bool suspended_ = false;

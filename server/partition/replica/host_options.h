@@ -20,6 +20,7 @@ struct HostEnvironment {
   storage::SharedLog* log;          // Null: runs without files.
   raft::Transport& transport;
   NodeLimits* limits = nullptr;  // Null: only the bounds of one partition apply.
+  Executor* readers = nullptr;   // Reads cold values, in any order. Null: reading blocks.
 };
 
 struct HostOptions {

@@ -6,6 +6,7 @@
 
 #include "server/partition/replica/snapshot_rows.h"
 #include "storage/checkpoint/counted_reader.h"
+#include "storage/checkpoint/tiered_store.h"
 
 namespace server {
 namespace {
@@ -124,8 +125,10 @@ struct SnapshotReceiver::Writing {
   storage::Status status;
   uint64_t keys = 0;
 
-  void Open(storage::CheckpointStore& store, storage::PartitionId partition) {
-    auto opened = store.NewWriter(partition, storage::CheckpointStore::Kind::kFull);
+  void Open(storage::CheckpointStore& store, storage::PartitionId partition, bool places) {
+    auto opened = places && store.tiered() != nullptr
+                      ? store.tiered()->NewSnapshotWriter(partition)
+                      : store.NewWriter(partition, storage::CheckpointStore::Kind::kFull);
     if (opened) {
       writer = std::move(*opened);
     } else {
@@ -155,7 +158,7 @@ struct SnapshotReceiver::Writing {
 
 SnapshotReceiver::SnapshotReceiver(storage::PartitionId partition, storage::CheckpointStore& store,
                                    Executor& executor, const raft::SnapshotChunk& first,
-                                   Reply reply, Ingested ingested)
+                                   Reply reply, Ingested ingested, bool places_values)
     : executor_(executor),
       term_(first.term),
       transfer_(first.transfer),
@@ -164,7 +167,8 @@ SnapshotReceiver::SnapshotReceiver(storage::PartitionId partition, storage::Chec
       ingested_(std::move(ingested)),
       writing_(std::make_shared<Writing>()) {
   writing_->receiver = this;
-  executor_.Run([writing = writing_, &store, partition] { writing->Open(store, partition); },
+  executor_.Run([writing = writing_, &store, partition,
+                 places_values] { writing->Open(store, partition, places_values); },
                 [] {});
 }
 

@@ -76,7 +76,7 @@ class SnapshotReceiver {
 
   SnapshotReceiver(storage::PartitionId partition, storage::CheckpointStore& store,
                    Executor& executor, const raft::SnapshotChunk& first, Reply reply,
-                   Ingested ingested);
+                   Ingested ingested, bool places_values = false);
   ~SnapshotReceiver();
 
   // Whether the chunk belongs to this transfer, or to an older one that this one replaced.

@@ -161,7 +161,26 @@ void Snapshots::OnFollowerShort(raft::NodeId follower, uint64_t free_bytes) {
 
 // Without a keyspace, any snapshot that is newer than the checkpoint may fit.
 raft::Index Snapshots::UselessUpTo() const {
+  if (wants_repair_ && !status_.shortage().active())
+    return std::max<raft::Index>(saver_->newest().index, 1) - 1;
   return status_.shortage().active() ? saver_->newest().index : partition_.commit();
+}
+
+// The leader treats it like a follower that lacks memory, and does not hand over to it.
+void Snapshots::SetWantsRepair(bool wants) {
+  constexpr uint64_t kAskEveryMs = 500;
+  wants_repair_ = wants && saver_ != nullptr;
+  if (!wants_repair_ || state_.IsLeader() || state_.leader() == raft::kNobody) {
+    ask_again_ms_ = 0;
+    return;
+  }
+  if (state_.monotonic_ms() < ask_again_ms_) return;
+  ask_again_ms_ = state_.monotonic_ms() + kAskEveryMs;
+  transport_.Send(state_.leader(), raft::SnapshotReply{.term = state_.term(),
+                                                       .transfer = MemoryShortage::kNoTransfer,
+                                                       .sequence = loading() ? 0 : UINT64_MAX,
+                                                       .accepted = false});
+  status_.RequestFlush();
 }
 
 void Snapshots::OnLinkBroken(raft::NodeId node) {
@@ -196,13 +215,14 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   saver_->set_full_next(true);
   receiver_ = std::make_unique<SnapshotReceiver>(
       state_.id(), *store_, executor_, chunk, reply,
-      [this](const raft::SnapshotInfo& info) { InstallReceived(info); });
+      [this](const raft::SnapshotInfo& info) { InstallReceived(info); }, saver_->placing().places);
   receiver_->OnChunk(chunk);
 }
 
 bool Snapshots::UnloadIfLimited() {
   if (status_.shortage().active()) return true;
-  if (limits_ == nullptr || !limits_->has_process_limit || state_.IsLeader()) return false;
+  const bool is_limited = limits_ != nullptr && limits_->has_process_limit;
+  if ((!is_limited && !wants_repair_) || state_.IsLeader()) return false;
   saver_->Abort();
   state_.replica().Unload();
   auto empty = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());

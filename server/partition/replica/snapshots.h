@@ -38,13 +38,16 @@ class Snapshots {
 
   // The follower's side.
   void OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk);
+  // While it is set, the leader is asked for a snapshot that replaces the keyspace, however old the
+  // snapshot is. Call it in every tick then.
+  void SetWantsRepair(bool wants);
   bool receiving() const { return receiver_ != nullptr; }
   void StopReceiving() { receiver_.reset(); }
   // Whether a received snapshot is on disk but not yet in memory.
   bool loading() const { return loading_index_ != 0; }
   void Install(std::unique_ptr<storage::Keyspace> keyspace, const raft::SnapshotInfo& info);
-  // Under maxmemory-process, frees a follower's keyspace and returns true. The caller must then
-  // load a checkpoint: two copies of a partition may not fit.
+  // Under maxmemory-process or for a repair, frees a follower's keyspace and returns true. The
+  // caller must then load a checkpoint: two copies of a partition may not fit.
   bool UnloadIfLimited();
 
  private:
@@ -82,6 +85,8 @@ class Snapshots {
   std::unique_ptr<SnapshotReceiver> receiver_;
   uint64_t chunk_ms_ = 0;  // When the last chunk arrived.
   raft::Index loading_index_ = 0;
+  bool wants_repair_ = false;
+  uint64_t ask_again_ms_ = 0;
 };
 
 }  // namespace server

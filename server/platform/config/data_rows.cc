@@ -9,6 +9,7 @@ namespace {
 // In the order of the enumerators in settings.h.
 constexpr std::string_view kAppendFsyncs[] = {"everysec", "always", "no"};
 constexpr std::string_view kRdbSaves[] = {"yes", "on-command", "no"};
+constexpr std::string_view kTieringModes[] = {"no", "followers", "yes"};
 constexpr std::string_view kMaxmemoryPolicies[] = {
     "volatile-lru",   "volatile-lfu", "volatile-random", "volatile-ttl",
     "volatile-lrm",   "volatile-lhd", "allkeys-lru",     "allkeys-lfu",
@@ -100,6 +101,14 @@ std::vector<Setting> MemoryRows() {
        "Resident memory of the whole process, as a size or a percentage of the container's or "
        "machine's memory. Keys get what is left, under `maxmemory-policy`. 0 means 90 to 95 % of a "
        "container, and no limit outside one."},
+      {"tiering", When::kShared, "no", Enum<&Settings::tiering>(kTieringModes),
+       "Which values stay in memory: all, those of leaders, or the hottest that fit. The others "
+       "are on disk."},
+      {"tiering-max-disk", When::kShared, "0",
+       MemoryKind{&Settings::tiering_max_disk, 0, INT64_MAX},
+       "Disk space for a node's values. They may fill two thirds of it, and then "
+       "`maxmemory-policy` applies. 0 means three quarters of the space that is free or holds "
+       "values."},
       {"activedefrag", When::kShared, "no", BoolKind{&Settings::activedefrag},
        "Move keys and values out of half-empty pages in the background. A process at "
        "`maxmemory-process` does so in any case."},

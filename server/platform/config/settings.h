@@ -26,6 +26,7 @@ enum class TlsAuthClients { kNo, kYes, kOptional };
 enum class ClusterFeatures { kOnDemand, kAll };
 enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };
+enum class TieringMode { kNo, kFollowers, kYes };
 enum class MaxmemoryPolicy {
   kVolatileLru,
   kVolatileLfu,
@@ -188,6 +189,8 @@ struct Settings {
   // Memory and encodings.
   int64_t maxmemory = 0;  // 0 is no limit.
   MaxmemoryPolicy maxmemory_policy = {};
+  TieringMode tiering = {};
+  int64_t tiering_max_disk = 0;  // 0: derived from the disk.
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;  // 0 to 100: how long commands wait for eviction.
   int64_t lfu_log_factor = 0;

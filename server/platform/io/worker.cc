@@ -13,9 +13,16 @@ constexpr int kBackgroundNice = 10;
 
 }  // namespace
 
-Worker::Worker(const std::string& thread_name, bool background)
-    : thread_([this, background] { Work(background); }) {
-  pthread_setname_np(thread_.native_handle(), thread_name.substr(0, 15).c_str());
+Worker::Worker(const std::string& thread_name, bool background) : name_(thread_name) {
+  StartThread(background);
+}
+
+Worker::Worker(std::string thread_name, OnDemand on_demand)
+    : name_(std::move(thread_name)), threads_max_(on_demand.threads_max) {}
+
+void Worker::StartThread(bool background) {
+  std::thread& thread = threads_.emplace_back([this, background] { Work(background); });
+  pthread_setname_np(thread.native_handle(), name_.substr(0, 15).c_str());
 }
 
 Worker::~Worker() { Stop(); }
@@ -25,8 +32,10 @@ void Worker::Stop() {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  ready_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  ready_.notify_all();
+  for (std::thread& thread : threads_) {
+    if (thread.joinable()) thread.join();
+  }
 }
 
 void Worker::Submit(std::function<void()> work) {
@@ -34,6 +43,7 @@ void Worker::Submit(std::function<void()> work) {
     const std::lock_guard lock(mutex_);
     if (stopping_) return;
     queue_.push_back(std::move(work));
+    if (queue_.size() > waiting_threads_ && threads_.size() < threads_max_) StartThread(false);
   }
   ready_.notify_one();
 }
@@ -49,7 +59,9 @@ void Worker::Work(bool background) {
   }
   std::unique_lock lock(mutex_);
   while (true) {
+    ++waiting_threads_;
     ready_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
+    --waiting_threads_;
     if (queue_.empty()) return;
     const std::function<void()> work = std::move(queue_.front());
     queue_.pop_front();

@@ -8,6 +8,7 @@
 #include <mutex>
 #include <string>
 #include <thread>
+#include <vector>
 
 namespace server {
 
@@ -16,20 +17,29 @@ class Worker {
   // A `background` thread has a lower priority, so that it does not delay the event loops on a busy
   // machine.
   explicit Worker(const std::string& thread_name, bool background = false);
+  // For work that mostly waits, and may run in any order. A thread starts when all others are busy.
+  struct OnDemand {
+    size_t threads_max;
+  };
+  Worker(std::string thread_name, OnDemand on_demand);
   ~Worker();
-  pthread_t native_handle() { return thread_.native_handle(); }
-  void Submit(std::function<void()> work);  // Any thread.
+  pthread_t native_handle() { return threads_.front().native_handle(); }  // Not with OnDemand.
+  void Submit(std::function<void()> work);                                // Any thread.
   // Finishes the queued work and ends the thread. Work that is submitted later is dropped.
   void Stop();
 
  private:
+  void StartThread(bool background);
   void Work(bool background);
 
+  const std::string name_;
+  const size_t threads_max_ = 1;
   std::mutex mutex_;
   std::condition_variable ready_;
   std::deque<std::function<void()>> queue_;
   bool stopping_ = false;
-  std::thread thread_;
+  size_t waiting_threads_ = 0;
+  std::vector<std::thread> threads_;
 };
 
 }  // namespace server

@@ -7,6 +7,7 @@
 
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
+#include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server {
@@ -31,6 +32,7 @@ LockQueue::LockQueue(LockTable& locks, const Options& options)
       hash_seed_(options.hash_seed),
       waiters_max_(options.waiters_max),
       bytes_max_(options.bytes_max),
+      has_values_(options.has_values),
       claimed_(hash_seed_) {}
 
 bool LockQueue::MayDelay(const Command& command, std::span<const std::string_view> args,
@@ -43,9 +45,11 @@ bool LockQueue::MayDelay(const Command& command, std::span<const std::string_vie
 }
 
 bool LockQueue::Delay(Deferred& command, uint64_t now_ms) {
-  if (empty() && locks_.claims().empty()) return false;
+  const bool has_values = HasValues(command, empty());
+  const bool follows = clients_.contains(command.caller.client);
+  if (has_values && !follows && locks_.claims().empty()) return false;
   Claim claim = ClaimOf(command);
-  if (!clients_.contains(command.caller.client) && !locks_.claims().Conflicts(claim)) return false;
+  if (has_values && !follows && !locks_.claims().Conflicts(claim)) return false;
   const bool scans =
       (command.command->flags & kAllKeys) != 0 && !claim.writes && claim.keys.empty();
   Add(highest_, {scans ? Kind::kScan : Kind::kCommand,
@@ -59,9 +63,27 @@ bool LockQueue::Delay(Deferred& command, uint64_t now_ms) {
 bool LockQueue::Delay(Deferred& command, const StepRequest& lock, uint64_t now_ms) {
   const Claim& claim = lock.lock.claim;
   NoteRank(lock.rank);
-  if (!claimed_.Conflicts(claim) && locks_.MakeWayFor(claim, lock.rank, lock.id)) return false;
+  if (HasValues(command, empty()) && !claimed_.Conflicts(claim) &&
+      locks_.MakeWayFor(claim, lock.rank, lock.id))
+    return false;
   Add(lock.rank, {Kind::kLock, std::move(command), claim, lock.id, now_ms + kWaitMsMax});
   return true;
+}
+
+bool LockQueue::DelayForValues(Deferred& step, uint64_t now_ms) {
+  if (HasValues(step, /*is_first=*/true)) return false;
+  Add(highest_, {Kind::kStep, std::move(step), {}, {}, now_ms + kWaitMsMax});
+  return true;
+}
+
+void LockQueue::Repeat(Deferred command, bool has_waited, uint64_t now_ms) {
+  const Position position = has_waited ? served_ : Position{highest_, true, ++arrivals_};
+  Claim claim = ClaimOf(command);
+  AddAt(position, {Kind::kCommand, std::move(command), std::move(claim), {}, now_ms + kWaitMsMax});
+}
+
+bool LockQueue::HasValues(Deferred& command, bool is_first) {
+  return !has_values_ || has_values_(command, is_first);
 }
 
 bool LockQueue::IsFreeFor(const StepRequest& lock) {
@@ -76,17 +98,23 @@ void LockQueue::NoteRank(const Rank& rank) {
 void LockQueue::Add(const Rank& rank, Waiter waiter) {
   if (waiters_.size() >= waiters_max_ || bytes_ > bytes_max_)
     return waiter.command.answer(Outcome::Of(Outcome::Status::kLocked));
-  const Position position{rank, waiter.kind != Kind::kLock, ++arrivals_};
+  const bool is_command = waiter.kind != Kind::kLock && waiter.kind != Kind::kStep;
+  AddAt({rank, is_command, ++arrivals_}, std::move(waiter));
+}
+
+void LockQueue::AddAt(const Position& position, Waiter waiter) {
+  lock_waiters_ += waiter.kind == Kind::kLock ? 1 : 0;
   bytes_ += waiter.command.capped_bytes();
   claimed_.Add(position.arrival, waiter.claim);
   if (position.is_command) ++clients_[waiter.command.caller.client];
-  if (waiter.kind != Kind::kCommand) blocked_at_.reset();
+  if (waiter.kind != Kind::kCommand || waiter.command.cold.is_postponed) blocked_at_.reset();
   waiters_.emplace(position, std::move(waiter));
 }
 
 Deferred LockQueue::Take(Waiters::iterator entry) {
   Deferred command = std::move(entry->second.command);
   bytes_ -= command.capped_bytes();
+  lock_waiters_ -= entry->second.kind == Kind::kLock ? 1 : 0;
   claimed_.Remove(entry->first.arrival, entry->second.claim);
   if (entry->first.is_command && --clients_[command.caller.client] == 0)
     clients_.erase(command.caller.client);
@@ -96,6 +124,7 @@ Deferred LockQueue::Take(Waiters::iterator entry) {
 }
 
 bool LockQueue::MakeWayFor(const Waiter& waiter, const Rank& rank) {
+  if (waiter.kind == Kind::kStep) return true;
   if (waiter.kind == Kind::kScan) return !locks_.HasPreparedUpTo(rank);
   return locks_.MakeWayFor(waiter.claim, rank, waiter.id);
 }
@@ -106,20 +135,30 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
   // A new lock must not take the keys of earlier waiters, or they could starve.
   Claims ahead(hash_seed_);
   std::set<uint64_t> clients_ahead;
+  bool is_first = true;  // No earlier waiter lacks values.
   for (auto entry = waiters_.begin(); entry != waiters_.end();) {
     const Position position = entry->first;
-    const Waiter& waiter = entry->second;
-    const bool follows = position.is_command ? clients_ahead.contains(waiter.command.caller.client)
-                                             : ahead.Conflicts(waiter.claim);
-    if (follows || !MakeWayFor(waiter, position.rank)) {
-      ahead.Add(/*owner=*/0, waiter.claim);
-      if (position.is_command) clients_ahead.insert(waiter.command.caller.client);
+    Waiter& waiter = entry->second;
+    const uint64_t client = waiter.command.caller.client;
+    const bool follows = position.is_command
+                             ? clients_ahead.contains(client)
+                             : waiter.kind == Kind::kLock && ahead.Conflicts(waiter.claim);
+    const bool asks = !follows || waiter.command.cold.is_postponed;
+    const bool has_values = !asks || HasValues(waiter.command, is_first);
+    is_first = is_first && has_values;
+    if (follows || !has_values || !MakeWayFor(waiter, position.rank)) {
+      if (lock_waiters_ != 0) ahead.Add(/*owner=*/0, waiter.claim);
+      if (position.is_command) clients_ahead.insert(client);
       ++entry;
       continue;
     }
     if (!may_run(waiter.command)) return blocked_at_.reset();
+    served_ = position;
+    const size_t locks_before = lock_waiters_ - (waiter.kind == Kind::kLock ? 1 : 0);
     run(Take(entry));
-    entry = waiters_.upper_bound(position);  // The reply may have caused new waiters.
+    // `ahead` is incomplete for a lock that the reply has caused. The next call starts over.
+    if (locks_before == 0 && lock_waiters_ != 0) return blocked_at_.reset();
+    entry = waiters_.lower_bound(position);  // The reply may have caused new waiters.
   }
 }
 
@@ -130,12 +169,15 @@ void LockQueue::Tick(uint64_t now_ms) {
     if (now_ms >= entry->second.deadline_ms) late.push_back(Take(entry));
   }
   if (!late.empty()) blocked_at_.reset();
-  for (const Deferred& command : late) command.answer(Outcome::Of(Outcome::Status::kLocked));
+  for (const Deferred& command : late) {
+    const bool is_disk = command.cold.is_postponed || !command.cold.have_arrived();
+    command.answer(Outcome::Of(Outcome::Status::kLocked, is_disk ? kSlowDiskError : kLockedError));
+  }
 }
 
 std::vector<Deferred> LockQueue::TakeAll() {
   std::vector<Deferred> all;
-  while (!empty()) all.push_back(Take(waiters_.begin()));
+  while (!empty()) all.emplace_back(Take(waiters_.begin())).cold = {};
   return all;
 }
 

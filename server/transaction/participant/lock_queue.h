@@ -1,8 +1,10 @@
 // The commands and transactions that wait for locks, served by rank. A command ranks behind all
 // transactions that it has found, and behind the earlier commands of its client.
+// They wait here for values on disk too, because that must keep the same orders.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -26,6 +28,8 @@ class LockQueue {
     uint64_t hash_seed = 0;
     size_t waiters_max = SIZE_MAX;
     size_t bytes_max = SIZE_MAX;
+    // See AwaitedValues::AreAtHand. Null: no value is on disk.
+    std::function<bool(Deferred&, bool is_first)> has_values = nullptr;
   };
 
   LockQueue(LockTable& locks, const Options& options);
@@ -37,6 +41,10 @@ class LockQueue {
   // Each takes the command and returns true if it has to wait.
   bool Delay(Deferred& command, uint64_t now_ms);
   bool Delay(Deferred& command, const StepRequest& lock, uint64_t now_ms);
+  bool DelayForValues(Deferred& step, uint64_t now_ms);  // For a step that has its locks.
+  // Takes back a command that has missed values. If Serve has run it, it keeps its place.
+  void Repeat(Deferred command, bool has_waited, uint64_t now_ms);
+  void OnValuesArrived() { blocked_at_.reset(); }
 
   // For a step that must not wait: no transaction holds its keys, and nothing waits for them.
   bool IsFreeFor(const StepRequest& lock);
@@ -52,6 +60,7 @@ class LockQueue {
  private:
   enum class Kind {
     kLock,
+    kStep,
     kCommand,
     kScan,  // KEYS and the like only have to see the transactions that were acknowledged before.
   };
@@ -71,7 +80,9 @@ class LockQueue {
   using Waiters = std::map<Position, Waiter>;
 
   void NoteRank(const Rank& rank);
+  bool HasValues(Deferred& command, bool is_first);
   void Add(const Rank& rank, Waiter waiter);
+  void AddAt(const Position& position, Waiter waiter);
   Deferred Take(Waiters::iterator entry);
   bool MakeWayFor(const Waiter& waiter, const Rank& rank);
 
@@ -79,7 +90,10 @@ class LockQueue {
   const uint64_t hash_seed_;
   const size_t waiters_max_;
   size_t bytes_max_;
+  const std::function<bool(Deferred&, bool)> has_values_;
   Waiters waiters_;
+  size_t lock_waiters_ = 0;
+  Position served_ = {};                // Of the waiter that Serve is running.
   Claims claimed_;                      // By the waiters.
   std::map<uint64_t, size_t> clients_;  // Counts the waiting commands of each.
   Rank highest_;                        // Of the holders and waiters.

@@ -13,7 +13,7 @@ std::string_view StagingArea::Add(const StagedPiece& piece) {
   const bool begins = piece.offset == 0;
   if (begins && value.exists()) Drop(piece.name);  // An earlier attempt has left it.
   const uint64_t room =
-      partition_.services().RoomOnReplicas(partition_.id(), partition_.keyspace().memory_bytes());
+      partition_.services().RoomOnReplicas(partition_.id(), partition_.keyspace().charged_bytes());
   const uint64_t needed = begins ? piece.memory_bytes : piece.bytes.size();
   if (needed > room || !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWrite,
                                           needed + value.BytesToEndRecord()))

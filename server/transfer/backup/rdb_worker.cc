@@ -23,6 +23,8 @@ Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::s
 // This file says that a cache runs on a store's checkpoints, and whether it has loaded them yet.
 // Version 0.2.0 removes it as a temporary file, so a return to that version finds the data.
 constexpr const char* kStoreMarker = "/unfinished-rdb-store";
+// The start removes it, so the checkpoints that it speaks for are loaded once.
+constexpr const char* kWarmMarker = "/unfinished-rdb-warm";
 constexpr const char* kStoreToLoad = "store, to load";
 constexpr const char* kStoreLoaded = "store, loaded";
 
@@ -61,6 +63,7 @@ bool RdbWorker::RemoveLeftovers() {
   const std::string store_marker = directory_ + kStoreMarker;
   const std::string mark =
       IsVolatileCache(loop_.settings()) ? storage::ReadSmallFile(store_marker) : "";
+  const bool is_warm = !loop_.settings().cluster_enabled && disk.Remove(directory_ + kWarmMarker);
   for (const std::string& name : disk.List(directory_).value_or(std::vector<std::string>())) {
     const std::string path = directory_ + "/" + name;
     const bool is_needed = path == disposable_marker() || (path == store_marker && !mark.empty());
@@ -75,6 +78,9 @@ bool RdbWorker::RemoveLeftovers() {
         "this store is now a cache: its next start as a cache will drop the data on disk");
     disposable_ = true;
     MarkOnceLoaded(home_, store_marker);
+  } else if (is_warm && mark.empty() && disk.Exists(disposable_marker()) &&
+             !loop_.settings().appendonly && loop_.settings().save.empty()) {
+    disposable_ = true;
   } else if (mark == kStoreLoaded || disk.Open(disposable_marker())) {
     for (const storage::PartitionId partition : partitions) {
       if (status) status = store_.DropPartition(partition);
@@ -93,6 +99,23 @@ void RdbWorker::MarkDisposable() {
   if (saved_ || disposable_ || settings.appendonly || !settings.save.empty()) return;
   disposable_ = true;
   (void)storage::WriteSmallFile(disposable_marker(), "");  // Else checkpoints fail too.
+}
+
+bool RdbWorker::MayStopWarm() const {
+  return disposable_ && !loop_.settings().cluster_enabled &&
+         loop_.settings().tiering != TieringMode::kNo;
+}
+
+void RdbWorker::CheckpointToStopWarm(const std::function<void()>& done) {
+  CheckpointShards([done](const Maintenance::CheckpointErrors&) { done(); });
+}
+
+void RdbWorker::MarkWarm() {
+  PartitionHost* host = hosts_.FindStarted(0);
+  if (host == nullptr || host->checkpoints().has_changes() || !host->partition().entry().empty())
+    return logging::Warn("the next start will be empty: the last checkpoint is not current");
+  if (const storage::Status status = storage::WriteSmallFile(directory_ + kWarmMarker, ""); !status)
+    logging::Error("{}", status.error().what);
 }
 
 storage::Status RdbWorker::MarkLeftByStore(const Settings& settings, const std::string& directory) {

@@ -38,6 +38,11 @@ class RdbWorker {
   // If this node has no persistence and has never saved, makes the next start drop its checkpoints.
   // Only replication writes them then, and they would bring back an old state.
   void MarkDisposable();
+  // A single tiered server whose checkpoints are disposable may stop warm. It takes a last one, and
+  // MarkWarm lets the next start load that, provided that nothing has changed since.
+  bool MayStopWarm() const;
+  void CheckpointToStopWarm(const std::function<void()>& done);
+  void MarkWarm();
   // Call it before RemoveLeftovers if the last process kept a log. A cache then loads the
   // checkpoints only once, and only a return to persistence at the next start finds them again.
   static storage::Status MarkLeftByStore(const Settings& settings, const std::string& directory);

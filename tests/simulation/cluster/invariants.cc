@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/simulation/cluster/peeked_digest.h"
+
 namespace sim {
 namespace {
 
@@ -173,7 +175,11 @@ std::string Invariants::CheckState(NodeMachine& node, const WatchedReplica& repl
   if (executed > partition.state().core().commit()) return "";  // A leader may be ahead.
   if (!replica.host->core().log().TermAt(executed)) return "";
   Group& group = groups_[replica.group];
-  const storage::KeyspaceDigest digest = storage::Digest(partition.keyspace());
+  if (replica.host->lost()) return "";
+  const std::optional<storage::KeyspaceDigest> peeked =
+      PeekDigest(node.disk(), partition.keyspace());
+  if (!peeked) return node.disk_damaged ? "" : "a sound disk has lost a cold value";
+  const storage::KeyspaceDigest digest = *peeked;
   const auto [found, first] = group.states.try_emplace(executed, State{digest, node.seat()});
   if (first && group.states.size() > 64) group.states.erase(group.states.begin());
   if (first) return "";

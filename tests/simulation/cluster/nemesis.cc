@@ -229,9 +229,10 @@ void Nemesis::Damage(Fault fault) {
   if (!node.registry()) return;
   if (random_.Percent(70)) node.Kill();  // Otherwise the running process finds the damage.
   std::optional<std::string> path;
-  if (fault == Fault::kBitFlip) path = node.disk().FlipBit("/wal/");
-  if (fault == Fault::kLostSector) path = node.disk().LoseSector("/wal/");
-  if (fault == Fault::kLostFile) path = node.disk().LoseFile("/wal/");
+  const std::string part = plan_.Has("tiering") && random_.Percent(60) ? "/values/" : "/wal/";
+  if (fault == Fault::kBitFlip) path = node.disk().FlipBit(part);
+  if (fault == Fault::kLostSector) path = node.disk().LoseSector(part);
+  if (fault == Fault::kLostFile) path = node.disk().LoseFile(part);
   if (!path) return;
   node.Note(std::string(NameOf(fault)) + " in " + *path);
 }

@@ -4,24 +4,13 @@
 #include <utility>
 
 #include "server/partition/host/host_table.h"
+#include "tests/simulation/cluster/peeked_digest.h"
 
 namespace sim {
 namespace {
 
 std::string NameOfReplica(const NodeMachine& node, uint32_t partition) {
   return "partition " + std::to_string(partition) + " on node " + std::to_string(node.seat());
-}
-
-// Covers no record of the ledger, whatever its name.
-storage::KeyspaceDigest DigestOfSlots(const storage::Keyspace& keyspace,
-                                      const discovery::SlotSet& slots) {
-  storage::KeyspaceDigest digest;
-  for (const int index : keyspace.databases_in_use()) {
-    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-      if (slots.ContainsKey(item.key())) digest.Add(storage::Digest(index, item));
-    });
-  }
-  return digest;
 }
 
 std::string DescribeRecord(const server::PartitionState& state) {
@@ -72,14 +61,26 @@ std::string SlotWatch::FindSecondOwner(const NodeMachine& node,
   return "";
 }
 
+// Covers no record of the ledger, whatever its name. Nothing is known once a value is damaged.
+storage::KeyspaceDigest SlotWatch::DigestOfSlots(const server::PartitionHost& host,
+                                                 const discovery::SlotSet& slots) {
+  const auto node = std::ranges::find_if(nodes_, [&](const auto& each) {
+    return each->replica(host.id()) != nullptr && each->replica(host.id())->host == &host;
+  });
+  const auto is_counted = [&slots](std::string_view key) { return slots.ContainsKey(key); };
+  const auto digest = PeekDigest((*node)->disk(), host.keyspace(),
+                                 base::FunctionRef<bool(std::string_view)>(is_counted));
+  has_met_damage_ = has_met_damage_ || !digest;
+  return digest.value_or(storage::KeyspaceDigest());
+}
+
 void SlotWatch::NoteArrivals(WatchedReplica& replica) {
   const server::SlotRecord& record = replica.host->state().slot_record();
   if (record.arriving == 0) return;
   world_.Count("moves: attempts", attempts_.insert(record.attempt).second ? 1 : 0);
   const std::pair chunk(record.attempt, record.chunks);
   if (!record.complete || std::exchange(replica.checked_chunk, chunk) == chunk) return;
-  arrivals_[record.arriving].push_back(
-      DigestOfSlots(replica.host->state().keyspace(), record.foreign_slots()));
+  arrivals_[record.arriving].push_back(DigestOfSlots(*replica.host, record.foreign_slots()));
 }
 
 // The first report of a move comes from its source, before any key of it is deleted.
@@ -90,7 +91,7 @@ std::string SlotWatch::OnDecided(const server::PartitionHost& source, discovery:
   const std::string name = "move " + std::to_string(epoch);
   if (move == nullptr || move->epoch != epoch || move->from != source.id())
     return name + " is reported by partition " + std::to_string(source.id()) + ", not its source";
-  const storage::KeyspaceDigest left = DigestOfSlots(source.state().keyspace(), move->slots);
+  const storage::KeyspaceDigest left = DigestOfSlots(source, move->slots);
   world_.Count("moves: decided");
   world_.Count("moves: splits", map.SlotsOf(move->to).empty() ? 1 : 0);
   world_.Count("moves: merges", map.SlotsOf(move->from) == move->slots ? 1 : 0);
@@ -101,9 +102,9 @@ std::string SlotWatch::OnDecided(const server::PartitionHost& source, discovery:
     if (!node->Leads(move->to)) continue;
     const server::PartitionState& target = node->replica(move->to)->host->state();
     if (target.slot_record().arriving == epoch && target.slot_record().complete)
-      arrived.push_back(DigestOfSlots(target.keyspace(), move->slots));
+      arrived.push_back(DigestOfSlots(*node->replica(move->to)->host, move->slots));
   }
-  if (std::ranges::find(arrived, left) != arrived.end()) return "";
+  if (has_met_damage_ || std::ranges::find(arrived, left) != arrived.end()) return "";
   return "a lost change: " + name + " takes " + std::to_string(left.keys) +
          " keys from partition " + std::to_string(move->from) + ", and partition " +
          std::to_string(move->to) +

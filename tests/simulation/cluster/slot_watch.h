@@ -31,11 +31,14 @@ class SlotWatch {
 
  private:
   bool ServesSlots(const WatchedReplica& replica) const;
+  storage::KeyspaceDigest DigestOfSlots(const server::PartitionHost& host,
+                                        const discovery::SlotSet& slots);
   void NoteArrivals(WatchedReplica& replica);
   std::string FindSecondOwner(const NodeMachine& node, const WatchedReplica& replica) const;
 
   World& world_;
   const Nodes& nodes_;
+  bool has_met_damage_ = false;
   std::map<GroupId, raft::Term> newest_terms_;  // In which a replica has served.
   // By move: what its target held after each chunk that claimed to be the last.
   std::map<discovery::SlotEpoch, std::vector<storage::KeyspaceDigest>> arrivals_;

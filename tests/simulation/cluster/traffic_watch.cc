@@ -11,7 +11,7 @@ namespace sim {
 void TrafficWatch::OnFlushed(NodeMachine& node, WatchedReplica& replica) {
   const server::PartitionHost& host = *replica.host;
   PartitionUse& use = partitions_[host.id()];
-  use.bytes_max = std::max<uint64_t>(use.bytes_max, host.keyspace().memory_bytes());
+  use.bytes_max = std::max<uint64_t>(use.bytes_max, host.keyspace().full_bytes());
   const std::tuple state(node.incarnation(), host.replica_id(), host.core().term(),
                          host.state().slot_record().epoch);
   if (std::exchange(use.seen[node.seat()], state) != state) ++use.changes;

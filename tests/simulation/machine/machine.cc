@@ -41,7 +41,9 @@ Machine::Machine(World& world, Seat seat, const Hardware& given)
 Machine::~Machine() = default;
 
 void Machine::DelayDisk() {
-  disk_->set_fault([this](std::string_view operation, const std::string&) {
+  disk_->set_fault([this](std::string_view operation, const std::string& path) {
+    if (operation == "read" && path.find("/values/") != std::string::npos)
+      WaitForDisk(/*syncs=*/true);
     if (operation == "write") WaitForDisk(/*syncs=*/false);
     if (operation == "sync" || operation == "create" || operation == "rename")
       WaitForDisk(/*syncs=*/true);

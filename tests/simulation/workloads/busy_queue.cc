@@ -64,6 +64,6 @@ void RunBusyQueue(Stage& stage) {
 }  // namespace
 
 const Workload kBusyQueue = {"busy-queue", 4, PrepareBusyQueue, RunBusyQueue,
-                             "registers unnoticed defragmentation"};
+                             "registers unnoticed defragmentation tiering"};
 
 }  // namespace sim

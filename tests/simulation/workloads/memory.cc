@@ -151,9 +151,9 @@ void RunDefragmentation(Stage& stage) {
 
 const Workload kMemory = {"memory", 8, PrepareMemory,
                           [](Stage& stage) { MemoryFiller(stage).Run(); },
-                          "moves registers transactions queues defragmentation"};
+                          "moves registers transactions queues defragmentation tiering"};
 const Workload kHeavySlot = {"heavy-slot", 5, PrepareHeavySlot, RunHeavySlot,
-                             "registers unnoticed defragmentation"};
+                             "registers unnoticed defragmentation tiering"};
 const Workload kDefragmentation = {"defragmentation", 15, PrepareDefragmentation,
                                    RunDefragmentation};
 

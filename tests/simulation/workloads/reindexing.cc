@@ -46,6 +46,6 @@ void RunReindexing(Stage& stage) {
 }  // namespace
 
 const Workload kReindexing = {"reindexing", 30, PrepareReindexing, RunReindexing,
-                              "defragmentation"};
+                              "defragmentation tiering"};
 
 }  // namespace sim

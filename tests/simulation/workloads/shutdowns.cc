@@ -60,6 +60,7 @@ void RunShutdowns(Stage& stage) {
 
 }  // namespace
 
-const Workload kShutdowns = {"shutdowns", 35, PrepareShutdowns, RunShutdowns, "defragmentation"};
+const Workload kShutdowns = {"shutdowns", 35, PrepareShutdowns, RunShutdowns,
+                             "defragmentation tiering"};
 
 }  // namespace sim

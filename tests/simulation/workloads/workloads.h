@@ -50,6 +50,7 @@ extern const Workload kReplica;
 extern const Workload kObservers;
 extern const Workload kHealth;
 extern const Workload kThreadCounts;
+extern const Workload kTiering;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
@@ -58,6 +59,7 @@ inline constexpr std::array kWorkloads = {
     &kQueues,          &kTags,      &kSessions,    &kUnnoticed,  &kJobs,         &kLimiter,
     &kDefragmentation, &kMirror,    &kSearch,      &kTracking,   &kChannels,     &kDefinitions,
     &kBackups,         &kReplica,   &kObservers,   &kHealth,     &kMisses,       &kThreadCounts,
+    &kTiering,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }

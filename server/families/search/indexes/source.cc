@@ -133,12 +133,22 @@ vectors::Space SpaceOf(const queries::VectorOptions& options) {
   return {vectors::Precision::kFloat32, options.dimensions, options.metric};
 }
 
+storage::ItemPtr EmptyDocument(const storage::Item& item) {
+  using storage::ItemFactory;
+  if (item.type() == storage::Type::kHash)
+    return storage::ItemPtr(ItemFactory::NewCollection(item.key(), item.type(), 0));
+  std::string null;
+  json::PackNull(null);
+  return storage::ItemPtr(ItemFactory::NewFamily(
+      item.key(), new json::Document(json::Node(null.data())), storage::kNoExpiry));
+}
+
 bool Source::Fits(const queries::Schema& schema, const storage::Item& item, int64_t now_ms) {
   if (item.expires() && item.expire_at_ms() <= now_ms) return false;
   if (schema.on_json)
-    return item.type() == storage::Type::kFamily && &item.family().type() == &json::Document::kType;
+    return item.type() == storage::Type::kFamily && &item.family_type() == &json::Document::kType;
   if (item.type() != storage::Type::kHash) return false;
-  const storage::FieldDeadlines* deadlines = item.hash().deadlines();
+  const storage::FieldDeadlines* deadlines = item.is_cold() ? nullptr : item.hash().deadlines();
   return deadlines == nullptr || deadlines->size() < item.hash().size() ||
          deadlines->last() > now_ms;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/families/search/indexes/key_table.h"
+#include "storage/keyspace/value_codec.h"
 
 namespace server::indexes {
 
@@ -20,6 +21,9 @@ struct FieldValues {
 };
 
 vectors::Space SpaceOf(const queries::VectorOptions& options);
+
+// A document without fields, with the item's key and type.
+storage::ItemPtr EmptyDocument(const storage::Item& item);
 
 class Source {
  public:

@@ -107,11 +107,40 @@ void SlotCopier::Copy(int database, const storage::Item& item) {
   Add(std::move(change));
 }
 
-void SlotCopier::CopyOrPostpone(int database, const storage::Item& item) {
+void SlotCopier::CopyOrPostpone(int database, const storage::Item& item, bool is_walked) {
+  if (storage::ValueTier& tier = partition_.keyspace().tier(); item.is_cold()) {
+    if (!tier.IsAtHand(item)) {
+      cold_.push_back(
+          {Key(item.key(), database), tier.Fetch(item, storage::Urgency::kScan), is_walked});
+      cold_bytes_ += item.place().value_bytes();
+      cold_walked_ += is_walked ? 1 : 0;
+      return;
+    }
+    const storage::Result<storage::ItemPtr> copy = tier.Copy(item);
+    broken_ = broken_ || !copy;
+    return copy ? Copy(database, **copy) : void();
+  }
   if (item.memory_bytes() < 2 * piece_bytes()) return Copy(database, item);
   Key key(item.key(), database);
   if (!walked_large_.contains(key))
     (walk_.done() ? changed_large_ : walked_large_).insert(std::move(key));
+}
+
+// Takes each key as it is now. It may have changed, and that is passed on like any other change.
+void SlotCopier::CopyCold(size_t bytes_max) {
+  const storage::Keyspace& keyspace = partition_.keyspace();
+  while (!cold_.empty() && !awaits_disk() && ready_bytes_ < bytes_max) {
+    const Cold cold = std::move(cold_.front());
+    cold_.pop_front();
+    cold_bytes_ -= cold.ticket->place.value_bytes();
+    cold_walked_ -= cold.is_walked ? 1 : 0;
+    const auto& [name, database] = cold.key;
+    if (const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(name))) {
+      CopyOrPostpone(database, *item, cold.is_walked);
+    } else {
+      Add({.database = database, .key = name});
+    }
+  }
 }
 
 // Adopting the feature bars the way back to 0.2.0, which a small gain does not justify. It takes a
@@ -148,6 +177,10 @@ bool SlotCopier::FreezeNext() {
   // A change has deleted or shrunk the value, and is passed on like any other.
   if (item == nullptr || (followed_.contains(key) && !changed_.contains(key))) return true;
   changed_.erase(key);
+  if (item->is_cold()) {
+    CopyOrPostpone(key.second, *item, is_walked);
+    return true;
+  }
   if (!has_feature) {
     Copy(key.second, *item);
     return false;
@@ -215,21 +248,23 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
   const size_t bytes_max = 8 * options_.slice_bytes;
   partition_.Seal();  // A value must be copied after all of its effects, or before.
   const storage::Keyspace& keyspace = partition_.keyspace();
-  while (!changed_.empty() && ready_bytes_ < bytes_max) {
+  CopyCold(bytes_max);
+  while (!changed_.empty() && ready_bytes_ + cold_bytes_ < bytes_max) {
     auto [name, database] = std::move(changed_.extract(changed_.begin()).value());
     const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(name));
-    item != nullptr ? CopyOrPostpone(database, *item)
+    item != nullptr ? CopyOrPostpone(database, *item, /*is_walked=*/false)
                     : Add({.database = database, .key = std::move(name)});
   }
   constexpr size_t kKeysAtOnce = 8;
   constexpr size_t kBytesPerKey = 32;  // Stands for the time that a key of another slot takes.
   const size_t begin = ready_bytes_;
   for (size_t passed = 0; walks && !walk_.done() && begin < 2 * bytes_max &&
+                          cold_bytes_ < bytes_max / 2 &&
                           ready_bytes_ - begin + passed < options_.slice_bytes;) {
     passed += kBytesPerKey;
     walk_.Next(keyspace, kKeysAtOnce, [&](int database, const storage::Item& item) {
       passed += kBytesPerKey;
-      if (slots_.ContainsKey(item.key())) CopyOrPostpone(database, item);
+      if (slots_.ContainsKey(item.key())) CopyOrPostpone(database, item, /*is_walked=*/true);
     });
   }
   if (walk_.done() && begin < 2 * bytes_max) ReadLarge(walks);

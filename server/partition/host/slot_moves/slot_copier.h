@@ -22,6 +22,7 @@
 #include "server/partition/execution/slot_record.h"
 #include "server/partition/host/slot_moves/key_walk.h"
 #include "storage/keyspace/frozen_value.h"
+#include "storage/keyspace/value_tier.h"
 
 namespace server {
 
@@ -47,9 +48,12 @@ class SlotCopier final : private ChangeListener {
 
   // Every key has been copied once.
   bool has_walked() const {
-    return walk_.done() && walked_large_.empty() && !(frozen_ && frozen_->is_walked);
+    return walk_.done() && walked_large_.empty() && cold_walked_ == 0 &&
+           !(frozen_ && frozen_->is_walked);
   }
-  size_t backlog() const { return changed_.size() + ready_.size() + large_backlog(); }
+  size_t backlog() const {
+    return changed_.size() + cold_.size() + ready_.size() + large_backlog();
+  }
   size_t large_backlog() const {
     return changed_large_.size() + (frozen_ && !frozen_->is_walked ? 1 : 0);
   }
@@ -59,12 +63,13 @@ class SlotCopier final : private ChangeListener {
   }
   // The next value needs more memory than there is, or else Feature::kPieces.
   bool is_blocked() const { return is_blocked_; }
+  bool awaits_disk() const { return !cold_.empty() && !cold_.front().ticket->has_arrived; }
   // The last call of Next has kept back effects, because the target would take long for them all.
   bool is_paced() const { return is_paced_; }
   // The keys whose writers should wait now, or their values would be copied again and again.
   std::vector<std::string> KeysToHold() const;
-  // The sequence cannot continue: copied keys were cleared, databases were swapped, or too many
-  // keys have changed.
+  // The sequence cannot continue: copied keys were cleared, databases were swapped, too many
+  // keys have changed, or a value cannot be read.
   bool broken() const { return broken_ || partition_.keyspace().swaps() != swaps_; }
 
  private:
@@ -85,6 +90,12 @@ class SlotCopier final : private ChangeListener {
     size_t kept_bytes() const { return effect_bytes + value->preserved_bytes(); }
   };
 
+  struct Cold {
+    Key key;
+    storage::ValueTicket ticket;
+    bool is_walked;
+  };
+
   // ChangeListener
   void OnChange(int database, const storage::HashedKey& key) override;
   void OnClear(int database) override { broken_ = broken_ || databases_.contains(database); }
@@ -95,7 +106,8 @@ class SlotCopier final : private ChangeListener {
   void Copy(int database, const storage::Item& item);
   bool ShouldAwaitFeature(size_t value_bytes);
   size_t piece_bytes() const { return std::max(options_.slice_bytes, options_.piece_bytes_min); }
-  void CopyOrPostpone(int database, const storage::Item& item);
+  void CopyOrPostpone(int database, const storage::Item& item, bool is_walked);
+  void CopyCold(size_t bytes_max);
   void ReadLarge(bool walks);
   bool FreezeNext();
   void Add(KeyChange change);
@@ -114,6 +126,9 @@ class SlotCopier final : private ChangeListener {
   std::set<Key> walked_large_;   // They wait to be frozen, like the next.
   std::set<Key> changed_large_;  // Those that have changed since the walk.
   std::optional<Frozen> frozen_;
+  std::deque<Cold> cold_;  // Their values are on their way from the disk.
+  size_t cold_bytes_ = 0;
+  size_t cold_walked_ = 0;
   std::map<Key, int> huge_copies_;  // How often each huge value has been frozen.
   bool is_blocked_ = false;
   std::optional<uint64_t> feature_due_ms_;

@@ -41,7 +41,7 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
   // This copy is brief, so it does not count as data.
   const uint64_t record_bytes = storage::StagedValue(keyspace, kSlotStagedName).BytesToEndRecord();
   const uint64_t room =
-      partition.services().RoomOnReplicas(partition.id(), keyspace.memory_bytes());
+      partition.services().RoomOnReplicas(partition.id(), keyspace.charged_bytes());
   return bytes <= room && base::MayAllocate(partition.options().memory, base::MemoryUse::kUpkeep,
                                             bytes + record_bytes);
 }

@@ -76,6 +76,7 @@ void SlotSender::Continue() {
     if (!walks && copier_.backlog() == postponed && ticket_ == 0) return Pause(1);
     chunk.changes = copier_.Next(walks);
     for (const KeyChange& change : chunk.changes) unpaid_bytes_ += walks ? change.bytes() : 0;
+    if (chunk.changes.empty() && copier_.awaits_disk()) return Pause(1);
     if (chunk.changes.empty() && copier_.is_blocked())
       return WaitFor("a large value needs more memory, or the upgrade of all nodes");
     CountChunk();

@@ -1,0 +1,60 @@
+#include "server/node/tier_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/platform/logging/logging.h"
+#include "server/shard/data_budget.h"
+
+namespace server {
+
+bool WriteAllowance::Update(const Sample& sample) {
+  constexpr double kDayMs = 86'400'000;
+  const Sample last = std::exchange(last_, sample);
+  const auto capacity = static_cast<double>(sample.capacity_bytes);
+  const auto since = [](uint64_t now, uint64_t before) {
+    return static_cast<double>(now - std::min(now, before));
+  };
+  used_bytes_ +=
+      since(sample.written_bytes, last.written_bytes) - since(sample.read_bytes, last.read_bytes);
+  if (last.now_ms != 0)
+    used_bytes_ -= kDisksPerDay * capacity * since(sample.now_ms, last.now_ms) / kDayMs;
+  used_bytes_ = std::max(used_bytes_, 0.0);
+  // A pause lasts for some seconds, so that the checkpoints after it are worth their cost.
+  return may_write_ = used_bytes_ <= (may_write_ ? capacity : capacity - capacity / 4096);
+}
+
+void TierWatch::Tick(uint64_t now_ms) {
+  constexpr uint64_t kIntervalMs = 1000;
+  constexpr uint64_t kRemovalIntervalMs = 200;
+  const Limit limit{settings_.tiering, settings_.tiering_max_disk};
+  if (std::exchange(limit_, limit) != limit || now_ms - updated_ms_ >= kIntervalMs) Update(now_ms);
+  if (!store_.has_unlisted_files() || now_ms - removed_ms_ < kRemovalIntervalMs) return;
+  removed_ms_ = now_ms;
+  shards_.shared().lazy_free.worker().Submit([&store = store_] { store.RemoveUnusedFiles(); });
+}
+
+void TierWatch::Update(uint64_t now_ms) {
+  updated_ms_ = now_ms;
+  NodeMemory& memory = shards_.shared().memory;
+  if (settings_.tiering == TieringMode::kNo) {
+    memory.tier_disk_max = 0;
+    return;
+  }
+  saves_.MarkDisposable();  // Nobody has asked to save the checkpoints that tiering takes.
+  const storage::Result<storage::DiskSpace> space = storage::SystemDisk().Space(settings_.dir);
+  if (!space) return logging::Debug("{}", space.error().what);
+  const uint64_t room = (store_.disk()->file_bytes + space->available_bytes) / 4 * 3;
+  const auto wanted = static_cast<uint64_t>(settings_.tiering_max_disk);
+  memory.tier_disk_max = wanted != 0 ? wanted : std::max<uint64_t>(room, 1);
+  const bool is_cache =
+      !settings_.appendonly && settings_.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
+  const bool is_allowed =
+      allowance_.Update({.now_ms = now_ms,
+                         .capacity_bytes = space->capacity_bytes,
+                         .written_bytes = store_.disk()->written_bytes,
+                         .read_bytes = SumOverShards(shards_, &ShardMemory::disk_hit_bytes)});
+  memory.tier_may_write = is_allowed || !is_cache;
+}
+
+}  // namespace server

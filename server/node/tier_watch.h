@@ -1,0 +1,59 @@
+// The node's part in `tiering` (docs/internals/tiering.md): it turns tiering-max-disk into bytes,
+// bounds a cache's rate of writing, and removes value files that nothing needs any more.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include "server/platform/config/settings.h"
+#include "server/shard/shard_group.h"
+#include "server/transfer/backup/rdb_worker.h"
+#include "storage/checkpoint/tiered_store.h"
+
+namespace server {
+
+// A cache may write this often in a day what its disk holds, and once at any speed. Each byte that
+// clients read from the disk earns another.
+class WriteAllowance {
+ public:
+  static constexpr uint64_t kDisksPerDay = 3;
+
+  struct Sample {
+    uint64_t now_ms;
+    uint64_t capacity_bytes;
+    uint64_t written_bytes;  // Since the start, like the next.
+    uint64_t read_bytes;
+  };
+  // Returns whether values may be written.
+  bool Update(const Sample& sample);
+
+ private:
+  Sample last_ = {};
+  double used_bytes_ = 0;
+  bool may_write_ = true;
+};
+
+class TierWatch {
+ public:
+  TierWatch(const Settings& settings, ShardGroup& shards, storage::TieredStore& store,
+            RdbWorker& saves)
+      : settings_(settings), shards_(shards), store_(store), saves_(saves) {}
+
+  void Tick(uint64_t now_ms);
+
+ private:
+  using Limit = std::pair<TieringMode, int64_t>;
+
+  void Update(uint64_t now_ms);
+
+  const Settings& settings_;
+  ShardGroup& shards_;
+  storage::TieredStore& store_;
+  RdbWorker& saves_;
+  Limit limit_ = {};
+  WriteAllowance allowance_;
+  uint64_t updated_ms_ = 0;
+  uint64_t removed_ms_ = 0;
+};
+
+}  // namespace server

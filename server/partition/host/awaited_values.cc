@@ -1,0 +1,130 @@
+#include "server/partition/host/awaited_values.h"
+
+#include <algorithm>
+
+#include "server/call/cold_values.h"
+#include "server/call/key_positions.h"
+#include "server/call/peer_commands.h"
+#include "server/partition/execution/partition_call.h"
+#include "storage/keyspace/value_tier.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kFetchedBytesMax = 4 << 20;  // For each partition.
+constexpr size_t kUnaskedBytesMax = 2 << 20;
+constexpr size_t kCopies = 3;  // As it is read, in the keyspace, and in the reply.
+// A script that finds one cold key after another starts over for each. Then it blocks instead.
+constexpr int kRunsMax = 64;
+
+bool MayFindKeys(const Command& command, std::span<const std::string_view> args) {
+  return IsScript(command) || command.verb() == Verb::kQueryStep ||
+         (command.Has(kKeyPatterns) && UsesUnnamedKeys(command, args));
+}
+
+}  // namespace
+
+bool AwaitedValues::MayAwait(KeyUse use) const {
+  use.expiry_ms = partition_.state().expiry_ms();
+  return MayFindKeys(use.command, use.args) || HasColdValue(partition_.keyspace(), use);
+}
+
+bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
+  storage::Keyspace& keyspace = partition_.keyspace();
+  ColdValues& cold = command.cold;
+  if (!keyspace.has_cold_values() || !partition_.started()) return true;
+  if (status_.lost() || !cold.have_arrived()) return false;
+  // The next leader may have the value.
+  const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
+  if (partition_.state().core().transferring() && std::ranges::any_of(cold.tickets, has_failed))
+    return false;
+  storage::ValueTier& tier = keyspace.tier();
+  std::vector<const storage::Item*> missing;
+  size_t bytes = 0;
+  ForEachOf(command, [&](int, const storage::Item& item) {
+    if (tier.IsAtHand(item)) return;
+    missing.push_back(&item);
+    bytes += item.place().value_bytes();
+  });
+  cold.is_postponed =
+      !missing.empty() && !is_first && tier.fetched_bytes() + bytes > kFetchedBytesMax;
+  if (cold.is_postponed) return false;
+  cold.is_refused =
+      bytes > kUnaskedBytesMax && !commands::IsTransactionStep(*command.command) &&
+      !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork, kCopies * bytes);
+  if (cold.is_refused) return true;
+  for (const storage::Item* item : missing)
+    cold.tickets.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
+  return cold.have_arrived();
+}
+
+void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {
+  const PartitionCall* call = command.call ? command.call.get() : command.local_call.get();
+  if (call == nullptr) return;
+  if (commands::IsTransactionStep(*command.command)) {
+    if (const std::optional<StepRequest> step = StepRequestOf(*call)) ForEachOf(*step, visit);
+    return;
+  }
+  const int64_t expiry_ms = partition_.state().expiry_ms();
+  for (const PartitionCall::Step& step : call->steps) {
+    if (step.command == nullptr || step.command == &commands::kWatchKey) continue;
+    ForEachColdValue(partition_.keyspace(),
+                     {*step.command, step.views(), step.database, nullptr, expiry_ms},
+                     [&](storage::Item& item) { visit(step.database, item); });
+  }
+}
+
+void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
+  storage::Keyspace& keyspace = partition_.keyspace();
+  const auto of_key = [&](int database, std::string_view key) {
+    storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
+    if (item != nullptr && item->is_cold()) visit(database, *item);
+  };
+  const auto of_commands = [&](std::span<const StoredCommand> commands) {
+    for (const StoredCommand& each : commands) {
+      const std::vector<std::string_view> all = each.views();
+      std::span<const std::string_view> args = all;
+      const Command* row = each.row();
+      if (row == &commands::kReplySize) row = CommandOf(args = args.subspan(1));
+      if (row == nullptr || row == &commands::kAwaitedKeys || !ArityFits(*row, args.size()))
+        continue;
+      ForEachColdValue(keyspace, {*row, args, each.database},
+                       [&](storage::Item& item) { visit(each.database, item); });
+    }
+  };
+  of_commands(step.lock.probes);
+  for (const WantedCopy& copy : step.lock.copies) of_key(copy.database, copy.key);
+  for (const ValuePiece& piece : step.lock.pieces) of_key(piece.of.database, piece.of.key);
+  for (const Trial& trial : step.lock.trials) of_key(trial.of.database, trial.of.key);
+  const Work* work = &step.work;
+  if (step.kind == StepRequest::Kind::kFinish) {
+    if (const LockHolder* holder = participant_.locks().Find(step.id)) work = &holder->work;
+  }
+  of_commands(work->commands);
+  of_commands(work->effects);
+}
+
+std::string AwaitedValues::Load(const StepRequest& step) {
+  if (!partition_.keyspace().has_cold_values()) return {};
+  std::vector<std::pair<int, std::string>> keys;  // Loading may delete a key.
+  ForEachOf(step,
+            [&](int database, storage::Item& item) { keys.emplace_back(database, item.key()); });
+  ValueLoader loader(partition_.options().memory);
+  for (const auto& [database, key] : keys) {
+    const storage::Status status = partition_.execution().LoadValue(loader, database, key);
+    if (!status) return LoadError(status.error());
+  }
+  return {};
+}
+
+// The session's own commands in a transaction cannot be undone.
+bool AwaitedValues::MayMiss(const Deferred& command) const {
+  if (!partition_.keyspace().has_cold_values() || !command.call || command.run) return false;
+  const PartitionCall& call = *command.call;
+  return command.cold.runs < kRunsMax && (!call.session || call.may_span) &&
+         std::ranges::any_of(call.steps, [](const PartitionCall::Step& step) {
+           return step.command != nullptr && MayFindKeys(*step.command, step.views());
+         });
+}
+
+}  // namespace server

@@ -1,0 +1,117 @@
+// Moves a keyspace's values between memory and their files (docs/internals/tiering.md). It belongs
+// to the keyspace's thread.
+//
+// A cold item must be loaded before its value is used. Fetch only reads ahead: it changes no item.
+// Load always takes the value from the item's present place, so a late read cannot undo a write.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <unordered_map>
+#include <vector>
+
+#include "storage/keyspace/eviction.h"
+#include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/value_codec.h"
+#include "storage/tier/value_reads.h"
+
+namespace storage {
+
+using ValueTicket = std::shared_ptr<const ValueRead>;  // It keeps a fetched value at hand.
+
+enum class Urgency { kCommand, kScan };
+
+class ValueReader {
+ public:
+  virtual ~ValueReader() = default;
+  // Runs ReadValues on another thread, and later sets `has_arrived` on this one.
+  virtual void Start(std::shared_ptr<ValueRead> read, Urgency urgency) = 0;
+};
+
+// What one checkpoint does with values.
+struct TierPlan {
+  bool places = false;        // Movable values go into value files.
+  bool adopts = false;        // Also those that have not changed.
+  bool places_small = false;  // For tests: also values that are too small to be worth it.
+  ValueFiles files = {};
+  std::set<uint32_t> emptied = {};  // The values in these files move into new ones.
+};
+
+class ValueTier {
+ public:
+  explicit ValueTier(Keyspace& keyspace) : keyspace_(keyspace) {}
+
+  // Whether Load and Copy need not wait for the disk.
+  bool IsAtHand(const Item& item) const;
+  // Begins to read a cold value, unless that has begun. Without a reader, it waits for the disk.
+  ValueTicket Fetch(const Item& item, Urgency urgency);
+  // Both wait for the disk unless the value is at hand. The item does not move.
+  Status Load(int database, Item& item, Urgency urgency = Urgency::kCommand);
+  // For a scan, which must not displace hot values. The copy has the key, deadline and note.
+  Result<ItemPtr> Copy(const Item& cold);
+  // The same for an item that may have left the keyspace.
+  Result<ItemPtr> Copy(const Item& cold, const ValueRead& read) const;
+  // The bytes that tickets hold or wait for, as of the last ForgetReads and later fetches.
+  size_t fetched_bytes() const { return fetched_bytes_; }
+  void ForgetReads();  // Those without a ticket.
+
+  // For work that finds its keys as it goes. While its caller is ready to run it again, this
+  // fetches a value that is not at hand and returns true. The work must then not use the value.
+  bool Misses(const Item& item, Urgency urgency = Urgency::kCommand);
+  void ExpectMisses() { expects_misses_ = true; }
+  bool expects_misses() const { return expects_misses_; }
+  bool has_missed() const { return !missed_.empty(); }
+  std::vector<ValueTicket> TakeMissed();  // It ends ExpectMisses.
+
+  struct Candidate {
+    double worth;
+    Database* database;
+    Item* item;
+  };
+  // Adds the next few values that can be dropped. They stay valid until the keyspace changes.
+  void Sample(size_t count, EvictionPolicy::Order order, std::vector<Candidate>& sample);
+  static void Drop(const Candidate& candidate);
+  // The value must not be cold. The next checkpoint writes it again.
+  void Unplace(int database, Item& item);
+
+  void AddFile(const std::shared_ptr<ValueFile>& file) { files_.emplace(file->number(), file); }
+  // All of them, or only those among `numbers`.
+  void ReleaseEmptyFiles(const std::set<uint32_t>* numbers = nullptr);
+  const ValueFiles& files() const { return files_; }
+  // The first value that was lost, also if a checkpoint or a snapshot has found that.
+  std::optional<Error> FindDamage() const;
+  bool has_failed() const { return has_failed_; }  // A Load or a Copy has met damage.
+  // Whether a checkpoint would remove enough files. Without `places` any file is enough.
+  bool HasGarbage(bool places) const;
+  TierPlan Plan(bool places, bool places_small = false);
+  bool has_adopted() const { return has_adopted_; }  // All clean, movable values have a place.
+  void set_adopted(bool adopted) { has_adopted_ = adopted; }
+
+  struct Counts {
+    uint64_t loads = 0;  // For commands.
+    uint64_t loaded_bytes = 0;
+    uint64_t blocking_reads = 0;
+  };
+  Counts TakeCounts() { return std::exchange(counts_, {}); }
+
+ private:
+  ValueTicket ReadNow(const Item& item);
+  std::set<uint32_t> ChooseEmptied() const;
+  uint64_t RecordBytesIn(uint32_t file) const;
+
+  Keyspace& keyspace_;
+  ValueFiles files_;
+  std::unordered_map<uint64_t, std::shared_ptr<ValueRead>> reads_;  // By Place::id.
+  size_t fetched_bytes_ = 0;
+  bool expects_misses_ = false;
+  std::vector<ValueTicket> missed_;
+  size_t sampled_database_ = 0;  // A position in Keyspace::databases_in_use.
+  uint64_t sample_cursor_ = 0;
+  bool has_adopted_ = false;
+  bool has_failed_ = false;
+  Counts counts_;
+};
+
+}  // namespace storage

@@ -1,0 +1,46 @@
+// Reads values from their files. Values that lie close together share one read from the disk.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "storage/tier/value_file.h"
+
+namespace storage {
+
+// One value on its way into memory. Everybody who needs it shares this, and it is freed with the
+// last of them.
+struct ValueRead {
+  std::shared_ptr<ValueFile> file;
+  Place place;
+  Result<std::string> value = {};  // As EncodeValue writes it, without deadline and note.
+  bool has_arrived = false;        // Only the keyspace's thread uses it, and `value` from then on.
+};
+
+// Sets their values. Any thread may call it.
+void ReadValues(std::span<const std::shared_ptr<ValueRead>> reads);
+
+// Reads records in the order of a checkpoint's rows. Each file was written in that order, so it
+// keeps a window into each.
+class ValueCursor {
+ public:
+  explicit ValueCursor(size_t files);
+  // The record is unchecked, and valid until the next call. It is short if the file is.
+  Result<std::string_view> RecordAt(ValueFile& file, const Place& place);
+
+ private:
+  struct Window {
+    uint64_t offset = 0;
+    std::string bytes;
+  };
+
+  const size_t window_bytes_;
+  std::map<uint32_t, Window> windows_;
+  std::string single_;  // A record that is larger than a window.
+};
+
+}  // namespace storage

@@ -1,0 +1,44 @@
+#include "tests/simulation/cluster/peeked_digest.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "storage/keyspace/value_tier.h"
+
+namespace sim {
+
+std::optional<storage::KeyspaceDigest> PeekDigest(
+    SimulatedDisk& disk, const storage::Keyspace& keyspace,
+    std::optional<base::FunctionRef<bool(std::string_view key)>> is_counted) {
+  std::map<uint32_t, std::string> files;
+  if (keyspace.has_cold_values()) {
+    const std::vector<std::string> paths = disk.Paths();
+    for (const auto& [number, file] : keyspace.tier().files()) {
+      if (std::ranges::count(paths, file->path()) != 0) files[number] = disk.Bytes(file->path());
+    }
+  }
+  storage::ValueFile checker(std::shared_ptr<storage::ValueDisk>(new storage::ValueDisk{disk}), "",
+                             0, 0);
+  storage::KeyspaceDigest digest;
+  bool is_whole = true;
+  std::vector<int> databases(keyspace.databases_in_use().begin(),
+                             keyspace.databases_in_use().end());
+  if (!is_counted) databases.push_back(storage::kLedgerDatabase);
+  for (const int index : databases) {
+    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+      if (is_counted && !(*is_counted)(item.key())) return;
+      if (!item.is_cold()) return digest.Add(storage::Digest(index, item));
+      const storage::Place place = item.place();
+      std::string_view bytes = files[place.file];
+      bytes = bytes.substr(std::min<size_t>(place.offset, bytes.size()), place.size);
+      const auto copy = keyspace.tier().Copy(item, {nullptr, place, checker.Unpack(bytes, place)});
+      is_whole = is_whole && copy;
+      if (copy) digest.Add(storage::Digest(index, **copy));
+    });
+  }
+  return is_whole ? std::optional(digest) : std::nullopt;
+}
+
+}  // namespace sim

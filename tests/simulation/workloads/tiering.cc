@@ -1,0 +1,43 @@
+// The values of the other workloads keep leaving memory and returning, on each node by itself.
+#include <array>
+
+#include "tests/simulation/workloads/client.h"
+#include "tests/simulation/workloads/workloads.h"
+
+namespace sim {
+namespace {
+
+bool PrepareTiering(Plan& plan, Random& random) {
+  plan.settings["tiering"] = random.Percent(60) ? "yes" : "followers";
+  plan.settings["enable-debug-command"] = "yes";
+  return true;
+}
+
+uint64_t FigureOf(const std::string& info, const std::string& name) {
+  const size_t at = info.find("\n" + name + ":");
+  return at == std::string::npos ? 0 : std::stoull(info.substr(at + name.size() + 2));
+}
+
+void RunTiering(Stage& stage) {
+  constexpr std::array kModes = {"no", "followers", "yes", "yes"};
+  // At a memory limit, the data would not fit without the disk.
+  const bool changes_mode = !stage.plan.Has("memory") && stage.random.Percent(30);
+  for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
+    Client client(stage, stage.AnySeat());
+    client.timeout = 300 * kMillisecond;
+    if (changes_mode && stage.random.Percent(10))
+      client.Call({"CONFIG", "SET", "tiering", kModes[stage.random.Below(kModes.size())]});
+    client.Call({"DEBUG", "TIERING", stage.random.Percent(80) ? "FORCE" : "AUTO"});
+  }
+  for (Seat seat = 1; seat <= stage.plan.nodes; ++seat) {
+    const std::string info = Client(stage, seat).Call({"INFO", "tiering"}).text;
+    stage.Count("tiering: reads from value files", FigureOf(info, "tiering_disk_reads"));
+    stage.Count("tiering: reads that blocked", FigureOf(info, "tiering_blocking_reads"));
+  }
+}
+
+}  // namespace
+
+const Workload kTiering = {"tiering", 15, PrepareTiering, RunTiering};
+
+}  // namespace sim
