@@ -44,7 +44,12 @@ interface SpanningCost { 'per-second': number; 'mean-steps': number; 'mean-ms': 
 interface Spanning {
   'missing-nodes': Bytes[]; scripts: (SpanningCost & { script: Bytes })[]; prefixes: (SpanningCost & { prefix: Bytes })[];
 }
-interface CurvePoint { size: number; bytes: number; 'miss-ratio': number }
+type Curve<Ratio extends string> = Record<Ratio, number> & {
+  'missing-nodes': Bytes[]; curve: (Record<Ratio, number> & { size: number; bytes: number })[];
+};
+
+/** The fields of INFO by their names. */
+type Info = Record<string, string>;
 
 interface SlowCommand {
   node: Bytes; 'time-ms': number; 'duration-us': number; args: Bytes[]; client: Bytes; 'client-name': Bytes;

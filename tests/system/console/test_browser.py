@@ -362,5 +362,54 @@ class SingleServer(ConsoleTest):
         })"""), [False, False, False, True])
 
 
+class Tiering(ConsoleTest):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.fleet = cls.enterClassContext(with_console(
+            1, "--profile", "cache", "--maxmemory", "4mb", "--tiering", "yes", "--tiering-max-disk", "64mb"))
+        cls.node = cls.fleet.servers[0]
+        cls.browser = cls.enterClassContext(Browser())
+
+    def see_the_page_without_tiering(self) -> None:
+        self.browser.go("cache")
+        self.browser.see("Miss ratio against memory")
+        self.assertNotIn("disk", self.browser.text())
+        self.assertIsNone(self.browser.evaluate("document.querySelector('[role=alert]')"))
+
+    def test_the_cache_page_tells_memory_from_disk(self) -> None:
+        chance = random.Random(1)
+        with resp.Connection(self.node.port, timeout=WAIT_SECONDS) as client:
+            for _ in range(400):
+                keys = [f"page:{int(8000 ** chance.random())}" for _ in range(50)]
+                missed = [key for key, value in zip(keys, client.call("MGET", *keys)) if value is None]
+                client.call_all([("SET", key, chance.randbytes(4000)) for key in missed])
+        self.browser.go("cache")
+        self.browser.see("of reads go to disk. With twice the memory")
+        self.browser.see("of reads miss. With disk for twice the data")
+        self.browser.see("of 64 MiB")
+        info = self.node.info("tiering")
+        self.assertGreater(int(info["tiering_disk_hits"]), 0)
+        shown = self.browser.evaluate("[...document.querySelectorAll('.tile strong')].map((e) => e.innerText)")
+        for percent, hits in zip(shown, ("tiering_memory_hits", "tiering_disk_hits")):
+            self.assertAlmostEqual(float(percent.rstrip("%")), 100 * int(info[hits]) / 20000, delta=0.1)
+        self.picture("cache-tiering")
+
+        self.call("CONFIG", "SET", "tiering", "followers")
+        self.browser.see("Miss ratio against memory")
+        self.browser.see("Hits on disk")
+        self.call("CONFIG", "SET", "tiering", "no")
+        self.see_the_page_without_tiering()
+        self.call("CONFIG", "SET", "tiering", "yes")
+
+    def test_a_user_without_the_disk_report_sees_the_miss_ratio(self) -> None:
+        self.call("ACL", "SETUSER", "watcher", "on", ">password", "+info", "+cache.report|misses")
+        self.browser.click("Log in")
+        self.browser.enter("[name=user]", "watcher")
+        self.browser.enter("[name=password]", "password")
+        self.browser.press("Enter")
+        self.browser.see("Log out")
+        self.see_the_page_without_tiering()
+
+
 if __name__ == "__main__":
     main()

@@ -1,10 +1,10 @@
-// The Cache page: the miss ratio against memory, hot keys, large keys, prefixes, tags, and what spans partitions.
+// The Cache page: the miss ratio against memory, tiering, hot keys, large keys, prefixes, tags, and what spans partitions.
 import {escaped, unescaped} from './bytes.js';
 import {LineChart} from './charts.js';
-import {ask, button, card, dataIsOff, empty, field, fill, h, input, meter, missingNodes, pending, show, table} from './dom.js';
+import {ask, button, card, dataIsOff, empty, field, fill, h, input, meter, missingNodes, pending, show, table, tile, update} from './dom.js';
 import * as format from './format.js';
 import {keyLink} from './keys.js';
-import {call, checked, onKeys, pipeline, session} from './server.js';
+import {call, checked, Failure, onKeys, pipeline, session} from './server.js';
 
 // The reports on large keys and prefixes inspect thousands of keys on each node.
 const SURVEY_MS = 60000;
@@ -19,21 +19,107 @@ async function namesOf(ids) {
   return ids.map((id) => nodes.find((node) => node.id === id)?.name ?? id);
 }
 
-/** @param {{curve: CurvePoint[], 'miss-ratio': number}} report @param {LineChart} chart */
-function missCurve(report, chart) {
-  const at = (/** @type {number} */ size) => report.curve.find((point) => point.size === size);
-  const [half, now, twice] = [at(0.5), at(1), at(2)];
-  chart.element.hidden = !now;
-  if (!half || !now || !twice) return [empty('No estimate yet', 'The curve appears when clients have read enough keys.')];
-  const memory = (/** @type {number} */ x) => format.size(now.bytes * 2 ** x);
-  const label = (/** @type {number} */ x) => x === 0 ? `${memory(x)} (now)` : memory(x);
-  chart.draw([{label: 'misses', dots: true, points: report.curve.map((point) => ({x: Math.log2(point.size), y: point['miss-ratio']}))}],
-      {min: -3, max: 3, ticks: [-3, -2, -1, 0, 1, 2, 3], format: label, title: label});
-  // The curve is an estimate, and its error must not suggest that more memory causes more misses.
-  const measured = report['miss-ratio'];
-  return [h('p', 'lead', h('b', {}, format.percent(measured)),
-      ` of reads miss. With twice the memory, about ${format.percent(Math.min(measured, twice['miss-ratio']))} would miss, ` +
-      `and with half of it, ${format.percent(Math.max(measured, half['miss-ratio']))}.`)];
+/** @typedef {(now: string, twice: string, half: string) => import('./dom.js').Child[]} Sentence */
+
+/** @type {Sentence} */
+const missesByMemory = (now, twice, half) =>
+  [h('b', {}, now), ` of reads miss. With twice the memory, about ${twice} would miss, and with half of it, ${half}.`];
+
+/** @type {Sentence} */
+const missesByDisk = (now, twice, half) => [
+  h('b', {}, now), ` of reads miss. With disk for twice the data, about ${twice} would miss, and with half of it, ${half}. ` +
+  'Keys and small values still need memory.'];
+
+/** @type {Sentence} */
+const diskReadsByMemory = (now, twice, half) =>
+  ['About ', h('b', {}, now), ` of reads go to disk. With twice the memory, about ${twice} would, and with half of it, ${half}.`];
+
+/**
+ * A card with a curve of CACHE.REPORT.
+ * @template {string} Ratio
+ * @param {string} title
+ * @param {Ratio} ratio The field of the report.
+ * @param {string} series
+ * @param {Sentence} sentence
+ */
+function curveCard(title, ratio, series, sentence) {
+  const chart = new LineChart(title, format.percent);
+  const text = pending();
+  chart.element.hidden = true;
+
+  /** @param {Curve<Ratio>} report */
+  function draw(report) {
+    const at = (/** @type {number} */ size) => report.curve.find((point) => point.size === size);
+    const [half, now, twice] = [at(0.5), at(1), at(2)];
+    chart.element.hidden = !now;
+    if (!half || !now || !twice) return empty('No estimate yet', 'The curve appears when clients have read enough keys.');
+    const bytes = (/** @type {number} */ x) => format.size(now.bytes * 2 ** x);
+    const label = (/** @type {number} */ x) => x === 0 ? `${bytes(x)} (now)` : bytes(x);
+    chart.draw([{label: series, dots: true, points: report.curve.map((point) => ({x: Math.log2(point.size), y: point[ratio]}))}],
+        {min: -3, max: 3, ticks: [-3, -2, -1, 0, 1, 2, 3], format: label, title: label});
+    // The curve is an estimate, and its error must not suggest that more room does harm.
+    const present = report[ratio];
+    return h('p', 'lead', ...sentence(
+        format.percent(present), format.percent(Math.min(present, twice[ratio])), format.percent(Math.max(present, half[ratio]))));
+  }
+  return {
+    element: card(title, 'one copy of each key', text, chart.element),
+    show: (/** @type {Curve<Ratio>} */ report) => show(text, async () => [missingNodes(await namesOf(checked(report)['missing-nodes'])), draw(report)]),
+    close: () => chart.close(),
+  };
+}
+
+/** @param {Bytes} text @returns {Info} */
+const parseInfo = (text) => Object.fromEntries(text.split('\r\n').map((line) => line.split(':')));
+
+/**
+ * Returns null without tiering, and a Failure if the server refuses a command.
+ * @returns {Promise<{info: Info, disk: Curve<'disk-ratio'>} | Failure | null>}
+ */
+async function readTiering() {
+  const [section] = await pipeline([['INFO', 'tiering']]);
+  if (section instanceof Failure) return section;
+  if ((parseInfo(section).tiering_mode ?? 'no') === 'no') return null;
+  const replies = await pipeline([['INFO', 'memory', 'stats'], ['CACHE.REPORT', 'DISK']]);
+  return replies.find((reply) => reply instanceof Failure) ?? {info: parseInfo(section + replies[0]), disk: replies[1]};
+}
+
+/** @param {Info} info */
+function tieringTiles(info) {
+  const figure = (/** @type {string} */ name) => Number(info[name]);
+  const [inMemory, onDisk] = [figure('tiering_memory_hits'), figure('tiering_disk_hits')];
+  const reads = inMemory + onDisk + figure('keyspace_misses');
+  const hits = (/** @type {string} */ label, /** @type {number} */ number) =>
+    tile(label, format.percent(number / reads), `${format.compact(number)} of ${format.compact(reads)} reads on this node`);
+  return [
+    hits('Hits in memory', inMemory), hits('Hits on disk', onDisk),
+    tile('Data in memory', format.size(figure('used_memory_dataset')), 'keys and values on this node'),
+    tile('Data only on disk', format.size(figure('tiering_cold_bytes')),
+        `files take ${format.size(figure('tiering_disk_bytes'))} of ${format.size(figure('tiering_max_disk'))}`)];
+}
+
+/** The top of the page: the curves, and with tiering the figures of this node. */
+function sizing() {
+  const byMemory = curveCard('Miss ratio against memory', 'miss-ratio', 'misses', missesByMemory);
+  const byDisk = curveCard('Miss ratio against all data', 'miss-ratio', 'misses', missesByDisk);
+  const diskReads = curveCard('Reads from disk against memory', 'disk-ratio', 'from disk', diskReadsByMemory);
+  const tiles = h('div', 'tiles');
+  const curves = h('div', 'pairs curves', byMemory.element);
+  let isDenied = false;  // Each denial is an entry in ACL LOG, so the page asks only once.
+
+  async function refresh() {
+    const [misses] = await pipeline([['CACHE.REPORT', 'MISSES']]);
+    const reply = isDenied || misses instanceof Failure ? null : await readTiering();
+    isDenied ||= reply instanceof Failure && reply.message.startsWith('NOPERM');
+    const tiering = reply instanceof Failure ? null : reply;
+    update(tiles, ...tiering ? tieringTiles(tiering.info) : []);
+    // With `followers`, leaders keep their values in memory, so memory still decides what misses.
+    const disk = tiering?.info.tiering_mode === 'yes' ? tiering.disk : null;
+    const cards = disk ? [diskReads.element, byDisk.element] : [byMemory.element];
+    if (curves.firstChild !== cards[0]) fill(curves, ...cards);
+    await (disk ? Promise.all([diskReads.show(disk), byDisk.show(misses)]) : byMemory.show(misses));
+  }
+  return {content: [tiles, curves], refresh, close: () => [byMemory, byDisk, diskReads].forEach((each) => each.close())};
 }
 
 /** @param {ReportedKey[]} keys */
@@ -105,15 +191,13 @@ async function tags(reported, outcome) {
 
 /** @returns {import('./dom.js').Page} */
 export function cachePage() {
-  const chart = new LineChart('Miss ratio against memory', format.percent);
-  const [curve, hot, large, prefix, tagged, across, outcome] = [pending(), pending(), pending(), pending(), pending(), pending(), h('div')];
+  const head = sizing();
+  const [hot, large, prefix, tagged, across, outcome] = [pending(), pending(), pending(), pending(), pending(), h('div')];
   const showsData = session.showsData;
   let surveyedMs = -Infinity;
-  chart.element.hidden = true;
 
   async function refresh() {
-    const [misses] = await pipeline([['CACHE.REPORT', 'MISSES']]);
-    await show(curve, async () => [missingNodes(await namesOf(checked(misses)['missing-nodes'])), ...missCurve(misses, chart)]);
+    await head.refresh();
     if (!showsData) return;
     /** @type {ReportedKey[]} */
     const reported = [];
@@ -137,9 +221,9 @@ export function cachePage() {
       card('Hot keys', 'about the last minute', hot), card('Large keys', 'from samples', large), card('Prefixes', 'from samples', prefix),
       card('Tags', button('Invalidate a tag…', () => invalidate('', outcome, session.database), 'quiet'), outcome, tagged));
   return {
-    content: [card('Miss ratio against memory', 'one copy of each key', curve, chart.element), reports,
+    content: [...head.content, reports,
       ...showsData ? [card('Across partitions', 'about the last minute', across)] : []],
     refresh,
-    close: () => chart.close(),
+    close: head.close,
   };
 }

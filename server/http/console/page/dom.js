@@ -85,6 +85,9 @@ export function form(kind, action, ...children) {
 export const card = (title, aside, ...children) =>
   h('section', 'card', h('header', {}, h('h2', {}, title), aside && h('div', 'aside', aside)), ...children);
 
+/** @param {string} label @param {string} value @param {string} note */
+export const tile = (label, value, note) => h('div', 'card tile', h('span', 'muted', label), h('strong', {}, value), h('span', 'muted', note));
+
 /** @param {string} text @param {string} tone ok, info, warning, critical or none. */
 export const badge = (text, tone = '') => h('span', `badge ${tone}`, text);
 

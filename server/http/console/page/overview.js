@@ -1,7 +1,7 @@
 // The Overview page: the verdict, the main figures, and charts of the last hour.
 import {readable} from './bytes.js';
 import {LineChart} from './charts.js';
-import {badge, card, fill, h, missingNodes, pending, problem, select, show} from './dom.js';
+import {badge, card, fill, h, missingNodes, pending, problem, select, show, tile} from './dom.js';
 import * as format from './format.js';
 import {checked, pipeline} from './server.js';
 
@@ -36,8 +36,6 @@ export function verdict(status, withFindings = true) {
 
 /** @param {Status} status */
 function tiles({cluster, nodes, 'time-ms': now}) {
-  const tile = (/** @type {string[]} */ ...[label, value, note]) =>
-    h('div', 'card tile', h('span', 'muted', label), h('strong', {}, value), h('span', 'muted', note));
   const versions = [...new Set(nodes.flatMap((node) => node.version ? [readable(node.version)] : []))];
   const backup = cluster['last-backup'];
   const copies = cluster['replication-factor'];
