@@ -54,6 +54,14 @@ persistence:
   # Empty means the cluster's default class.
   storageClass: ""
 
+tiering:
+  # Which values stay in memory: all ("no"), those of leaders ("followers"), or the hottest that fit ("yes").
+  # The others are on the volume of `persistence`, also with the profile `cache`.
+  mode: "no"
+  # The most that a pod's value files take, such as 60Gi. Data may fill two thirds of it.
+  # Empty means half of persistence.size, after 1Gi for the log of a store.
+  maxDisk: ""
+
 # With the profile `store`, maxmemory is 3/4 of the memory limit, or half of one below 1Gi, unless `settings` names it.
 # A cluster's pods get one thread for each core of limits.cpu, up to 8, and one thread without that limit.
 resources:

@@ -1,11 +1,38 @@
+{{/* A quantity of Kubernetes in whole MiB. */}}
+{{- define "loomcache.megabytes" -}}
+{{- $units := dict "" 1 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776
+    "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 -}}
+{{- div (int64 (mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[A-Za-z]+$" .)))) 1048576 -}}
+{{- end -}}
+
+{{/* A number of MiB as a size for the server. */}}
+{{- define "loomcache.size" -}}
+{{- if mod . 1024 }}{{ . }}mb{{ else }}{{ div . 1024 }}gb{{ end -}}
+{{- end -}}
+
 {{/* The data that fits the container's memory limit, as a size for the server (docs/start/capacity.md). */}}
 {{- define "loomcache.maxmemory" -}}
-{{- $limit := .Values.resources.limits.memory -}}
-{{- $units := dict "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "M" 1000000 "G" 1000000000 "T" 1000000000000 -}}
-{{- $bytes := mulf (regexFind "^[0-9.]+" $limit) (get $units (regexFind "[A-Za-z]+$" $limit)) -}}
-{{- $megabytes := div (int64 $bytes) 1048576 -}}
-{{- $megabytes = ternary (div (mul $megabytes 3) 4) (div $megabytes 2) (ge $megabytes 1024) -}}
-{{- if mod $megabytes 1024 }}{{ $megabytes }}mb{{ else }}{{ div $megabytes 1024 }}gb{{ end -}}
+{{- $megabytes := include "loomcache.megabytes" .Values.resources.limits.memory | int64 -}}
+{{- include "loomcache.size" (ternary (div (mul $megabytes 3) 4) (div $megabytes 2) (ge $megabytes 1024)) -}}
+{{- end -}}
+
+{{/* The mode of tiering, or empty without it. YAML reads `yes` as a boolean, and older values lack `tiering`. */}}
+{{- define "loomcache.tiering" -}}
+{{- $mode := (.Values.tiering).mode | default "no" | toString | replace "true" "yes" -}}
+{{- if ne $mode "no" }}{{ $mode }}{{ end -}}
+{{- end -}}
+
+{{/*
+The limit of the value files in MiB. The default leaves the other half of the volume for the checkpoints' rows, and as
+free space. The server's own default does not do: in an emptyDir, it sees the machine's whole disk.
+*/}}
+{{- define "loomcache.tieringMegabytes" -}}
+{{- with .Values.tiering.maxDisk -}}
+  {{- include "loomcache.megabytes" . -}}
+{{- else -}}
+  {{- $log := ternary 0 1024 (eq .Values.profile "cache") -}}
+  {{- div (sub (include "loomcache.megabytes" .Values.persistence.size) $log) 2 -}}
+{{- end -}}
 {{- end -}}
 
 {{/*
@@ -26,6 +53,12 @@ be rolled back to 0.2.0. Images before 0.3.0 do not know the word.
 {{- else -}}
   {{- $_ := set $all "maxmemory" (include "loomcache.maxmemory" .) -}}
   {{- if not .Values.cluster.enabled }}{{ $_ := set $all "appendfsync" "always" }}{{ end -}}
+{{- end -}}
+{{- with include "loomcache.tiering" . -}}
+  {{- $maxDisk := include "loomcache.tieringMegabytes" $ | include "loomcache.size" -}}
+  {{- $all = merge $all (dict "tiering" . "tiering-max-disk" $maxDisk) -}}
+  {{- /* Save points would read all values from disk, and keep up to two more copies of them on the volume. */ -}}
+  {{- if ne $.Values.profile "cache" }}{{ $_ := set $all "rdb-save" "on-command" }}{{ end -}}
 {{- end -}}
 {{- if .Values.cluster.enabled -}}
   {{- $all = merge $all (dict

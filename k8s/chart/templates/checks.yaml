@@ -46,7 +46,19 @@
 {{- if and .backup.s3.bucket .backup.volume.existingClaim -}}
   {{- fail "give backup.s3.bucket or backup.volume.existingClaim, not both" -}}
 {{- end -}}
+{{- if include "loomcache.tiering" $ -}}
+  {{- $megabytes := include "loomcache.tieringMegabytes" $ | int64 -}}
+  {{- if lt $megabytes 1 -}}
+    {{- fail "tiering has no room for values: raise persistence.size or tiering.maxDisk" -}}
+  {{- end -}}
+  {{- if ge $megabytes (include "loomcache.megabytes" .persistence.size | int64) -}}
+    {{- fail "tiering.maxDisk must be below persistence.size: the volume also holds the log and the checkpoints" -}}
+  {{- end -}}
+{{- end -}}
 {{- range $setting, $_ := .settings -}}
+  {{- if has $setting (list "tiering" "tiering-max-disk") -}}
+    {{- fail (printf "settings.%s cannot be set: use tiering.mode and tiering.maxDisk, which fit the volume" $setting) -}}
+  {{- end -}}
   {{- if regexMatch "^(dir|profile|requirepass|aclfile|bootstrap-expect|discovery|cluster-(enabled|view)|(cluster-|http-|tls-|sentinel-)?port|http-tls|tls-auth-clients)$" $setting -}}
     {{- fail (printf "settings.%s cannot be set: the chart's objects depend on it" $setting) -}}
   {{- end -}}

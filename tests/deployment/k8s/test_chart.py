@@ -147,6 +147,39 @@ class Chart(unittest.TestCase):
         settings = rules.Manifests(helm.template({"settings": given})).settings()
         self.assertEqual([settings[name] for name in given], ["1500000000", "no", "", 'a: "b" {{c}}'])
 
+    def test_tiering_sets_nothing_while_it_is_off(self) -> None:
+        default = rules.Manifests(helm.template({})).settings()
+        self.assertNotIn("tiering", default)
+        for tiering in (None, {"mode": False}, {"mode": "no", "maxDisk": "1Ti"}):
+            self.assertEqual(rules.Manifests(helm.template({"tiering": tiering})).settings(), default)
+
+    def test_the_disk_limit_of_tiering_follows_the_volume(self) -> None:
+        cases: list[tuple[Thing, str, str]] = [
+            ({"tiering": {"mode": "yes"}}, "yes", "4608mb"),
+            ({"tiering": {"mode": True}, "profile": "cache"}, "yes", "5gb"),
+            ({"tiering": {"mode": "followers"}, "persistence": {"size": "4T"}}, "followers", "1906836mb"),
+            ({"tiering": {"mode": "yes"}, "persistence": {"size": str(3 << 30)}}, "yes", "1gb"),
+            ({"tiering": {"mode": "yes", "maxDisk": "7Gi"}}, "yes", "7gb")]
+        for values, mode, max_disk in cases:
+            with self.subTest(values):
+                settings = rules.Manifests(helm.template(values)).settings()
+                self.assertEqual((settings["tiering"], settings["tiering-max-disk"]), (mode, max_disk))
+
+    def test_the_save_points_of_a_store_with_tiering_write_no_rdb_file_unless_asked(self) -> None:
+        for given, expected in (({}, "on-command"), ({"rdb-save": True}, "yes")):
+            things = helm.template({"tiering": {"mode": "yes"}, "settings": given})
+            self.assertEqual(rules.Manifests(things).settings()["rdb-save"], expected)
+
+    def test_a_cache_with_tiering_has_a_volume_of_a_known_size(self) -> None:
+        values = {"profile": "cache", "tiering": {"mode": "yes"}}
+        claimed, temporary = helm.template(values), helm.template(values | {"persistence": {"enabled": False}})
+        self.check(claimed)
+        self.check(temporary)
+        (claim,) = rules.Manifests(claimed).stateful_set["spec"]["volumeClaimTemplates"]
+        self.assertEqual(claim["spec"]["resources"]["requests"], {"storage": "10Gi"})
+        self.assertEqual(rules.Manifests(temporary).pod["volumes"],
+                         [{"name": "data", "emptyDir": {"sizeLimit": "10Gi"}}])
+
     def test_threads_are_automatic_unless_they_are_set_or_the_installation_is_older(self) -> None:
         def threads(values: Thing, existing: list[Thing] | None = None) -> str | None:
             return rules.Manifests(helm.template(values, existing)).settings().get("threads")
@@ -199,6 +232,10 @@ class Chart(unittest.TestCase):
             ({"replicas": 3, "cluster": {"enabled": False}}, "need cluster.enabled"),
             ({"tls": {"enabled": True}}, "tls.existingSecret"), ({"settings": {"port": 1}}, "settings.port"),
             ({"auth": {"users": {"a": "on\nport 1"}}}, "users/a"),
+            ({"tiering": {"mode": "all"}}, "tiering/mode"), ({"tiering": {"maxDisk": "5gb"}}, "tiering/maxDisk"),
+            ({"tiering": {"mode": "yes", "maxDisk": "10Gi"}}, "below persistence.size"),
+            ({"tiering": {"mode": "yes"}, "persistence": {"size": "1Gi"}}, "no room for values"),
+            ({"settings": {"tiering": True}}, "use tiering.mode"),
             ({"backup": {"s3": {"bucket": "b"}}}, "backup.s3.existingSecret")]
         for values, said in cases:
             with self.subTest(values), self.assertRaisesRegex(helm.Refused, said):
