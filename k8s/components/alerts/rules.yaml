@@ -70,6 +70,16 @@ spec:
           annotations:
             summary: Checkpoints fail, so the log grows and writes may be refused.
             description: Read the cause in the log of this node. Usually the volume is full and must be enlarged.
+        - alert: LoomCacheValueReadsFailing
+          expr: increase(loomcache_tiering_read_errors_total[1h]) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: A value on disk was damaged or could not be read within the last hour.
+            description: >-
+              Read the log of this node, and check its disk. Without another replica, the value is a miss in a cache and
+              an error in a store. If the errors go on, replace the volume.
         - alert: LoomCacheNodeMissing
           expr: min by (namespace, job) (loomcache_cluster_nodes - loomcache_cluster_nodes_connected) > 0
           for: 10m
@@ -171,6 +181,7 @@ spec:
             summary: Data takes over 90 % of the memory that it may use, and nothing is being evicted.
             description: >-
               Raise maxmemory or maxmemory-process and the memory limit, add nodes, or choose a maxmemory-policy that evicts.
+              With tiering, the full limit may be tiering-max-disk.
         - alert: LoomCacheTooManyClients
           expr: loomcache_clients_connected / loomcache_clients_max > 0.9
           for: 5m

@@ -52,6 +52,8 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("NoLeader", {'loomcache_raft_has_leader{partition="0"}': "1x55 0x5"}),
     ("ReplicasDiffer", {"loomcache_verify_mismatches_total": "0x10 1x50"}),
     ("CheckpointFailing", {"loomcache_checkpoints_failing": "1x60"}),
+    ("ValueReadsFailing", {"loomcache_tiering_read_errors_total": "0x50 1x10"}),
+    ("", {"loomcache_tiering_read_errors_total": "4x60"}),
     ("DataLost", {"loomcache_partitions_lost": "0x50 3x10"}),
     ("WorkStuck", {'loomcache_task_idle_seconds{task="rebalancing"}': "0+60x60"}),
     ("", {'loomcache_task_idle_seconds{task="rebalancing",pod="bystander"}': "0+60x60"}),

@@ -261,6 +261,14 @@ class Formed(unittest.TestCase):
                        "every pod leads a partition")
         return pods
 
+    def metrics_with_tiering(self, pod: Pod) -> set[str]:
+        """The names of the pod's metrics. Those of tiering exist only while it is on."""
+        with pod.connect() as connection:
+            connection.call("CONFIG", "SET", "tiering", "yes")
+        status, metrics = pod.get("/metrics")
+        self.assertEqual(status, 200)
+        return dashboard.exposed(metrics)
+
     def test_pods_are_a_cluster_that_sends_clients_to_pods_by_their_names(self):
         pods = self.form("ha")
         with pods[0].connect() as connection:
@@ -270,9 +278,7 @@ class Formed(unittest.TestCase):
                                      for pod in self.ADDRESSES})
             self.assertEqual({node[1] for row in rows for node in row[2:]}, {6379})
             self.assertIn(b"cluster_size:3", connection.call("CLUSTER", "INFO"))
-        status, metrics = pods[0].get("/metrics")
-        self.assertEqual(status, 200)
-        self.assertEqual(dashboard.metrics() - dashboard.exposed(metrics), set())
+        self.assertEqual(dashboard.metrics() - self.metrics_with_tiering(pods[0]), set())
         for pod in pods:
             pod.stop()
 
@@ -339,7 +345,7 @@ class Formed(unittest.TestCase):
         used = set(re.findall(r"loomcache_\w+", render.read(image.ROOT, "k8s/components/alerts/rules.yaml")))
         self.assertTrue(used)
         # The time of the last backup is absent until there is one; test_chart_running.py takes one.
-        self.assertEqual(used - dashboard.exposed(self.form("everything")[0].get("/metrics")[1]),
+        self.assertEqual(used - self.metrics_with_tiering(self.form("everything")[0]),
                          {"loomcache_last_backup_timestamp_seconds"})
 
     def test_what_the_ingress_lets_in_reads_and_writes_any_key_on_any_pod(self):
