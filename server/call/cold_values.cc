@@ -59,7 +59,8 @@ storage::Status ValueLoader::Load(storage::Keyspace& keyspace, int database, sto
       return tl::unexpected(storage::Error{storage::Code::kNoMemory, ""});
     unasked_bytes_ = 0;
   }
-  return keyspace.tier().Load(database, item);
+  using storage::Urgency;
+  return keyspace.tier().Load(database, item, counts_hits_ ? Urgency::kCommand : Urgency::kScan);
 }
 
 storage::Status ValueLoader::Load(storage::Keyspace& keyspace, const KeyUse& use) {

@@ -38,8 +38,11 @@ class ValueLoader {
   storage::Status Load(storage::Keyspace& keyspace, int database, storage::Item& item);
   storage::Status Load(storage::Keyspace& keyspace, const KeyUse& use);
 
+  void set_counts_hits(bool counts) { counts_hits_ = counts; }  // As keyspace_hits: only reads.
+
  private:
   base::MemoryBudget* memory_;
+  bool counts_hits_ = false;
   size_t unasked_bytes_ = 0;
 };
 

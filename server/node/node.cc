@@ -100,6 +100,7 @@ bool Node::BindPorts() {
 int Node::Run() {
   Serve();
   InsistOnSignals();
+  if (shutdown_.keeps_warm()) rdb_worker_->MarkWarm();
   StopParts();
   const bool synced = shards_.Destroy();
   if (shutdown_.exit_code() != 0) return shutdown_.exit_code();
@@ -124,7 +125,6 @@ void Node::StopParts() {
   assert(!shards_.running());  // Running shards would call the parts.
   http_.reset();
   saves_.Cancel();
-  if (shutdown_.keeps_warm()) rdb_worker_->MarkWarm();
   replication_.reset();
   membership_.Stop();
   replicas_.Stop();
@@ -152,8 +152,8 @@ void Node::OnTick(uint64_t monotonic_ms) {
 }
 
 bool Node::idle() const {
-  return listening_ && !loading() && !stopping() && definitions_.idle() && membership_.idle() &&
-         rebalancing_.idle() && replication_->idle() && memory_watch_.idle();
+  return listen_gate_.listening() && !loading() && !stopping() && definitions_.idle() &&
+         membership_.idle() && rebalancing_.idle() && replication_->idle() && memory_watch_.idle();
 }
 
 ListenGate::Stage Node::StartStage() const {
@@ -179,7 +179,7 @@ void Node::ListenFirst(Shard& first) {
 }
 
 void Node::OnListening() {
-  listening_ = true;
+  listen_gate_.OnListening();
   membership_.OnListening();
   // Tests and tools that start a server wait for these words of Redis.
   logging::Info("Ready to accept connections{} port={} tls-port={} threads={} dir={}",
@@ -222,7 +222,7 @@ NodeSummary Node::Summary() const {
 http::ReadyFacts Node::ReadyFacts() const {
   http::ReadyFacts facts = membership_.ReadyFacts();
   facts.stopping = stopping();
-  facts.listening = listening_ && !loading();
+  facts.listening = listen_gate_.listening() && !loading();
   return facts;
 }
 

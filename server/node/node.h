@@ -92,7 +92,6 @@ class Node final : ShardOwner, NodeStatus {
   std::optional<TierWatch> tier_watch_;
   std::unique_ptr<RedisReplication> replication_;
   ListenGate listen_gate_;
-  bool listening_ = false;  // The client ports accept connections.
 };
 
 }  // namespace server

@@ -24,11 +24,14 @@ class ListenGate {
   // Returns true once, when the ports are to be opened.
   bool Opens(Stage stage, uint64_t now_ms);
   bool open() const { return open_; }
+  void OnListening() { listening_ = true; }
+  bool listening() const { return listening_; }  // The client ports accept connections.
 
  private:
   Stage stage_ = Stage::kDone;
   uint64_t since_ms_ = 0;
   bool open_ = false;
+  bool listening_ = false;
 };
 
 // Judges the node's readiness until it is first ready, and keeps the service manager informed.

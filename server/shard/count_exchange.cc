@@ -51,6 +51,7 @@ void CountExchange::EndCall(const PartitionCall& call, std::string_view reply,
 
 void CountExchange::AddLookups(raft::NodeId node, uint64_t hits, uint64_t misses) {
   RemoteCounts& counts = unsent_[node];
+  shard_.maintenance().gauges().hits_for_peers.Add(hits);
   counts.hits += hits;
   counts.misses += misses;
 }

@@ -83,7 +83,7 @@ bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings&
     const Partition& partition = host->partition();
     if (!partition.started() || !HasSlots(*host)) return false;
     const raft::Configuration& members = host->core().configuration();
-    if (!members.IsVoter(host->replica_id()) || std::ranges::none_of(members.voters, keeps_running))
+    if (!members.IsVoter(ReplicaIdOf(*host)) || std::ranges::none_of(members.voters, keeps_running))
       return false;
     if (partition.leader() == raft::kNobody || !partition.idle() || host->deferred().has_waiting())
       return true;

@@ -253,7 +253,7 @@ void Maintenance::VerifyHere(uint32_t partition, const OnVerified& done) {
 }
 
 void Maintenance::StartPass(PartitionHost& host, int tries, const OnVerified& done) {
-  DigestMarker marker = {.id = base::RandomBits(), .asker = host.replica_id()};
+  DigestMarker marker = {.id = base::RandomBits(), .asker = ReplicaIdOf(host)};
   const discovery::SlotSet& slots = loop_.state().partition_map.SlotsOf(host.id());
   marker.first_slot = slots.empty() ? uint16_t{0} : slots.ranges().front().first;
   marker.last_slot = slots.empty() ? uint16_t{discovery::kSlots - 1} : slots.ranges().back().last;

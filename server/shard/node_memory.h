@@ -41,7 +41,8 @@ struct ShardMemory {
   Counter cold_keys;
   Counter cold_bytes;
   Counter stored_bytes;
-  Counter disk_hits;  // Values that were loaded for commands.
+  Counter hits_for_peers;  // They are in the keyspace_hits of other nodes.
+  Counter disk_hits;       // Values that were loaded for reads.
   Counter disk_hit_bytes;
   Counter blocking_reads;
   Counter defrag_pass_done;

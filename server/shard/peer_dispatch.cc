@@ -12,7 +12,7 @@ namespace {
 // Null if the message is meant for an earlier or later incarnation of the replica.
 PartitionHost* ReceiverOf(Shard& shard, const Envelope& envelope) {
   PartitionHost* host = shard.hosts().Find(envelope.partition);
-  const bool matches = host != nullptr && GenerationOf(host->replica_id()) == envelope.to;
+  const bool matches = host != nullptr && GenerationOf(ReplicaIdOf(*host)) == envelope.to;
   return matches ? host : nullptr;
 }
 

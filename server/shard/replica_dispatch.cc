@@ -259,7 +259,7 @@ bool ReplicaDispatch::DiskIsShort() const {
 }
 
 void ReplicaDispatch::SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) {
-  shard_.peers().SendDigest(host.id(), host.replica_id(), to, report);
+  shard_.peers().SendDigest(host.id(), ReplicaIdOf(host), to, report);
 }
 
 }  // namespace server

@@ -138,7 +138,7 @@ void Replicas::Remove(uint32_t partition) {
   std::erase_if(retiring_, [&](const Retiring& each) { return each.partition == partition; });
   std::erase(awaiting_log_, host);
   ticks_.Remove(*host);
-  peers_.TransportFor(partition, host->replica_id()).SetKeepAlives({});
+  peers_.TransportFor(partition, ReplicaIdOf(*host)).SetKeepAlives({});
   // Freeing the keys takes too long for this thread.
   storage::Keyspace& keyspace = host->keyspace();
   keyspace.set_observer(nullptr);

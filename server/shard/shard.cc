@@ -309,7 +309,7 @@ void Shard::ResetStats() {
   loop_.background().ResetUsage();
   ShardMemory& gauges = maintenance_.gauges();
   for (Counter* counter : {&gauges.defrag_hits, &gauges.defrag_misses, &gauges.defrag_key_hits,
-                           &gauges.defrag_key_misses}) {
+                           &gauges.defrag_key_misses, &gauges.hits_for_peers, &gauges.disk_hits}) {
     counter->Reset();
   }
   if (index() == 0) loop_.shared().memory.defrag_ms.Reset();

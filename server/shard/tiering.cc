@@ -77,7 +77,7 @@ void Tiering::Measure() {
     own_.resident += host->keyspace().memory_bytes();
     tally.Add(host->keyspace().tally());
     const storage::ValueTier::Counts counts = host->keyspace().tier().TakeCounts();
-    gauges_.disk_hits.Add(counts.loads);
+    if (host->state().IsLeader()) gauges_.disk_hits.Add(counts.loads);
     gauges_.disk_hit_bytes.Add(counts.loaded_bytes);
     gauges_.blocking_reads.Add(counts.blocking_reads);
   }

@@ -7,6 +7,7 @@
 
 #include "storage/keyspace/allocation.h"
 #include "storage/keyspace/note.h"
+#include "storage/keyspace/stand_in_value.h"
 #include "storage/keyspace/string_buffer.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"
@@ -40,21 +41,6 @@ char* NewNote(std::string_view packed) {
   std::memcpy(note + sizeof size, packed.data(), size);
   return note;
 }
-
-// Holds the place of a family's value that another partition has, for commands that need no value.
-class StandInValue final : public FamilyValue {
- public:
-  const FamilyType& type() const override { return kType; }
-  size_t memory_bytes() const override { return AllocationBytes(sizeof *this); }
-  size_t size() const override { return 0; }
-  void EncodeHead(std::string& /*out*/) const override { std::abort(); }
-  void WriteRdb(rdb::ModuleWriter& /*out*/) const override { std::abort(); }
-  bool uses_journal() const override { return true; }  // It never changes, and cannot be cloned.
-
- private:
-  static constexpr FamilyType kType = {
-      .name = "stand-in-", .rdb_version = 0, .build = nullptr, .read_rdb = nullptr};
-};
 
 // Calls `visit` with the value of an item that is no string.
 size_t MeasureValue(const Item& item, const auto& visit) {

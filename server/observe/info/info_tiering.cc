@@ -17,10 +17,12 @@ struct Figure {
   uint64_t value;
 };
 
-std::vector<Figure> FiguresOf(const ShardGroup& group) {
+std::vector<Figure> FiguresOf(const ShardGroup& group, uint64_t (Counter::*read)() const) {
   const NodeMemory& memory = group.shared().memory;
   const storage::ValueDisk& disk = *memory.value_disk;
-  const auto sum = [&](Counter ShardMemory::*counter) { return SumOverShards(group, counter); };
+  const auto sum = [&](Counter ShardMemory::*counter) {
+    return SumOverShards(group, counter, read);
+  };
   return {
       {"tiering_max_disk", false, "tiering-max-disk in bytes.", memory.tier_disk_max},
       {"tiering_disk_bytes", false, "The size of all value files.", disk.file_bytes},
@@ -33,7 +35,7 @@ std::vector<Figure> FiguresOf(const ShardGroup& group) {
        sum(&ShardMemory::unplaced_bytes)},
       {"tiering_write_limited", false, "1 while a cache evicts new values to spare its disk.",
        memory.tier_may_write ? 0U : 1U},
-      {"tiering_disk_hits", true, "Values that were read from disk for commands.",
+      {"tiering_disk_hits", true, "Hits in this node's partitions that needed the disk.",
        sum(&ShardMemory::disk_hits)},
       {"tiering_disk_reads", true, "Reads from value files, also for background work.", disk.reads},
       {"tiering_blocking_reads", true, "Reads that an event loop has waited for.",
@@ -55,18 +57,21 @@ std::string TieringSection(const InfoParts& parts) {
   InfoSection section("Tiering");
   section.Add("tiering_mode", kModes[static_cast<size_t>(parts.caller.settings().tiering)]);
   if (!IsTiered(parts.caller.group(), parts.caller.settings())) return section.text();
-  for (const Figure& figure : FiguresOf(parts.caller.group()))
+  for (const Figure& figure : FiguresOf(parts.caller.group(), &Counter::get))
     section.Add(figure.name, figure.value);
-  // Writes read values too, so this may fall, and is no metric.
-  const uint64_t hits = parts.caller.group().Sum(&ShardStats::keyspace_hits);
-  const uint64_t disk_hits = SumOverShards(parts.caller.group(), &ShardMemory::disk_hits);
-  section.Add("tiering_memory_hits", hits - std::min(hits, disk_hits));
+  // Its parts are counted at different times, so this may fall, and is no metric.
+  const ShardGroup& group = parts.caller.group();
+  const uint64_t hits =
+      group.Sum(&ShardStats::keyspace_hits) + SumOverShards(group, &ShardMemory::hits_for_peers);
+  const uint64_t others =
+      group.Sum(&ShardStats::forwarded_hits) + SumOverShards(group, &ShardMemory::disk_hits);
+  section.Add("tiering_memory_hits", hits - std::min(hits, others));
   return section.text();
 }
 
 void AddTieringMetrics(const ShardGroup& group, const Settings& settings, http::Exposition& out) {
   if (!IsTiered(group, settings)) return;
-  for (const Figure& figure : FiguresOf(group)) {
+  for (const Figure& figure : FiguresOf(group, &Counter::total)) {
     if (figure.is_counter) {
       out.Counter(std::string(figure.name) + "_total", figure.help, figure.value);
     } else {

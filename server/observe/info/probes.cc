@@ -10,7 +10,7 @@ namespace server {
 namespace {
 
 PartitionReport ReportOf(const PartitionHost& host, bool control) {
-  PartitionReport report{.id = host.id(), .replica = host.replica_id(), .control = control};
+  PartitionReport report{.id = host.id(), .replica = ReplicaIdOf(host), .control = control};
   const PartitionState& state = host.state();
   report.loaded = state.started() && !host.lost() && !host.shortage().active();
   if (!report.loaded) return report;

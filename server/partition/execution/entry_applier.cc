@@ -147,7 +147,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   if (command == nullptr) [[unlikely]] {
     std::string why = "a newer version wrote this log, and only that version can apply ";
     resp::AppendQuoted(effect[0].substr(0, 64), why);
-    owner_.OnEffectFailed(why);
+    owner_.OnEffectFailed(why, /*lacks_value=*/false);
   }
   assert(command != nullptr && command->handler != nullptr && "unknown effect in the log");
   assert(database < storage::kDatabases);
@@ -157,7 +157,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
     // Without peers, the key just stays damaged.
     const bool is_alone = state_.IsLeader() && state_.core().configuration().voters.size() == 1;
     if (!loaded && is_alone && HasOneKey(*command) && storage::IsDamage(loaded.error())) return;
-    if (!loaded) return owner_.OnValueLost(loaded.error().what);
+    if (!loaded) return owner_.OnEffectFailed(loaded.error().what, /*lacks_value=*/true);
   }
   reply_.clear();
   resp::Writer writer(reply_, 2);
@@ -167,8 +167,9 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   storage::CountChanges(state_.keyspace(), 1);
   if (writer.FailureAt(0).empty()) [[likely]]
     return;
-  if (state_.keyspace().tier().has_failed()) return owner_.OnValueLost(reply_);
-  if (lack_.bytes == 0) return owner_.OnEffectFailed(std::string(command->name) + ": " + reply_);
+  if (const bool lacks_value = state_.keyspace().tier().has_failed();
+      lacks_value || lack_.bytes == 0)
+    return owner_.OnEffectFailed(std::string(command->name) + ": " + reply_, lacks_value);
   if (HasOneKey(*command))
     NoteLargeKey(lack_.keys, database, effect[static_cast<size_t>(command->keys.first)],
                  lack_.bytes);

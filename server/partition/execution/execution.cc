@@ -159,9 +159,10 @@ storage::Status Execution::LoadValue(ValueLoader& loader, int database, std::str
   if (running_ == nullptr)
     loader_ = ValueLoader(request.is_decided ? nullptr : environment_.memory);
   if (IsScript(*request.command)) return true;  // Its commands load what they need.
+  loader_.set_counts_hits(request.command->Has(kRead));
   storage::Status status;
   ForEachColdValue(state_.keyspace(),
-                   {*request.command, request.args, request.database, nullptr, state_.expiry_ms()},
+                   {*request.command, request.args, request.database, nullptr, ExpiryMs(state_)},
                    [&](storage::Item& item) {
                      const bool is_missed = savepoint_ != nullptr && tier.Misses(item);
                      if (status && !is_missed)

@@ -17,10 +17,9 @@ class PartitionOwner {
   virtual void OnGatesOpened() = 0;  // Some waiters may be ready.
   // Only the closed gates for which Gate::FailsAbove holds have failed.
   virtual void OnGatesFailed(raft::Index above, GateFailure failure) = 0;
-  // An effect from the log returned an error, so this replica has diverged from its leader.
-  virtual void OnEffectFailed(const std::string& /*reply*/) {}
-  // An effect was skipped, because its value cannot be read. The keyspace is useless now.
-  virtual void OnValueLost(const std::string& why) { OnEffectFailed(why); }
+  // An effect from the log returned an error, so this replica has diverged from its leader. If its
+  // value cannot be read, the keyspace is useless now.
+  virtual void OnEffectFailed(const std::string& /*reply*/, bool /*lacks_value*/) {}
   // Delivers committed notifications in order.
   virtual void OnNotifications(const std::vector<KeyNotification>& /*notifications*/) {}
 };

@@ -69,8 +69,6 @@ class PartitionState {
   void set_follows_master(bool follows) { follows_master_ = follows; }
   bool follows_master() const { return follows_master_; }
   bool expires_keys() const { return !paused_ && !follows_master_; }
-  // The time by which reads delete expired keys, or 0 if they only hide them.
-  int64_t expiry_ms() const { return expires_keys() && CanPropose() ? wall_ms() : 0; }
   // No command runs from this monotonic time on; see cluster/healing/node_lease.h.
   void set_node_lease_end_ms(uint64_t end_ms) { node_lease_end_ms_ = end_ms; }
   uint64_t node_lease_end_ms() const { return node_lease_end_ms_; }
@@ -138,5 +136,10 @@ class PartitionState {
   discovery::PartitionMap map_;
   SlotRecord slot_record_;
 };
+
+// The time by which reads delete expired keys, or 0 if they only hide them.
+inline int64_t ExpiryMs(const PartitionState& state) {
+  return state.expires_keys() && state.CanPropose() ? state.wall_ms() : 0;
+}
 
 }  // namespace server

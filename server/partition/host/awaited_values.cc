@@ -25,7 +25,7 @@ bool MayFindKeys(const Command& command, std::span<const std::string_view> args)
 }  // namespace
 
 bool AwaitedValues::MayAwait(KeyUse use) const {
-  use.expiry_ms = partition_.state().expiry_ms();
+  use.expiry_ms = ExpiryMs(partition_.state());
   return MayFindKeys(use.command, use.args) || HasColdValue(partition_.keyspace(), use);
 }
 
@@ -65,7 +65,7 @@ void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {
     if (const std::optional<StepRequest> step = StepRequestOf(*call)) ForEachOf(*step, visit);
     return;
   }
-  const int64_t expiry_ms = partition_.state().expiry_ms();
+  const int64_t expiry_ms = ExpiryMs(partition_.state());
   for (const PartitionCall::Step& step : call->steps) {
     if (step.command == nullptr || step.command == &commands::kWatchKey) continue;
     ForEachColdValue(partition_.keyspace(),
@@ -110,6 +110,7 @@ std::string AwaitedValues::Load(const StepRequest& step) {
   ForEachOf(step,
             [&](int database, storage::Item& item) { keys.emplace_back(database, item.key()); });
   ValueLoader loader(partition_.options().memory);
+  loader.set_counts_hits(step.kind != StepRequest::Kind::kFinish);
   for (const auto& [database, key] : keys) {
     const storage::Status status = partition_.execution().LoadValue(loader, database, key);
     if (!status) return LoadError(status.error());

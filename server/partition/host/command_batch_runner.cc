@@ -232,7 +232,7 @@ void CommandBatchRunner::Anticipate(const Parsed& next) {
   const int database = next.item.database;
   ForEachColdValue(
       next.host->keyspace(),
-      {*next.command, next.parsed.args, database, nullptr, next.host->state().expiry_ms()},
+      {*next.command, next.parsed.args, database, nullptr, ExpiryMs(next.host->state())},
       [&](const storage::Item& item) {
         next.host->tier().Anticipate(database, item, storage::Urgency::kCommand);
       });

@@ -111,8 +111,8 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
   leader_watch_.Tick(monotonic_ms, snapshots_.loading() || shortage().active());
   membership_.Reconfigure(monotonic_ms);
   status_.set_quiet(HasNothingToWaitFor());
-  quiet_last_ = core().last().index;
-  full_tick_at_ms_ = monotonic_ms + kQuietTickMs;
+  quiet_.last = core().last().index;
+  quiet_.until_ms = monotonic_ms + kQuietTickMs;
 }
 
 bool PartitionHost::HasNothingToWaitFor() const {
@@ -123,8 +123,8 @@ bool PartitionHost::HasNothingToWaitFor() const {
 }
 
 bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
-  if (!quiet() || active_mark || monotonic_ms >= full_tick_at_ms_) return false;
-  if (core().last().index != quiet_last_) return false;
+  if (!quiet() || active_mark || monotonic_ms >= quiet_.until_ms) return false;
+  if (core().last().index != quiet_.last) return false;
   if (core().role() == raft::Role::kFollower) return core().HearsItsLeader(monotonic_ms);
   return partition_.idle() && replica().BeatQuietly(partition_.monotonic_ms());
 }
@@ -168,7 +168,8 @@ void PartitionHost::OnLogSafe(uint64_t sequence) {
   status_.RequestFlush();
 }
 
-void PartitionHost::OnEffectFailed(const std::string& reply) {
+void PartitionHost::OnEffectFailed(const std::string& reply, bool lacks_value) {
+  if (lacks_value) return status_.Lose("cannot apply a change: " + reply);
   status_.owner().Report(*this, /*error=*/true, "cannot do what its leader did: " + reply);
 }
 

@@ -87,7 +87,6 @@ class PartitionHost final : private PartitionOwner {
   MemoryShortage& shortage() const { return status_.shortage(); }
 
   storage::PartitionId id() const { return partition_.id(); }
-  raft::NodeId replica_id() const { return partition_.options().raft.id; }
   bool logged() const { return log_ != nullptr; }
   bool lost() const { return status_.lost(); }
 
@@ -121,10 +120,7 @@ class PartitionHost final : private PartitionOwner {
   void OnGatesFailed(raft::Index above, GateFailure failure) override {
     replies_.OnGatesFailed(above, failure);
   }
-  void OnEffectFailed(const std::string& reply) override;
-  void OnValueLost(const std::string& why) override {
-    status_.Lose("cannot apply a change: " + why);
-  }
+  void OnEffectFailed(const std::string& reply, bool lacks_value) override;
   void OnNotifications(const std::vector<KeyNotification>& notifications) override {
     status_.owner().OnNotifications(*this, notifications);
   }
@@ -135,8 +131,10 @@ class PartitionHost final : private PartitionOwner {
   raft::Transport& transport_;
   const std::unique_ptr<PartitionLog> log_;  // Null: the replica uses no_log_.
   NoLog no_log_;
-  raft::Index quiet_last_ = 0;  // The last log index when the host became quiet.
-  uint64_t full_tick_at_ms_ = 0;
+  struct {
+    raft::Index last = 0;  // The last log index when the host became quiet.
+    uint64_t until_ms = 0;
+  } quiet_;
   Partition partition_;
   Verifier verifier_;
   const std::unique_ptr<CheckpointSaver> saver_;  // Null without a checkpoint store.
@@ -153,6 +151,10 @@ class PartitionHost final : private PartitionOwner {
   RaftDriver driver_;
   SlotKeeper slots_;
 };
+
+inline raft::NodeId ReplicaIdOf(const PartitionHost& host) {
+  return host.partition().options().raft.id;
+}
 
 // Counts the log entries that have not run yet. Returns UINT64_MAX while loading or indexing.
 uint64_t EntriesToApply(const PartitionHost& host);

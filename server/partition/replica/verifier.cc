@@ -77,7 +77,9 @@ void Verifier::OnReport(raft::NodeId from, DigestReport report) {
   if (report.at != pass_->outcome.at) return Fail("replicas found the marker at different indexes");
   if (report.lost) {
     pass_->outcome.lost = true;
-    return Fail("too much was flushed meanwhile, or a node lacks the memory for a long element");
+    return Fail(
+        "too much was flushed meanwhile, a value on disk is damaged, or a node lacks the memory "
+        "for a long element");
   }
   if (from == self_) {
     pass_->own = std::move(report);

@@ -224,7 +224,7 @@ void NodeMachine::OnOpened(server::Shard& shard, server::PartitionHost& host,
   WatchedReplica& added = replicas_[host.id()];
   added.shard = &shard;
   added.host = &host;
-  added.group = {host.id(), foundings_[{host.id(), host.replica_id()}]};
+  added.group = {host.id(), foundings_[{host.id(), ReplicaIdOf(host)}]};
   added.recovered_last = options.recovered.last.index;
 }
 

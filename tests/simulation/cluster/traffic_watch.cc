@@ -12,7 +12,7 @@ void TrafficWatch::OnFlushed(NodeMachine& node, WatchedReplica& replica) {
   const server::PartitionHost& host = *replica.host;
   PartitionUse& use = partitions_[host.id()];
   use.bytes_max = std::max<uint64_t>(use.bytes_max, host.keyspace().full_bytes());
-  const std::tuple state(node.incarnation(), host.replica_id(), host.core().term(),
+  const std::tuple state(node.incarnation(), ReplicaIdOf(host), host.core().term(),
                          host.state().slot_record().epoch);
   if (std::exchange(use.seen[node.seat()], state) != state) ++use.changes;
 }

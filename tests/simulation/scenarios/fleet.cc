@@ -91,7 +91,7 @@ std::string Fleet::WhyNotWhole() {
     const uint32_t group = id < partitions ? id : server::kControlGroup;
     const auto runs = [&](raft::NodeId voter) {
       const WatchedReplica* own = SeatOf(voter) != 0 ? node(SeatOf(voter)).replica(group) : nullptr;
-      return own != nullptr && own->host->replica_id() == voter && !own->host->lost();
+      return own != nullptr && ReplicaIdOf(*own->host) == voter && !own->host->lost();
     };
     if (!HasItsVoters(group) || !std::ranges::all_of(newest_.PlacementOf(group)->replicas, runs))
       return "group " + std::to_string(group) + " lacks a leader or a voter";

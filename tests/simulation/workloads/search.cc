@@ -228,7 +228,7 @@ std::string Searcher::Aggregate(SessionClient& client, const Filter& filter) {
     wanted.push_back("[color " + color + " sum " + std::to_string(sum) + "]");
   const Words query = QueryOf("FT.AGGREGATE", filter.text,
                               "APPLY @price+1 AS gross GROUPBY 1 @color REDUCE SUM 1 @gross AS sum "
-                              "SORTBY 2 @color ASC WITHCURSOR COUNT 2");
+                              "SORTBY 2 @color ASC WITHCURSOR COUNT 2 MAXIDLE 60000");
   Reply rows{Reply::Kind::kArray};
   for (Words command = query; command.back() != "0";) {
     const Reply page = client.Call(command);

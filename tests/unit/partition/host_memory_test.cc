@@ -82,7 +82,7 @@ struct Group {
       host.OnLogSafe(member.log->durable_sequence());
     }
     for (const auto& [to, message] : std::exchange(member.transport.sent, {}))
-      members[to - 1].host->OnMessage(host.replica_id(), message);
+      members[to - 1].host->OnMessage(ReplicaIdOf(host), message);
   }
 
   Member& Find(bool leads) {

@@ -152,10 +152,10 @@ TEST_CASE("verify: what is flushed under a pass is compared, or the pass says th
       cluster.WaitForLeader().Submit({"flushall"}, [](const std::string&) {});
     });
     CHECK(outcome.mismatches() == 0);
-    CHECK(outcome.error ==
-          (keys == 100
-               ? ""
-               : "too much was flushed meanwhile, or a node lacks the memory for a long element"));
+    CHECK(outcome.error == (keys == 100
+                                ? ""
+                                : "too much was flushed meanwhile, a value on disk is damaged, or "
+                                  "a node lacks the memory for a long element"));
     if (keys == 100) CHECK(outcome.keys == 101);
   }
 }
