@@ -13,8 +13,9 @@ constexpr size_t kOutputPauseBytes = 64 << 20;
 // or while this many replies, or those to this many bytes of commands, are still to come.
 constexpr size_t kAwaitedMax = 10'000;
 constexpr size_t kForwardedBytesMax = 4 << 20;
-// The bound is lower where commands are forwarded, because all clients share one link.
-constexpr size_t kForwardedCallsMax = 256;
+// The bound is lower where commands are forwarded, because all clients share one link, and
+// where they may wait for the one disk.
+constexpr size_t kSharedCallsMax = 256;
 
 constexpr size_t kInputWhileOutputWaitsMax = 64 << 20;
 constexpr size_t kInputUnauthenticatedMax = 16 << 10;
@@ -38,7 +39,8 @@ bool FlowControl::MayRunMore() {
   if (const size_t bytes = replies_.forwarded_bytes();
       bytes >= kSmallBytes && (bytes >= kForwardedBytesMax || !CoverBuffers()))
     return false;
-  if (replies_.awaited() >= kForwardedCallsMax && state_.clustered() && Forwards(state_, session_))
+  if (replies_.awaited() >= kSharedCallsMax && (state_.settings->tiering != TieringMode::kNo ||
+                                                (state_.clustered() && Forwards(state_, session_))))
     return false;
   return !status_.held() && !IsTooMuchOutput(replies_.queue().size()) &&
          replies_.awaited() < kAwaitedMax;

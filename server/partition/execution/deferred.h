@@ -27,7 +27,7 @@ struct ColdValues {
   std::vector<std::shared_ptr<const storage::ValueRead>> tickets;
   bool is_postponed = false;  // Other commands hold too many.
   bool is_refused = false;    // They do not fit into memory.
-  int runs = 0;               // It has missed values this often.
+  uint64_t wasted_us = 0;     // By the runs that have missed values.
 };
 
 struct Deferred {

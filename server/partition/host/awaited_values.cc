@@ -14,8 +14,8 @@ namespace {
 constexpr size_t kFetchedBytesMax = 4 << 20;  // For each partition.
 constexpr size_t kUnaskedBytesMax = 2 << 20;
 constexpr size_t kCopies = 3;  // As it is read, in the keyspace, and in the reply.
-// A script that finds one cold key after another starts over for each. Then it blocks instead.
-constexpr int kRunsMax = 64;
+// A script that finds one cold key after another starts over for each. Soon, blocking is cheaper.
+constexpr uint64_t kWastedUsMax = 8000;
 
 bool MayFindKeys(const Command& command, std::span<const std::string_view> args) {
   return IsScript(command) || command.verb() == Verb::kQueryStep ||
@@ -122,7 +122,7 @@ std::string AwaitedValues::Load(const StepRequest& step) {
 bool AwaitedValues::MayMiss(const Deferred& command) const {
   if (!partition_.keyspace().has_cold_values() || !command.call || command.run) return false;
   const PartitionCall& call = *command.call;
-  return command.cold.runs < kRunsMax && (!call.session || call.may_span) &&
+  return command.cold.wasted_us < kWastedUsMax && (!call.session || call.may_span) &&
          std::ranges::any_of(call.steps, [](const PartitionCall::Step& step) {
            return step.command != nullptr && MayFindKeys(*step.command, step.views());
          });

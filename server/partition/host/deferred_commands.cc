@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/field_codec.h"
 #include "server/call/errors.h"
 #include "server/call/lease_read.h"
@@ -154,6 +155,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
 void DeferredCommands::RunAtOnce(Deferred command, bool has_waited) {
   const bool may_miss = partition_.execution().running() == nullptr && values_.MayMiss(command);
   if (may_miss) partition_.keyspace().tier().ExpectMisses();
+  const uint64_t began_ns = may_miss ? base::ReadAwakeNs() : 0;
   Outcome outcome;
   const Gate gate = command.run ? command.run(partition_, outcome.reply)
                                 : server::Run(*command.call, partition_, outcome);
@@ -161,7 +163,8 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited) {
     std::vector<storage::ValueTicket> missed = partition_.keyspace().tier().TakeMissed();
     if (!missed.empty() && outcome.status == Outcome::Status::kSpans) {
       command.cold.tickets.insert(command.cold.tickets.end(), missed.begin(), missed.end());
-      ++command.cold.runs;
+      constexpr uint64_t kRoundUs = 125;  // This also bounds the number of runs.
+      command.cold.wasted_us += kRoundUs + (base::ReadAwakeNs() - began_ns) / 1000;
       return lock_queue_.Repeat(std::move(command), has_waited, partition_.state().slow_ms());
     }
   }

@@ -136,6 +136,7 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
   Claims ahead(hash_seed_);
   std::set<uint64_t> clients_ahead;
   bool is_first = true;  // No earlier waiter lacks values.
+  bool has_room = true;  // None has been postponed.
   for (auto entry = waiters_.begin(); entry != waiters_.end();) {
     const Position position = entry->first;
     Waiter& waiter = entry->second;
@@ -143,8 +144,10 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
     const bool follows = position.is_command
                              ? clients_ahead.contains(client)
                              : waiter.kind == Kind::kLock && ahead.Conflicts(waiter.claim);
-    const bool asks = !follows || waiter.command.cold.is_postponed;
-    const bool has_values = !asks || HasValues(waiter.command, is_first);
+    const ColdValues& cold = waiter.command.cold;
+    const bool asks = cold.is_postponed ? has_room : !follows;
+    const bool has_values = asks ? HasValues(waiter.command, is_first) : !cold.is_postponed;
+    has_room = has_room && (has_values || !cold.is_postponed);
     is_first = is_first && has_values;
     if (follows || !has_values || !MakeWayFor(waiter, position.rank)) {
       if (lock_waiters_ != 0) ahead.Add(/*owner=*/0, waiter.claim);
@@ -169,8 +172,9 @@ void LockQueue::Tick(uint64_t now_ms) {
     if (now_ms >= entry->second.deadline_ms) late.push_back(Take(entry));
   }
   if (!late.empty()) blocked_at_.reset();
+  bool is_disk = false;  // Later commands may have waited only for their client's earlier ones.
   for (const Deferred& command : late) {
-    const bool is_disk = command.cold.is_postponed || !command.cold.have_arrived();
+    is_disk = is_disk || command.cold.is_postponed || !command.cold.have_arrived();
     command.answer(Outcome::Of(Outcome::Status::kLocked, is_disk ? kSlowDiskError : kLockedError));
   }
 }

@@ -102,8 +102,9 @@ void RdbWorker::MarkDisposable() {
 }
 
 bool RdbWorker::MayStopWarm() const {
-  return disposable_ && !loop_.settings().cluster_enabled &&
-         loop_.settings().tiering != TieringMode::kNo;
+  const Settings& settings = loop_.settings();
+  return settings.tiering != TieringMode::kNo && !settings.cluster_enabled &&
+         !settings.appendonly && settings.save.empty();
 }
 
 void RdbWorker::CheckpointToStopWarm(const std::function<void()>& done) {
@@ -111,6 +112,7 @@ void RdbWorker::CheckpointToStopWarm(const std::function<void()>& done) {
 }
 
 void RdbWorker::MarkWarm() {
+  if (!disposable_) return;  // After a SAVE, each start loads the checkpoints.
   PartitionHost* host = hosts_.FindStarted(0);
   if (host == nullptr || host->checkpoints().has_changes() || !host->partition().entry().empty())
     return logging::Warn("the next start will be empty: the last checkpoint is not current");

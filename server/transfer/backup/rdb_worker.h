@@ -38,7 +38,7 @@ class RdbWorker {
   // If this node has no persistence and has never saved, makes the next start drop its checkpoints.
   // Only replication writes them then, and they would bring back an old state.
   void MarkDisposable();
-  // A single tiered server whose checkpoints are disposable may stop warm. It takes a last one, and
+  // A single tiered server without persistence may stop warm. It takes a last checkpoint, and
   // MarkWarm lets the next start load that, provided that nothing has changed since.
   bool MayStopWarm() const;
   void CheckpointToStopWarm(const std::function<void()>& done);
