@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from . import process as processes, resp
+from . import process as processes, resp, tiering
 from .wait import wait_until
 
 ROOT = os.path.realpath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
@@ -26,6 +26,7 @@ class Server:
         self.port = port
         self.directory = directory
         self.command = [*wrapper, program, "--port", str(port), "--dir", directory, *arguments]
+        self.forces_tiering = tiering.is_forced(program)
         self.one_redis = "--cluster-standalone" in arguments or "one-redis" in arguments
         self.ports: dict[str, int] = {}  # Its other ports, such as "http".
         self.log_path = pathlib.Path(directory, "log")
@@ -43,10 +44,15 @@ class Server:
     def start(self, environment=None):
         self.check_ended()
         self.may_fail = False
+        return self.spawn(environment or {})
+
+    def spawn(self, environment):
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                env={**os.environ, **(environment or {})})
+                env={**os.environ, **(tiering.ENVIRONMENT if self.forces_tiering else {}), **environment})
+        if self.forces_tiering:
+            tiering.force_when_ready(self.process, self.host, self.port, self.command)
         return self
 
     def is_running(self):

@@ -143,14 +143,15 @@ class Model(Searching):
         limit = int(nodes[0].info()["used_memory_dataset"]) + 500_000
         self.has_fault = True
         for node in nodes:
-            node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", limit)
+            node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", limit,
+                      *(("tiering-max-disk", 100_000) if node.forces_tiering else ()))
         for number in range(rounds):
             self.write(self.writes.fill()[number::rounds] + [("SET", f"large:{number}:{each}", "x" * 20_000)
                                                              for each in range(15)])
             self.play(1)
         self.assertGreater(evicted(), 0)
         for node in nodes:
-            node.call("CONFIG", "SET", "maxmemory", 0)
+            node.call("CONFIG", "SET", "maxmemory", 0, "tiering-max-disk", 0)
         self.end_fault()
 
     def restart(self, node: server.Server) -> None:

@@ -40,11 +40,7 @@ class Node(server.Server):
     def start(self, environment=None):
         if self.is_running():  # An overlapping fault has started it. A second process would replace its handle.
             return self
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(
-                self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                env={**os.environ, **self.environment, **(environment or {})})
-        return self
+        return self.spawn({**self.environment, **(environment or {})})
 
     def set_clock(self, seconds):
         """Sets how far the node's wall clock is ahead of ours."""
