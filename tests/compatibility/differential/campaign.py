@@ -19,7 +19,7 @@ from messages import Messages
 from moving import Moving
 from old_payloads import OldPayloads
 from payloads import Payloads
-from servers import Pair, Server, running
+from servers import TIERING, Pair, Server, running
 from sessions import Sessions
 from syntax import read_commands
 from waiting import Waiting
@@ -84,13 +84,13 @@ class Campaign:
             *lines])
 
 
-def three_nodes(options: argparse.Namespace) -> Deployment | None:
+def three_nodes(options: argparse.Namespace, *arguments: str) -> Deployment | None:
+    common = [*STEADY, *arguments]
     if options.one_redis:
-        settings = ["--save", "", "--threads", "2", *STEADY]
-        return Deployment.with_sentinel(options.binary, settings, options.one_redis)
+        return Deployment.with_sentinel(options.binary, ["--save", "", "--threads", "2", *common], options.one_redis)
     if options.standalone:
-        return Deployment.with_sentinel(options.binary, ["--cluster-standalone", "yes", "--save", "", *STEADY])
-    return Deployment.partitioned(options.binary, [*forwarding.FOR_TESTS, *STEADY]) if options.forward else None
+        return Deployment.with_sentinel(options.binary, ["--cluster-standalone", "yes", "--save", "", *common])
+    return Deployment.partitioned(options.binary, [*forwarding.FOR_TESTS, *common]) if options.forward else None
 
 
 def compare(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:
@@ -108,22 +108,32 @@ def compare(servers: list[Server], options: argparse.Namespace, spanning: bool =
     return 1 if campaign.divergences() else 0
 
 
+def compare_tiered(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:
+    """Also fails if no value has come from the disk."""
+    with servers[1].forcing_to_disk():
+        result = compare(servers, options, spanning)
+    figures = {name: servers[1].fleet.total(f"tiering_{name}") for name in ("disk_reads", "blocking_reads")}
+    print(", ".join(f"{name} {count}" for name, count in figures.items()))
+    return result if figures["disk_reads"] else 1
+
+
 def between(options):
     """Compares two servers that are already running."""
     return compare([Server(options.port_a), Server(options.port_b)], options)
 
 
 def main(options: argparse.Namespace) -> int:
+    run, arguments = (compare_tiered, TIERING) if options.tiering else (compare, ())
     # Ours needs no permission for DEBUG.
     with running(options.reference, "--enable-debug-command", "yes", port=options.port) as theirs:
-        fleet = three_nodes(options)
+        fleet = three_nodes(options, *arguments)
         if fleet is None:
-            with running(options.binary, port=options.port and options.port + 1) as ours:
-                return compare([theirs, ours], options)
+            with running(options.binary, *arguments, port=options.port and options.port + 1) as ours:
+                return run([theirs, ours], options)
         spanning = options.forward or options.one_redis == forwarding.PARTITIONS
         for section, applies in (("cluster", True), ("partitions", spanning), ("forward", options.forward)):
             if applies:
                 accepted.include(section)
         Connection(theirs.port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
         with fleet:
-            return compare([theirs, Server(*fleet.ports, fleet=fleet)], options, spanning)
+            return run([theirs, Server(*fleet.ports, fleet=fleet)], options, spanning)

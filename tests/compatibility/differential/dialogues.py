@@ -2,17 +2,19 @@
 """Runs the dialogues of dialogues.txt against redis-server and loomcache, and compares what each client receives."""
 
 import argparse
+import contextlib
 import pathlib
 import re
 import shlex
 import sys
 
-from loomtools import reference
-from servers import running
+from loomtools import reference, tiering
+from servers import TIERING, running
 from wire import Connection, Lost, parse_all
 
 FILE = pathlib.Path(__file__).with_name("dialogues.txt")
 SKIPPED = 77
+IDLE_FLUSH = ("DEBUG", "SLEEP", "0")  # Redis gets as many commands as ours, because dialogues count them.
 TIMES = re.compile(r"usec(_per_call)?=[\d.]+,")
 VERSIONS = re.compile(r"  # (since|before) (\d+)\.(\d+).*")
 
@@ -115,11 +117,13 @@ def main() -> int:
     parser.add_argument("--reference", default=reference.choose())
     parser.add_argument("--only", default="", help="a part of the title")
     parser.add_argument("--threads", help="of loomcache")
+    parser.add_argument("--tiering", action="store_true", help="all values go to disk before each line")
     parser.add_argument("--show", action="store_true", help="all that redis-server answers")
     options = parser.parse_args()
     if not reference.is_comparable(options.reference):
         return SKIPPED
     more = ["--threads", options.threads] if options.threads else []
+    more += TIERING if options.tiering else []
     different, series = 0, reference.series(options.reference)
     for title, lines in read(FILE.read_text()).items():
         if options.only not in title:
@@ -127,7 +131,9 @@ def main() -> int:
         heard = []
         for binary, *arguments in ((options.reference, "--enable-debug-command", "yes"), (options.binary, *more)):
             with running(binary, *arguments) as server:
-                heard.append(hold(server.port, lines))
+                flush = tiering.FORCE if TIERING[0] in arguments else IDLE_FLUSH
+                with server.forcing_to_disk(flush) if options.tiering else contextlib.nullcontext():
+                    heard.append(hold(server.port, lines))
         for line, theirs, ours in zip(lines, *heard):
             if options.show:
                 print(f"{title[:20]:20} {line}\n        {theirs}")

@@ -3,10 +3,13 @@
 import contextlib
 import itertools
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
+from loomtools import tiering
 from loomtools.deployment import Deployment
-from wire import Connection, Lost, parse_all
+from wire import FLUSHERS, Connection, Lost, parse_all
+
+TIERING = ("--tiering", "yes")
 
 
 class Server:
@@ -18,6 +21,16 @@ class Server:
 
     def next_port(self) -> int:
         return next(self.turns)
+
+    @contextlib.contextmanager
+    def forcing_to_disk(self, command: Sequence[str] = tiering.FORCE) -> Iterator[None]:
+        """Meanwhile, all values leave the memory of all nodes before each request. The server needs TIERING."""
+        with contextlib.closing(tiering.Flusher(self.ports, command)) as flusher:
+            FLUSHERS.update(dict.fromkeys(self.ports, flusher))
+            try:
+                yield
+            finally:
+                FLUSHERS.clear()
 
     def revive(self) -> bool:
         """Restarts a single server and returns True if it had exited."""
@@ -32,6 +45,15 @@ class Server:
 def running(program: str, *arguments: str, port: int | None = None) -> Iterator[Server]:
     with Deployment(program, ["--appendonly", "no", "--save", "", *arguments], port=port) as fleet:
         yield Server(*fleet.ports, fleet=fleet)
+
+
+def single_steps(calls: list[list[str]]) -> Iterator[slice]:
+    """Divides the calls into single ones and whole transactions."""
+    first = 0
+    for at, call in enumerate(calls):
+        if calls[first] != ["MULTI"] or call == ["EXEC"] or at + 1 == len(calls):
+            yield slice(first, at + 1)
+            first = at + 1
 
 
 class Pair:
@@ -55,8 +77,22 @@ class Pair:
 
     def exchange_each(self, calls_of_each, protocol=2):
         """Like exchange, with different calls for each server."""
+        if not FLUSHERS:
+            return self.exchange_at_once(calls_of_each, protocol)
+        data = [b"" for _ in self.servers]
+        for step in single_steps(calls_of_each[0]):  # Redis waits too, so that deadlines pass at the same step.
+            try:
+                replies = self.exchange_at_once([calls[step] for calls in calls_of_each], protocol)
+            except Lost as lost:
+                lost.data = data[-1] + lost.data
+                raise
+            data = [before + more for before, more in zip(data, replies)]
+        return data
+
+    def exchange_at_once(self, calls_of_each, protocol):
         connections, began = self.both(protocol), time.monotonic()
-        for connection, calls in zip(connections, calls_of_each):
+        # Ours comes first, because its values may have to go to disk before it gets the calls.
+        for connection, calls in reversed(list(zip(connections, calls_of_each))):
             connection.send_all([*calls, ["PING", "=end="]])
         data = []
         for server, connection in zip(self.servers, connections):

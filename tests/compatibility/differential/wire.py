@@ -6,9 +6,13 @@ bytes, a list of replies, or None for the null of RESP2.
 
 import contextlib
 import io
+from collections.abc import Callable
 from typing import Any
 
 from loomtools import resp
+
+# For each port of a tiered server, what moves all its values to disk. It runs before each write to that port.
+FLUSHERS: dict[int, Callable[[], None]] = {}
 
 
 def parse_all(data: bytes) -> list[Any]:
@@ -36,12 +40,13 @@ class Connection(resp.Connection):
 
     def __init__(self, port, protocol=2, timeout=10):
         super().__init__(port, timeout=timeout)
-        self.unread = b""
+        self.unread, self.flush = b"", FLUSHERS.get(port, lambda: None)
         if protocol == 3:
             self.exchange([["HELLO", "3"]], "hello")
 
     def send_all(self, calls):
         try:
+            self.flush()
             super().send_all(calls)
         except OSError as error:
             raise Lost(f"cannot send: {error}", b"") from error
