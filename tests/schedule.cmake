@@ -26,7 +26,8 @@ loom_schedule(COST 1000 upgrade.released_check libraries package console.browser
 
 # Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.
 set(about_commands admin console differential interop overview libraries upgrade.mixed
-    "integration.(acl|forward|helpers|http|password|scripts|sessions|standalone|tls|without_log)")
+    "integration.(acl|forward|helpers|http|password|scripts|sessions|standalone|tiering|tls|without_log)"
+    nightly.tiered_diff)
 loom_schedule(ENVIRONMENT LOOMCACHE_WAL_SEGMENT_SIZE=4mb ${about_commands} backup limits replicated
               "integration.(cluster|handover|health|membership|repair|service|transactions|verify)")
 

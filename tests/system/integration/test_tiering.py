@@ -1,0 +1,396 @@
+"""Tiering on a single server. tiering_fixture.py names the arguments."""
+
+import contextlib
+import json
+import pathlib
+import random
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from loomtools import case, dataset, families, real_redis, resp
+from loomtools.server import Server
+from tiering_fixture import (DAMAGED, MB, SCALE, VALUE_BYTES, Tiered, damage, figure, file_bytes, key, main,
+                             value, value_files)
+
+CACHE = ("--profile", "cache")
+MAXMEMORY = 8 * MB * SCALE
+SMALL_MEMORY = ("--maxmemory", str(MAXMEMORY))
+MANY = range(5 * MAXMEMORY // VALUE_BYTES)
+FEW = range(200)
+needs_redis = unittest.skipUnless(shutil.which("redis-server"), "needs redis-server")
+
+
+class Capacity(Tiered):
+    def check_five_times_the_memory(self, node: Server) -> None:
+        self.write(node, MANY)
+        self.wait_figure(node, "cold_bytes", least=3.9 * MAXMEMORY)
+        self.assert_has(node, MANY)
+        self.assertEqual(node.info()["evicted_keys"], "0")
+        self.wait_figure(node, "disk_hits", least=len(MANY) * 3 // 4)
+        self.wait_figure(node, "cold_bytes", least=3.9 * MAXMEMORY)  # The values that were read leave again.
+        self.assert_never_blocked(node)
+
+    def test_a_store_holds_five_times_its_memory_also_after_a_kill(self) -> None:
+        node = self.single(*SMALL_MEMORY)
+        self.check_five_times_the_memory(node)
+        node.call("DEBUG", "TIERING", "AUTO")
+        self.write(node, MANY[::7], version=1)
+        node.call("DEL", *map(key, MANY[1::7]))
+        node.call("APPEND", key(2), "tail")
+        node.kill()
+        node.start().wait_ready()
+        self.assert_has(node, MANY[::7], version=1)
+        self.assertEqual(self.missing(node, MANY[1::7]), list(MANY[1::7]))
+        self.assertEqual(node.call("GET", key(2)), value(2) + b"tail")
+        self.assert_has(node, [each for each in MANY[3:] if each % 7 > 1])
+        self.wait_figure(node, "cold_bytes", least=3 * MAXMEMORY)
+
+    def test_a_cache_holds_five_times_its_memory(self) -> None:
+        self.check_five_times_the_memory(self.single(*CACHE, *SMALL_MEMORY))
+
+    def test_a_store_with_a_full_disk_refuses_writes_until_keys_are_deleted(self) -> None:
+        node = self.single(*SMALL_MEMORY, "--tiering-max-disk", str(3 * MAXMEMORY))
+        replies = dataset.pipeline(self.connect(node), [("SET", key(each), value(each)) for each in MANY])
+        stored = [each for each in MANY if replies[each] == "OK"]
+        self.assertEqual({str(reply).split()[0] for reply in replies}, {"OK", "OOM"})
+        self.assertGreater(len(stored) * VALUE_BYTES, 1.5 * MAXMEMORY)
+        self.assertLess(len(stored) * VALUE_BYTES, 3 * MAXMEMORY)
+        self.assertEqual(sorted(set(MANY) - set(self.missing(node, MANY))), stored)
+        self.assertLessEqual(file_bytes(node), 3 * MAXMEMORY)
+        node.call("DEL", *map(key, stored[::2]))
+        self.eventually(lambda: node.answers("SET", "new", value(0)), "OK")
+
+    def test_a_cache_with_a_full_disk_evicts_and_follows_a_lower_limit(self) -> None:
+        node = self.single(*CACHE, *SMALL_MEMORY, "--tiering-max-disk", str(4 * MAXMEMORY))
+        self.write(node, MANY)
+        for limit in 4 * MAXMEMORY, 2 * MAXMEMORY:
+            node.call("CONFIG", "SET", "tiering-max-disk", limit)
+            self.wait_figure(node, "live_bytes", least=limit / 3, most=limit * 0.7)
+            self.wait_figure(node, "disk_bytes", most=limit)
+            self.assertGreater(len(MANY) - len(self.missing(node, MANY)), limit / 2 / VALUE_BYTES)
+        self.eventually(lambda: node.call("DBSIZE") + int(node.info()["evicted_keys"]), len(MANY))
+
+    def test_the_files_stay_small_under_overwrites_and_go_with_their_keys(self) -> None:
+        node, numbers = self.single(*SMALL_MEMORY), MANY[:len(MANY) * 3 // 5]
+        self.write(node, numbers)
+        versions, generator = dict.fromkeys(numbers, 0), random.Random(1)
+        for version in range(1, 7):  # Random keys leave live values in every file.
+            chosen = generator.sample(numbers, len(numbers) // 3)
+            self.write(node, chosen, version)
+            versions |= dict.fromkeys(chosen, version)
+        self.wait_figure(node, "disk_bytes", most=1.5 * len(numbers) * VALUE_BYTES)
+        self.eventually(lambda: file_bytes(node) == figure(node, "disk_bytes"), True)
+        for version in range(7):
+            self.assert_has(node, [each for each in numbers if versions[each] == version], version)
+        node.call("FLUSHALL")
+        self.eventually(lambda: value_files(node), [])
+
+    def test_tiering_is_switched_on_and_off_on_existing_data(self) -> None:
+        node, numbers = self.single("--tiering", "no"), MANY[:len(MANY) // 2]
+        self.write(node, numbers)
+        node.call("SAVE")
+        self.assertEqual((node.info("tiering"), value_files(node)), ({"tiering_mode": "no"}, []))
+        node.call("CONFIG", "SET", "tiering", "yes", "maxmemory", MAXMEMORY)
+        self.wait_figure(node, "cold_bytes", least=1.4 * MAXMEMORY)
+        self.assert_has(node, numbers)
+        node.call("CONFIG", "SET", "maxmemory", 0, "tiering", "no")
+        self.eventually(lambda: (node.info("tiering"), value_files(node)), ({"tiering_mode": "no"}, []))
+        node.kill()
+        self.assert_has(node.start().wait_ready(), numbers)
+
+    def test_a_start_without_tiering_takes_the_values_back(self) -> None:
+        node = self.single()
+        self.write(node, FEW)
+        self.force(node)
+        node.kill()
+        node.command += ["--tiering", "no"]
+        node.start().wait_ready()
+        self.eventually(lambda: value_files(node), [])
+        self.assert_has(node, FEW)
+
+
+class Reads(Tiered):
+    def setUp(self) -> None:
+        self.node = self.single()
+        self.client = self.connect(self.node)
+        self.write(self.node, FEW)
+
+    @contextlib.contextmanager
+    def from_disk(self, what: str) -> Iterator[None]:
+        """The block must read from the disk, and the event loop must not wait for that."""
+        with self.subTest(what):
+            self.force(self.node)
+            reads, blocking = figure(self.node, "disk_reads"), figure(self.node, "blocking_reads")
+            yield
+            self.assertGreater(figure(self.node, "disk_reads"), reads)
+            self.force(self.node)
+            self.assertEqual(figure(self.node, "blocking_reads"), blocking)
+
+    def test_commands_that_need_no_value_read_nothing(self) -> None:
+        self.client.call("CACHE.SET", "tagged", value(0), "TAGS", 1, "red")
+        self.force(self.node)
+        self.wait_figure(self.node, "cold_keys", least=len(FEW) + 1)
+        expected = {"GET absent": None, "EXISTS key:0 key:1": 2, "DEL key:2": 1, "UNLINK key:3": 1, "TTL key:4": -1,
+                    "PEXPIREAT key:4 99999999999999": 1, "PEXPIRETIME key:4": 99999999999999, "PERSIST key:4": 1,
+                    "EXPIRE key:5 1000": 1, "EXPIRE key:6 -1": 1, "TYPE key:7": "string", "SET key:8 new": "OK",
+                    "SETEX key:9 1000 new": "OK", "MSET key:10 new key:11 new": "OK", "SET key:12 new NX": None,
+                    "SCAN 0 COUNT 10000 MATCH key:13 TYPE string": [b"0", [b"key:13"]], "KEYS key:14": [b"key:14"],
+                    "CACHE.SET key:15 new TAGS 1 blue": "OK", "CACHE.INVALIDATE red": 1, "EXISTS tagged": 0}
+        for command, reply in expected.items():
+            with self.subTest(command):
+                reads = figure(self.node, "disk_reads")
+                self.assertEqual(self.client.call(*command.split()), reply)
+                self.assertEqual(figure(self.node, "disk_reads"), reads)
+        self.force(self.node)
+        self.assertEqual(figure(self.node, "disk_reads"), 0)  # Nor has the checkpoint of these changes.
+        self.assert_has(self.node, [0, 1, 4, 5, 7, 12, 13, 14])
+        self.assertGreater(figure(self.node, "disk_reads"), 0)
+
+    def test_no_way_to_name_a_key_blocks_the_event_loop(self) -> None:
+        keys, values = list(map(key, FEW)), list(map(value, FEW))
+        with self.from_disk("pipeline"):
+            self.assertEqual(self.client.call_all([("GET", each) for each in keys]), values)
+        with self.from_disk("MGET"):
+            self.assertEqual(self.client.call("MGET", *keys), values)
+        with self.from_disk("MULTI"):
+            replies = self.client.call_all([("MULTI",), ("INCR", "runs"), *(("GET", each) for each in keys), ("EXEC",)])
+            self.assertEqual(replies[-1], [1, *values])
+        script = """local found = {redis.call('incr', 'runs')}
+                    for n = 0, 19 do found[n + 2] = redis.call('get', 'key:' .. n) end
+                    return found"""
+        with self.from_disk("a script with undeclared keys, which writes first"):
+            self.assertEqual(self.client.call("EVAL", script, 0), [2, *values[:20]])
+        with self.from_disk("the same in MULTI"):
+            replies = self.client.call_all([("MULTI",), ("INCR", "runs"), ("EVAL", script, 0), ("EXEC",)])
+            self.assertEqual(replies[-1], [3, [4, *values[:20]]])
+        self.client.call("RPUSH", "numbers", *FEW)
+        self.client.call_all([("HSET", f"weight:{each}", "w", -each) for each in FEW])
+        with self.from_disk("SORT"):
+            self.assertEqual(self.client.call("SORT", "numbers", "BY", "weight:*->w", "GET", "key:*"), values[::-1])
+
+    def test_an_index_is_built_and_searched_on_cold_documents(self) -> None:
+        text = "word " * 200
+        self.client.call_all([("HSET", f"hash:{each}", "n", each, "text", text) for each in FEW])
+        self.client.call_all([("JSON.SET", f"json:{each}", "$", json.dumps({"n": each, "text": text})) for each in FEW])
+        for kind, path, field in ("hash", "n", "text"), ("json", "$.n", "$.text"):
+            with self.from_disk(f"FT.CREATE on {kind}"):
+                self.client.call("FT.CREATE", kind, "ON", kind, "PREFIX", 1, kind, "SCHEMA", path, "AS", "n", "NUMERIC")
+                self.eventually(lambda: self.node.answers("FT.SEARCH", kind, "@n:[0 999]", "LIMIT", 0, 0), [len(FEW)])
+            with self.from_disk(f"FT.SEARCH on {kind}"):
+                self.assertEqual(self.client.call("FT.SEARCH", kind, "@n:[7 7]", "RETURN", 1, field),
+                                 [1, f"{kind}:7".encode(), [field.encode(), text.encode()]])
+            with self.subTest(f"deleting and overwriting a document on {kind}"):
+                self.client.call_all([("DEL", f"{kind}:8"), ("SET", f"{kind}:9", "string")])
+                self.assertEqual(self.client.call("FT.SEARCH", kind, "@n:[8 10]", "NOCONTENT"),
+                                 [1, f"{kind}:10".encode()])
+        self.assert_never_blocked(self.node)
+
+    def test_each_family_answers_as_in_memory(self) -> None:
+        clients = self.client, self.connect(self.single("--tiering", "no"))
+        rounds = range(1 + SCALE)
+        samples = [families.lines_of(family, family, rounds) for family in families.SAMPLES]
+        for step in range(max(map(len, samples))):
+            self.force(self.node)
+            for line in (lines[step] for lines in samples if step < len(lines)):
+                for client in clients:
+                    client.socket.sendall(f"{line}\r\n".encode())
+                replies = [client.read() for client in clients]
+                if "RAND" not in line:
+                    self.assertEqual(replies[0], replies[1], line)
+        self.assert_never_blocked(self.node)
+        self.assertEqual(*(client.call("DEBUG", "DIGEST-VALUE", *families.SAMPLES) for client in clients))
+
+
+class WarmStop(Tiered):
+    def setUp(self) -> None:
+        self.node = self.single(*CACHE)
+        self.write(self.node, FEW)
+
+    def shut_down(self, *options: str) -> None:
+        with contextlib.suppress(ConnectionError):
+            self.node.call("SHUTDOWN", *options)
+        self.node.check_ended(wait=True)
+
+    def restart(self) -> int:
+        """Returns the number of keys."""
+        return int(self.node.start().wait_ready().call("DBSIZE"))
+
+    def test_keys_return_but_none_that_was_deleted_or_invalidated(self) -> None:
+        self.node.call("CACHE.TAG", key(0), "red")
+        self.node.call("CACHE.TAG", key(1), "blue")
+        self.force(self.node)
+        self.node.call("DEBUG", "TIERING", "AUTO")
+        self.node.call("CACHE.INVALIDATE", "red")
+        self.node.call("DEL", key(2))
+        self.write(self.node, [3], version=1)
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW) - 2)
+        self.assertEqual(self.node.call("CACHE.INVALIDATE", "blue"), 1)
+        self.shut_down()
+        self.restart()
+        self.assertEqual(self.missing(self.node, FEW[:3]), [0, 1, 2])
+        self.assert_has(self.node, [3], version=1)
+        self.assert_has(self.node, FEW[4:])
+
+    def test_a_kill_leaves_nothing(self) -> None:
+        self.force(self.node)
+        self.node.kill()
+        self.assertEqual(self.restart(), 0)
+        self.eventually(lambda: value_files(self.node), [])
+
+    def test_a_kill_after_a_warm_start_leaves_nothing(self) -> None:
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW))
+        self.node.call("DEL", key(0))
+        self.node.kill()
+        self.assertEqual(self.restart(), 0)
+
+    def test_nosave_leaves_nothing_also_after_a_warm_start(self) -> None:
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW))
+        self.shut_down("NOSAVE")
+        self.assertEqual(self.restart(), 0)
+
+    def test_a_deleted_key_does_not_return_after_tiering_was_switched_off(self) -> None:
+        self.force(self.node)
+        self.node.call("CONFIG", "SET", "tiering", "no")
+        self.eventually(lambda: value_files(self.node), [])
+        self.node.call("DEL", key(0))
+        self.node.stop()
+        self.restart()
+        self.assertIn(0, self.missing(self.node, FEW))
+
+
+class Damage(Tiered):
+    def damaged(self, *arguments: str) -> Server:
+        node = self.single(*arguments)
+        self.write(node, FEW)
+        self.force(node)
+        for number in 0, 1:
+            damage(node, value(number))
+        return node
+
+    def test_a_store_replies_with_an_error_until_the_key_is_written_or_deleted(self) -> None:
+        node = self.damaged()
+        for command in "GET key:0", "APPEND key:0 x", "MGET key:2 key:0", "EVAL return(redis.call('get','key:0')) 0":
+            with self.subTest(command):
+                self.refused(DAMAGED, node, *command.split())
+        self.assertGreater(figure(node, "read_errors"), 0)
+        self.assert_has(node, FEW[2:])
+        node.kill()
+        self.refused(DAMAGED, node.start().wait_ready(), "GET", key(0))
+        self.write(node, [0])
+        self.assertEqual(node.call("DEL", key(1)), 1)
+        self.force(node)
+        self.assertEqual(self.missing(node, FEW), [1])
+
+    def test_a_cache_misses(self) -> None:
+        node = self.damaged(*CACHE)
+        self.assertEqual(node.call("APPEND", key(1), "new"), 3)
+        self.assertEqual(self.missing(node, [0, *FEW[2:]]), [0])
+        self.assertEqual(node.call("EXISTS", key(0)), 0)
+
+    def test_a_store_starts_although_its_log_changes_a_damaged_value(self) -> None:
+        node = self.single()
+        self.write(node, FEW)
+        self.force(node)
+        node.call("DEBUG", "TIERING", "AUTO")
+        node.call("APPEND", key(0), "tail")
+        node.kill()
+        damage(node, value(0))
+        self.refused(DAMAGED, node.start().wait_ready(), "GET", key(0))
+        self.assert_has(node, FEW[1:])
+
+    def test_a_cache_starts_without_its_files(self) -> None:
+        node = self.damaged(*CACHE)
+        node.stop()
+        for path in value_files(node):
+            path.unlink()
+        self.assertEqual(self.missing(node.start().wait_ready(), FEW), list(FEW))
+
+    def test_a_file_that_is_cut_short_costs_only_the_values_at_its_end(self) -> None:
+        node = self.damaged(*CACHE)
+        largest = max(value_files(node), key=lambda path: path.stat().st_size)
+        with largest.open("r+b") as file:
+            file.truncate(largest.stat().st_size - 10 * VALUE_BYTES)
+        self.assertIn(len(self.missing(node, FEW)), range(10, 14))
+
+
+class Copies(Tiered):
+    """Everything that reads all data gets the cold values."""
+
+    def setUp(self) -> None:
+        self.node = self.single()
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.write(self.node, FEW)
+        many = " ".join(f"{number} member{number}" for number in range(300))
+        self.connect(self.node).call_all([shlex.split(command) for command in (
+            f"RPUSH list {many}", f"SADD set {many}", f"ZADD zset {many}", f"HSET hash {many}",
+            "PEXPIREAT list 99999999999999", "SELECT 3", f"SET other '{many}'")])
+        self.expected = self.data(self.node)
+        self.force(self.node)
+        self.wait_figure(self.node, "cold_keys", least=len(FEW) + 5)
+
+    def data(self, node: Server) -> dataset.Dataset:
+        with resp.Connection(node.port, timeout=case.WAIT_SECONDS) as client:
+            return dataset.read(client)
+
+    def assert_is_copy(self, node: Server) -> None:
+        self.assertEqual(dataset.differences(self.expected, self.data(node)), {})
+
+    def run_tool(self, command: Sequence[object], code: int = 0) -> str:
+        ended = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=240, check=False)
+        self.assertEqual(ended.returncode, code, ended.stdout + ended.stderr)
+        return ended.stdout
+
+    def redis(self, *arguments: str) -> Server:
+        node: Server = self.enterContext(real_redis.single("", "--enable-debug-command", "yes", *arguments)).servers[0]
+        return node
+
+    @needs_redis
+    def test_redis_loads_the_file_of_save(self) -> None:
+        self.node.call("SAVE")
+        self.assert_never_blocked(self.node)
+        shutil.copy(pathlib.Path(self.node.directory, "dump.rdb"), self.folder)
+        self.assert_is_copy(self.redis("--dir", str(self.folder)))
+
+    @needs_redis
+    def test_a_redis_replica_gets_them_and_their_changes(self) -> None:
+        self.node.call("CONFIG", "SET", "repl-diskless-sync-delay", 0)
+        replica = self.redis("--replicaof", f"127.0.0.1 {self.node.port}")
+        self.eventually(lambda: replica.info()["master_link_status"], "up")
+        self.assert_is_copy(replica)
+        self.node.call("APPEND", key(0), "tail")
+        self.eventually(lambda: replica.call("GET", key(0)), value(0) + b"tail")
+        self.assert_never_blocked(self.node)
+
+    def test_a_backup_has_them_and_fails_if_one_is_damaged(self) -> None:
+        def admin(node: Server, *arguments: object) -> list[object]:
+            return [sys.argv[2], "--address", f"127.0.0.1:{node.port}", "--timeout", 60, *arguments]
+        target = self.single()
+        self.run_tool(admin(self.node, "backup", self.folder / "backup.rdb"))
+        self.assert_never_blocked(self.node)
+        self.run_tool(admin(target, "restore", self.folder / "backup.rdb"))
+        self.assert_is_copy(target)
+        damage(self.node, value(0))
+        self.run_tool(admin(self.node, "backup", self.folder / "damaged.rdb"), code=1)
+
+    def test_inspect_verifies_the_value_files_and_changes_nothing(self) -> None:
+        def inspect(code: int) -> Any:
+            return json.loads(self.run_tool([sys.argv[3], self.node.directory, "--verify", "--json"], code))
+        self.node.stop()
+        files = value_files(self.node)
+        self.assertTrue(inspect(code=0)["sound"])
+        self.assertEqual(value_files(self.node), files)
+        damage(self.node, value(0))
+        self.assertFalse(inspect(code=2)["sound"])
+
+
+if __name__ == "__main__":
+    main()
