@@ -1,9 +1,12 @@
 """Compares blocked clients, which are served in arrival order when a command fills their key."""
 
+import select
+
 from calls import Step
 from findings import Difference
+from loomtools.wait import poll
 from replies import same
-from wire import Connection, Lost, parse_all
+from wire import FLUSHERS, Connection, Lost, parse_all
 
 ROUNDS = 10
 WAITING = """
@@ -52,6 +55,14 @@ xgroup destroy <x> g1
 xgroup setid <x> g1 0
 xtrim <x> maxlen 0
 """.strip().splitlines()
+
+
+def wait_for_disk(driver: Connection, waiter: Connection, number: str) -> None:
+    """Waits until the client is answered or blocked. Others may overtake a command whose value is being read."""
+    def has_run() -> bool:
+        return bool(waiter.unread or select.select([waiter.socket], [], [], 0)[0]
+                    or b" flags=b" in driver.ask("CLIENT", "LIST", "ID", number)[1])
+    poll(has_run, bool, 10)
 
 
 class Waiting:
@@ -123,6 +134,8 @@ class Waiting:
                     # The PONG shows that the server has also read the command after it.
                     waiter.send_all([["PING", "=before="], step.words])
                     waiter.read_until("=before=")
+                    if port in FLUSHERS:
+                        wait_for_disk(driver, waiter, number)
                     waiters.append((at, waiter, number))
                 else:
                     said[at] = parse_all(driver.exchange(step.wires()))
