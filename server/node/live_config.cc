@@ -20,6 +20,7 @@
 #include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
+#include "storage/tier/value_file.h"
 
 namespace server {
 namespace {
@@ -65,7 +66,9 @@ int64_t RaiseFileLimit(const Settings& settings) {
   if (getrlimit(RLIMIT_NOFILE, &files) != 0) return settings.maxclients;
   const rlim_t reserved =
       kReservedFiles + (settings.http_port == 0 ? 0 : HttpServer::kConnectionsMax);
-  const rlim_t wanted = static_cast<rlim_t>(settings.maxclients) + reserved;
+  // Value files get theirs only as far as the hard limit allows, and take none from clients.
+  const rlim_t wanted = static_cast<rlim_t>(settings.maxclients) + reserved +
+                        rlim_t{2} * storage::ValueDisk::kOpenFilesMax;
   if (files.rlim_cur < wanted) {
     rlimit raised = files;
     raised.rlim_cur = std::min(wanted, files.rlim_max);

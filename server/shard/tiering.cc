@@ -21,6 +21,17 @@ constexpr size_t kSampleKeys = 512;
 
 uint64_t Excess(uint64_t bytes, uint64_t allowed) { return bytes - std::min(bytes, allowed); }
 
+uint64_t DropsAbove(uint64_t budget) { return budget / 32 * 31; }
+uint64_t WarmsBelow(uint64_t budget) { return budget / 8 * 7; }
+
+// A checkpoint writes its new and its moved values before it removes a file. Near tiering-max-disk,
+// checkpoints must therefore be small.
+bool FillsDisk(const NodeMemory& memory, uint64_t unplaced) {
+  const uint64_t disk_max = memory.tier_disk_max;
+  return memory.tier_may_write && unplaced > std::max(disk_max / 64, kCheckpointBytesMin) &&
+         memory.value_disk->file_bytes + 3 * unplaced > disk_max;
+}
+
 // The most partitions that a node leads in a balanced cluster, as a share of those that it holds.
 double LedShare(const Topology& topology) {
   size_t replicas = 0;
@@ -77,7 +88,7 @@ void Tiering::Measure() {
     own_.resident += host->keyspace().memory_bytes();
     tally.Add(host->keyspace().tally());
     const storage::ValueTier::Counts counts = host->keyspace().tier().TakeCounts();
-    if (host->state().IsLeader()) gauges_.disk_hits.Add(counts.loads);
+    if (host->partition().serving()) gauges_.disk_hits.Add(counts.loads);
     gauges_.disk_hit_bytes.Add(counts.loaded_bytes);
     gauges_.blocking_reads.Add(counts.blocking_reads);
   }
@@ -127,8 +138,8 @@ bool Tiering::WantsWarming(const PartitionHost& host) const {
   const storage::TierTally& tally = host.keyspace().tally();
   const TieringMode mode = loop_.settings().tiering;
   if (!host.partition().started() || tally.record_bytes == 0) return false;
-  if (mode == TieringMode::kNo) return node_.resident < budget_ / 32 * 31;
-  return tally.cold_keys != 0 && node_.resident < budget_ / 8 * 7 &&
+  if (mode == TieringMode::kNo) return node_.resident < DropsAbove(budget_);
+  return tally.cold_keys != 0 && node_.resident < WarmsBelow(budget_) &&
          (mode == TieringMode::kYes || host.partition().serving()) &&
          !loop_.shared().forces_tiering;
 }
@@ -145,10 +156,13 @@ void Tiering::Tick() {
   const uint64_t needed = node_.resident - node_.placed;
   const uint64_t room = Excess(budget_, needed - std::min(needed, node_.unplaced));
   const bool lacks_room = ticked_ms_ < dropped_ms_ + kRecentMs ||
-                          (node_.resident > budget_ / 8 * 7 && node_.placed < room / 4);
-  is_tight_ = places && lacks_room && node_.unplaced > room / 8;
-  SetBehind(is_tight_ && needed > budget_ / 32 * 31 && node_.unplaced > budget_ / 16);
-  bool has_work = node_.resident > budget_ / 32 * 31 && own_.placed != 0;
+                          (node_.resident > WarmsBelow(budget_) && node_.placed < room / 4);
+  const bool fills_memory = places && lacks_room && node_.unplaced > room / 8;
+  const bool fills_disk = places && FillsDisk(loop_.shared().memory, node_.unplaced);
+  is_tight_ = fills_memory || fills_disk;
+  SetBehind(fills_disk ||
+            (fills_memory && needed > DropsAbove(budget_) && node_.unplaced > budget_ / 16));
+  bool has_work = node_.resident > DropsAbove(budget_) && own_.placed != 0;
   slow_read_ms_ = 0;
   for (PartitionHost* host : Hosts()) has_work = TickHost(*host) || has_work;
   is_idle_ = !has_work && !is_behind_;
@@ -188,7 +202,7 @@ bool Tiering::Step() {
   if (has_dropped) return true;
   const auto own_share =
       static_cast<double>(own_.placed) / static_cast<double>(std::max<uint64_t>(node_.placed, 1));
-  const auto excess = static_cast<double>(Excess(node_.resident, budget_ / 32 * 31));
+  const auto excess = static_cast<double>(Excess(node_.resident, DropsAbove(budget_)));
   if (DropSome(hosts, static_cast<uint64_t>(own_share * excess)) != 0) {
     dropped_ms_ = loop_.monotonic_ms();
     return true;

@@ -194,7 +194,8 @@ std::optional<Error> ValueTier::FindDamage() const {
 }
 
 // Emptying the emptiest files at 1.36 times the data writes each value about 2.3 times under even
-// overwrites. A round visits all keys, so it frees a fixed share of the data.
+// overwrites. A round visits all keys, so it frees a fixed share of the data, and keeps up
+// with the new values.
 std::set<uint32_t> ValueTier::ChooseEmptied() const {
   constexpr size_t kSmallFilesMax = 48;
   std::vector<FileUse> uses;
@@ -212,9 +213,10 @@ std::set<uint32_t> ValueTier::ChooseEmptied() const {
   std::set<uint32_t> emptied;
   if (garbage_bytes > kGarbageBytesMin + live_bytes / 100 * 36) {
     std::ranges::sort(uses, {}, &FileUse::live_share);
+    const uint64_t moved_bytes_max = live_bytes / 24 + 2 * keyspace_.tally().unplaced_bytes();
     uint64_t moved_bytes = 0;
     for (const FileUse& use : uses) {
-      if (garbage_bytes <= live_bytes / 100 * 32 || moved_bytes > live_bytes / 24) break;
+      if (garbage_bytes <= live_bytes / 100 * 32 || moved_bytes > moved_bytes_max) break;
       emptied.insert(use.number);
       garbage_bytes -= use.size - use.live_bytes;
       moved_bytes += use.live_bytes;

@@ -15,7 +15,7 @@ constexpr size_t kFetchedBytesMax = 4 << 20;  // For each partition.
 constexpr size_t kUnaskedBytesMax = 2 << 20;
 constexpr size_t kCopies = 3;  // As it is read, in the keyspace, and in the reply.
 // A script that finds one cold key after another starts over for each. Soon, blocking is cheaper.
-constexpr uint64_t kWastedUsMax = 8000;
+constexpr uint64_t kWastedUsMax = 32'000;
 
 bool MayFindKeys(const Command& command, std::span<const std::string_view> args) {
   return IsScript(command) || command.verb() == Verb::kQueryStep ||

@@ -155,7 +155,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
 void DeferredCommands::RunAtOnce(Deferred command, bool has_waited) {
   const bool may_miss = partition_.execution().running() == nullptr && values_.MayMiss(command);
   if (may_miss) partition_.keyspace().tier().ExpectMisses();
-  const uint64_t began_ns = may_miss ? base::ReadAwakeNs() : 0;
+  const uint64_t began_us = may_miss ? base::ReadThreadCpuMicros() : 0;
   Outcome outcome;
   const Gate gate = command.run ? command.run(partition_, outcome.reply)
                                 : server::Run(*command.call, partition_, outcome);
@@ -163,8 +163,8 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited) {
     std::vector<storage::ValueTicket> missed = partition_.keyspace().tier().TakeMissed();
     if (!missed.empty() && outcome.status == Outcome::Status::kSpans) {
       command.cold.tickets.insert(command.cold.tickets.end(), missed.begin(), missed.end());
-      constexpr uint64_t kRoundUs = 125;  // This also bounds the number of runs.
-      command.cold.wasted_us += kRoundUs + (base::ReadAwakeNs() - began_ns) / 1000;
+      constexpr uint64_t kRoundUs = 500;  // This also bounds the number of runs.
+      command.cold.wasted_us += kRoundUs + base::ReadThreadCpuMicros() - began_us;
       return lock_queue_.Repeat(std::move(command), has_waited, partition_.state().slow_ms());
     }
   }

@@ -91,6 +91,23 @@ class Capacity(Tiered):
         node.call("FLUSHALL")
         self.eventually(lambda: value_files(node), [])
 
+    def test_overwrites_stay_near_the_limit_of_the_disk(self) -> None:
+        limit = 4 * MAXMEMORY
+        node, numbers = self.single(*SMALL_MEMORY, "--tiering-max-disk", str(limit)), MANY[:len(MANY) * 9 // 20]
+        self.write(node, numbers)
+        generator = random.Random(1)
+        for version in range(1, 80):
+            self.write(node, generator.sample(numbers, len(numbers) // 40), version)
+            self.assertLess(figure(node, "disk_bytes"), 1.1 * limit)
+
+    def test_deep_pipelines_of_cold_reads_get_all_their_answers(self) -> None:
+        node = self.single(*SMALL_MEMORY)
+        self.write(node, MANY)
+        clients = [self.connect(node) for _ in range(8)]
+        for number, client in enumerate(clients):
+            client.send_all([("STRLEN", key((each + 1300 * number) % len(MANY))) for each in MANY])
+        self.assertEqual({client.read_or_error() for client in clients for _ in MANY}, {VALUE_BYTES})
+
     def test_tiering_is_switched_on_and_off_on_existing_data(self) -> None:
         node, numbers = self.single("--tiering", "no"), MANY[:len(MANY) // 2]
         self.write(node, numbers)
@@ -237,6 +254,12 @@ class WarmStop(Tiered):
         self.assertEqual(self.missing(self.node, FEW[:3]), [0, 1, 2])
         self.assert_has(self.node, [3], version=1)
         self.assert_has(self.node, FEW[4:])
+
+    def test_an_earlier_save_brings_back_no_deleted_key(self) -> None:
+        self.node.call("SAVE")
+        self.node.call("DEL", key(0))
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW) - 1)
 
     def test_a_kill_leaves_nothing(self) -> None:
         self.force(self.node)

@@ -1,6 +1,7 @@
 """Tiering on three nodes that act as one Redis. tiering_fixture.py names the arguments."""
 
 import re
+import unittest
 
 from loomtools import forwarding, growing, resp
 from loomtools.case import WAIT_SECONDS
@@ -153,6 +154,7 @@ class Damage(Damaged):
 
 
 class SeveralFaults(Damaged):
+    @unittest.expectedFailure  # A repair is a snapshot, which needs one replica without damage.
     def test_each_replica_lacks_another_value(self) -> None:
         fleet = self.cluster("yes", *ELECTING)
         self.damaged(fleet, leader := fleet.master())

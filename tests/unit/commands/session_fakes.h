@@ -187,9 +187,9 @@ class FakeNode final : ConfigApi,
     done();
   }
   int64_t last_checkpoint_s() const override { return 777; }
-  void Shutdown(bool save, std::function<void(std::string error)> done) override {
-    shutdowns.push_back(save);
-    done(save ? shutdown_error : "");
+  void Shutdown(FinalSave save, std::function<void(std::string error)> done) override {
+    shutdowns.push_back(save == FinalSave::kAlways);
+    done(shutdowns.back() ? shutdown_error : "");
   }
   void Submit(uint32_t partition, Deferred command) override {
     on_partitions.emplace_back(partition, std::move(command));
@@ -245,6 +245,7 @@ class FakeNode final : ConfigApi,
   void Defer(std::function<void()> task) override { task(); }
   void After(int64_t, std::function<void()> task) override { task(); }
   void SetActiveExpiry(bool) override {}
+  void ForceTiering(bool, std::function<void()> done) override { done(); }
   void Pause(const PauseState&) override {}
   void ShowToMonitors(const Command&, std::span<const std::string_view>, int,
                       std::string_view) override {}
