@@ -50,8 +50,9 @@ class Followers(Cluster):
         client.call_all([("APPEND", key(each), "tail") for each in FEW])
         client.call_all([("HSET", f"hash:{each}", "new", each) for each in FEW])
         for node in followers:
-            self.wait_figure(node, "disk_hits", least=len(FEW))
+            self.wait_figure(node, "disk_reads", least=1)
         self.assert_replicas_equal(fleet)
+        self.assertEqual([figure(node, "disk_hits") for node in followers], [0, 0])
         self.assertEqual([figure(node, "blocking_reads") for node in fleet.servers], [0, 0, 0])
 
         leader.kill()

@@ -24,9 +24,10 @@ struct ScheduledShard {
 
   void StartAll() {
     for (const auto task :
-         {kExpiry, kEviction, kDefrag, kCheckpoints, kIndexing, kQueries, kTags, kMoves})
+         {kExpiry, kEviction, kDefrag, kCheckpoints, kIndexing, kQueries, kTags, kMoves, kTiering})
       Start(task);
     for (const auto task : {kDigests, kCensus}) Start(task, kStepNs / 8);
+    scheduler.SetPercent(kTiering, 1);
     scheduler.SetPercent(kEviction, 1);  // Together, the paced tasks then want 80 percent.
     scheduler.SetPercent(kDefrag, 25);
   }
