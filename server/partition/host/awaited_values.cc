@@ -46,8 +46,9 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
     missing.push_back(&item);
     bytes += item.place().value_bytes();
   });
-  cold.is_postponed =
-      !missing.empty() && !is_first && tier.fetched_bytes() + bytes > kFetchedBytesMax;
+  // New commands leave half of the room, or the postponed ones would have to fetch one by one.
+  const size_t room = cold.is_postponed ? kFetchedBytesMax : kFetchedBytesMax / 2;
+  cold.is_postponed = !missing.empty() && !is_first && tier.fetched_bytes() + bytes > room;
   if (cold.is_postponed) return false;
   cold.is_refused =
       bytes > kUnaskedBytesMax && !commands::IsTransactionStep(*command.command) &&

@@ -174,7 +174,9 @@ void LockQueue::Tick(uint64_t now_ms) {
   if (!late.empty()) blocked_at_.reset();
   bool is_disk = false;  // Later commands may have waited only for their client's earlier ones.
   for (const Deferred& command : late) {
-    is_disk = is_disk || command.cold.is_postponed || !command.cold.have_arrived();
+    const ColdValues& cold = command.cold;
+    is_disk = is_disk || cold.is_postponed || !cold.have_arrived() ||
+              (!cold.tickets.empty() && locks_.claims().empty());
     command.answer(Outcome::Of(Outcome::Status::kLocked, is_disk ? kSlowDiskError : kLockedError));
   }
 }
