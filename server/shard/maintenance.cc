@@ -118,7 +118,7 @@ void Maintenance::ForceTiering(bool forces, std::function<void()> done) {
         own.tiering_.Tick();
         std::vector<uint32_t> partitions;
         for (const auto& host : own.hosts_.all()) {
-          if (HasSlots(*host) && host->partition().started() && own.tiering_.HasUnplaced(*host))
+          if (HasSlots(*host) && host->partition().started() && Tiering::HasUnplaced(*host))
             partitions.push_back(host->id());
         }
         own.Checkpoint(partitions, [&group, &own, caller, missing, done](const CheckpointErrors&) {

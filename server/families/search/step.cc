@@ -37,7 +37,7 @@ class StepRun {
   bool Admits(std::string_view key) const;
   int64_t CatchUp();
   void Describe();
-  const storage::Item& Warm(const storage::Item& item);
+  const storage::Item& CopyOf(const storage::Item& cold);
   queries::Result<void> Find(const queries::Query& query, int64_t work);
   queries::Result<bool> IsDocument(const storage::Item& item) const;
   queries::Result<void> FindWithoutIndex(int64_t work);
@@ -103,14 +103,13 @@ void StepRun::Describe() {
 
 // A query must not displace hot values, so it reads copies. An empty document stands in for one
 // that is not at hand, and the result is discarded then. The last few copies stay valid.
-const storage::Item& StepRun::Warm(const storage::Item& item) {
+const storage::Item& StepRun::CopyOf(const storage::Item& cold) {
   constexpr size_t kCopiesMax = 4;
-  if (!item.is_cold()) return item;
   storage::ValueTier& tier = call_.keyspace().tier();
   storage::Result<storage::ItemPtr> copy;
-  if (cold_error_.empty() && !tier.Misses(item)) copy = tier.Copy(item);
+  if (cold_error_.empty() && !tier.Misses(cold)) copy = tier.Copy(cold);
   if (!copy) cold_error_ = LoadError(copy.error());
-  if (!copy || !*copy) copy = indexes::EmptyDocument(item);
+  if (!copy || !*copy) copy = indexes::EmptyDocument(cold);
   if (copies_.size() == kCopiesMax) copies_.pop_front();
   return *copies_.emplace_back(std::move(*copy));
 }
@@ -119,7 +118,7 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
   const auto find = [this](std::string_view key) -> const storage::Item& {
     const storage::Item* item = call_.db().Find(call_.Hash(key));
     assert(item != nullptr);  // The index is current.
-    return Warm(*item);
+    return item->is_cold() ? CopyOf(*item) : *item;
   };
   const auto admits_key = [this](std::string_view key) { return Admits(key); };
   const base::FunctionRef<bool(std::string_view)> admits = admits_key;
@@ -177,7 +176,7 @@ queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
     cursor = call_.db().Scan(cursor, 1, visit);
   } while (cursor != 0 && --work > 0);
   for (const storage::Item* item : items) {
-    const queries::Result<bool> is_document = IsDocument(Warm(*item));
+    const queries::Result<bool> is_document = IsDocument(item->is_cold() ? CopyOf(*item) : *item);
     if (!is_document) return tl::unexpected(is_document.error());
     if (*is_document) reply_.hits.emplace_back().key = item->key();
   }

@@ -19,8 +19,8 @@ std::optional<storage::KeyspaceDigest> PeekDigest(
       if (std::ranges::count(paths, file->path()) != 0) files[number] = disk.Bytes(file->path());
     }
   }
-  storage::ValueFile checker(std::shared_ptr<storage::ValueDisk>(new storage::ValueDisk{disk}), "",
-                             0, 0);
+  storage::ValueDisk unowned{disk};
+  storage::ValueFile checker({std::shared_ptr<void>(), &unowned}, "", 0, 0);
   storage::KeyspaceDigest digest;
   bool is_whole = true;
   std::vector<int> databases(keyspace.databases_in_use().begin(),
