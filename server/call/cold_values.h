@@ -1,4 +1,4 @@
-// The values on disk that a command needs (docs/internals/tiering.md). Whoever runs a handler loads
+// The values on disk that a command needs (docs/internals/tiering.md). A handler's caller loads
 // those of its keys first, so that handlers find only values in memory.
 #pragma once
 

@@ -207,7 +207,7 @@ bool Tiering::Step() {
     dropped_ms_ = loop_.monotonic_ms();
     return true;
   }
-  // Each partition has its turn, and reads while the others have theirs.
+  // Partitions are served round robin, so that their reads overlap.
   for (size_t i = 0; i < hosts.size(); ++i) {
     PartitionHost& host = *hosts[++next_warmed_ % hosts.size()];
     if (WantsWarming(host) && host.tier().Warm(loop_.settings().tiering == TieringMode::kNo))

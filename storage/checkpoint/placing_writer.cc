@@ -72,7 +72,6 @@ Status PlacingWriter::PutReference(const CheckpointRow& row) {
   const Result<std::string_view> record = cursor_.RecordAt(*file->second, reference->place);
   if (!record) return tl::unexpected(Error{Code::kIo, record.error().what});
   unwritten_.append(*record).append(reference->place.size - record->size(), '\0');
-  moved_bytes_ += reference->place.size;
   return PutPlaced(row, *reference, reference->place);
 }
 

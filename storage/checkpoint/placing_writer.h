@@ -33,7 +33,6 @@ class PlacingWriter final : public CheckpointWriter {
   // The places that have become durable since the last call. They hold even if the checkpoint
   // fails.
   std::vector<Placement> TakePlacements() { return std::exchange(durable_, {}); }
-  size_t moved_bytes() const { return moved_bytes_; }  // Out of the files that are being emptied.
 
  private:
   friend class TieredStore;
@@ -60,7 +59,6 @@ class PlacingWriter final : public CheckpointWriter {
   std::vector<uint32_t> listed_;
   std::string row_;
   uint64_t value_bytes_ = 0;
-  size_t moved_bytes_ = 0;
 };
 
 }  // namespace storage

@@ -8,7 +8,7 @@
 namespace server {
 namespace {
 
-// Nobody tells whether the key has been written since. If not, the next read starts over.
+// The key may have been written since. If not, the next read starts over.
 constexpr uint64_t kRepairMs = 600'000;
 constexpr uint64_t kSearchEveryMs = 1000;
 constexpr uint64_t kHandOverEveryMs = 5000;
