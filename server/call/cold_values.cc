@@ -53,7 +53,7 @@ bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use) {
 storage::Status ValueLoader::Load(storage::Keyspace& keyspace, int database, storage::Item& item) {
   constexpr size_t kStepBytes = 2 << 20;
   if (!item.is_cold()) return {};
-  unasked_bytes_ += item.place().value_bytes();
+  unasked_bytes_ += item.location().value_bytes();
   if (unasked_bytes_ > kStepBytes) {
     if (!base::MayAllocate(memory_, base::MemoryUse::kWork, 2 * kStepBytes))
       return tl::unexpected(storage::Error{storage::Code::kNoMemory, ""});

@@ -36,6 +36,7 @@ enum class PeerFrame : uint8_t {
   kAccessHints = 23,  // See access_hints.cc. It needs call format 3.
   kLease = 24,        // See node_lease.cc. It needs Feature::kHealing.
   kExport = 25,       // See export_messages.h. It needs call format 3.
+  kTier = 26,         // See tier_message.h. Earlier versions skip it.
   kChallenge = 32,    // See link_proof.h for these three.
   kProof = 33,
   kRefusal = 34,  // "1" if the sender belongs to a cluster, else "0".

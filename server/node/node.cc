@@ -77,7 +77,8 @@ bool Node::Open(const Growth& growth) {
   if (!storage_.OpenLogs(growth)) return false;
   rdb_worker_ = std::make_unique<RdbWorker>(shards_[0], storage_.store(), storage_.path());
   if (!rdb_worker_->RemoveLeftovers()) return false;
-  tier_watch_.emplace(settings_, shards_, storage_.store(), *rdb_worker_).Tick(0);
+  replicas_.set_concluded(rdb_worker_->warm_partitions());
+  tier_watch_.emplace(settings_, shards_, storage_.store(), *rdb_worker_, storage_.path()).Tick(0);
   replication_ = std::make_unique<RedisReplication>(*rdb_worker_, live_config_,
                                                     std::bind_front(&Node::OnFatal, this));
   takeover_.Start(shards_.shared().counters);
@@ -100,7 +101,7 @@ bool Node::BindPorts() {
 int Node::Run() {
   Serve();
   InsistOnSignals();
-  if (shutdown_.keeps_warm()) rdb_worker_->MarkWarm();
+  if (shutdown_.keeps_warm()) rdb_worker_->MarkWarm(replicas_.concluded());
   StopParts();
   const bool synced = shards_.Destroy();
   if (shutdown_.exit_code() != 0) return shutdown_.exit_code();

@@ -23,6 +23,10 @@ bool NodeReplicas::MakeKeeper() {
       std::make_unique<ReplicaKeeper>(storage_.self(), storage_.meta().replicas, KeeperEvents());
   keeper_->LoseAtStart(storage_.lost_at_start(),
                        [this](uint32_t partition) { return storage_.LastOnDisk(partition); });
+  for (const uint32_t partition : std::exchange(concluded_, {})) {
+    if (const auto checkpoint = storage_.store().Info(partition).value_or(std::nullopt))
+      keeper_->SetWarm(partition, checkpoint->snapshot.configuration);
+  }
   // The node-wide mark may be cleared only after the lost replicas are recorded.
   return !storage_.meta().may_have_lost || (Save(keeper_->records()) && storage_.MarkComplete());
 }
@@ -35,6 +39,7 @@ void NodeReplicas::SetRegistry(const Registry& registry) {
 
 void NodeReplicas::OnConcluded(uint32_t partition, const raft::Position& last) {
   storage_.OnConcluded(partition);
+  concluded_.insert(partition);
   if (keeper_) keeper_->OnConcluded(partition, last);
 }
 
@@ -83,6 +88,7 @@ bool NodeReplicas::Save(const std::vector<ReplicaKeeper::Record>& records) {
 void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
                         const std::vector<raft::NodeId>& founders, bool recreated) {
   assert(shards_.IsCurrent(0));  // It must not overtake an earlier wipe.
+  concluded_.erase(partition);
   const Replicas::Files files{.store = &storage_.store(),
                               .logged = settings_.appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
@@ -95,10 +101,12 @@ void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
 void NodeReplicas::Wipe(uint32_t partition, std::function<void(bool ok)> done) {
   assert(shards_.IsCurrent(0));
   storage_.OnWiped(partition);
+  concluded_.erase(partition);
   shards_.On(shards_.IndexOf(partition), [this, partition, done = std::move(done)](Shard& owner) {
     owner.replicas().Wipe({partition, &storage_.store(), [this, partition, done](bool ok) {
                              shards_.On(0, [this, partition, done, ok](Shard&) {
                                storage_.OnWiped(partition);  // Undoes a late OnConcluded.
+                               concluded_.erase(partition);
                                done(ok);
                              });
                            }});

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "server/cluster/placement/replica_keeper.h"
@@ -25,6 +27,10 @@ class NodeReplicas {
   void Stop() { keeper_.reset(); }
   void SetRegistry(const Registry& registry);
   void OnConcluded(uint32_t partition, const raft::Position& last);
+  // The partitions whose checkpoint holds their whole log. Set those of the last process before
+  // MakeKeeper.
+  const std::set<uint32_t>& concluded() const { return concluded_; }
+  void set_concluded(std::set<uint32_t> partitions) { concluded_ = std::move(partitions); }
   ReplicaKeeper* keeper() const {
     return keeper_.get();
   }  // Null without a cluster, and after Stop.
@@ -43,6 +49,7 @@ class NodeReplicas {
   NodeStorage& storage_;
   const uint64_t random_seed_;
   uint32_t partitions_ = 1;
+  std::set<uint32_t> concluded_;
   std::unique_ptr<ReplicaKeeper> keeper_;
 };
 

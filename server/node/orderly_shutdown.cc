@@ -5,6 +5,7 @@
 #include <csignal>
 #include <memory>
 
+#include "server/partition/replica/memory_shortage.h"
 #include "server/platform/io/service_manager.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/leadership.h"
@@ -16,6 +17,7 @@ namespace {
 constexpr uint64_t kHandOverTimeoutMs = 3000;
 constexpr uint64_t kWaitForFittestMs = 1000;  // The first part of kHandOverTimeoutMs.
 constexpr uint64_t kLastRepliesTimeoutMs = 2000;
+constexpr uint64_t kConcludeTimeoutMs = 15'000;
 constexpr uint64_t kQuietMs = 50;  // Longer than clients take to follow a MOVED.
 // Clients are redirected for kRedirectMs. Then each is closed once it has been silent for
 // kSilentMs, because a pipelining client always has commands in flight. After kBusyClientsMs, a
@@ -30,6 +32,20 @@ bool HandOverShard(Shard& shard, bool prefer_fit) {
   const Topology& topology = *shard.state().topology;
   return !HandOverAll(shard.hosts(), topology, prefer_fit) &&
          !IsNeededByPeers(shard.hosts(), topology, shard.settings());
+}
+
+// Returns true once the replicas are closed, and the node has been told.
+bool ConcludeShard(Shard& shard) {
+  shard.clients().SetPause({.until_ms = INT64_MAX, .writes_only = true});  // It stops expiry.
+  bool is_done = !shard.loop().has_deferred();
+  for (const auto& host : shard.hosts().all()) {
+    if (!HasSlots(*host) || !host->partition().started() || host->lost() ||
+        host->shortage().active())
+      continue;
+    host->ConcludeAlone();
+    is_done = false;
+  }
+  return is_done;
 }
 
 bool HasRunningPeer(const Topology& topology) {
@@ -82,11 +98,13 @@ void OrderlyShutdown::Tick(uint64_t now_ms) {
   if (stage_ == Stage::kHandingOver) HandOver();
   if (stage_ == Stage::kReplying) FinishReplies();
   if (stage_ == Stage::kClosing) CloseClients();
+  if (stage_ == Stage::kConcluding) Conclude();
 }
 
 void OrderlyShutdown::Begin(FinalSave save) {
   keeps_warm_ = save == FinalSave::kToStayWarm && saves_.worker().MayStopWarm();
-  if (save != FinalSave::kAlways && !keeps_warm_) return BeginHandOver();
+  if (save != FinalSave::kAlways && (!keeps_warm_ || settings_.cluster_enabled))
+    return BeginHandOver();
   Enter(Stage::kSaving);
   PauseWrites(true);
   Save();
@@ -183,7 +201,16 @@ void OrderlyShutdown::FinishReplies() {
 void OrderlyShutdown::CloseClients() {
   const auto is_done = [](Shard& shard) { return shard.clients().EndSessions(); };
   AskShards(is_done, [this](bool all) {
-    if ((all || stage_ms() >= kLastRepliesTimeoutMs) && FinishLastOutput()) Finish();
+    if (!all && stage_ms() < kLastRepliesTimeoutMs) return;
+    if (keeps_warm_ && settings_.cluster_enabled) return Enter(Stage::kConcluding);
+    if (FinishLastOutput()) Finish();
+  });
+}
+
+// The other nodes may stop later, so each node prepares for a restart of the whole cluster.
+void OrderlyShutdown::Conclude() {
+  AskShards(ConcludeShard, [this](bool all) {
+    if ((all || stage_ms() >= kConcludeTimeoutMs) && FinishLastOutput()) Finish();
   });
 }
 

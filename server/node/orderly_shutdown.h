@@ -1,5 +1,5 @@
-// Stops the node in stages: save if requested, hand over leaderships, sync the logs, and send the
-// last replies.
+// Stops the node in stages: save if requested, hand over leaderships, sync the logs, send the last
+// replies, and conclude the replicas of a cache that stays warm.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,16 @@ class OrderlyShutdown {
   bool keeps_warm() const { return keeps_warm_; }  // See RdbWorker::MayStopWarm.
 
  private:
-  enum class Stage { kServing, kSaving, kHandingOver, kSyncing, kReplying, kClosing, kDone };
+  enum class Stage {
+    kServing,
+    kSaving,
+    kHandingOver,
+    kSyncing,
+    kReplying,
+    kClosing,
+    kConcluding,
+    kDone
+  };
 
   void Begin(FinalSave save);
   void PauseWrites(bool paused);
@@ -52,6 +61,7 @@ class OrderlyShutdown {
   void SyncLogs();
   void FinishReplies();
   void CloseClients();
+  void Conclude();
   bool FinishLastOutput();
   void Finish();
   void AskShards(const std::function<bool(Shard&)>& is_done, std::function<void(bool all)> then);

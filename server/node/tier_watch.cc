@@ -7,6 +7,20 @@
 #include "server/shard/data_budget.h"
 
 namespace server {
+namespace {
+
+// Closing any descriptor of RocksDB's lock file would release the lock, so only data is opened.
+void DropPageCache(const std::string& folder) {
+  storage::Disk& disk = storage::SystemDisk();
+  for (const std::string& name : disk.List(folder).value_or(std::vector<std::string>())) {
+    const std::string path = folder + "/" + name;
+    if (name.starts_with("shard-")) DropPageCache(path);
+    if (!name.ends_with(".dat") && !name.ends_with(".sst")) continue;
+    if (const auto file = disk.Open(path)) (*file)->DropCache();
+  }
+}
+
+}  // namespace
 
 bool WriteAllowance::Update(const Sample& sample) {
   constexpr double kDayMs = 86'400'000;
@@ -27,8 +41,16 @@ bool WriteAllowance::Update(const Sample& sample) {
 void TierWatch::Tick(uint64_t now_ms) {
   constexpr uint64_t kIntervalMs = 1000;
   constexpr uint64_t kRemovalIntervalMs = 200;
+  constexpr uint64_t kUncachingIntervalMs = 5000;
   const Limit limit{settings_.tiering, settings_.tiering_max_disk};
   if (std::exchange(limit_, limit) != limit || now_ms - updated_ms_ >= kIntervalMs) Update(now_ms);
+  // The log and the checkpoints are seldom read, and their pages count as the container's memory.
+  if (settings_.tiering != TieringMode::kNo && now_ms - uncached_ms_ >= kUncachingIntervalMs) {
+    uncached_ms_ = now_ms;
+    shards_.shared().lazy_free.worker().Submit([directory = directory_] {
+      for (const char* folder : {"/wal", "/checkpoints"}) DropPageCache(directory + folder);
+    });
+  }
   if (!store_.has_unlisted_files() || now_ms - removed_ms_ < kRemovalIntervalMs) return;
   removed_ms_ = now_ms;
   shards_.shared().lazy_free.worker().Submit([&store = store_] { store.RemoveUnusedFiles(); });

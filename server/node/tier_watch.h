@@ -1,8 +1,10 @@
 // The node's part in `tiering` (docs/internals/tiering.md): it turns tiering-max-disk into bytes,
-// bounds a cache's rate of writing, and removes value files that nothing needs any more.
+// bounds a cache's rate of writing, removes value files that nothing needs any more, and keeps the
+// data directory out of the page cache.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <utility>
 
 #include "server/platform/config/settings.h"
@@ -36,8 +38,12 @@ class WriteAllowance {
 class TierWatch {
  public:
   TierWatch(const Settings& settings, ShardGroup& shards, storage::TieredStore& store,
-            RdbWorker& saves)
-      : settings_(settings), shards_(shards), store_(store), saves_(saves) {}
+            RdbWorker& saves, std::string directory)
+      : settings_(settings),
+        shards_(shards),
+        store_(store),
+        saves_(saves),
+        directory_(std::move(directory)) {}
 
   void Tick(uint64_t now_ms);
 
@@ -50,10 +56,12 @@ class TierWatch {
   ShardGroup& shards_;
   storage::TieredStore& store_;
   RdbWorker& saves_;
+  const std::string directory_;
   Limit limit_ = {};
   WriteAllowance allowance_;
   uint64_t updated_ms_ = 0;
   uint64_t removed_ms_ = 0;
+  uint64_t uncached_ms_ = 0;
 };
 
 }  // namespace server

@@ -22,7 +22,8 @@ const raft::Progress* BestSuccessor(const PartitionHost& host, const Topology& t
   };
   const auto rank = [&](const raft::Progress& follower) {
     const bool behind = !HasCaughtUp(core, follower);
-    return std::tuple(!prefer_fit && behind, unfit(follower), behind, UINT64_MAX - follower.match);
+    return std::tuple(!prefer_fit && behind, unfit(follower), behind,
+                      !host.tier().handover().IsAsked(follower.id), UINT64_MAX - follower.match);
   };
   const raft::Progress* best = nullptr;
   for (const raft::Progress& follower : core.followers()) {
@@ -48,6 +49,7 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to) {
   for (const raft::Progress& follower : core.followers()) {
     if (NodeOf(follower.id) != NodeOf(to) || !HasCaughtUp(core, follower)) continue;
     if (host->shortage().IsFollowerShort(follower.id)) continue;
+    if (!host->tier().handover().IsWarm(follower.id)) continue;
     BeginTransfer(host->partition(), follower.id);
     hosts.Activate(*host);
     return true;

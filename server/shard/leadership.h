@@ -9,7 +9,8 @@
 
 namespace server {
 
-// Returns false if this node does not lead the partition, or if `to` has to catch up first.
+// Returns false if this node does not lead the partition, or if `to` has to catch up or to warm
+// its values first.
 bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to);
 
 // Hands over to a follower that has caught up. With `prefer_fit`, it waits for the fittest one.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/little_endian.h"
 #include "server/shard/leadership.h"
 #include "server/shard/node_relay.h"
 #include "server/shard/shard.h"
@@ -28,6 +29,17 @@ template <typename Handler>
 void HandleOn(Shard& from, size_t index, std::string_view payload, const Handler& handle) {
   if (index == from.index()) return handle(from, payload);
   from.group().On(index, [handle, own = std::string(payload)](Shard& to) { handle(to, own); });
+}
+
+void OnTierFrame(Shard& shard, raft::NodeId from, std::string_view payload) {
+  base::Reader in(payload);
+  const auto partition = in.Take<uint32_t>();
+  if (!in.ok() || partition >= discovery::kSlots) return;
+  HandleOn(shard, shard.group().IndexOf(partition), in.TakeBytes(in.rest()),
+           [from, partition](Shard& owner, std::string_view message) {
+             if (PartitionHost* host = owner.hosts().FindStarted(partition))
+               host->tier().OnMessage(from, message);
+           });
 }
 
 }  // namespace
@@ -118,6 +130,8 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
     shard_.sync_requests().OnFrame(from, payload);
   } else if (kind == PeerFrame::kAccessHints) {
     AccessHints::OnFrame(shard_, payload);
+  } else if (kind == PeerFrame::kTier) {
+    OnTierFrame(shard_, from, payload);
   } else if (kind == PeerFrame::kExport) {
     HandleOn(shard_, 0, payload, [from](Shard& home, std::string_view bytes) {
       if (const auto& inbox = home.group().export_inbox()) inbox(from, bytes);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/field_codec.h"
 #include "server/call/replies.h"
 #include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/refusals.h"
@@ -53,6 +54,7 @@ void ReplicaDispatch::OnFlushed(PartitionHost& host) {
   if (HasSlots(host) && !host.state().serving()) shard_.channels().FollowRole(host.partition());
   if (host.checkpoints().running()) loop_.background().Wake(BackgroundTask::kCheckpoints);
   if (host.verifier().digesting()) loop_.background().Wake(BackgroundTask::kDigests);
+  if (host.tier().warming().has_arrivals()) loop_.background().Wake(BackgroundTask::kTiering);
   if (HasLargeBacklog(host.state())) shard_.peers().ReportBusy();
 }
 
@@ -260,6 +262,18 @@ bool ReplicaDispatch::DiskIsShort() const {
 
 void ReplicaDispatch::SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) {
   shard_.peers().SendDigest(host.id(), ReplicaIdOf(host), to, report);
+}
+
+// The payload of PeerFrame::kTier, little-endian:
+//   partition u32 | TierMessage
+void ReplicaDispatch::SendTierMessage(PartitionHost& host, raft::NodeId to,
+                                      const std::string& message) {
+  shard_.peers().Send(NodeOf(to), PeerFrame::kTier,
+                      base::EncodeFields(uint32_t{host.id()}) + message);
+}
+
+bool ReplicaDispatch::IsWarm(PartitionHost& host, raft::NodeId successor) {
+  return host.tier().handover().IsWarm(successor);
 }
 
 }  // namespace server

@@ -18,6 +18,7 @@
 #include "server/shard/background_scheduler.h"
 #include "server/shard/instruments.h"
 #include "server/shard/shard_group.h"
+#include "server/shard/shard_readers.h"
 #include "storage/keyspace/access_clock.h"
 #include "storage/keyspace/hit_density.h"
 
@@ -89,7 +90,7 @@ class ShardLoop final : public Scheduler {
   EventLoop& events() { return events_; }
   Mailbox& mailbox() { return mailbox_; }
   Executor& executor() { return executor_; }  // The node's checkpoint thread.
-  Executor& readers() { return readers_; }    // The node's threads for cold values.
+  ValueReaders& readers() { return readers_; }
   DnsResolver& resolver() { return resolver_; }
 
  private:
@@ -106,7 +107,8 @@ class ShardLoop final : public Scheduler {
   EventLoop events_;
   Mailbox mailbox_;
   ShardExecutor executor_;
-  ShardExecutor readers_{group_.shared().value_readers, mailbox_};
+  ShardExecutor reader_threads_{group_.shared().value_readers, mailbox_};
+  ShardReaders readers_{events_, reader_threads_, [this] { UpdateTime(); }};
   DnsResolver resolver_;
   std::vector<std::function<void()>> deferred_;
   std::multimap<uint64_t, std::function<void()>> delayed_;  // By monotonic milliseconds.

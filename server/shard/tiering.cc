@@ -11,7 +11,7 @@
 namespace server {
 namespace {
 
-// The files may hold this much for each byte of data; see ValueTier::ChooseEmptied.
+// The files may hold this much for each byte of data; see storage/tier/garbage.h.
 constexpr double kDiskPerDataByte = 1.5;
 constexpr uint64_t kSlowReadMs = 2000;
 constexpr uint64_t kRecentMs = 1000;
@@ -109,7 +109,8 @@ void Tiering::Measure() {
 // During an election nobody knows who will need the values.
 bool Tiering::IsColdFollower(const PartitionHost& host) const {
   return loop_.settings().tiering == TieringMode::kFollowers && host.partition().started() &&
-         !host.state().IsLeader() && host.partition().leader() != raft::kNobody;
+         !host.state().IsLeader() && host.partition().leader() != raft::kNobody &&
+         !host.tier().handover().expects_to_lead();
 }
 
 // What the replica may keep of the values that are on disk, if the node has room.
@@ -134,13 +135,16 @@ bool Tiering::WantsCheckpoint(PartitionHost& host) const {
   return is_due && is_tight_;
 }
 
-bool Tiering::WantsWarming(const PartitionHost& host) const {
+bool Tiering::WantsWarming(PartitionHost& host) const {
   const storage::TierTally& tally = host.keyspace().tally();
   const TieringMode mode = loop_.settings().tiering;
-  if (!host.partition().started() || tally.record_bytes == 0) return false;
+  if (!host.partition().started()) return false;
+  if (host.tier().warming().loads_hottest()) return true;  // They may displace other values.
+  if (tally.record_bytes == 0) return false;
   if (mode == TieringMode::kNo) return node_.resident < DropsAbove(budget_);
   return tally.cold_keys != 0 && node_.resident < WarmsBelow(budget_) &&
-         (mode == TieringMode::kYes || host.partition().serving()) &&
+         (mode == TieringMode::kYes || host.partition().serving() ||
+          host.tier().handover().expects_to_lead()) &&
          !loop_.shared().forces_tiering;
 }
 
@@ -180,9 +184,25 @@ bool Tiering::TickHost(PartitionHost& host) {
     slow_read_ms_ = std::max(slow_read_ms_, waited_ms);
   host.tier().Tick();
   if (!checkpoints.running() && WantsCheckpoint(host)) checkpoints.Want();
+  TickHandover(host);
   if (WantsWarming(host)) return true;
-  host.tier().StopWarming();
-  return keyspace.tally().placed_bytes > PlacedBytesMax(host);
+  host.tier().warming().Stop();
+  host.tier().handover().ReportWarm();
+  return keyspace.tally().placed_bytes > PlacedBytesMax(host) || host.tier().is_rescuing();
+}
+
+// A node that is unfit for another reason than a shutdown must not wait for its successors.
+void Tiering::TickHandover(PartitionHost& host) {
+  const Topology& topology = *loop_.state().topology;
+  const ClusterNode* self = topology.Find(topology.self);
+  WarmHandover& handover = host.tier().handover();
+  handover.set_waits(loop_.settings().tiering != TieringMode::kNo && self != nullptr &&
+                     (self->unfit == Unfit::kNo || self->unfit == Unfit::kStopping));
+  if (!handover.TakeNewRequest() || loop_.shared().forces_tiering) return;
+  const uint64_t replicas = loop_.group().size() * hosts_.all().size();
+  host.tier().warming().BeginHottest(
+      EvictionOf(loop_.settings()).order,
+      std::min(host.keyspace().tally().cold_bytes / 4, budget_ / replicas));
 }
 
 void Tiering::SetBehind(bool behind) {
@@ -210,7 +230,8 @@ bool Tiering::Step() {
   // Partitions are served round robin, so that their reads overlap.
   for (size_t i = 0; i < hosts.size(); ++i) {
     PartitionHost& host = *hosts[++next_warmed_ % hosts.size()];
-    if (WantsWarming(host) && host.tier().Warm(loop_.settings().tiering == TieringMode::kNo))
+    if (WantsWarming(host) &&
+        host.tier().warming().Step(loop_.settings().tiering == TieringMode::kNo))
       return true;
   }
   return false;
@@ -239,15 +260,7 @@ uint64_t Tiering::DropSome(std::span<PartitionHost* const> hosts, uint64_t bytes
 }
 
 void Tiering::DropAll() {
-  for (PartitionHost* host : Hosts()) {
-    // The first pass may begin in the middle.
-    for (int pass = 0; pass < 2; ++pass) {
-      sample_.clear();
-      host->keyspace().tier().Sample(SIZE_MAX / 64, storage::EvictionPolicy::Order::kRandom,
-                                     sample_);
-      std::ranges::for_each(sample_, storage::ValueTier::Drop);
-    }
-  }
+  for (PartitionHost* host : Hosts()) host->keyspace().tier().DropAll();
 }
 
 }  // namespace server

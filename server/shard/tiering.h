@@ -51,7 +51,8 @@ class Tiering {
   }
   bool WantsCheckpoint(PartitionHost& host) const;
   bool TickHost(PartitionHost& host);
-  bool WantsWarming(const PartitionHost& host) const;
+  bool WantsWarming(PartitionHost& host) const;
+  void TickHandover(PartitionHost& host);
   void SetBehind(bool behind);
   bool Step();
   uint64_t DropSome(std::span<PartitionHost* const> hosts, uint64_t bytes);

@@ -25,8 +25,8 @@ struct Placement {
   int database;
   uint64_t hash;
   std::string key;
-  Place from;  // Its file is 0 if the value came from memory.
-  Place to;
+  Location from;  // Its file is 0 if the value came from memory.
+  Location to;
   std::shared_ptr<ValueFile> file;
 };
 
@@ -73,7 +73,7 @@ class Capture {
   virtual bool continues() const = 0;
   // The memory that only the capture keeps. Reading it takes time for each frozen value.
   virtual size_t preserved_bytes() const = 0;
-  // Tells the items of their places. The keyspace must have no undo log.
+  // Tells the items of their locations. The keyspace must have no undo log.
   virtual void Apply(std::span<const Placement> placements) = 0;
   // Call it once the checkpoint is the current one, and all placements are applied.
   virtual void Succeed() = 0;

@@ -78,7 +78,7 @@ bool CaptureWalk::IsWanted(const Part& part, const Item& item) const {
   if (item.epoch_ == state_.epoch) return false;
   if (TakesAll(part) || item.epoch_ != 0) return true;
   return item.is_placed()
-             ? emptied_.contains(item.place().file)
+             ? emptied_.contains(item.location().file)
              : adopts_ && part.database != kLedgerDatabase && IsMovable(item, places_small_);
 }
 
@@ -357,10 +357,10 @@ void CaptureWalk::Apply(std::span<const Placement> placements) {
     const Part& its = *std::ranges::find(parts_, placement.database, &Part::database);
     Database& database = keyspace_.database(its.now);
     Item* item = database.Find({placement.key, placement.hash});
-    if (item == nullptr || item->place().id() != placement.from.id()) continue;
+    if (item == nullptr || item->location().id() != placement.from.id()) continue;
     if (placement.from.file == 0 && item->epoch_ != 0) continue;
     keyspace_.tier().AddFile(placement.file);
-    database.SetPlace(item, placement.hash, placement.to);
+    database.SetLocation(item, placement.hash, placement.to);
   }
 }
 

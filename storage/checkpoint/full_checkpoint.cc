@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/checkpoint/capture.h"
+#include "storage/checkpoint/placing_writer.h"
 
 namespace storage {
 namespace {
@@ -68,13 +69,23 @@ Status WriteAllSlices(Capture& capture, CheckpointWriter& writer,
   return {};
 }
 
+// Some values may be in value files already; see SpillValues.
+Result<std::unique_ptr<CheckpointWriter>> NewWriterFor(Keyspace& keyspace, CheckpointStore& store,
+                                                       PartitionId partition) {
+  constexpr CheckpointStore::Kind kKind = CheckpointStore::Kind::kFull;
+  if (store.tiered() == nullptr) return store.NewWriter(partition, kKind);
+  auto writer = store.tiered()->NewWriter(partition, kKind, keyspace.tier().Plan(/*places=*/false));
+  if (!writer) return tl::unexpected(writer.error());
+  return std::move(*writer);
+}
+
 }  // namespace
 
 Status WriteFullCheckpoint(Keyspace& keyspace, CheckpointStore& store, PartitionId partition,
                            const CheckpointInfo& info, const std::atomic<bool>& cancelled,
                            base::MemoryBudget* memory) {
   const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/true);
-  const auto writer = store.NewWriter(partition, CheckpointStore::Kind::kFull);
+  const auto writer = NewWriterFor(keyspace, store, partition);
   if (!writer) return tl::unexpected(writer.error());
   if (Status status = WriteAllSlices(*capture, **writer, cancelled, memory); !status) return status;
   if (Status status = (*writer)->Finish(info); !status) return status;

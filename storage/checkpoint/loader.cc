@@ -38,7 +38,7 @@ Status Loader::Add(const CheckpointRow& row) {
                                ? DecodeReference(row.key, row.value)
                                : DecodeValue(row.key, row.value, keyspace_.hash_seed());
     if (!item) return tl::unexpected(item.error());
-    if ((*item)->is_cold() && !keyspace_.tier().files().contains((*item)->place().file))
+    if ((*item)->is_cold() && !keyspace_.tier().files().contains((*item)->location().file))
       return Corrupt("its value file is not listed");
     keyspace_.database(row.database).AddLoaded(row.hash, item->release());
   }

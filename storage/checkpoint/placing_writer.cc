@@ -14,7 +14,7 @@ constexpr size_t kWriteBytes = 256 << 10;
 constexpr size_t kSyncBytes = 4 << 20;
 constexpr size_t kHeadBytesMax = 80 << 10;  // A note with all its tags.
 
-static_assert(kFileBytes <= Place::kOffsetMax);
+static_assert(kFileBytes <= Location::kOffsetMax);
 
 }  // namespace
 
@@ -51,7 +51,7 @@ Status PlacingWriter::PutWhole(CheckpointRow row) {
   if (!is_marked && row.value.size() <= kResidentValueBytes) return rows_->Put(row);
   std::string_view payload = row.value;
   const std::optional<ValuePrefix> prefix = TakeValuePrefix(payload);
-  if (!prefix || payload.size() >= Place::kBytesMax ||
+  if (!prefix || payload.size() >= Location::kBytesMax ||
       !(is_marked || MayBeMovable(prefix->type, payload)))
     return rows_->Put(row);
   ValueReference reference{.head = row.value.substr(0, row.value.size() - payload.size()),
@@ -59,38 +59,39 @@ Status PlacingWriter::PutWhole(CheckpointRow row) {
   if (prefix->type == Type::kString) reference.string_size = static_cast<uint32_t>(payload.size());
   if (std::string_view rest = payload; prefix->type == Type::kFamily)
     reference.family_name = TakeString(rest).value_or("");
-  reference.place = PackValue(static_cast<char>(prefix->type), payload, unwritten_);
+  reference.location = PackValue(static_cast<char>(prefix->type), payload, unwritten_);
   return PutPlaced(row, reference, /*from=*/{});
 }
 
 // A damaged record is copied as it is. Its checksum goes on refusing it.
 Status PlacingWriter::PutReference(const CheckpointRow& row) {
   const std::optional<ValueReference> reference = ValueReference::Decode(row.value);
-  const auto file = reference ? plan_.files.find(reference->place.file) : plan_.files.end();
+  const auto file = reference ? plan_.files.find(reference->location.file) : plan_.files.end();
   if (file == plan_.files.end()) return tl::unexpected(MalformedValue());
   if (!plan_.emptied.contains(file->first)) return rows_->Put(row);
-  const Result<std::string_view> record = cursor_.RecordAt(*file->second, reference->place);
+  const Result<std::string_view> record = cursor_.RecordAt(*file->second, reference->location);
   if (!record) return tl::unexpected(Error{Code::kIo, record.error().what});
-  unwritten_.append(*record).append(reference->place.size - record->size(), '\0');
-  return PutPlaced(row, *reference, reference->place);
+  unwritten_.append(*record).append(reference->location.size - record->size(), '\0');
+  return PutPlaced(row, *reference, reference->location);
 }
 
 // The value's record ends unwritten_.
-Status PlacingWriter::PutPlaced(CheckpointRow row, ValueReference reference, const Place& from) {
+Status PlacingWriter::PutPlaced(CheckpointRow row, ValueReference reference, const Location& from) {
   if (!file_.output) {
     Result<TieredStore::NewFile> file = store_.CreateFile(partition_);
     if (!file) return tl::unexpected(file.error());
     file_ = std::move(*file);
     plan_.files.emplace(file_.shared->number(), file_.shared);
   }
-  Place& place = reference.place;
+  Location& location = reference.location;
   const uint64_t end = file_.shared->size() + unwritten_.size();
-  place.file = file_.shared->number();
-  place.SetRecord(end - place.size, place.size);
-  unsynced_bytes_ += place.size + row.key.size() + sizeof(Placement);
-  value_bytes_ += place.size;
+  location.file = file_.shared->number();
+  location.SetRecord(end - location.size, location.size);
+  unsynced_bytes_ += location.size + row.key.size() + sizeof(Placement);
+  value_bytes_ += location.size;
   if (captured_)
-    unsynced_.push_back({row.database, row.hash, std::string(row.key), from, place, file_.shared});
+    unsynced_.push_back(
+        {row.database, row.hash, std::string(row.key), from, location, file_.shared});
   row_.clear();
   reference.Encode(row_);
   row.value = row_;

@@ -30,7 +30,7 @@ class PlacingWriter final : public CheckpointWriter {
   Status Finish(const CheckpointInfo& info) override;
   Status Ingest() override;
 
-  // The places that have become durable since the last call. They hold even if the checkpoint
+  // The locations that have become durable since the last call. They hold even if the checkpoint
   // fails.
   std::vector<Placement> TakePlacements() { return std::exchange(durable_, {}); }
 
@@ -39,7 +39,7 @@ class PlacingWriter final : public CheckpointWriter {
 
   Status PutWhole(CheckpointRow row);
   Status PutReference(const CheckpointRow& row);
-  Status PutPlaced(CheckpointRow row, ValueReference reference, const Place& from);
+  Status PutPlaced(CheckpointRow row, ValueReference reference, const Location& from);
   Status Write();
   Status Sync();
 

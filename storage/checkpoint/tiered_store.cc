@@ -42,11 +42,11 @@ class ResolvingReader final : public CheckpointReader {
  private:
   Status Resolve(std::string_view row) {
     const std::optional<ValueReference> reference = ValueReference::Decode(row);
-    const auto file = reference ? files_.find(reference->place.file) : files_.end();
+    const auto file = reference ? files_.find(reference->location.file) : files_.end();
     if (file == files_.end()) return tl::unexpected(MalformedValue());
-    const Result<std::string_view> record = cursor_.RecordAt(*file->second, reference->place);
+    const Result<std::string_view> record = cursor_.RecordAt(*file->second, reference->location);
     if (!record) return tl::unexpected(record.error());
-    const Result<std::string> bare = file->second->Unpack(*record, reference->place);
+    const Result<std::string> bare = file->second->Unpack(*record, reference->location);
     if (!bare) return tl::unexpected(bare.error());
     value_.assign(reference->head).append(*bare, 1);
     return {};

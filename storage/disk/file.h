@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,6 +14,12 @@
 #include "storage/result.h"
 
 namespace storage {
+
+// A file that was opened with O_DIRECT. It is valid as long as its File.
+struct DirectFile {
+  int descriptor;
+  uint32_t alignment;  // Of the offset and the size of a read. At most 4,096.
+};
 
 // A file that is written at offsets and synced. Any one thread at a time.
 class File {
@@ -32,6 +39,7 @@ class File {
                                 size_t size) const = 0;  // Short only at the end.
   virtual Result<uint64_t> Size() const = 0;
   virtual void DropCache() {}  // A hint to drop the synced bytes from the page cache.
+  virtual std::optional<DirectFile> direct() const { return std::nullopt; }
 };
 
 struct PathFacts {

@@ -139,23 +139,43 @@ class PosixFile : public File {
   std::string path_;
 };
 
+constexpr uint32_t kPageBytes = 4096;
+
+// Linux tells from 6.1 on. Most disks allow 512 bytes, and a record then needs half the transfer.
+uint32_t DirectAlignmentOf([[maybe_unused]] int descriptor) {
+#ifdef STATX_DIOALIGN
+  struct statx status = {};
+  if (statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &status) == 0 &&
+      (status.stx_mask & STATX_DIOALIGN) != 0 && status.stx_dio_offset_align != 0)
+    return std::min(status.stx_dio_offset_align, kPageBytes);
+#endif
+  return kPageBytes;
+}
+
 // Reads whole blocks, as O_DIRECT requires.
 class UncachedFile final : public PosixFile {
  public:
-  using PosixFile::PosixFile;
+  UncachedFile(int descriptor, std::string path)
+      : PosixFile(descriptor, std::move(path)),
+        direct_{descriptor, DirectAlignmentOf(descriptor)} {}
+
+  std::optional<DirectFile> direct() const override { return direct_; }
 
   Result<size_t> ReadAt(uint64_t offset, char* out, size_t size) const override {
-    constexpr size_t kBlockBytes = 4096;
-    const size_t skipped = offset % kBlockBytes;
-    size_t room = (skipped + size + 2 * kBlockBytes - 1) / kBlockBytes * kBlockBytes;
-    const size_t whole = room - kBlockBytes;
-    const auto memory = std::make_unique_for_overwrite<char[]>(room);
+    const size_t block_bytes = direct_.alignment;
+    const size_t skipped = offset % block_bytes;
+    const size_t whole = (skipped + size + block_bytes - 1) / block_bytes * block_bytes;
+    size_t capacity = whole + kPageBytes;
+    const auto memory = std::make_unique_for_overwrite<char[]>(capacity);
     void* start = memory.get();
-    auto* blocks = static_cast<char*>(std::align(kBlockBytes, whole, start, room));
+    auto* blocks = static_cast<char*>(std::align(kPageBytes, whole, start, capacity));
     const Result<size_t> count = ReadOnce(offset - skipped, blocks, whole);
     if (!count) return count;
     return std::string_view(blocks, *count).substr(std::min(skipped, *count)).copy(out, size);
   }
+
+ private:
+  const DirectFile direct_;
 };
 
 // Disables copy-on-write on Btrfs, where overwriting a preallocated file would need new space. Has

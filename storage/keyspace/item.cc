@@ -189,7 +189,7 @@ size_t Item::value_bytes() const {
 
 size_t Item::value_size() const {
   if (type_ == Type::kString) return value_size_;
-  if (is_cold()) return place().value_bytes();
+  if (is_cold()) return location().value_bytes();
   return MeasureValue(*this, [](const auto& value) { return value.size(); });
 }
 
@@ -201,7 +201,7 @@ Item* ItemFactory::NewShell(std::string_view key, Type type, uint8_t flags, size
   assert(key.size() <= UINT32_MAX);
   const size_t key_offset = Item::ExpiryOffset(type) + ((flags & Item::kExpirySlot) ? 8 : 0) +
                             ((flags & Item::kExternal) ? 16 : 0) +
-                            ((flags & Item::kPlaceSlot) ? sizeof(Place) : 0) +
+                            ((flags & Item::kLocationSlot) ? sizeof(Location) : 0) +
                             ((flags & Item::kNoteSlot) ? 8 : 0);
   const size_t bytes = AllocationBytes(key_offset + key.size() + inline_bytes);
   Item* item = new (Allocate(bytes)) Item;
@@ -432,7 +432,7 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, u
   // An inline value becomes external if the new key is too long. An external one stays external.
   const bool was_inline = item->type_ == Type::kString && !item->has_flag(Item::kExternal);
   const bool stays_inline =
-      was_inline && key.size() <= kInlineKeyBytes && (more_slots & Item::kPlaceSlot) == 0;
+      was_inline && key.size() <= kInlineKeyBytes && (more_slots & Item::kLocationSlot) == 0;
   const bool external = item->type_ == Type::kString && !stays_inline;
   auto flags = static_cast<uint8_t>(item->flags_ & ~(Item::kExpirySlot | Item::kExternal));
   if (expiry_slot) flags = static_cast<uint8_t>(flags | Item::kExpirySlot);
@@ -443,7 +443,8 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, u
   shaped->epoch_ = item->epoch_;
   shaped->set_access(item->access());
   if (expiry_slot) shaped->set_expiry(item->expire_at_ms());
-  if (shaped->has_flag(Item::kPlaceSlot)) shaped->Store(shaped->place_offset(), item->place());
+  if (shaped->has_flag(Item::kLocationSlot))
+    shaped->Store(shaped->location_offset(), item->location());
   if (shaped->has_flag(Item::kNoteSlot))
     shaped->set_note_pointer(item->has_note() ? item->note_pointer() : nullptr);
   if (item->type_ != Type::kString) {

@@ -3,7 +3,7 @@
 //
 // An item is one allocation, so that reading a short string costs one cache miss:
 //   header (16 bytes) | expiry i64, if it ever had one | value pointer, unless inline |
-//   place, if it ever had one | note pointer, if it ever had a note | key | inline value
+//   location, if it ever had one | note pointer, if it ever had a note | key | inline value
 #pragma once
 
 #include <cassert>
@@ -11,7 +11,7 @@
 #include <cstring>
 #include <string_view>
 
-#include "storage/tier/place.h"
+#include "storage/tier/location.h"
 
 namespace storage {
 
@@ -64,9 +64,11 @@ class Item {
   int64_t stale_until_ms() const;  // Requires expires().
 
   // A placed value has a copy in a value file, and a cold one is only there; see ValueTier.
-  Place place() const { return has_flag(kPlaceSlot) ? Load<Place>(place_offset()) : Place(); }
-  bool is_placed() const { return has_flag(kPlaceSlot) && place().file != 0; }
-  bool is_cold() const { return has_flag(kPlaceSlot) && place().is_cold; }
+  Location location() const {
+    return has_flag(kLocationSlot) ? Load<Location>(location_offset()) : Location();
+  }
+  bool is_placed() const { return has_flag(kLocationSlot) && location().file != 0; }
+  bool is_cold() const { return has_flag(kLocationSlot) && location().is_cold; }
   bool is_droppable() const { return is_placed() && !is_cold(); }
   const FamilyType& family_type() const;  // Requires Type::kFamily.
 
@@ -107,7 +109,7 @@ class Item {
   size_t memory_bytes() const;
   size_t value_bytes() const;  // The part of that which is the value's own allocations.
   // About what memory_bytes is once the value is loaded.
-  size_t full_bytes() const { return memory_bytes() + (is_cold() ? place().value_bytes() : 0); }
+  size_t full_bytes() const { return memory_bytes() + (is_cold() ? location().value_bytes() : 0); }
   // Elements of a collection, bytes of a string or of a cold collection.
   size_t value_size() const;
   // True for a list, set, sorted set or hash without elements. A keyspace must not hold one.
@@ -131,10 +133,10 @@ class Item {
     kExternal = 2,    // A string whose bytes are an allocation of their own.
     kGrown = 4,       // Written to in place (APPEND, SETRANGE): its encoding is raw, as in Redis.
     kPersisted = 8,   // A checkpoint may hold the key, so its deletion must leave a tombstone.
-    kFieldsExpire = 16,  // See fields_expire(). The database maintains it.
-    kCovered = 32,       // The active UndoLog can restore the key, whatever happens to this item.
-    kNoteSlot = 64,      // The item has a pointer to a note, which may be null.
-    kPlaceSlot = 128,    // The item has a field for a Place, which may name no file.
+    kFieldsExpire = 16,   // See fields_expire(). The database maintains it.
+    kCovered = 32,        // The active UndoLog can restore the key, whatever happens to this item.
+    kNoteSlot = 64,       // The item has a pointer to a note, which may be null.
+    kLocationSlot = 128,  // The item has a field for a Location, which may name no file.
   };
 
   // The capture epoch of the last change, or 0 if the item is clean. See KeyspaceState::epoch.
@@ -180,7 +182,7 @@ class Item {
     Store<uint64_t>(pointer_offset() + 8, capacity);
   }
   size_t allocated_bytes() const;
-  size_t place_offset() const {
+  size_t location_offset() const {
     return ExpiryOffset(type_) + (has_flag(kExpirySlot) ? 8 : 0) + (has_flag(kExternal) ? 16 : 0);
   }
 
@@ -237,15 +239,15 @@ class ItemFactory {
   static Item* WithExpiry(Item* item, int64_t expire_at_ms);
   // Takes the result of Note::Pack. The item moves only when it gets its first note.
   static Item* WithNote(Item* item, std::string_view packed);
-  // The item moves only when it gets its first place. An inline string leaves it then.
-  static Item* WithPlace(Item* item, const Place& place);
+  // The item moves only when it gets its first location. An inline string leaves it then.
+  static Item* WithLocation(Item* item, const Location& location);
 
   struct Cold {
     Type type;
     const FamilyType* family;
     uint32_t string_size;
     int64_t expire_at_ms;
-    Place place;
+    Location location;
   };
   static Item* NewCold(std::string_view key, const Cold& cold);
   static Item* CloneCold(const Item& item) { return CloneShell(item); }

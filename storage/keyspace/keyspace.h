@@ -45,7 +45,7 @@ struct DeleteValueTier {
 struct TierRates {
   double resident_share = 1;        // Of the values, this much should fit into memory.
   double memory_per_disk_byte = 0;  // The memory limit divided by the data that fits on disk.
-  bool may_write = true;            // False: values without a place must fit into memory.
+  bool may_write = true;            // False: values without a location must fit into memory.
 };
 
 // A count of keys that are not hidden.
@@ -218,13 +218,14 @@ class Database {
   size_t AccountRemoved(const Item& item) {
     const size_t bytes = item.memory_bytes();
     AccountItems(0, bytes);
-    if (bytes > kResidentValueBytes || item.has_flag(Item::kPlaceSlot)) AccountValue(item, false);
+    if (bytes > kResidentValueBytes || item.has_flag(Item::kLocationSlot))
+      AccountValue(item, false);
     return bytes;
   }
   size_t AccountAdded(const Item& item) {
     const size_t bytes = item.memory_bytes();
     AccountItems(bytes, 0);
-    if (bytes > kResidentValueBytes || item.has_flag(Item::kPlaceSlot)) AccountValue(item, true);
+    if (bytes > kResidentValueBytes || item.has_flag(Item::kLocationSlot)) AccountValue(item, true);
     return bytes;
   }
   size_t AccountItem(uint64_t hash, const Item& item) {  // It is new or has changed.
@@ -240,8 +241,8 @@ class Database {
     state_.item_bytes += added - removed;
   }
 
-  Item* SetPlace(Item* item, uint64_t hash, Place place);  // The item may move.
-  void Unplace(Item* item, uint64_t hash);                 // Call it before the value changes.
+  Item* SetLocation(Item* item, uint64_t hash, Location location);  // The item may move.
+  void Unplace(Item* item, uint64_t hash);  // Call it before the value changes.
   void DropValue(Item* item, uint64_t hash);
   bool FillValue(Item* item, uint64_t hash, std::string_view value);
   uint64_t ScanDroppable(uint64_t cursor, size_t count, Visitor visit) const;

@@ -13,8 +13,9 @@ void ValueReference::Encode(std::string& out) const {
   out.push_back(kReferenceMark);
   out += head;
   AppendString(out, family_name);
-  for (const uint64_t number : std::initializer_list<uint64_t>{
-           string_size, place.file, place.offset, place.size, place.value_bytes(), place.checksum})
+  for (const uint64_t number :
+       std::initializer_list<uint64_t>{string_size, location.file, location.offset, location.size,
+                                       location.value_bytes(), location.checksum})
     AppendVarint(out, number);
 }
 
@@ -32,13 +33,13 @@ std::optional<ValueReference> ValueReference::Decode(std::string_view row) {
     return static_cast<uint32_t>(number.value_or(0));
   };
   reference.family_name = name.value_or("");
-  reference.string_size = take(Place::kBytesMax);
-  reference.place.file = take(UINT32_MAX);
-  const uint32_t offset = take(Place::kOffsetMax);
-  reference.place.SetRecord(offset, take(Place::kBytesMax + Place::kUnitBytes));
-  reference.place.set_value_bytes(take(Place::kBytesMax));
-  reference.place.checksum = take(UINT32_MAX);
-  if (!is_valid || !rest.empty() || reference.place.file == 0) return std::nullopt;
+  reference.string_size = take(Location::kBytesMax);
+  reference.location.file = take(UINT32_MAX);
+  const uint32_t offset = take(Location::kOffsetMax);
+  reference.location.SetRecord(offset, take(Location::kBytesMax + Location::kUnitBytes));
+  reference.location.set_value_bytes(take(Location::kBytesMax));
+  reference.location.checksum = take(UINT32_MAX);
+  if (!is_valid || !rest.empty() || reference.location.file == 0) return std::nullopt;
   return reference;
 }
 
@@ -50,7 +51,7 @@ void EncodeRow(const Item& item, std::string& out) {
   ValueReference{.head = head,
                  .family_name = item.type() == Type::kFamily ? item.family_type().name : "",
                  .string_size = is_string ? static_cast<uint32_t>(item.value_size()) : 0,
-                 .place = item.place()}
+                 .location = item.location()}
       .Encode(out);
 }
 
@@ -66,7 +67,7 @@ Result<ItemPtr> DecodeReference(std::string_view key, std::string_view row) {
                                           .family = family,
                                           .string_size = reference->string_size,
                                           .expire_at_ms = prefix.expire_at_ms,
-                                          .place = reference->place});
+                                          .location = reference->location});
   return ItemPtr(ItemFactory::WithNote(item, prefix.note));
 }
 

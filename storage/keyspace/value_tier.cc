@@ -9,17 +9,7 @@
 namespace storage {
 namespace {
 
-constexpr uint64_t kGarbageBytesMin = 256 << 10;
-
-struct FileUse {
-  uint32_t number;
-  uint64_t size;
-  uint64_t live_bytes;
-
-  double live_share() const { return static_cast<double>(live_bytes) / static_cast<double>(size); }
-};
-
-uint64_t ReadIdOf(const Item& item) { return item.place().id(); }
+uint64_t ReadIdOf(const Item& item) { return item.location().id(); }
 
 // Half of the memory stays for the values on disk that are read.
 size_t UnplacedCharge(const Keyspace& keyspace) {
@@ -62,11 +52,11 @@ bool ValueTier::IsAtHand(const Item& item) const {
 }
 
 ValueTicket ValueTier::Fetch(const Item& item, Urgency urgency) {
-  const Place place = item.place();
+  const Location location = item.location();
   std::shared_ptr<ValueRead>& read = reads_[ReadIdOf(item)];
   if (read) return read;
-  read = std::make_shared<ValueRead>(ValueRead{files_.at(place.file), place});
-  fetched_bytes_ += place.value_bytes();
+  read = std::make_shared<ValueRead>(ValueRead{files_.at(location.file), location});
+  fetched_bytes_ += location.value_bytes();
   if (ValueReader* reader = keyspace_.value_reader()) {
     reader->Start(read, urgency);
   } else {
@@ -77,11 +67,11 @@ ValueTicket ValueTier::Fetch(const Item& item, Urgency urgency) {
 }
 
 ValueTicket ValueTier::ReadNow(const Item& item) {
-  const Place place = item.place();
+  const Location location = item.location();
   const auto found = reads_.find(ReadIdOf(item));
   if (found != reads_.end() && found->second->has_arrived) return found->second;
   ++counts_.blocking_reads;
-  const auto read = std::make_shared<ValueRead>(ValueRead{files_.at(place.file), place});
+  const auto read = std::make_shared<ValueRead>(ValueRead{files_.at(location.file), location});
   ReadValues({&read, 1});
   return read;
 }
@@ -93,10 +83,11 @@ Status ValueTier::Load(int database, Item& item, Urgency urgency) {
   if (read->value && keyspace_.database(database).FillValue(&item, hash, *read->value)) {
     if (urgency == Urgency::kScan) return {};
     ++counts_.loads;
-    counts_.loaded_bytes += read->place.size;
+    counts_.loaded_bytes += read->location.size;
     return {};
   }
-  const Error error = read->value ? MalformedValue() : read->value.error();
+  const Error error =
+      read->value ? read->file->Fail(MalformedValue()).value() : read->value.error();
   has_failed_ = has_failed_ || IsDamage(error);
   return tl::unexpected(error);
 }
@@ -111,15 +102,27 @@ Result<ItemPtr> ValueTier::Copy(const Item& cold, const ValueRead& read) const {
   if (!read.value) return tl::unexpected(read.value.error());
   ItemPtr copy(ItemFactory::CloneCold(cold));
   if (!ItemFactory::FillValue(copy.get(), *read.value, keyspace_.hash_seed()))
-    return tl::unexpected(MalformedValue());
+    return read.file->Fail(MalformedValue());
   return copy;
+}
+
+bool ValueTier::Restore(int database, Item& item, std::string_view value) {
+  if (!item.is_cold() || value.empty() || value.size() > Location::kBytesMax) return false;
+  std::string record;
+  const Location packed = PackValue(value.front(), value.substr(1), record);
+  if (packed.checksum != item.location().checksum || packed.size != item.location().size)
+    return false;
+  if (!keyspace_.database(database).FillValue(&item, keyspace_.Hash(item.key()).hash, value))
+    return false;
+  Unplace(database, item);
+  return true;
 }
 
 void ValueTier::ForgetReads() {
   if (reads_.empty()) return;
   std::erase_if(reads_, [this](const auto& entry) {
     if (!entry.second->has_arrived || entry.second.use_count() > 1) return false;
-    fetched_bytes_ -= entry.second->place.value_bytes();
+    fetched_bytes_ -= entry.second->location.value_bytes();
     return true;
   });
 }
@@ -165,7 +168,17 @@ void ValueTier::Drop(const Candidate& candidate) {
   database.DropValue(candidate.item, database.table_.HashOf(candidate.item));
 }
 
+void ValueTier::DropAll() {
+  // The first pass may begin in the middle.
+  for (int pass = 0; pass < 2; ++pass) {
+    std::vector<Candidate> sample;
+    Sample(SIZE_MAX / 64, EvictionPolicy::Order::kRandom, sample);
+    std::ranges::for_each(sample, Drop);
+  }
+}
+
 void ValueTier::Unplace(int database, Item& item) {
+  has_adopted_ = false;  // The log does not show this change.
   keyspace_.database(database).Unplace(&item, keyspace_.Hash(item.key()).hash);
 }
 
@@ -188,55 +201,36 @@ void ValueTier::ReleaseEmptyFiles(const std::set<uint32_t>* numbers) {
 
 std::optional<Error> ValueTier::FindDamage() const {
   for (const auto& [number, file] : files_) {
-    if (std::optional<Error> damage = file->damage()) return damage;
+    std::optional<Error> damage = file->damage();
+    if (damage && RecordBytesIn(number) != 0) return damage;
   }
-  return has_failed_ ? std::optional(MalformedValue()) : std::nullopt;
+  return std::nullopt;
 }
 
-// Emptying the emptiest files at 1.36 times the data writes each value about 2.3 times under even
-// overwrites. A round visits all keys, so it frees a fixed share of the data, and keeps up
-// with the new values.
-std::set<uint32_t> ValueTier::ChooseEmptied() const {
-  constexpr size_t kSmallFilesMax = 48;
+// A checkpoint would fail if it tried to move the records of a file that cannot be read.
+std::vector<FileUse> ValueTier::ReadableFiles() const {
   std::vector<FileUse> uses;
-  uint64_t live_bytes = 0;
-  uint64_t garbage_bytes = 0;
   for (const auto& [number, file] : files_) {
     const uint64_t used = RecordBytesIn(number);
-    const FileUse use{number, std::max(file->size(), used), used};  // It may have been cut.
     const std::optional<Error> damage = file->damage();
-    if (use.live_bytes == 0 || (damage && damage->code != Code::kCorrupt)) continue;
-    uses.push_back(use);
-    live_bytes += use.live_bytes;
-    garbage_bytes += use.size - use.live_bytes;
+    if (used != 0 && damage && damage->code != Code::kCorrupt) continue;
+    uses.push_back({number, std::max(file->size(), used), used});  // It may have been cut.
   }
-  std::set<uint32_t> emptied;
-  if (garbage_bytes > kGarbageBytesMin + live_bytes / 100 * 36) {
-    std::ranges::sort(uses, {}, &FileUse::live_share);
-    const uint64_t moved_bytes_max = live_bytes / 24 + 2 * keyspace_.tally().unplaced_bytes();
-    uint64_t moved_bytes = 0;
-    for (const FileUse& use : uses) {
-      if (garbage_bytes <= live_bytes / 100 * 32 || moved_bytes > moved_bytes_max) break;
-      emptied.insert(use.number);
-      garbage_bytes -= use.size - use.live_bytes;
-      moved_bytes += use.live_bytes;
-    }
-  }
-  const uint64_t small_bytes = std::min<uint64_t>(live_bytes / (8 * kSmallFilesMax), 4 << 20);
-  std::erase_if(uses, [&](const FileUse& use) { return use.size > small_bytes + (64 << 10); });
-  if (uses.size() > kSmallFilesMax) {
-    for (const FileUse& use : uses) emptied.insert(use.number);
-  }
-  return emptied;
+  return uses;
 }
 
 bool ValueTier::HasGarbage(bool places) const {
-  uint64_t empty_bytes = 0;
-  for (const auto& [number, file] : files_)
-    empty_bytes += RecordBytesIn(number) == 0 ? file->size() : 0;
-  const uint64_t live_bytes = keyspace_.tally().record_bytes;
-  if (!places && live_bytes == 0) return !files_.empty();
-  return empty_bytes > kGarbageBytesMin + live_bytes / 64 || (places && !ChooseEmptied().empty());
+  const TierTally& tally = keyspace_.tally();
+  if (!places && tally.record_bytes == 0) return !files_.empty();
+  const std::vector<FileUse> uses = ReadableFiles();
+  const auto is_abandoned = [this](const FileUse& use) {
+    return use.live_bytes == 0 && files_.at(use.number)->is_damaged();
+  };
+  if (std::ranges::any_of(uses, is_abandoned)) return true;
+  if (places) return IsCollectionDue(uses, tally.unplaced_bytes());
+  uint64_t empty_bytes = 0;  // No record can move, so only empty files count.
+  for (const FileUse& use : uses) empty_bytes += use.live_bytes == 0 ? use.size : 0;
+  return empty_bytes > tally.record_bytes / 8;
 }
 
 TierPlan ValueTier::Plan(bool places, bool places_small) {
@@ -245,7 +239,7 @@ TierPlan ValueTier::Plan(bool places, bool places_small) {
                 .adopts = places && (!has_adopted_ || places_small),
                 .places_small = places_small,
                 .files = files_};
-  if (places) plan.emptied = ChooseEmptied();
+  if (places) plan.emptied = ChooseEmptied(ReadableFiles(), keyspace_.tally().unplaced_bytes());
   return plan;
 }
 

@@ -2,7 +2,7 @@
 // to the keyspace's thread.
 //
 // A cold item must be loaded before its value is used. Fetch only reads ahead: it changes no item.
-// Load always takes the value from the item's present place, so a late read cannot undo a write.
+// Load always takes the value from the item's present location, so a late read cannot undo a write.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "storage/keyspace/eviction.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/tier/garbage.h"
 #include "storage/tier/value_reads.h"
 
 namespace storage {
@@ -53,6 +54,9 @@ class ValueTier {
   Result<ItemPtr> Copy(const Item& cold);
   // The same for an item that may have left the keyspace.
   Result<ItemPtr> Copy(const Item& cold, const ValueRead& read) const;
+  // Takes a cold item's value from elsewhere, in the form of ValueRead::value. Returns false unless
+  // it has the checksum of the item's record. The next checkpoint writes it again.
+  bool Restore(int database, Item& item, std::string_view value);
   // The bytes that tickets hold or wait for, as of the last ForgetReads and later fetches.
   size_t fetched_bytes() const { return fetched_bytes_; }
   void ForgetReads();  // Those without a ticket.
@@ -73,6 +77,7 @@ class ValueTier {
   // Adds the next few values that can be dropped. They stay valid until the keyspace changes.
   void Sample(size_t count, EvictionPolicy::Order order, std::vector<Candidate>& sample);
   static void Drop(const Candidate& candidate);
+  void DropAll();  // Every value that has a location.
   // The value must not be cold. The next checkpoint writes it again.
   void Unplace(int database, Item& item);
 
@@ -80,13 +85,14 @@ class ValueTier {
   // All of them, or only those among `numbers`.
   void ReleaseEmptyFiles(const std::set<uint32_t>* numbers = nullptr);
   const ValueFiles& files() const { return files_; }
-  // The first value that was lost, also if a checkpoint or a snapshot has found that.
+  // The first damage in a file that items use, also if a checkpoint or a snapshot has found it.
   std::optional<Error> FindDamage() const;
   bool has_failed() const { return has_failed_; }  // A Load or a Copy has met damage.
+  void ForgetFailure() { has_failed_ = false; }
   // Whether a checkpoint would remove enough files. Without `places` any file is enough.
   bool HasGarbage(bool places) const;
   TierPlan Plan(bool places, bool places_small = false);
-  bool has_adopted() const { return has_adopted_; }  // All clean, movable values have a place.
+  bool has_adopted() const { return has_adopted_; }  // All clean, movable values have a location.
   void set_adopted(bool adopted) { has_adopted_ = adopted; }
 
   struct Counts {
@@ -98,12 +104,12 @@ class ValueTier {
 
  private:
   ValueTicket ReadNow(const Item& item);
-  std::set<uint32_t> ChooseEmptied() const;
+  std::vector<FileUse> ReadableFiles() const;
   uint64_t RecordBytesIn(uint32_t file) const;
 
   Keyspace& keyspace_;
   ValueFiles files_;
-  std::unordered_map<uint64_t, std::shared_ptr<ValueRead>> reads_;  // By Place::id.
+  std::unordered_map<uint64_t, std::shared_ptr<ValueRead>> reads_;  // By Location::id.
   size_t fetched_bytes_ = 0;
   bool expects_misses_ = false;
   std::vector<ValueTicket> missed_;

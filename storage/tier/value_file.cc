@@ -62,9 +62,16 @@ Result<std::string> ValueFile::Read(uint64_t offset, size_t size) {
   return bytes;
 }
 
+std::optional<DirectFile> ValueFile::BeginDirectRead() {
+  const std::lock_guard lock(open_mutex_);
+  const std::optional<DirectFile> direct = file_ ? file_->direct() : std::nullopt;
+  if (direct) disk_->reads.fetch_add(1, std::memory_order_relaxed);
+  return direct;
+}
+
 // A record:  the payload's size if it is compressed, else 0, varint | head u8 | payload, or its LZ4
-Place PackValue(char head, std::string_view payload, std::string& out) {
-  assert(payload.size() < Place::kBytesMax);
+Location PackValue(char head, std::string_view payload, std::string& out) {
+  assert(payload.size() < Location::kBytesMax);
   const size_t begin = out.size();
   AppendVarint(out, payload.size());
   out.push_back(head);
@@ -75,20 +82,20 @@ Place PackValue(char head, std::string_view payload, std::string& out) {
                                           static_cast<int>(payload.size()), static_cast<int>(room));
   out.resize(packed > 0 ? packed_at + static_cast<size_t>(packed) : begin);
   if (packed <= 0) out.append({'\0', head}).append(payload);
-  Place place{.checksum = ChecksumOf(std::string_view(out).substr(begin))};
-  place.SetRecord(0, out.size() - begin);
-  place.set_value_bytes(payload.size());
-  return place;
+  Location location{.checksum = ChecksumOf(std::string_view(out).substr(begin))};
+  location.SetRecord(0, out.size() - begin);
+  location.set_value_bytes(payload.size());
+  return location;
 }
 
-Result<std::string> ValueFile::Unpack(std::string_view record, const Place& place) {
+Result<std::string> ValueFile::Unpack(std::string_view record, const Location& location) {
   const auto damaged = [&] {
-    const uint64_t offset = place.offset;
+    const uint64_t offset = location.offset;
     return Fail({Code::kCorrupt, path_ + " at " + std::to_string(offset) + ": a value is damaged"});
   };
-  if (record.size() != place.size || ChecksumOf(record) != place.checksum) return damaged();
+  if (record.size() != location.size || ChecksumOf(record) != location.checksum) return damaged();
   const std::optional<uint64_t> size = TakeVarint(record);
-  if (!size || *size > Place::kBytesMax || record.empty()) return damaged();
+  if (!size || *size > Location::kBytesMax || record.empty()) return damaged();
   if (*size == 0) return std::string(record);
   std::string value(1 + *size, record.front());
   const int count =

@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "storage/disk/file.h"
-#include "storage/tier/place.h"
+#include "storage/tier/location.h"
 
 namespace storage {
 
@@ -41,13 +41,16 @@ class ValueFile {
   // Returns less only at the end of the file.
   Result<std::string> Read(uint64_t offset, size_t size);
   // Checks and decompresses a record. Returns kCorrupt instead of a wrong value.
-  Result<std::string> Unpack(std::string_view record, const Place& place);
+  Result<std::string> Unpack(std::string_view record, const Location& location);
+  // For a caller that reads by itself, and counts as a read. Empty until Read has opened the file.
+  std::optional<DirectFile> BeginDirectRead();
+  tl::unexpected<Error> Fail(Error error);  // Counts the error, and remembers damage.
   // The first error that has cost a value. A shortage of descriptors or memory is none.
   std::optional<Error> damage() const;
+  bool is_damaged() const { return is_damaged_; }
 
  private:
   Result<std::shared_ptr<File>> Open();
-  tl::unexpected<Error> Fail(Error error);
 
   const std::shared_ptr<ValueDisk> disk_;
   const std::string path_;
@@ -65,7 +68,7 @@ using ValueFiles = std::map<uint32_t, std::shared_ptr<ValueFile>>;  // By their 
 // Whether another attempt to read the value is of no use.
 bool IsDamage(const Error& error);
 
-// Appends the record of `head` and `payload`, and returns its place without file and offset.
-Place PackValue(char head, std::string_view payload, std::string& out);
+// Appends the record of `head` and `payload`, and returns its location without file and offset.
+Location PackValue(char head, std::string_view payload, std::string& out);
 
 }  // namespace storage

@@ -16,7 +16,7 @@ namespace storage {
 // last of them.
 struct ValueRead {
   std::shared_ptr<ValueFile> file;
-  Place place;
+  Location location;
   Result<std::string> value = {};  // As EncodeValue writes it, without deadline and note.
   bool has_arrived = false;        // Only the keyspace's thread uses it, and `value` from then on.
 };
@@ -30,7 +30,7 @@ class ValueCursor {
  public:
   explicit ValueCursor(size_t files);
   // The record is unchecked, and valid until the next call. It is short if the file is.
-  Result<std::string_view> RecordAt(ValueFile& file, const Place& place);
+  Result<std::string_view> RecordAt(ValueFile& file, const Location& location);
 
  private:
   struct Window {

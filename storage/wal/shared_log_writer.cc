@@ -1,5 +1,7 @@
 #include "storage/wal/shared_log_writer.h"
 
+#include <array>
+
 #include "storage/disk/failpoint.h"
 #include "storage/wal/shared_log_segment.h"
 
@@ -8,6 +10,15 @@ namespace {
 
 Status Failed(const char* failpoint) {
   return tl::unexpected(Error{Code::kIo, std::string("failpoint ") + failpoint});
+}
+
+// The zeros of a segment may have left the page cache. A write that ends inside a new page would
+// then have to read that page first.
+std::string_view PaddingAfter(uint64_t end, const LogTarget& target) {
+  static constexpr std::array<char, 4096> kPage = {};
+  const size_t size = (kPage.size() - end % kPage.size()) % kPage.size();
+  if (!target.syncs_each_write || end + size > target.segment_bytes) return {};
+  return {kPage.data(), size};
 }
 
 }  // namespace
@@ -32,8 +43,10 @@ Status PartWriter::WritePart(const LogPart& part) {
     if (Status status = MoveTo(part.segment); !status) return status;
   }
   if (Failpoint("wal.before_write")) return Failed("wal.before_write");
-  if (Status status = file_->WritePiecesAt(part.offset, part.bytes.Pieces()); !status)
-    return status;
+  std::vector<std::string_view> pieces = part.bytes.Pieces();
+  if (const std::string_view zeros = PaddingAfter(part.end(), *target_); !zeros.empty())
+    pieces.push_back(zeros);
+  if (Status status = file_->WritePiecesAt(part.offset, pieces); !status) return status;
   if (Failpoint("wal.after_write")) return Failed("wal.after_write");
   return {};
 }

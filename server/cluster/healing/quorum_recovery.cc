@@ -16,6 +16,18 @@ class Group {
         partition_(partition),
         placement_(*registry.PlacementOf(partition)) {}
 
+  // A node calls its replica warm only while the placement has all voters that the replica knows.
+  // So the furthest replica could win an election, and has every committed entry. Raft paper
+  // §5.4.1.
+  bool IsWarm() const {
+    return !placement_.replicas.empty() &&
+           std::ranges::all_of(placement_.replicas, [this](raft::NodeId replica) {
+             const LostReplica* lost = LostReport(replica);
+             return lost != nullptr && lost->is_warm && !IsRemoved(replica) &&
+                    FactsOf(replica)->registry >= placement_.since;
+           });
+  }
+
   // The most up-to-date log (Raft paper §5.4.1) holds every entry that any of these replicas knows
   // to be acknowledged. It may belong to a lost replica or to an intact one.
   std::optional<RecoverySource> Find() const {
@@ -45,6 +57,9 @@ class Group {
     }
     if (furthest.any_intact && AnyBlocksRecovery(furthest.source.last)) return std::nullopt;
     RecoverySource source = furthest.source;
+    source.is_complete = IsWarm();
+    // The chosen node would continue from its outdated data. It soon gives that up.
+    if (source.node == raft::kNobody && HasWarmReport()) return std::nullopt;
     if (source.node == raft::kNobody) source.node = replacement;
     if (source.node == raft::kNobody) source.node = AnyHome();
     if (source.node == raft::kNobody) return std::nullopt;
@@ -63,6 +78,7 @@ class Group {
     if (lost == nullptr && intact == nullptr) return false;
     const raft::Position last = lost != nullptr ? lost->last : intact->what.last;
     if (last == kUnknownPosition) return false;
+    if (lost != nullptr && lost->is_warm && !IsWarm()) return true;
     RecoverySource& source = furthest.source;
     furthest.any_intact = furthest.any_intact || intact != nullptr;
     // On a tie, prefer an intact replica, which need not be reloaded from disk.
@@ -72,6 +88,14 @@ class Group {
   }
   bool HasReport(raft::NodeId replica) const {
     return LostReport(replica) != nullptr || IntactReport(replica) != nullptr;
+  }
+
+  bool HasWarmReport() const {
+    return std::ranges::any_of(facts_.nodes, [this](const NodeFacts& node) {
+      return node.connected && std::ranges::any_of(node.lost, [this](const LostReplica& lost) {
+               return lost.partition == partition_ && lost.is_warm;
+             });
+    });
   }
 
   bool IsRemoved(raft::NodeId replica) const { return registry_.IsRemoved(replica); }
@@ -152,6 +176,10 @@ class Group {
 };
 
 }  // namespace
+
+bool HasStoppedWarm(const Registry& registry, const ControlFacts& facts, uint32_t partition) {
+  return Group(registry, facts, partition).IsWarm();
+}
 
 std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
                                                  const ControlFacts& facts, uint32_t partition) {

@@ -13,7 +13,11 @@ struct RecoverySource {
   // of one of them, or else any connected node.
   raft::NodeId node = raft::kNobody;
   raft::Position last;
+  bool is_complete = false;  // No acknowledged write is missing.
 };
+
+// Whether all replicas of the group are warm; see LostReplica.
+bool HasStoppedWarm(const Registry& registry, const ControlFacts& facts, uint32_t partition);
 
 // Call this for a group without a leader. It returns nullopt while a quorum may still form. It also
 // does so until every node that may hold data has reported, so that no surviving acknowledged write

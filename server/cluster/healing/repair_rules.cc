@@ -60,11 +60,12 @@ void RecoverFromQuorumLoss(Round& round, uint32_t id) {
   // The partition may have continued with misses before. Its leaders then count only from that
   // restart's term on, which an heir takes.
   if (round.next().healing.restarts.contains(id)) round.next().healing.restarts[id].heir = *fresh;
-  if (id != kControlGroup) RecordLoss(round, id, /*is_empty=*/source->last.index == 0);
+  if (id != kControlGroup && !source->is_complete)
+    RecordLoss(round, id, /*is_empty=*/source->last.index == 0);
   round.Log((id == kControlGroup ? "the control group" : "partition " + std::to_string(id)) +
-            " lost a majority of its replicas: it goes on from " +
-            std::to_string(source->last.term) + "/" + std::to_string(source->last.index) + " on " +
-            round.next().Find(source->node)->name);
+            (source->is_complete ? " was stopped in order" : " lost a majority of its replicas") +
+            ": it goes on from " + std::to_string(source->last.term) + "/" +
+            std::to_string(source->last.index) + " on " + round.next().Find(source->node)->name);
 }
 
 RegistryNode* FindByStableName(Round& round, const NodeFacts& newcomer) {
@@ -154,13 +155,13 @@ Decision RunWithoutLeader(Round& round) {
 void RepairAndAdmit(Round& round) {
   Repair(round);
   FenceNodes(round);
-  if (HealsWithMisses(round)) {
-    RestartPartitions(round);
-  } else {
-    for (uint32_t id = 0; id < round.next().placements.size(); ++id) {
-      if (!NeverHadSlots(round.next(), id)) RecoverFromQuorumLoss(round, id);
-    }
+  const bool heals_with_misses = HealsWithMisses(round);
+  for (uint32_t id = 0; id < round.next().placements.size(); ++id) {
+    if (round.HasLeader(id) || NeverHadSlots(round.next(), id)) continue;
+    if (!heals_with_misses || HasStoppedWarm(round.next(), round.facts(), id))
+      RecoverFromQuorumLoss(round, id);
   }
+  if (heals_with_misses) RestartPartitions(round);
   AdmitNodes(round, /*replacements_only=*/false);
   GiveUpNodes(round);
   MarkDeadNodes(round);

@@ -50,12 +50,13 @@ void DecodeLeads(std::string_view text, std::vector<Leadership>& leads) {
   });
 }
 
-void DecodeLost(std::string_view text, std::vector<LostReplica>& lost) {
+void DecodeLost(std::string_view text, bool is_warm, std::vector<LostReplica>& lost) {
   ForEachRow<4>(text, [&](const auto& row) {
     if (row[1] > kGenerationMask) return;
     lost.push_back({static_cast<uint32_t>(row[0]),
                     static_cast<Generation>(row[1]),
-                    {.term = row[2], .index = row[3]}});
+                    {.term = row[2], .index = row[3]},
+                    is_warm});
   });
 }
 
@@ -91,6 +92,18 @@ std::string MemoryText(const MemoryShares& memory) {
     text += ',';
   }
   return text + "\n";
+}
+
+// Warm replicas have a line of their own, because earlier versions would trust their data.
+std::string LostText(const std::vector<LostReplica>& lost) {
+  std::string plain;
+  std::string warm;
+  for (const LostReplica& each : lost) {
+    (each.is_warm ? warm : plain) +=
+        std::to_string(each.partition) + ":" + std::to_string(each.generation) + ":" +
+        std::to_string(each.last.term) + ":" + std::to_string(each.last.index) + ",";
+  }
+  return "lost=" + plain + (warm.empty() ? "" : "\nwarm=" + warm);
 }
 
 // These lines follow the measures that they add to:
@@ -265,11 +278,8 @@ std::string Encode(const Announcement& announcement) {
     text += std::to_string(lead.partition) + ":" + std::to_string(lead.term) + ":" +
             std::to_string(lead.settled) + ",";
   }
-  text += "\nregistry=" + std::to_string(announcement.registry) + "\nlost=";
-  for (const LostReplica& lost : announcement.lost) {
-    text += std::to_string(lost.partition) + ":" + std::to_string(lost.generation) + ":" +
-            std::to_string(lost.last.term) + ":" + std::to_string(lost.last.index) + ",";
-  }
+  text +=
+      "\nregistry=" + std::to_string(announcement.registry) + "\n" + LostText(announcement.lost);
   text += "\nstranded=";
   for (const auto& [partition, generation, what] : announcement.stranded) {
     text += std::to_string(partition) + ":" + std::to_string(generation) + ":" +
@@ -338,7 +348,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     }
     if (key == "leads") DecodeLeads(value, announcement.leads);
     if (key == "registry") announcement.registry = base::ParseNumber<uint64_t>(value).value_or(0);
-    if (key == "lost") DecodeLost(value, announcement.lost);
+    if (key == "lost" || key == "warm") DecodeLost(value, key == "warm", announcement.lost);
     if (key == "stranded") DecodeStranded(value, announcement.stranded);
     if (key == "unfit") announcement.unfit = UnfitFromWord(value);
     if (key == "memory-level") {

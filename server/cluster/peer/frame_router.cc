@@ -52,6 +52,7 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kCounts:
     case PeerFrame::kLogSync:
     case PeerFrame::kAccessHints:
+    case PeerFrame::kTier:
     case PeerFrame::kExport:
     case PeerFrame::kPublish:
     case PeerFrame::kRelay:

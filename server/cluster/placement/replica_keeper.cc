@@ -65,6 +65,28 @@ void ReplicaKeeper::LoseAtStart(
   if (!reasons.empty()) Save();
 }
 
+void ReplicaKeeper::SetWarm(uint32_t partition, const raft::Configuration& members) {
+  assert(!started_);
+  const auto found = replicas_.find(partition);
+  if (found == replicas_.end() || found->second.record.state != State::kLost) return;
+  std::vector<raft::NodeId>& voters = found->second.warm_voters = members.voters;
+  voters.insert(voters.end(), members.outgoing.begin(), members.outgoing.end());
+  voters.push_back(ReplicaIdOf(node_, found->second.record.generation));
+}
+
+// A voter outside the placement may have committed entries that all warm replicas lack.
+bool ReplicaKeeper::MayStayWarm(const Replica& replica, const GroupPlacement& placement) const {
+  const raft::NodeId wanted = placement.ReplicaOn(node_);
+  const bool is_chosen = wanted != raft::kNobody && placement.recreated == wanted &&
+                         GenerationOf(wanted) > replica.record.generation;
+  const auto is_placed = [&](raft::NodeId voter) {
+    return placement.ReplicaOn(NodeOf(voter)) == voter;
+  };
+  const auto is_removed = [this](raft::NodeId each) { return registry_->IsRemoved(each); };
+  return is_chosen || (std::ranges::all_of(replica.warm_voters, is_placed) &&
+                       std::ranges::none_of(placement.replicas, is_removed));
+}
+
 void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::Position last) {
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || found->second.record.state == State::kWiping) return;
@@ -176,6 +198,10 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
     return;
   }
   Replica& replica = found->second;
+  if (!replica.warm_voters.empty() && !MayStayWarm(replica, placement)) {
+    replica.warm_voters.clear();
+    replica.last = {};
+  }
   if (replica.record.state == State::kWiping || HoldsRetired(partition)) return Wipe(partition);
   if (removed_) return Abandon(replica, placement);
   if (IsDiscarded(replica.record)) {
@@ -232,6 +258,7 @@ void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement)
                 replica.last.term, replica.last.index,
                 ReplicaIdOf(node_, replica.record.generation));
   replica.recreated = wanted;
+  replica.warm_voters.clear();
   replica.open = true;
   events_.recreate(partition, wanted);
 }
@@ -346,6 +373,7 @@ void ReplicaKeeper::Wipe(uint32_t partition) {
   // A late OnConcluded or OnRecreated must not record the replica as one that has data.
   replica.open = replica.concluding = replica.unrecorded = false;
   replica.recreated = raft::kNobody;
+  replica.warm_voters.clear();
   replica.wiping = true;
   events_.wipe(partition, [this, partition](bool ok) { OnWiped(partition, ok); });
 }
@@ -411,7 +439,8 @@ std::vector<LostReplica> ReplicaKeeper::lost() const {
     if (found == replicas_.end()) continue;
     const Replica& replica = found->second;
     if (replica.record.state != State::kLost) continue;
-    lost.push_back({partition, replica.record.generation, replica.last});
+    lost.push_back(
+        {partition, replica.record.generation, replica.last, !replica.warm_voters.empty()});
   }
   return lost;
 }

@@ -76,6 +76,9 @@ class ReplicaKeeper {
   void LoseAtStart(const std::map<uint32_t, std::string>& reasons,
                    const std::function<raft::Position(uint32_t partition)>& last_on_disk);
 
+  // Call it after LoseAtStart for a warm replica; see LostReplica. `members` are its checkpoint's.
+  void SetWarm(uint32_t partition, const raft::Configuration& members);
+
   // Opens the live replicas and resumes interrupted wipes. Call it once, after SetRegistry if the
   // disk holds a registry.
   void Start();
@@ -120,10 +123,12 @@ class ReplicaKeeper {
     raft::Position last = kUnknownPosition;  // While it is lost.
     raft::NodeId recreated = raft::kNobody;  // The replica being re-created from this data.
     bool unrecorded = false;                 // It is re-created, but saving its record has failed.
+    std::vector<raft::NodeId> warm_voters = {};  // Empty unless it is warm.
   };
 
   void Reconcile();
   void Reconcile(uint32_t partition, const GroupPlacement& placement);
+  bool MayStayWarm(const Replica& replica, const GroupPlacement& placement) const;
   bool IsDiscarded(const Record& record) const;
   void MarkLost(Replica& replica, const std::string& reason);
   void Create(uint32_t partition, raft::NodeId replica, const GroupPlacement& placement);

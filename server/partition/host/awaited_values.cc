@@ -44,7 +44,7 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   ForEachOf(command, [&](int, const storage::Item& item) {
     if (tier.IsAtHand(item)) return;
     missing.push_back(&item);
-    bytes += item.place().value_bytes();
+    bytes += item.location().value_bytes();
   });
   // New commands leave half of the room, or the postponed ones would have to fetch one by one.
   const size_t room = cold.is_postponed ? kFetchedBytesMax : kFetchedBytesMax / 2;

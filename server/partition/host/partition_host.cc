@@ -88,8 +88,17 @@ std::vector<Deferred> PartitionHost::Close() {
   return deferred_.Close();
 }
 
+// Concluding commits entries that the group may still replace. Neither a peer nor a client must
+// learn of that.
+void PartitionHost::ConcludeAlone() {
+  if (std::exchange(is_isolated_, true)) return;
+  partition_.admission().set_replacing(true);
+  replies_.FailAll();
+  checkpoints_.Conclude();
+}
+
 void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
-  if (!partition_.started()) return;  // Raft resends dropped messages.
+  if (!partition_.started() || is_isolated_) return;  // Raft resends dropped messages.
   // Waiting commands need a Flush, because the message may renew the lease.
   const bool is_idle = !deferred_.has_waiting() && !active_mark && partition_.idle();
   if (is_idle && replica().TakeQuietly(partition_.monotonic_ms(), from, message)) return;

@@ -9,17 +9,12 @@
 namespace server {
 namespace {
 
-// A job's reads follow each other, so few reads get a thread each.
-constexpr size_t kJobsMax = 16;
-constexpr size_t kReadsPerJobMax = 32;
 constexpr size_t kAnticipatedBytesMax = 2 << 20;
-constexpr size_t kWarmingBytes = 1 << 20;
-constexpr size_t kWarmedKeysPerStep = 128;
 
 }  // namespace
 
 ReplicaTier::ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots,
-                         Executor* readers, std::function<void()> on_arrived)
+                         ValueReaders* readers, std::function<void()> on_arrived)
     : status_(status),
       partition_(partition),
       repair_(status, partition, snapshots),
@@ -36,7 +31,7 @@ void ReplicaTier::Start(std::shared_ptr<storage::ValueRead> read, storage::Urgen
 
 void ReplicaTier::Anticipate(int database, const storage::Item& item, storage::Urgency urgency) {
   storage::ValueTier& tier = partition_.keyspace().tier();
-  if (tier.fetched_bytes() + item.place().value_bytes() > kAnticipatedBytesMax) return;
+  if (tier.fetched_bytes() + item.location().value_bytes() > kAnticipatedBytesMax) return;
   anticipated_.push_back({database, std::string(item.key()), tier.Fetch(item, urgency), urgency});
   is_used_ = true;
 }
@@ -44,7 +39,7 @@ void ReplicaTier::Anticipate(int database, const storage::Item& item, storage::U
 void ReplicaTier::StartReads() {
   storage::Keyspace& keyspace = partition_.keyspace();
   storage::ValueTier& tier = keyspace.tier();
-  std::erase_if(anticipated_, [&](const Warming& each) {
+  std::erase_if(anticipated_, [&](const Anticipated& each) {
     if (!each.ticket->has_arrived) return false;
     storage::Item* item = keyspace.database(each.database).Find(keyspace.Hash(each.key));
     // The command that needs the value reports a failure.
@@ -52,35 +47,31 @@ void ReplicaTier::StartReads() {
       (void)tier.Load(each.database, *item, each.urgency);
     return true;
   });
-  const size_t count = for_commands_.size();
-  const size_t per_job = std::min((count + kJobsMax - 1) / kJobsMax, kReadsPerJobMax);
-  for (size_t first = 0; first < count; first += per_job) {
-    const auto reads = std::span(for_commands_).subspan(first, std::min(per_job, count - first));
-    Submit({reads.begin(), reads.end()}, storage::Urgency::kCommand);
+  if (!for_commands_.empty()) {
+    const uint64_t now_ms = partition_.state().slow_ms();
+    awaited_[now_ms] += for_commands_.size();
+    readers_->Read(for_commands_, storage::Urgency::kCommand,
+                   lifetime_.Guard([this, now_ms](ValueReaders::Reads reads) {
+                     if ((awaited_[now_ms] -= reads.size()) == 0) awaited_.erase(now_ms);
+                     OnArrived(reads);
+                   }));
+    for_commands_.clear();
   }
-  for_commands_.clear();
   // One job at a time leaves the disk to the commands, and lets neighbours share a read.
-  if (!is_scanning_ && !for_scans_.empty())
-    Submit(std::exchange(for_scans_, {}), storage::Urgency::kScan);
+  if (!is_scanning_ && !for_scans_.empty()) {
+    is_scanning_ = true;
+    readers_->Read(std::exchange(for_scans_, {}), storage::Urgency::kScan,
+                   lifetime_.Guard([this](ValueReaders::Reads reads) {
+                     is_scanning_ = false;
+                     OnArrived(reads);
+                   }));
+  }
   if (partition_.started() && entry_.index <= partition_.state().executed()) entry_values_.clear();
   tier.ForgetReads();
   is_used_ = tier.fetched_bytes() != 0 || !for_scans_.empty() || !anticipated_.empty();
 }
 
-void ReplicaTier::Submit(Reads reads, storage::Urgency urgency) {
-  const bool is_scan = urgency == storage::Urgency::kScan;
-  is_scanning_ = is_scanning_ || is_scan;
-  const auto since =
-      is_scan ? submitted_ms_.end() : submitted_ms_.insert(partition_.state().slow_ms());
-  const auto job = std::make_shared<const Reads>(std::move(reads));
-  readers_->Run([job] { storage::ReadValues(*job); }, lifetime_.Guard([this, job, is_scan, since] {
-    if (is_scan) is_scanning_ = false;
-    if (!is_scan) submitted_ms_.erase(since);
-    OnArrived(*job);
-  }));
-}
-
-void ReplicaTier::OnArrived(const Reads& reads) {
+void ReplicaTier::OnArrived(ValueReaders::Reads reads) {
   for (const std::shared_ptr<storage::ValueRead>& read : reads) {
     read->has_arrived = true;
     if (!read->value && storage::IsDamage(read->value.error()))
@@ -92,12 +83,26 @@ void ReplicaTier::OnArrived(const Reads& reads) {
 }
 
 uint64_t ReplicaTier::waited_ms() const {
-  return submitted_ms_.empty() ? 0 : partition_.state().slow_ms() - *submitted_ms_.begin();
+  return awaited_.empty() ? 0 : partition_.state().slow_ms() - awaited_.begin()->first;
 }
 
 void ReplicaTier::Tick() {
-  repair_.Tick();
+  constexpr size_t kRescueBytes = 4 << 20;
+  repair_.Tick(
+      /*may_load=*/repair_.active() && !is_behind_ &&
+      base::MayAllocate(partition_.options().memory, base::MemoryUse::kUpkeep, kRescueBytes));
   if (repair_.active()) on_arrived_();  // Commands may have waited for a handover that has failed.
+}
+
+void ReplicaTier::OnMessage(raft::NodeId node, std::string_view bytes) {
+  const std::optional<TierMessage> message = base::DecodeFields<TierMessage>(bytes);
+  if (!message) return;
+  if (message->kind == TierMessage::kWarmUp) handover_.OnAsked(node);
+  if (message->kind == TierMessage::kWarm) handover_.OnWarm(node);
+  if (message->kind == TierMessage::kValueWanted) repair_.rescue().OnWanted(node, *message);
+  if (message->kind != TierMessage::kValue || !repair_.rescue().OnValue(*message)) return;
+  entry_values_.clear();  // One of them may have failed.
+  status_.RequestFlush();
 }
 
 bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
@@ -130,37 +135,9 @@ bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
   }
   // The entry waits for a snapshot, if a peer could send one.
   repair_.OnDamage(error);
+  repair_.OnEntryBlocked();
   return partition_.state().core().configuration().voters.size() == 1 &&
          partition_.state().IsLeader();
-}
-
-bool ReplicaTier::Warm(bool unplaces) {
-  storage::Keyspace& keyspace = partition_.keyspace();
-  storage::ValueTier& tier = keyspace.tier();
-  if (keyspace.has_undo_log()) return false;
-  for (size_t count = 0; !warming_.empty(); warming_.pop_front()) {
-    const Warming& next = warming_.front();
-    if (next.ticket && !next.ticket->has_arrived) return false;
-    if (++count > kWarmedKeysPerStep) return true;
-    storage::Item* item = keyspace.database(next.database).Find(keyspace.Hash(next.key));
-    if (item == nullptr || !tier.IsAtHand(*item)) continue;
-    if (tier.Load(next.database, *item, storage::Urgency::kScan) && unplaces && item->is_placed())
-      tier.Unplace(next.database, *item);
-  }
-  if (walk_.done()) {
-    walk_ = {};
-    return false;
-  }
-  size_t bytes = 0;
-  for (size_t step = 0; step < 16 && bytes < kWarmingBytes && !walk_.done(); ++step) {
-    walk_.Next(keyspace, kWarmedKeysPerStep / 2, [&](int database, const storage::Item& item) {
-      if (!item.is_cold() && !(unplaces && item.is_placed())) return;
-      bytes += item.full_bytes();
-      warming_.push_back({database, std::string(item.key()),
-                          item.is_cold() ? tier.Fetch(item, storage::Urgency::kScan) : nullptr});
-    });
-  }
-  return true;
 }
 
 void ReplicaTier::set_behind(bool behind) {

@@ -1,21 +1,20 @@
-// A replica's part in `tiering` (docs/internals/tiering.md): it reads cold values on other threads,
-// and warms them in the background. The shard decides what stays in memory.
+// A replica's part in `tiering` (docs/internals/tiering.md): it fetches cold values, and owns the
+// parts that warm and repair them. The shard decides what stays in memory.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
-#include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
 #include "base/lifetime.h"
 #include "raft/core/types.h"
 #include "server/partition/execution/partition.h"
-#include "server/partition/host/slot_moves/key_walk.h"
 #include "server/partition/host/value_repair.h"
+#include "server/partition/host/value_warming.h"
+#include "server/partition/host/warm_handover.h"
 #include "server/partition/replica/host_options.h"
 #include "storage/keyspace/value_tier.h"
 
@@ -24,7 +23,7 @@ namespace server {
 class ReplicaTier final : private storage::ValueReader {
  public:
   // `on_arrived` is called when values have arrived. Without `readers`, reading blocks.
-  ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots, Executor* readers,
+  ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots, ValueReaders* readers,
               std::function<void()> on_arrived);
 
   // Fetches the cold values that the entry's effects use. Returns true once they are at hand.
@@ -37,10 +36,11 @@ class ReplicaTier final : private storage::ValueReader {
       StartReads();
   }
   void Tick();
-  // Continues to load the values in the order of the keys. With `unplaces` they also leave their
-  // files. Returns false if it must wait for the disk, or has come to the last key.
-  bool Warm(bool unplaces);
-  void StopWarming() { warming_.clear(); }
+  void OnMessage(raft::NodeId node, std::string_view bytes);  // An encoded TierMessage.
+  bool is_rescuing() { return !repair_.rescue().idle(); }     // That needs each tick.
+  ValueWarming& warming() { return warming_; }
+  WarmHandover& handover() { return handover_; }
+  const WarmHandover& handover() const { return handover_; }
 
   // How long the oldest read of a command has been waiting.
   uint64_t waited_ms() const;
@@ -50,33 +50,32 @@ class ReplicaTier final : private storage::ValueReader {
 
  private:
   using Reads = std::vector<std::shared_ptr<storage::ValueRead>>;
-  struct Warming {
+  struct Anticipated {
     int database;
     std::string key;
-    storage::ValueTicket ticket;  // Null if the value is in memory.
-    storage::Urgency urgency = storage::Urgency::kScan;
+    storage::ValueTicket ticket;
+    storage::Urgency urgency;
   };
 
   void Start(std::shared_ptr<storage::ValueRead> read, storage::Urgency urgency) override;
   void StartReads();
-  void Submit(Reads reads, storage::Urgency urgency);
-  void OnArrived(const Reads& reads);
+  void OnArrived(ValueReaders::Reads reads);
 
   HostStatus& status_;
   Partition& partition_;
   ValueRepair repair_;
-  Executor* const readers_;
+  ValueWarming warming_{partition_};
+  WarmHandover handover_{status_, partition_.state()};
+  ValueReaders* const readers_;
   const std::function<void()> on_arrived_;
   bool is_used_ = false;  // Some value was fetched, and may still be held.
   Reads for_commands_;    // They have not been submitted, like the next.
   Reads for_scans_;
   bool is_scanning_ = false;
-  std::multiset<uint64_t> submitted_ms_;
-  raft::Position entry_;  // The one that entry_values_ are for.
+  std::map<uint64_t, size_t> awaited_;  // Counts the reads of commands by the time of their start.
+  raft::Position entry_;                // The one that entry_values_ are for.
   std::vector<storage::ValueTicket> entry_values_;
-  KeyWalk walk_;
-  std::deque<Warming> warming_;
-  std::vector<Warming> anticipated_;
+  std::vector<Anticipated> anticipated_;
   bool is_behind_ = false;
   base::Lifetime lifetime_;
 };

@@ -11,6 +11,7 @@ namespace {
 // The key may have been written since. If not, the next read starts over.
 constexpr uint64_t kRepairMs = 600'000;
 constexpr uint64_t kSearchEveryMs = 1000;
+constexpr uint64_t kRescueAgainMs = 10'000;
 constexpr uint64_t kHandOverEveryMs = 5000;
 
 }  // namespace
@@ -22,16 +23,38 @@ void ValueRepair::OnDamage(const storage::Error& error) {
   HandOver();
 }
 
-void ValueRepair::Tick() {
+void ValueRepair::Tick(bool may_load) {
+  rescue_.Tick(may_load);
   const uint64_t now_ms = state_.monotonic_ms();
   if (!active() && now_ms - searched_ms_ < kSearchEveryMs) return;
   searched_ms_ = now_ms;
-  const std::optional<storage::Error> damage = partition_.keyspace().tier().FindDamage();
+  storage::ValueTier& tier = partition_.keyspace().tier();
+  const std::optional<storage::Error> damage = tier.FindDamage();
   const std::string before = std::exchange(found_, damage ? damage->what : "");
   if (damage && before != found_) OnDamage(*damage);
-  if (!damage || now_ms >= until_ms_) until_ms_ = 0;
-  snapshots_.SetWantsRepair(active());
-  if (active()) HandOver();
+  if (!damage) tier.ForgetFailure();
+  if (!damage && active()) status_.Report("has no damaged value any more");
+  if (!damage || now_ms >= until_ms_) return End();
+  Rescue();
+  using Repair = Snapshots::Repair;
+  snapshots_.SetRepair(needs_snapshot_ ? Repair::kBySnapshot : Repair::kByItself);
+  HandOver();
+}
+
+// A pass may miss a key that moves meanwhile, and a peer may have been absent.
+void ValueRepair::Rescue() {
+  const uint64_t now_ms = state_.monotonic_ms();
+  needs_snapshot_ = needs_snapshot_ || rescue_.has_failed();
+  if (!rescue_.running() && now_ms >= rescue_at_ms_) rescue_.Begin();
+  if (rescue_.running())
+    rescue_at_ms_ = now_ms + (rescue_.has_failed() ? kRescueAgainMs : kSearchEveryMs);
+}
+
+void ValueRepair::End() {
+  until_ms_ = rescue_at_ms_ = 0;
+  needs_snapshot_ = false;
+  rescue_.Stop();
+  snapshots_.SetRepair(Snapshots::Repair::kNone);
 }
 
 void ValueRepair::HandOver() {

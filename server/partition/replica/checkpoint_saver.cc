@@ -212,7 +212,7 @@ void CheckpointSaver::FinishAndIngest() {
 }
 
 void CheckpointSaver::End(Result result) {
-  // An item that does not know its row's place must be written again.
+  // An item that does not know its row's location must be written again.
   const bool has_placed = ApplyPlacements(SIZE_MAX);
   if (result.outcome == Outcome::kDone) {
     if (has_placed) running_->capture->Succeed();

@@ -204,6 +204,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
     case Reconfiguration::Step::kNone:
       return;
     case Reconfiguration::Step::kTransfer:
+      if (!status_.owner().IsWarm(status_.host(), next.to)) return;
       status_.Report("hands over before it is removed to=" + std::to_string(next.to));
       // A handover blocks writes, so do not retry a failed one at once.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;

@@ -7,6 +7,7 @@
 #include "server/partition/replica/executor.h"
 #include "server/partition/replica/host_owner.h"
 #include "server/partition/replica/node_limits.h"
+#include "server/partition/replica/value_readers.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/keyspace/eviction.h"
 #include "storage/wal/shared_log.h"
@@ -19,8 +20,8 @@ struct HostEnvironment {
   storage::CheckpointStore* store;  // Null: runs without files.
   storage::SharedLog* log;          // Null: runs without files.
   raft::Transport& transport;
-  NodeLimits* limits = nullptr;  // Null: only the bounds of one partition apply.
-  Executor* readers = nullptr;   // Reads cold values, in any order. Null: reading blocks.
+  NodeLimits* limits = nullptr;     // Null: only the bounds of one partition apply.
+  ValueReaders* readers = nullptr;  // Null: reading a cold value blocks.
 };
 
 struct HostOptions {

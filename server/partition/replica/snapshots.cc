@@ -167,19 +167,20 @@ raft::Index Snapshots::UselessUpTo() const {
 }
 
 // The leader treats it like a follower that lacks memory, and does not hand over to it.
-void Snapshots::SetWantsRepair(bool wants) {
+void Snapshots::SetRepair(Repair repair) {
   constexpr uint64_t kAskEveryMs = 500;
-  wants_repair_ = wants && saver_ != nullptr;
-  if (!wants_repair_ || state_.IsLeader() || state_.leader() == raft::kNobody) {
+  wants_repair_ = repair == Repair::kBySnapshot && saver_ != nullptr;
+  if (repair == Repair::kNone || state_.IsLeader() || state_.leader() == raft::kNobody) {
     ask_again_ms_ = 0;
     return;
   }
   if (state_.monotonic_ms() < ask_again_ms_) return;
   ask_again_ms_ = state_.monotonic_ms() + kAskEveryMs;
-  transport_.Send(state_.leader(), raft::SnapshotReply{.term = state_.term(),
-                                                       .transfer = MemoryShortage::kNoTransfer,
-                                                       .sequence = loading() ? 0 : UINT64_MAX,
-                                                       .accepted = false});
+  transport_.Send(state_.leader(),
+                  raft::SnapshotReply{.term = state_.term(),
+                                      .transfer = MemoryShortage::kNoTransfer,
+                                      .sequence = wants_repair_ && !loading() ? UINT64_MAX : 0,
+                                      .accepted = false});
   status_.RequestFlush();
 }
 

@@ -38,9 +38,13 @@ class Snapshots {
 
   // The follower's side.
   void OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk);
-  // While it is set, the leader is asked for a snapshot that replaces the keyspace, however old the
-  // snapshot is. Call it in every tick then.
-  void SetWantsRepair(bool wants);
+  // During a repair the leader does not hand over to this replica. Call it in every tick then.
+  enum class Repair {
+    kNone,
+    kByItself,
+    kBySnapshot,  // It replaces the keyspace, however old it is.
+  };
+  void SetRepair(Repair repair);
   bool receiving() const { return receiver_ != nullptr; }
   void StopReceiving() { receiver_.reset(); }
   // Whether a received snapshot is on disk but not yet in memory.

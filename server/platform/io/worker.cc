@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <system_error>
 
 namespace server {
 namespace {
@@ -43,7 +44,11 @@ void Worker::Submit(std::function<void()> work) {
     const std::lock_guard lock(mutex_);
     if (stopping_) return;
     queue_.push_back(std::move(work));
-    if (queue_.size() > waiting_threads_ && threads_.size() < threads_max_) StartThread(false);
+    try {
+      if (queue_.size() > waiting_threads_ && threads_.size() < threads_max_) StartThread(false);
+    } catch (const std::system_error&) {
+      // A container may limit its threads. The work waits for a running one, or the next attempt.
+    }
   }
   ready_.notify_one();
 }

@@ -4,6 +4,8 @@
 #include <cassert>
 #include <string_view>
 
+#include "base/parse_number.h"
+#include "base/text.h"
 #include "server/platform/logging/logging.h"
 #include "server/transfer/redis/defining_commands.h"
 #include "storage/disk/file.h"
@@ -23,13 +25,25 @@ Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::s
 // This file says that a cache runs on a store's checkpoints, and whether it has loaded them yet.
 // Version 0.2.0 removes it as a temporary file, so a return to that version finds the data.
 constexpr const char* kStoreMarker = "/unfinished-rdb-store";
-// The start removes it, so the checkpoints that it speaks for are loaded once.
+// It lists partitions, one in each line. The start removes it, so their checkpoints count once.
 constexpr const char* kWarmMarker = "/unfinished-rdb-warm";
+constexpr uint32_t kWarmCallFormat = 4;
 constexpr const char* kStoreToLoad = "store, to load";
 constexpr const char* kStoreLoaded = "store, loaded";
 
 bool IsVolatileCache(const Settings& settings) {
   return settings.profile == Profile::kCache && !settings.appendonly && settings.save.empty();
+}
+
+std::set<uint32_t> TakeWarmMarker(const std::string& path) {
+  const std::string text = storage::ReadSmallFile(path);
+  std::set<uint32_t> partitions;
+  if (!storage::SystemDisk().Remove(path)) return partitions;
+  for (std::string_view rest = text; !rest.empty();) {
+    if (const auto partition = base::ParseNumber<uint32_t>(base::TakePart(rest, '\n')))
+      partitions.insert(*partition);
+  }
+  return partitions;
 }
 
 // A start that fails while it loads must not make the next one drop the store's data.
@@ -63,7 +77,7 @@ bool RdbWorker::RemoveLeftovers() {
   const std::string store_marker = directory_ + kStoreMarker;
   const std::string mark =
       IsVolatileCache(loop_.settings()) ? storage::ReadSmallFile(store_marker) : "";
-  const bool is_warm = !loop_.settings().cluster_enabled && disk.Remove(directory_ + kWarmMarker);
+  const std::set<uint32_t> warm = TakeWarmMarker(directory_ + kWarmMarker);
   for (const std::string& name : disk.List(directory_).value_or(std::vector<std::string>())) {
     const std::string path = directory_ + "/" + name;
     const bool is_needed = path == disposable_marker() || (path == store_marker && !mark.empty());
@@ -78,9 +92,13 @@ bool RdbWorker::RemoveLeftovers() {
         "this store is now a cache: its next start as a cache will drop the data on disk");
     disposable_ = true;
     MarkOnceLoaded(home_, store_marker);
-  } else if (is_warm && mark.empty() && disk.Exists(disposable_marker()) &&
+  } else if (!warm.empty() && mark.empty() && disk.Exists(disposable_marker()) &&
              !loop_.settings().appendonly && loop_.settings().save.empty()) {
     disposable_ = true;
+    warm_ = warm;
+    for (const storage::PartitionId partition : partitions) {
+      if (status && !warm.contains(partition)) status = store_.DropPartition(partition);
+    }
   } else if (mark == kStoreLoaded || disk.Open(disposable_marker())) {
     for (const storage::PartitionId partition : partitions) {
       if (status) status = store_.DropPartition(partition);
@@ -103,20 +121,33 @@ void RdbWorker::MarkDisposable() {
 
 bool RdbWorker::MayStopWarm() const {
   const Settings& settings = loop_.settings();
-  return settings.tiering != TieringMode::kNo && !settings.cluster_enabled &&
-         !settings.appendonly && settings.save.empty();
+  // A controller of 0.2.0 would neither use nor replace a warm replica.
+  const auto is_older = [this](const ClusterNode& node) {
+    const uint32_t format = home_.peers().CallFormatOf(node.id);
+    return format != 0 && format < kWarmCallFormat;
+  };
+  return settings.tiering != TieringMode::kNo &&
+         std::ranges::none_of(loop_.state().topology->nodes, is_older) && !settings.appendonly &&
+         settings.save.empty();
 }
 
 void RdbWorker::CheckpointToStopWarm(const std::function<void()>& done) {
   CheckpointShards([done](const Maintenance::CheckpointErrors&) { done(); });
 }
 
-void RdbWorker::MarkWarm() {
+void RdbWorker::MarkWarm(const std::set<uint32_t>& concluded) {
   if (!disposable_) return;  // After a SAVE, each start loads the checkpoints.
-  PartitionHost* host = hosts_.FindStarted(0);
-  if (host == nullptr || host->checkpoints().has_changes() || !host->partition().entry().empty())
-    return logging::Warn("the next start will be empty: the last checkpoint is not current");
-  if (const storage::Status status = storage::WriteSmallFile(directory_ + kWarmMarker, ""); !status)
+  std::set<uint32_t> partitions = concluded;
+  if (!loop_.settings().cluster_enabled) {
+    PartitionHost* host = hosts_.FindStarted(0);
+    if (host == nullptr || host->checkpoints().has_changes() || !host->partition().entry().empty())
+      return logging::Warn("the next start will be empty: the last checkpoint is not current");
+    partitions = {0, kControlGroup};
+  }
+  std::string text;
+  for (const uint32_t partition : partitions) text += std::to_string(partition) + "\n";
+  if (const storage::Status status = storage::WriteSmallFile(directory_ + kWarmMarker, text);
+      !status)
     logging::Error("{}", status.error().what);
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,11 +39,12 @@ class RdbWorker {
   // If this node has no persistence and has never saved, makes the next start drop its checkpoints.
   // Only replication writes them then, and they would bring back an old state.
   void MarkDisposable();
-  // A single tiered server without persistence may stop warm. It takes a last checkpoint, and
-  // MarkWarm lets the next start load that, provided that nothing has changed since.
+  // A tiered node without persistence may stop warm. A single server takes a last checkpoint, and a
+  // node of a cluster concludes its replicas. MarkWarm lets the next start keep those checkpoints.
   bool MayStopWarm() const;
   void CheckpointToStopWarm(const std::function<void()>& done);
-  void MarkWarm();
+  void MarkWarm(const std::set<uint32_t>& concluded);
+  const std::set<uint32_t>& warm_partitions() const { return warm_; }  // Kept by RemoveLeftovers.
   // Call it before RemoveLeftovers if the last process kept a log. A cache then loads the
   // checkpoints only once, and only a return to persistence at the next start finds them again.
   static storage::Status MarkLeftByStore(const Settings& settings, const std::string& directory);
@@ -92,7 +94,8 @@ class RdbWorker {
   const std::string directory_;
   ShardExecutor executor_;
   uint64_t files_ = 0;
-  bool saved_ = false;       // A save has begun, or the start found checkpoints.
+  bool saved_ = false;  // A save has begun, or the start found checkpoints.
+  std::set<uint32_t> warm_;
   bool disposable_ = false;  // The marker exists.
 };
 

@@ -7,8 +7,32 @@
 #include "server/platform/logging/logging.h"
 #include "server/transfer/psync/definition_edits.h"
 #include "storage/checkpoint/full_checkpoint.h"
+#include "storage/checkpoint/spill.h"
 
 namespace server {
+namespace {
+
+// The values stay in memory while the data takes less than a quarter of it. A spill visits all
+// keys, so it waits for enough values.
+std::function<storage::Status(storage::Keyspace&)> SpillFor(const Settings& settings,
+                                                            storage::TieredStore* store) {
+  if (settings.tiering == TieringMode::kNo || store == nullptr) return nullptr;
+  auto limit = static_cast<uint64_t>(settings.available_memory);
+  for (const uint64_t other :
+       {static_cast<uint64_t>(settings.maxmemory), settings.process_bytes_max()})
+    limit = other == 0 ? limit : std::min(limit, other);
+  // Some values cannot be written, so the last spill may have left any number of them.
+  return [limit, store, left = uint64_t{0}](storage::Keyspace& keyspace) mutable {
+    left = std::min<uint64_t>(left, keyspace.tally().movable_bytes);
+    if (keyspace.memory_bytes() < limit / 4 || keyspace.tally().movable_bytes < left + limit / 16)
+      return storage::Status();
+    storage::Status status = storage::SpillValues(keyspace, *store, 0);
+    left = keyspace.tally().movable_bytes;
+    return status;
+  };
+}
+
+}  // namespace
 
 void DataLoader::Start(Job job) {
   assert(!running());
@@ -48,7 +72,8 @@ void DataLoader::Load() {
                                 loop_.settings().aof_load_corrupt_tail_max_size),
                             .checks_checksum = loop_.settings().rdbchecksum,
                             .names = loop_.state().command_names,
-                            .memory = loop_.state().memory};
+                            .memory = loop_.state().memory,
+                            .spill = SpillFor(loop_.settings(), worker_.store().tiered())};
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
   RunOn(
@@ -100,6 +125,7 @@ void DataLoader::WriteCheckpoint() {
 void DataLoader::Install() {
   storage::Keyspace& keyspace = *data_->keyspace;
   progress_->keys = keyspace.size();
+  keyspace.tier().TakeCounts();  // The load's reads have blocked no event loop.
   status_.expired_keys = data_->expired_keys;
   if (job_.unsaved) keyspace.CountChanges(std::max<size_t>(keyspace.size(), 1));
   logging::Info("loaded {} keys={} expired={} libraries={} ms={}", job_.name, keyspace.size(),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
+#include "server/call/cold_values.h"
 #include "server/transfer/redis/load_errors.h"
 #include "server/transfer/redis/replay_budget.h"
 
@@ -94,6 +95,8 @@ storage::Status AofReplay::Replay(FileInput& input, bool is_last) {
   while (ReadAofCommand(input, command)) {
     if (storage::Status status = Dispatch(command, input.reader()); !status) return status;
     progress_.keys.store(data_.keyspace->size(), std::memory_order_relaxed);
+    if (!options_.spill) continue;
+    if (storage::Status status = options_.spill(*data_.keyspace); !status) return status;
   }
   if (input.error()) return tl::unexpected(*input.error());
   if (input.reader().lacks_memory()) return NoMemoryToLoad(command.offset, "a command");
@@ -202,6 +205,8 @@ std::string AofReplay::Execute(base::MemoryBudget* memory) {
 }
 
 std::string AofReplay::CallHandler(const Command& command, base::MemoryBudget* memory) {
+  const storage::Status loaded = ValueLoader().Load(*data_.keyspace, {command, args_, database_});
+  if (!loaded) return FailsWith(loaded.error().what);
   const Call::Environment environment{.applying = true,
                                       .random = &random_,
                                       .thresholds = &options_.thresholds,

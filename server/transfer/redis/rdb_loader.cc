@@ -41,6 +41,8 @@ storage::Status RdbLoader::ReadRecords() {
                !status) {
       return status;
     }
+    if (!options_.spill) continue;
+    if (storage::Status status = options_.spill(*data_.keyspace); !status) return status;
   }
 }
 

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,6 +43,8 @@ struct LoadOptions {
   bool checks_checksum = true;          // rdbchecksum
   CommandNames names = {};
   base::MemoryBudget* memory = nullptr;
+  // If set, it is called between keys and between commands, and may move values to disk.
+  std::function<storage::Status(storage::Keyspace&)> spill = nullptr;
 };
 
 struct RedisData {

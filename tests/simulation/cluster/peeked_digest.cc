@@ -30,10 +30,11 @@ std::optional<storage::KeyspaceDigest> PeekDigest(
     keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
       if (is_counted && !(*is_counted)(item.key())) return;
       if (!item.is_cold()) return digest.Add(storage::Digest(index, item));
-      const storage::Place place = item.place();
-      std::string_view bytes = files[place.file];
-      bytes = bytes.substr(std::min<size_t>(place.offset, bytes.size()), place.size);
-      const auto copy = keyspace.tier().Copy(item, {nullptr, place, checker.Unpack(bytes, place)});
+      const storage::Location location = item.location();
+      std::string_view bytes = files[location.file];
+      bytes = bytes.substr(std::min<size_t>(location.offset, bytes.size()), location.size);
+      const auto copy =
+          keyspace.tier().Copy(item, {nullptr, location, checker.Unpack(bytes, location)});
       is_whole = is_whole && copy;
       if (copy) digest.Add(storage::Digest(index, **copy));
     });

@@ -54,6 +54,27 @@ class Capacity(Tiered):
     def test_a_cache_holds_five_times_its_memory(self) -> None:
         self.check_five_times_the_memory(self.single(*CACHE, *SMALL_MEMORY))
 
+    def test_files_of_redis_load_although_they_exceed_the_memory(self) -> None:
+        limit = 64 * MB
+        numbers = range(2 * limit // VALUE_BYTES)
+        source = self.deploy().servers[0]
+        self.write(source, numbers)
+        source.call("SAVE")
+        dump = pathlib.Path(source.directory, "dump.rdb").read_bytes()
+        for name, tail in ("dump.rdb", b""), ("appendonly.aof", b"tail"):
+            with self.subTest(name):
+                node = self.deploy("--tiering", "yes", "--maxmemory-process", str(limit), "--rdb-save", "no",
+                                   until="created").servers[0]
+                pathlib.Path(node.directory).mkdir(exist_ok=True)
+                pathlib.Path(node.directory, name).write_bytes(
+                    dump + (resp.encode(("APPEND", key(0), tail)) if tail else b""))
+                node.start().wait_ready()
+                self.assertEqual(node.call("GET", key(0)), value(0) + tail)
+                node.kill()
+                node.start().wait_ready()
+                self.assertEqual(node.call("GET", key(0)), value(0) + tail)
+                self.assert_has(node, numbers[1:])
+
     def test_a_store_with_a_full_disk_refuses_writes_until_keys_are_deleted(self) -> None:
         node = self.single(*SMALL_MEMORY, "--tiering-max-disk", str(3 * MAXMEMORY))
         replies = dataset.pipeline(self.connect(node), [("SET", key(each), value(each)) for each in MANY])

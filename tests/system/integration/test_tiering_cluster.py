@@ -1,7 +1,7 @@
 """Tiering on three nodes that act as one Redis. tiering_fixture.py names the arguments."""
 
 import re
-import unittest
+import time
 
 from loomtools import forwarding, growing, resp
 from loomtools.case import WAIT_SECONDS
@@ -95,6 +95,45 @@ class Followers(Cluster):
         self.wait_figure(leaving, "disk_bytes", most=0)
 
 
+class Handovers(Cluster):
+    def check_that_the_successor_has_the_hot_values(self, fleet: Deployment) -> None:
+        leader, hot = fleet.master(), KEYS[:100]
+        self.write(leader, KEYS)
+        self.wait_cold(fleet.replicas(), 0.5 * len(KEYS))
+        written = int(time.time())
+        wait_until(lambda: time.time() > written + 2, WAIT_SECONDS, "the clock of accesses has advanced")
+        self.assert_has(leader, hot)
+        for node in fleet.replicas():
+            with resp.Connection(node.port, timeout=WAIT_SECONDS) as client:
+                client.call("READONLY")
+                self.eventually(lambda: client.call("OBJECT", "IDLETIME", key(hot[-1])) <
+                                time.time() - written - 1, True)
+        leader.call("CLUSTER", "HANDOVER", leader.call("CLUSTER", "MYID"))
+        successor = fleet.master()
+        self.assert_has(successor, hot)
+        self.force(successor)
+        self.assertLess(figure(successor, "disk_hits"), len(hot) / 5)
+
+    def test_a_cold_follower_loads_its_values_first(self) -> None:
+        self.check_that_the_successor_has_the_hot_values(self.cluster("followers"))
+
+    def test_a_full_follower_makes_room_for_the_hot_values(self) -> None:
+        self.check_that_the_successor_has_the_hot_values(self.cluster("yes", "--maxmemory", str(2 * MB * SCALE)))
+
+    def test_a_cache_comes_back_warm_when_all_nodes_were_stopped(self) -> None:
+        fleet = self.cluster("followers", "--profile", "cache", *ELECTING, partitions=4)
+        self.write(fleet.servers[0], KEYS)
+        fleet.servers[0].stop()
+        fleet.servers[1].call("DEL", key(0))
+        for node in fleet.servers[1:]:
+            node.ask_to_stop()
+        for node in fleet.servers[1:]:
+            node.check_ended(wait=True)
+        fleet.start()
+        self.assertEqual(self.missing(fleet.servers[0], KEYS), [0])
+        self.assert_replicas_equal(fleet, partitions=4)
+
+
 class Partitions(Cluster):
     def test_commands_across_partitions_do_not_block(self) -> None:
         fleet = self.cluster("yes", partitions=4)
@@ -141,11 +180,13 @@ class Damaged(Cluster):
 
 
 class Damage(Damaged):
-    def test_a_leader_is_rebuilt_while_the_command_runs_elsewhere(self) -> None:
+    def test_a_leader_gets_the_value_from_a_peer_while_the_command_runs_elsewhere(self) -> None:
         fleet = self.cluster("yes", *ELECTING)
         self.damaged(fleet, leader := fleet.master())
         self.assertEqual(leader.call("GET", key(0)), value(0))
+        self.eventually(lambda: "has no damaged value any more" in leader.log(), True)
         self.assert_repaired(fleet, leader, value(0))
+        self.assertNotIn("receives a snapshot", leader.log())
 
     def test_a_follower_that_cannot_apply_a_change_is_rebuilt(self) -> None:
         fleet = self.cluster("yes")
@@ -155,7 +196,6 @@ class Damage(Damaged):
 
 
 class SeveralFaults(Damaged):
-    @unittest.expectedFailure  # A repair is a snapshot, which needs one replica without damage.
     def test_each_replica_lacks_another_value(self) -> None:
         fleet = self.cluster("yes", *ELECTING)
         self.damaged(fleet, leader := fleet.master())
@@ -164,6 +204,18 @@ class SeveralFaults(Damaged):
         for number in range(3):
             self.eventually(lambda: leader.answers("GET", key(number)), value(number))
         self.assert_repaired(fleet, leader, value(0))
+
+    def test_a_hash_that_peers_encode_in_another_order_comes_with_a_snapshot(self) -> None:
+        fleet = self.cluster("yes", *ELECTING)
+        leader = fleet.master()
+        fields = {b"%d" % each: value(1000 + each) for each in range(20)}
+        leader.call("HSET", "hash", *(word for pair in fields.items() for word in pair))
+        self.force(*fleet.servers)
+        self.wait_cold(fleet.servers, 1)
+        damage(leader, value(1000))
+        self.assertEqual(leader.call("HMGET", "hash", *fields), list(fields.values()))
+        self.eventually(lambda: "has no damaged value any more" in leader.log(), True)
+        self.assert_replicas_equal(fleet)
 
     def test_both_followers_cannot_apply_a_change(self) -> None:
         fleet = self.cluster("yes", *ELECTING)

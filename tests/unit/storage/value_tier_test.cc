@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "storage/checkpoint/placing_writer.h"
+#include "storage/checkpoint/spill.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/digest_walk.h"
 #include "storage/keyspace/note.h"
@@ -141,7 +142,7 @@ void CheckTally(const Keyspace& keyspace) {
       sum.Add({.movable_bytes = IsMovable(item) ? item.value_bytes() : 0,
                .placed_bytes = item.is_placed() ? item.value_bytes() : 0,
                .cold_keys = item.is_cold() ? 1U : 0U,
-               .record_bytes = item.place().size});
+               .record_bytes = item.location().size});
     });
   }
   REQUIRE(sum.movable_bytes == keyspace.tally().movable_bytes);
@@ -252,7 +253,7 @@ TEST_CASE("value tier: a damaged record is an error for its key only") {
   tiered.Drop();
   const std::string path = tiered.disk.Paths().at(0);
   std::string bytes = tiered.disk.Bytes(path);
-  bytes[tiered.At("3").place().offset + 500] ^= 1;
+  bytes[tiered.At("3").location().offset + 500] ^= 1;
   tiered.disk.SetBytes(path, bytes);
 
   ValueTier& tier = tiered.keyspace->tier();
@@ -260,6 +261,53 @@ TEST_CASE("value tier: a damaged record is an error for its key only") {
     CHECK(tier.Load(0, tiered.At(std::to_string(i))).has_value() == (i != 3));
   CHECK(tiered.At("3").is_cold());
   CHECK(tier.FindDamage().value().code == Code::kCorrupt);
+}
+
+TEST_CASE("value tier: only the version that was lost restores a value") {
+  Tiered tiered;
+  tiered.Put("key", Noise(1, 1000));
+  tiered.Save();
+  tiered.Drop();
+  tiered.disk.SetBytes(tiered.disk.Paths().at(0), Noise(3, 1002));
+  ValueTier& tier = tiered.keyspace->tier();
+  REQUIRE(!tier.Load(0, tiered.At("key")));
+
+  const std::string type(1, static_cast<char>(Type::kString));
+  CHECK(!tier.Restore(0, tiered.At("key"), type + Noise(2, 1000)));
+  CHECK(!tier.Restore(0, tiered.At("key"), ""));
+  REQUIRE(tier.Restore(0, tiered.At("key"), type + Noise(1, 1000)));
+  CHECK(!tier.FindDamage());
+  CHECK(tier.HasGarbage(/*places=*/true));
+  tiered.Save();
+  CHECK(tiered.Load(/*resolves=*/true)->size() == 1);
+  CHECK(tiered.At("key").string() == Noise(1, 1000));
+}
+
+TEST_CASE("value tier: hot values that are overwritten cause no checkpoints of their own") {
+  Tiered tiered;
+  for (int i = 0; i < 4000; ++i) tiered.Put(std::to_string(i), Noise(i, 2000));
+  tiered.Save();
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 400; ++i) tiered.Put(std::to_string(i), Noise(round, 2000));
+    CHECK(!tiered.keyspace->tier().HasGarbage(/*places=*/true));
+    tiered.Save();
+  }
+}
+
+TEST_CASE("value tier: a keyspace that spills its values while it changes loses none") {
+  std::mt19937_64 random(tests::Seed(1));
+  Tiered tiered;
+  Keyspace plain(7);
+  for (int step = 0; step < 2000; ++step) {
+    const uint64_t seed = random();
+    ChangeAKey(plain, seed);
+    ChangeAKey(*tiered.keyspace, seed);
+    if (step % 100 != 0) continue;
+    REQUIRE(SpillValues(*tiered.keyspace, *tiered.store, 0));
+    REQUIRE(tiered.keyspace->tally().movable_bytes == 0);
+  }
+  tiered.Save();
+  CHECK(Digest(*tiered.Load(/*resolves=*/true)) == Digest(plain));
 }
 
 TEST_CASE("value tier: a peer's row cannot refer to a value file") {

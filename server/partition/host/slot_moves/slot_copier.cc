@@ -112,7 +112,7 @@ void SlotCopier::CopyOrPostpone(int database, const storage::Item& item, bool is
     if (!tier.IsAtHand(item)) {
       cold_.push_back(
           {Key(item.key(), database), tier.Fetch(item, storage::Urgency::kScan), is_walked});
-      cold_bytes_ += item.place().value_bytes();
+      cold_bytes_ += item.location().value_bytes();
       cold_walked_ += is_walked ? 1 : 0;
       return;
     }
@@ -132,7 +132,7 @@ void SlotCopier::CopyCold(size_t bytes_max) {
   while (!cold_.empty() && !awaits_disk() && ready_bytes_ < bytes_max) {
     const Cold cold = std::move(cold_.front());
     cold_.pop_front();
-    cold_bytes_ -= cold.ticket->place.value_bytes();
+    cold_bytes_ -= cold.ticket->location.value_bytes();
     cold_walked_ -= cold.is_walked ? 1 : 0;
     const auto& [name, database] = cold.key;
     if (const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(name))) {

@@ -8,29 +8,29 @@ namespace storage {
 
 void Database::AccountValue(const Item& item, bool adds) {
   if (index_ == kLedgerDatabase || !IsMovable(item)) return;
-  const Place place = item.place();
+  const Location location = item.location();
   const size_t resident = item.value_bytes();
   const TierTally own{.movable_bytes = resident,
-                      .placed_bytes = place.file != 0 ? resident : 0,
-                      .cold_bytes = place.is_cold ? place.value_bytes() : 0,
-                      .cold_keys = place.is_cold,
-                      .record_bytes = place.size};
+                      .placed_bytes = location.file != 0 ? resident : 0,
+                      .cold_bytes = location.is_cold ? location.value_bytes() : 0,
+                      .cold_keys = location.is_cold,
+                      .record_bytes = location.size};
   for (TierTally* tally : {&places_.tally, &state_.tally})
     adds ? tally->Add(own) : tally->Subtract(own);
-  if (place.file == 0) return;
-  uint64_t& bytes = places_.record_bytes[place.file];
-  bytes = adds ? bytes + place.size : bytes - place.size;
-  if (bytes == 0) places_.record_bytes.erase(place.file);
+  if (location.file == 0) return;
+  uint64_t& bytes = places_.record_bytes[location.file];
+  bytes = adds ? bytes + location.size : bytes - location.size;
+  if (bytes == 0) places_.record_bytes.erase(location.file);
 }
 
-Item* Database::SetPlace(Item* item, uint64_t hash, Place place) {
+Item* Database::SetLocation(Item* item, uint64_t hash, Location location) {
   const bool was_listed = item->is_droppable();
   const bool expires = item->expires();
-  place.is_cold = item->is_cold();
+  location.is_cold = item->is_cold();
   AccountRemoved(*item);
   if (was_listed) droppable_.Erase(droppable_.FindItem(hash, item), hash);
   const Table::SlotRef ref = table_.FindItem(hash, item);
-  Item* after = ItemFactory::WithPlace(item, place);
+  Item* after = ItemFactory::WithLocation(item, location);
   if (after != item) {
     ref.Replace(after);
     TrackExpiry(hash, item, expires, after);
@@ -43,7 +43,7 @@ Item* Database::SetPlace(Item* item, uint64_t hash, Place place) {
 void Database::Unplace(Item* item, uint64_t hash) {
   assert(!item->is_cold());
   MarkDirty(table_.FindItem(hash, item), hash);
-  SetPlace(item, hash, {});
+  SetLocation(item, hash, {});
 }
 
 void Database::DropValue(Item* item, uint64_t hash) {

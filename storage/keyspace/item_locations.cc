@@ -9,10 +9,10 @@
 
 namespace storage {
 
-Item* ItemFactory::WithPlace(Item* item, const Place& place) {
-  if (!item->has_flag(Item::kPlaceSlot))
-    item = Reshape(item, item->key(), item->has_flag(Item::kExpirySlot), Item::kPlaceSlot);
-  item->Store(item->place_offset(), place);
+Item* ItemFactory::WithLocation(Item* item, const Location& location) {
+  if (!item->has_flag(Item::kLocationSlot))
+    item = Reshape(item, item->key(), item->has_flag(Item::kExpirySlot), Item::kLocationSlot);
+  item->Store(item->location_offset(), location);
   return item;
 }
 
@@ -20,7 +20,7 @@ Item* ItemFactory::NewCold(std::string_view key, const Cold& cold) {
   const bool is_string = cold.type == Type::kString;
   const bool expires = cold.expire_at_ms != kNoExpiry;
   const int flags =
-      Item::kPlaceSlot | (is_string ? Item::kExternal : 0) | (expires ? Item::kExpirySlot : 0);
+      Item::kLocationSlot | (is_string ? Item::kExternal : 0) | (expires ? Item::kExpirySlot : 0);
   Item* item = NewShell(key, cold.type, static_cast<uint8_t>(flags), 0);
   if (expires) item->set_expiry(cold.expire_at_ms);
   if (is_string) {
@@ -29,9 +29,9 @@ Item* ItemFactory::NewCold(std::string_view key, const Cold& cold) {
   } else {
     item->Store<const void*>(item->pointer_offset(), cold.family);
   }
-  Place place = cold.place;
-  place.is_cold = true;
-  return WithPlace(item, place);
+  Location location = cold.location;
+  location.is_cold = true;
+  return WithLocation(item, location);
 }
 
 void ItemFactory::DropValue(Item* item) {
@@ -39,9 +39,9 @@ void ItemFactory::DropValue(Item* item) {
   FreeValue(item);
   item->Store<const void*>(item->pointer_offset(), family);
   if (item->type_ == Type::kString) item->set_external(nullptr, 0);
-  Place place = item->place();
-  place.is_cold = true;
-  WithPlace(item, place);
+  Location location = item->location();
+  location.is_cold = true;
+  WithLocation(item, location);
 }
 
 bool ItemFactory::FillValue(Item* item, std::string_view value, uint64_t hash_seed) {
@@ -62,9 +62,9 @@ bool ItemFactory::FillValue(Item* item, std::string_view value, uint64_t hash_se
     item->Store(item->pointer_offset(), (*decoded)->pointer());  // Also an embedded Hash.
     std::free(decoded->release());
   }
-  Place place = item->place();
-  place.is_cold = false;
-  WithPlace(item, place);
+  Location location = item->location();
+  location.is_cold = false;
+  WithLocation(item, location);
   return true;
 }
 

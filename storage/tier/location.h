@@ -1,5 +1,5 @@
-// Where a value lies on disk. Records never change, so a place stays valid when its key is renamed,
-// moved or given a deadline.
+// Where a value lies on disk. Records never change, so a location stays valid when its key is
+// renamed, moved or given a deadline.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@ namespace storage {
 inline constexpr size_t kResidentValueBytes = 448;
 inline constexpr size_t kHugeValueBytes = 1 << 20;
 
-struct Place {
+struct Location {
   static constexpr size_t kUnitBytes = 64;
   static constexpr size_t kBytesMax = (size_t{1} << 21) - 2 * kUnitBytes;  // Of an encoded value.
   static constexpr uint64_t kOffsetMax = (uint64_t{1} << 27) - 1;
@@ -33,6 +33,6 @@ struct Place {
   uint64_t is_cold : 1 = 0;  // In an item: the value is not in memory.
 };
 
-static_assert(sizeof(Place) == 16);
+static_assert(sizeof(Location) == 16);
 
 }  // namespace storage

@@ -1,0 +1,129 @@
+// A tiered cache without a log keeps its keys when all nodes stop in order, and never serves a
+// value that was overwritten after some of them had stopped.
+#include <algorithm>
+#include <map>
+
+#include "tests/simulation/scenarios/fleet.h"
+
+namespace sim {
+namespace {
+
+Plan TieredCache(uint32_t copies, uint64_t seed = 1) {
+  return {.seed = seed,
+          .traits = {"cache"},
+          .partitions = 3,
+          .replicas = copies,
+          .logged = false,
+          .synced = false,
+          .settings = {{"tiering", "yes"}, {"enable-debug-command", "yes"}},
+          .keeps_data = false};
+}
+
+void ShutDownAll(Fleet& fleet) {
+  for (const auto& node : fleet.cluster.nodes()) {
+    if (node->running()) node->Shutdown();
+  }
+  const auto runs = [](const auto& node) { return node->running(); };
+  REQUIRE(fleet.Until([&] { return std::ranges::none_of(fleet.cluster.nodes(), runs); }));
+}
+
+TEST_CASE("warm stops: a cache keeps its keys once, when all nodes stop in order") {
+  for (uint32_t copies = 1; copies <= 3; ++copies) {
+    CAPTURE(copies);
+    Fleet fleet(TieredCache(copies));
+    fleet.Form();
+    for (Seat seat = 1; seat <= 3; ++seat) fleet.Ask(seat, {"DEBUG", "TIERING", "FORCE"});
+    for (const std::string value : {"second", "third"}) {
+      fleet.Write(value);
+      ShutDownAll(fleet);
+      fleet.StartStopped();
+      CHECK(fleet.Read() == value);
+      fleet.AwaitWhole();
+    }
+    CHECK(fleet.registry().healing.losses.empty());
+    fleet.Kill({1, 2, 3});
+    fleet.StartStopped();
+    CHECK(fleet.Read() == "nil");
+  }
+}
+
+TEST_CASE("warm stops: no write is lost that was acknowledged while the nodes stopped") {
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    Fleet fleet(TieredCache(/*copies=*/static_cast<uint32_t>(seed % 3 + 1), seed));
+    fleet.Form();
+    for (Seat seat = 1; seat <= 3; ++seat) {
+      const auto delay = static_cast<Time>(seed / 3 * ((seat + seed) % 3)) * 300 * kMillisecond;
+      fleet.cluster.After(100 * kMillisecond + delay, [&, seat] { fleet.node(seat).Shutdown(); });
+    }
+    std::map<std::string, int64_t> acknowledged;
+    const auto runs = [](const auto& node) { return node->running(); };
+    for (int step = 0; std::ranges::any_of(fleet.cluster.nodes(), runs); ++step) {
+      REQUIRE(step < 100'000);
+      Client client(fleet.cluster);
+      client.timeout = 50 * kMillisecond;
+      const std::string key = "counter:" + std::to_string(step % 8);
+      if (const Reply reply = client.Call({"INCR", key}); !IsError(reply))
+        acknowledged[key] = std::stoll(TextOf(reply));
+      fleet.Run(5 * kMillisecond);
+    }
+    fleet.StartStopped();
+    CHECK(fleet.Read() == "first");
+    CHECK(!acknowledged.empty());
+    for (const auto& [key, count] : acknowledged)
+      CHECK(std::stoll(TextOf(Client(fleet.cluster).Insist({"INCR", key}))) > count);
+  }
+}
+
+TEST_CASE("warm stops: a replica that the others have overtaken brings nothing back") {
+  for (uint32_t variant = 0; variant < 6; ++variant) {
+    CAPTURE(variant);
+    Fleet fleet(TieredCache(/*copies=*/variant % 2 + 2));
+    fleet.Form();
+    const Seat early = variant / 2 + 1;
+    fleet.Shutdown(early);
+    fleet.Write("second");
+    fleet.Kill({early % 3 + 1, (early + 1) % 3 + 1});
+    fleet.StartStopped();
+    CHECK(fleet.Read() == "nil");
+    fleet.AwaitWhole();
+  }
+}
+
+TEST_CASE("warm stops: a replica counts for nothing once its group has other members") {
+  Plan plan = TieredCache(3);
+  plan.nodes = 5;
+  plan.settings["heal-after"] = "10";
+  Fleet fleet(plan);
+  fleet.Form();
+  const Seat early = fleet.Leader(0);
+  fleet.Shutdown(early);
+  fleet.AwaitState(early, Fleet::State::kDead);
+  fleet.Write("second");
+  std::string expected = "second";
+  SUBCASE("the others stop in order") { ShutDownAll(fleet); }
+  SUBCASE("the others are killed") {
+    for (Seat seat = 1; seat <= 5; ++seat) {
+      if (seat != early) fleet.Kill({seat});
+    }
+    expected = "nil";
+  }
+  fleet.StartStopped();
+  CHECK(fleet.Read() == expected);
+  fleet.AwaitWhole();
+}
+
+TEST_CASE("warm stops: the only copy survives the restart of its node") {
+  Fleet fleet(TieredCache(1));
+  fleet.Form();
+  for (Seat seat = 1; seat <= 3; ++seat) {
+    fleet.Shutdown(seat);
+    fleet.Run(3 * kSecond);
+    fleet.Start({seat});
+    fleet.AwaitWhole();
+  }
+  CHECK(fleet.Read() == "first");
+}
+
+}  // namespace
+}  // namespace sim
