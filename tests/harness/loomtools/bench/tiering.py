@@ -380,9 +380,16 @@ def _restart(scenario: Scenario, system: System, fleet: Deployment, data: Data) 
 
 def _on_cache(scenario: Scenario) -> None:
     options, data = scenario.options, scenario.data(4 * scenario.limit_bytes, LARGE_BYTES)
-    scenario.on_each([*systems.peers_on_disk(options, scenario.limit_bytes, data.size),
-                      *systems.tiered(options, "yes", scenario.limit_bytes, profile="cache")],
-                     functools.partial(_wear, scenario, data))
+    chosen = [*systems.peers_on_disk(options, scenario.limit_bytes, data.size),
+              *systems.tiered(options, "yes", scenario.limit_bytes, profile="cache")]
+    # They run at once, because their rate is fixed and only their bytes count.
+    with contextlib.ExitStack() as stack:
+        fleets = {system: stack.enter_context(system.running(options)) for system in chosen}
+        with ThreadPoolExecutor(max_workers=max(1, len(fleets))) as pool:
+            runs = {system: pool.submit(_wear, scenario, data, system, fleet) for system, fleet in fleets.items()}
+        for system, run in runs.items():
+            with scenario.noting_failure(system.name):
+                run.result()
 
 
 def _wear(scenario: Scenario, data: Data, system: System, fleet: Deployment) -> None:
