@@ -15,6 +15,7 @@ namespace server {
 namespace {
 
 constexpr uint64_t kHandOverTimeoutMs = 3000;
+static_assert(kHandOverTimeoutMs >= WarmHandover::kWaitMsMax + 1000);
 constexpr uint64_t kWaitForFittestMs = 1000;  // The first part of kHandOverTimeoutMs.
 constexpr uint64_t kLastRepliesTimeoutMs = 2000;
 constexpr uint64_t kConcludeTimeoutMs = 15'000;

@@ -34,6 +34,14 @@ std::string SlotsOf(const DigestMarker& marker, const std::vector<uint32_t>& ran
   return ranges.size() > kRangesShown ? text + ",..." : text;
 }
 
+// Redis's rule leaves a tenth of the keys expired. With values on disk those cost much and are
+// cheap to find, so a hundred cycles visit all keys, as long as that takes under 1 % of a core.
+size_t SamplesMin(const storage::Keyspace& keyspace, size_t partitions) {
+  constexpr size_t kSamplesPerCycleMax = 256;
+  if (keyspace.tally().record_bytes == 0) return 1;
+  return std::min(keyspace.size() / 100 / kExpireSampleKeys, kSamplesPerCycleMax / partitions);
+}
+
 }  // namespace
 
 ExpiryCycle::ExpiryCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {
@@ -72,8 +80,9 @@ bool ExpiryCycle::Step(uint64_t deadline_ns) {
     if (host == nullptr || !host->partition().expiry().MayExpire()) continue;
     Partition& partition = host->partition();
     const uint64_t before = partition.state().key_counts().expired;
+    const size_t samples_min = SamplesMin(partition.keyspace(), hosts_.all().size());
     bool has_more = true;
-    while (has_more && has_time) {
+    for (size_t samples = 0; has_time && (has_more || samples < samples_min); ++samples) {
       sampled_ += SampledKeys(partition.keyspace());
       has_more = partition.expiry().ExpireSome(kExpireSampleKeys);
       has_time = base::ReadMonotonicNs() < deadline_ns;

@@ -56,6 +56,7 @@ void RoleKeeper::RequestHandOver(raft::NodeId leader, raft::Term term) {
 }
 
 void RoleKeeper::OnHandOver(raft::Term term) {
+  static_assert(kHandOverMs >= WarmHandover::kWaitMsMax + 1000);
   hand_over_term_ = term;
   hand_over_until_ms_ = home_.monotonic_ms() + kHandOverMs;
 }
@@ -67,7 +68,11 @@ void RoleKeeper::TryHandOver() {
   std::rotate(nodes.begin(), std::ranges::find(nodes, set_.self, &ClusterNode::id), nodes.end());
   for (const ClusterNode& node : nodes) {
     if (!node.connected || node.suspected || node.unfit != Unfit::kNo) continue;
-    if (!TransferLeadership(home_.hosts(), kMasterPartition, node.id)) continue;
+    if (!TransferLeadership(home_.hosts(), kMasterPartition, node.id)) {
+      const PartitionHost* host = home_.hosts().FindStarted(kMasterPartition);
+      if (host != nullptr && host->tier().handover().IsAsked(node.id)) return;  // It warms up.
+      continue;
+    }
     logging::Info("SENTINEL FAILOVER hands the leadership to node {}", node.name);
     hand_over_until_ms_ = 0;
     return;

@@ -30,7 +30,7 @@ class ShardReaders final : public ValueReaders {
   Executor& threads_;
   const std::function<void()> on_woken_;
   std::unique_ptr<DiskQueue> queue_;  // It is opened on first use.
-  bool lacks_queue_ = false;          // That has failed.
+  bool lacks_queue_ = false;          // It could not be opened.
 };
 
 }  // namespace server

@@ -140,7 +140,8 @@ bool Tiering::WantsWarming(PartitionHost& host) const {
   const TieringMode mode = loop_.settings().tiering;
   if (!host.partition().started()) return false;
   if (host.tier().warming().loads_hottest()) return true;  // They may displace other values.
-  if (tally.record_bytes == 0) return false;
+  if (tally.record_bytes == 0 || host.tier().warming().IsFutile(mode == TieringMode::kNo))
+    return false;
   if (mode == TieringMode::kNo) return node_.resident < DropsAbove(budget_);
   return tally.cold_keys != 0 && node_.resident < WarmsBelow(budget_) &&
          (mode == TieringMode::kYes || host.partition().serving() ||

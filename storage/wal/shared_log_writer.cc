@@ -14,10 +14,13 @@ Status Failed(const char* failpoint) {
 
 // The zeros of a segment may have left the page cache. A write that ends inside a new page would
 // then have to read that page first.
-std::string_view PaddingAfter(uint64_t end, const LogTarget& target) {
+std::string_view PaddingOf(const LogPart& part, const LogTarget& target) {
   static constexpr std::array<char, 4096> kPage = {};
-  const size_t size = (kPage.size() - end % kPage.size()) % kPage.size();
-  if (!target.syncs_each_write || end + size > target.segment_bytes) return {};
+  const size_t used = part.end() % kPage.size();
+  const size_t size = kPage.size() - used;
+  const bool is_new_page = used != 0 && used <= part.bytes.size();
+  if (!target.syncs_each_write || !is_new_page || part.end() + size > target.segment_bytes)
+    return {};
   return {kPage.data(), size};
 }
 
@@ -44,7 +47,7 @@ Status PartWriter::WritePart(const LogPart& part) {
   }
   if (Failpoint("wal.before_write")) return Failed("wal.before_write");
   std::vector<std::string_view> pieces = part.bytes.Pieces();
-  if (const std::string_view zeros = PaddingAfter(part.end(), *target_); !zeros.empty())
+  if (const std::string_view zeros = PaddingOf(part, *target_); !zeros.empty())
     pieces.push_back(zeros);
   if (Status status = file_->WritePiecesAt(part.offset, pieces); !status) return status;
   if (Failpoint("wal.after_write")) return Failed("wal.after_write");

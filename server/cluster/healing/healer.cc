@@ -60,7 +60,9 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
   HealingReport report = before;
   report.lapsed = lease_.Lapsed();
   report.maintenance = MaintenanceOutcome() ? MaintenanceWindow() : requested_;
-  report.restarts_with_data = settings_.appendonly && nodes_.self().unfit == Unfit::kStopping;
+  const bool stops_warm = settings_.tiering != TieringMode::kNo && settings_.save.empty();
+  report.restarts_with_data =
+      (settings_.appendonly || stops_warm) && nodes_.self().unfit == Unfit::kStopping;
   const bool urgent = report != before;
   const bool surveys = now_ms - surveyed_ms_ >= kSurveyEveryMs;
   if (surveys) Survey(report);

@@ -10,11 +10,13 @@ namespace {
 
 class Group {
  public:
-  Group(const Registry& registry, const ControlFacts& facts, uint32_t partition)
+  // Without `counts_warm`, warm replicas are no candidates.
+  Group(const Registry& registry, const ControlFacts& facts, uint32_t partition, bool counts_warm)
       : registry_(registry),
         facts_(facts),
         partition_(partition),
-        placement_(*registry.PlacementOf(partition)) {}
+        placement_(*registry.PlacementOf(partition)),
+        counts_warm_(counts_warm) {}
 
   // A node calls its replica warm only while the placement has all voters that the replica knows.
   // So the furthest replica could win an election, and has every committed entry. Raft paper
@@ -58,7 +60,8 @@ class Group {
     if (furthest.any_intact && AnyBlocksRecovery(furthest.source.last)) return std::nullopt;
     RecoverySource source = furthest.source;
     source.is_complete = IsWarm();
-    // The chosen node would continue from its outdated data. It soon gives that up.
+    // A node that is chosen below would continue from its warm replica. So wait until no node calls
+    // its replica warm; see ReplicaKeeper::MayStayWarm.
     if (source.node == raft::kNobody && HasWarmReport()) return std::nullopt;
     if (source.node == raft::kNobody) source.node = replacement;
     if (source.node == raft::kNobody) source.node = AnyHome();
@@ -78,7 +81,7 @@ class Group {
     if (lost == nullptr && intact == nullptr) return false;
     const raft::Position last = lost != nullptr ? lost->last : intact->what.last;
     if (last == kUnknownPosition) return false;
-    if (lost != nullptr && lost->is_warm && !IsWarm()) return true;
+    if (lost != nullptr && lost->is_warm && !counts_warm_) return true;
     RecoverySource& source = furthest.source;
     furthest.any_intact = furthest.any_intact || intact != nullptr;
     // On a tie, prefer an intact replica, which need not be reloaded from disk.
@@ -173,17 +176,23 @@ class Group {
   const ControlFacts& facts_;
   const uint32_t partition_;
   const GroupPlacement& placement_;
+  const bool counts_warm_;
 };
 
 }  // namespace
 
 bool HasStoppedWarm(const Registry& registry, const ControlFacts& facts, uint32_t partition) {
-  return Group(registry, facts, partition).IsWarm();
+  return Group(registry, facts, partition, /*counts_warm=*/true).IsWarm();
 }
 
 std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
                                                  const ControlFacts& facts, uint32_t partition) {
-  return Group(registry, facts, partition).Find();
+  // An empty start is better than an outdated warm replica. But a group that continues from some
+  // data in any case must continue from the newest.
+  const Group with_warm(registry, facts, partition, /*counts_warm=*/true);
+  if (with_warm.IsWarm()) return with_warm.Find();
+  const auto source = Group(registry, facts, partition, /*counts_warm=*/false).Find();
+  return source && source->last.index != 0 ? with_warm.Find() : source;
 }
 
 }  // namespace server

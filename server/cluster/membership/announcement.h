@@ -9,7 +9,7 @@
 //   unfit=<reason or no>  memory-level=<bytes>  memory-budget=<bytes>
 //   memory=<partition>:<leads>:<bytes>:<warmth>:<bytes of that layer>:<three more layers>,...
 //   leads=<partition>:<term>:<settled>,...
-//   lost=<partition>:<generation>:<last term>:<last index>,...  warm=<partition of those>,...
+//   lost=<partition>:<generation>:<last term>:<last index>,...  warm=<the same, for warm replicas>
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 //   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
 //   give-up=<name>,...  absent=<name>,...  wants=<feature>,...  the lines of Encode(HealingReport)
@@ -43,6 +43,7 @@ inline constexpr int kPeerProtocolMin = 3;
 // only their lower format identifies them. Format 4 adds the stamps of Pub/Sub messages.
 inline constexpr uint32_t kCallFormat = 4;
 inline constexpr uint32_t kCallFormatMin = 3;
+inline constexpr uint32_t kWarmCallFormat = 4;  // Nodes with an earlier one know no warm replicas.
 
 // A group that a node leads. Its committed members match the placement of registry revision
 // `settled`.
@@ -60,7 +61,7 @@ struct LostReplica {
   Generation generation = 0;
   raft::Position last;
   // Its node has stopped in order, and its checkpoint holds its whole log. The group may have gone
-  // on since, so the data counts only if all replicas are warm.
+  // on since, so the data is known to be complete only if all replicas are warm.
   bool is_warm = false;
   bool operator==(const LostReplica&) const = default;
 };

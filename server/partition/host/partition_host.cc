@@ -92,7 +92,7 @@ std::vector<Deferred> PartitionHost::Close() {
 // learn of that.
 void PartitionHost::ConcludeAlone() {
   if (std::exchange(is_isolated_, true)) return;
-  partition_.admission().set_replacing(true);
+  partition_.admission().set_replacing(true);  // Commands get LOADING.
   replies_.FailAll();
   checkpoints_.Conclude();
 }

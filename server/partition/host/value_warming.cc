@@ -11,6 +11,7 @@ constexpr size_t kWarmingBytes = 1 << 20;
 constexpr size_t kWarmedKeysPerStep = 128;
 constexpr size_t kKeysPerScan = 64;
 constexpr size_t kScansPerStep = 16;
+constexpr uint64_t kFutileMs = 60'000;
 
 }  // namespace
 
@@ -45,17 +46,29 @@ bool ValueWarming::Step(bool unplaces) {
     if (++count > kWarmedKeysPerStep) return true;
     storage::Item* item = keyspace.database(next.database).Find(keyspace.Hash(next.key));
     if (item == nullptr || !tier.IsAtHand(*item)) continue;
-    if (tier.Load(next.database, *item, storage::Urgency::kScan) && unplaces && item->is_placed())
-      tier.Unplace(next.database, *item);
+    if (!tier.Load(next.database, *item, storage::Urgency::kScan)) continue;
+    has_loaded_ = true;
+    if (unplaces && item->is_placed()) tier.Unplace(next.database, *item);
   }
   if (!walk_.done() && (!loads_hottest() || hottest_.bytes_left != 0)) {
     loads_hottest() ? FetchHottest() : FetchNext(unplaces);
     return true;
   }
   walk_ = {};
-  if (!loads_hottest()) return false;
+  const bool has_loaded = std::exchange(has_loaded_, false);
+  if (!loads_hottest()) {
+    if (!has_loaded)
+      futile_ = {partition_.state().monotonic_ms() + kFutileMs, keyspace.tally().cold_keys,
+                 unplaces};
+    return false;
+  }
   if (std::exchange(hottest_.takes_equal, true) || hottest_.bytes_left == 0) hottest_ = {};
   return true;
+}
+
+bool ValueWarming::IsFutile(bool unplaces) const {
+  return partition_.state().monotonic_ms() < futile_.until_ms && unplaces == futile_.unplaces &&
+         futile_.cold_keys != 0 && partition_.keyspace().tally().cold_keys == futile_.cold_keys;
 }
 
 void ValueWarming::FetchNext(bool unplaces) {

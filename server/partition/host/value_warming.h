@@ -22,6 +22,8 @@ class ValueWarming {
   // Otherwise it loads the values in the order of the keys. With `unplaces` they also leave their
   // files. Returns false if it must wait for the disk, or has come to the last key.
   bool Step(bool unplaces);
+  // Whether a walk has just failed to load any of the same values. They are damaged, then.
+  bool IsFutile(bool unplaces) const;
   bool has_arrivals() const { return !fetched_.empty() && fetched_.front().has_arrived(); }
   void Stop() { fetched_.clear(); }
 
@@ -42,11 +44,19 @@ class ValueWarming {
     bool takes_equal = false;
   };
 
+  struct FutileWalk {
+    uint64_t until_ms = 0;
+    uint64_t cold_keys = 0;
+    bool unplaces = false;
+  };
+
   void FetchNext(bool unplaces);
   void FetchHottest();
 
   Partition& partition_;
   KeyWalk walk_;
+  bool has_loaded_ = false;  // In this walk.
+  FutileWalk futile_;
   Hottest hottest_;
   std::deque<Fetched> fetched_;
 };

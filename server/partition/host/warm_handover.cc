@@ -33,7 +33,8 @@ bool WarmHandover::IsWarm(raft::NodeId successor) {
 }
 
 bool WarmHandover::IsAsked(raft::NodeId replica) const {
-  return attempt_.term == state_.term() && attempt_.node == NodeOf(replica);
+  return attempt_.term == state_.term() && attempt_.node == NodeOf(replica) &&
+         state_.monotonic_ms() < attempt_.began_ms + kWaitMsMax;
 }
 
 void WarmHandover::OnWarm(raft::NodeId node) {

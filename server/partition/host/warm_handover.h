@@ -12,7 +12,7 @@ namespace server {
 
 class WarmHandover {
  public:
-  static constexpr uint64_t kWaitMsMax = 2000;  // It fits into the deadline of each handover.
+  static constexpr uint64_t kWaitMsMax = 2000;
 
   WarmHandover(HostStatus& status, PartitionState& state) : status_(status), state_(state) {}
 
@@ -20,7 +20,7 @@ class WarmHandover {
   void set_waits(bool waits) { waits_ = waits; }
   // Call it until it returns true, and then hand over. It asks the successor to warm up.
   bool IsWarm(raft::NodeId successor);
-  bool IsAsked(raft::NodeId replica) const;
+  bool IsAsked(raft::NodeId replica) const;  // And its time to warm up has not ended.
   void OnWarm(raft::NodeId node);
 
   // The successor's side.

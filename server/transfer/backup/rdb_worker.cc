@@ -6,6 +6,7 @@
 
 #include "base/parse_number.h"
 #include "base/text.h"
+#include "server/cluster/membership/announcement.h"
 #include "server/platform/logging/logging.h"
 #include "server/transfer/redis/defining_commands.h"
 #include "storage/disk/file.h"
@@ -27,7 +28,6 @@ Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::s
 constexpr const char* kStoreMarker = "/unfinished-rdb-store";
 // It lists partitions, one in each line. The start removes it, so their checkpoints count once.
 constexpr const char* kWarmMarker = "/unfinished-rdb-warm";
-constexpr uint32_t kWarmCallFormat = 4;
 constexpr const char* kStoreToLoad = "store, to load";
 constexpr const char* kStoreLoaded = "store, loaded";
 

@@ -12,7 +12,7 @@ from render import containers, identity, pod_specs, references
 EXTERNAL_SECRETS = {"loomcache-password": {"password"}, "loomcache-users": {"users.conf"},
                     "loomcache-tls": {"tls.crt", "tls.key", "ca.crt"}}
 PROBE_PATHS = {"livenessProbe": "/livez", "startupProbe": "/livez", "readinessProbe": "/readyz"}
-SHUTDOWN_SECONDS = 15  # What the server may take after SIGTERM, with a margin.
+SHUTDOWN_SECONDS = 25  # What the server may take after SIGTERM, with a margin.
 PREFIX = "LOOMCACHE_"
 
 

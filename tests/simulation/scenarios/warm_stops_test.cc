@@ -90,6 +90,27 @@ TEST_CASE("warm stops: a replica that the others have overtaken brings nothing b
   }
 }
 
+TEST_CASE("warm stops: warm replicas win over an older one that is not warm") {
+  Fleet fleet(TieredCache(3));
+  fleet.Form();
+  SUBCASE("it has saved") {
+    REQUIRE(fleet.Ask(1, {"SAVE"}) == "OK");
+    fleet.Shutdown(1);
+  }
+  SUBCASE("it is cut off") { fleet.cluster.network.Isolate(1); }
+  Client client(fleet.cluster, 2);
+  for (uint32_t partition = 0; partition < 3; ++partition)
+    client.Insist({"DEL", fleet.KeyOf(partition)});
+  fleet.Shutdown(2);
+  fleet.Shutdown(3);
+  fleet.StartStopped();
+  fleet.cluster.network.Heal();
+  fleet.AwaitWhole();
+  for (uint32_t partition = 0; partition < 3; ++partition)
+    CHECK(TextOf(Client(fleet.cluster).Insist({"GET", fleet.KeyOf(partition)})) == "nil");
+  CHECK(fleet.Read() == "first nil");
+}
+
 TEST_CASE("warm stops: a replica counts for nothing once its group has other members") {
   Plan plan = TieredCache(3);
   plan.nodes = 5;

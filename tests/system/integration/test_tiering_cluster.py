@@ -120,6 +120,15 @@ class Handovers(Cluster):
     def test_a_full_follower_makes_room_for_the_hot_values(self) -> None:
         self.check_that_the_successor_has_the_hot_values(self.cluster("yes", "--maxmemory", str(2 * MB * SCALE)))
 
+    def test_a_failover_by_sentinel_warms_one_follower(self) -> None:
+        fleet = self.deploy(*STEADY, "--tiering", "followers", view="one-redis", partitions=1, serves=["sentinel"])
+        leader, followers = fleet.master(), fleet.replicas()
+        self.write(leader, KEYS)
+        self.wait_cold(followers, 0.95 * len(KEYS))
+        self.connect(leader, "sentinel").call("SENTINEL", "FAILOVER", "mymaster")
+        followers.remove(fleet.master())
+        self.assertGreater(figure(followers[0], "cold_keys"), len(KEYS) / 2)
+
     def test_a_cache_comes_back_warm_when_all_nodes_were_stopped(self) -> None:
         fleet = self.cluster("followers", "--profile", "cache", *ELECTING, partitions=4)
         self.write(fleet.servers[0], KEYS)
