@@ -140,7 +140,8 @@ def _on_three_nodes(scenario: Scenario) -> None:
 
     def run(system: System, fleet: Deployment) -> None:
         if system.tiering:
-            data.for_each_key(fleet, "set")
+            # A pipeline waits for a sync whenever it changes the partition, so many clients are faster.
+            data.run(fleet, "set", sequential=1, requests=data.keys, connections=600)
         else:
             _fill_redis_cluster(fleet, data)
         systems.settle(fleet)
