@@ -7,6 +7,7 @@ namespace {
 
 constexpr int64_t kUrgentEffort = 75;
 constexpr int64_t kPercentUnderPressure = 3;
+constexpr uint64_t kHolesOfFollowersMin = 16 << 20;
 // After a pass that has not helped, the next waits for this many new holes, or for this long.
 constexpr uint64_t kNewHolesMin = 1 << 20;
 constexpr uint64_t kFutileWaitMs = 60'000;
@@ -20,6 +21,10 @@ int64_t WantedEffort(const Settings& settings, const DefragSchedule::Sample& sam
   if (is_pressed && sample.pressure >= MemoryPressure::kCritical)
     return std::max(most, kUrgentEffort);
   if (is_pressed && sample.pressure == MemoryPressure::kHigh) return most;
+  // The values that followers drop leave holes, and only those that are closed save memory.
+  if (settings.tiering == TieringMode::kFollowers && percent >= kPercentUnderPressure &&
+      sample.holes >= kHolesOfFollowersMin)
+    return std::clamp(percent, least, most);
   const int64_t lower = settings.active_defrag_threshold_lower;
   const int64_t range = std::max<int64_t>(settings.active_defrag_threshold_upper - lower, 1);
   const bool is_due = settings.activedefrag && percent >= lower &&
@@ -40,7 +45,8 @@ void DefragSchedule::Update(const Settings& settings, const Sample& sample) {
   if (effort_ != 0) {
     // As in Redis, a pass does not slow down as it succeeds. Only the urgency ends.
     const auto most = static_cast<uint32_t>(settings.active_defrag_cycle_max);
-    const bool is_allowed = settings.activedefrag || settings.process_bytes_max() != 0;
+    const bool is_allowed = settings.activedefrag || settings.process_bytes_max() != 0 ||
+                            settings.tiering == TieringMode::kFollowers;
     effort_ = is_allowed ? std::max(wanted, std::min(effort_, most)) : 0;
     return;
   }

@@ -116,7 +116,7 @@ bool Tiering::IsColdFollower(const PartitionHost& host) const {
 // What the replica may keep of the values that are on disk, if the node has room.
 uint64_t Tiering::PlacedBytesMax(const PartitionHost& host) const {
   if (loop_.shared().forces_tiering) return 0;
-  return IsColdFollower(host) ? host.keyspace().full_bytes() / 64 : UINT64_MAX;
+  return IsColdFollower(host) ? host.keyspace().full_bytes() / 128 : UINT64_MAX;
 }
 
 bool Tiering::WantsCheckpoint(PartitionHost& host) const {

@@ -174,8 +174,9 @@ std::vector<Setting> ProcessRows() {
        "`cache` changes the defaults of other settings: the server fits its container, evicts, and "
        "keeps nothing on disk."},
       {"threads", When::kAtStart, "1", ThreadsValue(),
-       "Number of event loops that serve clients and run their commands. `auto` follows the CPU "
-       "limit in a cluster, and is 1 on a single server. Any restart may change it.",
+       "Number of event loops that serve clients. In a cluster they run their partitions in "
+       "parallel; a single server still runs one command at a time. `auto` follows the CPU limit "
+       "in a cluster, up to 8, and is 1 on a single server. Any restart may change it.",
        "io-threads"},
       {"io-uring", When::kAtStart, "yes", BoolKind{&Settings::io_uring},
        "Serve many clients with one system call, if the system allows io_uring. `INFO` shows the "
