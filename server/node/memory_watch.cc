@@ -40,7 +40,7 @@ void MemoryWatch::Tick(uint64_t now_ms) {
         {.now_ms = now_ms, .limit = ReservationLimit(settings)});
     shards_.shared().memory.data_budget = 0;
     shards_.shared().memory.pressure = MemoryPressure::kNone;
-    if (settings.activedefrag)
+    if (settings.activedefrag || settings.tiering == TieringMode::kFollowers)
       ReadAllocatorIfStale(now_ms, 0, SumOverShards(shards_, &ShardMemory::data_bytes));
   }
   UpdateDefrag(now_ms);

@@ -67,6 +67,17 @@ class Followers(Cluster):
         self.wait_cold([leader], 0.9 * len(KEYS))
         self.assert_replicas_equal(fleet)
 
+    def test_they_close_the_holes_of_dropped_values(self) -> None:
+        fleet = self.cluster("no", "--appendfsync", "everysec")
+        leader, follower = fleet.master(), fleet.replicas()[0]
+        client = self.connect(leader)
+        for first in range(0, 40_000, 1000):  # Every fourth value stays in memory, and keeps its slab.
+            client.call_all([("SET", key(each), value(each)[:1000]) if each % 4 else
+                             ("HSETEX", key(each), "EX", 1000, "FIELDS", 1, "field", value(each)[:1000])
+                             for each in range(first, first + 1000)])
+        leader.call("CONFIG", "SET", "tiering", "followers")
+        self.eventually(lambda: int(follower.info()["active_defrag_hits"]) > 1000, True)
+
     def test_cold_values_reach_a_new_node_and_new_partitions(self) -> None:
         fleet = self.cluster("followers")
         leader, (leaving, staying) = fleet.master(), fleet.replicas()
