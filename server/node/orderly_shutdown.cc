@@ -43,7 +43,7 @@ bool ConcludeShard(Shard& shard) {
     if (!HasSlots(*host) || !host->partition().started() || host->lost() ||
         host->shortage().active())
       continue;
-    host->ConcludeAlone();
+    ConcludeAlone(*host);
     is_done = false;
   }
   return is_done;

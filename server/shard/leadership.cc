@@ -13,7 +13,7 @@ bool HasCaughtUp(const raft::Core& core, const raft::Progress& follower) {
 }
 
 // Null if all other voters are stopping too, or lack memory.
-const raft::Progress* BestSuccessor(const PartitionHost& host, const Topology& topology,
+const raft::Progress* BestSuccessor(PartitionHost& host, const Topology& topology,
                                     bool prefer_fit) {
   const raft::Core& core = host.core();
   const auto unfit = [&](const raft::Progress& follower) {

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/field_codec.h"
 #include "server/call/replies.h"
 #include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/refusals.h"
@@ -262,18 +261,6 @@ bool ReplicaDispatch::DiskIsShort() const {
 
 void ReplicaDispatch::SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) {
   shard_.peers().SendDigest(host.id(), ReplicaIdOf(host), to, report);
-}
-
-// The payload of PeerFrame::kTier, little-endian:
-//   partition u32 | TierMessage
-void ReplicaDispatch::SendTierMessage(PartitionHost& host, raft::NodeId to,
-                                      const std::string& message) {
-  shard_.peers().Send(NodeOf(to), PeerFrame::kTier,
-                      base::EncodeFields(uint32_t{host.id()}) + message);
-}
-
-bool ReplicaDispatch::IsWarm(PartitionHost& host, raft::NodeId successor) {
-  return host.tier().handover().IsWarm(successor);
 }
 
 }  // namespace server

@@ -70,8 +70,6 @@ class ReplicaDispatch final : public Replicas::Owner {
   uint64_t RoomOnReplicas(uint32_t partition, uint64_t bytes) override;
   bool DiskIsShort() const override;
   void SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) override;
-  void SendTierMessage(PartitionHost& host, raft::NodeId to, const std::string& message) override;
-  bool IsWarm(PartitionHost& host, raft::NodeId successor) override;
 
  private:
   void FailReplies(const GateError& error);

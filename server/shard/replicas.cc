@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"
 #include "server/shard/leadership.h"
@@ -103,7 +104,11 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .transport = peers_.TransportFor(id, options.partition.raft.id),
       // The control group writes little, and must never wait for the partitions.
       .limits = id == kControlGroup ? nullptr : &loop_.shared().limits,
-      .readers = &loop_.readers()};
+      .readers = &loop_.readers(),
+      // The payload of PeerFrame::kTier, little-endian:  partition u32 | TierMessage
+      .send_to_tier = [this, id](raft::NodeId to, const std::string& message) {
+        peers_.Send(NodeOf(to), PeerFrame::kTier, base::EncodeFields(uint32_t{id}) + message);
+      }};
   PartitionHost::Options budgeted = options;
   if (id != kControlGroup) budgeted.partition.memory = loop_.state().memory;
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(budgeted, environment));

@@ -69,7 +69,7 @@ void RoleKeeper::TryHandOver() {
   for (const ClusterNode& node : nodes) {
     if (!node.connected || node.suspected || node.unfit != Unfit::kNo) continue;
     if (!TransferLeadership(home_.hosts(), kMasterPartition, node.id)) {
-      const PartitionHost* host = home_.hosts().FindStarted(kMasterPartition);
+      PartitionHost* host = home_.hosts().FindStarted(kMasterPartition);
       if (host != nullptr && host->tier().handover().IsAsked(node.id)) return;  // It warms up.
       continue;
     }

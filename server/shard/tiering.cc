@@ -107,14 +107,14 @@ void Tiering::Measure() {
 }
 
 // During an election nobody knows who will need the values.
-bool Tiering::IsColdFollower(const PartitionHost& host) const {
+bool Tiering::IsColdFollower(PartitionHost& host) const {
   return loop_.settings().tiering == TieringMode::kFollowers && host.partition().started() &&
          !host.state().IsLeader() && host.partition().leader() != raft::kNobody &&
          !host.tier().handover().expects_to_lead();
 }
 
 // What the replica may keep of the values that are on disk, if the node has room.
-uint64_t Tiering::PlacedBytesMax(const PartitionHost& host) const {
+uint64_t Tiering::PlacedBytesMax(PartitionHost& host) const {
   if (loop_.shared().forces_tiering) return 0;
   return IsColdFollower(host) ? host.keyspace().full_bytes() / 128 : UINT64_MAX;
 }

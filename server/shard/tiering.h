@@ -44,8 +44,8 @@ class Tiering {
   std::vector<PartitionHost*> Hosts() const;
   bool Places() const;  // The node has prepared for it; see TierWatch.
   void Measure();
-  bool IsColdFollower(const PartitionHost& host) const;
-  uint64_t PlacedBytesMax(const PartitionHost& host) const;
+  bool IsColdFollower(PartitionHost& host) const;
+  uint64_t PlacedBytesMax(PartitionHost& host) const;
   bool Every(uint64_t interval_ms) const {
     return ticked_ms_ / interval_ms != before_ms_ / interval_ms;
   }

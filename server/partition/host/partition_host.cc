@@ -42,8 +42,7 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
       leader_watch_(status_, partition_.state()),
       replies_(status_, partition_),
       deferred_(status_, partition_, replies_, options),
-      tier_(status_, partition_, snapshots_, environment.readers,
-            [this] { deferred_.OnValuesArrived(); }),
+      tier_(status_, partition_, snapshots_, environment, [this] { deferred_.OnValuesArrived(); }),
       driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_,
               tier_),
       slots_({status_, partition_, replies_, deferred_},
@@ -88,17 +87,8 @@ std::vector<Deferred> PartitionHost::Close() {
   return deferred_.Close();
 }
 
-// Concluding commits entries that the group may still replace. Neither a peer nor a client must
-// learn of that.
-void PartitionHost::ConcludeAlone() {
-  if (std::exchange(is_isolated_, true)) return;
-  partition_.admission().set_replacing(true);  // Commands get LOADING.
-  replies_.FailAll();
-  checkpoints_.Conclude();
-}
-
 void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
-  if (!partition_.started() || is_isolated_) return;  // Raft resends dropped messages.
+  if (!partition_.started() || isolated_mark) return;  // Raft resends dropped messages.
   // Waiting commands need a Flush, because the message may renew the lease.
   const bool is_idle = !deferred_.has_waiting() && !active_mark && partition_.idle();
   if (is_idle && replica().TakeQuietly(partition_.monotonic_ms(), from, message)) return;
@@ -118,7 +108,8 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
   recovery_.Tick(checkpoints_.concluding());
   checkpoints_.Tick();
   leader_watch_.Tick(monotonic_ms, snapshots_.loading() || shortage().active());
-  membership_.Reconfigure(monotonic_ms);
+  membership_.Reconfigure(
+      monotonic_ms, [this](raft::NodeId successor) { return tier_.handover().IsWarm(successor); });
   status_.set_quiet(HasNothingToWaitFor());
   quiet_.last = core().last().index;
   quiet_.until_ms = monotonic_ms + kQuietTickMs;
@@ -180,6 +171,15 @@ void PartitionHost::OnLogSafe(uint64_t sequence) {
 void PartitionHost::OnEffectFailed(const std::string& reply, bool lacks_value) {
   if (lacks_value) return status_.Lose("cannot apply a change: " + reply);
   status_.owner().Report(*this, /*error=*/true, "cannot do what its leader did: " + reply);
+}
+
+// Concluding commits entries that the group may still replace. Neither a peer nor a client must
+// learn of that.
+void ConcludeAlone(PartitionHost& host) {
+  if (std::exchange(host.isolated_mark, true)) return;
+  host.partition().admission().set_replacing(true);  // Commands get LOADING.
+  host.replies().FailAll();
+  host.checkpoints().Conclude();
 }
 
 uint64_t EntriesToApply(const PartitionHost& host) {

@@ -54,15 +54,11 @@ class PartitionHost final : private PartitionOwner {
   // run, so that they can run elsewhere.
   std::vector<Deferred> Close();
 
-  // For a stopping node that keeps its data. The replica leaves its group, and then concludes; see
-  // CheckpointSchedule::Conclude.
-  void ConcludeAlone();
-  bool is_isolated() const { return is_isolated_; }
-
   // The shard maintains these fields.
-  bool active_mark = false;  // Queued for Flush.
-  bool busy_mark = false;    // HostTicks checks it in every tick.
-  bool ready_mark = false;   // The node's startup no longer waits for it.
+  bool active_mark = false;    // Queued for Flush.
+  bool busy_mark = false;      // HostTicks checks it in every tick.
+  bool ready_mark = false;     // The node's startup no longer waits for it.
+  bool isolated_mark = false;  // It ignores its peers; see ConcludeAlone.
   uint64_t load_began_ms = 0;
   IndexingMark indexing;
   bool served_mark = false;             // The shard has announced it as leader.
@@ -87,7 +83,6 @@ class PartitionHost final : private PartitionOwner {
   const DeferredCommands& deferred() const { return deferred_; }
   const SlotKeeper& slots() const { return slots_; }
   ReplicaTier& tier() { return tier_; }
-  const ReplicaTier& tier() const { return tier_; }
   GatedReplies& replies() { return replies_; }
   CheckpointLoader& loader() { return loader_; }
   MemoryShortage& shortage() const { return status_.shortage(); }
@@ -137,7 +132,6 @@ class PartitionHost final : private PartitionOwner {
   raft::Transport& transport_;
   const std::unique_ptr<PartitionLog> log_;  // Null: the replica uses no_log_.
   NoLog no_log_;
-  bool is_isolated_ = false;
   struct {
     raft::Index last = 0;  // The last log index when the host became quiet.
     uint64_t until_ms = 0;
@@ -162,6 +156,10 @@ class PartitionHost final : private PartitionOwner {
 inline raft::NodeId ReplicaIdOf(const PartitionHost& host) {
   return host.partition().options().raft.id;
 }
+
+// For a stopping node that keeps its data. The replica leaves its group, and then concludes; see
+// CheckpointSchedule::Conclude.
+void ConcludeAlone(PartitionHost& host);
 
 // Counts the log entries that have not run yet. Returns UINT64_MAX while loading or indexing.
 uint64_t EntriesToApply(const PartitionHost& host);

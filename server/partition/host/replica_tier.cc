@@ -14,13 +14,16 @@ constexpr size_t kAnticipatedBytesMax = 2 << 20;
 }  // namespace
 
 ReplicaTier::ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots,
-                         ValueReaders* readers, std::function<void()> on_arrived)
+                         const HostEnvironment& environment, std::function<void()> on_arrived)
     : status_(status),
       partition_(partition),
-      repair_(status, partition, snapshots),
-      readers_(readers),
+      send_([send = environment.send_to_tier](raft::NodeId to, const TierMessage& message) {
+        if (send) send(to, base::EncodeFields(message));
+      }),
+      repair_(status, partition, snapshots, send_),
+      readers_(environment.readers),
       on_arrived_(std::move(on_arrived)) {
-  if (readers != nullptr) partition.keyspace().set_value_reader(this);
+  if (readers_ != nullptr) partition.keyspace().set_value_reader(this);
 }
 
 void ReplicaTier::Start(std::shared_ptr<storage::ValueRead> read, storage::Urgency urgency) {

@@ -22,9 +22,9 @@ namespace server {
 
 class ReplicaTier final : private storage::ValueReader {
  public:
-  // `on_arrived` is called when values have arrived. Without `readers`, reading blocks.
-  ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots, ValueReaders* readers,
-              std::function<void()> on_arrived);
+  // `on_arrived` is called when values have arrived.
+  ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots,
+              const HostEnvironment& environment, std::function<void()> on_arrived);
 
   // Fetches the cold values that the entry's effects use. Returns true once they are at hand.
   bool HasValuesFor(const raft::Entry& entry);
@@ -40,7 +40,6 @@ class ReplicaTier final : private storage::ValueReader {
   bool is_rescuing() { return !repair_.rescue().idle(); }     // That needs each tick.
   ValueWarming& warming() { return warming_; }
   WarmHandover& handover() { return handover_; }
-  const WarmHandover& handover() const { return handover_; }
 
   // How long the oldest read of a command has been waiting.
   uint64_t waited_ms() const;
@@ -63,9 +62,10 @@ class ReplicaTier final : private storage::ValueReader {
 
   HostStatus& status_;
   Partition& partition_;
+  const SendTierMessage send_;
   ValueRepair repair_;
   ValueWarming warming_{partition_};
-  WarmHandover handover_{status_, partition_.state()};
+  WarmHandover handover_{status_, partition_.state(), send_};
   ValueReaders* const readers_;
   const std::function<void()> on_arrived_;
   bool is_used_ = false;  // Some value was fetched, and may still be held.

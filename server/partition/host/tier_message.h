@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "base/field_codec.h"
+#include "raft/core/types.h"
 
 namespace server {
 
@@ -26,5 +28,7 @@ struct TierMessage {
     return std::tie(self.kind, self.database, self.key, self.value);
   }
 };
+
+using SendTierMessage = std::function<void(raft::NodeId to, const TierMessage& message)>;
 
 }  // namespace server

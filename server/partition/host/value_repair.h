@@ -17,8 +17,9 @@ namespace server {
 
 class ValueRepair {
  public:
-  ValueRepair(HostStatus& status, Partition& partition, Snapshots& snapshots)
-      : status_(status), partition_(partition), snapshots_(snapshots) {}
+  ValueRepair(HostStatus& status, Partition& partition, Snapshots& snapshots,
+              const SendTierMessage& send)
+      : status_(status), partition_(partition), snapshots_(snapshots), rescue_(partition, send) {}
 
   void OnDamage(const storage::Error& error);  // A read has just met it.
   // The peers have changed the value since, so only a snapshot helps.
@@ -37,7 +38,7 @@ class ValueRepair {
   Partition& partition_;
   PartitionState& state_ = partition_.state();
   Snapshots& snapshots_;
-  ValueRescue rescue_{status_, partition_};
+  ValueRescue rescue_;
   uint64_t rescue_at_ms_ = 0;
   bool needs_snapshot_ = false;
   std::string found_;  // By the last search.

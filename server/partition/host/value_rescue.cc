@@ -98,13 +98,13 @@ bool ValueRescue::Settle(Suspect& suspect) {
 
 // Returns false if there are none.
 bool ValueRescue::AskPeers(const Suspect& suspect) {
-  const std::string request = base::EncodeFields(
-      TierMessage{TierMessage::kValueWanted, static_cast<uint16_t>(suspect.database), suspect.key});
+  const TierMessage request{TierMessage::kValueWanted, static_cast<uint16_t>(suspect.database),
+                            suspect.key};
   const raft::Core& core = partition_.state().core();
   bool has_asked = false;
   for (const raft::NodeId voter : core.configuration().voters) {
     if (voter == core.id()) continue;
-    status_.owner().SendTierMessage(status_.host(), voter, request);
+    send_(voter, request);
     has_asked = true;
   }
   return has_asked;
@@ -137,7 +137,7 @@ bool ValueRescue::Answer(Request& request) {
   }
   message.kind = TierMessage::kValue;
   message.value = item->is_cold() ? *request.ticket->value : BareValueOf(*item);
-  status_.owner().SendTierMessage(status_.host(), request.node, base::EncodeFields(message));
+  send_(request.node, message);
   return true;
 }
 

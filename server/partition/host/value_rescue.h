@@ -12,14 +12,14 @@
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/slot_moves/key_walk.h"
 #include "server/partition/host/tier_message.h"
-#include "server/partition/replica/host_owner.h"
 #include "storage/keyspace/value_tier.h"
 
 namespace server {
 
 class ValueRescue {
  public:
-  ValueRescue(HostStatus& status, Partition& partition) : status_(status), partition_(partition) {}
+  ValueRescue(Partition& partition, const SendTierMessage& send)
+      : partition_(partition), send_(send) {}
 
   void Begin();  // A pass over all keys.
   void Stop();
@@ -52,8 +52,8 @@ class ValueRescue {
   bool AskPeers(const Suspect& suspect);
   bool Answer(Request& request);
 
-  HostStatus& status_;
   Partition& partition_;
+  const SendTierMessage& send_;
   bool running_ = false;
   bool has_failed_ = false;
   KeyWalk walk_;

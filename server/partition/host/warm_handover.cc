@@ -1,6 +1,5 @@
 #include "server/partition/host/warm_handover.h"
 
-#include "server/partition/host/tier_message.h"
 #include "server/partition/replica/replica_id.h"
 
 namespace server {
@@ -26,8 +25,7 @@ bool WarmHandover::IsWarm(raft::NodeId successor) {
   if (attempt_.is_warm || now_ms >= attempt_.began_ms + kWaitMsMax) return true;
   if (attempt_.asked_ms == 0 || now_ms >= attempt_.asked_ms + kAskEveryMs) {
     attempt_.asked_ms = now_ms;
-    status_.owner().SendTierMessage(status_.host(), successor,
-                                    base::EncodeFields(TierMessage{TierMessage::kWarmUp}));
+    send_(successor, {TierMessage::kWarmUp});
   }
   return false;
 }
@@ -50,8 +48,7 @@ void WarmHandover::OnAsked(raft::NodeId node) {
 
 void WarmHandover::ReportWarm() {
   if (waiting_node_ == raft::kNobody) return;
-  status_.owner().SendTierMessage(status_.host(), std::exchange(waiting_node_, raft::kNobody),
-                                  base::EncodeFields(TierMessage{TierMessage::kWarm}));
+  send_(std::exchange(waiting_node_, raft::kNobody), {TierMessage::kWarm});
 }
 
 }  // namespace server

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/partition/execution/partition_state.h"
+#include "server/partition/host/tier_message.h"
 #include "server/partition/replica/host_owner.h"
 
 namespace server {
@@ -14,7 +15,8 @@ class WarmHandover {
  public:
   static constexpr uint64_t kWaitMsMax = 2000;
 
-  WarmHandover(HostStatus& status, PartitionState& state) : status_(status), state_(state) {}
+  WarmHandover(HostStatus& status, PartitionState& state, const SendTierMessage& send)
+      : status_(status), state_(state), send_(send) {}
 
   // The leader's side. Without `waits`, every successor counts as warm.
   void set_waits(bool waits) { waits_ = waits; }
@@ -40,6 +42,7 @@ class WarmHandover {
 
   HostStatus& status_;
   PartitionState& state_;
+  const SendTierMessage& send_;
   bool waits_ = false;
   Attempt attempt_;
   uint64_t expects_until_ms_ = 0;

@@ -180,7 +180,8 @@ uint64_t GroupMembership::settled_revision() const {
   return state_.term() == settled_term_ ? settled_revision_ : 0;
 }
 
-void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
+void GroupMembership::Reconfigure(uint64_t monotonic_ms,
+                                  base::FunctionRef<bool(raft::NodeId)> is_warm) {
   if (inheriting()) {
     partition_.Seal();
     if (!state_.replica().LeadAlone(std::max(heir_term_, state_.term() + 1))) return;
@@ -204,7 +205,7 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms) {
     case Reconfiguration::Step::kNone:
       return;
     case Reconfiguration::Step::kTransfer:
-      if (!status_.owner().IsWarm(status_.host(), next.to)) return;
+      if (!is_warm(next.to)) return;
       status_.Report("hands over before it is removed to=" + std::to_string(next.to));
       // A handover blocks writes, so do not retry a failed one at once.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;

@@ -5,6 +5,7 @@
 #include <map>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "raft/core/core.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/host_options.h"
@@ -61,7 +62,8 @@ class GroupMembership {
   // Returns the last wanted revision whose voters were exactly the committed configuration. Returns
   // 0 unless this replica leads and has found one in its current term.
   uint64_t settled_revision() const;
-  void Reconfigure(uint64_t monotonic_ms);
+  // A handover waits until `is_warm` is true for the successor.
+  void Reconfigure(uint64_t monotonic_ms, base::FunctionRef<bool(raft::NodeId)> is_warm);
   bool idle() const;
 
   // True from a start with HostOptions::recreated until the next checkpoint is on disk.

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <string>
 
 #include "server/partition/execution/partition_state.h"
 #include "server/partition/replica/executor.h"
@@ -22,6 +24,8 @@ struct HostEnvironment {
   raft::Transport& transport;
   NodeLimits* limits = nullptr;     // Null: only the bounds of one partition apply.
   ValueReaders* readers = nullptr;  // Null: reading a cold value blocks.
+  // Sends an encoded TierMessage to the partition's replica on the node of `to`. Null: no peers.
+  std::function<void(raft::NodeId to, const std::string& message)> send_to_tier = nullptr;
 };
 
 struct HostOptions {

@@ -78,11 +78,6 @@ class HostOwner : public CommandServices {
   // Sends a report to this partition's verifier on another node. It may be lost.
   virtual void SendDigest(PartitionHost& /*host*/, raft::NodeId /*to*/,
                           const std::string& /*report*/) {}
-  // Sends an encoded TierMessage to this partition's replica on the node of `to`.
-  virtual void SendTierMessage(PartitionHost& /*host*/, raft::NodeId /*to*/,
-                               const std::string& /*message*/) {}
-  // See WarmHandover::IsWarm.
-  virtual bool IsWarm(PartitionHost& /*host*/, raft::NodeId /*successor*/) { return true; }
 };
 
 // Tracks whether a PartitionHost is quiet or lost, and lets its components report to the owner.

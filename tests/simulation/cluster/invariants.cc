@@ -28,7 +28,7 @@ std::string PositionText(raft::Term term, raft::Index index) {
 }  // namespace
 
 std::string Invariants::AfterFlush(NodeMachine& node, WatchedReplica& replica) {
-  if (replica.host->is_isolated()) return "";  // Its commits count only in a restarted group.
+  if (replica.host->isolated_mark) return "";  // Its commits count only in a restarted group.
   const raft::Core& core = replica.host->core();
   const bool leads_anew = core.role() == raft::Role::kLeader && replica.led_term != core.term();
   if (!leads_anew && core.commit() == replica.checked_commit &&
@@ -176,7 +176,7 @@ std::string Invariants::CheckState(NodeMachine& node, const WatchedReplica& repl
   if (executed > partition.state().core().commit()) return "";  // A leader may be ahead.
   if (!replica.host->core().log().TermAt(executed)) return "";
   Group& group = groups_[replica.group];
-  if (replica.host->lost() || replica.host->is_isolated()) return "";
+  if (replica.host->lost() || replica.host->isolated_mark) return "";
   const std::optional<storage::KeyspaceDigest> peeked =
       PeekDigest(node.disk(), partition.keyspace());
   if (!peeked) return node.disk_damaged ? "" : "a sound disk has lost a cold value";
