@@ -22,15 +22,15 @@ int64_t WantedEffort(const Settings& settings, const DefragSchedule::Sample& sam
     return std::max(most, kUrgentEffort);
   if (is_pressed && sample.pressure == MemoryPressure::kHigh) return most;
   // The values that followers drop leave holes, and only those that are closed save memory.
-  if (settings.tiering == TieringMode::kFollowers && percent >= kPercentUnderPressure &&
-      sample.holes >= kHolesOfFollowersMin)
-    return std::clamp(percent, least, most);
+  const bool has_dropped = settings.tiering == TieringMode::kFollowers &&
+                           percent >= kPercentUnderPressure && sample.holes >= kHolesOfFollowersMin;
   const int64_t lower = settings.active_defrag_threshold_lower;
   const int64_t range = std::max<int64_t>(settings.active_defrag_threshold_upper - lower, 1);
   const bool is_due = settings.activedefrag && percent >= lower &&
                       sample.holes >= static_cast<uint64_t>(settings.active_defrag_ignore_bytes);
-  if (!is_due && !is_pressed) return 0;
-  return std::clamp(least + (most - least) * (percent - lower) / range, least, most);
+  if (!is_due && !is_pressed && !has_dropped) return 0;
+  const int64_t effort = least + (most - least) * (percent - lower) / range;
+  return std::clamp(has_dropped ? std::max(effort, percent) : effort, least, most);
 }
 
 }  // namespace
@@ -51,8 +51,9 @@ void DefragSchedule::Update(const Settings& settings, const Sample& sample) {
     return;
   }
   holes_left_ = std::min(holes_left_, sample.holes);
+  const bool repeats = settings.activedefrag || sample.pressure != MemoryPressure::kNone;
   const bool may_help =
-      holes_left_ == 0 || sample.now_ms - ended_ms_ >= kFutileWaitMs ||
+      holes_left_ == 0 || (repeats && sample.now_ms - ended_ms_ >= kFutileWaitMs) ||
       sample.holes >= holes_left_ + std::max(kNewHolesMin, sample.allocated / 200);
   if (wanted == 0 || !may_help) return;
   ++pass_;

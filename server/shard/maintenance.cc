@@ -35,11 +35,14 @@ std::string SlotsOf(const DigestMarker& marker, const std::vector<uint32_t>& ran
 }
 
 // Redis's rule leaves a tenth of the keys expired. With values on disk those cost much and are
-// cheap to find, so a hundred cycles visit all keys, as long as that takes under 1 % of a core.
+// cheap to find, so a hundred cycles visit all keys, up to a bound.
 size_t SamplesMin(const storage::Keyspace& keyspace, size_t partitions) {
   constexpr size_t kSamplesPerCycleMax = 256;
   if (keyspace.tally().record_bytes == 0) return 1;
-  return std::min(keyspace.size() / 100 / kExpireSampleKeys, kSamplesPerCycleMax / partitions);
+  size_t keys = 0;
+  for (const int index : keyspace.databases_in_use())
+    keys += keyspace.database(index).expiring_size();
+  return std::min(keys / 100 / kExpireSampleKeys, kSamplesPerCycleMax / partitions);
 }
 
 }  // namespace

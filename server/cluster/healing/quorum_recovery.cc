@@ -192,7 +192,9 @@ std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
   const Group with_warm(registry, facts, partition, /*counts_warm=*/true);
   if (with_warm.IsWarm()) return with_warm.Find();
   const auto source = Group(registry, facts, partition, /*counts_warm=*/false).Find();
-  return source && source->last.index != 0 ? with_warm.Find() : source;
+  if (!source || source->last.index == 0) return source;
+  const auto newest = with_warm.Find();  // It may have passed over a past replica.
+  return newest && newest->last < source->last ? source : newest;
 }
 
 }  // namespace server

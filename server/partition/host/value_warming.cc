@@ -57,7 +57,7 @@ bool ValueWarming::Step(bool unplaces) {
   walk_ = {};
   const bool has_loaded = std::exchange(has_loaded_, false);
   if (!loads_hottest()) {
-    if (!has_loaded)
+    if (!has_loaded && tier.has_failed())
       futile_ = {partition_.state().monotonic_ms() + kFutileMs, keyspace.tally().cold_keys,
                  unplaces};
     return false;

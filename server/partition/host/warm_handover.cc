@@ -30,9 +30,11 @@ bool WarmHandover::IsWarm(raft::NodeId successor) {
   return false;
 }
 
+// It stays the preferred successor a little longer, until the caller has begun the transfer.
 bool WarmHandover::IsAsked(raft::NodeId replica) const {
+  constexpr uint64_t kPreferredMs = kWaitMsMax + 500;
   return attempt_.term == state_.term() && attempt_.node == NodeOf(replica) &&
-         state_.monotonic_ms() < attempt_.began_ms + kWaitMsMax;
+         state_.monotonic_ms() < attempt_.began_ms + kPreferredMs;
 }
 
 void WarmHandover::OnWarm(raft::NodeId node) {

@@ -7,6 +7,8 @@
 #include <csignal>
 #include <system_error>
 
+#include "server/platform/logging/logging.h"
+
 namespace server {
 namespace {
 
@@ -46,8 +48,9 @@ void Worker::Submit(std::function<void()> work) {
     queue_.push_back(std::move(work));
     try {
       if (queue_.size() > waiting_threads_ && threads_.size() < threads_max_) StartThread(false);
-    } catch (const std::system_error&) {
+    } catch (const std::system_error& error) {
       // A container may limit its threads. The work waits for a running one, or the next attempt.
+      logging::Debug("a thread for {} cannot start: {}", name_, error.what());
     }
   }
   ready_.notify_one();
