@@ -86,6 +86,9 @@ class Followers(Cluster):
         self.connect(leader).call_all([("SET", "filler", bytes(MB))] * 70 + [("DEL", "filler")])
         self.force(leader)  # So the snapshot and the split must read from its disk.
         self.wait_cold(fleet.servers, 0.95 * len(KEYS))
+        self.assert_replicas_equal(fleet)  # No follower holds the log back, so the next checkpoint releases it.
+        self.write(leader, [0])
+        self.force(leader)
 
         new = fleet.make(3).start().wait_ready()
         self.wait_at_rest(fleet)
