@@ -20,6 +20,14 @@ void DropPageCache(const std::string& folder) {
   }
 }
 
+// Only a checkpoint returns the space of evicted values, and it writes before it removes. If other
+// files leave no room for that, a lower limit would cost keys on all replicas and free nothing.
+uint64_t AutomaticDiskMax(const storage::DiskSpace& space, uint64_t file_bytes, uint64_t previous) {
+  constexpr uint64_t kFreeBytesMin = 1 << 20;
+  if (space.available_bytes >= kFreeBytesMin) return (file_bytes + space.available_bytes) / 4 * 3;
+  return previous != 0 ? previous : std::max(space.capacity_bytes / 4 * 3, kFreeBytesMin);
+}
+
 }  // namespace
 
 bool WriteAllowance::Update(const Sample& sample) {
@@ -66,9 +74,10 @@ void TierWatch::Update(uint64_t now_ms) {
   saves_.MarkDisposable();  // Nobody has asked to save the checkpoints that tiering takes.
   const storage::Result<storage::DiskSpace> space = storage::SystemDisk().Space(settings_.dir);
   if (!space) return logging::Debug("{}", space.error().what);
-  const uint64_t room = (store_.disk()->file_bytes + space->available_bytes) / 4 * 3;
   const auto wanted = static_cast<uint64_t>(settings_.tiering_max_disk);
-  memory.tier_disk_max = wanted != 0 ? wanted : std::max<uint64_t>(room, 1);
+  memory.tier_disk_max =
+      wanted != 0 ? wanted
+                  : AutomaticDiskMax(*space, store_.disk()->file_bytes, memory.tier_disk_max);
   const bool is_cache =
       !settings_.appendonly && settings_.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
   const bool is_allowed =

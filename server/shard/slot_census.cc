@@ -26,6 +26,13 @@ std::vector<HeavySlot> HeaviestSlots(const std::vector<uint64_t>& item_bytes,
   return heavy;
 }
 
+// The rate changes with the settings of tiering, so a result must not keep it.
+uint64_t ChargeFor(uint64_t full_bytes, const storage::Keyspace& keyspace) {
+  const double rate = static_cast<double>(keyspace.charged_bytes()) /
+                      static_cast<double>(std::max<size_t>(keyspace.full_bytes(), 1));
+  return static_cast<uint64_t>(rate * static_cast<double>(full_bytes));
+}
+
 }  // namespace
 
 SlotCensus::SlotCensus(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts_(hosts) {
@@ -54,7 +61,8 @@ void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
     const Result& result = results_[id] = std::move(known[id]);
     measure.lacks_census = !slots.Without(result.slots).empty();
     for (const HeavySlot& heavy : result.heavy) {
-      if (slots.Contains(heavy.slot)) measure.heavy.push_back(heavy);
+      if (!slots.Contains(heavy.slot)) continue;
+      measure.heavy.push_back({heavy.slot, ChargeFor(heavy.bytes, hosts_.Find(id)->keyspace())});
     }
     const bool is_due = measure.lacks_census || loop_.monotonic_ms() >= result.repeat_ms;
     if (is_due && !(walk_ && walk_->partition == id))
@@ -80,17 +88,11 @@ void SlotCensus::Advance() {
     walk_->bytes[discovery::SlotOf(item.key())] += item.full_bytes();
   });
   if (!walk_->keys.done()) return;
-  const uint64_t charged = host->keyspace().charged_bytes();
-  if (const uint64_t full = host->keyspace().full_bytes(); full != charged) {
-    const double rate = static_cast<double>(charged) / static_cast<double>(full);
-    for (uint64_t& bytes : walk_->bytes)
-      bytes = static_cast<uint64_t>(rate * static_cast<double>(bytes));
-  }
   results_[walk_->partition] = {
       .slots = std::move(walk_->slots),
       .repeat_ms =
           now_ms + kPauseMsMin + kPausePerWalk * results_.size() * (now_ms - walk_->began_ms),
-      .heavy = HeaviestSlots(walk_->bytes, charged)};
+      .heavy = HeaviestSlots(walk_->bytes, host->keyspace().full_bytes())};
   walk_.reset();
 }
 

@@ -1,0 +1,60 @@
+// What a value counts for depends on `tiering` and on the disk. Neither may cost keys that fit.
+#include "tests/simulation/scenarios/fleet.h"
+
+namespace sim {
+namespace {
+
+constexpr int kTaggedKeys = 60;  // Each takes a hundredth of the memory.
+
+Plan EvictingPlan(const std::string& tiering) {
+  return {.partitions = 3,
+          .settings = {{"tiering", tiering},
+                       {"maxmemory", "400000"},
+                       {"maxmemory-policy", "allkeys-lru"},
+                       {"cluster-features", "all"}}};
+}
+
+// Returns the command that counts them.
+Words WriteTaggedKeys(Fleet& fleet, const std::string& tag) {
+  Client client(fleet.cluster);
+  Words exists = {"EXISTS"};
+  for (int number = 0; number < kTaggedKeys; ++number) {
+    exists.push_back("{" + tag + "}" + std::to_string(number));
+    client.Insist({"SET", exists.back(), std::string(4000, '.')});
+  }
+  fleet.Run(3 * kSecond);  // The nodes announce their sizes.
+  return exists;
+}
+
+TEST_CASE("tier limits: a disk that other files have filled costs no key") {
+  for (const std::string tiering : {"yes", "followers"}) {
+    CAPTURE(tiering);
+    Fleet fleet(EvictingPlan(tiering));
+    fleet.Form();
+    const Words exists = WriteTaggedKeys(fleet, "tag");
+    auto& faults = fleet.node(fleet.Leader(fleet.cluster.PartitionOf("tag"))).disk().faults();
+    faults.no_space_to_create = true;
+    fleet.Run(5 * kSecond);
+    CHECK(Client(fleet.cluster).Insist(exists).text == std::to_string(kTaggedKeys));
+    faults.no_space_to_create = false;
+  }
+}
+
+TEST_CASE("tier limits: a split leaves a slot that no longer fits twice without tiering") {
+  std::string tag = "0";
+  // These move after the controller has heard of the change, and before the next census.
+  const auto moves_late = [](uint16_t slot) { return slot >= 13'400 && slot < 13'800; };
+  for (int number = 1; !moves_late(discovery::SlotOf(tag)); ++number) tag = std::to_string(number);
+  Fleet fleet(EvictingPlan("yes"));
+  fleet.Form();
+  const Words exists = WriteTaggedKeys(fleet, tag);
+  REQUIRE(fleet.Ask(1, {"CLUSTER", "PARTITIONS", "16"}) == "OK");
+  REQUIRE(fleet.Until([&] { return fleet.Logged(fleet.Leader(), "move from partition"); }));
+  REQUIRE(fleet.Ask(1, {"CONFIG", "SET", "tiering", "no"}) == "OK");
+  fleet.AwaitWhole();
+  CHECK(fleet.cluster.PartitionOf(tag) == 2);
+  CHECK(Client(fleet.cluster).Insist(exists).text == std::to_string(kTaggedKeys));
+}
+
+}  // namespace
+}  // namespace sim
