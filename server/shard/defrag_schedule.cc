@@ -7,6 +7,7 @@ namespace {
 
 constexpr int64_t kUrgentEffort = 75;
 constexpr int64_t kPercentUnderPressure = 3;
+constexpr int64_t kPercentOfFollowers = 2;
 constexpr uint64_t kHolesOfFollowersMin = 16 << 20;
 // After a pass that has not helped, the next waits for this many new holes, or for this long.
 constexpr uint64_t kNewHolesMin = 1 << 20;
@@ -23,7 +24,7 @@ int64_t WantedEffort(const Settings& settings, const DefragSchedule::Sample& sam
   if (is_pressed && sample.pressure == MemoryPressure::kHigh) return most;
   // The values that followers drop leave holes, and only those that are closed save memory.
   const bool has_dropped = settings.tiering == TieringMode::kFollowers &&
-                           percent >= kPercentUnderPressure && sample.holes >= kHolesOfFollowersMin;
+                           percent >= kPercentOfFollowers && sample.holes >= kHolesOfFollowersMin;
   const int64_t lower = settings.active_defrag_threshold_lower;
   const int64_t range = std::max<int64_t>(settings.active_defrag_threshold_upper - lower, 1);
   const bool is_due = settings.activedefrag && percent >= lower &&
@@ -40,7 +41,9 @@ void DefragSchedule::Update(const Settings& settings, const Sample& sample) {
   if (effort_ != 0 && sample.pass_ended) {
     effort_ = 0;
     ended_ms_ = sample.now_ms;
-    holes_left_ = sample.holes > holes_before_ - holes_before_ / 8 ? sample.holes : 0;
+    // Holes that have appeared meanwhile count as new, because the pass may have missed them.
+    const bool has_helped = sample.holes <= holes_before_ - holes_before_ / 8;
+    holes_left_ = has_helped ? 0 : holes_before_;
   }
   if (effort_ != 0) {
     // As in Redis, a pass does not slow down as it succeeds. Only the urgency ends.

@@ -170,8 +170,9 @@ TEST_CASE("defrag schedule: a pass that has not helped is repeated only for new 
   CHECK(update(39, true) == 0);
   CHECK(update(39, false) == 0);
   CHECK(update(45, false) == 3);
+  CHECK(update(70, true) == 4);  // These holes have appeared behind the pass.
   settings.activedefrag = false;
-  CHECK(update(45, false) == 0);
+  CHECK(update(70, false) == 0);
 }
 
 }  // namespace
