@@ -116,7 +116,7 @@ bool Tiering::IsColdFollower(PartitionHost& host) const {
 // What the replica may keep of the values that are on disk, if the node has room.
 uint64_t Tiering::PlacedBytesMax(PartitionHost& host) const {
   if (loop_.shared().forces_tiering) return 0;
-  return IsColdFollower(host) ? host.keyspace().full_bytes() / 128 : UINT64_MAX;
+  return IsColdFollower(host) ? host.keyspace().full_bytes() / 512 : UINT64_MAX;
 }
 
 bool Tiering::WantsCheckpoint(PartitionHost& host) const {
@@ -129,8 +129,11 @@ bool Tiering::WantsCheckpoint(PartitionHost& host) const {
   const bool is_due = unplaced != 0 && unplaced >= own_.unplaced / hosts_.all().size();
   if (!keyspace.rates().may_write) return is_due && is_behind_;  // Eviction has not made room.
   if (IsColdFollower(host)) {
-    const uint64_t batch_bytes = std::max<uint64_t>(PlacedBytesMax(host), 1 << 20);
-    if (unplaced > (Every(kRestMs) ? kCheckpointBytesMin : batch_bytes)) return true;
+    // After a few checkpoints, compaction rewrites the rows of all keys. So batches grow with them.
+    const uint64_t all = keyspace.full_bytes();
+    const uint64_t batch_bytes = Every(kRestMs) ? std::max(all / 256, kCheckpointBytesMin)
+                                                : std::max<uint64_t>(all / 32, 1 << 20);
+    if (unplaced > batch_bytes) return true;
   }
   return is_due && is_tight_;
 }

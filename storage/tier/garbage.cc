@@ -8,8 +8,8 @@ namespace {
 constexpr uint64_t kGarbageBytesMin = 256 << 10;
 // Shares of the data. A checkpoint writes before it removes, so the files peak about a fifth of the
 // data higher. Less garbage would mean more than three writes of each value under even overwrites.
-constexpr uint64_t kGarbagePercentMax = 29;
-constexpr uint64_t kGarbagePercentLeft = 26;
+constexpr uint64_t kGarbagePercentMax = 26;
+constexpr uint64_t kGarbagePercentLeft = 23;
 constexpr size_t kSmallFilesMax = 48;
 
 struct FileSums {

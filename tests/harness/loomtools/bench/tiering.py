@@ -27,6 +27,7 @@ from .tiered_systems import IN_FLIGHT, MB, System
 ROWS = ("copies", "load", "hot", "cold", "zipf", "wear", "failover", "restart")
 SMALL_BYTES, LARGE_BYTES = 1000, 4000  # Of a value.
 RUN_SECONDS, FAILOVER_SECONDS, WEAR_SECONDS, RESTART_SECONDS_MAX = 10, 30, 1800, 900
+REST_SECONDS = 60  # After a load, leaders are balanced and followers defragment.
 PIPELINES = (1, 16)
 ZIPF = 0.99
 SAMPLED_KEYS = 20_000
@@ -165,7 +166,7 @@ def _fill_redis_cluster(fleet: Deployment, data: Data) -> None:
 
 
 def _copies(scenario: Scenario, system: System, fleet: Deployment, data: Data) -> None:
-    time.sleep(scenario.seconds())  # Allocators return freed pages after a delay.
+    time.sleep(REST_SECONDS * scenario.options.scale)
     goal = ("<=", 1.4) if system.is_tiered else None
     scenario.add("copies", f"{data.size // MB} MB", system, {
         "copies of a value": "3" if system.tiering else "2",
