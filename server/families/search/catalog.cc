@@ -5,6 +5,7 @@
 #include "base/field_codec.h"
 #include "server/api/services.h"
 #include "server/commands/session/session_call.h"
+#include "server/families/search/indexes/key_filter.h"
 
 namespace server::search {
 
@@ -42,6 +43,8 @@ queries::Result<SchemaPtr> SchemaOf(std::string_view bytes) {
   queries::Result<queries::Schema> schema =
       queries::ParseSchema(std::vector<std::string_view>(words->begin(), words->end()));
   if (!schema) return tl::unexpected(schema.error());
+  if (const auto filter = indexes::KeyFilter::Compile(*schema); !filter)
+    return tl::unexpected(filter.error());
   return std::make_shared<const queries::Schema>(std::move(*schema));
 }
 

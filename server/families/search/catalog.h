@@ -1,6 +1,7 @@
 // Indexes and their aliases among the cluster's definitions:
 //   search/index/<name>   the arguments of FT.CREATE after the name, in the form of field_codec.h
 //   search/alias/<name>   the name of an index
+// The arguments of an index with synonyms have further words: see synonyms.h.
 #pragma once
 
 #include <cstdint>

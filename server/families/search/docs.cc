@@ -16,6 +16,7 @@ constexpr commands::CommandDoc kDocs[] = {
      .arguments = "index SCHEMA ADD field..."},
     {.name = "ft.create", .complexity = "O(keys), in the background",
      .arguments = "index [ON=type(HASH|JSON)] [PREFIX=prefixes(count:integer prefix...)] "
+                  "[FILTER=filter] "
                   "[LANGUAGE=language] [SCORE=score:double] [TEMPORARY=seconds:integer] "
                   "[STOPWORDS=stopwords(count:integer [word...])] SCHEMA field..."},
     {.name = "ft.cursor", .complexity = "O(work of the subcommand)"},
@@ -23,17 +24,26 @@ constexpr commands::CommandDoc kDocs[] = {
     {.name = "ft.cursor|read", .complexity = "O(count)",
      .arguments = "index cursor:integer [COUNT=count:integer]"},
     {.name = "ft.deletion-step", .is_system = true},
+    {.name = "ft.drop", .complexity = "O(keys of the index), and O(1) with KEEPDOCS",
+     .arguments = "index [KEEPDOCS]"},
     {.name = "ft.dropindex", .complexity = "O(1), and O(keys of the index) with DD",
      .arguments = "index [DD]"},
     {.name = "ft.info", .complexity = "O(partitions)", .arguments = "index"},
     {.name = "ft.search", .complexity = "O(keys of the index)",
-     .arguments = "index query [NOCONTENT] [VERBATIM] [WITHSCORES] "
+     .arguments = "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHSORTKEYS] "
+                  "[FILTER=filter(field min max)] "
+                  "[GEOFILTER=geofilter(field lon:double lat:double radius:double unit)] "
+                  "[SUMMARIZE] [HIGHLIGHT] [SLOP=slop:integer] [INORDER] [SCORER=scorer] "
                   "[INKEYS=keys(count:integer name...)] [INFIELDS=fields(count:integer field...)] "
                   "[RETURN=returned(count:integer identifier...)] "
                   "[SORTBY=sort(field [order(ASC|DESC)])] "
                   "[LIMIT=limit(offset:integer count:integer)] [TIMEOUT=milliseconds:integer] "
                   "[PARAMS=params(count:integer pair(name value)...)] [DIALECT=dialect:integer]"},
     {.name = "ft.step", .is_system = true},
+    {.name = "ft.syndump", .complexity = "O(synonyms)", .arguments = "index"},
+    {.name = "ft.synupdate", .complexity = "O(keys), in the background",
+     .arguments = "index group word..."},
+    {.name = "ft.tagvals", .complexity = "O(keys of the index)", .arguments = "index field"},
 };
 // clang-format on
 

@@ -8,6 +8,10 @@ namespace server::search {
 void Create(SessionCall& call);
 void Alter(SessionCall& call);
 void DropIndex(SessionCall& call);
+void Drop(SessionCall& call);
+void UpdateSynonyms(SessionCall& call);
+void DumpSynonyms(SessionCall& call);
+void TagValues(SessionCall& call);
 void List(SessionCall& call);
 void Info(SessionCall& call);
 void AliasAdd(SessionCall& call);
@@ -46,6 +50,14 @@ inline constexpr Command kCommands[] = {
      "search", "8.0.0", "Adds fields to an index"},
     {"ft.dropindex", -2, kDefines | kAllKeys | kDangerous, {}, nullptr, DropIndex,
      "search", "8.0.0", "Deletes an index, and with DD its keys"},
+    {"ft.drop", -2, kDefines | kAllKeys | kDangerous, {}, nullptr, Drop,
+     "search", "8.0.0", "Deletes an index, and without KEEPDOCS its keys"},
+    {"ft.synupdate", -4, kDefines, {}, nullptr, UpdateSynonyms,
+     "search", "8.0.0", "Adds words to a group of synonyms"},
+    {"ft.syndump", 2, kFamilyRead | kNoScript, {}, nullptr, DumpSynonyms,
+     "search", "8.0.0", "Lists the synonyms of an index, each with its groups"},
+    {"ft.tagvals", 3, kQueries | Verb::kQuery, {}, nullptr, TagValues,
+     "search", "8.0.0", "Lists the distinct tags of a field"},
     {"ft._list", -1, kFamilyRead | kNoScript, {}, nullptr, List,
      "search", "8.0.0", "Lists the indexes, or the commands that define them"},
     {"ft.info", 2, kQueries, {}, nullptr, Info,

@@ -9,6 +9,7 @@
 #include "server/commands/session/session_call.h"
 #include "server/families/search/family.h"
 #include "server/families/search/queries/description.h"
+#include "server/families/search/synonyms.h"
 #include "server/families/search/whole_index.h"
 #include "server/partition/execution/errors.h"
 #include "server/platform/acl/user.h"
@@ -21,6 +22,8 @@ constexpr size_t kDefinitionBytesMax = 256 << 10;
 constexpr size_t kNamesMax = 1000;  // Of indexes and aliases together.
 constexpr std::string_view kIndexExists = "Index already exists";
 constexpr std::string_view kNameTooLong = "ERR The name of an index is limited to 1024 bytes";
+constexpr std::string_view kDefinitionTooLong =
+    "ERR The definition of an index is limited to 256 KiB";
 constexpr std::string_view kForeignIndex =
     "NOPERM The prefixes of the index cover keys for which this user lacks permissions";
 
@@ -68,8 +71,7 @@ DefinitionChanges PutNew(const DefinitionSet& present, std::string entry, std::s
 
 queries::Result<std::string> EncodeSchema(const std::vector<std::string>& words) {
   std::string bytes = base::EncodeFields(words);
-  if (bytes.size() > kDefinitionBytesMax)
-    return tl::unexpected<std::string>("ERR The definition of an index is limited to 256 KiB");
+  if (bytes.size() > kDefinitionBytesMax) return tl::unexpected(std::string(kDefinitionTooLong));
   const queries::Result<SchemaPtr> schema = SchemaOf(bytes);
   if (!schema) return tl::unexpected(schema.error());
   // Each replica builds its index from the keys, also after a restart.
@@ -129,6 +131,44 @@ void SetAlias(SessionCall& call, bool replaces) {
   ChangeCatalog(call.node, edit, call.session.Defer());
 }
 
+void DropNamed(SessionCall& call, bool with_keys) {
+  if (with_keys && call.node.state.settings->replicaof)
+    return call.reply.Error(kReadOnlyReplicaError);
+  const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
+  if (!index) return call.reply.Error(kUnknownIndex);
+  if (!IndexRights(call).Allow(index->bytes, acl::kWrites)) return call.reply.Error(kForeignIndex);
+  const AliasUse alias = AliasUseOf(call, *index);
+  if (!with_keys) return DropDefinition(call.node, *index, alias, call.session.Defer());
+  DropWithKeys(call.node, *index, alias, {.forwards = true, .rights = call.session.login.rights},
+               call.session.Defer(), call.command.name);
+}
+
+// Takes the words of FT.SYNUPDATE.
+DefinitionChanges AddSynonyms(const DefinitionSet& present, std::span<const std::string> command) {
+  const std::optional<IndexDefinition> index = FindIndex(present, command[1]);
+  if (!index) return tl::unexpected(std::string(kUnknownIndex));
+  if (base::EqualsIgnoreCase(command[3], "skipinitialscan"))
+    return tl::unexpected<std::string>("ERR SKIPINITIALSCAN is not supported");
+  queries::Result<std::string> bytes = WithSynonyms(index->bytes, command[2], command.subspan(3));
+  if (!bytes) return tl::unexpected(bytes.error());
+  if (bytes->size() > kDefinitionBytesMax) return tl::unexpected(std::string(kDefinitionTooLong));
+  return *bytes == index->bytes ? DefinitionChanges()
+                                : Put(IndexEntry(index->name), std::move(*bytes));
+}
+
+void ExportIndex(const std::string& name, std::string_view definition, DefiningCommands& commands) {
+  const auto words = base::DecodeFields<std::vector<std::string_view>>(definition);
+  queries::Words rest = words ? queries::Words(*words) : queries::Words();
+  const std::vector<SynonymGroup> groups = TakeSynonyms(rest);
+  const auto add = [&commands](std::vector<std::string> head, queries::Words tail) {
+    for (const std::string_view word : tail) head.emplace_back(word);
+    commands.push_back(std::move(head));
+  };
+  add({"FT.CREATE", name}, rest);
+  for (const SynonymGroup& group : groups)
+    add({"FT.SYNUPDATE", name, std::string(group.name)}, group.words);
+}
+
 void WriteCommands(const DefiningCommands& commands, resp::Writer& reply) {
   reply.Array(commands.size());
   for (const std::vector<std::string>& command : commands) {
@@ -139,6 +179,7 @@ void WriteCommands(const DefiningCommands& commands, resp::Writer& reply) {
 
 // Removes what has the command's name from `all`, and returns what takes its place.
 DefinitionChanges Replace(std::span<const std::string> command, DefinitionSet& all) {
+  if (command.size() >= 4 && command[0] == "FT.SYNUPDATE") return AddSynonyms(all, command);
   const bool is_index = command.size() >= 3 && command[0] == "FT.CREATE";
   const bool is_alias = command.size() == 3 && command[0] == "FT.ALIASADD";
   if (!is_index && !is_alias)
@@ -166,10 +207,7 @@ DefiningCommands ExportCatalog(const DefinitionSet& all, bool for_replica) {
       left_out.insert(entry);
       continue;
     }
-    std::vector<std::string> command = {"FT.CREATE", entry.substr(kIndexPrefix.size())};
-    if (const auto words = base::DecodeFields<std::vector<std::string>>(all.Find(entry)->bytes))
-      command.insert(command.end(), words->begin(), words->end());
-    commands.push_back(std::move(command));
+    ExportIndex(entry.substr(kIndexPrefix.size()), all.Find(entry)->bytes, commands);
   }
   for (const std::string& entry : all.NamesWith(kAliasPrefix)) {
     const std::string& index = all.Find(entry)->bytes;
@@ -193,6 +231,8 @@ void Create(SessionCall& call) {
   if (FindIndex(call, call.args[1])) return call.reply.Error(kIndexExists);
   queries::Result<std::string> bytes = EncodeSchema({call.args.begin() + 2, call.args.end()});
   if (!bytes) return call.reply.Error(bytes.error());
+  if (!SchemaOf(*bytes).value()->synonyms.empty())
+    return call.reply.Error("ERR Unknown argument `SYNONYMS`: use FT.SYNUPDATE");
   if (IsTemporary(*bytes) && !RefusalOfTemporary(call).empty())
     return call.reply.Error(RefusalOfTemporary(call));
   if (!IndexRights(call).Allow(*bytes, acl::kReads)) return call.reply.Error(kForeignIndex);
@@ -235,15 +275,51 @@ void DropIndex(SessionCall& call) {
   // redis-py sends an empty word instead of DD.
   const bool is_plain = call.args.size() == 2 || (call.args.size() == 3 && call.args[2].empty());
   if (!with_keys && !is_plain) return call.reply.Error(commands::kSyntaxError);
-  if (with_keys && call.node.state.settings->replicaof)
-    return call.reply.Error(kReadOnlyReplicaError);
+  DropNamed(call, with_keys);
+}
+
+void Drop(SessionCall& call) {
+  const std::string_view option = call.args.size() == 3 ? call.args[2] : "";
+  if (call.args.size() > 3 || !(option.empty() || base::EqualsIgnoreCase(option, "keepdocs")))
+    return call.reply.Error(commands::kSyntaxError);
+  DropNamed(call, /*with_keys=*/option.empty());
+}
+
+void UpdateSynonyms(SessionCall& call) {
+  const std::optional<IndexDefinition> known = FindIndex(call, call.args[1]);
+  if (!known) return call.reply.Error(kUnknownIndex);
+  size_t size = 0;
+  for (const std::string_view word : call.args) size += word.size() + 1;
+  if (size > kDefinitionBytesMax) return call.reply.Error(kDefinitionTooLong);
+  const auto edit = [command = std::vector<std::string>(call.args.begin(), call.args.end()),
+                     rights =
+                         IndexRights(call)](const DefinitionSet& present) -> DefinitionChanges {
+    if (!rights.Allow(present, command[1], acl::kWrites))
+      return tl::unexpected(std::string(kForeignIndex));
+    return AddSynonyms(present, command);
+  };
+  // A leader that runs 0.2.0 could no longer read the index, so the first synonyms ask all leaders.
+  const Answer answer = call.session.Defer();
+  const queries::Result<SchemaPtr> schema = SchemaOf(known->bytes);
+  if (!schema || !(*schema)->synonyms.empty()) return ChangeCatalog(call.node, edit, answer);
+  Gathering probe = DescriptionOf(*known, /*finish=*/nullptr);
+  probe.request.selection.query.RequireUpgrade();
+  probe.answer = answer;
+  probe.sequel = [&node = call.node, edit, answer] { ChangeCatalog(node, edit, answer); };
+  Gather(call.node, std::move(probe));
+}
+
+void DumpSynonyms(SessionCall& call) {
   const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
   if (!index) return call.reply.Error(kUnknownIndex);
-  if (!IndexRights(call).Allow(index->bytes, acl::kWrites)) return call.reply.Error(kForeignIndex);
-  const AliasUse alias = AliasUseOf(call, *index);
-  if (!with_keys) return DropDefinition(call.node, *index, alias, call.session.Defer());
-  DropWithKeys(call.node, *index, alias, {.forwards = true, .rights = call.session.login.rights},
-               call.session.Defer());
+  const queries::Result<SchemaPtr> schema = SchemaOf(index->bytes);
+  if (!schema) return call.reply.Error(schema.error());
+  call.reply.Map((*schema)->synonym_groups.size());
+  for (const auto& [word, groups] : (*schema)->synonym_groups) {
+    call.reply.Bulk(word);
+    call.reply.Array(groups.size());
+    for (const std::string& group : groups) call.reply.Bulk(group);
+  }
 }
 
 void List(SessionCall& call) {

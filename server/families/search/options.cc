@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "resp/double_text.h"
 #include "server/call/numbers.h"
 #include "server/families/search/queries/limits.h"
 
@@ -13,6 +14,12 @@ namespace {
 
 constexpr uint64_t kListedMax = 4096;  // Of RETURN, INFIELDS and PARAMS.
 constexpr uint64_t kDialectMax = 4;
+
+constexpr std::pair<std::string_view, queries::Scoring> kScorers[] = {
+    {"BM25STD", queries::Scoring::kBm25},      {"BM25", queries::Scoring::kBm25},
+    {"BM25STD.NORM", queries::Scoring::kBm25}, {"BM25STD.TANH", queries::Scoring::kBm25Tanh},
+    {"TFIDF", queries::Scoring::kTfIdf},       {"TFIDF.DOCNORM", queries::Scoring::kTfIdfByLength},
+    {"DISMAX", queries::Scoring::kDisMax},     {"DOCSCORE", queries::Scoring::kDocument}};
 
 std::string Shown(std::string_view word) { return std::string(word.substr(0, 64)); }
 
@@ -47,6 +54,13 @@ class OptionReader {
   void TakeParameters();
   void TakeSearchOption();
   void TakeReturn();
+  void TakeRange(uint64_t values);
+  std::vector<std::string> TakeExcerptFields();
+  void TakeHighlight();
+  void TakeSummary();
+  void CheckExcerpts();
+  void OrderLoads();
+  void ChooseScorer();
   void CheckSortField();
   void CheckPaths();
   void ParseQueryText();
@@ -56,6 +70,8 @@ class OptionReader {
   queries::Words rest_;
   std::string_view keyword_;  // The last one, for errors.
   std::string_view scorer_ = "BM25STD";
+  queries::Extras extras_;
+  bool is_search_ = false;
   QueryOptions options_;
   std::string error_;
 };
@@ -89,6 +105,7 @@ void OptionReader::TakeParameters() {
   std::set<std::string_view> names;
   for (size_t i = 0; i < words.size(); i += 2) {
     if (!names.insert(words[i]).second) return Fail("ERR Duplicate parameter " + Shown(words[i]));
+    if (words[i].empty()) continue;  // No query can use it, and the extras have this name.
     parameters.push_back({std::string(words[i]), std::string(words[i + 1])});
   }
 }
@@ -106,6 +123,13 @@ void OptionReader::TakeSharedOption() {
     options_.timeout_ms = timeout_ms != 0 ? timeout_ms : INT64_MAX;
   } else if (Take("SCORER")) {
     scorer_ = TakeWord();
+  } else if (Take("BM25STD_TANH_FACTOR")) {
+    extras_.tanh_factor = static_cast<uint32_t>(TakeNumber(1, 10'000));
+  } else if (Take("SLOP")) {
+    extras_.proximity.slop.reset();
+    if (!Take("-1")) extras_.proximity.slop = static_cast<uint32_t>(TakeNumber(0, UINT32_MAX));
+  } else if (Take("INORDER")) {
+    extras_.proximity.in_order = true;
   } else if (Take("LANGUAGE")) {
     if (!base::EqualsIgnoreCase(TakeWord(), schema_.language))
       Fail("ERR A LANGUAGE other than that of the index is not supported");
@@ -134,12 +158,60 @@ void OptionReader::TakeReturn() {
   }
 }
 
+void OptionReader::TakeRange(uint64_t values) {
+  if (extras_.ranges.size() == kListedMax) return Fail("ERR There are more than 4096 filters");
+  const queries::Words words = TakeWords(1 + values);
+  if (!words.empty())
+    extras_.ranges.push_back({std::string(words[0]), {words.begin() + 1, words.end()}});
+}
+
+std::vector<std::string> OptionReader::TakeExcerptFields() {
+  const queries::Words words = Take("FIELDS") ? TakeList(kListedMax) : queries::Words();
+  std::vector<std::string> fields(words.begin(), words.end());
+  std::ranges::sort(fields);
+  return fields;
+}
+
+void OptionReader::TakeHighlight() {
+  if (extras_.highlight) return Fail("ERR A second HIGHLIGHT is not supported");
+  extras_.highlight = {.fields = TakeExcerptFields()};
+  if (!Take("TAGS")) return;
+  extras_.highlight->open = TakeWord();
+  extras_.highlight->close = TakeWord();
+}
+
+void OptionReader::TakeSummary() {
+  if (extras_.summary) return Fail("ERR A second SUMMARIZE is not supported");
+  extras_.summary = {.fields = TakeExcerptFields()};
+  while (true) {
+    if (Take("FRAGS")) {
+      extras_.summary->fragments = static_cast<uint32_t>(TakeNumber(1, UINT32_MAX));
+    } else if (Take("LEN")) {
+      extras_.summary->words = static_cast<uint32_t>(TakeNumber(1, UINT32_MAX));
+    } else if (Take("SEPARATOR")) {
+      extras_.summary->separator = TakeWord();
+    } else {
+      return;
+    }
+  }
+}
+
 void OptionReader::TakeSearchOption() {
   queries::Selection& selection = options_.selection;
   if (Take("NOCONTENT")) {
     options_.with_content = false;
   } else if (Take("WITHSCORES")) {
     options_.with_scores = true;
+  } else if (Take("WITHSORTKEYS")) {
+    options_.with_sort_keys = true;
+  } else if (Take("FILTER")) {
+    TakeRange(2);
+  } else if (Take("GEOFILTER")) {
+    TakeRange(4);
+  } else if (Take("HIGHLIGHT")) {
+    TakeHighlight();
+  } else if (Take("SUMMARIZE")) {
+    TakeSummary();
   } else if (Take("LIMIT")) {
     options_.offset = TakeNumber(0, kResultsMax);
     options_.limit = TakeNumber(0, kResultsMax - options_.offset);
@@ -164,7 +236,11 @@ void OptionReader::TakeSearchOption() {
 
 void OptionReader::ParseQueryText() {
   if (!error_.empty()) return;
-  queries::Result<queries::Query> query = ParseQuery(schema_, options_.selection.query);
+  queries::QueryText& text = options_.selection.query;
+  const size_t count = text.parameters.size();
+  text.Attach(extras_);
+  queries::Result<queries::Query> query = ParseQuery(schema_, text);
+  text.parameters.resize(count);  // Finish attaches the extras once they are complete.
   if (!query) return Fail(query.error());
   options_.query = std::move(*query);
 }
@@ -175,6 +251,8 @@ void OptionReader::CheckSortField() {
   const queries::Field* field = schema_.Find(name);
   if (field == nullptr) return Fail("ERR Property `" + Shown(name) + "` not loaded nor in schema");
   if (field->type == queries::FieldType::kVector) Fail("ERR SORTBY cannot sort by a vector");
+  options_.sorts_by_text =
+      field->type == queries::FieldType::kText || field->type == queries::FieldType::kTag;
 }
 
 void OptionReader::CheckPaths() {
@@ -190,12 +268,62 @@ void OptionReader::CheckPaths() {
   }
 }
 
+void OptionReader::CheckExcerpts() {
+  if (!extras_.highlight && !extras_.summary) return;
+  const queries::Selection& selection = options_.selection;
+  if (schema_.no_highlights) Fail("ERR An index with NOHL has no HIGHLIGHT or SUMMARIZE");
+  if (schema_.on_json && (selection.loads_all || selection.query.dialect >= 3))
+    Fail("ERR HIGHLIGHT and SUMMARIZE on JSON need RETURN, and DIALECT 1 or 2");
+  std::set<std::string_view> known;
+  for (const queries::Field& field : schema_.fields) known.insert({field.name, field.path});
+  for (const queries::Load& load : selection.loads) known.insert(load.name);
+  const auto check = [&](const std::string& name) {
+    if (!known.contains(name)) Fail("ERR Property `" + Shown(name) + "` not loaded nor in schema");
+  };
+  if (extras_.highlight) std::ranges::for_each(extras_.highlight->fields, check);
+  if (extras_.summary) std::ranges::for_each(extras_.summary->fields, check);
+}
+
+// As in Redis, a hit begins with its distances and the field that it is sorted by.
+void OptionReader::OrderLoads() {
+  queries::Selection& selection = options_.selection;
+  extras_.shows_sort_field = selection.loads_all && schema_.Find(selection.sort_by) != nullptr;
+  std::vector<std::string> distances = options_.query.DistanceNames();
+  std::ranges::sort(distances);
+  std::ranges::stable_sort(selection.loads, {}, [&](const queries::Load& load) {
+    return std::pair(!std::ranges::binary_search(distances, load.name),
+                     load.name != selection.sort_by);
+  });
+}
+
 // Libraries name a scorer in every query, also where no score matters.
+void OptionReader::ChooseScorer() {
+  if (!options_.selection.scores) return;
+  const std::string name = base::ToUpper(Shown(scorer_));
+  const auto* const known =
+      std::ranges::find_if(kScorers, [&](const auto& each) { return each.first == name; });
+  if (known == std::end(kScorers)) {  // Such as HAMMING, which needs payloads.
+    if (options_.query.HasText()) Fail("ERR The scorer " + Shown(scorer_) + " is not supported");
+    return;
+  }
+  extras_.scoring = known->second;
+  if (known->first != "BM25STD.NORM") return;
+  options_.divides_by_best_score = true;
+  if (!is_search_ || OrderOf(options_.selection, options_.query) != queries::Order::kScore)
+    Fail("ERR The scorer BM25STD.NORM is supported only in FT.SEARCH without SORTBY and KNN");
+}
+
 queries::Result<QueryOptions> OptionReader::Finish() {
-  const bool is_bm25 =
-      base::EqualsIgnoreCase(scorer_, "bm25std") || base::EqualsIgnoreCase(scorer_, "bm25");
-  if (!is_bm25 && options_.selection.scores && options_.query.HasText())
-    Fail("ERR The scorer " + Shown(scorer_) + " is not supported: use BM25STD");
+  ChooseScorer();
+  options_.query.extras = extras_;
+  options_.selection.query.Attach(extras_);
+  // While a leader runs 0.2.0, all leaders give a query without text the same constant score.
+  const bool changes_scores =
+      extras_.scoring == queries::Scoring::kBm25Tanh ||
+      (extras_.scoring != queries::Scoring::kBm25 && options_.query.HasText());
+  if (changes_scores || !extras_.ranges.empty() || extras_.proximity.is_set() ||
+      extras_.highlight || extras_.summary)
+    options_.selection.query.RequireUpgrade();
   CheckPaths();
   if (!error_.empty()) return tl::unexpected(error_);
   return std::move(options_);
@@ -203,6 +331,7 @@ queries::Result<QueryOptions> OptionReader::Finish() {
 
 queries::Result<QueryOptions> OptionReader::ReadSearch() {
   queries::Selection& selection = options_.selection;
+  is_search_ = true;
   selection.loads_all = true;
   while (!rest_.empty()) TakeSearchOption();
   ParseQueryText();
@@ -215,6 +344,8 @@ queries::Result<QueryOptions> OptionReader::ReadSearch() {
     selection.loads_all = false;
     selection.loads.clear();
   }
+  CheckExcerpts();
+  OrderLoads();
   return Finish();
 }
 
@@ -242,6 +373,11 @@ queries::Result<QueryOptions> OptionReader::ReadAggregate(aggregation::Pipeline&
 }
 
 }  // namespace
+
+std::string QueryOptions::SortKeyOf(const queries::Hit& hit) const {
+  if (sorts_by_text) return "$" + hit.sort_text;
+  return std::string("#").append(resp::DoubleText(hit.sort_number).view());
+}
 
 queries::Result<QueryOptions> ParseSearch(const queries::Schema& schema, queries::Words args) {
   return OptionReader(schema, args).ReadSearch();

@@ -20,11 +20,16 @@ struct QueryOptions {
   uint64_t limit = 10;
   bool with_content = true;
   bool with_scores = false;
+  bool with_sort_keys = false;
+  bool sorts_by_text = false;
+  bool divides_by_best_score = false;
 
   // Of FT.AGGREGATE.
   bool with_cursor = false;
   uint64_t page_rows = 1000;
   uint64_t cursor_idle_ms = 300'000;
+
+  std::string SortKeyOf(const queries::Hit& hit) const;  // For WITHSORTKEYS.
 };
 
 // `args` begin with the query.

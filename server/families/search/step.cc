@@ -10,6 +10,7 @@
 #include "server/call/cold_values.h"
 #include "server/call/errors.h"
 #include "server/families/search/family.h"
+#include "server/families/search/indexes/key_filter.h"
 #include "server/families/search/indexes/source.h"
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
@@ -39,7 +40,7 @@ class StepRun {
   void Describe();
   const storage::Item& CopyOf(const storage::Item& cold);
   queries::Result<void> Find(const queries::Query& query, int64_t work);
-  queries::Result<bool> IsDocument(const storage::Item& item) const;
+  queries::Result<bool> IsDocument(const storage::Item& item, indexes::KeyFilter& filter) const;
   queries::Result<void> FindWithoutIndex(int64_t work);
   void DeleteHits();
 
@@ -143,11 +144,17 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
 }
 
 // Whether the index would hold this key of its type.
-queries::Result<bool> StepRun::IsDocument(const storage::Item& item) const {
+queries::Result<bool> StepRun::IsDocument(const storage::Item& item,
+                                          indexes::KeyFilter& filter) const {
   base::Reservation memory(call_.memory(), base::MemoryUse::kWork);
   size_t read_bytes = 0;
   const auto may_read = [&](size_t bytes) { return memory.Cover(read_bytes += bytes); };
   const indexes::Source source(item, call_.now_ms, may_read);
+  uint64_t work = 0;
+  const queries::Result<bool> is_accepted = filter.Accepts(item.key(), source, work);
+  if (!is_accepted && is_accepted.error() == queries::NoMemory().value())
+    return tl::unexpected<std::string>(queries::kNoMemoryForStep);
+  if (!is_accepted.value_or(false)) return false;
   for (const queries::Field& field : index_.schema().fields) {
     const bool takes_any_bytes =
         field.type == queries::FieldType::kText || field.type == queries::FieldType::kTag;
@@ -175,8 +182,10 @@ queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
   do {
     cursor = call_.db().Scan(cursor, 1, visit);
   } while (cursor != 0 && --work > 0);
+  indexes::KeyFilter filter = indexes::KeyFilter::Compile(schema).value();
   for (const storage::Item* item : items) {
-    const queries::Result<bool> is_document = IsDocument(item->is_cold() ? CopyOf(*item) : *item);
+    const queries::Result<bool> is_document =
+        IsDocument(item->is_cold() ? CopyOf(*item) : *item, filter);
     if (!is_document) return tl::unexpected(is_document.error());
     if (*is_document) reply_.hits.emplace_back().key = item->key();
   }

@@ -65,11 +65,11 @@ void DropDefinition(Services& services, IndexDefinition index, const AliasUse& a
 }
 
 void DropWithKeys(Services& services, const IndexDefinition& index, const AliasUse& alias,
-                  const Caller& caller, Answer answer) {
+                  const Caller& caller, Answer answer, std::string_view command) {
   Gathering gathering = DescriptionOf(index, /*finish=*/nullptr);
   gathering.request.task = Task::kDelete;
   gathering.request.alias = alias;
-  gathering.request.command = "ft.dropindex";
+  gathering.request.command = command;
   gathering.request.selection.count = queries::kAllHits;
   gathering.caller = caller;
   gathering.answer = answer;

@@ -17,9 +17,9 @@ void ChangeCatalog(Services& services, DefinitionEdit edit, Answer answer);
 // Deletes the index and its aliases. It fails if the name has another definition by then.
 void DropDefinition(Services& services, IndexDefinition index, const AliasUse& alias,
                     Answer answer);
-// Deletes the index's keys first, as far as the caller may write them.
+// Deletes the index's keys first, as far as the caller may write them with this command.
 void DropWithKeys(Services& services, const IndexDefinition& index, const AliasUse& alias,
-                  const Caller& caller, Answer answer);
+                  const Caller& caller, Answer answer, std::string_view command = "ft.dropindex");
 
 // Gathers Task::kDescribe. `finish` gets the sum over all partitions, and the count of keys.
 Gathering DescriptionOf(IndexDefinition index,

@@ -273,12 +273,22 @@ class Alone(Searching):
         client = self.connect(node)
         run_all(client, [("HSET", f"doc:{number}", "text", " ".join(f"w{number}x{word}" for word in range(40)))
                          for number in range(5000)])
-        run_all(client, [("HSET", "doc:unfit", "n", "none"), ("SET", "doc:string", 1), ("HSET", "other", "n", 1)])
+        run_all(client, [("HSET", "doc:unfit", "n", "none"), ("SET", "doc:string", 1), ("HSET", "other", "n", 1),
+                         ("HSET", "doc:filtered", "hold", 1)])
         client.call("CONFIG", "SET", "maxmemory", used_bytes(node) + 100_000)
-        run(client, "FT.CREATE index PREFIX 1 doc: SCHEMA text TEXT n NUMERIC")
+        run(client, "FT.CREATE index PREFIX 1 doc: FILTER !exists(@hold) SCHEMA text TEXT n NUMERIC")
         self.eventually(lambda: pairs(described(client)["Index Errors"])["background indexing status"], b"OOM failure")
         run(client, "FT.DROPINDEX index DD")
-        self.assertEqual(sorted(client.call("KEYS", "*")), [b"doc:string", b"doc:unfit", b"other"])
+        self.assertEqual(sorted(client.call("KEYS", "*")), [b"doc:filtered", b"doc:string", b"doc:unfit", b"other"])
+
+    def test_synonyms_and_filters_reach_a_replica(self) -> None:
+        master = self.start_alone()
+        definitions = run(self.connect(master), f"FT.CREATE index FILTER @number>1 {SCHEMA}",
+                          "FT.SYNUPDATE index b red pink", "FT.SYNUPDATE index a oak", "HSET doc:1 text red number 1",
+                          "HSET doc:2 text red number 2", "FT._LIST DEFINITIONS")
+        replica = self.start_alone("--replicaof", f"127.0.0.1 {master.port}")
+        self.eventually(lambda: replica.answers("FT.SEARCH", "index", "pink", "NOCONTENT"), [1, b"doc:2"])
+        self.assertEqual(replica.call("FT._LIST", "DEFINITIONS"), definitions)
 
     def test_the_slow_log_has_each_query_once(self) -> None:
         client = self.connect(self.start_alone("--slowlog-log-slower-than", "0"))
@@ -301,18 +311,25 @@ class Alone(Searching):
         client = self.connect(self.start_alone())
         run(client, f"FT.CREATE index {SCHEMA} {VECTOR}")
         for error, line in (
-                ("FILTER", "FT.CREATE new FILTER @a>1 SCHEMA a TAG"),
+                ("Syntax error", "FT.CREATE new FILTER @a> SCHEMA a TAG"),
                 ("SKIPINITIALSCAN", "FT.CREATE new SKIPINITIALSCAN SCHEMA a TAG"),
                 ("GEOSHAPE", "FT.CREATE new SCHEMA a GEOSHAPE"),
                 ("PHONETIC", "FT.CREATE new SCHEMA a TEXT PHONETIC dm:en"),
-                ("INT8", f"FT.CREATE new SCHEMA {VECTOR.replace('FLOAT32', 'INT8')}"),
+                ("INT32", f"FT.CREATE new SCHEMA {VECTOR.replace('FLOAT32', 'INT32')}"),
                 ("32768", f"FT.CREATE new SCHEMA {VECTOR.replace('DIM 4', 'DIM 32769')}"),
                 ("1024", "FT.CREATE new SCHEMA " + " ".join(f"f{number} TAG" for number in range(1025))),
                 ("1024", f"FT.CREATE {'n' * 1025} SCHEMA a TAG"),
-                ("Fuzzy", "FT.SEARCH index %red%"),
-                ("HIGHLIGHT", "FT.SEARCH index red HIGHLIGHT"),
-                ("SLOP", "FT.SEARCH index red SLOP 1"),
-                ("TFIDF", "FT.SEARCH index red SCORER TFIDF"),
+                ("SKIPINITIALSCAN", "FT.SYNUPDATE index group SKIPINITIALSCAN red"),
+                ("SYNONYMS", "FT.CREATE new SYNONYMS group 1 red SCHEMA a TAG"),
+                ("128 bytes", "FT.SYNUPDATE index group ''"),
+                ("Too many synonyms", "FT.SYNUPDATE index group " + " ".join(map(str, range(4097)))),
+                ("`none`", "FT.SEARCH index red HIGHLIGHT FIELDS 1 none"),
+                ("SLOP", "FT.SEARCH index red SLOP -2"),
+                ("NUMERIC", "FT.SEARCH index red FILTER text 1 2"),
+                ("numeric range", "FT.SEARCH index red FILTER number 1 2]"),
+                ("GEOFILTER", "FT.SEARCH index red GEOFILTER number 1 2"),
+                ("HAMMING", "FT.SEARCH index red SCORER HAMMING"),
+                ("BM25STD.NORM", "FT.SEARCH index red SCORER BM25STD.NORM WITHSCORES SORTBY number"),
                 ("^Syntax error", "FT.SEARCH index (red"),
                 ("128", f"FT.SEARCH index {'(' * 200}red{')' * 200}"),
                 ("4096", f"FT.SEARCH index {'red|' * 5000}red"),

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <cmath>
 #include <initializer_list>
+#include <map>
+#include <numeric>
+#include <random>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +13,7 @@
 #include "resp/double_text.h"
 #include "server/families/search/queries/description.h"
 #include "server/families/search/queries/limits.h"
+#include "server/families/search/queries/pattern.h"
 #include "server/families/search/queries/query.h"
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/queries/words.h"
@@ -220,7 +224,7 @@ TEST_CASE("schema: what is wrong or not supported is refused by name") {
              {"SCHEMA v VECTOR SVS-VAMANA 0", "`SVS-VAMANA` is not supported"},
              {"SCHEMA v VECTOR FLAT 4 TYPE FLOAT32 DIM 2", "needs DISTANCE_METRIC"},
              {"SCHEMA v VECTOR FLAT 3 TYPE FLOAT32 DIM", "even"},
-             {flat + "TYPE INT8", "`INT8` is not supported"},
+             {flat + "TYPE INT32", "`INT32` is not supported"},
              {flat + "DIM 32769", "from 1 to 32768"},
              {flat + "M 16", "`M` is not supported"},
              {flat + "BLOCK_SIZE x", "BLOCK_SIZE"},
@@ -229,7 +233,7 @@ TEST_CASE("schema: what is wrong or not supported is refused by name") {
              {graph + "EPSILON -1", "EPSILON"},
              {"ON LIST SCHEMA t TAG", "`LIST` is not supported"},
              {"ON JSON SCHEMA $[ AS t TAG", "JSON Path error"},
-             {"FILTER @a>1 SCHEMA t TAG", "FILTER is not supported"},
+             {"SYNONYMS g 1 " + Repeated("x", 129) + " SCHEMA t TAG", "1 to 128 bytes"},
              {"SCORE_FIELD s SCHEMA t TAG", "SCORE_FIELD is not supported"},
              {"NOOFFSETS SCHEMA t TAG", "NOOFFSETS is not supported"},
              {"LANGUAGE chinese SCHEMA t TAG", "`chinese` is not supported"},
@@ -399,7 +403,6 @@ TEST_CASE("query: what is wrong or not supported is refused by name") {
   }
   CheckRefused({
       {"@nope:{a}", "Unknown field `nope`"},
-      {"@hidden:b", "NOINDEX"},
       {"@t:the", "Expected a TEXT field, but `t` is TAG"},
       {"@x:{a}", "Expected a TAG field"},
       {"@t:[1 2]", "Expected a NUMERIC field"},
@@ -407,11 +410,15 @@ TEST_CASE("query: what is wrong or not supported is refused by name") {
       {"ismissing(@t)", "INDEXMISSING"},
       {R"(@t:{""})", "INDEXEMPTY"},
       {R"(@x|y:"")", "INDEXEMPTY"},
-      {"@x:%aple%", "Fuzzy"},
-      {"w'a?c'", "Wildcard"},
-      {"@t:{w'a?c'}", "Wildcard"},
-      {"(b c)=>{$slop: 1}", "`$slop`"},
-      {"(b c)=>{$inorder: true}", "`$inorder`"},
+      {"%%aple%", "Syntax error"},
+      {"%%%%aple%%%%", "Syntax error"},
+      {"@t:{w'a?c}", "Syntax error"},
+      {"%" + Repeated("x", 129) + "%", "limit is 128"},
+      {"w'" + Repeated("?", 129) + "'", "limit is 128"},
+      {"(" + Repeated("b ", 129) + ")=>{$slop: 1}", "limit is 128"},
+      {"(b c)=>{$slop: x}", "$slop"},
+      {"(b c)=>{$inorder: x}", "$inorder"},
+      {"b=>{$phonetic: true}", "`$phonetic`"},
       {"b=>{$weight: -1}", "$weight"},
       {"@g:[WITHIN $w]", "GEOSHAPE"},
       {"@g:[181 0 1 m]", "longitude"},
@@ -451,6 +458,48 @@ TEST_CASE("query: limits leave room for long lists and refuse what is beyond the
   CheckError(Shown(schema, {.text = "*", .parameters = {large, large}}), "Duplicate parameter");
 }
 
+size_t EditsBetween(const std::vector<size_t>& a, const std::vector<size_t>& b) {
+  std::vector<size_t> row(b.size() + 1);
+  std::iota(row.begin(), row.end(), size_t{0});
+  for (const size_t letter : a) {
+    std::vector<size_t> next = {row[0] + 1};
+    for (size_t i = 0; i < b.size(); ++i)
+      next.push_back(std::min({next[i] + 1, row[i + 1] + 1, row[i] + (letter == b[i] ? 0 : 1)}));
+    row = std::move(next);
+  }
+  return row.back();
+}
+
+TEST_CASE("pattern: a fuzzy word skips through a dictionary, and misses no match") {
+  constexpr std::string_view kLetters[] = {"a", "b", "z", "ä", "ö", "語", "\xff\xff\xff\xff"};
+  std::mt19937 random(1);
+  const auto make_word = [&] {
+    std::pair<std::string, std::vector<size_t>> word;
+    for (size_t count = 1 + random() % 7; count > 0; --count)
+      word.first += kLetters[word.second.emplace_back(random() % std::size(kLetters))];
+    return word;
+  };
+  std::map<std::string, std::vector<size_t>> dictionary;
+  while (dictionary.size() < 2000) dictionary.insert(make_word());
+  for (int round = 0; round < 90; ++round) {
+    const auto wanted = make_word();
+    const Term term{wanted.first, Term::Match::kFuzzy, static_cast<uint8_t>(1 + round % 3)};
+    const Pattern pattern(term);
+    CAPTURE(round);
+    std::optional<std::string> next = "";
+    size_t visits = 0;
+    for (const auto& entry : dictionary) {
+      const bool is_near = EditsBetween(entry.second, wanted.second) <= term.edits;
+      const bool is_visited = next && entry.first >= *next;
+      REQUIRE(pattern.Matches(entry.first) == is_near);
+      REQUIRE((is_visited || !is_near));
+      if (is_visited) next = pattern.SkipFrom(entry.first);
+      visits += is_visited ? 1 : 0;
+    }
+    if (term.edits == 1) CHECK(visits < dictionary.size() / 10);
+  }
+}
+
 TEST_CASE("description: FT.INFO has its items where libraries look for them") {
   CHECK(
       Described("PREFIX 1 p STOPWORDS 1 b SCHEMA x TEXT NOSTEM SORTABLE WITHSUFFIXTRIE u AS t TAG "
@@ -465,8 +514,9 @@ TEST_CASE("description: FT.INFO has its items where libraries look for them") {
                  .last_failure = "why",
                  .last_failed_key = "p1"},
                 2) ==
-      "*58 index_name i index_options *0 "
-      "index_definition *6 key_type HASH prefixes *1 p default_score 1 attributes *3 "
+      "*74 index_name i index_options *0 "
+      "index_definition *8 key_type HASH prefixes *1 p default_score 1 indexes_all false "
+      "attributes *3 "
       "*10 identifier x attribute x type TEXT WEIGHT 1 SORTABLE NOSTEM "
       "*8 identifier u attribute t type TAG SEPARATOR , "
       "*18 identifier v attribute v type VECTOR algorithm HNSW data_type FLOAT16 dim :3 "
@@ -481,15 +531,19 @@ TEST_CASE("description: FT.INFO has its items where libraries look for them") {
       "cursor_stats *8 global_idle :0 global_total :0 index_capacity :0 index_total :5 "
       "stopwords_list *1 b total_index_memory_sz_mb 0.5 pending_keys :3 unlinked_vectors :4 "
       "Index Errors *8 indexing failures :2 last indexing error why last indexing error key p1 "
-      "background indexing status OK ");
+      "background indexing status OK tag_overhead_sz_mb nan text_overhead_sz_mb nan "
+      "geoshapes_sz_mb :0 total_indexing_time :0 number_of_uses :0 cleaning :0 "
+      "dialect_stats *8 dialect_1 :0 dialect_2 :0 dialect_3 :0 dialect_4 :0 field statistics *3 "
+      "*4 identifier x attribute x *4 identifier u attribute t *4 identifier v attribute v ");
 }
 
 TEST_CASE("description: RESP3 has maps, and a list of flags") {
   const std::string reply = Described("ON JSON SCHEMA $.n AS n NUMERIC SORTABLE", {}, 3);
   CAPTURE(reply);
   CHECK(reply.starts_with(
-      "%28 index_name i index_options *0 index_definition %3 key_type JSON prefixes *1  "
-      "default_score ,1 attributes *1 %4 identifier $.n attribute n type NUMERIC flags *1 SORTABLE "
+      "%36 index_name i index_options *0 index_definition %4 key_type JSON prefixes *1  "
+      "default_score ,1 indexes_all false attributes *1 %4 identifier $.n attribute n type NUMERIC "
+      "flags *1 SORTABLE "
       "num_docs :0 "));
   CHECK(reply.find(" indexing :0 percent_indexed ,1 ") != std::string::npos);
 }

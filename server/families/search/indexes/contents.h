@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/families/search/indexes/documents.h"
+#include "server/families/search/indexes/key_filter.h"
 #include "server/families/search/indexes/number_column.h"
 #include "server/families/search/indexes/terms.h"
 #include "server/families/search/indexes/vector_column.h"
@@ -16,11 +17,13 @@ namespace server::indexes {
 struct Contents {
   Contents(std::shared_ptr<const queries::Schema> shared_schema, uint64_t seed)
       : schema(std::move(shared_schema)),
+        filter(KeyFilter::Compile(*schema).value()),
         documents(memory, seed),
         unfit(memory, seed),
         terms(*schema, memory, seed) {}
 
   const std::shared_ptr<const queries::Schema> schema;
+  KeyFilter filter;
   storage::CountedMemory memory;
   Documents documents;
   Documents unfit;  // Keys that are left out, but may fit once a field has expired.

@@ -76,6 +76,12 @@ std::optional<TermId> Dictionary::Find(Realm realm, std::string_view text) const
   return found->second.id;
 }
 
+std::optional<TermId> Dictionary::Seek(Realm realm, std::string_view text) const {
+  const auto found = terms_.lower_bound(std::string_view(TermKey(realm, text)));
+  if (found == terms_.end() || !found->first.starts_with(TermKey(realm, ""))) return std::nullopt;
+  return found->second.id;
+}
+
 Realm Dictionary::realm(TermId id) const {
   const std::pmr::string& key = by_id_[id]->first;
   return static_cast<Realm>(static_cast<uint8_t>(key[0]) << 8 | static_cast<uint8_t>(key[1]));

@@ -49,6 +49,7 @@ class Dictionary {
       : memory_(memory), terms_(&memory), by_id_(&memory), free_ids_(&memory) {}
 
   std::optional<TermId> Find(Realm realm, std::string_view text) const;
+  std::optional<TermId> Seek(Realm realm, std::string_view text) const;  // The first not before it.
   std::string_view text(TermId id) const {
     return std::string_view(by_id_[id]->first).substr(sizeof(Realm));
   }

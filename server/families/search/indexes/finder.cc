@@ -1,6 +1,7 @@
 #include "server/families/search/indexes/finder.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/random.h"
@@ -68,6 +69,7 @@ class Finder {
   bool Offer(Doc doc);
   std::vector<Doc> AskGraph(uint64_t vector_count);
   bool SearchGraph();
+  bool ListTags(Doc doc);
   Doc Scan();
   queries::Result<void> Complete(Candidate& candidate);
 
@@ -79,11 +81,13 @@ class Finder {
   Matcher matcher_;
   StepMemory memory_{step_.memory};
   const HitMaker maker_;
+  const uint64_t hit_work_ = kHitWork + maker_.excerpt_work();
   const VectorColumn* column_ = nullptr;  // For KNN, like `row_`.
   std::string row_;
   std::vector<Doc> named_;       // By INKEYS, sorted.
   std::vector<Candidate> best_;  // A heap with the worst in front.
   Candidate offered_;
+  std::set<TermId> listed_tags_;
   uint64_t total_ = 0;
   uint64_t work_ = 0;
 };
@@ -94,7 +98,7 @@ Finder::Finder(Contents& contents, const Step& step)
       order_(OrderOf(step.selection, step.query)),
       count_(step.query.nearest ? step.query.nearest->count : step.selection.count),
       began_(step.position.next != 0 ? step.position.began : contents.documents.births()),
-      matcher_(contents, step.query.filter, step.counts),
+      matcher_(contents, step.query, step.counts),
       maker_(contents, step, matcher_, memory_) {
   if (step.query.nearest) {
     column_ = &contents.vectors.at(step.query.nearest->field);
@@ -166,7 +170,7 @@ bool Finder::Offer(Doc doc) {
     std::pop_heap(best_.begin(), best_.end(), BetterFirst());
   } else {
     best_.emplace_back();
-    work_ += kHitWork;
+    work_ += hit_work_;
   }
   std::swap(best_.back(), offered_);
   std::push_heap(best_.begin(), best_.end(), BetterFirst());
@@ -226,15 +230,32 @@ bool Finder::SearchGraph() {
   return true;
 }
 
+// Returns false once memory was refused.
+bool Finder::ListTags(Doc doc) {
+  const Dictionary& dictionary = contents_.terms.dictionary();
+  work_ += kOfferWork;
+  contents_.terms.ForEachField(doc, [&](uint32_t field, std::span<const TermId> ids) {
+    if (field != step_.query.extras.lists_tags || dictionary.realm(ids[0]) != field) return;
+    work_ += 2 * kOfferWork * ids.size();
+    for (const TermId id : ids) {
+      if (memory_.refused || !listed_tags_.insert(id).second) continue;
+      work_ += kHitWork + dictionary.text(id).size();
+      memory_(2 * (sizeof(queries::Hit) + dictionary.text(id).size()));
+    }
+  });
+  return !memory_.refused;
+}
+
 // Returns the document at which the next step begins, or 0.
 Doc Finder::Scan() {
   // Each step binds the query again, which must not be most of its work.
   const uint64_t budget = std::max(step_.work, 2 * work());
   const uint64_t limit = work() + budget;
   const uint64_t offer_work = OfferWork();
+  const bool lists_tags = step_.query.extras.lists_tags.has_value();
   const uint64_t document_work = matcher_.narrow_work() + offer_work +
                                  (step_.admits != nullptr ? kAdmitWork : 0) +
-                                 (count_ > budget / kHitWork ? kHitWork : 0);
+                                 (count_ > budget / hit_work_ || lists_tags ? hit_work_ : 0);
   const auto size =
       static_cast<Doc>(std::clamp<uint64_t>(budget / document_work, 1, Window::kSizeMax));
   const Doc end = contents_.documents.end();
@@ -249,6 +270,7 @@ Doc Finder::Scan() {
     Filter(window);
     work_ += offer_work * window.Count();
     if (count_ != 0) window.Keep([this](Doc doc) { return Offer(doc); });
+    if (lists_tags) window.Keep([this](Doc doc) { return ListTags(doc); });
     total_ += window.Count();
     begin = window.end();
     const uint64_t window_work = work() - work_before;  // The next one will cost about as much.
@@ -285,6 +307,8 @@ queries::Result<Found> Finder::Run() {
     found.hits.push_back(std::move(candidate.hit));
   }
   if (!memory_(bytes)) return memory_.Fail();  // For the encoded hits.
+  for (const TermId id : listed_tags_)
+    found.hits.emplace_back().key = contents_.terms.dictionary().text(id);
   return found;
 }
 

@@ -5,6 +5,9 @@
 #include <cmath>
 #include <utility>
 
+#include "server/families/search/queries/arguments.h"
+#include "server/families/search/queries/excerpt.h"
+#include "server/families/search/queries/limits.h"
 #include "server/families/search/queries/query_memory.h"
 
 namespace server::indexes {
@@ -21,6 +24,17 @@ queries::LoadedValue DistanceValue(const std::string& name, float distance) {
   return {.name = name, .text = {text, end}, .is_number = true};
 }
 
+// Returns the option of HIGHLIGHT or SUMMARIZE if it applies to this value.
+template <typename Option>
+const Option* Applying(const std::optional<Option>& option, const queries::Field& field,
+                       const std::string& name) {
+  if (!option || field.type != queries::FieldType::kText) return nullptr;
+  const bool applies = option->fields.empty() ||
+                       std::ranges::binary_search(option->fields, field.name) ||
+                       std::ranges::binary_search(option->fields, name);
+  return applies ? &*option : nullptr;
+}
+
 }  // namespace
 
 HitMaker::HitMaker(const Contents& contents, const Step& step, const Matcher& matcher,
@@ -33,13 +47,18 @@ HitMaker::HitMaker(const Contents& contents, const Step& step, const Matcher& ma
       sort_origin_(OriginOf(step.selection.sort_by)) {
   for (const queries::Load& load : step.selection.loads) origins_.push_back(OriginOf(load.source));
   if (sort_origin_.field == nullptr) return;
-  const auto index = static_cast<uint32_t>(sort_origin_.field - contents.schema->fields.data());
+  const uint32_t index = contents.schema->IndexOf(*sort_origin_.field);
   if (contents.numbers.contains(index)) sort_column_ = &contents.numbers.at(index);
 }
 
 HitMaker::Origin HitMaker::OriginOf(const std::string& name) const {
   if (std::ranges::count(distance_names_, name) != 0) return {.is_distance = true};
   if (const queries::Field* field = contents_.schema->Find(name)) return {.field = field};
+  if (step_.query.extras.highlight || step_.query.extras.summary) {
+    for (const queries::Field& field : contents_.schema->fields) {
+      if (field.type == queries::FieldType::kText && field.path == name) return {.field = &field};
+    }
+  }
   if (!contents_.schema->on_json || !name.starts_with('$')) return {};
   json::Path path = json::ParsePath(name);
   if (!path.error.empty()) return {};
@@ -50,6 +69,13 @@ uint64_t HitMaker::sort_work() const {
   return sort_origin_.is_distance || (sort_origin_.field != nullptr && sort_column_ == nullptr)
              ? 500
              : 5;
+}
+
+uint64_t HitMaker::excerpt_work() const {
+  constexpr uint64_t kWordWork = 150;
+  if (!step_.query.extras.highlight && !step_.query.extras.summary) return 0;
+  return matcher_.score_work() + kWordWork * contents_.terms.total_words() /
+                                     std::max<size_t>(contents_.documents.size(), 1);
 }
 
 Source HitMaker::SourceOf(Doc doc) const {
@@ -82,6 +108,57 @@ void HitMaker::SetSortValue(Doc doc, queries::Hit& hit) const {
   hit.sort_text = field.unnormalized || field.case_sensitive ? text : queries::FoldCase(text);
 }
 
+queries::Result<void> HitMaker::Rewrite(Doc doc, const queries::Field& field,
+                                        queries::LoadedValue& value) const {
+  const queries::Highlight* highlight = Applying(step_.query.extras.highlight, field, value.name);
+  const queries::Summary* summary = Applying(step_.query.extras.summary, field, value.name);
+  if (highlight == nullptr && summary == nullptr) return {};
+  if (value.text.size() > queries::kExcerptBytesMax)
+    return tl::unexpected(
+        queries::TooMany("bytes in a field for HIGHLIGHT or SUMMARIZE", queries::kExcerptBytesMax));
+  queries::Result<std::string> text =
+      queries::Excerpt(value.text, matcher_.FoundWords(doc, contents_.schema->IndexOf(field)),
+                       highlight, summary, may_allocate_);
+  if (!text) return tl::unexpected(text.error());
+  value.text = std::move(*text);
+  return {};
+}
+
+queries::Result<void> HitMaker::LoadAll(Doc doc, const Source& source,
+                                        std::vector<queries::LoadedValue>& values) const {
+  const queries::Extras& extras = step_.query.extras;
+  const bool as_array = step_.selection.query.dialect >= 3;
+  const ptrdiff_t first = std::ssize(values);
+  if (auto loaded = source.LoadAll(as_array, values); !loaded) return loaded;
+  const auto find = [&](const std::string& name) {
+    return std::ranges::find(values.begin() + first, values.end(), name,
+                             &queries::LoadedValue::name);
+  };
+  if (extras.highlight || extras.summary) {
+    std::set<std::string_view> paths;  // Several fields may index the same text.
+    for (const queries::Field& field : contents_.schema->fields) {
+      if (Applying(extras.highlight, field, field.path) == nullptr &&
+          Applying(extras.summary, field, field.path) == nullptr)
+        continue;
+      const auto value = find(field.path);
+      if (value == values.end() || !paths.insert(field.path).second) continue;
+      if (auto rewritten = Rewrite(doc, field, *value); !rewritten) return rewritten;
+    }
+  }
+
+  const queries::Field* const sorted = sort_origin_.field;
+  if (!extras.shows_sort_field || sorted == nullptr) return {};
+  if (const auto value = find(sorted->name); value != values.end()) {
+    std::rotate(values.begin() + first, value, value + 1);
+    return {};
+  }
+  auto loaded = source.Load(sorted->path, sorted->json_path, as_array,
+                            kSpareBytes + kGrowthMax * source.memory_bytes());
+  if (!loaded) return tl::unexpected(loaded.error());
+  if (*loaded) values.insert(values.begin() + first, std::move(**loaded))->name = sorted->name;
+  return {};
+}
+
 queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
   const queries::Selection& selection = step_.selection;
   if (!selection.loads_all && selection.loads.empty()) return {};
@@ -95,7 +172,7 @@ queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
     for (const std::string& name : distance_names_) {
       if (auto value = distance_value(name)) hit.values.push_back(std::move(*value));
     }
-    if (auto loaded = source.LoadAll(as_array, hit.values); !loaded) return loaded;
+    if (auto loaded = LoadAll(doc, source, hit.values); !loaded) return loaded;
   }
 
   // A query may name the same large value many times.
@@ -111,17 +188,22 @@ queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
       loaded = source.Load(origin.field->path, origin.field->json_path, as_array, bytes_max);
     } else if (origin.path) {
       loaded = source.Load({}, *origin.path, as_array, bytes_max);
+    } else if (load.source == "__key") {
+      loaded = std::optional(queries::LoadedValue{load.name, hit.key});
     } else if (!contents_.schema->on_json) {
       loaded = source.Load(load.source, {}, as_array, bytes_max);
     }
     if (!loaded) return tl::unexpected(loaded.error());
     std::optional<queries::LoadedValue>& value = *loaded;
     if (!value) continue;
+    value->name = load.name;
+    if (origin.field != nullptr) {
+      if (auto rewritten = Rewrite(doc, *origin.field, *value); !rewritten) return rewritten;
+    }
     bytes += value->text.size();
     if (bytes > bytes_max)
       return tl::unexpected<std::string>("ERR The values to return exceed 16 times their key");
     if (!may_allocate_(sizeof *value + load.name.size())) return queries::NoMemory();
-    value->name = load.name;
     value->is_number |=
         origin.field != nullptr && origin.field->type == queries::FieldType::kNumeric;
     hit.values.push_back(std::move(*value));

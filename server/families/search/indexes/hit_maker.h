@@ -15,7 +15,8 @@ class HitMaker {
   HitMaker(const Contents& contents, const Step& step, const Matcher& matcher,
            MayAllocate may_allocate);
 
-  uint64_t sort_work() const;  // For one document.
+  uint64_t sort_work() const;  // For one document, like the next.
+  uint64_t excerpt_work() const;
 
   // Both need the hit's distance if the query has KNN.
   void SetSortValue(Doc doc, queries::Hit& hit) const;
@@ -32,6 +33,10 @@ class HitMaker {
   Origin OriginOf(const std::string& name) const;
   Source SourceOf(Doc doc) const;
   std::optional<float> Distance(const std::string& name, Doc doc, const queries::Hit& hit) const;
+  queries::Result<void> LoadAll(Doc doc, const Source& source,
+                                std::vector<queries::LoadedValue>& values) const;
+  queries::Result<void> Rewrite(Doc doc, const queries::Field& field,
+                                queries::LoadedValue& value) const;
 
   const Contents& contents_;
   const Step& step_;

@@ -47,20 +47,30 @@ std::optional<uint64_t> KeyTable::Put(const storage::Item& item, int64_t now_ms,
   const Source source(item, now_ms, may_read);
   size_t stored_bytes = item.key().size();
   uint64_t work = kKeyWork;
+  const int64_t deadline_ms = source.DeadlineMs(*all.schema, all.filter.names());
+  const auto leave_out = [&] {
+    work += Remove(item.key());
+    if (deadline_ms != kNoDeadline && item.fields_expire())
+      all.unfit.SetDeadline(all.unfit.Add(item.key()), deadline_ms);
+    return work;
+  };
+  const auto fail = [&](const std::string& error) {
+    ++failures_;
+    last_failure_ = error;
+    last_failed_key_ = item.key().substr(0, kFailedKeyBytesMax);
+    return leave_out();
+  };
+  const queries::Result<bool> is_accepted = all.filter.Accepts(item.key(), source, work);
+  if (is_refused) return std::nullopt;
+  if (!is_accepted) return fail(is_accepted.error());
+  if (!*is_accepted) return leave_out();
+
   std::vector<FieldValues> values;
   values.reserve(all.schema->fields.size());
   for (const queries::Field& field : all.schema->fields) {
     queries::Result<FieldValues> read = source.Read(field);
     if (is_refused) return std::nullopt;
-    if (!read) {
-      ++failures_;
-      last_failure_ = read.error();
-      last_failed_key_ = item.key().substr(0, kFailedKeyBytesMax);
-      work += Remove(item.key());
-      if (const int64_t at_ms = source.DeadlineMs(*all.schema); at_ms != kNoDeadline)
-        all.unfit.SetDeadline(all.unfit.Add(item.key()), at_ms);
-      return work;
-    }
+    if (!read) return fail(read.error());
     work += kFieldWork + read->rows.size() + 10 * read->numbers.size();
     for (const std::string& text : read->texts) work += 20 + text.size() / 4;
     stored_bytes += 2 * read->rows.size() + sizeof(double) * read->numbers.size();
@@ -71,7 +81,7 @@ std::optional<uint64_t> KeyTable::Put(const storage::Item& item, int64_t now_ms,
   ForgetUnfit(all, item.key());
   const std::optional<Doc> found = all.documents.Find(item.key());
   const Doc doc = found ? *found : all.documents.Add(item.key());
-  all.documents.SetDeadline(doc, source.DeadlineMs(*all.schema));
+  all.documents.SetDeadline(doc, deadline_ms);
   for (auto& [field, column] : all.numbers) column.Set(doc, values[field].numbers);
   for (auto& [field, column] : all.vectors) work += column.Set(doc, values[field].rows);
   all.terms.Set(doc, std::move(values));
@@ -137,14 +147,16 @@ int64_t KeyTable::first_deadline_ms() const {
 }
 
 queries::TextCounts KeyTable::CountText(const queries::Query& query) {
-  return Matcher(*contents_, query.filter).CountTerms();
+  return Matcher(*contents_, query).CountTerms();
 }
 
 bool KeyTable::Contains(std::string_view key) const {
   return contents_->documents.Find(key).has_value();
 }
 
-bool KeyTable::is_unused() const { return contents_->documents.births() == 0 && failures_ == 0; }
+bool KeyTable::is_unused() const {
+  return contents_->documents.births() == 0 && contents_->unfit.size() == 0 && failures_ == 0;
+}
 
 size_t KeyTable::size() const { return contents_->documents.size(); }
 

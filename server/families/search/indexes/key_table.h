@@ -60,7 +60,7 @@ struct Contents;
 
 class KeyTable {
  public:
-  // The seed is for hash tables and for the levels of graphs.
+  // The seed is for hash tables and for the levels of graphs. The schema's filter must compile.
   KeyTable(std::shared_ptr<const queries::Schema> schema, uint64_t seed);
   ~KeyTable();
 
@@ -68,8 +68,8 @@ class KeyTable {
   // memory and must be repeated.
   //
   // Indexes the item as a reader sees it at `now_ms`, or removes its key if it has expired, is
-  // hidden, has another type or has a value that does not fit the schema. Unchanged fields cost
-  // little, and a new vector is not linked into a graph yet.
+  // hidden, has another type, fails the filter or has a value that does not fit the schema.
+  // Unchanged fields cost little, and a new vector is not linked into a graph yet.
   std::optional<uint64_t> Put(const storage::Item& item, int64_t now_ms, MayAllocate may_allocate);
   uint64_t Remove(std::string_view key);  // The key need not be there.
   uint64_t LinkOne();                     // Returns 0 if all vectors are in their graphs.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "server/commands/sorted_sets/geo_hash.h"
 
@@ -11,25 +12,29 @@ namespace {
 using Type = queries::Condition::Type;
 using Match = queries::Term::Match;
 
-// The entries of the dictionary that the prefixes, suffixes and infixes of a query may visit.
+// The entries of the dictionary that the patterns of a query may visit.
 constexpr size_t kExpansionsMax = 4096;
 
 constexpr uint64_t kLookupWork = 400;
 constexpr uint64_t kSeekWork = 40;
+constexpr uint64_t kSkipWork = 200;
 constexpr uint64_t kRecordWork = 30;
 constexpr uint64_t kCellWork = 3;
 constexpr uint64_t kNumberWork = 4;
 constexpr uint64_t kPointWork = 60;
 
-// BM25
-constexpr double kSaturation = 1.2;
-constexpr double kLengthShare = 0.75;
 constexpr size_t kUncounted = SIZE_MAX;  // In place of a count's index, for a part of a term.
 
-bool HasAffix(std::string_view text, const queries::Term& term) {
-  if (term.match == Match::kPrefix) return text.starts_with(term.text);
-  if (term.match == Match::kSuffix) return text.ends_with(term.text);
-  return text.find(term.text) != std::string_view::npos;
+// Visits the words that may match a fuzzy word. Returns false as soon as `visit` does.
+bool SkipThrough(const Dictionary& dictionary, const queries::Pattern& pattern,
+                 base::FunctionRef<bool(TermId id)> visit) {
+  for (std::optional<std::string> next = ""; next;) {
+    const std::optional<TermId> id = dictionary.Seek(kWordRealm, *next);
+    if (!id) break;
+    if (!visit(*id)) return false;
+    next = pattern.SkipFrom(dictionary.text(*id));
+  }
+  return true;
 }
 
 template <typename Id>
@@ -66,13 +71,15 @@ bool Matcher::TermSet::Has(TermId id) const {
   return offset < bitmap.size() && bitmap[offset];
 }
 
-Matcher::Matcher(Contents& contents, const queries::Condition& filter,
-                 const queries::TextCounts* sums)
+Matcher::Matcher(Contents& contents, const queries::Query& query, const queries::TextCounts* sums)
     : contents_(contents),
       counts_{.documents = contents.documents.size(), .words = contents.terms.total_words()},
       sums_(sums != nullptr ? *sums : counts_),
+      scorer_(contents, query.extras, sums_),
       expansions_left_(kExpansionsMax),
-      root_(Bind(filter)) {
+      root_(Bind(query.filter)) {
+  if (scorer_.is_tf_idf())
+    score_work_ += 4 * score_work_ + 50 * counts_.words / std::max<uint64_t>(counts_.documents, 1);
   has_exact_sums_ = sums_.matches.size() == counts_.matches.size() + exact_counts_.size() + 1 &&
                     sums_.matches.back() == sums_.documents;
   for (std::vector<const Node*> pending = {&root_}; !pending.empty();) {
@@ -95,14 +102,21 @@ Matcher::Node Matcher::Bind(const queries::Condition& condition) {
   SortUnique(node.fields);
   work_ += kLookupWork + node.fields.size();
   ++narrow_work_;
+  const uint64_t score_work_before = score_work_;
+  node.has_proximity = condition.proximity.is_set();
   for (const queries::Condition& child : condition.children) {
     node.children.push_back(Bind(child));
     node.rank = std::max(node.rank, node.children.back().rank);
+    node.has_proximity = node.has_proximity || node.children.back().has_proximity;
     node.has_text = node.has_text || node.children.back().has_text;
     if (condition.type != Type::kNot && node.children.back().has_tags) node.has_tags = true;
   }
   std::stable_sort(node.children.begin(), node.children.end(),
                    [](const Node& a, const Node& b) { return a.rank < b.rank; });
+  node.order.resize(node.children.size());
+  for (size_t i = 0; i < node.children.size(); ++i)
+    node.order[static_cast<size_t>(node.children[i].condition - condition.children.data())] = i;
+  if (condition.proximity.is_set()) narrow_work_ += 4 * (score_work_ - score_work_before);
 
   if (condition.type == Type::kSphere) {
     const VectorColumn& column = contents_.vectors.at(node.fields[0]);
@@ -133,17 +147,17 @@ void Matcher::BindTerms(Node& node) {
   first.Seal();
   if (condition.type == Type::kWord && first.count_index) CountExactWord(node);
 
-  node.trusts_postings = condition.type != Type::kPhrase && first.affixes.empty();
+  node.trusts_postings = condition.type != Type::kPhrase && first.patterns.empty();
   for (uint32_t i = 0; i < fields.size() && node.has_text; ++i) {
     if (fields[i].type != queries::FieldType::kText || fields[i].no_index) continue;
     if (!Lists(node.fields, i) || (fields[i].no_stem && !first.by_stem.empty()))
       node.trusts_postings = false;
   }
   const uint64_t cells = contents_.terms.total_cells() / std::max<uint64_t>(counts_.documents, 1);
-  const uint64_t record_work = kRecordWork + cells * kCellWork * (1 + 4 * first.affixes.size());
+  const uint64_t record_work = kRecordWork + cells * (kCellWork + first.pattern_work);
   if (!node.trusts_postings) narrow_work_ += record_work;
   if (node.has_text) score_work_ += record_work;
-  if (node.has_tags) score_work_ += first.affixes.empty() ? 2 * kRecordWork : record_work;
+  if (node.has_tags) score_work_ += first.patterns.empty() ? 2 * kRecordWork : record_work;
 }
 
 void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
@@ -154,17 +168,21 @@ void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
     return;
   }
   const size_t listed = set.ids.size();
+  queries::Pattern pattern(term);
+  const bool skips = term.match == Match::kFuzzy;
   const auto visit = [&](TermId id) {
     if (expansions_left_ == 0) return false;
     --expansions_left_;
-    work_ += kSeekWork;
-    if (HasAffix(dictionary.text(id), term)) set.ids.push_back(id);
+    work_ += skips ? kSkipWork : std::max(kSeekWork, pattern.work());
+    if (pattern.Matches(dictionary.text(id))) set.ids.push_back(id);
     return true;
   };
-  const std::string_view text = term.text;
-  if (dictionary.Scan(realm, term.match == Match::kPrefix ? text : "", visit)) return;
+  if (skips ? SkipThrough(dictionary, pattern, visit)
+            : dictionary.Scan(realm, pattern.prefix(), visit))
+    return;
   set.ids.resize(listed);
-  set.affixes.push_back(&term);
+  set.pattern_work += pattern.work();
+  set.patterns.push_back(std::move(pattern));
 }
 
 void Matcher::BindWord(const queries::Term& term, bool stems, TermSet& set) {
@@ -217,7 +235,11 @@ void Matcher::Narrow(const Node& node, Window& window) {
     case Type::kNothing:
       return window.Clear();
     case Type::kAll:
-      for (const Node& child : node.children) Narrow(child, window);
+      for (const Node& child : node.children) {
+        if (!node.condition->proximity.is_set() || !child.has_proximity) Narrow(child, window);
+      }
+      if (node.condition->proximity.is_set())
+        window.Keep([&](Doc doc) { return Locate(node, doc).has_value(); });
       return;
     case Type::kAny:
     case Type::kNot: {
@@ -247,7 +269,7 @@ void Matcher::NarrowByTerms(const Node& node, Window& window) {
   for (const TermSet& set : node.terms) {
     const size_t lists = set.ids.size() + set.by_stem.size();
     const size_t candidates = window.Count();
-    if (!set.affixes.empty() || lists > candidates) {  // The records are the shorter way.
+    if (!set.patterns.empty() || lists > candidates) {  // The records are the shorter way.
       is_exact = false;
       break;
     }
@@ -297,34 +319,92 @@ bool Matcher::Matches(const Node& node, Doc doc) {
 bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId id) const {
   if (set.Has(id) || (!field.no_stem && Lists(set.by_stem, id))) return true;
   const Dictionary& dictionary = contents_.terms.dictionary();
-  if (set.affixes.empty() || id == kGap || dictionary.realm(id) == kMissingRealm) return false;
+  if (set.patterns.empty() || id == kGap || dictionary.realm(id) == kMissingRealm) return false;
   return std::ranges::any_of(
-      set.affixes, [&](const queries::Term* term) { return HasAffix(dictionary.text(id), *term); });
+      set.patterns, [&](const auto& pattern) { return pattern.Matches(dictionary.text(id)); });
 }
 
-Matcher::Frequency Matcher::Occurrences(const Node& node, Doc doc) {
+Matcher::Frequency Matcher::Occurrences(const Node& node, Doc doc, Marks* marks) {
   Frequency found;
+  size_t cells = 0;
   work_ += kRecordWork;
   contents_.terms.ForEachField(doc, [&](uint32_t index, std::span<const TermId> ids) {
+    const size_t offset = std::exchange(cells, cells + ids.size());
     if (!Lists(node.fields, index)) return;
     const queries::Field& field = contents_.schema->fields[index];
     const size_t length = node.terms.size();
     for (size_t first = 0; first + length <= ids.size(); ++first) {
       size_t same = 0;
       while (same < length && Contains(node.terms[same], field, ids[first + same])) ++same;
-      work_ += kCellWork * (1 + same + 4 * node.terms[0].affixes.size());
+      work_ += kCellWork * (1 + same) + node.terms[0].pattern_work;
       if (same != length) continue;
       ++found.count;
       found.weighted += field.weight;
       if (node.terms[0].Has(ids[first])) found.exact += field.weight;
+      if (marks == nullptr) continue;
+      marks->resize(offset + first);
+      marks->resize(offset + first + length, true);
     }
   });
   return found;
 }
 
+// Returns the words by which the node matches, or nullopt if it does not.
+std::optional<Marks> Matcher::Locate(const Node& node, Doc doc) {
+  const queries::Condition& condition = *node.condition;
+  Marks marks;
+  bool matches = condition.type == Type::kAll;
+  if (!node.has_text || condition.type == Type::kOptional) {
+    matches = Matches(node, doc);
+  } else if (condition.type == Type::kNot) {
+    matches = !Locate(node.children[0], doc);
+  } else if (node.children.empty()) {
+    matches = Occurrences(node, doc, &marks).count != 0;
+  } else {
+    std::vector<Marks> operands;
+    for (const size_t index : node.order) {
+      std::optional<Marks> own = Locate(node.children[index], doc);
+      if (!own && condition.type == Type::kAll) return std::nullopt;
+      if (!own) continue;
+      matches = true;
+      work_ += 3 * (kRecordWork + kCellWork * own->size());
+      AddMarks(*own, marks);
+      if (condition.proximity.is_set() && !own->empty()) operands.push_back(std::move(*own));
+    }
+    matches = matches && AreNear(contents_, doc, operands, condition.proximity);
+  }
+  return matches ? std::optional(std::move(marks)) : std::nullopt;
+}
+
+std::set<std::string_view> Matcher::FoundWords(Doc doc, uint32_t field) const {
+  std::vector<TermId> ids;
+  contents_.terms.ForEachField(doc, [&](uint32_t index, std::span<const TermId> own) {
+    if (index == field) ids.assign(own.begin(), own.end());
+  });
+  SortUnique(ids);
+  std::set<std::string_view> words;
+  for (std::vector<const Node*> pending = {&root_}; !pending.empty();) {
+    const Node* node = pending.back();
+    pending.pop_back();
+    if (node->condition->type == Type::kNot || !node->has_text) continue;
+    for (const Node& child : node->children) pending.push_back(&child);
+    if (!Lists(node->fields, field)) continue;
+    for (const TermSet& set : node->terms) {
+      for (const TermId id : ids) {
+        if (Contains(set, contents_.schema->fields[field], id))
+          words.insert(contents_.terms.dictionary().text(id));
+      }
+    }
+  }
+  return words;
+}
+
 double Matcher::Score(Doc doc) {
   const bool has_terms = root_.has_text || (root_.has_tags && has_exact_sums_);
-  return contents_.schema->score * (has_terms ? Score(root_, doc) : 1);
+  if (!has_terms || scorer_.is(queries::Scoring::kDocument)) return scorer_.Finish(1);
+  const double sum = Score(root_, doc);
+  if (scorer_.is(queries::Scoring::kDisMax)) return sum;
+  return scorer_.Finish(scorer_.is_tf_idf() ? sum / scorer_.Norm(doc) / Spread(root_, doc) : sum);
 }
 
 // It is 0 if the node does not match.
@@ -334,7 +414,9 @@ double Matcher::Score(const Node& node, Doc doc) {
   if (!node.terms.empty()) return node.has_text ? ScoreText(node, doc) : ScoreTags(node, doc);
   if (condition.type == Type::kAll && &node != &root_ && !Matches(node, doc)) return 0;
   double sum = 0;
-  for (const Node& child : node.children) sum += Score(child, doc);
+  const bool takes_best = condition.type == Type::kAny && scorer_.is(queries::Scoring::kDisMax);
+  for (const Node& child : node.children)
+    sum = takes_best ? std::max(sum, Score(child, doc)) : sum + Score(child, doc);
   return condition.weight * sum;
 }
 
@@ -345,13 +427,15 @@ double Matcher::ScoreText(const Node& node, Doc doc) {
   if (frequency.weighted == 0) return 0;
   const double weight = node.condition->weight;
   double rarity = 0;
-  for (const TermSet& set : node.terms) rarity += Rarity(set.count_index.value_or(kUncounted));
-  const double by_stem = Bm25(weight * rarity, frequency.weighted, doc);
+  for (const TermSet& set : node.terms)
+    rarity += scorer_.Rarity(set.count_index.value_or(kUncounted));
+  const double by_stem = scorer_.Weigh(weight * rarity, frequency.weighted, doc);
+  if (scorer_.is(queries::Scoring::kDisMax)) return by_stem;
   const std::optional<size_t> stem_index = node.terms[0].count_index;
   if (!has_exact_sums_ || node.condition->type != Type::kWord || !stem_index) return by_stem;
 
   const size_t index = counts_.matches.size() + node.exact_index;
-  const double by_word = Bm25(weight * Rarity(index), frequency.exact, doc);
+  const double by_word = scorer_.Weigh(weight * scorer_.Rarity(index), frequency.exact, doc);
   const bool is_only_form = node.is_own_stem && sums_.matches[index] == sums_.matches[*stem_index];
   return node.stems && !is_only_form ? by_word + by_stem : by_word;
 }
@@ -372,22 +456,26 @@ double Matcher::ScoreTags(const Node& node, Doc doc) {
   });
   SortUnique(matched_tags_);
   double rarity = 0;
-  for (const size_t index : matched_tags_) rarity += Rarity(index);
-  return Bm25(node.condition->weight * rarity, 1, doc);
+  for (const size_t index : matched_tags_) rarity += scorer_.Rarity(index);
+  if (scorer_.is(queries::Scoring::kDisMax)) rarity = std::min(rarity, 1.0);
+  return scorer_.Weigh(node.condition->weight * rarity, 1, doc);
 }
 
-double Matcher::Rarity(size_t count_index) const {
-  if (count_index >= sums_.matches.size()) return 1;
-  const auto documents = static_cast<double>(sums_.documents);
-  const double matches = std::min(static_cast<double>(sums_.matches[count_index]), documents);
-  return std::log1p((documents - matches + 0.5) / (matches + 0.5));
-}
-
-double Matcher::Bm25(double rarity, double frequency, Doc doc) const {
-  const double length = contents_.terms.CountWords(doc) * static_cast<double>(sums_.documents) /
-                        static_cast<double>(std::max<uint64_t>(sums_.words, 1));
-  return rarity * frequency * (kSaturation + 1) /
-         (frequency + kSaturation * (1 - kLengthShare + kLengthShare * length));
+// The root of the squared distances between neighbouring operands of the outermost junction of
+// words.
+double Matcher::Spread(const Node& node, Doc doc) {
+  if (node.condition->type != Type::kAll && node.condition->type != Type::kAny) return 1;
+  if (std::ranges::count_if(node.children, &Node::has_text) == 1)
+    return Spread(*std::ranges::find_if(node.children, &Node::has_text), doc);
+  double squares = 0;
+  Marks previous;
+  for (const size_t index : node.order) {
+    Marks own = Locate(node.children[index], doc).value_or(Marks());
+    if (own.empty()) continue;
+    if (!previous.empty()) squares += std::pow(LeastDistance(contents_, doc, previous, own), 2);
+    previous = std::move(own);
+  }
+  return std::sqrt(std::max(squares, 1.0));
 }
 
 std::optional<float> Matcher::Distance(std::string_view name, Doc doc) const {

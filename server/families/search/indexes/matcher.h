@@ -4,11 +4,15 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/families/search/indexes/contents.h"
+#include "server/families/search/indexes/scorer.h"
+#include "server/families/search/indexes/word_positions.h"
+#include "server/families/search/queries/pattern.h"
 
 namespace server::indexes {
 
@@ -16,7 +20,7 @@ class Matcher {
  public:
   // `sums` adds up CountTerms of all partitions. Without it, only stems score, by this table's
   // counts.
-  Matcher(Contents& contents, const queries::Condition& filter,
+  Matcher(Contents& contents, const queries::Query& query,
           const queries::TextCounts* sums = nullptr);
 
   queries::TextCounts CountTerms() const;
@@ -29,15 +33,18 @@ class Matcher {
   double Score(Doc doc);  // The document must match.
   // The distance that a VECTOR_RANGE yields under this name, if the document is within it.
   std::optional<float> Distance(std::string_view name, Doc doc) const;
+  // The words in a text field of the document that the query asks for.
+  std::set<std::string_view> FoundWords(Doc doc, uint32_t field) const;
 
  private:
   // The terms of the table that one term of the query stands for.
   struct TermSet {
-    std::vector<TermId> ids;                    // Sorted, like `by_stem`.
-    std::vector<TermId> by_stem;                // They do not count in a field with NOSTEM.
-    std::vector<const queries::Term*> affixes;  // Those with too many terms to list them.
-    std::optional<size_t> count_index;          // In TextCounts::matches, for a whole word.
-    std::vector<bool> bitmap;                   // Empty, or `ids` again, counted from the first.
+    std::vector<TermId> ids;                 // Sorted, like `by_stem`.
+    std::vector<TermId> by_stem;             // They do not count in a field with NOSTEM.
+    std::vector<queries::Pattern> patterns;  // Those with too many terms to list them.
+    uint64_t pattern_work = 0;               // To compare one term with them.
+    std::optional<size_t> count_index;       // In TextCounts::matches, for a whole word.
+    std::vector<bool> bitmap;                // Empty, or `ids` again, counted from the first.
 
     void Seal();                // Call it after adding ids.
     bool Has(TermId id) const;  // In `ids`.
@@ -50,8 +57,10 @@ class Matcher {
     std::vector<uint32_t> fields = {};  // Sorted.
     bool trusts_postings = false;       // No document needs a look at its record.
     bool has_text = false;
-    bool has_tags = false;  // Outside of a negation.
-    bool stems = false;     // A word also matches by its stem, in at least one field.
+    bool has_tags = false;           // Outside of a negation.
+    bool stems = false;              // A word also matches by its stem, in at least one field.
+    bool has_proximity = false;      // It or a node below it.
+    std::vector<size_t> order = {};  // The indexes of `children`, as the query has them.
     bool is_own_stem = false;
     size_t exact_index = 0;                     // In `exact_counts_`, for a whole word.
     std::map<TermId, size_t> tag_indexes = {};  // The same for the whole tags that the table has.
@@ -78,18 +87,19 @@ class Matcher {
   void NarrowByValues(const Node& node, Window& window);
   bool Matches(const Node& node, Doc doc);
   bool Contains(const TermSet& set, const queries::Field& field, TermId id) const;
-  Frequency Occurrences(const Node& node, Doc doc);
+  Frequency Occurrences(const Node& node, Doc doc, Marks* marks = nullptr);
+  std::optional<Marks> Locate(const Node& node, Doc doc);
 
   double Score(const Node& node, Doc doc);
   double ScoreText(const Node& node, Doc doc);
   double ScoreTags(const Node& node, Doc doc);
-  double Rarity(size_t count_index) const;
-  double Bm25(double rarity, double frequency, Doc doc) const;
+  double Spread(const Node& node, Doc doc);
 
   Contents& contents_;
   queries::TextCounts counts_;          // With the first part of its `matches`.
   std::vector<uint64_t> exact_counts_;  // The second part.
   const queries::TextCounts& sums_;
+  const Scorer scorer_;
   bool has_exact_sums_ = false;
   std::vector<size_t> matched_tags_;  // A buffer of ScoreTags.
   size_t expansions_left_;

@@ -90,6 +90,13 @@ Outcome AddScalar(const queries::Field& field, json::Node node, FieldValues& val
   return AddBytes(field, std::string(node.string()), values);
 }
 
+bool FitsComponent(queries::Component component, double number) {
+  if (component != queries::Component::kInt8 && component != queries::Component::kUint8)
+    return true;
+  const double least = component == queries::Component::kInt8 ? INT8_MIN : 0;
+  return number == std::trunc(number) && number >= least && number <= least + UINT8_MAX;
+}
+
 Outcome AddNode(const queries::Field& field, json::Node node, FieldValues& values,
                 MayAllocate may_allocate) {
   const bool is_array = node.kind() == json::Kind::kArray;
@@ -100,6 +107,8 @@ Outcome AddNode(const queries::Field& field, json::Node node, FieldValues& value
     std::vector<float> vector;
     for (json::Cursor child(node); child.Next() && vector.size() <= field.vector.dimensions;) {
       if (!child.value().is_number()) return Unfit(field, "is not an array of numbers");
+      if (!FitsComponent(field.vector.component, child.value().number()))
+        return Unfit(field, "has a component that does not fit its type");
       vector.push_back(static_cast<float>(child.value().number()));
     }
     return AddVector(field, vector, values);
@@ -160,14 +169,17 @@ bool Source::HasExpired(std::string_view hash_field) const {
          item_.hash().Deadline(hash_field).value_or(kNoDeadline) <= now_ms_;
 }
 
-int64_t Source::DeadlineMs(const queries::Schema& schema) const {
+int64_t Source::DeadlineMs(const queries::Schema& schema,
+                           std::span<const std::string> others) const {
   int64_t first_ms = item_.expires() ? item_.expire_at_ms() : kNoDeadline;
   if (const storage::FieldDeadlines* deadlines = is_hash() ? item_.hash().deadlines() : nullptr) {
     if (deadlines->size() == item_.hash().size()) first_ms = std::min(first_ms, deadlines->last());
-    for (const queries::Field& field : schema.fields) {
-      const int64_t at_ms = deadlines->Of(field.path).value_or(kNoDeadline);
+    const auto consider = [&](std::string_view name) {
+      const int64_t at_ms = deadlines->Of(name).value_or(kNoDeadline);
       if (at_ms > now_ms_) first_ms = std::min(first_ms, at_ms);
-    }
+    };
+    for (const queries::Field& field : schema.fields) consider(field.path);
+    std::ranges::for_each(others, consider);
   }
   return first_ms;
 }

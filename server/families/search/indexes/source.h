@@ -35,7 +35,8 @@ class Source {
       : item_(item), now_ms_(now_ms), may_allocate_(may_allocate) {}
 
   queries::Result<FieldValues> Read(const queries::Field& field) const;
-  int64_t DeadlineMs(const queries::Schema& schema) const;  // When the key or a field has expired.
+  // When the key, a field of the schema or one of the other hash fields has expired.
+  int64_t DeadlineMs(const queries::Schema& schema, std::span<const std::string> others) const;
 
   // Returns the text that a reply shows for a hash field or a JSON path. `as_array` gives all
   // matches of the path, as DIALECT 3 does. The text is cut off soon after `bytes_max`.

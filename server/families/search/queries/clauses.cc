@@ -47,7 +47,7 @@ std::string ReadBareTag(Scanner& in) {
 
 Term ReadTag(Scanner& in, const Field& field) {
   in.CountTerm();
-  if (in.Sees("w'")) in.Fail(NotSupported("Wildcard matching (w'...')"));
+  if (in.Sees("w'")) return ReadWildcard(in, !field.case_sensitive);
   const bool leading_star = in.TakeAdjacent('*');
   Term term;
   if (in.TakeAdjacent('$')) {
@@ -172,7 +172,52 @@ void SetNearestOption(Scanner& in, const std::string& name, const std::string& v
   }
 }
 
+void CheckPattern(Scanner& in, const Term& term) {
+  if (term.text.empty()) in.FailSyntax();
+  if (term.text.size() > kPatternBytesMax)
+    in.Fail(TooMany("bytes in a fuzzy word or a wildcard", kPatternBytesMax));
+}
+
 }  // namespace
+
+Term ReadWildcard(Scanner& in, bool folds_case) {
+  Term term{.text = {}, .match = Term::Match::kWildcard};
+  if (in.Take("w'$")) {
+    term.text = in.Substitute();
+    in.Expect("'");
+  } else {
+    in.Expect("w");
+    term.text = in.QuotedBytes();
+  }
+  if (folds_case) term.text = FoldCase(term.text);
+  CheckPattern(in, term);
+  return term;
+}
+
+Term ReadFuzzy(Scanner& in) {
+  Term term{.text = {}, .match = Term::Match::kFuzzy};
+  while (term.edits < kEditsMax && in.Take("%")) ++term.edits;
+  term.text = in.Take("$") ? FoldCase(in.Substitute()) : FoldCase(in.Word());
+  for (uint8_t i = 0; i < term.edits; ++i) in.Expect("%");
+  CheckPattern(in, term);
+  return term;
+}
+
+// The values become the parameters of a range, so none of them is read as syntax.
+Condition ReadRangeOption(Scanner& in, const Schema& schema, const RangeOption& option) {
+  const bool is_circle = option.values.size() == 4;
+  const Field* const field = in.FindField(option.field);
+  if (field == nullptr ||
+      !in.RequireType(*field, is_circle ? FieldType::kGeo : FieldType::kNumeric))
+    return {};
+  QueryText text{.text = is_circle ? "[$0 $1 $2 $3]" : "[$0 $1]"};
+  for (const std::string& value : option.values)
+    text.parameters.push_back({std::to_string(text.parameters.size()), value});
+  Scanner values(schema, text);
+  Condition range = ReadRange(values, *field);
+  if (values.failed()) in.Fail(values.error());
+  return range;
+}
 
 Condition ReadTags(Scanner& in, const Field& field) {
   in.RequireType(field, FieldType::kTag);
@@ -241,15 +286,21 @@ Condition ReadMissing(Scanner& in) {
 void ReadAttributes(Scanner& in, Condition& condition) {
   const bool is_sphere = condition.type == Condition::Type::kSphere;
   ForEachAttribute(in, [&](const std::string& name, const std::string& value) {
-    const bool turned_off =
-        (name == "INORDER" || name == "PHONETIC") && base::EqualsIgnoreCase(value, "false");
+    const bool is_false = base::EqualsIgnoreCase(value, "false") || value == "0";
     if (name == "WEIGHT") {
       condition.weight = in.Check(ParseAmount("$weight", value, 0, kWeightMax));
+    } else if (name == "SLOP") {
+      condition.proximity.slop =
+          value == "-1" ? kAnySlop
+                        : static_cast<uint32_t>(in.Check(ParseCount("$slop", value, 0, kAnySlop)));
+    } else if (name == "INORDER") {
+      condition.proximity.in_order = base::EqualsIgnoreCase(value, "true") || value == "1";
+      if (!condition.proximity.in_order && !is_false) in.Fail("ERR $inorder needs true or false");
     } else if (is_sphere && name == "YIELD_DISTANCE_AS") {
       NameDistance(in, value, condition.distance_name);
     } else if (is_sphere && name == "EPSILON") {
       in.Check(ParseAmount(name, value, 0, HUGE_VAL));  // Ranges are exact.
-    } else if (!turned_off) {
+    } else if (name != "PHONETIC" || !is_false) {
       in.Fail(
           NotSupported("The attribute " + Quoted("$" + base::ToLower(name)) + " of this clause"));
     }

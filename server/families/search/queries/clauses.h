@@ -15,6 +15,9 @@ Condition ReadComparison(Scanner& in, const Field& field);  // >= 5
 Condition ReadMissing(Scanner& in);                         // (@field), after `ismissing`
 void ReadAttributes(Scanner& in, Condition& condition);     // =>{$weight: 2}
 Nearest ReadNearest(Scanner& in);                           // =>[KNN 10 @field $vector]
+Term ReadWildcard(Scanner& in, bool folds_case);            // w'a?c*'
+Term ReadFuzzy(Scanner& in);                                // %%word%%
+Condition ReadRangeOption(Scanner& in, const Schema& schema, const RangeOption& option);
 
 Term::Match MatchOf(bool leading_star, bool trailing_star);
 Condition Enclose(Condition::Type type, Condition child);

@@ -64,8 +64,10 @@ void DescribeDefinition(const Schema& schema, resp::Writer& out) {
   ItemList items(out.version());
   items.Add("key_type").Bulk(schema.on_json ? "JSON" : "HASH");
   items.AddList("prefixes", schema.prefixes);
+  if (schema.filter) items.Add("filter").Bulk(*schema.filter);
   if (schema.language != "english") items.Add("default_language").Bulk(schema.language);
   items.Add("default_score").Double(schema.score);
+  items.Add("indexes_all").Bulk("false");
   items.WriteTo(out);
 }
 
@@ -131,13 +133,33 @@ void DescribeFailures(const IndexFigures& figures, resp::Writer& out) {
   items.WriteTo(out);
 }
 
+void DescribeDialects(resp::Writer& out) {
+  ItemList items(out.version());
+  items.AddZeros({"dialect_1", "dialect_2", "dialect_3", "dialect_4"});
+  items.WriteTo(out);
+}
+
+// Failures are counted only for the whole index.
+void DescribeFieldStatistics(const Schema& schema, resp::Writer& out) {
+  out.Array(schema.fields.size());
+  for (const Field& field : schema.fields) {
+    ItemList items(out.version());
+    items.Add("identifier").Bulk(field.path);
+    items.Add("attribute").Bulk(field.name);
+    items.WriteTo(out);
+  }
+}
+
 }  // namespace
 
 void DescribeIndex(std::string_view name, const Schema& schema, const IndexFigures& figures,
                    resp::Writer& out) {
   ItemList items(out.version());
   items.Add("index_name").Bulk(name);
-  items.Add("index_options").Array(0);
+  std::vector<std::string_view> options;
+  if (schema.no_highlights) options.emplace_back("NOHL");
+  if (schema.max_text_fields) options.emplace_back("MAXTEXTFIELDS");
+  items.AddList("index_options", options);
   DescribeDefinition(schema, items.Add("index_definition"));
   resp::Writer& attributes = items.Add("attributes");
   attributes.Array(schema.fields.size());
@@ -160,6 +182,11 @@ void DescribeIndex(std::string_view name, const Schema& schema, const IndexFigur
   items.AddCount("pending_keys", figures.pending);
   items.AddCount("unlinked_vectors", figures.unlinked);
   DescribeFailures(figures, items.Add("Index Errors"));
+  // Redis has since put these among the items above, which breaks node-redis 4.
+  items.AddUnmeasured({"tag_overhead_sz_mb", "text_overhead_sz_mb"});
+  items.AddZeros({"geoshapes_sz_mb", "total_indexing_time", "number_of_uses", "cleaning"});
+  DescribeDialects(items.Add("dialect_stats"));
+  DescribeFieldStatistics(schema, items.Add("field statistics"));
   items.WriteTo(out);
 }
 

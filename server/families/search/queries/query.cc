@@ -3,7 +3,8 @@
 //   group   = all { "|" all }
 //   all     = operand { operand }
 //   operand = ( "-" | "~" | "@field:" ) operand | primary { "=>{...}" }
-//   primary = "(" group ")" | word | phrase | "*" | tags | range | comparison | ismissing
+//   primary = "(" group ")" | word | fuzzy | wildcard | phrase | "*" | tags | range | comparison
+//           | ismissing
 //
 // Dialect 1 groups the same tokens differently:
 //   - A run of words is one operand: `@f:a b` is `@f:(a b)`.
@@ -14,9 +15,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/field_codec.h"
 #include "server/families/search/queries/arguments.h"
 #include "server/families/search/queries/clauses.h"
 #include "server/families/search/queries/limits.h"
@@ -36,7 +39,7 @@ class Junction {
 
   void Add(Clause clause) {
     if (!clause) return;
-    if (clause->type != joined_.type || clause->weight != 1) {
+    if (clause->type != joined_.type || clause->weight != 1 || clause->proximity.is_set()) {
       return joined_.children.push_back(std::move(*clause));
     }
     std::move(clause->children.begin(), clause->children.end(),
@@ -84,20 +87,61 @@ class QueryParser {
     if (in_.SeesArrow('[')) query.nearest = ReadNearest(in_);
     in_.SkipBlanks();
     if (!in_.rest().empty()) in_.FailSyntax();
+    ReadExtras(query);
+    if (!in_.failed()) Settle(query.filter, query.extras.proximity);
+    if (query.nearest && !in_.failed() && schema_.fields[query.nearest->field].no_index)
+      query.filter = {.type = Condition::Type::kNothing};
     CheckDistanceNames(query.DistanceNames());
     if (in_.failed()) return tl::unexpected(in_.error());
     return query;
   }
 
  private:
+  void ReadExtras(Query& query) {
+    if (text_.parameters.empty() || !text_.parameters.back().name.empty()) return;
+    std::optional<Extras> extras = base::DecodeFields<Extras>(text_.parameters.back().value);
+    if (!extras || extras->scoring > Scoring::kDocument)
+      return in_.Fail("ERR The query has options that this node's version lacks");
+    query.extras = std::move(*extras);
+    Junction all(Condition::Type::kAll);
+    all.Add(std::move(query.filter));
+    for (const RangeOption& range : query.extras.ranges)
+      all.Add(ReadRangeOption(in_, schema_, range));
+    query.filter = *all.Finish();
+  }
+
+  // Drops the fields with NOINDEX, and applies SLOP and INORDER. Returns the number of words and
+  // phrases.
+  size_t Settle(Condition& condition, const Proximity& general) {
+    using Type = Condition::Type;
+    const auto is_unindexed = [this](uint32_t field) { return schema_.fields[field].no_index; };
+    if (std::erase_if(condition.fields, is_unindexed) != 0 && condition.fields.empty())
+      condition = {.type = Type::kNothing};
+    size_t words = condition.type == Type::kWord || condition.type == Type::kPhrase ? 1 : 0;
+    size_t operands = 0;
+    for (Condition& child : condition.children) {
+      const size_t count = Settle(child, general);
+      words += count;
+      operands += count != 0 ? 1 : 0;
+    }
+    Proximity& own = condition.proximity;
+    own = {own.slop ? own.slop : general.slop, own.in_order || general.in_order};
+    if (own.slop == kAnySlop) own.slop.reset();
+    if (condition.type != Type::kAll || operands < 2) own = {};
+    if (own.is_set() && words > kPhraseWordsMax)
+      in_.Fail(TooMany("words with a slop or an order", kPhraseWordsMax));
+    return words;
+  }
+
   void ChooseDefaultFields() {
     if (text_.in_fields.size() > kFieldsMax) return in_.Fail(TooMany("INFIELDS", kFieldsMax));
     for (const std::string& name : text_.in_fields) {
+      if (name == kNeedsUpgrade) continue;
       const Field* const field = in_.FindField(name);
       if (field == nullptr || !in_.RequireType(*field, FieldType::kText)) return;
       default_fields_.push_back(field);
     }
-    if (!text_.in_fields.empty()) return Normalize(default_fields_);
+    if (!default_fields_.empty()) return Normalize(default_fields_);
     for (const Field& field : schema_.fields) {
       if (field.type == FieldType::kText && !field.no_index) default_fields_.push_back(&field);
     }
@@ -220,9 +264,7 @@ class QueryParser {
       in_.Skip(size);
       return ReadMissing(in_);
     }
-    if (in_.Take("%") && (in_.Sees("%") || BeginsWord(in_.rest()))) {
-      in_.Fail(NotSupported("Fuzzy matching (%word%)"));
-    }
+    if (in_.Sees("%")) return WordOf(ReadFuzzy(in_), scope);
     in_.FailSyntax();
     return std::nullopt;
   }
@@ -254,7 +296,7 @@ class QueryParser {
 
   Clause Word(const FieldScope& scope) {
     in_.CountClause();
-    if (SeesPattern()) in_.Fail(NotSupported("Wildcard matching (w'...')"));
+    if (SeesPattern()) return WordOf(ReadWildcard(in_, /*folds_case=*/true), scope);
     const bool leading_star = in_.TakeAdjacent('*');
     Term term{.text = in_.TakeAdjacent('$') ? FoldCase(in_.Substitute()) : FoldCase(in_.Word())};
     term.match = MatchOf(leading_star, in_.TakeAdjacent('*'));
@@ -264,11 +306,35 @@ class QueryParser {
     const bool whole = term.match == Term::Match::kWhole;
     if (term.text.empty() && !whole) in_.FailSyntax();
     if (term.text.empty()) return EmptyText(scope);
-    Condition word = TextCondition(scope);
+    Condition word = WordOf(term, scope);
     if (whole && schema_.IsStopWord(term.text)) return std::nullopt;
-    word.stems = whole && !text_.verbatim;
+    if (!whole || text_.verbatim || word.terms.empty()) return word;
+    word.stems = true;
+    Junction any(Condition::Type::kAny);
+    any.Add(std::move(word));
+    for (const std::string_view synonym : SynonymsOf(term.text))
+      any.Add(WordOf({.text = std::string(synonym)}, scope));
+    return any.Finish();
+  }
+
+  Condition WordOf(Term term, const FieldScope& scope) {
+    Condition word = TextCondition(scope);
     word.terms.push_back(std::move(term));
     return OrNothing(std::move(word));
+  }
+
+  std::set<std::string_view> SynonymsOf(const std::string& word) {
+    std::set<std::string_view> synonyms;
+    const auto groups = schema_.synonym_groups.find(word);
+    if (groups == schema_.synonym_groups.end()) return synonyms;
+    for (const std::string& group : groups->second) {
+      for (const std::string& synonym : schema_.synonyms.at(group)) {
+        in_.CountTerm();
+        if (synonym != word && synonyms.insert(synonym).second) in_.CountClause();
+        if (in_.failed()) return {};
+      }
+    }
+    return synonyms;
   }
 
   // Dialect 1 ignores single quotes, so `'vitamin w'` ends with a word and not with a pattern.
@@ -337,6 +403,11 @@ void CollectDistanceNames(const Condition& condition, std::vector<std::string>& 
 }
 
 }  // namespace
+
+void QueryText::Attach(const Extras& extras) {
+  std::string bytes = base::EncodeFields(extras);
+  if (bytes != base::EncodeFields(Extras())) parameters.push_back({"", std::move(bytes)});
+}
 
 bool Query::HasText() const {
   return ContainsType(filter, Condition::Type::kWord) ||

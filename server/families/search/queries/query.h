@@ -7,6 +7,7 @@
 #include <tuple>
 #include <vector>
 
+#include "server/families/search/queries/extras.h"
 #include "server/families/search/queries/schema.h"
 
 namespace server::queries {
@@ -26,6 +27,9 @@ struct QueryText {
   bool verbatim = false;                    // Words do not match by their stems.
   std::vector<std::string> in_fields = {};  // The text fields for words that name none. Empty: all.
 
+  void Attach(const Extras& extras);  // Once, after the last parameter.
+  void RequireUpgrade() { in_fields.emplace_back(kNeedsUpgrade); }
+
   static auto Fields(auto& self) {
     return std::tie(self.text, self.parameters, self.dialect, self.verbatim, self.in_fields);
   }
@@ -33,10 +37,11 @@ struct QueryText {
 
 // A word or a tag, with its case folded unless the field is case-sensitive.
 struct Term {
-  enum class Match : uint8_t { kWhole, kPrefix, kSuffix, kInfix };
+  enum class Match : uint8_t { kWhole, kPrefix, kSuffix, kInfix, kWildcard, kFuzzy };
 
   std::string text;  // Empty: the empty value of a field with INDEXEMPTY.
   Match match = Match::kWhole;
+  uint8_t edits = 0;  // The Levenshtein distance that kFuzzy allows.
 };
 
 struct Condition {
@@ -69,6 +74,7 @@ struct Condition {
   double radius = 0;
   std::vector<float> vector = {};
   std::string distance_name = {};  // Empty: the distance is not returned.
+  Proximity proximity = {};        // Of kAll.
 };
 
 // KNN
@@ -84,6 +90,7 @@ struct Nearest {
 struct Query {
   Condition filter;
   std::optional<Nearest> nearest;
+  Extras extras = {};  // `filter` includes their ranges and proximity.
 
   bool HasText() const;                            // Words or phrases.
   bool HasTags() const;                            // Only they and text have scores.

@@ -150,16 +150,8 @@ std::string_view Scanner::QuotedBytes() {
 const Field* Scanner::FindField(std::string_view name) {
   CountClause();
   const Field* const field = schema_.Find(name);
-  if (field == nullptr) {
-    Fail("ERR Unknown field " + Quoted(name));
-  } else if (field->no_index) {
-    Fail("ERR Field " + Quoted(name) + " has NOINDEX and cannot be searched");
-  }
+  if (field == nullptr) Fail("ERR Unknown field " + Quoted(name));
   return failed() ? nullptr : field;
-}
-
-uint32_t Scanner::IndexOf(const Field& field) const {
-  return static_cast<uint32_t>(&field - schema_.fields.data());
 }
 
 bool Scanner::RequireType(const Field& field, FieldType type) {

@@ -51,9 +51,9 @@ class Scanner {
   bool SeesQuoted() const;         // A quote that is closed later.
   std::string_view QuotedBytes();  // What is between the quotes, with all backslashes.
 
-  // Returns null and fails unless the schema has the field and indexes it.
+  // Returns null and fails unless the schema has the field.
   const Field* FindField(std::string_view name);
-  uint32_t IndexOf(const Field& field) const;
+  uint32_t IndexOf(const Field& field) const { return schema_.IndexOf(field); }
   bool RequireType(const Field& field, FieldType type);
 
  private:

@@ -19,8 +19,9 @@ namespace {
 
 // In the order of their enumerations.
 constexpr std::string_view kFieldTypeNames[] = {"TAG", "NUMERIC", "TEXT", "GEO", "VECTOR"};
-constexpr std::string_view kComponentNames[] = {"FLOAT32", "FLOAT64", "FLOAT16", "BFLOAT16"};
-constexpr size_t kComponentBytes[] = {4, 8, 2, 2};
+constexpr std::string_view kComponentNames[] = {"FLOAT32",  "FLOAT64", "FLOAT16",
+                                                "BFLOAT16", "INT8",    "UINT8"};
+constexpr size_t kComponentBytes[] = {4, 8, 2, 2, 1, 1};
 constexpr std::string_view kMetricNames[] = {"COSINE", "L2", "IP"};
 
 constexpr std::string_view kDefaultStopWords[] = {
@@ -29,8 +30,8 @@ constexpr std::string_view kDefaultStopWords[] = {
     "the", "their", "then", "there", "these", "they", "this", "to",  "was", "will", "with"};
 
 constexpr std::string_view kRefusedIndexOptions[] = {
-    "FILTER",    "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD",
-    "NOOFFSETS", "NOFIELDS",       "NOFREQS",     "INDEXALL"};
+    "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD", "NOOFFSETS",
+    "NOFIELDS",       "NOFREQS",     "INDEXALL"};
 
 std::optional<size_t> PositionOf(std::string_view name, Words names) {
   const auto found = std::find(names.begin(), names.end(), name);
@@ -124,10 +125,31 @@ class SchemaParser {
       schema_.temporary_s = Count(option, 1, kTemporarySecondsMax);
     } else if (option == "SKIPINITIALSCAN") {
       schema_.skips_initial_scan = true;
+    } else if (option == "FILTER") {
+      schema_.filter = Next(option);
+    } else if (option == "SYNONYMS") {
+      ReadSynonyms();
+    } else if (option == "NOHL") {
+      schema_.no_highlights = true;
+    } else if (option == "MAXTEXTFIELDS") {
+      schema_.max_text_fields = true;
     } else if (PositionOf(option, kRefusedIndexOptions)) {
       Fail(NotSupported(option));
-    } else if (option != "MAXTEXTFIELDS" && option != "NOHL") {
+    } else {
       Fail("ERR Unknown argument " + Quoted(word));
+    }
+  }
+
+  // See search/synonyms.h.
+  void ReadSynonyms() {
+    const std::string group(Next("SYNONYMS"));
+    const std::vector<std::string> words = List("SYNONYMS", kSynonymsMax);
+    if (words.empty()) Fail(std::string(kBadSynonym));
+    for (const std::string& word : words) {
+      if (word.empty() || std::max(word.size(), group.size()) > kSynonymBytesMax)
+        return Fail(std::string(kBadSynonym));
+      schema_.synonyms[group].insert(word);
+      schema_.synonym_groups[word].insert(group);
     }
   }
 
@@ -273,6 +295,8 @@ float FromFloat16(uint16_t bits) {
 // A value that is no finite float becomes one that is not finite.
 float DecodeComponent(Component component, const char* bytes) {
   if (component == Component::kFloat32) return ComponentAt<float>(bytes);
+  if (component == Component::kInt8) return ComponentAt<int8_t>(bytes);
+  if (component == Component::kUint8) return ComponentAt<uint8_t>(bytes);
   if (component == Component::kFloat16) return FromFloat16(ComponentAt<uint16_t>(bytes));
   if (component == Component::kBFloat16) {
     return std::bit_cast<float>(uint32_t{ComponentAt<uint16_t>(bytes)} << 16);

@@ -2,6 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,7 +22,7 @@ using Result = tl::expected<T, std::string>;
 using Words = std::span<const std::string_view>;
 
 enum class FieldType : uint8_t { kTag, kNumeric, kText, kGeo, kVector };
-enum class Component : uint8_t { kFloat32, kFloat64, kFloat16, kBFloat16 };
+enum class Component : uint8_t { kFloat32, kFloat64, kFloat16, kBFloat16, kInt8, kUint8 };
 
 struct VectorOptions {
   bool has_graph = false;  // HNSW, and not FLAT.
@@ -59,10 +62,18 @@ struct Schema {
   bool skips_initial_scan = false;
   int64_t temporary_s = 0;  // 0: the index does not expire.
   std::vector<Field> fields;
+  std::optional<std::string> filter;                      // See indexes::KeyFilter.
+  bool no_highlights = false;                             // NOHL
+  bool max_text_fields = false;                           // MAXTEXTFIELDS, which changes no result.
+  std::map<std::string, std::set<std::string>> synonyms;  // The words of each group.
+  std::map<std::string, std::set<std::string>> synonym_groups;  // The groups of each word.
 
   bool Covers(std::string_view key) const;
   bool IsStopWord(std::string_view word) const;
   const Field* Find(std::string_view name) const;  // Null if there is none.
+  uint32_t IndexOf(const Field& field) const {
+    return static_cast<uint32_t>(&field - fields.data());
+  }
 };
 
 // As FT.CREATE spells them.

@@ -47,6 +47,13 @@ std::string FoldCase(std::string_view text) {
 }
 
 void SplitWords(std::string_view text, base::FunctionRef<void(std::string_view word)> visit) {
+  LocateWords(text, [visit](std::string_view word, size_t, size_t) { visit(word); });
+}
+
+void LocateWords(std::string_view text,
+                 base::FunctionRef<void(std::string_view word, size_t begin, size_t end)> visit) {
+  const size_t size = text.size();
+  size_t begin = 0;
   std::string word;
   while (!text.empty()) {
     if (text[0] == '\\') {
@@ -55,12 +62,13 @@ void SplitWords(std::string_view text, base::FunctionRef<void(std::string_view w
     } else if (IsWordByte(text[0])) {
       text.remove_prefix(AppendFolded(text, word));
     } else {
+      if (!word.empty()) visit(word, begin, size - text.size());
       text.remove_prefix(1);
-      if (!word.empty()) visit(word);
+      begin = size - text.size();
       word.clear();
     }
   }
-  if (!word.empty()) visit(word);
+  if (!word.empty()) visit(word, begin, size);
 }
 
 bool Stemmer::Knows(const std::string& language) {

@@ -22,6 +22,9 @@ std::string FoldCase(std::string_view text);
 
 // Splits at white space and punctuation that no backslash escapes, and folds the case.
 void SplitWords(std::string_view text, base::FunctionRef<void(std::string_view word)> visit);
+// The same, with the offsets of each word in the text.
+void LocateWords(std::string_view text,
+                 base::FunctionRef<void(std::string_view word, size_t begin, size_t end)> visit);
 
 // One thread uses it at a time.
 class Stemmer {

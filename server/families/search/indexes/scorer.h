@@ -1,0 +1,33 @@
+// The formulas of the scorers. A Matcher adds up Weigh for the terms of a document.
+#pragma once
+
+#include <cstddef>
+
+#include "server/families/search/indexes/contents.h"
+
+namespace server::indexes {
+
+class Scorer {
+ public:
+  // The arguments must outlive it.
+  Scorer(const Contents& contents, const queries::Extras& extras, const queries::TextCounts& sums)
+      : contents_(contents), extras_(extras), sums_(sums) {}
+
+  bool is(queries::Scoring scoring) const { return extras_.scoring == scoring; }
+  bool is_tf_idf() const {
+    return is(queries::Scoring::kTfIdf) || is(queries::Scoring::kTfIdfByLength);
+  }
+
+  // The inverse document frequency of an element of TextCounts::matches. Beyond them it is 1.
+  double Rarity(size_t count_index) const;
+  double Weigh(double rarity, double frequency, Doc doc) const;
+  double Norm(Doc doc) const;  // TF-IDF divides the sum by it.
+  double Finish(double sum) const;
+
+ private:
+  const Contents& contents_;
+  const queries::Extras& extras_;
+  const queries::TextCounts& sums_;
+};
+
+}  // namespace server::indexes

@@ -1,0 +1,77 @@
+// The options of a query for which the steps of version 0.2.0 have no fields.
+//
+// That version refuses further fields, so the extras travel as the last parameter. Its name is
+// empty, and no query can refer to it.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+namespace server::queries {
+
+enum class Scoring : uint8_t { kBm25, kBm25Tanh, kTfIdf, kTfIdfByLength, kDisMax, kDocument };
+
+inline constexpr uint32_t kAnySlop = UINT32_MAX;
+
+// Where the words of an intersection must be.
+struct Proximity {
+  std::optional<uint32_t> slop = {};  // The most other words between them.
+  bool in_order = false;
+
+  bool is_set() const { return slop || in_order; }
+  static auto Fields(auto& self) { return std::tie(self.slop, self.in_order); }
+};
+
+// FILTER has two values, and GEOFILTER four.
+struct RangeOption {
+  std::string field;
+  std::vector<std::string> values;
+
+  static auto Fields(auto& self) { return std::tie(self.field, self.values); }
+};
+
+struct Highlight {
+  std::vector<std::string> fields = {};  // Sorted. Empty: all text fields.
+  std::string open = "<b>";
+  std::string close = "</b>";
+
+  static auto Fields(auto& self) { return std::tie(self.fields, self.open, self.close); }
+};
+
+struct Summary {
+  std::vector<std::string> fields = {};  // As in Highlight.
+  uint32_t fragments = 3;
+  uint32_t words = 20;  // Of one fragment.
+  std::string separator = "... ";
+
+  static auto Fields(auto& self) {
+    return std::tie(self.fields, self.fragments, self.words, self.separator);
+  }
+};
+
+struct Extras {
+  std::vector<RangeOption> ranges = {};
+  Proximity proximity = {};  // Of each intersection.
+  Scoring scoring = Scoring::kBm25;
+  uint32_t tanh_factor = 4;
+  std::optional<Highlight> highlight = {};
+  std::optional<Summary> summary = {};
+  bool shows_sort_field = false;  // It precedes the other fields of Selection::loads_all.
+  // The index of a field. The keys of the hits are then the tags that the matches have in it.
+  std::optional<uint32_t> lists_tags = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.ranges, self.proximity, self.scoring, self.tanh_factor, self.highlight,
+                    self.summary, self.shows_sort_field, self.lists_tags);
+  }
+};
+
+// Among QueryText::in_fields, it makes version 0.2.0 refuse the query, and show this text as an
+// unknown field. Without it, that version ignores the extras. The text must not change.
+inline constexpr std::string_view kNeedsUpgrade = "(this needs all nodes to be newer than 0.2.0)";
+
+}  // namespace server::queries
