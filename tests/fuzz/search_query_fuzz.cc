@@ -1,5 +1,5 @@
 // libFuzzer target: the input is a definition, a query and the value of the parameter `p`, on one
-// line each. Whatever the parsers accept is what an index may rely on.
+// line each, and then the extras. Whatever the parsers accept is what an index may rely on.
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
@@ -10,7 +10,9 @@
 
 #include "resp/reply_size.h"
 #include "server/families/search/queries/description.h"
+#include "server/families/search/queries/excerpt.h"
 #include "server/families/search/queries/limits.h"
+#include "server/families/search/queries/pattern.h"
 #include "server/families/search/queries/query.h"
 #include "server/families/search/queries/words.h"
 #include "tests/fuzz/require.h"
@@ -70,6 +72,29 @@ void RequireSound(const Schema& schema, const Condition& condition, size_t depth
   for (const Condition& child : condition.children) RequireSound(schema, child, depth + 1);
 }
 
+// A fuzzy word must not skip a match.
+void RunPatterns(const Condition& condition, std::string_view word) {
+  for (const Term& term : condition.terms) {
+    const Pattern pattern(term);
+    Require(!pattern.Matches(word) || word.starts_with(pattern.prefix()));
+    if (term.match != Term::Match::kFuzzy) continue;
+    const std::optional<std::string> next = pattern.SkipFrom(word);
+    Require(pattern.Matches(term.text) && (!next || *next > word));
+    Require(word >= term.text || (next && *next <= term.text));
+  }
+  for (const Condition& child : condition.children) RunPatterns(child, word);
+}
+
+void RunExcerpts(const Extras& extras, std::string_view text, std::string_view word) {
+  const auto always = [](size_t) { return true; };
+  const Highlight invisible{.open = "", .close = ""};
+  Require(Excerpt(text, {word}, &invisible, nullptr, always) == std::string(text));
+  const Summary summary = extras.summary.value_or(Summary());
+  const Result<std::string> excerpt =
+      Excerpt(text, {word}, extras.highlight ? &*extras.highlight : nullptr, &summary, always);
+  if (!excerpt) RequireErrorReply(excerpt.error());
+}
+
 void RequireSound(const Schema& schema, const Result<Query>& query) {
   if (!query) return RequireErrorReply(query.error());
   RequireSound(schema, query->filter, 0);
@@ -102,8 +127,13 @@ void Run(std::string_view input) {
 
   QueryText text{.text = std::string(TakeUntil('\n', input))};
   text.parameters.push_back({"p", std::string(TakeUntil('\n', input))});
+  if (!input.empty()) text.parameters.push_back({"", std::string(input)});
   for (text.dialect = 1; text.dialect <= 2; ++text.dialect) {
-    RequireSound(*schema, ParseQuery(*schema, text));
+    const Result<Query> query = ParseQuery(*schema, text);
+    RequireSound(*schema, query);
+    if (!query) continue;
+    RunPatterns(query->filter, text.parameters[0].value);
+    RunExcerpts(query->extras, text.text, text.parameters[0].value);
   }
 }
 

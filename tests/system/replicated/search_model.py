@@ -1,6 +1,9 @@
 """Random writes and queries for search, and the answers that a scan of all documents gives."""
 
 import dataclasses
+import fnmatch
+import functools
+import itertools
 import json
 import math
 import random
@@ -18,6 +21,8 @@ PREFIXES = ("a:", "b:")
 STEMS = {"run": "run", "runs": "run", "running": "run", "runner": "runner", "apple": "appl", "apples": "appl",
          "apply": "appli", "red": "red", "green": "green", "öl": "öl"}
 WORDS = list(STEMS)
+SYNONYMS = ("green", "apply")
+LEFT_OUT = 13  # The FILTER of the indexes refuses this number.
 TAGS = ["new", "news", "on sale", "x-1", "old"]
 COLORS = ["cyan", "pink", "teal"]
 NAMES = ["number", "color", "tags", "text", "title", "place", "vector"]
@@ -29,7 +34,7 @@ def definition(index: str) -> list[str]:
     """The indexes `hash` and `json` cover the same keys. Only exact queries use the field `graph`."""
     root, each = ("$.", "[*]") if index == "json" else ("", "")
     vector = "6 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2"
-    return f"""FT.CREATE {index} ON {index} PREFIX 2 {" ".join(PREFIXES)} SCHEMA
+    return f"""FT.CREATE {index} ON {index} PREFIX 2 {" ".join(PREFIXES)} FILTER @number!={LEFT_OUT} SCHEMA
         {root}number AS number NUMERIC SORTABLE {root}color AS color TAG INDEXMISSING {root}tags{each} AS tags TAG
         {root}text AS text TEXT {root}title AS title TEXT NOSTEM {root}place AS place GEO
         {root}vector AS vector VECTOR FLAT {vector} {root}vector AS graph VECTOR HNSW {vector}""".split()
@@ -44,7 +49,7 @@ def pairs(flat: list[Any]) -> dict[str, Any]:
 
 
 def document_of(stored: list[bytes] | bytes) -> Document | None:
-    """Takes the reply to HGETALL or JSON.GET. Returns None if a value does not fit the schema."""
+    """Takes the reply to HGETALL or JSON.GET. Returns None if a value does not fit the schema or its filter."""
     if isinstance(stored, bytes):
         document = {name: value for name, value in json.loads(stored).items() if value is not None}
     else:
@@ -54,6 +59,8 @@ def document_of(stored: list[bytes] | bytes) -> Document | None:
             "vector": lambda data: struct.unpack(f"<{len(data) // 4}f", data)}
         document = {name: readers.get(name, bytes.decode)(value) for name, value in pairs(stored).items()}
     if not isinstance(document.get("number", 0), int) or len(document.get("vector", range(4))) != 4:
+        return None
+    if document.get("number") == LEFT_OUT:
         return None
     for name in "text", "title":
         document[f"{name} words"] = [word for word in re.findall(r"\w+", document.get(name, "").lower())
@@ -172,6 +179,7 @@ class Writes:
 class Filter:
     text: str
     holds: Callable[[Document], bool]
+    options: Command = ()  # Of FT.SEARCH, with the same effect as the text.
 
 
 @dataclasses.dataclass
@@ -183,6 +191,27 @@ class Question:
 
 def squared_distance(document: Document, vector: list[int]) -> float:
     return sum((a - b) ** 2 for a, b in zip(document["vector"], vector)) if "vector" in document else math.inf
+
+
+@functools.cache
+def edits_between(a: str, b: str) -> int:
+    if not a or not b:
+        return len(a + b)
+    return min(edits_between(a[1:], b) + 1, edits_between(a, b[1:]) + 1, edits_between(a[1:], b[1:]) + (a[0] != b[0]))
+
+
+def finds(wanted: str, name: str, word: str) -> bool:
+    """Whether a word of a query matches a word in the field `name`."""
+    return {wanted, word} <= {*SYNONYMS} or (wanted == word if name == "title" else STEMS[wanted] == STEMS.get(word))
+
+
+def are_near(document: Document, operands: list[list[str]], slop: int, in_order: bool) -> bool:
+    """Each operand is a list of alternatives."""
+    words = [(name, word) for name in ("text", "title") for word in document[f"{name} words"]]
+    positions = [[at for at, word in enumerate(words) if any(finds(wanted, *word) for wanted in operand)]
+                 for operand in operands]
+    return any(max(choice) - min(choice) < len(choice) + slop and (not in_order or list(choice) == sorted({*choice}))
+               for choice in itertools.product(*positions))
 
 
 def ordered(documents: dict[str, Document], name: str, descends: bool) -> list[str]:
@@ -210,7 +239,8 @@ class Questions:
     def tags(self) -> Filter:
         tags = self.chance.sample(TAGS, self.chance.randint(1, 2))
         text, pattern = self.chance.choice((
-            ("|".join(re.sub(r"\W", r"\\\g<0>", tag.title()) for tag in tags), "|".join(tags)), ("ne*", "ne.*")))
+            ("|".join(re.sub(r"\W", r"\\\g<0>", tag.title()) for tag in tags), "|".join(tags)), ("ne*", "ne.*"),
+            ("w'?E*'", ".e.*"), ("w'o* s?le' | w'?-?'", "on sale|x-1")))
         return Filter(f"@tags:{{{text}}}",
                       lambda document: any(re.fullmatch(pattern, tag.lower()) for tag in document.get("tags", ())))
 
@@ -224,12 +254,14 @@ class Questions:
         text, least, most = self.chance.choice((
             (f"{low} {high}", low, high), (f"({low} ({high}", low + 1, high - 1), (f"-inf ({high}", -99, high - 1),
             (f"{low} +inf", low, math.inf)))
-        return Filter(f"@number:[{text}]", lambda document: least <= document.get("number", math.nan) <= most)
+        return Filter(f"@number:[{text}]", lambda document: least <= document.get("number", math.nan) <= most,
+                      ("FILTER", "number", *text.split()))
 
     def circle(self) -> Filter:
         x, y, radius = self.chance.randint(-3, 3), self.chance.randint(-3, 3), self.chance.choice(RADII_KM)
         return Filter(f"@place:[{x / 10} {y / 10} {radius} km]", lambda document: "place" in document and math.dist(
-            (x, y), [10 * float(part) for part in document["place"].split(",")]) * KM_PER_STEP <= radius)
+            (x, y), [10 * float(part) for part in document["place"].split(",")]) * KM_PER_STEP <= radius,
+            ("GEOFILTER", "place", x / 10, y / 10, radius, "km"))
 
     def in_text(self, text: str, holds: Callable[[str, list[str]], bool]) -> Filter:
         scope, names = self.chance.choice((("@text:", ["text"]), ("@title:", ["title"]), ("", ["text", "title"])))
@@ -237,8 +269,31 @@ class Questions:
 
     def word(self) -> Filter:
         word = self.chance.choice(WORDS)
-        return self.in_text(self.chance.choice((word, word.upper())), lambda name, words: (
-            word in words if name == "title" else STEMS[word] in map(STEMS.get, words)))
+        return self.in_text(self.chance.choice((word, word.upper())),
+                            lambda name, words: any(finds(word, name, each) for each in words))
+
+    def misspelled(self, letters: str) -> str:
+        word = self.chance.choice(WORDS)
+        for _ in range(self.chance.randint(1, 3)):
+            at = self.chance.randint(0, len(word))
+            word = word[:at] + self.chance.choice(letters) + word[at + self.chance.randint(0, 2):]
+        return word
+
+    def fuzzy_word(self) -> Filter:
+        word, edits = self.misspelled("enrö"), self.chance.randint(1, 3)
+        return self.in_text("%" * edits + word + "%" * edits,
+                            lambda _, words: any(edits_between(word, each) <= edits for each in words))
+
+    def wildcard(self) -> Filter:
+        pattern = self.misspelled("*?")
+        return self.in_text(f"w'{pattern}'", lambda _, words: bool(fnmatch.filter(words, pattern)))
+
+    def near_words(self) -> Filter:
+        operands = [self.chance.sample(WORDS, self.chance.randint(1, 2)) for _ in range(self.chance.randint(2, 3))]
+        slop, in_order = self.chance.randint(0, 3), self.chance.random() < 0.5
+        text = " ".join(f"({'|'.join(operand)})" for operand in operands)
+        return Filter(f"({text})=>{{$slop: {slop}; $inorder: {in_order}}}",
+                      lambda document: are_near(document, operands, slop, in_order))
 
     def part_of_word(self) -> Filter:
         text = self.chance.choice(("ru*", "runn*", "apple*", "gr*", "zz*", "*ing", "*es", "*nn*", "*re*"))
@@ -253,7 +308,7 @@ class Questions:
         kind = self.chance.choice(("all", "any", "any", "not", "optional", *["leaf"] * (2 + 4 * depth)))
         if kind == "leaf" or depth == 3:
             return self.chance.choice((self.tags, self.color, self.numbers, self.circle, self.word, self.part_of_word,
-                                       self.phrase))()
+                                       self.phrase, self.fuzzy_word, self.wildcard, self.near_words))()
         parts = [self.filter(depth + 1) for _ in range(self.chance.randint(2, 3))]
         if kind == "not":
             return Filter(f"-({parts[0].text})", lambda document: not parts[0].holds(document))
@@ -267,6 +322,16 @@ class Questions:
         return Question(("FT.SEARCH", index, query, "NOCONTENT", "LIMIT", 0, 100_000),
                         lambda reply, _: (reply[0], sorted(key.decode() for key in reply[1:])),
                         lambda documents: (len(documents), sorted(documents)))
+
+    def narrowed(self, index: str, query: str) -> Question:
+        question, extra = self.all_keys(index, query), self.chance.choice((self.numbers, self.circle))()
+        scorer = self.chance.choice(("TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE", "BM25STD.NORM"))
+        return Question((*question.command, *extra.options, "SCORER", scorer), question.read, lambda documents: (
+            question.expect({key: document for key, document in documents.items() if extra.holds(document)})))
+
+    def tag_values(self, index: str) -> Question:
+        return Question(("FT.TAGVALS", index, "tags"), lambda reply, _: reply, lambda documents: sorted(
+            {tag.lower().encode() for document in documents.values() for tag in document.get("tags", ())}))
 
     def contents(self, index: str, query: str) -> Question:
         def read(reply: Any, _: resp.Connection) -> object:
@@ -339,8 +404,9 @@ class Questions:
         everything = Filter("*", lambda _: True)
         for index in "hash", "json":
             yield self.about(index, everything, self.all_keys)
+        yield self.tag_values(self.chance.choice(("hash", "json")))
         for _ in range(count):
             yield self.about(self.chance.choice(("hash", "json")),
                              everything if self.chance.random() < 0.1 else self.filter(),
                              self.chance.choice((self.all_keys, self.all_keys, self.contents, self.page, self.nearest,
-                                                 self.within, self.groups, self.cursor)))
+                                                 self.within, self.groups, self.cursor, self.narrowed)))

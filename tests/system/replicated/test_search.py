@@ -18,7 +18,7 @@ from loomtools import forwarding, resp, server
 from loomtools.case import WAIT_SECONDS, main
 from loomtools.deployment import ELECTING, STEADY, Deployment
 from loomtools.wait import wait_until
-from search_model import PREFIXES, Command, Document, Questions, Writes, definition, document_of
+from search_model import PREFIXES, SYNONYMS, Command, Document, Questions, Writes, definition, document_of
 
 SEED = int(os.environ.get("SEED", random.randrange(1 << 32)))
 DEBUG = ("--enable-debug-command", "yes")
@@ -60,11 +60,15 @@ class Model(Searching):
         self.compared = 0
         self.use(nodes)
         first, second = self.chance.sample(list(self.stored), 2)
-        self.client().call(*definition(first))
+        self.define(first)
         self.write(self.writes.fill())
         self.writes.dumps = [self.client().call("DUMP", key) for key in self.writes.keys[:20]]
-        self.client().call(*definition(second))
+        self.define(second)
         self.compare()
+
+    def define(self, index: str) -> None:
+        self.client().call(*definition(index))
+        self.client().call("FT.SYNUPDATE", index, "group", *SYNONYMS)
 
     def use(self, nodes: Sequence[server.Server]) -> None:
         self.clients = [self.connect(node) for node in nodes]
