@@ -1,6 +1,7 @@
 """Measures a search index: memory, CPU time of writes and queries, recall, and the delay of other clients.
 
     python3 tests/bench/measure_search.py --count 10000 build/release/loomcache
+    python3 tests/bench/measure_search.py --count 1000000 --no-vectors build/release/loomcache
 """
 
 import argparse
@@ -26,7 +27,7 @@ def knn(query: bytes, prefilter: str, options: str) -> list[Any]:
     return ["FT.SEARCH", "i", f"({prefilter})=>[KNN 10 @v $v {options}]", "NOCONTENT", "PARAMS", 2, "v", query]
 
 
-def report_queries(node: interop.Node, queries: list[bytes]) -> None:
+def report_vector_queries(node: interop.Node, queries: list[bytes]) -> None:
     for prefilter in "*", "@t:{t7}":
         exact = [knn(query, prefilter, "HYBRID_POLICY ADHOC_BF") for query in queries]
         truths, cpu = run([node], exact)
@@ -37,13 +38,25 @@ def report_queries(node: interop.Node, queries: list[bytes]) -> None:
             hits = sum(len({*truth[1:]} & {*reply[1:]}) for truth, reply in zip(truths[node], replies[node]))
             show(f"  EF_RUNTIME {effort}: CPU, p99 of GET, recall",
                  [*cpu, get_p99(node, searches * 10), f"{hits / len(queries) / 10:.1%}"])
+
+
+def report_queries(node: interop.Node, repeats: int) -> None:
     for text in "@t:{t7}", "@n:[100 199]", "w500", "w5*", "*":
-        show(f"{text}: CPU", run([node], [["FT.SEARCH", "i", text, "NOCONTENT"]] * 200)[1])
+        show(f"{text}: CPU", run([node], [["FT.SEARCH", "i", text, "NOCONTENT"]] * repeats)[1])
+    for text in "%w5000%", "%%w5000%%", "%%%w5000%%%":
+        searches = [["FT.SEARCH", "i", text, "NOCONTENT"]] * max(repeats // 4, 1)
+        resident, start = int(node.info()["used_memory_rss"]), time.perf_counter()
+        replies, cpu = run([node], searches)
+        milliseconds = (time.perf_counter() - start) * 1000 / len(searches)
+        show(f"{text}: matches, time, CPU", [replies[node][0][0], f"{milliseconds:.1f} ms", *cpu])
+        show("  p99 of GET, growth of resident bytes",
+             [get_p99(node, searches), int(node.info()["used_memory_rss"]) - resident])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--count", type=int, default=10_000)
+    parser.add_argument("--vectors", action=argparse.BooleanOptionalAction, default=True)
     parser.add_argument("program")
     options = parser.parse_args()
     vectors = make_vectors()
@@ -51,16 +64,18 @@ def main() -> None:
     generator = random.Random(SEED)
     with interop.Nodes(options.program, 'save ""') as fleet:
         [node] = fleet.servers
-        run([node], (["HSET", i, "v", next(vectors), "t", f"t{i % 100}", "n", i, "x",
+        run([node], (["HSET", i, *(["v", next(vectors)] if options.vectors else []), "t", f"t{i % 100}", "n", i, "x",
                       " ".join(f"w{generator.randrange(10_000)}" for _ in range(20))] for i in range(options.count)))
         used, cpu = int(node.info()["used_memory"]), node.cpu_seconds()
-        node.call(*f"FT.CREATE i SCHEMA t TAG n NUMERIC x TEXT v VECTOR HNSW 6 TYPE FLOAT32 DIM {DIMENSIONS} "
-                  "DISTANCE_METRIC COSINE".split())
+        vector = f"v VECTOR HNSW 6 TYPE FLOAT32 DIM {DIMENSIONS} DISTANCE_METRIC COSINE" if options.vectors else ""
+        node.call(*f"FT.CREATE i SCHEMA t TAG n NUMERIC x TEXT {vector}".split())
         await_index(node)
         show(f"Indexing one of {options.count} keys: CPU, bytes",
              [f"{(node.cpu_seconds() - cpu) * 1e6 / options.count:.0f} us",
               (int(node.info()["used_memory"]) - used) // options.count])
-        report_queries(node, queries)
+        if options.vectors:
+            report_vector_queries(node, queries)
+        report_queries(node, repeats=200 if options.count <= 100_000 else 20)
 
 
 if __name__ == "__main__":
