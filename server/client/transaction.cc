@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "resp/memory_errors.h"
 #include "resp/reply_size.h"
 #include "server/api/rerouting.h"
 #include "server/call/access.h"
@@ -50,6 +52,7 @@ class Transaction final : public TransactionSession,
   void OnKeysWatched();
   void CheckAdmission(std::function<void()> proceed);
   void RunInSession(size_t next, size_t end, const std::function<void()>& done);
+  void RunQuery(size_t step, Replies::Answer done);
   PartitionCall MakeCall();
   void RunOnPartition();
   void OnReply(Outcome outcome);
@@ -69,6 +72,9 @@ class Transaction final : public TransactionSession,
   const discovery::SlotEpoch slot_epoch_;  // Under which the plan was routed.
   const int database_before_;
   int database_after_ = 0;
+  std::map<size_t, int> query_databases_;  // By step, because a later SELECT may run earlier.
+  size_t query_bytes_ = 0;                 // Of the replies to queries.
+  base::Reservation copy_memory_{context_.state.memory, base::MemoryUse::kWork};  // For them.
 
   bool holds_ = false;
   bool suspended_ = false;  // The next reply continues RunInSession.
@@ -177,15 +183,35 @@ void Transaction::RunInSession(size_t next, size_t end, const std::function<void
     if (!alive_) return EndWatches();
     const size_t i = next++;
     if (!plan_.IsInSession(i) || replies_[i]) continue;
-    dispatcher_.session_commands().RunQueued(
-        plan_[i], [self = shared_from_this(), i, end, done](std::string reply) {
-          self->replies_[i] = std::move(reply);
-          if (std::exchange(self->suspended_, false)) self->RunInSession(i + 1, end, done);
-        });
+    Replies::Answer on_reply = [self = shared_from_this(), i, end, done](std::string reply) {
+      self->replies_[i] = std::move(reply);
+      if (std::exchange(self->suspended_, false)) self->RunInSession(i + 1, end, done);
+    };
+    if (IsQuery(plan_[i])) {
+      query_databases_.try_emplace(i, session_.database);
+      if (end < plan_.size()) continue;  // The commands on keys have yet to run.
+      RunQuery(i, std::move(on_reply));
+    } else {
+      dispatcher_.session_commands().RunQueued(plan_[i], on_reply);
+    }
     suspended_ = !replies_[i];
     if (suspended_) return;
   }
   done();
+}
+
+void Transaction::RunQuery(size_t step, Replies::Answer done) {
+  const auto keep = [self = shared_from_this(), done = std::move(done)](std::string reply) {
+    const bool is_small = reply.size() <= resp::kShortReplyBytes ||
+                          self->query_bytes_ + reply.size() <= base::kUnreservedBytes;
+    if (!is_small && !self->copy_memory_.Grow(reply.size()))
+      std::string(resp::kLostReply).swap(reply);
+    self->query_bytes_ += reply.size();
+    done(std::move(reply));
+  };
+  const int database = std::exchange(session_.database, query_databases_.at(step));
+  dispatcher_.session_commands().RunQueued(plan_[step], keep);
+  session_.database = database;
 }
 
 // Moves the arguments of the commands on keys into the call.
@@ -200,6 +226,7 @@ PartitionCall Transaction::MakeCall() {
     QueuedCommand& queued = plan_[i];
     if (plan_.IsInSession(i)) {
       call.steps[i].reply = kPlaceholder;
+      if (IsQuery(queued)) query_databases_.try_emplace(i, session_.database);
       // Later steps need the database now. The session gets it once the transaction has run.
       if (!plan_.interleaved() && queued.command->verb() == Verb::kSelect) {
         dispatcher_.session_commands().RunQueued(
@@ -228,6 +255,7 @@ void Transaction::RunOnPartition() {
     return RunInSession(0, plan_.size(), [self = shared_from_this()] {
       std::string reply;
       resp::Writer(reply, 2).Array(self->plan_.size());
+      reply.reserve(reply.size() + self->query_bytes_);
       for (const auto& each : self->replies_) reply += *each;
       self->End(std::move(reply));
     });
@@ -317,6 +345,7 @@ void Transaction::OnReply(Outcome outcome) {
 // Replaces the placeholders in the partition's reply.
 void Transaction::EndWith(std::string_view array) {
   std::string reply(array.substr(0, array.find("\r\n") + 2));
+  reply.reserve(array.size() + query_bytes_);
   array.remove_prefix(reply.size());
   for (size_t i = 0; i < plan_.size(); ++i) {
     const size_t size = resp::ReplySize(array);

@@ -39,7 +39,8 @@ TransactionPlan::TransactionPlan(const ShardState& state, std::vector<QueuedComm
       commands_(std::move(commands)),
       has_keys_(std::ranges::any_of(commands_, IsOnKeys)),
       interleaved_(!state.clustered() && state.shards == 1 &&
-                   std::ranges::none_of(commands_, IsMigrate)) {
+                   std::ranges::none_of(commands_, IsMigrate) &&
+                   std::ranges::none_of(commands_, IsQuery)) {
   for (size_t i = 0; i < size(); ++i) uses_session_ = uses_session_ || IsInSession(i);
 }
 

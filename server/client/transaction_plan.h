@@ -4,7 +4,7 @@
 // such as SELECT, CONFIG SET and INFO, run in the session. On a single server with one thread, the
 // two kinds are interleaved as the client sent them. Elsewhere the partition would have to wait for
 // another thread or node, so the session commands that prepare for the keys run first, and the rest
-// run last.
+// run last. Queries such as FT.SEARCH take several event loop iterations, and always run last.
 #pragma once
 
 #include <string>
@@ -14,6 +14,10 @@
 #include "server/client/key_commands.h"
 
 namespace server {
+
+inline bool IsQuery(const QueuedCommand& queued) {
+  return queued.command->Has(kRead) && queued.command->Has(kNeedsLoop);
+}
 
 class TransactionPlan {
  public:
