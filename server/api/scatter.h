@@ -115,14 +115,14 @@ class Scatter : public std::enable_shared_from_this<Scatter<Reply, Cursor>> {
     call.caller.slot_epoch = map_.EpochOf(step.partition);
     return DeferredOf(std::move(call), /*slot=*/0);
   }
-
- private:
+  // Answers if the work was cancelled or has timed out.
   bool MustStop() {
     if (IsCancelled()) Answer(Outcome::Refused("ERR The request was cancelled"));
     if (std::cmp_greater(on_.time.monotonic_ms - began_ms_, options_.timeout_ms)) Answer(Timeout());
     return !answer_;
   }
 
+ private:
   void Later(std::function<void()> task) {
     options_.pause_ms == 0 ? on_.scheduler.Defer(std::move(task))
                            : on_.scheduler.After(options_.pause_ms, std::move(task));

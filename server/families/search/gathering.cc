@@ -65,17 +65,23 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     if (grant == base::Grant::kNever) waited_ms_ = kMemoryWaitMsMax;
     if (grant != base::Grant::kYes) return {};
     const size_t bytes = base::EncodeFields(request).size() * map().partitions();
-    return memory().Hold(queries::QueryMemory::kRequests, bytes) ? AllPartitions()
-                                                                 : std::vector<uint32_t>();
+    if (!memory().Hold(queries::QueryMemory::kRequests, bytes)) return {};
+    std::vector<uint32_t> owners = AssignKeys(gathering_.keys);
+    return owners.empty() || gathering_.needs_counts ? AllPartitions() : owners;
   }
 
   std::vector<uint32_t> BeginWithKeys(queries::Selection selection) {
-    for (std::string& key : selection.in_keys) {
+    first_selection_ = std::exchange(gathering_.request.selection, std::move(selection));
+    gathering_.request.bound.clear();
+    return AssignKeys(std::exchange(gathering_.request.selection.in_keys, {}));
+  }
+
+  // Returns the partitions that have any of them.
+  std::vector<uint32_t> AssignKeys(std::vector<std::string> all) {
+    for (std::string& key : all) {
       const uint32_t partition = map().PartitionOf(discovery::SlotOf(key));
       keys_[partition].push_back(std::move(key));
     }
-    first_selection_ = std::exchange(gathering_.request.selection, std::move(selection));
-    gathering_.request.bound.clear();
     std::vector<uint32_t> partitions;
     partitions.reserve(keys_.size());
     for (const auto& [partition, keys] : keys_) partitions.push_back(partition);
@@ -96,7 +102,12 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
 
   Deferred Ask(const Step& step) override {
     gathering_.request.cursor = step.cursor;
-    if (!keys_.empty()) gathering_.request.selection.in_keys = keys_.at(step.partition);
+    if (!keys_.empty()) {
+      // A partition that is asked only for its counts gets a foreign key, because none means all.
+      const auto own = keys_.find(step.partition);
+      gathering_.request.selection.in_keys =
+          own != keys_.end() ? own->second : std::vector{keys_.begin()->second.front()};
+    }
     const Command& row = *FindCommand(task_ == Task::kDelete ? "ft.deletion-step" : "ft.step");
     PartitionCall call = PeerCallOf(row, base::EncodeFields(gathering_.request));
     SetCaller(call, gathering_.caller, /*may_span=*/false);
@@ -130,11 +141,18 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     }
     if (gathering_.sequel) return gathering_.sequel();
     Receiver::Sequel sequel = gathering_.receiver->EndRound();
+    if (sequel.yields) return Yield();
     if (sequel.selection)
       (sequel.restarts ? first_selection_ : next_selection_) = std::move(sequel.selection);
     if (sequel.restarts || next_selection_) return Start();
     std::string reply = gathering_.receiver->Finish();
     memory().refused() ? AwaitMemory() : Answer(Outcome::Replied(std::move(reply)));
+  }
+
+  void Yield() {
+    node_.scheduler.Defer([this, self = shared_from_this()] {
+      if (!MustStop()) EndRound();
+    });
   }
 
   bool IsCancelled() const override {
@@ -164,17 +182,25 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
 }  // namespace
 
 void Gather(SessionCall& call, Gathering gathering) {
+  Gather(call, std::move(gathering), call.session.DeferOutcome());
+}
+
+void Gather(SessionCall& call, Gathering gathering, OnOutcome done) {
   gathering.request.command = call.command.name;
   gathering.request.alias = AliasUseOf(call, gathering.request.index);
   gathering.caller.rights = call.session.login.rights;
   // The session of a relayed command is not among the node's clients.
   if (call.node.clients.AddressOf(call.session.id)) gathering.client = call.session.id;
-  std::make_shared<Rounds>(call.node, std::move(gathering))->Run(call.session.DeferOutcome());
+  Gather(call.node, std::move(gathering), std::move(done));
 }
 
 void Gather(Services& services, Gathering gathering) {
   const OnOutcome answer = ReplyTo(std::move(gathering.answer));
-  std::make_shared<Rounds>(services, std::move(gathering))->Run(answer);
+  Gather(services, std::move(gathering), answer);
+}
+
+void Gather(Services& services, Gathering gathering, OnOutcome done) {
+  std::make_shared<Rounds>(services, std::move(gathering))->Run(std::move(done));
 }
 
 }  // namespace server::search

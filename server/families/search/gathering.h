@@ -11,6 +11,7 @@
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/step.h"
 #include "server/partition/execution/caller.h"
+#include "server/partition/execution/outcome.h"
 
 namespace server {
 struct Services;
@@ -33,6 +34,7 @@ class Receiver {
     // If set, a further round asks the partitions of its `in_keys`. With `restarts`, it replaces
     // the selection of the first round instead.
     std::optional<queries::Selection> selection = {};
+    bool yields = false;  // EndRound has more to do, and runs again after other commands.
   };
   virtual Sequel EndRound() { return {}; }
   virtual std::string Finish() = 0;  // Returns the reply for the client.
@@ -42,7 +44,8 @@ class Receiver {
 
 struct Gathering {
   StepRequest request;
-  bool needs_counts = false;  // A first round sets `request.counts`.
+  bool needs_counts = false;      // A first round sets `request.counts`.
+  std::vector<std::string> keys;  // As `in_keys`, but each partition gets only its own.
   Caller caller = {.forwards = true};
   uint64_t client = 0;  // The work ends with this client's session. 0: none.
   int64_t timeout_ms = kDefaultTimeoutMs;
@@ -55,5 +58,8 @@ struct Gathering {
 // Sets the command, the alias, the caller and the client. The reply goes to the session.
 void Gather(SessionCall& call, Gathering gathering);
 void Gather(Services& services, Gathering gathering);
+// The same two for a caller that takes the outcome itself.
+void Gather(SessionCall& call, Gathering gathering, OnOutcome done);
+void Gather(Services& services, Gathering gathering, OnOutcome done);
 
 }  // namespace server::search

@@ -49,10 +49,14 @@ class Searcher {
   std::string Score(SessionClient& client, const Filter& filter);
   std::string FindNearest(SessionClient& client, const Filter& filter);
   std::string Aggregate(SessionClient& client, const Filter& filter);
-  static constexpr std::array kQueries = {&Searcher::Sort, &Searcher::Score, &Searcher::FindNearest,
-                                          &Searcher::Aggregate};
+  std::string PageThrough(SessionClient& client, const Filter& filter);
+  std::string Transact(SessionClient& client, const Filter& filter);
+  static constexpr std::array kQueries = {&Searcher::Sort,        &Searcher::Score,
+                                          &Searcher::FindNearest, &Searcher::Aggregate,
+                                          &Searcher::PageThrough, &Searcher::Transact};
 
   Words QueryOf(const char* name, const std::string& query, const std::string& options) const;
+  std::string CheckPages(SessionClient& client, const Words& query, const Words& wanted);
   std::string Check(const Words& query, const Reply& reply, const Words& wanted);
 
   Stage& stage_;
@@ -60,6 +64,7 @@ class Searcher {
   const bool json_ = random_.Percent(40);
   Client writer_{stage_};
   uint64_t indexes_ = 0;
+  uint64_t transactions_ = 0;
   std::map<uint64_t, Document> documents_;
   std::set<uint64_t> unknown_;  // A write may still take effect, so the queries exclude them.
 };
@@ -229,10 +234,48 @@ std::string Searcher::Aggregate(SessionClient& client, const Filter& filter) {
   const Words query = QueryOf("FT.AGGREGATE", filter.text,
                               "APPLY @price+1 AS gross GROUPBY 1 @color REDUCE SUM 1 @gross AS sum "
                               "SORTBY 2 @color ASC WITHCURSOR COUNT 2 MAXIDLE 60000");
+  return CheckPages(client, query, wanted);
+}
+
+std::string Searcher::PageThrough(SessionClient& client, const Filter& filter) {
+  Words wanted;
+  for (const uint64_t id : filter.ids) {
+    wanted.push_back("[price " + std::to_string(documents_.at(id).price) + " id " +
+                     std::to_string(id) + "]");
+  }
+  const std::string clauses = "LOAD 1 @price SORTBY 1 @id WITHCURSOR MAXIDLE 60000 COUNT ";
+  const std::string count = std::to_string(random_.Between(2, 8));
+  return CheckPages(client, QueryOf("FT.AGGREGATE", filter.text, clauses + count), wanted);
+}
+
+// The query finds the document that its transaction writes. The other queries leave that out.
+std::string Searcher::Transact(SessionClient& client, const Filter& filter) {
+  const uint64_t id = 2 * kChurnedFrom + transactions_++;
+  const std::string own = "@id:[" + std::to_string(id) + " " + std::to_string(id) + "]";
+  const Words query =
+      QueryOf("FT.SEARCH", "(" + filter.text + ") | " + own, "NOCONTENT SORTBY id DESC LIMIT 0 1");
+  if (!client.Open({}, KeyOf(id))) return "no connection";
+  const Reply all =
+      client.Pipeline({{"MULTI"}, WriteOf(id, DrawDocument()), query, {"EXEC"}}).back();
+  if (IsError(all) || IsError(all.elements.at(0))) return TextOf(all);
+  stage_.Count("search: transactions");
+  return Check(query, all.elements.at(1), {std::to_string(filter.ids.size() + 1), KeyOf(id)});
+}
+
+// It reads some pages through other nodes, and repeats the reads that were refused.
+std::string Searcher::CheckPages(SessionClient& client, const Words& query, const Words& wanted) {
   Reply rows{Reply::Kind::kArray};
+  SessionClient other(stage_);
+  int retries = 3;
   for (Words command = query; command.back() != "0";) {
-    const Reply page = client.Call(command);
+    const bool moves = command != query && random_.Percent(50) && other.Open({});
+    const Reply page = (moves ? other : client).Call(command);
+    if (OutcomeOf(page) == Outcome::kNotExecuted && command != query && retries-- > 0) continue;
+    const bool is_lost = page.text.starts_with("ERR Cursor not found") ||
+                         page.text.starts_with("ERR The cursor was lost");
+    if (is_lost && moves && !stage_.plan.undisturbed()) return page.text;
     if (IsError(page)) return Check(command, page, wanted);
+    if (moves) stage_.Count("search: pages through other connections");
     const std::vector<Reply>& counted = page.elements.at(0).elements;
     rows.elements.insert(rows.elements.end(), counted.begin() + 1, counted.end());
     command = {"FT.CURSOR", "READ", index(), page.elements.at(1).text};

@@ -180,6 +180,10 @@ TEST_CASE("aggregation: the clauses give their rows") {
        "2: {c=1 g=3} {c=2 g=1}"},
       {"APPLY split(@x) AS p GROUPBY 1 @p REDUCE COUNT 0 AS c",
        "3: {p=a c=1} {p=b c=2} {p=nil c=3}"},
+      {"GROUPBY 0 REDUCE QUANTILE 2 n 0 AS a REDUCE QUANTILE 2 n 1 AS b", "1: {a=3 b=10}"},
+      {"GROUPBY 0 REDUCE QUANTILE 2 n 0.75 AS a REDUCE QUANTILE 2 t 1 AS b", "1: {a=5 b=nan}"},
+      {"GROUPBY 0 REDUCE RANDOM_SAMPLE 2 n 9 AS a", "1: {a=<3><10><5><3>}"},
+      {"GROUPBY 0 REDUCE RANDOM_SAMPLE 2 n 0 AS a", "1: {a=}"},
       {"FILTER 0 GROUPBY 0 REDUCE COUNT 0", "0:"},
       {"LOAD 1 t WITHCURSOR", "unknown WITHCURSOR"},
   };
@@ -267,6 +271,21 @@ TEST_CASE("aggregation: expressions give their values") {
       {"split('a;-b', ';', '-')", "<a><b>"},
       {"to_str(10) < to_str(9)", "1"},
       {"to_number('1e2')", "100"},
+      {"timefmt(1709210096.9)", "2024-02-29T12:34:56Z"},
+      {"timefmt(minute(1709210096), '%T %s %%s')", "12:34:00 1709210040 %s"},
+      {"timefmt(month(1709210096))", "2024-02-01T00:00:00Z"},
+      {"timefmt(0, '%999999999Y')", "nil"},
+      {"day(-1) + hour(3601)", "-82800"},
+      {"dayofweek(0) + dayofyear(0) + monthofyear(0)", "4"},
+      {"dayofmonth('1709210096')", "29"},
+      {"exists(year(1e300)) || exists(day(0/0)) || exists(hour(@t))", "0"},
+      {"parsetime('2024-02-29 14:34:56 +0200', '%F %T %z')", "1709210096"},
+      {"parsetime('1971', '%Y')", "31536000"},
+      {"parsetime(@t, '%Y')", "nil"},
+      {"geodistance(0, 0, 0, 1)", "111226.3"},
+      {"geodistance('0, 0', '1 0')", "111226.3"},
+      {"exists(geodistance(@x, 0, 0)) || exists(geodistance('0,91', 0, 0))", "0"},
+      {"exists(geodistance(1, 2)) || exists(geodistance('0,0', '0,0', 1))", "0"},
       {"'it\\'s'", "it's"},
   };
   for (const auto& each : cases) {
@@ -288,10 +307,12 @@ TEST_CASE("aggregation: what is wrong or unsupported is refused by name") {
       {"SORTBY 1 @y", "`y` not loaded"},
       {"GROUPBY 1 @t SORTBY 1 @n", "`n` not loaded"},
       {"APPLY @__score AS s", "`__score`"},
-      {"GROUPBY 0 REDUCE QUANTILE 2 @n 0.5", "`QUANTILE` is not supported"},
+      {"GROUPBY 0 REDUCE HLL 1 @n", "`HLL` is not supported"},
+      {"GROUPBY 0 REDUCE QUANTILE 2 @n 1.5", "from 0 to 1"},
+      {"GROUPBY 0 REDUCE RANDOM_SAMPLE 2 @n 1001", "1000 values"},
       {"GROUPBY 0 REDUCE COUNT 1 @n", "too many"},
       {"GROUPBY 0 REDUCE SUM 0", "missing"},
-      {"APPLY timefmt(@n) AS y", "`timefmt` is not supported"},
+      {"APPLY matched_terms() AS y", "`matched_terms` is not supported"},
       {"FILTER @n>$p", "parameters"},
       {"FILTER abs(1,2)", "number of arguments"},
       {"FILTER (1", "Syntax error"},
@@ -360,6 +381,30 @@ TEST_CASE("aggregation: it holds only its results, and no more than the limits")
   CHECK(Mentions(ReplyTo("LOAD 1 x LIMIT 0 9" + costly, hits), "8000000 steps"));
 }
 
+TEST_CASE("aggregation: merged runs give the same rows as one tree") {
+  uint64_t random = kTestSeed;
+  Hits hits;
+  for (int i = 0; i < 3000; ++i)
+    hits.push_back(
+        HitOf(std::to_string(i), "t a n " + std::to_string(base::NextRandom(random) % 99)));
+  const std::string sort = "LOAD * APPLY split(@__key,'1') AS p SORTBY 2 @n DESC LIMIT 7 ";
+  const std::string merged = ReplyTo(sort + "1000000", hits);
+  CHECK(merged.starts_with("3000: {"));
+  CHECK((merged == ReplyTo(sort + "3000", hits)));
+}
+
+TEST_CASE("aggregation: a sample takes each row equally often") {
+  const Reducer reducer{.type = Reducer::Type::kRandomSample, .argument = 2, .random = kTestSeed};
+  Budget budget;
+  int counts[5] = {};
+  for (int round = 0; round < 1000; ++round) {
+    const auto sample = Accumulator::For(reducer);
+    for (int i = 0; i < 5; ++i) sample->Add({.values = {Value::Number(i)}}, budget);
+    for (const std::string& taken : sample->Take(budget).list) ++counts[std::stoi(taken)];
+  }
+  for (const int count : counts) CHECK(std::abs(count - 400) < 60);
+}
+
 TEST_CASE("aggregation: sums are exact") {
   CHECK(ReplyTo("GROUPBY 0 REDUCE SUM 1 n AS s",
                 {HitOf("a", "n 1e308"), HitOf("b", "n 1e308"), HitOf("c", "n 1"),
@@ -399,6 +444,7 @@ std::string RandomExpression(uint64_t& random, int depth) {
   std::string text;
   for (const char c : OneOf(random,
                             "#+# #-# #*# #/# #%# #^# -# !# (#) #<# #==# #&&# #||# exists(#) log(#) "
+                            "timefmt(#,#) parsetime(#,#) month(#) geodistance(#,#,#) "
                             "upper(#) lower(#) substr(#,#,#) format(#,#) split(#,#) contains(#,#)"))
     text += c == '#' ? RandomExpression(random, depth - 1) : std::string(1, c);
   return text;
@@ -434,6 +480,7 @@ TEST_CASE("aggregation: random pipelines do not depend on the order of the hits"
                                  "APPLY -@n AS n",
                                  "GROUPBY 1 @t REDUCE SUM 1 n AS n",
                                  "GROUPBY 1 @t REDUCE STDDEV 1 n AS n",
+                                 "GROUPBY 1 @t REDUCE QUANTILE 2 n 0.4 AS n",
                                  "GROUPBY 1 @n REDUCE FIRST_VALUE 1 t AS t",
                                  "GROUPBY 1 @n REDUCE TOLIST 1 t AS t",
                                  "GROUPBY 0 REDUCE MAX 1 n AS n REDUCE FIRST_VALUE 3 t BY n AS t"};

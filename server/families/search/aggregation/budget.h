@@ -17,7 +17,8 @@ inline constexpr size_t kMaxNameBytes = 1024;  // Also of a path.
 inline constexpr size_t kMaxExpressionBytes = 32 << 10;
 inline constexpr size_t kMaxExpressionDepth = 64;
 inline constexpr size_t kMaxStringBytes = 1 << 20;  // That a function returns.
-inline constexpr size_t kMaxHeldRows = 100'000;     // Groups count as rows.
+inline constexpr size_t kMaxSampleSize = 1000;
+inline constexpr size_t kMaxHeldRows = 100'000;  // Groups count as rows.
 inline constexpr size_t kMaxHeldBytes = 128 << 20;
 
 // A step is one operation of an expression, or the handling of kBytesPerStep bytes.
@@ -44,6 +45,8 @@ inline std::string Quoted(std::string_view word) {
 class Budget {
  public:
   void set_memory(queries::QueryMemory& memory) { memory_ = &memory; }
+  // Then only the memory of the process limits what it holds.
+  void LiftHeldLimits() { rows_max_ = bytes_max_ = SIZE_MAX; }
   void Clear() { rows_ = bytes_ = steps_ = 0; }
 
   void AllowSteps(size_t steps) {
@@ -51,6 +54,7 @@ class Budget {
     steps_max_ = steps;
   }
   void Spend(size_t steps, size_t bytes) { steps_ += steps + bytes / kBytesPerStep; }
+  size_t steps() const { return steps_; }
 
   void Hold(size_t rows, size_t bytes) {
     rows_ += rows;
@@ -63,12 +67,13 @@ class Budget {
   }
 
   bool exceeded() const {
-    return rows_ > kMaxHeldRows || bytes_ > kMaxHeldBytes || steps_ > steps_max_ || lacks_memory();
+    return rows_ > rows_max_ || bytes_ > bytes_max_ || steps_ > steps_max_ || lacks_memory();
   }
   Result<void> Check() const {
     if (!exceeded()) return {};
-    if (rows_ > kMaxHeldRows) return Beyond(kMaxHeldRows, "rows in memory; use LIMIT or MAX");
-    if (bytes_ > kMaxHeldBytes) return Beyond(kMaxHeldBytes, "bytes in memory");
+    if (rows_ > rows_max_)
+      return Beyond(kMaxHeldRows, "rows in memory; use LIMIT, MAX or WITHCURSOR");
+    if (bytes_ > bytes_max_) return Beyond(kMaxHeldBytes, "bytes in memory");
     if (lacks_memory()) return queries::NoMemory();
     return Beyond(steps_max_, "steps of work");
   }
@@ -80,6 +85,8 @@ class Budget {
   size_t rows_ = 0;
   size_t bytes_ = 0;
   size_t steps_ = 0;
+  size_t rows_max_ = kMaxHeldRows;
+  size_t bytes_max_ = kMaxHeldBytes;
   size_t steps_max_ = 0;
 };
 

@@ -113,6 +113,16 @@ Reduction ReadReduction(WordReader& reader) {
   const queries::Words arguments = list.rest();
   if (type != Reducer::Type::kCount) reduction.property = list.Property();
   if (type == Reducer::Type::kFirstValue && list.Take("by")) reduction.by = list.Key();
+  if (type == Reducer::Type::kQuantile) {
+    reduction.argument = Value::Text(std::string(list.Word())).ToNumber().value_or(-1);
+    if (!(reduction.argument >= 0 && reduction.argument <= 1))
+      reader.Reject("QUANTILE needs a fraction from 0 to 1");
+  }
+  if (type == Reducer::Type::kRandomSample) {
+    const uint64_t size = list.Number();
+    if (size > kMaxSampleSize) reader.Fail(Beyond(kMaxSampleSize, "values in RANDOM_SAMPLE"));
+    reduction.argument = static_cast<double>(size);
+  }
   if (!list.rest().empty()) {
     reader.Reject("too many arguments for " + Quoted(function));
     return {};

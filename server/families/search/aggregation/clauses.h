@@ -27,6 +27,7 @@ struct Reduction {
   Reducer::Type type = Reducer::Type::kCount;
   std::string property = {};  // Empty for COUNT.
   std::optional<SortKey> by = {};
+  double argument = 0;
   std::string name = {};
 };
 

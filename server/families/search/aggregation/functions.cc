@@ -9,6 +9,8 @@
 #include <cstring>
 
 #include "base/ascii.h"
+#include "server/commands/sorted_sets/geo_hash.h"
+#include "server/families/search/aggregation/dates.h"
 #include "server/families/search/queries/words.h"
 
 namespace server::aggregation {
@@ -115,6 +117,32 @@ Value Split(Arguments a) {
   return parts;
 }
 
+// Takes a text with a longitude and a latitude, or two numbers.
+std::optional<commands::GeoPoint> TakePoint(Arguments& rest) {
+  if (rest.empty()) return std::nullopt;
+  const std::string& text = rest[0].text;
+  const size_t gap = text.find_first_of(", ");
+  const size_t second = text.find_first_not_of(", ", gap);
+  const auto degrees = [](const Value& value) { return value.ToNumber().value_or(NAN); };
+  commands::GeoPoint point{NAN, NAN};
+  if (second != std::string::npos) {
+    point = {degrees(Value::Text(text.substr(0, gap))), degrees(Value::Text(text.substr(second)))};
+    rest = rest.subspan(1);
+  } else if (rest.size() >= 2) {
+    point = {degrees(rest[0]), degrees(rest[1])};
+    rest = rest.subspan(2);
+  }
+  const bool is_valid = std::abs(point.longitude) <= 180 && std::abs(point.latitude) <= 90;
+  return is_valid ? std::optional(point) : std::nullopt;
+}
+
+Value GeoDistance(Arguments a) {
+  const std::optional<commands::GeoPoint> from = TakePoint(a);
+  const std::optional<commands::GeoPoint> to = TakePoint(a);
+  if (!from || !to || !a.empty()) return {};
+  return Value::Number(std::round(100 * commands::MetersBetween(*from, *to)) / 100);
+}
+
 constexpr Function kFunctions[] = {
     {"+", "n", 2, 2, [](Arguments a) { return Value::Number(a[0].number + a[1].number); }},
     {"-", "n", 2, 2, [](Arguments a) { return Value::Number(a[0].number - a[1].number); }},
@@ -149,13 +177,16 @@ constexpr Function kFunctions[] = {
     {"substr", "tn", 3, 3, Substring},
     {"format", "tv", 1, kMaxProperties, Format},
     {"split", "t", 1, 3, Split},
+    {"geodistance", "v", 2, 4, GeoDistance},
 };
 
 }  // namespace
 
 const Function* FindFunction(std::string_view name) {
-  for (const Function& function : kFunctions) {
-    if (base::EqualsIgnoreCase(name, function.name)) return &function;
+  for (const auto table : {std::span<const Function>(kFunctions), DateFunctions()}) {
+    for (const Function& function : table) {
+      if (base::EqualsIgnoreCase(name, function.name)) return &function;
+    }
   }
   return nullptr;
 }

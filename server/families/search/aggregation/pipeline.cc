@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/families/search/queries/words.h"
 
 namespace server::aggregation {
@@ -52,31 +53,79 @@ Result<void> Pipeline::Plan(const queries::Query& query, queries::Selection& sel
   return {};
 }
 
+Pipeline::Output Pipeline::PlanCursor(queries::Selection& selection) {
+  budget_.LiftHeldLimits();
+  if (program_.is_grouped || program_.ranks_by_distance) return output_ = Output::kEncodedRows;
+  selection.loads_all = false;
+  std::erase_if(selection.loads, [this](const queries::Load& load) {
+    return !program_.used_names.contains(load.name);
+  });
+  // Rows need no room for the properties after the last one that is read.
+  while (!program_.inputs.empty() && !program_.used_names.contains(program_.inputs.back().name))
+    program_.inputs.pop_back();
+  return output_ = Output::kKeys;
+}
+
 Result<void> Pipeline::Push(queries::Hit hit) {
   budget_.AllowSteps(kMaxStepsPerHit);
   Record record = RecordOf(std::move(hit));
   return Feed(0, record);
 }
 
+Result<std::optional<Row>> Pipeline::RowOf(queries::Hit hit) {
+  budget_.AllowSteps(kMaxStepsToFinish);
+  Record record = RecordOf(std::move(hit));
+  for (const std::unique_ptr<Stage>& stage : program_.stages) {
+    if (stage->holds_rows()) continue;
+    const Result<bool> goes_on = stage->Push(record, budget_);
+    if (!goes_on) return tl::unexpected(goes_on.error());
+    if (!*goes_on) return std::nullopt;
+  }
+  Row row = Show(record);
+  Hold(row);
+  if (budget_.exceeded()) return tl::unexpected(budget_.Check().error());
+  return row;
+}
+
+// Returns false once no stage holds a row.
+Result<bool> Pipeline::FlushOne() {
+  const auto sink = [this](Record& record) {
+    budget_.Spend(1 + record.values.size() + record.others.size(), 0);
+    if (flushed_stages_ == program_.counted_stage) ++rows_.total;
+    return Feed(flushed_stages_ + 1, record);
+  };
+  for (; flushed_stages_ < program_.stages.size(); ++flushed_stages_) {
+    Result<bool> flushed = program_.stages[flushed_stages_]->FlushOne(budget_, sink);
+    if (!flushed || *flushed) return flushed;
+  }
+  return false;
+}
+
+Result<bool> Pipeline::FinishSome() {
+  constexpr size_t kSliceRows = 500;
+  constexpr size_t kSliceSteps = 10'000;
+  budget_.AllowSteps(kMaxStepsToFinish);
+  for (size_t row = 0; row < kSliceRows && budget_.steps() < kSliceSteps; ++row) {
+    if (Result<bool> flushed = FlushOne(); !flushed || !*flushed) return flushed;
+  }
+  return true;
+}
+
 Result<Rows> Pipeline::Finish(uint64_t total) {
   budget_.AllowSteps(kMaxStepsToFinish);
-  for (size_t stage = 0; stage < program_.stages.size(); ++stage) {
-    const auto sink = [&](Record& record) {
-      budget_.Spend(1 + record.values.size() + record.others.size(), 0);
-      if (stage == program_.counted_stage) ++rows_.total;
-      return Feed(stage + 1, record);
-    };
-    const Result<void> flushed = program_.stages[stage]->Flush(budget_, sink);
-    if (!flushed) return tl::unexpected(flushed.error());
-  }
+  Result<bool> flushed = true;
+  while (flushed.value_or(false)) flushed = FlushOne();
+  if (!flushed) return tl::unexpected(flushed.error());
   if (!program_.counted_stage) rows_.total = total;
-  budget_.Clear();
-  return std::exchange(rows_, {});
+  Rows rows = std::move(rows_);
+  Restart();
+  return rows;
 }
 
 void Pipeline::Restart() {
   for (const std::unique_ptr<Stage>& stage : program_.stages) stage->Clear();
   budget_.Clear();
+  flushed_stages_ = 0;
   rows_ = {};
 }
 
@@ -108,12 +157,28 @@ Result<void> Pipeline::Feed(size_t first_stage, Record& record) {
     if (!*goes_on) return budget_.Check();
     if (stage == program_.counted_stage) ++rows_.total;
   }
-  Output(record);
+  return Emit(record);
+}
+
+Result<void> Pipeline::Emit(Record& record) {
+  if (output_ == Output::kRows) {
+    Hold(rows_.rows.emplace_back(Show(record)));
+    return budget_.Check();
+  }
+  const size_t bytes = record.Bytes();
+  if (bytes > kMaxHeldBytes) return Beyond(kMaxHeldBytes, "bytes in a row");
+  budget_.Spend(0, bytes);
+  budget_.Hold(0, 3 * bytes);  // With its copies.
+  if (budget_.exceeded()) return budget_.Check();
+  budget_.Release(0, 3 * bytes + rows_.entries.bytes());
+  rows_.entries.Append(output_ == Output::kKeys ? std::move(record.key)
+                                                : base::EncodeFields(Show(record)));
+  budget_.Hold(0, rows_.entries.bytes());
   return budget_.Check();
 }
 
-void Pipeline::Output(Record& record) {
-  Row& row = rows_.rows.emplace_back();
+Row Pipeline::Show(Record& record) {
+  Row row;
   row.reserve(record.values.size() + record.others.size());
   for (size_t i = 0; i < record.values.size(); ++i) {
     const Property& property = program_.outputs[i];
@@ -124,15 +189,17 @@ void Pipeline::Output(Record& record) {
   }
   for (queries::LoadedValue& other : record.others)
     row.push_back({std::move(other.name), Cell::Kind::kText, std::move(other.text)});
+  budget_.Spend(2 * row.size(), 0);
+  return row;
+}
 
+void Pipeline::Hold(const Row& row) {
   size_t bytes = sizeof(Row) + row.capacity() * sizeof(Cell);
   for (const Cell& cell : row) {
     bytes += cell.name.size() + cell.text.size();
     for (const std::string& element : cell.list) bytes += sizeof(std::string) + element.size();
   }
-  rows_.bytes += bytes;
   budget_.Hold(1, bytes);
-  budget_.Spend(2 * row.size(), 0);
 }
 
 }  // namespace server::aggregation

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "server/families/search/aggregation/entry_queue.h"
 #include "server/families/search/aggregation/program.h"
 #include "server/families/search/queries/hits.h"
 
@@ -18,17 +19,21 @@ struct Cell {
   Kind kind = Kind::kNull;
   std::string text = {};  // Numbers are formatted as Redis does.
   std::vector<std::string> list = {};
+
+  static auto Fields(auto& self) { return std::tie(self.name, self.kind, self.text, self.list); }
 };
 using Row = std::vector<Cell>;
 
 struct Rows {
   uint64_t total = 0;  // Before LIMIT and MAX.
   std::vector<Row> rows = {};
-  size_t bytes = 0;  // About their memory.
+  EntryQueue entries = {};  // For a cursor, instead of `rows`.
 };
 
 class Pipeline {
  public:
+  enum class Output : uint8_t { kRows, kEncodedRows, kKeys };
+
   Pipeline(const queries::Schema& schema);  // NOLINT(google-explicit-constructor)
 
   // If `args` begin with LOAD, GROUPBY, SORTBY, APPLY, FILTER, LIMIT or ADDSCORES, it takes that
@@ -38,11 +43,19 @@ class Pipeline {
   // the partitions must deliver: `count`, `scores`, `loads` and `loads_all`, and `sort_by` where
   // they can do the work.
   queries::Result<void> Plan(const queries::Query& query, queries::Selection& selection);
+  // After Plan, for a cursor. It lifts the limits of rows and bytes. If each row depends on only
+  // its document, the result is the keys for RowOf, and `selection` loads only what the clauses
+  // read.
+  Output PlanCursor(queries::Selection& selection);
 
   void set_memory(queries::QueryMemory& memory) { budget_.set_memory(memory); }
 
-  // Both fail if an expression does, or if the rows that it holds exceed a limit.
+  // These fail if an expression does, or if the rows that it holds exceed a limit.
   queries::Result<void> Push(queries::Hit hit);
+  // Does a short part of the work of Finish, and returns true if more is left.
+  queries::Result<bool> FinishSome();
+  // Runs only APPLY and FILTER on the hit. Its row counts as held until Restart.
+  queries::Result<std::optional<Row>> RowOf(queries::Hit hit);
   // `total` is the number of matches, which may be more than were pushed.
   queries::Result<Rows> Finish(uint64_t total);
   void Restart();  // Forgets all hits. After a failure, no other call is allowed before it.
@@ -50,12 +63,17 @@ class Pipeline {
  private:
   Record RecordOf(queries::Hit hit) const;
   queries::Result<void> Feed(size_t first_stage, Record& record);
-  void Output(Record& record);
+  queries::Result<bool> FlushOne();
+  Row Show(Record& record);
+  void Hold(const Row& row);
+  queries::Result<void> Emit(Record& record);
 
   const queries::Schema* schema_;
   Clauses clauses_;
   Program program_;
   Budget budget_;
+  Output output_ = Output::kRows;
+  size_t flushed_stages_ = 0;
   Rows rows_;
 };
 

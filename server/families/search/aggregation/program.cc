@@ -1,5 +1,7 @@
 #include "server/families/search/aggregation/program.h"
 
+#include "base/system_random.h"
+
 namespace server::aggregation {
 namespace {
 
@@ -32,7 +34,7 @@ class Planner {
     if (!error_.empty()) return tl::unexpected(error_);
     if (!is_ordered_) program_.stages.push_back(NewSort({}, {}));
     selection_.scores = clauses_.adds_scores;
-    selection_.loads_all = program_.loads_all = clauses_.loads_all && !is_grouped_;
+    selection_.loads_all = program_.loads_all = clauses_.loads_all && !program_.is_grouped;
     program_.outputs = std::move(properties_);
     return std::move(program_);
   }
@@ -57,7 +59,7 @@ class Planner {
     if (Find(property.name))
       return Fail(Failure("Property " + Quoted(property.name) + " specified more than once"));
     if (properties_.size() == kMaxProperties) return Fail(Beyond(kMaxProperties, "properties"));
-    if (!is_grouped_) program_.inputs.push_back(property);
+    if (!program_.is_grouped) program_.inputs.push_back(property);
     properties_.push_back(std::move(property));
     return properties_.size() - 1;
   }
@@ -96,12 +98,13 @@ class Planner {
   }
 
   size_t Resolve(std::string_view name) {
+    program_.used_names.emplace(name);
     if (const std::optional<size_t> known = Find(name)) return *known;
     const bool can_load = name == kKeyProperty || schema_.Find(name) != nullptr ||
                           (clauses_.loads_all && !schema_.on_json);
-    if (can_load && !is_grouped_) return Load(name, name, FormWithoutLoad(name));
+    if (can_load && !program_.is_grouped) return Load(name, name, FormWithoutLoad(name));
     return Fail(Failure("Property " + Quoted(name) + " not loaded nor in " +
-                        (is_grouped_ ? "pipeline" : "schema")));
+                        (program_.is_grouped ? "pipeline" : "schema")));
   }
 
   bool IsDistance(const Property& property) const {
@@ -152,14 +155,16 @@ class Planner {
     for (const SortKey& key : clause.keys) keys.push_back(Resolve(key.property));
     std::vector<Reducer> reducers;
     for (const Reduction& reduction : clause.reductions) {
-      Reducer& reducer = reducers.emplace_back(Reducer{.type = reduction.type});
+      Reducer& reducer =
+          reducers.emplace_back(Reducer{.type = reduction.type, .argument = reduction.argument});
+      if (reducer.type == Reducer::Type::kRandomSample) reducer.random = base::RandomBits();
       if (!reduction.property.empty()) reducer.property = Resolve(reduction.property);
       if (!reduction.by) continue;
       reducer.by = Resolve(reduction.by->property);
       reducer.descending = reduction.by->descending;
     }
     program_.stages.push_back(NewGroup(std::move(keys), std::move(reducers)));
-    is_grouped_ = is_ordered_ = true;
+    program_.is_grouped = is_ordered_ = true;
     properties_.clear();
     for (const SortKey& key : clause.keys) Add({key.property});
     for (const Reduction& reduction : clause.reductions) Add({reduction.name});
@@ -194,7 +199,8 @@ class Planner {
       selection_.descending = columns[0].descending;
       program_.sorts_as_hits = true;
     }
-    selection_.count = window.begin == window.end ? 0 : window.end;
+    if (window.end <= kMaxHeldRows) selection_.count = window.end;
+    if (window.begin == window.end) selection_.count = 0;
   }
 
   const queries::Schema& schema_;
@@ -203,7 +209,6 @@ class Planner {
   const std::vector<std::string> distances_;
   Program program_;
   std::vector<Property> properties_;  // Of the rows that leave the last stage so far.
-  bool is_grouped_ = false;
   bool is_ordered_ = false;
   size_t path_steps_ = 0;
   std::string error_;

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,8 @@ struct Program {
   std::vector<Property> outputs;
   std::vector<std::unique_ptr<Stage>> stages;  // At least one of them holds back all rows.
   std::optional<size_t> counted_stage;         // The last FILTER or GROUPBY.
+  std::set<std::string> used_names;            // The properties that the stages read.
+  bool is_grouped = false;
   bool ranks_by_distance = false;
   bool loads_all = false;
   bool sorts_as_hits = false;  // The first SORTBY uses the sort values of the hits.

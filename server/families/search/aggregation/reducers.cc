@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cmath>
+#include <queue>
 #include <set>
 #include <tuple>
 
 #include "base/ascii.h"
+#include "base/random.h"
 #include "server/families/search/aggregation/exact_sum.h"
 
 namespace server::aggregation {
@@ -142,6 +144,82 @@ class FirstValue final : public Accumulator {
   size_t bytes_ = 0;  // 0 until the first row.
 };
 
+// The least number that at least the wanted fraction of all numbers do not exceed. Two heaps meet
+// at it, so Take needs no time.
+class Quantile final : public Accumulator {
+ public:
+  explicit Quantile(const Reducer& reducer) : reducer_(reducer) {}
+
+  void Add(const Record& record, Budget& budget) override {
+    const Value& value = record.values[reducer_.property];
+    budget.Spend(4 * (1 + value.list.size()), value.Bytes());
+    Insert(value.ToNumber().value_or(NAN));
+    for (const std::string& element : value.list)
+      Insert(Value::Text(element).ToNumber().value_or(NAN));
+  }
+
+  Value Take(Budget& /*budget*/) override {
+    return Value::Number(lower_.empty() ? NAN : lower_.top());
+  }
+  // With the copy of a heap when it grows.
+  size_t Bytes() const override { return sizeof(*this) + 2 * count() * sizeof(double); }
+
+ private:
+  size_t count() const { return lower_.size() + upper_.size(); }
+
+  void Insert(double number) {
+    constexpr double kRounding = 1 - 0x1p-50;  // 0.07 * 100 is a little more than 7.
+    if (std::isnan(number)) return;
+    !lower_.empty() && number < lower_.top() ? lower_.push(number) : upper_.push(number);
+    const double share = reducer_.argument * static_cast<double>(count()) * kRounding;
+    const auto rank = static_cast<size_t>(std::max(1.0, std::ceil(share)));
+    for (; lower_.size() > rank; lower_.pop()) upper_.push(lower_.top());
+    for (; lower_.size() < rank; upper_.pop()) lower_.push(upper_.top());
+  }
+
+  const Reducer& reducer_;
+  std::priority_queue<double> lower_;
+  std::priority_queue<double, std::vector<double>, std::greater<>> upper_;
+};
+
+// Algorithm R of Vitter, "Random Sampling with a Reservoir" (1985).
+class RandomSample final : public Accumulator {
+ public:
+  explicit RandomSample(const Reducer& reducer) : reducer_(reducer) {}
+
+  void Add(const Record& record, Budget& budget) override {
+    Value value = record.values[reducer_.property];
+    budget.Spend(value.list.size(), value.Bytes());
+    for (std::string& element : value.list) Offer(std::move(element));
+    if (!value.is_list() && !value.is_null()) Offer(value.TakeShown());
+  }
+
+  Value Take(Budget& /*budget*/) override {
+    return {.kind = Value::Kind::kList, .list = std::move(sample_)};
+  }
+  size_t Bytes() const override {
+    return sizeof(*this) + sample_.capacity() * sizeof(std::string) + bytes_;
+  }
+
+ private:
+  void Offer(std::string text) {
+    uint64_t index = offered_++;
+    if (index < static_cast<uint64_t>(reducer_.argument)) {
+      sample_.emplace_back();
+    } else {
+      index = base::NextRandom(reducer_.random) % offered_;
+    }
+    if (index >= sample_.size()) return;
+    bytes_ += text.size() - sample_[index].size();
+    sample_[index].swap(text);
+  }
+
+  const Reducer& reducer_;
+  std::vector<std::string> sample_;
+  uint64_t offered_ = 0;
+  size_t bytes_ = 0;
+};
+
 }  // namespace
 
 std::optional<Reducer::Type> FindReducer(std::string_view name) {
@@ -157,6 +235,8 @@ std::optional<Reducer::Type> FindReducer(std::string_view name) {
       {"count_distinctish", Type::kCountDistinct},
       {"tolist", Type::kToList},
       {"first_value", Type::kFirstValue},
+      {"quantile", Type::kQuantile},
+      {"random_sample", Type::kRandomSample},
   };
   for (const auto& [known, type] : kTypes) {
     if (base::EqualsIgnoreCase(name, known)) return type;
@@ -166,6 +246,8 @@ std::optional<Reducer::Type> FindReducer(std::string_view name) {
 
 std::unique_ptr<Accumulator> Accumulator::For(const Reducer& reducer) {
   if (reducer.type == Reducer::Type::kFirstValue) return std::make_unique<FirstValue>(reducer);
+  if (reducer.type == Reducer::Type::kQuantile) return std::make_unique<Quantile>(reducer);
+  if (reducer.type == Reducer::Type::kRandomSample) return std::make_unique<RandomSample>(reducer);
   if (reducer.type == Reducer::Type::kCountDistinct || reducer.type == Reducer::Type::kToList)
     return std::make_unique<DistinctValues>(reducer);
   return std::make_unique<Statistic>(reducer);

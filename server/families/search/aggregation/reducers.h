@@ -1,4 +1,4 @@
-// The functions of REDUCE. No result depends on the order of the rows.
+// The functions of REDUCE. Only a random sample depends on the order of the rows.
 #pragma once
 
 #include <cstdint>
@@ -21,12 +21,16 @@ struct Reducer {
     kCountDistinct,
     kToList,
     kFirstValue,
+    kQuantile,
+    kRandomSample,
   };
 
   Type type = Type::kCount;
   size_t property = 0;
   std::optional<size_t> by = {};  // For FIRST_VALUE.
   bool descending = false;
+  double argument = 0;          // The fraction of QUANTILE, or the size of RANDOM_SAMPLE.
+  mutable uint64_t random = 0;  // All groups draw from it.
 };
 
 std::optional<Reducer::Type> FindReducer(std::string_view name);

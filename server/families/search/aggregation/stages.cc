@@ -4,6 +4,7 @@
 #include <set>
 #include <tuple>
 
+#include "base/field_codec.h"
 #include "server/families/search/queries/words.h"
 
 namespace server::aggregation {
@@ -69,22 +70,24 @@ class GroupStage final : public Stage {
     return false;
   }
 
-  Result<void> Flush(Budget& budget, Sink sink) override {
-    for (size_t rank = 0; !groups_.empty(); ++rank) {
-      auto group = groups_.extract(groups_.begin());
-      Record record{.rank = static_cast<double>(rank), .values = std::move(group.key())};
-      budget.Release(1, kGroupBytes + BytesOf(record.values));
-      record.values.reserve(properties_.size() + reducers_.size());
-      for (const std::unique_ptr<Accumulator>& accumulator : group.mapped()) {
-        budget.Release(0, accumulator->Bytes());
-        record.values.push_back(accumulator->Take(budget));
-      }
-      if (Result<void> taken = sink(record); !taken) return taken;
+  Result<bool> FlushOne(Budget& budget, Sink sink) override {
+    if (groups_.empty()) return false;
+    auto group = groups_.extract(groups_.begin());
+    Record record{.rank = static_cast<double>(flushed_++), .values = std::move(group.key())};
+    budget.Release(1, kGroupBytes + BytesOf(record.values));
+    record.values.reserve(properties_.size() + reducers_.size());
+    for (const std::unique_ptr<Accumulator>& accumulator : group.mapped()) {
+      budget.Release(0, accumulator->Bytes());
+      record.values.push_back(accumulator->Take(budget));
     }
-    return {};
+    return sink(record).map([] { return true; });
   }
 
-  void Clear() override { groups_.clear(); }
+  bool holds_rows() const override { return true; }
+  void Clear() override {
+    groups_.clear();
+    flushed_ = 0;
+  }
 
  private:
   static constexpr size_t kGroupBytes = 96;
@@ -126,12 +129,18 @@ class GroupStage final : public Stage {
   std::vector<size_t> properties_;
   std::vector<Reducer> reducers_;
   std::map<std::vector<Value>, std::vector<std::unique_ptr<Accumulator>>, Less> groups_;
+  uint64_t flushed_ = 0;
 };
 
+// With a small window, it keeps the best rows in a tree. Otherwise it packs the tree into a sorted
+// run whenever that is full, and merges the runs at the end.
 class SortStage final : public Stage {
  public:
   SortStage(std::vector<SortColumn> columns, Window window)
-      : columns_(std::move(columns)), window_(window), records_(Less{&columns_}) {}
+      : columns_(std::move(columns)),
+        window_(window),
+        records_(Less{&columns_}),
+        runs_(Less{&columns_}) {}
 
   Result<bool> Push(Record& record, Budget& budget) override {
     if (window_.begin == window_.end) return false;
@@ -149,27 +158,40 @@ class SortStage final : public Stage {
       budget.Release(1, last->Bytes());
       records_.erase(last);
     }
-    budget.Hold(1, record.Bytes());
+    const size_t bytes = record.Bytes();
+    budget.Hold(1, bytes);
     records_.insert(std::move(record));
+    if (window_.end > kMaxHeldRows) unpacked_bytes_ += bytes;
+    if (unpacked_bytes_ >= kRunBytes && !budget.exceeded()) Pack(budget);
     return false;
   }
 
-  Result<void> Flush(Budget& budget, Sink sink) override {
-    for (uint64_t rank = 0; !records_.empty(); ++rank) {
-      auto node = records_.extract(records_.begin());
-      Record& record = node.value();
-      budget.Release(1, record.Bytes());
-      if (rank < window_.begin) continue;
-      record.rank = static_cast<double>(rank);
-      record.sort_values.clear();
-      if (Result<void> taken = sink(record); !taken) return taken;
-    }
-    return {};
+  Result<bool> FlushOne(Budget& budget, Sink sink) override {
+    if (records_.empty() && runs_.empty()) return false;
+    Record record = TakeFirst(budget);
+    budget.Release(1, record.Bytes());
+    const uint64_t rank = flushed_++;
+    if (rank < window_.begin || rank >= window_.end) return true;
+    record.rank = static_cast<double>(rank);
+    record.sort_values.clear();
+    return sink(record).map([] { return true; });
   }
 
-  void Clear() override { records_.clear(); }
+  bool holds_rows() const override { return true; }
+  void Clear() override {
+    records_.clear();
+    runs_.clear();
+    flushed_ = unpacked_bytes_ = 0;
+  }
 
  private:
+  static constexpr size_t kRunBytes = 256 << 10;
+
+  struct Run {
+    std::string packed;
+    size_t offset = 0;
+  };
+
   struct Less {
     bool operator()(const Record& a, const Record& b) const {
       if (columns->empty()) return std::tie(a.rank, a.key) < std::tie(b.rank, b.key);
@@ -184,9 +206,42 @@ class SortStage final : public Stage {
     const std::vector<SortColumn>* columns;
   };
 
+  void Pack(Budget& budget) {
+    Record first = std::move(records_.extract(records_.begin()).value());
+    Run run;
+    for (const Record& record : records_) base::PutFields(record, run.packed);
+    records_.clear();
+    run.packed.shrink_to_fit();
+    budget.Release(0, std::exchange(unpacked_bytes_, 0));
+    budget.Hold(0, first.Bytes() + run.packed.size());
+    runs_.emplace(std::move(first), std::move(run));
+  }
+
+  Record TakeFirst(Budget& budget) {
+    if (runs_.empty() ||
+        (!records_.empty() && records_.key_comp()(*records_.begin(), runs_.begin()->first)))
+      return std::move(records_.extract(records_.begin()).value());
+    auto node = runs_.extract(runs_.begin());
+    Record first = std::exchange(node.key(), {});
+    Run& run = node.mapped();
+    base::Reader in(std::string_view(run.packed).substr(run.offset));
+    if (in.AtEnd()) {
+      budget.Release(0, run.packed.size());
+      return first;
+    }
+    base::TakeFields(in, node.key());
+    run.offset = run.packed.size() - in.rest();
+    budget.Hold(0, node.key().Bytes());
+    runs_.insert(std::move(node));
+    return first;
+  }
+
   std::vector<SortColumn> columns_;
   Window window_;
   std::multiset<Record, Less> records_;
+  std::multimap<Record, Run, Less> runs_;  // The key is the first row of the run.
+  size_t unpacked_bytes_ = 0;
+  uint64_t flushed_ = 0;
 };
 
 }  // namespace

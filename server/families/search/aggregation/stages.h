@@ -18,8 +18,9 @@ class Stage {
 
   // Returns true if the record goes on to the next stage at once. Otherwise it may be moved from.
   virtual Result<bool> Push(Record& record, Budget& budget) = 0;
-  // Hands on the rows that it holds, in their order.
-  virtual Result<void> Flush(Budget& /*budget*/, Sink /*sink*/) { return {}; }
+  // Hands on or drops the first of the rows that it holds. Returns false if it holds none.
+  virtual Result<bool> FlushOne(Budget& /*budget*/, Sink /*sink*/) { return false; }
+  virtual bool holds_rows() const { return false; }
   virtual void Clear() {}
 };
 

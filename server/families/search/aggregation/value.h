@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -36,6 +37,10 @@ struct Value {
   std::string text = {};  // A loaded number keeps its digits here, since a double may round them.
   std::vector<std::string> list = {};
   std::string matches = {};  // From FirstOf. A reply shows them instead of the value.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.kind, self.number, self.text, self.list, self.matches);
+  }
 };
 
 // A total order, whose result is negative, zero or positive. NaN follows the other numbers.
@@ -56,6 +61,10 @@ struct Record {
   std::vector<Value> values = {};  // One for each property.
   std::vector<Value> sort_values = {};
   std::vector<queries::LoadedValue> others = {};  // From LOAD *.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.rank, self.key, self.values, self.sort_values, self.others);
+  }
 };
 
 }  // namespace server::aggregation
