@@ -182,16 +182,16 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
 }  // namespace
 
 void Gather(SessionCall& call, Gathering gathering) {
-  Gather(call, std::move(gathering), call.session.DeferOutcome());
+  SetClient(call, gathering);
+  Gather(call.node, std::move(gathering), call.session.DeferOutcome());
 }
 
-void Gather(SessionCall& call, Gathering gathering, OnOutcome done) {
+void SetClient(const SessionCall& call, Gathering& gathering) {
   gathering.request.command = call.command.name;
   gathering.request.alias = AliasUseOf(call, gathering.request.index);
   gathering.caller.rights = call.session.login.rights;
   // The session of a relayed command is not among the node's clients.
   if (call.node.clients.AddressOf(call.session.id)) gathering.client = call.session.id;
-  Gather(call.node, std::move(gathering), std::move(done));
 }
 
 void Gather(Services& services, Gathering gathering) {

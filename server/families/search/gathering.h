@@ -55,11 +55,11 @@ struct Gathering {
   std::function<void()> sequel;  // If set, a success runs it instead of Finish and `answer`.
 };
 
-// Sets the command, the alias, the caller and the client. The reply goes to the session.
-void Gather(SessionCall& call, Gathering gathering);
+// Sets the command, the alias, the caller and the client.
+void SetClient(const SessionCall& call, Gathering& gathering);
+void Gather(SessionCall& call,
+            Gathering gathering);  // Calls SetClient, and replies to the session.
 void Gather(Services& services, Gathering gathering);
-// The same two for a caller that takes the outcome itself.
-void Gather(SessionCall& call, Gathering gathering, OnOutcome done);
-void Gather(Services& services, Gathering gathering, OnOutcome done);
+void Gather(Services& services, Gathering gathering, OnOutcome done);  // Instead of `answer`.
 
 }  // namespace server::search

@@ -191,19 +191,23 @@ size_t ReplyBytesOf(const aggregation::Row& row) {
 void WriteRow(const aggregation::Row& row, resp::Writer& reply) {
   WriteResult(reply, 1, [&] {
     WriteItemName(reply, "extra_attributes");
-    reply.Map(row.size());
-    for (const aggregation::Cell& cell : row) {
-      reply.Bulk(cell.name);
-      if (cell.kind == aggregation::Cell::Kind::kText) {
-        reply.Bulk(cell.text);
-      } else if (cell.kind == aggregation::Cell::Kind::kList) {
-        reply.Array(cell.list.size());
-        for (const std::string& element : cell.list) reply.Bulk(element);
-      } else {
-        reply.Null();
-      }
-    }
+    WriteCells(row, reply);
   });
+}
+
+void WriteCells(const aggregation::Row& row, resp::Writer& reply) {
+  reply.Map(row.size());
+  for (const aggregation::Cell& cell : row) {
+    reply.Bulk(cell.name);
+    if (cell.kind == aggregation::Cell::Kind::kText) {
+      reply.Bulk(cell.text);
+    } else if (cell.kind == aggregation::Cell::Kind::kList) {
+      reply.Array(cell.list.size());
+      for (const std::string& element : cell.list) reply.Bulk(element);
+    } else {
+      reply.Null();
+    }
+  }
 }
 
 queries::Result<base::Reservation> ReserveToParse(base::MemoryBudget* budget, queries::Words args,

@@ -18,6 +18,7 @@ Gathering GatheringOf(IndexDefinition index, const QueryOptions& options, base::
 // Writes what surrounds the results. `write_all` writes `count` of them.
 void WriteAroundResults(resp::Writer& reply, uint64_t total, size_t count, size_t items_per_result,
                         base::FunctionRef<void()> write_all);
+void WriteCells(const aggregation::Row& row, resp::Writer& reply);
 void WriteRow(const aggregation::Row& row, resp::Writer& reply);  // A result with one item.
 size_t ReplyBytesOf(const aggregation::Row& row);                 // An upper bound.
 

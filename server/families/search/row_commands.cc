@@ -131,7 +131,8 @@ void Aggregate(SessionCall& call) {
   // Another node must not have the same id, and JavaScript must hold it exactly.
   const uint64_t id = base::RandomBits() >> 11 | 1;
   const auto reader = std::make_shared<PageReader>(call, *index, id, options->page_rows);
-  Gather(call, std::move(gathering), [reader, cursor](Outcome outcome) {
+  SetClient(call, gathering);
+  Gather(call.node, std::move(gathering), [reader, cursor](Outcome outcome) {
     outcome.is_error() ? reader->Fail(std::move(outcome)) : reader->ReadFirst(cursor);
   });
 }

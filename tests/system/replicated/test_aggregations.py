@@ -1,4 +1,4 @@
-"""FT.AGGREGATE's functions and cursors, and queries in transactions."""
+"""FT.AGGREGATE's functions and cursors, FT.HYBRID, and queries in transactions."""
 
 import collections
 import itertools
@@ -13,6 +13,7 @@ import redis
 from loomtools import forwarding, resp, server
 from loomtools.case import main
 from loomtools.deployment import ELECTING
+from search_model import blob
 from test_search import FAULT_ERRORS, Searching, run_all
 from test_search_commands import run
 
@@ -73,7 +74,8 @@ class OneServer(Visiting):
     def test_aggregations(self) -> None:
         nodes = self.start_nodes()
         for check in (self.check_dates, self.check_distances, self.check_reducers, self.check_pages,
-                      self.check_changes_between_pages, self.check_ends, self.check_rights, self.check_transactions):
+                      self.check_changes_between_pages, self.check_ends, self.check_rights, self.check_transactions,
+                      self.check_hybrid):
             with self.subTest(check.__name__):
                 self.fill(nodes)
                 check()
@@ -94,10 +96,10 @@ class OneServer(Visiting):
                                    "SORTBY 4 @day ASC @country ASC MAX 100"),
                          [{"day": str(key[0]), "country": key[1], "c": str(days[key])} for key in sorted(days)])
 
-        months = collections.Counter(time.gmtime(each["time"])[:2] for each in self.visits)
+        months = collections.Counter(time.strftime("%Y-%m", time.gmtime(each["time"])) for each in self.visits)
         self.assertEqual(self.rows("* APPLY year(@time) AS y APPLY 'monthofyear(@time) + 1' AS m GROUPBY 2 @y @m "
                                    "REDUCE COUNT 0 AS c FILTER @y==2024"),
-                         [{"y": "2024", "m": "1", "c": str(months[2024, 1])}])
+                         [{"y": "2024", "m": "1", "c": str(months["2024-01"])}])
 
     def check_distances(self) -> None:
         for arguments in "@place,10,1", '@place,"10,1"', "10,1,@place":
@@ -180,6 +182,50 @@ class OneServer(Visiting):
         with redis.Redis("127.0.0.1", self.nodes[-1].port) as library:
             pipeline = library.pipeline().hset("v:1", "url", "rare").execute_command(*find.split())
             self.assertEqual(pipeline.execute(), [1, found])
+
+    def check_hybrid(self) -> None:
+        run(self.client, "FT.CREATE both PREFIX 1 v: SCHEMA n NUMERIC url TEXT "
+                         "at AS a-t VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "
+                         "at AS angle VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC COSINE")
+        self.client.call_all([("HSET", f"v:{n}", "at", blob([n, 1])) for n in range(40)])
+
+        def hybrid(line: str) -> list[Row]:
+            reply = self.second.call("FT.HYBRID", "both", "SEARCH", *shlex.split(line), "PARAMS", 2, "v", blob([0, 1]))
+            self.assertEqual(reply[::2], ["total_results", "results", "warnings", "execution_time"])
+            return rows_in([reply[1], *reply[3]])
+
+        def assert_fused(line: str, *sides: dict[str, float]) -> None:
+            sums = {key: sum(side.get(key, 0) for side in sides) for key in itertools.chain(*sides)}
+            rows = hybrid(line)
+            self.assertEqual([row["__key"] for row in rows], sorted(sums, key=lambda key: (-sums[key], key))[:10])
+            for row in rows:
+                self.assertAlmostEqual(float(row["__score"]), sums[row["__key"]])
+        query = "'(shop|home) @n:[0 50]'"
+        hits = run(self.client, f"FT.SEARCH both {query} WITHSCORES NOCONTENT LIMIT 0 20 DIALECT 2")
+        text = [(key.decode(), float(score)) for key, score in zip(hits[1::2], hits[2::2])]
+        assert_fused(f"{query} VSIM @a-t $v", {key: 1 / (61 + rank) for rank, (key, _) in enumerate(text)},
+                     {f"v:{n}": 1 / (61 + n) for n in range(10)})
+        assert_fused(f"{query} VSIM @a-t $v RANGE 4 RADIUS 9.5 EPSILON 0.1 FILTER @n>0 COMBINE LINEAR 4 ALPHA 1 BETA 8",
+                     dict(text), {f"v:{n}": 8 / (1 + n * n) for n in (1, 2, 3)})
+        assert_fused("nothing VSIM @a-t $v KNN 4 K 5 EF_RUNTIME 50 FILTER 3 @n>6 POLICY ADHOC "
+                     "COMBINE RRF 4 WINDOW 2 CONSTANT 1", {"v:7": 1 / 2, "v:8": 1 / 3})
+        assert_fused("nothing VSIM @angle $v KNN 2 K 2 COMBINE LINEAR 2 BETA 1", {"v:0": 1, "v:1": 0.5 + 0.125 ** 0.5})
+        self.assertEqual(hybrid("nothing YIELD_SCORE_AS t VSIM @a-t $v RANGE 2 RADIUS 4 YIELD_SCORE_AS s COMBINE RRF 4 "
+                                "CONSTANT 1 YIELD_SCORE_AS c LOAD 1 @n APPLY @s*10 AS x SORTBY 2 @n DESC LIMIT 0 1"),
+                         [{"s": "0.2", "c": "0.25", "n": "2", "x": "2"}])
+        self.assertEqual(hybrid("@n>297 VSIM @a-t $v GROUPBY 0 REDUCE COUNT 0 AS c"), [{"c": "12"}])
+        whole = self.second.call("FT.HYBRID", "both", "SEARCH", "nothing", "VSIM", "@a-t", blob([5, 1]), "LOAD", "*")
+        self.assertEqual(resp.fields(whole[3][0]), resp.fields(run(self.client, "HGETALL v:5")))
+
+        for error, line in (*((word, f"@a-t $v {word}") for word in ("WITHCURSOR", "NOSORT", "EXPLAINSCORE")),
+                            ("no parameter", "@a-t $missing"),
+                            ("VECTOR", "@n $v"), ("RADIUS", "@a-t $v RANGE 0"), ("Syntax", "@a-t $v FILTER x)|(y"),
+                            ("10000", "@a-t $v COMBINE RRF 2 WINDOW 10001"), ("taken", "@a-t $v YIELD_SCORE_AS n")):
+            self.assertRaisesRegex(resp.ReplyError, error, hybrid, "shop VSIM " + line)
+        for node in self.nodes:
+            node.call("ACL", "SETUSER", "bob", "on", "nopass", "+@all", "~v:33")
+        run(self.second, "AUTH bob any")
+        self.assertEqual(hybrid("* VSIM @a-t $v LOAD 1 @n"), [{"n": "33"}])
 
 
 class Cluster(OneServer):

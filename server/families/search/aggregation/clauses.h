@@ -50,6 +50,7 @@ struct Clauses {
   bool loads_all = false;
   std::vector<queries::Load> loads;
   std::vector<Clause> steps;
+  std::optional<std::vector<std::string>> fused_scores;  // See Pipeline::PlanFused.
 };
 
 }  // namespace server::aggregation

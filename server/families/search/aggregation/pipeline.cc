@@ -1,5 +1,6 @@
 #include "server/families/search/aggregation/pipeline.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/field_codec.h"
@@ -51,6 +52,18 @@ Result<void> Pipeline::Plan(const queries::Query& query, queries::Selection& sel
   if (!program) return tl::unexpected(program.error());
   program_ = std::move(*program);
   return {};
+}
+
+Result<queries::Selection> Pipeline::PlanFused(std::vector<std::string> score_names) {
+  clauses_.fused_scores = std::move(score_names);
+  if (!clauses_.loads_all && clauses_.loads.empty())
+    clauses_.loads = {{"__key", "__key"}, {"__score", "__score"}};
+  queries::Selection selection;
+  if (const auto planned = Plan({}, selection); !planned) return tl::unexpected(planned.error());
+  std::erase_if(selection.loads, [this](const queries::Load& load) {
+    return std::ranges::count(*clauses_.fused_scores, load.name) != 0;
+  });
+  return selection;
 }
 
 Pipeline::Output Pipeline::PlanCursor(queries::Selection& selection) {

@@ -43,6 +43,9 @@ class Pipeline {
   // the partitions must deliver: `count`, `scores`, `loads` and `loads_all`, and `sort_by` where
   // they can do the work.
   queries::Result<void> Plan(const queries::Query& query, queries::Selection& selection);
+  // Instead of Plan, for FT.HYBRID, which adds values with these names to its hits. The result has
+  // only the loads.
+  queries::Result<queries::Selection> PlanFused(std::vector<std::string> score_names);
   // After Plan, for a cursor. It lifts the limits of rows and bytes. If each row depends on only
   // its document, the result is the keys for RowOf, and `selection` loads only what the clauses
   // read.

@@ -16,7 +16,7 @@ class Planner {
       : schema_(schema),
         clauses_(clauses),
         selection_(selection),
-        distances_(query.DistanceNames()) {
+        distances_(clauses.fused_scores.value_or(query.DistanceNames())) {
     program_.ranks_by_distance = query.nearest.has_value();
   }
 
@@ -42,6 +42,8 @@ class Planner {
  private:
   using Origin = Property::Origin;
   using Form = Property::Form;
+
+  bool has_scores() const { return clauses_.adds_scores || clauses_.fused_scores; }
 
   size_t Fail(tl::unexpected<std::string> failure) {
     if (error_.empty()) error_ = std::move(failure.value());
@@ -70,7 +72,7 @@ class Planner {
     Property property{std::string(name), Origin::kLoaded, std::string(source)};
     if (source == kKeyProperty) {
       property.origin = Origin::kKey;
-    } else if (source == kScoreProperty && clauses_.adds_scores) {
+    } else if (source == kScoreProperty && has_scores()) {
       property.origin = Origin::kScore;
     } else {
       if (schema_.on_json && source.starts_with('$') && error_.empty()) CheckPath(source);
@@ -100,8 +102,8 @@ class Planner {
   size_t Resolve(std::string_view name) {
     program_.used_names.emplace(name);
     if (const std::optional<size_t> known = Find(name)) return *known;
-    const bool can_load = name == kKeyProperty || schema_.Find(name) != nullptr ||
-                          (clauses_.loads_all && !schema_.on_json);
+    const bool can_load = name == kKeyProperty || (name == kScoreProperty && has_scores()) ||
+                          schema_.Find(name) != nullptr || (clauses_.loads_all && !schema_.on_json);
     if (can_load && !program_.is_grouped) return Load(name, name, FormWithoutLoad(name));
     return Fail(Failure("Property " + Quoted(name) + " not loaded nor in " +
                         (program_.is_grouped ? "pipeline" : "schema")));
@@ -179,7 +181,7 @@ class Planner {
       const bool folds = field != nullptr && !field->unnormalized && !field->case_sensitive;
       columns.push_back({index, key.descending, folds});
     }
-    const bool sees_all_hits = !is_ordered_ && !program_.counted_stage;
+    const bool sees_all_hits = !is_ordered_ && !program_.counted_stage && !clauses_.fused_scores;
     if (sees_all_hits && !program_.ranks_by_distance && clause.window.end != queries::kAllHits)
       Delegate(columns, clause.window);
     program_.stages.push_back(NewSort(std::move(columns), clause.window));

@@ -1,0 +1,203 @@
+// FT.HYBRID: a text search, then a vector search, and an aggregation of their fused hits.
+#include <algorithm>
+#include <cfloat>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/parse_number.h"
+#include "server/api/services.h"
+#include "server/commands/session/session_call.h"
+#include "server/families/search/best_hits.h"
+#include "server/families/search/family.h"
+#include "server/families/search/hybrid_options.h"
+#include "server/families/search/query_commands.h"
+#include "server/platform/acl/user.h"
+
+namespace server::search {
+namespace {
+
+// It ends with the best hits of one search, in their order.
+class RankingReceiver : public Receiver {
+ public:
+  explicit RankingReceiver(const QueryOptions& options) : best_(options.selection, options.query) {}
+
+  void Restart() override {
+    best_.Clear();
+    hits_.clear();
+  }
+  queries::Result<void> Take(StepReply& reply, StepRequest& request) override {
+    const queries::Result<void> taken = best_.Take(reply, request);
+    return taken ? memory.Hold(queries::QueryMemory::kHits, best_.memory_bytes()) : taken;
+  }
+  Sequel EndRound() override {
+    hits_ = best_.Release();
+    return {};
+  }
+  std::string Finish() override { return {}; }
+
+  const std::vector<queries::Hit>& hits() const { return hits_; }
+
+ private:
+  BestHits best_;
+  std::vector<queries::Hit> hits_;
+};
+
+// Takes the hits of the vector search, and fuses them with those of the finished text search.
+class FusingReceiver final : public RankingReceiver {
+ public:
+  FusingReceiver(const SessionCall& call, SchemaPtr schema, HybridOptions options,
+                 aggregation::Pipeline pipeline, std::shared_ptr<RankingReceiver> text)
+      : RankingReceiver(options.searches[kVector]),
+        state_(call.node.state),
+        resp_version_(call.reply.version()),
+        schema_(std::move(schema)),
+        options_(std::move(options)),
+        pipeline_(std::move(pipeline)),
+        text_(std::move(text)) {
+    pipeline_.set_memory(memory);
+  }
+
+  void Restart() override {
+    RankingReceiver::Restart();
+    pipeline_.Restart();
+  }
+
+  std::string Finish() override {
+    FusedHits all;
+    Add(kText, text_->hits(), all);
+    Add(kVector, hits(), all);
+    for (const auto& [key, fused] : all) {
+      if (!memory.Hold(queries::QueryMemory::kPage, BytesOf(*fused.hit))) return {};
+      if (const auto pushed = pipeline_.Push(HitOf(fused)); !pushed)
+        return commands::ErrorReply(pushed.error());
+    }
+    const queries::Result<aggregation::Rows> rows = pipeline_.Finish(all.size());
+    return rows ? ReplyWith(*rows) : commands::ErrorReply(rows.error());
+  }
+
+ private:
+  using enum HybridOptions::Side;
+  struct Fused {
+    const queries::Hit* hit = nullptr;
+    std::array<std::optional<double>, 2> scores = {};
+    double combined = 0;
+  };
+  using FusedHits = std::map<std::string_view, Fused>;
+
+  double SimilarityOf(double distance) const {
+    const double similarity =
+        options_.metric == vectors::Metric::kL2 ? 1 / (1 + distance) : 1 - distance / 2;
+    return std::clamp<double>(similarity, -FLT_MAX, FLT_MAX);  // A weight of 0 must not give NaN.
+  }
+
+  void Add(HybridOptions::Side side, const std::vector<queries::Hit>& ranking,
+           FusedHits& all) const {
+    double rank = 0;
+    for (const queries::Hit& hit : ranking) {
+      const double score = side == kText ? hit.score : SimilarityOf(hit.sort_number);
+      Fused& fused = all[hit.key];
+      fused.hit = &hit;
+      fused.scores[side] = score;
+      fused.combined += options_.is_linear ? options_.weights[side] * score
+                                           : 1 / (options_.rank_constant + ++rank);
+    }
+  }
+
+  queries::Hit HitOf(const Fused& fused) const {
+    queries::Hit hit = *fused.hit;
+    hit.score = fused.combined;
+    const auto set = [&hit](std::string_view name, std::optional<double> score) {
+      if (name.empty()) return;
+      std::erase_if(hit.values, [name](const auto& value) { return value.name == name; });
+      if (!score) return;
+      hit.values.push_back(
+          {std::string(name), aggregation::Value::Number(*score).TakeText(), true});
+    };
+    set(kHybridDistance, std::nullopt);
+    for (const auto side : {kText, kVector}) set(options_.score_names[side], fused.scores[side]);
+    set(options_.combined_name, fused.combined);
+    return hit;
+  }
+
+  std::string ReplyWith(const aggregation::Rows& rows) {
+    size_t bytes = kFrameBytes;
+    for (const aggregation::Row& row : rows.rows) bytes += ReplyBytesOf(row);
+    if (!memory.Hold(queries::QueryMemory::kReply, bytes)) return {};
+    std::string out;
+    out.reserve(bytes);
+    resp::Writer reply(out, resp_version_);
+    reply.Map(4);
+    reply.Simple("total_results");
+    reply.Integer(static_cast<int64_t>(rows.total));
+    reply.Simple("results");
+    reply.Array(rows.rows.size());
+    for (const aggregation::Row& row : rows.rows) WriteCells(row, reply);
+    reply.Simple("warnings");
+    reply.Array(0);
+    reply.Simple("execution_time");
+    reply.Double(static_cast<double>(state_.monotonic_ns - began_ns_) / 1e6);
+    return out;
+  }
+
+  const ShardState& state_;
+  const uint64_t began_ns_ = state_.monotonic_ns;
+  const int resp_version_;
+  const SchemaPtr schema_;  // The pipeline refers to it.
+  const HybridOptions options_;
+  aggregation::Pipeline pipeline_;
+  const std::shared_ptr<RankingReceiver> text_;
+};
+
+}  // namespace
+
+void Hybrid(SessionCall& call) {
+  // A leader of 0.2.0 checks no key patterns for a command that it does not know. So the steps run
+  // under the name of FT.SEARCH.
+  const acl::User* const user = call.session.login.rights.get();
+  const Command& search = *FindCommand("ft.search");
+  if (user != nullptr && !user->all_keys() &&
+      CheckAccess(*user, search, call.args).denied != acl::Denied::kNo)
+    return call.reply.Error(
+        "NOPERM With key patterns, FT.HYBRID also needs the right to FT.SEARCH");
+  const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
+  if (!index) return call.reply.Error(NoSuchIndex(call.args[1]));
+  base::MemoryBudget* const budget = call.node.state.memory;
+  const queries::Words args = call.args.subspan(2);
+  // The vector search has the filter as its query.
+  const auto filter = std::find_if(args.begin() + 2, args.end() - 1, [](std::string_view word) {
+    return base::EqualsIgnoreCase(word, "filter");
+  });
+  auto query = filter + 1 == args.end() ? args.begin() : filter + 1;
+  if (query + 1 != args.end() && base::ParseNumber<uint64_t>(*query)) ++query;
+  queries::Result<base::Reservation> for_text = ReserveToParse(budget, args.subspan(1), *index);
+  queries::Result<base::Reservation> for_vector =
+      ReserveToParse(budget, {query, args.end()}, *index);
+  if (!for_text || !for_vector) return call.reply.Error(queries::NoMemory().value());
+  const queries::Result<SchemaPtr> schema = SchemaOf(index->bytes);
+  if (!schema) return call.reply.Error(schema.error());
+  aggregation::Pipeline pipeline(**schema);
+  queries::Result<HybridOptions> options = ParseHybrid(**schema, args, pipeline);
+  if (!options) return call.reply.Error(options.error());
+
+  const auto& [text, vector] = options->searches;
+  const auto ranking = std::make_shared<RankingReceiver>(text);
+  Gathering first = GatheringOf(*index, text, std::move(*for_text));
+  first.receiver = ranking;
+  const auto second =
+      std::make_shared<Gathering>(GatheringOf(*index, vector, std::move(*for_vector)));
+  second->receiver = std::make_shared<FusingReceiver>(call, *schema, std::move(*options),
+                                                      std::move(pipeline), ranking);
+  for (Gathering* each : {&first, second.get()}) {
+    SetClient(call, *each);
+    each->request.command = search.name;
+  }
+  Gather(call.node, std::move(first),
+         [&node = call.node, second, answer = call.session.DeferOutcome()](Outcome outcome) {
+           outcome.is_error() ? answer(std::move(outcome))
+                              : Gather(node, std::move(*second), answer);
+         });
+}
+
+}  // namespace server::search
