@@ -233,7 +233,7 @@ std::string Searcher::Aggregate(SessionClient& client, const Filter& filter) {
     wanted.push_back("[color " + color + " sum " + std::to_string(sum) + "]");
   const Words query = QueryOf("FT.AGGREGATE", filter.text,
                               "APPLY @price+1 AS gross GROUPBY 1 @color REDUCE SUM 1 @gross AS sum "
-                              "SORTBY 2 @color ASC WITHCURSOR COUNT 2 MAXIDLE 60000");
+                              "SORTBY 2 @color ASC WITHCURSOR COUNT 2 MAXIDLE 30000");
   return CheckPages(client, query, wanted);
 }
 
@@ -243,7 +243,7 @@ std::string Searcher::PageThrough(SessionClient& client, const Filter& filter) {
     wanted.push_back("[price " + std::to_string(documents_.at(id).price) + " id " +
                      std::to_string(id) + "]");
   }
-  const std::string clauses = "LOAD 1 @price SORTBY 1 @id WITHCURSOR MAXIDLE 60000 COUNT ";
+  const std::string clauses = "LOAD 1 @price SORTBY 1 @id WITHCURSOR MAXIDLE 30000 COUNT ";
   const std::string count = std::to_string(random_.Between(2, 8));
   return CheckPages(client, QueryOf("FT.AGGREGATE", filter.text, clauses + count), wanted);
 }
