@@ -27,6 +27,7 @@ struct Reduction {
   Reducer::Type type = Reducer::Type::kCount;
   std::string property = {};  // Empty for COUNT.
   std::optional<SortKey> by = {};
+  double argument = 0;
   std::string name = {};
 };
 
@@ -49,6 +50,7 @@ struct Clauses {
   bool loads_all = false;
   std::vector<queries::Load> loads;
   std::vector<Clause> steps;
+  std::optional<std::vector<std::string>> fused_scores;  // See Pipeline::PlanFused.
 };
 
 }  // namespace server::aggregation
