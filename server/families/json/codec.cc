@@ -8,6 +8,7 @@
 #include "base/little_endian.h"
 #include "server/families/json/cbor.h"
 #include "server/families/json/document.h"
+#include "server/families/json/node_tree.h"
 #include "server/families/json/text.h"
 #include "server/families/json/text_stream.h"
 #include "storage/rdb/module_data.h"
@@ -16,6 +17,8 @@
 namespace server::json {
 namespace {
 
+constexpr uint16_t kTreeVersion = 0;
+constexpr uint16_t kNotedTextVersion = 2;  // The text, and then 0, or 1 and two strings.
 constexpr uint16_t kTextVersion = 3;
 constexpr uint16_t kCborVersion = 4;
 constexpr size_t kWholeTextBytes = 1 << 20;  // A larger document's text is not compressed.
@@ -111,10 +114,15 @@ bool StoredToRdb(std::string_view head, storage::StoredChunks& chunks,
 }
 
 storage::FamilyValuePtr ReadRdb(storage::rdb::ModuleReader& in, uint16_t version) {
-  if (version != kTextVersion && version != kCborVersion) return nullptr;
+  if (version == kTreeVersion) return ParseNodeTree(in);
+  if (version < kNotedTextVersion || version > kCborVersion) return nullptr;
   in.BeginString();
   const auto next = [&] { return in.StringBytes(); };
-  auto document = version == kTextVersion ? ParseTextPieces(next) : ParseCborPieces(next);
+  auto document = version == kCborVersion ? ParseCborPieces(next) : ParseTextPieces(next);
+  if (document && version == kNotedTextVersion && in.Unsigned() != 0) {
+    in.String();
+    in.String();
+  }
   return in.ok() ? std::move(document) : nullptr;
 }
 
