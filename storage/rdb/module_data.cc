@@ -2,22 +2,12 @@
 
 #include <cassert>
 
+#include "storage/rdb/module_format.h"
+
 namespace storage::rdb {
 namespace {
 
-enum ModuleTag : uint64_t { kEndTag, kSignedTag, kUnsignedTag, kFloatTag, kDoubleTag, kStringTag };
-
-constexpr std::string_view kModuleAlphabet =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-constexpr int kModuleVersionBits = 10;
 constexpr size_t kFamilyCopies = 3;  // What a family may allocate for each byte that it reads.
-
-uint64_t ModuleId(const FamilyType& type) {
-  assert(type.name.size() == 9);
-  uint64_t id = 0;
-  for (const char letter : type.name) id = id << 6 | kModuleAlphabet.find(letter);
-  return id << kModuleVersionBits | type.rdb_version;
-}
 
 Reader& ExpectTag(Reader& in, ModuleTag tag) {
   if (in.TakeLength() != tag) in.Fail();
@@ -94,7 +84,7 @@ std::string ModuleName(uint64_t id) {
 }
 
 void AppendModuleValue(const FamilyValue& value, Output& out) {
-  AppendLength(out.buffer(), ModuleId(value.type()));
+  AppendLength(out.buffer(), ModuleId(value.type().name, value.type().rdb_version));
   ModuleWriter writer(out);
   value.WriteRdb(writer);
   AppendLength(out.buffer(), kEndTag);
@@ -102,7 +92,7 @@ void AppendModuleValue(const FamilyValue& value, Output& out) {
 
 bool AppendStoredModuleValue(const FamilyType& type, std::string_view head, StoredChunks& chunks,
                              Output& out) {
-  AppendLength(out.buffer(), ModuleId(type));
+  AppendLength(out.buffer(), ModuleId(type.name, type.rdb_version));
   ModuleWriter writer(out);
   if (!type.stored_to_rdb(head, chunks, writer)) return false;
   AppendLength(out.buffer(), kEndTag);
@@ -113,22 +103,14 @@ FamilyValuePtr TakeModuleValue(uint64_t id, Reader& in) {
   const FamilyType* type = FindFamilyType(ModuleName(id));
   if (type == nullptr) return nullptr;
   ModuleReader reader(in);
-  FamilyValuePtr value =
-      type->read_rdb(reader, static_cast<uint16_t>(id % (1 << kModuleVersionBits)));
+  FamilyValuePtr value = type->read_rdb(reader, ModuleVersion(id));
   if (value == nullptr || !ExpectTag(in, kEndTag).ok()) return nullptr;
   return value;
 }
 
 void SkipModuleData(Reader& in) {
-  for (uint64_t tag = in.TakeLength(); tag != kEndTag; tag = in.TakeLength()) {
-    if (tag == kSignedTag || tag == kUnsignedTag) in.TakeLength();
-    if (tag == kFloatTag) in.Take<float>();
-    if (tag == kDoubleTag) in.Take<double>();
-    if (tag == kStringTag) {
-      for (uint64_t left = in.BeginString(); left > 0 && in.ok();) left -= in.StringBytes().size();
-    }
-    if (tag > kStringTag) in.Fail();
-  }
+  for (uint64_t tag = in.TakeLength(); tag != kEndTag; tag = in.TakeLength())
+    SkipModuleItem(tag, in);
 }
 
 }  // namespace storage::rdb
