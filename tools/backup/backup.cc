@@ -2,9 +2,11 @@
 #include <unistd.h>
 
 #include "base/parse_number.h"
+#include "server/transfer/redis/indexes/index_writer.h"
 #include "tools/administration/frame/text.h"
 #include "tools/backup/setup.h"
 #include "tools/backup/subcommands.h"
+#include "tools/copier/indexes.h"
 
 namespace backup {
 namespace {
@@ -45,10 +47,14 @@ class Download {
         return Failed(read.error(), "read the settings", "+overview, or use --no-settings");
     }
     if (Status status = RefuseOldCluster(*node); !status) return status;
+    std::string indexes;
+    if (context_.arguments.Has("redis-indexes")) {
+      if (Status status = ReadIndexes(*node, indexes); !status) return status;
+    }
     administration::ProgressBar bar(context_.terminal);
     const client::Result<uint64_t> size = Request(*node, bar);
     if (!size) return Failed(size.error(), "get a snapshot", "+sync +replconf");
-    RdbRelay relay(*size, fields);
+    RdbRelay relay(*size, fields, std::move(indexes));
     do {
       const auto bytes = node->ReadSome(relay.missing());
       if (!bytes) return Failed(bytes.error(), "receive the snapshot", "");
@@ -57,6 +63,16 @@ class Download {
       if (Status status = Write(*passed); !status) return status;
       bar.Show("Receiving", *size - relay.missing(), *size, administration::Bytes(written_));
     } while (relay.missing() > 0);
+    return {};
+  }
+
+  Status ReadIndexes(client::Connection& node, std::string& record) {
+    const auto list = node.Call({"FT._LIST", "DEFINITIONS"});
+    if (!list) return Failed(list.error(), "read the search indexes", "+ft._list");
+    auto encoded = server::EncodeRedisIndexes(copier::CommandsIn(*list));
+    is_final_ = !encoded;
+    if (!encoded) return Fail(encoded.error() + ". Change that, or omit --redis-indexes.");
+    record = std::move(*encoded);
     return {};
   }
 

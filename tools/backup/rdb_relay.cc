@@ -10,7 +10,8 @@
 
 namespace backup {
 
-RdbRelay::RdbRelay(uint64_t size, const Fields& fields) : size_(size) {
+RdbRelay::RdbRelay(uint64_t size, const Fields& fields, std::string records)
+    : size_(size), fields_(std::move(records)) {
   for (const auto& [name, value] : fields) {
     storage::rdb::AppendFixed(fields_, server::RdbOpcode::kAux);
     storage::rdb::AppendString(fields_, name, storage::rdb::Compression::kNone);

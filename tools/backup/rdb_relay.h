@@ -16,7 +16,8 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 
 class RdbRelay {
  public:
-  RdbRelay(uint64_t size, const Fields& fields);
+  // `records` are encoded already, and are inserted too.
+  RdbRelay(uint64_t size, const Fields& fields, std::string records);
 
   uint64_t missing() const { return size_ - received_; }
   // Takes at most missing() bytes, and returns what is to be written.

@@ -27,8 +27,12 @@ struct RestoreReport {
 };
 
 uint64_t CountIndexes(const server::DefiningCommands& commands) {
-  return commands.size() -
-         static_cast<size_t>(std::ranges::count_if(commands, copier::DefinesAlias));
+  return static_cast<uint64_t>(std::ranges::count_if(commands, copier::DefinesIndex));
+}
+
+// Synonyms only add to their index.
+bool TakesName(const client::Words& command) {
+  return copier::DefinesIndex(command) || copier::DefinesAlias(command);
 }
 
 class Restoration {
@@ -151,7 +155,8 @@ class Restoration {
     if (context_.arguments.Has("overwrite")) return {};
     for (const client::Words& wanted : indexes_) {
       const auto conflicts = [&](const client::Words& other) {
-        return other.size() > 1 && other[1] == wanted[1] && other != wanted;
+        return other.size() > 1 && other[1] == wanted[1] && other != wanted && TakesName(other) &&
+               TakesName(wanted);
       };
       if (std::ranges::none_of(*present, conflicts)) continue;
       return Fail(

@@ -94,7 +94,8 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
                                          "its functions, users and settings exceed 256 MiB"});
   };
   storage::Thresholds thresholds;
-  copier::RdbVisitor visitor;
+  server::SourceIndexes indexes;
+  copier::RdbVisitor visitor{.indexes = &indexes, .refuses_other_modules = true};
   visitor.aux = [&](std::string_view name, std::string_view value) -> storage::Status {
     if (name != kUserField && name != kSettingField) return {};
     if (name == kSettingField) ReadThreshold(value, thresholds);
@@ -106,15 +107,6 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
     return count(code);
   };
   visitor.key = [&](const copier::RdbKey& key) -> storage::Status {
-    const bool is_module =
-        key.payload.starts_with(static_cast<char>(storage::rdb::ValueType::kModule));
-    const std::string unknown =
-        is_module ? storage::rdb::UnknownType(key.payload, storage::rdb::kVersion) : "";
-    if (!unknown.empty()) {
-      return tl::unexpected(storage::Error{storage::Code::kInvalid,
-                                           "it holds a value of the type " + unknown +
-                                               ". loomcache-copy-from-redis loads the other keys"});
-    }
     bar.Show("Checking", key.offset, size);
     return Measure(key, thresholds, source);
   };
@@ -129,9 +121,10 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
     return Fail(source.title + " has more data after its RDB part. If it is an append-only file, " +
                 "load it with loomcache-copy-from-redis.");
   }
-  source.definitions = summary->definitions;
+  source.definitions = indexes.Commands();
   source.keys = summary->keys;
   source.warnings = summary->warnings;
+  indexes.AddWarnings(source.warnings);
   return {};
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/parse_number.h"
 #include "server/transfer/redis/load_errors.h"
+#include "tools/copier/indexes.h"
 #include "tools/copier/payloads.h"
 #include "tools/copier/rdb_file.h"
 
@@ -32,6 +33,7 @@ int Applier::Load(const ScratchFile& snapshot, const std::string& name) {
   });
   int database = 0;
   RdbVisitor visitor = RestoreInto(batcher, libraries_, report_);
+  visitor.indexes = &indexes_;
   visitor.aux = [&](std::string_view field, std::string_view value) {
     if (field == "repl-stream-db") database = base::ParseNumber<uint16_t>(value).value_or(0);
     return storage::Status();
@@ -148,6 +150,7 @@ void Applier::ReportUnknown(const Command& command) {
 }
 
 void Applier::ApplyWithoutKeys(const Command& command) {
+  if (FollowIndexes(command, indexes_)) return;
   if (command.IsFlush()) {
     Flush(command.Is({"flushdb"}) ? std::optional(command.database) : std::nullopt);
   } else if (command.Is({"swapdb"})) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "server/transfer/redis/indexes/source_indexes.h"
 #include "tools/copier/deadlines.h"
 #include "tools/copier/keyspace.h"
 #include "tools/copier/repairs.h"
@@ -40,6 +41,7 @@ class Applier {
 
   Repairs& repairs() { return repairs_; }
   const server::LibraryCodes& libraries() const { return libraries_; }
+  const server::SourceIndexes& indexes() const { return indexes_; }
   const std::string& diverged() const { return diverged_; }  // Why only a new snapshot can help.
 
  private:
@@ -61,6 +63,7 @@ class Applier {
   Deadlines deadlines_;
   std::set<Key> streams_;
   server::LibraryCodes libraries_;
+  server::SourceIndexes indexes_;
   std::string diverged_;
 };
 

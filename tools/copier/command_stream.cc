@@ -8,10 +8,10 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "server/call/command.h"
-#include "server/call/command_names.h"
 #include "server/call/key_positions.h"
+#include "server/transfer/redis/indexes/source_indexes.h"
 #include "server/transfer/redis/tags_message.h"
-#include "tools/copier/report.h"
+#include "tools/copier/servers.h"
 
 namespace copier {
 namespace {
@@ -181,7 +181,8 @@ bool FindKeys(Command& command) {
     command.keys.push_back({command.database, std::string(name)});
   };
   if (command.Is({"swapdb"})) return words.size() == 3 && CountAt(words, 1) && CountAt(words, 2);
-  if (command.ChangesSlots() || command.IsFlush() || command.Is({"function", "script"}))
+  if (command.ChangesSlots() || command.IsFlush() || command.Is({"function", "script"}) ||
+      server::ChangesIndexes(words[0]))
     return true;
   const server::Command* row = server::CommandOf(args);
   if (row != nullptr && server::ArityFits(*row, args.size())) server::ForEachKey(*row, args, add);
@@ -231,9 +232,6 @@ bool CommandStream::Take(Words words, int64_t start, int64_t end, int64_t now_ms
     database_ = *database;
   } else if (words[0] == "multi" || words[0] == "exec") {
     in_transaction_ = words[0] == "multi";
-  } else if (server::IsIndexCommand(words[0])) {
-    if (!std::exchange(has_skipped_index_, true))
-      Warn("the source's search indexes are not copied: run FT.CREATE on the target");
   } else if (!IsOneOf(words[0], {"ping", "replconf", "publish", "spublish"}) &&
              !TracksProducers(words)) {
     std::vector<Words> parts = SplitByKey(std::move(words));

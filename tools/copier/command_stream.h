@@ -36,7 +36,6 @@ class CommandStream {
   int64_t parsed_;
   int64_t complete_;
   bool in_transaction_ = false;
-  bool has_skipped_index_ = false;
   std::vector<Command> queued_;
 };
 

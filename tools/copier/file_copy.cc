@@ -107,7 +107,7 @@ class FileCopy {
   const bool postpones_;
   PostponedExpiry expiry_;
   server::LibraryCodes libraries_;
-  server::DefiningCommands definitions_;
+  server::SourceIndexes indexes_;
   std::string name_;  // Of the current file.
   int64_t size_ = 0;
 };
@@ -117,17 +117,17 @@ void FileCopy::Load(const server::RedisFile& file) {
   size_ = static_cast<int64_t>(file.file->Size().value_or(0));
   Batcher keys([this](std::vector<Command>& batch) { WriteKeys(batch); });
   Batcher commands([this](std::vector<Command>& batch) { Replay(batch); });
+  RdbVisitor visitor = RestoreInto(keys, libraries_, report_);
+  visitor.indexes = &indexes_;
   const storage::Result<RdbSummary> read =
-      ReadFile(file, /*is_last=*/true, RestoreInto(keys, libraries_, report_),
-               [&](Command& command) -> storage::Status {
-                 keys.Flush();
-                 commands.Add(std::move(command));
-                 return report_.stopped() ? BadFile("stopped") : storage::Status();
-               });
+      ReadFile(file, /*is_last=*/true, visitor, [&](Command& command) -> storage::Status {
+        keys.Flush();
+        commands.Add(std::move(command));
+        return report_.stopped() ? BadFile("stopped") : storage::Status();
+      });
   if (!read) return report_.Stop(name_ + ": " + read.error().what);
   keys.Flush();
   commands.Flush();
-  definitions_.insert(definitions_.end(), read->definitions.begin(), read->definitions.end());
 }
 
 void FileCopy::Finish() {
@@ -138,7 +138,7 @@ void FileCopy::Finish() {
         "--replace");
   }
   keyspace_.InstallLibraries(libraries_);
-  InstallIndexes(definitions_, keyspace_.target(), report_);
+  InstallIndexes(indexes_, keyspace_.target(), report_);
   report_.Say("done");
 }
 
@@ -180,6 +180,7 @@ std::vector<Reply> FileCopy::Write(std::vector<Command>& batch) {
 
 // Returns why the command has failed, or nothing.
 std::string FileCopy::ApplyWithoutKeys(const Command& command) {
+  if (FollowIndexes(command, indexes_)) return "";
   if (command.Is({"function"})) return ChangeLibraries(command.words, libraries_);
   if (command.Is({"swapdb"})) return keyspace_.Swap(command);
   if (command.ChangesSlots()) return "it belongs to a slot migration";

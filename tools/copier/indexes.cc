@@ -2,20 +2,10 @@
 
 #include <algorithm>
 
-#include "server/transfer/redis/defining_commands.h"
 #include "server/transfer/redis/load_errors.h"
 
 namespace copier {
 namespace {
-
-server::DefiningCommands CommandsIn(const Reply& list) {
-  server::DefiningCommands commands;
-  for (const Reply& command : list.elements) {
-    Words& words = commands.emplace_back();
-    for (const Reply& word : command.elements) words.push_back(word.text);
-  }
-  return commands;
-}
 
 Result<Reply> AskForIndexes(Source& source) {
   const Result<Source::Masters> masters = source.FindMasters();
@@ -26,6 +16,15 @@ Result<Reply> AskForIndexes(Source& source) {
 }
 
 }  // namespace
+
+server::DefiningCommands CommandsIn(const Reply& list) {
+  server::DefiningCommands commands;
+  for (const Reply& command : list.elements) {
+    Words& words = commands.emplace_back();
+    for (const Reply& word : command.elements) words.push_back(word.text);
+  }
+  return commands;
+}
 
 Result<server::DefiningCommands> ListDefinitions(Target& target) {
   const Result<Reply> list = target.RunOnAny({"FT._LIST", "DEFINITIONS"});
@@ -43,16 +42,24 @@ Status Define(Target& target, const Words& command) {
   return tl::unexpected(reply.error());
 }
 
-void InstallIndexes(const server::DefiningCommands& commands, Target& target, Report& report) {
+bool FollowIndexes(const Command& command, server::SourceIndexes& indexes) {
+  if (command.Is({"flushall"}) || (command.IsFlush() && command.database == 0)) indexes.Flush();
+  if (!server::ChangesIndexes(command.words[0])) return false;
+  indexes.Apply(command.words);
+  return true;
+}
+
+void InstallIndexes(const server::SourceIndexes& indexes, Target& target, Report& report) {
   const auto label = [](const std::string& name) {
     return "search index " + server::QuotedExcerpt(name);
   };
-  for (const Words& command : commands) {
+  for (const Words& command : indexes.Commands()) {
     if (report.stopped()) return;
     if (DefinesAlias(command) && report.failed_others.contains(label(command[2]))) {
       report.failed_others[label(command[1])] = "it is an alias of an index that was not copied";
       continue;
     }
+    if (report.failed_others.contains(label(command[1]))) continue;  // Its synonyms.
     const Status defined = Define(target, command);
     if (!defined && defined.error().code == Code::kRefused) {
       report.failed_others[label(command[1])] = defined.error().what;
@@ -60,27 +67,30 @@ void InstallIndexes(const server::DefiningCommands& commands, Target& target, Re
       report.Check(defined);
     }
   }
+  for (const auto& [name, why] : indexes.refusals()) {
+    std::string& reasons = report.failed_others[label(name)];
+    reasons += (reasons.empty() ? "" : "; ") + why;
+  }
 }
 
-void CopyIndexes(Source& source, Target& target, Report& report) {
+void CopyIndexes(Source& source, const server::SourceIndexes& streamed, Target& target,
+                 Report& report) {
+  if (!source.is_loomcache()) InstallIndexes(streamed, target, report);
   if (report.stopped()) return;
   const Result<Reply> list = AskForIndexes(source);
   if (!list && HasCode(list.error(), "ERR")) return;  // It has no search.
-  if (!list) return Warn("search indexes are not copied, if there are any: " + list.error().what);
+  if (!list) return Warn("search indexes may be missing, if there are any: " + list.error().what);
   if (!source.is_loomcache()) {
     for (const Reply& name : list->elements) {
+      if (streamed.Mentions(name.text)) continue;
       Warn("the search index " + server::QuotedExcerpt(name.text) +
            " is not copied: run FT.CREATE on the new server");
     }
     return;
   }
-  const server::DefiningCommands commands = CommandsIn(*list);
-  server::DefinitionSet checked;  // The source must not make us run any other command.
-  for (const Words& command : commands) {
-    if (const std::string error = server::ImportDefinition(command, checked); !error.empty())
-      return report.Stop("the old server: " + error);
-  }
-  InstallIndexes(commands, target, report);
+  server::SourceIndexes checked;  // The source must not make us run any other command.
+  for (const Words& command : CommandsIn(*list)) checked.Define(command);
+  InstallIndexes(checked, target, report);
 }
 
 }  // namespace copier

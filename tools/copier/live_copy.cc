@@ -73,7 +73,10 @@ std::string LiveCopy::Run(bool follows) {
     offsets += " " + follower.master().ToString() + "=" + std::to_string(follower.offset());
     follower.link().Stop();
   }
-  CopyIndexes(sides_.source, sides_.keyspace.target(), report_);
+  if (report_.stopped()) return "";
+  // Each master of a Redis cluster has all definitions.
+  CopyIndexes(source_, followers_.begin()->second.applier().indexes(), sides_.keyspace.target(),
+              report_);
   report_.Say("done", offsets);
   return "";
 }

@@ -30,7 +30,7 @@ void Seal(std::string& payload, uint16_t file_version) {
 
 // Returns an empty payload for an empty collection, which old versions of Redis saved.
 storage::Result<std::string> TakePayload(RdbWalker& walker, server::FileInput& input,
-                                         const storage::File& file) {
+                                         const storage::File& file, bool refuses_other_modules) {
   std::string payload(1, static_cast<char>(walker.key().type));
   const uint64_t start = input.offset();
   if (const std::optional<std::string_view> value = walker.TakeEncodedValue()) {
@@ -39,7 +39,10 @@ storage::Result<std::string> TakePayload(RdbWalker& walker, server::FileInput& i
     }
     Seal(payload += *value, walker.decoding().version);
     return payload;
-  } else if (walker.SkipModuleValue()) {
+  } else if (walker.key().type == rdb::ValueType::kModule) {
+    const std::string unknown = walker.SkipModuleValue();
+    if (refuses_other_modules && !unknown.empty())
+      return tl::unexpected(walker.RefuseModuleKey(unknown));
     if (!input.reader().ok()) return std::string();
   } else {
     const storage::Result<storage::ItemPtr> item = walker.TakeItem();
@@ -88,7 +91,7 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
                                     const RdbVisitor& visitor) {
   RdbSummary summary;
   const server::LoadOptions options;
-  RdbWalker walker(input, options, summary.warnings);
+  RdbWalker walker(input, options, summary.warnings, visitor.indexes);
   storage::Status status = walker.ReadHeader();
   while (status) {
     const storage::Result<RdbWalker::Record> record = walker.Next();
@@ -96,7 +99,6 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
     switch (*record) {
       case RdbWalker::Record::kEnd:
         summary.size = input.offset();
-        summary.definitions = walker.definitions();
         return summary;
       case RdbWalker::Record::kAux:
         if (walker.aux_name() == server::kRdbAuxSlots) summary.slots = walker.text();
@@ -106,7 +108,8 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
         if (visitor.library) status = visitor.library(walker.text());
         break;
       case RdbWalker::Record::kKey: {
-        storage::Result<std::string> payload = TakePayload(walker, input, file);
+        storage::Result<std::string> payload =
+            TakePayload(walker, input, file, visitor.refuses_other_modules);
         if (!payload) return tl::unexpected(payload.error());
         if (payload->empty()) break;
         ++summary.keys;

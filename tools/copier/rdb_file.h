@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/call/family.h"
+#include "server/transfer/redis/indexes/source_indexes.h"
 #include "server/transfer/redis/library_codes.h"
 #include "storage/disk/file.h"
 #include "tools/copier/command.h"
@@ -36,13 +36,14 @@ struct RdbVisitor {
   std::function<storage::Status(std::string_view name, std::string_view value)> aux = {};
   std::function<storage::Status(std::string_view code)> library = {};
   std::function<storage::Status(RdbKey& key)> key = {};  // It may move from the key.
+  server::SourceIndexes* indexes = nullptr;              // If set, it gets the file's definitions.
+  bool refuses_other_modules = false;                    // Otherwise their keys are visited too.
 };
 
 struct RdbSummary {
   uint64_t keys = 0;  // Including expired ones.
   uint64_t size = 0;  // Up to the end of the checksum. Other bytes may follow.
   std::string slots;  // Empty unless the file says that it holds only these slots.
-  server::DefiningCommands definitions;
   std::vector<std::string> warnings;
 };
 

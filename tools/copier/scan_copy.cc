@@ -85,7 +85,7 @@ void ScanCopy::Run(bool follows) {
   }
   Finish();
   nodes_.clear();  // Restores their setting.
-  CopyIndexes(source_, keyspace_.target(), report_);
+  CopyIndexes(source_, {}, keyspace_.target(), report_);
   report_.Say(is_followed ? "done" : "done, without what changed meanwhile");
 }
 

@@ -9,7 +9,9 @@
 #include "base/system_random.h"
 #include "server/transfer/psync/feed_source.h"
 #include "server/transfer/psync/replica_link.h"
+#include "server/transfer/redis/defining_commands.h"
 #include "server/transfer/redis/encode_command.h"
+#include "server/transfer/redis/indexes/index_changes.h"
 
 namespace server {
 
@@ -172,6 +174,9 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
     return Break("a database was flushed or swapped");
   if (cut_) cut_->Add({merged.partition, merged.entry.index, begin, backlog_.end(), merged.epoch});
   streamed_[merged.partition] = merged.entry.index;
+  // A replica drops its indexes at each flush. Here they outlive a flush in a script, and a newer
+  // index may have overtaken the flush.
+  if (scope == EntryScope::kDatabases) RepeatIndexes();
 }
 
 void ChangeStream::AddMessages() {
@@ -203,6 +208,29 @@ void ChangeStream::Break(std::string_view reason) {
 
 void ChangeStream::AddCommand(std::initializer_list<std::string_view> args) {
   backlog_.AddText(EncodeCommand(args));
+  events_.on_changed();
+}
+
+DefiningCommands ChangeStream::CurrentIndexes() const {
+  return ExportDefinitions(*loop_.state().counters.definitions.Get(), /*for_replica=*/true);
+}
+
+void ChangeStream::AddIndexChanges() {
+  const DefiningCommands before = std::exchange(indexes_, CurrentIndexes());
+  if (before != indexes_) AddIndexCommands(IndexChanges(before, indexes_));
+}
+
+void ChangeStream::RepeatIndexes() { AddIndexCommands(IndexChanges({}, indexes_)); }
+
+void ChangeStream::AddIndexCommands(const DefiningCommands& commands) {
+  if (commands.empty() || !broken_.empty()) return;
+  for (const std::vector<std::string>& command : commands) {
+    const std::string text = EncodeCommand(command);
+    if (!backlog_.MayAdd(text.size()))
+      return Break("this server lacks the memory to pass on its search indexes");
+    backlog_.AddText(text);
+  }
+  probes_.clear();
   events_.on_changed();
 }
 

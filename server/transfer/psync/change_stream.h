@@ -13,6 +13,7 @@
 
 #include "base/lifetime.h"
 #include "base/system_random.h"
+#include "server/call/family.h"
 #include "server/shard/shard.h"
 #include "server/transfer/psync/message_feed.h"
 #include "server/transfer/psync/remote_feeds.h"
@@ -49,6 +50,11 @@ class ChangeStream final : private RetainedLogs {
     AddCommand(args);
   }
 
+  // Call it when the node's definitions have changed.
+  void AddIndexChanges();
+  // Defines all search indexes again, which changes nothing on a replica that has them.
+  void RepeatIndexes();
+
   // Call it when the topology has changed. It starts to read the logs of new partitions.
   void FollowPartitions();
   // Call it every second. The stream breaks if more than `waiting_bytes_max` are held up.
@@ -81,6 +87,8 @@ class ChangeStream final : private RetainedLogs {
   void OnEntries(uint32_t partition, std::vector<raft::Entry> entries);
   void AddEntry(const EntryMerger::Merged& merged);
   void AddMessages();
+  void AddIndexCommands(const DefiningCommands& commands);
+  DefiningCommands CurrentIndexes() const;
   void Break(std::string_view reason);
   int64_t ReplicasWith(raft::Index index);
   bool IsRunning(uint32_t feed) const;
@@ -110,6 +118,7 @@ class ChangeStream final : private RetainedLogs {
   int64_t resumable_offset_ = 0;  // Below it, some replica has received other bytes.
   std::deque<Probe> probes_;
   std::string_view broken_;
+  DefiningCommands indexes_ = CurrentIndexes();  // As of the end of the stream.
   MessageFeed messages_;
   RemoteFeeds remote_;
   base::Lifetime lifetime_;

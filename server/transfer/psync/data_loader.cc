@@ -67,6 +67,7 @@ void DataLoader::Load() {
                             .databases = state.options().databases,
                             .now_ms = state.wall_ms(),
                             .keeps_expired = state.follows_master(),
+                            .for_replica = state.follows_master(),
                             .accepts_truncated = loop_.settings().aof_load_truncated,
                             .corrupt_tail_bytes_max = static_cast<uint64_t>(
                                 loop_.settings().aof_load_corrupt_tail_max_size),

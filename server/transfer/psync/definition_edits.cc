@@ -1,5 +1,6 @@
 #include "server/transfer/psync/definition_edits.h"
 
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -8,7 +9,9 @@
 #include "server/transfer/redis/defining_commands.h"
 
 namespace server {
+namespace {
 
+// `edit` returns an error text, or an empty string.
 DefinitionEdit LibraryEdit(Services& services, std::function<std::string(LibraryCodes&)> edit) {
   return
       [&services, edit = std::move(edit)](const DefinitionSet& definitions) -> DefinitionChanges {
@@ -40,13 +43,27 @@ DefinitionEdit LibraryEdit(Services& services, std::function<std::string(Library
       };
 }
 
+void AddDifferences(const DefinitionSet& before, const DefinitionSet& after,
+                    std::vector<DefinitionChange>& changes) {
+  for (const auto& [name, definition] : before.all) {
+    if (after.Find(name) == nullptr) changes.push_back({name, std::nullopt});
+  }
+  for (const auto& [name, definition] : after.all) {
+    const Definition* old = before.Find(name);
+    if (old == nullptr || old->bytes != definition.bytes)
+      changes.push_back({name, definition.bytes});
+  }
+}
+
+}  // namespace
+
 DefinitionEdit EditForLoad(Services& services, const RedisData& data) {
   const auto replace = [loaded = data.libraries](LibraryCodes& libraries) {
     libraries = loaded;
     return std::string();
   };
   return [edit_libraries = LibraryEdit(services, replace),
-          imported = data.definitions](const DefinitionSet& before) -> DefinitionChanges {
+          imported = data.indexes.Commands()](const DefinitionSet& before) -> DefinitionChanges {
     DefinitionChanges changes = edit_libraries(before);
     if (!changes) return changes;
     DefinitionSet after = before;
@@ -54,14 +71,27 @@ DefinitionEdit EditForLoad(Services& services, const RedisData& data) {
       if (std::string error = ImportDefinition(command, after); !error.empty())
         return tl::unexpected(std::move(error));
     }
-    for (const auto& [name, definition] : before.all) {
-      if (after.Find(name) == nullptr) changes->push_back({name, std::nullopt});
+    AddDifferences(before, after, *changes);
+    return changes;
+  };
+}
+
+DefinitionEdit EditForStream(Services& services, const std::shared_ptr<StreamDefinitions>& unit) {
+  const auto apply = [unit](LibraryCodes& libraries) {
+    for (const std::vector<std::string>& command : unit->functions) {
+      const std::vector<std::string_view> args(command.begin(), command.end());
+      if (std::string error = ApplyFunctionCommand(args, libraries); !error.empty()) return error;
     }
-    for (const auto& [name, definition] : after.all) {
-      const Definition* old = before.Find(name);
-      if (old == nullptr || old->bytes != definition.bytes)
-        changes->push_back({name, definition.bytes});
-    }
+    return std::string();
+  };
+  return [edit_libraries = LibraryEdit(services, apply), unit](const DefinitionSet& before) {
+    DefinitionChanges changes = edit_libraries(before);
+    if (!changes || unit->indexes.empty()) return changes;
+    SourceIndexes after(before, /*for_replica=*/true);
+    for (const std::vector<std::string>& command : unit->indexes) after.Apply(command);
+    unit->warnings.clear();
+    after.AddWarnings(unit->warnings);
+    AddDifferences(before, after.all(), *changes);
     return changes;
   };
 }

@@ -100,6 +100,8 @@ void FullSync::Export(const RdbWorker::ReadersPtr& readers) {
   if (!options_.wants_keys) options.definitions.clear();
   if (!options_.rdb_only)
     options.position = MasterPosition{result_.id, result_.cut.announced_offset(), 0};
+  // Redis skips the file's definitions, and the stream after the cut may hold older ones.
+  if (!options_.rdb_only) stream_->RepeatIndexes();
   result_.file = worker_.NewFile();
   worker_.Run(
       [readers, options, file = result_.file, progress = progress_] {

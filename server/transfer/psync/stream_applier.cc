@@ -83,33 +83,29 @@ bool StreamApplier::PrepareUnit() {
       return false;
     }
     unit_ = Unit::kReady;
-    if (stream_.TakeSkippedIndexCommand()) logging::Warn("the master's {}", kIndexCommandsSkipped);
-    if (std::ranges::any_of(stream_.unit(), ChangesLibraries)) ChangeLibraries();
+    if (!stream_.index_commands().empty() || std::ranges::any_of(stream_.unit(), ChangesLibraries))
+      ChangeDefinitions();
   }
-  if (!library_error_.empty()) error_ = library_error_;
+  if (!definition_error_.empty()) error_ = definition_error_;
   return error_.empty() && unit_ == Unit::kReady;
 }
 
-// Libraries are in another Raft group, so they must be durable before the position passes them.
-void StreamApplier::ChangeLibraries() {
-  std::vector<std::vector<std::string>> commands;
+// Definitions are in another Raft group, so they must be durable before the position passes them.
+void StreamApplier::ChangeDefinitions() {
+  const auto changes = std::make_shared<StreamDefinitions>();
+  changes->indexes = stream_.index_commands();
   for (const MasterStream::Step& step : stream_.unit()) {
-    if (ChangesLibraries(step)) commands.emplace_back(step.args.begin(), step.args.end());
+    if (ChangesLibraries(step)) changes->functions.emplace_back(step.args.begin(), step.args.end());
   }
-  const auto edit = [commands = std::move(commands)](LibraryCodes& libraries) {
-    for (const std::vector<std::string>& command : commands) {
-      const std::vector<std::string_view> args(command.begin(), command.end());
-      if (std::string error = ApplyFunctionCommand(args, libraries); !error.empty()) return error;
-    }
-    return std::string();
-  };
-  unit_ = Unit::kChangingLibraries;
-  const auto done = [this](const std::string& error) {
-    library_error_ = error;
+  unit_ = Unit::kChangingDefinitions;
+  const auto done = [this, changes](const std::string& error) {
+    for (const std::string& warning : changes->warnings)
+      logging::Warn("the master's stream: {}", warning);
+    definition_error_ = error;
     unit_ = Unit::kReady;
     on_ready_();
   };
-  services_.config.ChangeDefinitions(LibraryEdit(services_, edit), lifetime_.Guard(done));
+  services_.config.ChangeDefinitions(EditForStream(services_, changes), lifetime_.Guard(done));
 }
 
 // Returns an error text, or an empty string.

@@ -34,11 +34,11 @@ class StreamApplier {
   int64_t offset() const { return position_.offset; }
 
  private:
-  enum class Unit { kNone, kChangingLibraries, kReady };
+  enum class Unit { kNone, kChangingDefinitions, kReady };
 
   bool WaitsForMemory();
   bool PrepareUnit();
-  void ChangeLibraries();
+  void ChangeDefinitions();
   std::string Run(const MasterStream::Step& step, Partition& partition);
 
   ShardLoop& loop_;
@@ -49,7 +49,7 @@ class StreamApplier {
   MasterStream stream_;
   MasterPosition position_;  // Behind the last unit that is applied.
   Unit unit_ = Unit::kNone;
-  std::string library_error_;
+  std::string definition_error_;
   std::string error_;
   std::string reply_;  // Reused between commands.
   bool ack_requested_ = false;

@@ -67,6 +67,10 @@ void SyncServer::OnFunctionsChanged() {
   stream_->AddChange({"FUNCTION", "RESTORE", scripting::EncodeFunctions(*functions), "FLUSH"});
 }
 
+void SyncServer::OnDefinitionsChanged() {
+  if (stream_) stream_->AddIndexChanges();
+}
+
 // Cluster tools read every master and expect each key once, so a node serves the slots that it
 // leads. One Redis serves all of them.
 discovery::SlotSet SyncServer::SlotsToServe() const {

@@ -26,6 +26,7 @@ class SyncServer {
   void OnAcknowledged(ClientAddress client, int64_t offset, int64_t synced);
 
   void OnFunctionsChanged();
+  void OnDefinitionsChanged();
   void Tick(uint64_t now_ms);
 
   // Disconnects all replicas. They need a full synchronisation afterwards.

@@ -179,14 +179,14 @@ storage::Status AofReplay::Select(uint64_t offset) {
 }
 
 std::string AofReplay::Execute(base::MemoryBudget* memory) {
-  if (IsIndexCommand(args_[0])) {
-    if (std::ranges::count(data_.warnings, kIndexCommandsSkipped) == 0)
-      data_.warnings.emplace_back(kIndexCommandsSkipped);
+  if (ChangesIndexes(args_[0])) {
+    data_.indexes.Apply({args_.begin(), args_.end()});
     return "";
   }
   const Command* command = options_.names.ResolveReplicated(args_);
   if (command == nullptr) return "is unknown";
   if (!ArityFits(*command, args_.size())) return "has the wrong number of arguments";
+  if (FlushesIndexes(*command, database_)) data_.indexes.Flush();
   const Verb verb = command->verb();
   // Redis logs PFCOUNT because it updates the cached cardinality.
   const bool writes = command->Has(kWrite) || (command->Has(kRead) && command->Has(kMayReplicate));

@@ -8,7 +8,8 @@
 
 namespace server {
 
-inline std::string EncodeCommand(std::initializer_list<std::string_view> args) {
+template <typename Words = std::initializer_list<std::string_view>>
+std::string EncodeCommand(const Words& args) {
   std::string bytes;
   resp::Writer writer(bytes, 2);
   writer.Array(args.size());

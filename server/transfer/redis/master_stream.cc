@@ -4,6 +4,7 @@
 
 #include "base/parse_number.h"
 #include "resp/split_args.h"
+#include "server/transfer/redis/indexes/source_indexes.h"
 
 namespace server {
 namespace {
@@ -24,6 +25,7 @@ MasterStream::MasterStream(MasterPosition start, int databases, CommandNames nam
 MasterStream::Outcome MasterStream::Next() {
   if (!in_transaction_) {
     steps_.clear();
+    index_commands_.clear();
     copies_.clear();
     copied_bytes_ = 0;
   }
@@ -56,8 +58,9 @@ void MasterStream::AddCommand() {
   const Command* command = names_.ResolveReplicated(parsed_.args);
   if (parsed_.raw.empty()) {
     error_ = "the stream is out of step";  // Masters send no inline commands.
-  } else if (IsIndexCommand(parsed_.args[0])) {
-    skipped_index_command_ = true;
+  } else if (ChangesIndexes(parsed_.args[0])) {
+    index_commands_.emplace_back(parsed_.args.begin(), parsed_.args.end());
+    copied_bytes_ += parsed_.raw.size() + parsed_.args.size() * sizeof(std::string);
   } else if (command == nullptr || !ArityFits(*command, parsed_.args.size())) {
     error_ = command == nullptr ? "unknown command " : "wrong number of arguments for ";
     resp::AppendQuoted(parsed_.args[0].substr(0, 64), error_);
@@ -68,6 +71,7 @@ void MasterStream::AddCommand() {
     if (database_ < 0 || database_ >= databases_)
       error_ = "database " + std::to_string(database_) + " is beyond the setting 'databases'";
   } else {
+    if (FlushesIndexes(*command, database_)) index_commands_.push_back({"FLUSHALL"});
     steps_.push_back({command, parsed_.args, parsed_.raw, database_});
     if (in_transaction_) CopyLastStep();
     if (!names_.has_no_renames()) steps_.back().raw = {};

@@ -7,11 +7,11 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "resp/parser.h"
 #include "server/call/command_names.h"
+#include "server/call/family.h"
 #include "server/transfer/redis/master_position.h"
 
 namespace server {
@@ -41,7 +41,8 @@ class MasterStream {
   std::span<const Step> unit() const { return steps_; }
   const MasterPosition& position() const { return position_; }  // Behind the last unit.
   const std::string& error() const { return error_; }
-  bool TakeSkippedIndexCommand() { return std::exchange(skipped_index_command_, false); }
+  // What the unit does to search indexes, for SourceIndexes::Apply.
+  const DefiningCommands& index_commands() const { return index_commands_; }
 
  private:
   bool ReadCommand();
@@ -59,8 +60,8 @@ class MasterStream {
   int database_;
 
   std::vector<Step> steps_;
+  DefiningCommands index_commands_;
   bool in_transaction_ = false;
-  bool skipped_index_command_ = false;
   std::deque<std::string> copies_;  // The bytes of a transaction's steps.
   size_t copied_bytes_ = 0;
   std::string error_;

@@ -12,7 +12,7 @@ RdbLoader::RdbLoader(FileInput& input, const LoadOptions& options, LoadProgress&
                      RedisData& data)
     : options_(options),
       data_(data),
-      walker_(input, options, data.warnings),
+      walker_(input, options, data.warnings, &data.indexes),
       inserter_(walker_.decoding(), progress, data) {}
 
 storage::Status RdbLoader::Load() {
@@ -23,7 +23,6 @@ storage::Status RdbLoader::Load() {
   if (inserter_.empty_keys() > 0) {
     walker_.Warn("empty collections were skipped: " + std::to_string(inserter_.empty_keys()));
   }
-  data_.definitions = walker_.definitions();
   data_.position = MasterPosition::Decode(replication_id_ + " " + replication_offset_ + " " +
                                           std::to_string(data_.stream_database));
   return read;

@@ -1,9 +1,11 @@
 #include "server/transfer/redis/rdb_walker.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/parse_number.h"
+#include "server/transfer/redis/indexes/index_reader.h"
 #include "server/transfer/redis/load_errors.h"
 #include "server/transfer/redis/rdb_format.h"
 #include "storage/keyspace/note.h"
@@ -20,13 +22,6 @@ void SkipLengths(storage::rdb::Reader& in, int count) {
   for (int i = 0; i < count; ++i) in.TakeLength();
 }
 
-std::string DescribeSkippedData(const std::string& module_type) {
-  std::string skipped = "the global data of module type " + module_type + " was skipped";
-  if (module_type != "ft_index0") return skipped;
-  return skipped +
-         ": it defines Redis's search indexes. Run FT.CREATE again for each index that you had";
-}
-
 // Other negative times have passed too, but would overflow calculations.
 int64_t LoadedDeadline(int64_t at_ms) {
   return at_ms == storage::kNoExpiry ? at_ms : std::max<int64_t>(at_ms, 1);
@@ -39,11 +34,12 @@ bool HasRdbMagic(std::string_view head) {
 }
 
 RdbWalker::RdbWalker(FileInput& input, const LoadOptions& options,
-                     std::vector<std::string>& warnings)
+                     std::vector<std::string>& warnings, SourceIndexes* indexes)
     : input_(input),
       in_(input.reader()),
       options_(options),
       warnings_(warnings),
+      indexes_(indexes != nullptr ? *indexes : unwanted_indexes_),
       decoding_{.hash_seed = options.hash_seed,
                 .thresholds = options.thresholds,
                 .memory = options.memory} {
@@ -120,8 +116,7 @@ storage::Status RdbWalker::ReadOtherRecord(uint8_t first_byte) {
       SkipLengths(in_, 3);
       return {};
     case RdbOpcode::kModuleAux:
-      Warn(DescribeSkippedData(ModuleName(in_.TakeLength())));
-      SkipModuleData(in_);
+      ReadModuleData();
       return {};
     case RdbOpcode::kSelectDb:
       return ReadDatabase();
@@ -178,11 +173,10 @@ std::optional<std::string_view> RdbWalker::TakeEncodedValue() {
   return in_.TakeBytes(*size);
 }
 
-bool RdbWalker::SkipModuleValue() {
-  if (key_.type != storage::rdb::ValueType::kModule) return false;
-  in_.TakeLength();  // The module's id.
+std::string RdbWalker::SkipModuleValue() {
+  const uint64_t id = in_.TakeLength();
   SkipModuleData(in_);
-  return true;
+  return in_.ok() ? storage::rdb::UnknownModuleType(id) : "";
 }
 
 // A value that extends beyond the buffer is decoded while it is read.
@@ -191,8 +185,12 @@ storage::Result<storage::ItemPtr> RdbWalker::TakeItem() {
   if (key_.type == storage::rdb::ValueType::kModule) {
     const uint64_t id = in_.TakeLength();
     const std::string unknown = in_.ok() ? storage::rdb::UnknownModuleType(id) : "";
+    if (!unknown.empty()) {
+      SkipModuleData(in_);
+      return tl::unexpected(RefuseModuleKey(unknown));
+    }
     storage::ItemPtr item = storage::rdb::DecodeModuleItem(id, key_.name, in_, decoding_);
-    if (!item) return tl::unexpected(RefuseKey(unknown));
+    if (!item) return tl::unexpected(RefuseKey(""));
     return item;
   }
   const std::string type(1, static_cast<char>(key_.type));
@@ -263,8 +261,14 @@ void RdbWalker::ReadDefinition() {
     if (bytes > kBytesMax) words.Fail();
   }
   if (!words.ok()) return in_.Fail();
-  const std::string error = ImportDefinition(command, definitions_);
-  if (!error.empty()) Warn(error + ", and was skipped");  // It must not keep the keys from loading.
+  indexes_.Define(command);
+}
+
+void RdbWalker::ReadModuleData() {
+  const uint64_t id = in_.TakeLength();
+  if (ReadSearchData(id, in_, indexes_)) return;
+  Warn("the global data of module type " + ModuleName(id) + " was skipped");
+  SkipModuleData(in_);
 }
 
 void RdbWalker::Warn(std::string warning) {
@@ -287,6 +291,50 @@ storage::Error RdbWalker::RefuseKey(const std::string& unknown) {
                          "; delete or convert such keys in Redis and save again, or restore a "
                          "backup if the file is damaged")
       .value();
+}
+
+storage::Error RdbWalker::RefuseModuleKey(const std::string& unknown) {
+  storage::Error error = RefuseKey(unknown);
+  error.what += ". All that cannot be moved:" + ListUnsupported(unknown);
+  return error;
+}
+
+// Begins with the current key, whose value is skipped.
+std::string RdbWalker::ListUnsupported(std::string unknown) {
+  constexpr size_t kListedTypesMax = 32;
+  struct Keys {
+    uint64_t count = 0;
+    std::string first;
+  };
+  std::map<std::string, Keys> types;
+  storage::Result<Record> record = Record::kKey;
+  while (record && *record != Record::kEnd) {
+    if (!unknown.empty()) {
+      const bool is_listed = types.size() < kListedTypesMax || types.contains(unknown);
+      Keys& keys = types[is_listed ? unknown : "7 (other modules)"];
+      if (keys.count++ == 0) keys.first = DescribeKey(key_.name, key_.database);
+      unknown.clear();
+    }
+    record = Next();
+    if (!record || *record != Record::kKey) continue;
+    if (key_.type == storage::rdb::ValueType::kModule) {
+      unknown = SkipModuleValue();
+    } else if (!TakeEncodedValue()) {
+      if (const auto item = TakeItem(); !item) record = tl::unexpected(item.error());
+    }
+  }
+  std::string list;
+  size_t number = 0;
+  const auto add = [&](const std::string& what) {
+    list += " (" + std::to_string(++number) + ") " + what + ".";
+  };
+  for (const auto& [type, keys] : types)
+    add("keys of the type " + type + ": " + std::to_string(keys.count) + ", such as " + keys.first);
+  for (const auto& [name, why] : indexes_.refusals()) add(why);
+  if (!record) return list + " The list ends early, at " + record.error().what;
+  return list +
+         " To go on without these, start an empty server, and load everything else with "
+         "loomcache-copy-from-redis";
 }
 
 tl::unexpected<storage::Error> RdbWalker::Damaged(const std::string& part) const {

@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "server/transfer/redis/defining_commands.h"
 #include "server/transfer/redis/file_input.h"
 #include "server/transfer/redis/redis_data.h"
 #include "storage/rdb/decode.h"
@@ -35,7 +34,9 @@ class RdbWalker {
     std::string tags;  // The bytes of storage::Tags.
   };
 
-  RdbWalker(FileInput& input, const LoadOptions& options, std::vector<std::string>& warnings);
+  // `indexes` gets the file's definitions, unless it is null.
+  RdbWalker(FileInput& input, const LoadOptions& options, std::vector<std::string>& warnings,
+            SourceIndexes* indexes = nullptr);
 
   storage::Status ReadHeader();
   // After kKey, take the value before the next call. kEnd means that the checksum is accepted.
@@ -44,14 +45,16 @@ class RdbWalker {
   // Takes the value without decoding it, if that is possible. The view is valid until Next.
   std::optional<std::string_view> TakeEncodedValue();
   storage::Result<storage::ItemPtr> TakeItem();  // The item may be an empty collection.
-  // Returns false if the value is not a module's. Next reports a damaged one.
-  bool SkipModuleValue();
+  // For a value of ValueType::kModule. Next reports a damaged one. Returns a description of its
+  // type if that is unsupported, and otherwise an empty string.
+  std::string SkipModuleValue();
+  // Ends the walk after such a type. It reads on, so that the error lists all that is unsupported.
+  storage::Error RefuseModuleKey(const std::string& unknown);
 
   const Key& key() const { return key_; }
   bool uses_template() const;  // The value refers to an earlier record.
   const std::string& aux_name() const { return aux_name_; }
   std::string_view text() const { return text_; }  // An AUX value or a library's code, until Next.
-  DefiningCommands definitions() const { return ExportDefinitions(definitions_); }  // So far.
   uint64_t record_offset() const { return record_offset_; }
   const storage::rdb::DecodeOptions& decoding() const { return decoding_; }
 
@@ -66,8 +69,10 @@ class RdbWalker {
   bool ReadAux();
   void ReadTags();
   void ReadDefinition();
+  void ReadModuleData();
 
   storage::Error RefuseKey(const std::string& unknown);  // Empty: the type is known.
+  std::string ListUnsupported(std::string unknown);
   tl::unexpected<storage::Error> Damaged(const std::string& part) const;
   std::string DescribeRecord() const;
 
@@ -75,6 +80,8 @@ class RdbWalker {
   storage::rdb::Reader& in_;
   const LoadOptions& options_;
   std::vector<std::string>& warnings_;
+  SourceIndexes unwanted_indexes_;
+  SourceIndexes& indexes_;
   storage::rdb::HashTemplates templates_;
   storage::rdb::DecodeOptions decoding_;
   uint64_t record_offset_ = 0;
@@ -82,7 +89,6 @@ class RdbWalker {
   bool is_at_key_ = false;  // Next has returned key_, so its deadline, usage and tags are used up.
   std::string aux_name_;
   std::string_view text_;
-  DefinitionSet definitions_;
 };
 
 }  // namespace server

@@ -17,6 +17,7 @@ RedisData BeginLoading(const LoadOptions& options, LoadProgress& progress) {
   progress.bytes = 0;
   progress.keys = 0;
   RedisData data;
+  data.indexes = SourceIndexes({}, options.for_replica);
   data.keyspace = std::make_unique<storage::Keyspace>(options.hash_seed);
   return data;
 }
@@ -100,6 +101,7 @@ storage::Result<RedisData> LoadRdb(const storage::File& file, const LoadOptions&
   RdbLoader loader(input, options, progress, data);
   if (storage::Status status = loader.Load(); !status) return tl::unexpected(status.error());
   if (loader.is_aof_base()) DeleteExpiredKeys(options, data);
+  data.indexes.AddWarnings(data.warnings);
   WarnOfTrailingBytes(input, data);
   progress.keys = data.keyspace->size();
   return data;
@@ -120,6 +122,7 @@ storage::Result<RedisData> LoadRedisData(const std::string& path, const LoadOpti
     return tl::unexpected(
         storage::Error{status.error().code, each.name + ": " + status.error().what});
   }
+  data.indexes.AddWarnings(data.warnings);
   progress.keys = data.keyspace->size();
   return data;
 }

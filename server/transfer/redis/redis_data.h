@@ -13,7 +13,7 @@
 
 #include "base/memory_budget.h"
 #include "server/call/command_names.h"
-#include "server/call/family.h"
+#include "server/transfer/redis/indexes/source_indexes.h"
 #include "server/transfer/redis/library_codes.h"
 #include "server/transfer/redis/master_position.h"
 #include "storage/disk/file.h"
@@ -38,6 +38,7 @@ struct LoadOptions {
   int databases = storage::kDatabases;
   int64_t now_ms = 0;
   bool keeps_expired = false;           // A replica waits for its master to delete expired keys.
+  bool for_replica = false;             // See SourceIndexes.
   bool accepts_truncated = true;        // aof-load-truncated
   uint64_t corrupt_tail_bytes_max = 0;  // aof-load-corrupt-tail-max-size
   bool checks_checksum = true;          // rdbchecksum
@@ -50,7 +51,7 @@ struct LoadOptions {
 struct RedisData {
   std::unique_ptr<storage::Keyspace> keyspace;  // It has no access clock.
   LibraryCodes libraries;
-  DefiningCommands definitions;
+  SourceIndexes indexes;
   std::vector<std::string> scripts;        // Masters before Redis 7 send their script cache.
   std::optional<MasterPosition> position;  // Only a plain RDB file can have one.
   int stream_database = 0;                 // repl-stream-db, even without a position.

@@ -51,10 +51,9 @@ TEST_CASE("copier: the keys of a command come from the server's table") {
   CHECK(keys_of("MOVE a 3") == "0a3a");
   CHECK(keys_of("OF.A.MODULE a b") == "0a");
   CHECK(keys_of("FLUSHDB ASYNC").empty());
-}
-
-TEST_CASE("copier: definitions of search indexes are left out") {
-  CHECK(Parsed({"FT._CREATEIFNX i SCHEMA t TAG", "HSET i t a", "_FT.DROPINDEX i"}).size() == 1);
+  CHECK(keys_of("FT._CREATEIFNX i SCHEMA t TAG").empty());
+  CHECK(keys_of("_FT.DROPINDEX i").empty());
+  CHECK(keys_of("FT.SUGADD a word 1") == "0a");
 }
 
 TEST_CASE("copier: a stream may be cut anywhere") {

@@ -102,7 +102,7 @@ TEST_CASE("rdb file: a definition replaces an index or alias of its name") {
   const DefiningCommands expected = {{"FT.CREATE", "a", "SCHEMA", "z", "TAG"},
                                      {"FT.CREATE", "c", "SCHEMA", "y", "TAG"},
                                      {"FT.ALIASADD", "b", "a"}};
-  CHECK(Loaded(LoadBytes(Rdb(fields))).definitions == expected);
+  CHECK(Loaded(LoadBytes(Rdb(fields))).indexes.Commands() == expected);
 }
 
 TEST_CASE(
@@ -116,7 +116,7 @@ TEST_CASE(
   for (const auto& [command, warning] : cases) {
     const RedisData data = Loaded(LoadBytes(Rdb(DefinitionField(command) + "\0\1a\1x"s)));
     CHECK(data.keyspace->size() == 1);
-    CHECK(data.definitions.empty());
+    CHECK(data.indexes.Commands().empty());
     CHECK(data.warnings.at(0).find(warning) != std::string::npos);
   }
   CheckRefused(LoadBytes(Rdb("\372\24loomcache-definition\2\5t"s)), "damaged");
