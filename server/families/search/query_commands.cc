@@ -78,6 +78,8 @@ class SearchReceiver final : public Receiver {
     }
     total_ = best_.total();
     std::vector<queries::Hit> hits = best_.Release();
+    if (options_.divides_by_best_score && !hits.empty() && hits[0].score > 0)
+      score_unit_ = hits[0].score;
     hits.resize(std::min<size_t>(options_.offset + options_.limit, hits.size()));
     const auto first =
         hits.begin() + static_cast<ptrdiff_t>(std::min<size_t>(options_.offset, hits.size()));
@@ -97,7 +99,8 @@ class SearchReceiver final : public Receiver {
     size_t bytes = 0;
     for (const queries::Hit& hit : page_) bytes += BytesOf(hit);
     if (!memory.Hold(queries::QueryMemory::kReply, bytes)) return {};
-    const size_t items = 1 + size_t{options_.with_scores} + size_t{options_.with_content};
+    const size_t items = 1 + size_t{options_.with_scores} + size_t{options_.with_sort_keys} +
+                         size_t{options_.with_content};
     std::string out;
     out.reserve(kFrameBytes + bytes);
     resp::Writer reply(out, resp_version_);
@@ -131,7 +134,11 @@ class SearchReceiver final : public Receiver {
     reply.Bulk(hit.key);
     if (options_.with_scores) {
       WriteItemName(reply, "score");
-      reply.Double(hit.score);
+      reply.Double(hit.score / score_unit_);
+    }
+    if (options_.with_sort_keys) {
+      WriteItemName(reply, "sortkey");
+      hit.has_sort_value ? reply.Bulk(options_.SortKeyOf(hit)) : reply.Null();
     }
     if (!options_.with_content) return;
     WriteItemName(reply, "extra_attributes");
@@ -146,6 +153,7 @@ class SearchReceiver final : public Receiver {
   const int resp_version_;
   BestHits best_;
   uint64_t total_ = 0;
+  double score_unit_ = 1;
   std::vector<queries::Hit> page_;
 
   bool is_loading_ = false;
