@@ -64,7 +64,7 @@ endif()
 
 foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access
         overload replica_reads resizing search search_commands search_examples sentinel settings spanning
-        spanning_scripts statistics streams views)
+        spanning_scripts statistics streams views aggregations)
   loom_test(replicated.${area} 300 ${python} tests/system/replicated/test_${area}.py ${server})
 endforeach()
 # The cases that need no particular shape, in one that no other test has.
@@ -150,7 +150,8 @@ loom_test(nightly.tiered_diff_dialogues 3600 ${python} tests/compatibility/diffe
 set(forced env LOOM_TIERING=force)
 loom_test(nightly.tiered_crash 3600 ${forced} ${crash_test} --rounds 50)
 loom_test(nightly.tiered_crash_moves 3600 ${forced} ${crash_test} --moves --transactions --pipeline-order --rounds 50)
-foreach(area answers databases families resizing search search_commands search_examples spanning spanning_scripts)
+foreach(area aggregations answers databases families resizing search search_commands search_examples spanning
+        spanning_scripts)
   loom_test(nightly.tiered_${area} 900 ${forced} ${python} tests/system/replicated/test_${area}.py ${server})
 endforeach()
 loom_test(nightly.tiered_vector_sets 900 ${forced} ${python} tests/compatibility/families/test_vector_sets.py ${server})

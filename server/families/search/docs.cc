@@ -20,6 +20,7 @@ constexpr commands::CommandDoc kDocs[] = {
                   "[LANGUAGE=language] [SCORE=score:double] [TEMPORARY=seconds:integer] "
                   "[STOPWORDS=stopwords(count:integer [word...])] SCHEMA field..."},
     {.name = "ft.cursor", .complexity = "O(work of the subcommand)"},
+    {.name = "ft.cursor-step", .is_system = true},
     {.name = "ft.cursor|del", .arguments = "index cursor:integer"},
     {.name = "ft.cursor|read", .complexity = "O(count)",
      .arguments = "index cursor:integer [COUNT=count:integer]"},
@@ -28,6 +29,8 @@ constexpr commands::CommandDoc kDocs[] = {
      .arguments = "index [KEEPDOCS]"},
     {.name = "ft.dropindex", .complexity = "O(1), and O(keys of the index) with DD",
      .arguments = "index [DD]"},
+    {.name = "ft.hybrid", .complexity = "O(keys of the index)",
+     .arguments = "index SEARCH=query clause..."},
     {.name = "ft.info", .complexity = "O(partitions)", .arguments = "index"},
     {.name = "ft.search", .complexity = "O(keys of the index)",
      .arguments = "index query [NOCONTENT] [VERBATIM] [WITHSCORES] [WITHSORTKEYS] "

@@ -19,8 +19,10 @@ void AliasUpdate(SessionCall& call);
 void AliasDel(SessionCall& call);
 void Search(SessionCall& call);
 void Aggregate(SessionCall& call);
+void Hybrid(SessionCall& call);
 void CursorRead(SessionCall& call);
 void CursorDel(SessionCall& call);
+void RunCursorStep(SessionCall& call);  // Takes a CursorRequest.
 
 // Each takes a StepRequest.
 void RunStep(Call& call);
@@ -31,15 +33,15 @@ DefiningCommands ExportCatalog(const DefinitionSet& all, bool for_replica);
 std::string ImportIntoCatalog(std::span<const std::string> command, DefinitionSet& all);
 bool KeepUp(const Upkeep& upkeep);
 
-// These take several event loop iterations, for which a transaction or script cannot wait.
-inline constexpr Flags kQueries = kFamilyRead | kNoMulti | kNoScript;
+// These take several event loop iterations, for which a script cannot wait.
+inline constexpr Flags kQueries = kFamilyRead | kNeedsLoop | kNoScript;
 inline constexpr Flags kDefines = kWrite | kNoMulti | kNoScript;
 
 // clang-format off
 inline constexpr Command kCursorCommands[] = {
     {"ft.cursor|del", 4, kQueries, {}, nullptr, CursorDel,
      "search", "8.0.0", "Closes a cursor of FT.AGGREGATE"},
-    {"ft.cursor|read", -4, kQueries, {}, nullptr, CursorRead,
+    {"ft.cursor|read", -4, kQueries | Verb::kQuery, {}, nullptr, CursorRead,
      "search", "8.0.0", "Returns the next rows of FT.AGGREGATE"},
 };
 
@@ -72,11 +74,15 @@ inline constexpr Command kCommands[] = {
      "search", "8.0.0", "Finds the keys that match a query"},
     {"ft.aggregate", -3, kQueries | Verb::kQuery, {}, nullptr, Aggregate,
      "search", "8.0.0", "Groups, computes and sorts the results of a query"},
+    {"ft.hybrid", -7, kQueries | Verb::kQuery, {}, nullptr, Hybrid,
+     "search", "8.4.0", "Fuses the rankings of a text search and a vector search"},
     {"ft.cursor", -2, 0, {}, nullptr, nullptr,
      "search", "8.0.0", "Pages through the rows of FT.AGGREGATE", kCursorCommands},
 
     {"ft.step", 2, kFamilyRead | kAllKeys | kInternal | Verb::kQueryStep, {}, RunStep, nullptr,
      "search", "", "Internal: one step of a query in one partition"},
+    {"ft.cursor-step", 2, kInternal | kRelayed, {}, nullptr, RunCursorStep,
+     "search", "", "Internal: serves a cursor of this node to another one"},
     {"ft.deletion-step", 2, kWrite | kAllKeys | kInternal, {}, RunDeletionStep, nullptr,
      "search", "", "Internal: deletes some keys of an index in one partition"},
 };

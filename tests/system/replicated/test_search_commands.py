@@ -335,16 +335,13 @@ class Alone(Searching):
                 ("4096", f"FT.SEARCH index {'red|' * 5000}red"),
                 ("1000000", "FT.SEARCH index * LIMIT 0 1000001"),
                 ("blob size", "FT.SEARCH index '*=>[KNN 1 @vector $v]' PARAMS 2 v short DIALECT 2"),
-                ("QUANTILE", "FT.AGGREGATE index * GROUPBY 0 REDUCE QUANTILE 2 @number 0.5"),
-                ("timefmt", "FT.AGGREGATE index * APPLY timefmt(@number) AS day"),
-                ("(?i)FT.HYBRID", "FT.HYBRID index SEARCH red"),
                 ("(?i)FT.SUGADD", "FT.SUGADD words red 1"),
                 ("not allowed from script", "EVAL \"return redis.call('ft.search', 'index', '*')\" 0")):
             with self.subTest(error):
                 self.refused(error, client, *shlex.split(line))
         self.assertEqual(client.call("FT._LIST"), [b"index"])
         client.call("MULTI")
-        self.refused("transaction", client, "FT.SEARCH", "index", "*")
+        self.refused("transaction", client, "FT.DROPINDEX", "index")
 
 
 class FromRedis(Searching):
