@@ -31,7 +31,11 @@ Node::Node(Config config, Instruments* instruments)
       definitions_(
           settings_, shards_, storage_, users_, live_config_,
           {.on_known = [this] { membership_.OnDefinitionsKnown(); },
-           .on_changed = [this] { membership_.OnDefinitionsChanged(); },
+           .on_changed =
+               [this] {
+                 membership_.OnDefinitionsChanged();
+                 replication_->server().OnDefinitionsChanged();
+               },
            .on_functions_changed = [this] { replication_->OnFunctionsChanged(); },
            .is_member = [this](std::string_view node) { return membership_.IsMember(node); }}),
       replicas_(settings_, shards_, storage_, base::RandomBits()),

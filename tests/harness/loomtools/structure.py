@@ -47,7 +47,7 @@ DEPENDENCIES = {
     "server/observe/info": "server/shard",
     "server/http/server": "server/observe/info server/http/console",
     "server/observe/metrics": "server/http/server",
-    "server/transfer/redis": "server/api",
+    "server/transfer/redis": "server/families",
     "server/transfer": "server/shard server/transfer/redis",
     "server/node": "server/observe/metrics server/transfer",
     "server": "server/node",

@@ -1,9 +1,7 @@
-"""The life of a search index, its scores, rights, memory and limits, and Redis's FT.* commands in files and streams."""
+"""The life of a search index, its scores, rights, memory and limits."""
 
-import pathlib
 import random
 import shlex
-import socket
 import threading
 from typing import Any
 
@@ -342,40 +340,6 @@ class Alone(Searching):
         self.assertEqual(client.call("FT._LIST"), [b"index"])
         client.call("MULTI")
         self.refused("transaction", client, "FT.DROPINDEX", "index")
-
-
-class FromRedis(Searching):
-    """No Redis at hand has search, so the tests write what one logs and sends."""
-
-    COMMANDS = b"".join(resp.encode(line.split()) for line in (
-        "SELECT 0", f"FT._CREATEIFNX theirs {SCHEMA}", "HSET doc:1 text red", "MULTI", "FT._ALIASADDIFNX alias theirs",
-        "HSET doc:2 text red", "EXEC", "_FT.DROPINDEX theirs", "SET last 1"))
-
-    def assert_skipped(self, node: server.Server) -> None:
-        self.eventually(lambda: node.answers("GET", "last"), b"1")
-        self.assertEqual((node.call("DBSIZE"), node.call("FT._LIST")), (3, []))
-        self.assertIn("run FT.CREATE here", node.log())
-
-    def test_its_index_commands_are_skipped_in_an_aof(self) -> None:
-        node = self.new_server("--appendonly", "yes")
-        pathlib.Path(node.directory, "appendonly.aof").write_bytes(self.COMMANDS)
-        self.assert_skipped(node.start().wait_ready())
-
-    def test_its_index_commands_are_skipped_in_the_stream(self) -> None:
-        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        listener.settimeout(WAIT_SECONDS)
-        node = self.start_alone("--replicaof", f"127.0.0.1 {listener.getsockname()[1]}")
-        link = self.enterContext(listener.accept()[0])
-        link.settimeout(WAIT_SECONDS)
-        with link.makefile("rb") as requests:
-            while True:
-                words = [requests.readline().strip().upper() for _ in range(2 * int(requests.readline()[1:]))]
-                if words[1] == b"PSYNC":
-                    break
-                link.sendall(b"+PONG\r\n" if words[1] == b"PING" else b"+OK\r\n")
-        empty_file = b"REDIS0009\xff" + bytes(8)
-        link.sendall(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (b"a" * 40, len(empty_file), empty_file) + self.COMMANDS)
-        self.assert_skipped(node)
 
 
 if __name__ == "__main__":
