@@ -4,6 +4,7 @@
 #include "server/call/access.h"
 #include "server/call/call.h"
 #include "server/call/command_names.h"
+#include "server/call/family.h"
 #include "server/call/key_length.h"
 #include "server/call/key_positions.h"
 
@@ -89,7 +90,9 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
     return "ERR Wrong number of args calling Redis command from script";
   }
   if ((command.flags & kNoScript) != 0) return kNotFromScripts;
-  if (host_ != nullptr && !host_->features().Has(command.needs)) return kNotUpgradedError;
+  // A family's handler asks the cluster for the feature when it creates a value.
+  if (host_ != nullptr && !host_->features().Has(command.needs) && FamilyOf(command) == nullptr)
+    return kNotUpgradedError;
   if (const acl::User* user = run.call.user()) {
     const acl::Verdict verdict = CheckAccess(*user, command, args);
     if (verdict.denied != acl::Denied::kNo) {

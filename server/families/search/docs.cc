@@ -34,6 +34,12 @@ constexpr commands::CommandDoc kDocs[] = {
                   "[LIMIT=limit(offset:integer count:integer)] [TIMEOUT=milliseconds:integer] "
                   "[PARAMS=params(count:integer pair(name value)...)] [DIALECT=dialect:integer]"},
     {.name = "ft.step", .is_system = true},
+    {.name = "ft.sugadd", .complexity = "O(log texts)",
+     .arguments = "key text score:double [INCR] [PAYLOAD=payload]"},
+    {.name = "ft.sugdel", .complexity = "O(log texts)", .arguments = "key text"},
+    {.name = "ft.sugget", .complexity = "O(matching texts)",
+     .arguments = "key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX=count:integer]"},
+    {.name = "ft.suglen", .arguments = "key"},
 };
 // clang-format on
 

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "server/call/family.h"
+#include "server/families/search/suggestions/commands.h"
+#include "server/families/search/suggestions/dictionary.h"
 
 namespace server::search {
 
@@ -63,6 +65,15 @@ inline constexpr Command kCommands[] = {
     {"ft.cursor", -2, 0, {}, nullptr, nullptr,
      "search", "8.0.0", "Pages through the rows of FT.AGGREGATE", kCursorCommands},
 
+    {"ft.sugadd", -4, kFamilyWrite | kGrows, {1, 1, 1}, suggestions::Add, nullptr,
+     "search", "8.0.0", "Adds a text to a dictionary of suggestions", {}, Feature::kPieces},
+    {"ft.sugget", -3, kFamilyRead, {1, 1, 1}, suggestions::Get, nullptr,
+     "search", "8.0.0", "Returns the best suggestions for a prefix"},
+    {"ft.sugdel", 3, kFamilyWrite, {1, 1, 1}, suggestions::Delete, nullptr,
+     "search", "8.0.0", "Deletes a text from a dictionary of suggestions", {}, Feature::kPieces},
+    {"ft.suglen", 2, kFamilyRead | kFast, {1, 1, 1}, suggestions::Length, nullptr,
+     "search", "8.0.0", "Counts the texts in a dictionary of suggestions"},
+
     {"ft.step", 2, kFamilyRead | kAllKeys | kInternal | Verb::kQueryStep, {}, RunStep, nullptr,
      "search", "", "Internal: one step of a query in one partition"},
     {"ft.deletion-step", 2, kWrite | kAllKeys | kInternal, {}, RunDeletionStep, nullptr,
@@ -70,11 +81,14 @@ inline constexpr Command kCommands[] = {
 };
 // clang-format on
 
+inline constexpr const storage::FamilyType* kTypes[] = {&suggestions::Dictionary::kType};
+
+// Only suggestions need a feature. They share one with the other formats that 0.2.0 lacks.
 inline constexpr Family kFamily = {.category = "search",
                                    .module = "search",
                                    .module_version = 21000,
-                                   .feature = Feature::kNone,
-                                   .types = {},
+                                   .feature = Feature::kPieces,
+                                   .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs,
                                    .definitions = "search/",

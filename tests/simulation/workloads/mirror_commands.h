@@ -83,6 +83,8 @@ inline constexpr std::array kMirroredTypes = {
     MirroredType{"tdigest", "TDIGEST.CREATE % COMPRESSION 10;TDIGEST.ADD % ? 1? ?.?",
                  "TDIGEST.QUANTILE % 0 0.3 0.5 1",
                  "TDIGEST.MERGE % 2 % %;TDIGEST.RANK % ?;TDIGEST.RESET %"},
+    MirroredType{"suggestions", "FT.SUGADD % s^ 1? PAYLOAD &", "FT.SUGGET % s MAX 9 WITHPAYLOADS",
+                 "FT.SUGADD % s^ ? INCR;FT.SUGDEL % s^;FT.SUGGET % ^ FUZZY WITHSCORES;FT.SUGLEN %"},
 };
 
 }  // namespace sim

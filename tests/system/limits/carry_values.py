@@ -47,6 +47,7 @@ WRITES = {
     "bloom": "BF.ADD @ {new}",
     "cuckoo": "CF.ADD @ {new};CF.DEL @ {old}",
     "count-min": "CMS.INCRBY @ {new} 3",
+    "suggestions": "FT.SUGADD @ {new} 1;FT.SUGDEL @ {old}",
     "top-k": "TOPK.ADD @ {new}",
     "vectors": 'VSETATTR @ {old} {{"n":{new}}};VREM @ {old};VADD',
 }

@@ -6,7 +6,7 @@ import functools
 import random
 from collections.abc import Callable, Sequence
 
-from loomtools import resp
+from loomtools import families, resp
 
 KEY = "value"
 BATCH_BYTES = 256 << 10
@@ -77,6 +77,8 @@ KINDS = {
     "vectors": Kind(lambda _: "", "VADD @ FP32",
                     lambda n, _: [vector(n), "ab"[n] if n < 2 else n, "NOQUANT", "M", 4, "EF", 4], False,
                     bytes_each=VECTOR_BYTES),
+    "suggestions": Kind(lambda _: "FT.SUGADD @ a 1; FT.SUGADD @ b 1", "FT.SUGADD @",
+                        lambda n, size: [n, 1, "PAYLOAD", element(n, size)], False, bytes_each=900),
     "geo": Kind(lambda _: "GEOADD @ 1 1 a 2 2 b", "GEOADD @", lambda n, size: [n % 97 / 50, 1, element(n, size)]),
     "t-digest": Kind(lambda size: f"TDIGEST.CREATE @ COMPRESSION {min(size // 100, 100_000)}", "TDIGEST.ADD @",
                      lambda n, _: [n], bytes_each=1024, is_preallocated=True),
@@ -103,6 +105,8 @@ def batch(kind: Kind, numbers: range, element_bytes: int) -> tuple[bytes, int]:
 
 def build(client: resp.Connection, kind: Kind, size: int, element_bytes: int, count: int = 0) -> int:
     """Adds elements until the value takes `size` bytes, or has `count` of them. Returns their number."""
+    if kind is KINDS["suggestions"]:
+        families.adopt(client)
     for command in words(kind.create(size)):
         client.call(*command)
     bytes_each = kind.bytes_each or element_bytes

@@ -15,6 +15,10 @@ class AcrossPartitions(Spanning):
     runs_in_any_shape = True
     arguments = ("--enable-debug-command", "yes")
 
+    def setUp(self) -> None:
+        super().setUp()
+        families.adopt(self.client)
+
     def test_a_value_is_renamed_and_copied_to_other_partitions(self) -> None:
         for family in SAMPLES:
             with self.subTest(family):
@@ -84,6 +88,7 @@ class Failures(ThreeNodes):
 
     def check_survival(self, *arguments: str) -> None:
         self.start(*ELECTING, "--enable-debug-command", "yes", *arguments)
+        families.adopt(self.connect(self.leader))
         self.leader.call("BF.RESERVE", "large", 0.001, 2_000_000)
         families.play(self.follower.port, range(3))
         for node in self.fleet.servers:
@@ -110,9 +115,15 @@ class Failures(ThreeNodes):
     def test_values_survive_two_failovers_without_a_log(self) -> None:
         self.check_survival("--appendonly", "no")
 
+    def test_a_script_enables_suggestions(self) -> None:
+        self.start()
+        script = "return redis.call('FT.SUGADD', KEYS[1], 'text', 1)"
+        self.eventually(lambda: self.follower.answers("EVAL", script, 1, "key"), 1)
+
     def test_values_are_evicted_at_the_memory_limit(self) -> None:
         self.start("--maxmemory-policy", "allkeys-lru")
         client = self.connect(self.follower)
+        families.adopt(client)
         families.play(self.follower.port, range(3))
         self.assertEqual(client.call("DBSIZE"), len(SAMPLES))
         client.call("CONFIG", "SET", "maxmemory", 1)
