@@ -1,0 +1,71 @@
+"""The manual's examples do what they show. Takes the server, loomcache-admin, then unittest's arguments."""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from loomtools import case, families, own_network
+from loomtools.server import ROOT, Server
+
+
+def blocks_by_page(beginning: str) -> dict[str, list[str]]:
+    pages = {path.name: [block for block in re.findall(r"^```\w*\n(.*?)^```", path.read_text(), re.M | re.S)
+                         if block.startswith(beginning)] for path in sorted(Path(ROOT, "docs").glob("*/*.md"))}
+    assert any(pages.values()), f"no example begins with {beginning}"
+    return {name: blocks for name, blocks in pages.items() if blocks}
+
+
+class Examples(case.Case):
+    def admin(self, node: Server, *arguments: str) -> None:
+        subprocess.run([sys.argv[2], *arguments, "--address", f"{node.host}:{node.port}"], check=True)
+
+    def test_each_dialogue_with_redis_cli_on_a_server_and_on_a_cluster(self) -> None:
+        for fleet in self.deploy(), self.deploy(view="one-redis", partitions=4):
+            node = fleet.servers[-1]
+            families.adopt(self.connect(node))
+            for page, blocks in blocks_by_page("> ").items():
+                node.call("FLUSHALL")
+                for exchange in re.split(r"^> ", "".join(blocks), flags=re.M)[1:]:
+                    command, shown = exchange.split("\n", 1)
+                    printed = subprocess.check_output(
+                        ["redis-cli", "--no-raw", "-p", str(node.port), *shlex.split(command)], text=True)
+                    self.assertEqual(printed, shown, f"{page}, {fleet.view}: {command}")
+
+    def test_each_script_that_starts_and_stops_a_cluster(self) -> None:
+        if not os.environ.get(own_network.MARK):
+            self.skipTest("their ports are fixed, so they need a network namespace")
+        programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copy(Path(ROOT, "tools/cluster"), programs / "loomcache-cluster")
+        (programs / "loomcache").symlink_to(Path(sys.argv[1]).resolve())
+        for page, blocks in blocks_by_page("loomcache-cluster start").items():
+            for block in blocks:
+                *steps, stop = block.splitlines()
+                with self.subTest(page), tempfile.TemporaryDirectory() as home:
+                    self.assertRegex(stop, "^loomcache-cluster stop")
+                    # A busy machine may need longer for an election than a script sleeps.
+                    script = [f"trap '{stop}' EXIT", "sleep() { until redis-cli -c -p 7002 EXISTS greeting; do "
+                              "((SECONDS < 120)); command sleep 1; done; }",
+                              'redis-cli() { command redis-cli -e "$@"; }', *steps]
+                    subprocess.run(["bash", "-ec", "\n".join(script)], cwd=home, check=True, env=os.environ | {
+                        "XDG_STATE_HOME": home, "PATH": f"{programs}:{os.environ['PATH']}"})
+
+    def test_the_steps_that_undo_a_mistake(self) -> None:
+        node, spare = self.deploy(view="one-redis", partitions=4).servers[0], self.deploy().servers[0]
+        backups = self.enterContext(tempfile.TemporaryDirectory())
+        node.call("MSET", "a", 1, "b", 1)
+        self.admin(node, "backup", "--into", backups)
+        node.call("MSET", "a", 2, "b", 2, "c", 2)
+        self.admin(spare, "restore", "--latest", backups)
+        spare.call("MIGRATE", node.host, node.port, "a", 0, 60_000, "COPY", "REPLACE")
+        self.assertEqual(node.call("MGET", "a", "b", "c"), [b"1", b"2", b"2"])
+        self.admin(node, "restore", "--latest", backups, "--overwrite", "--yes")
+        self.assertEqual(node.call("MGET", "a", "b", "c"), [b"1", b"1", None])
+
+
+if __name__ == "__main__":
+    case.main(programs=2)
