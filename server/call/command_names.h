@@ -42,14 +42,6 @@ class CommandNames {
   std::map<std::string, const Command*> renamed_;  // By lower-case name. Null: disabled.
 };
 
-// Whether a Redis has logged or replicated a change to the definition of a search index, as
-// FT._CREATEIFNX. Definitions are not copied from a Redis.
-inline bool IsIndexCommand(std::string_view name) {
-  return base::EqualsIgnoreCase(name.substr(name.starts_with('_') ? 1 : 0, 3), "ft.");
-}
-inline constexpr std::string_view kIndexCommandsSkipped =
-    "commands that define search indexes were skipped: run FT.CREATE here";
-
 // The name of the top-level command: "config" for "config|get".
 inline std::string_view NameOf(const Command& row) {
   return row.name.substr(0, row.name.find('|'));

@@ -39,8 +39,8 @@ struct Family {
   std::span<const commands::CommandDoc> (*docs)();
   // The prefix of its definitions, if it has any. A flush of database 0 deletes them.
   std::string_view definitions = {};
-  // RDB files carry the definitions as commands. A Redis replica learns of no later change, so it
-  // must get no definition that deletes keys.
+  // RDB files carry the definitions as commands. Only its master may delete a replica's keys, so a
+  // replica gets no definition that does.
   DefiningCommands (*export_definitions)(const DefinitionSet& all, bool for_replica) = nullptr;
   // Replaces the definition of that name. The words are untrusted. Returns an error text, or "".
   std::string (*import_definition)(std::span<const std::string> command,

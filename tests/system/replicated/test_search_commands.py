@@ -333,7 +333,7 @@ class Alone(Searching):
                 ("4096", f"FT.SEARCH index {'red|' * 5000}red"),
                 ("1000000", "FT.SEARCH index * LIMIT 0 1000001"),
                 ("blob size", "FT.SEARCH index '*=>[KNN 1 @vector $v]' PARAMS 2 v short DIALECT 2"),
-                ("(?i)FT.SUGADD", "FT.SUGADD words red 1"),
+                ("(?i)FT.DICTADD", "FT.DICTADD words red"),
                 ("not allowed from script", "EVAL \"return redis.call('ft.search', 'index', '*')\" 0")):
             with self.subTest(error):
                 self.refused(error, client, *shlex.split(line))
