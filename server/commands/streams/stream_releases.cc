@@ -43,7 +43,8 @@ std::optional<ReleaseRequest> ParseRelease(Call& call) {
         return call.reply.Fail("ERR Invalid RETRYCOUNT value, must be >= 0");
     } else if (has_value && EqualsIgnoreCase(word, "ids")) {
       const std::optional<int64_t> count = ParseInteger(call.args[at++]);
-      if (!count || *count < 1) return call.reply.Fail("ERR numids must be a positive integer");
+      if (!count || *count < 1 || !FitsInt32(*count))
+        return call.reply.Fail("ERR numids must be a positive integer");
       if (static_cast<size_t>(*count) > call.args.size() - at)
         return call.reply.Fail("ERR number of IDs doesn't match numids");
       request.ids = call.args.subspan(at, static_cast<size_t>(*count));
