@@ -6,12 +6,13 @@
 
 import argparse
 import random
+import subprocess
 import time
 from itertools import islice
 from typing import Any
 
 from loomtools import interop
-from measure_vectors import DIMENSIONS, QUERIES, SEED, get_p99, make_vectors, run, show
+from measure_vectors import DIMENSIONS, QUERIES, SEED, get_p99, get_p99_during, make_vectors, run, show
 
 
 def await_index(node: interop.Node) -> None:
@@ -53,6 +54,20 @@ def report_queries(node: interop.Node, repeats: int) -> None:
              [get_p99(node, searches), int(node.info()["used_memory_rss"]) - resident])
 
 
+def report_cursor(node: interop.Node, count: int) -> None:
+    opening = "FT.AGGREGATE i * LOAD 2 @t @n WITHCURSOR COUNT 1000".split()
+    used, start, cpu = int(node.info()["used_memory"]), time.perf_counter(), node.cpu_seconds()
+    cursor = node.call(*opening)[1]
+    show("Opening a cursor: time, bytes",
+         [f"{time.perf_counter() - start:.2f} s", int(node.info()["used_memory"]) - used])
+    # Another process reads, because parsing the rows here would delay the GETs.
+    reading = ["redis-cli", "-p", str(node.port), "-r", str(max((count - 1) // 1000, 1)), "FT.CURSOR", "READ", "i"]
+    p99 = get_p99_during(node, lambda: subprocess.check_call([*reading, str(cursor)], stdout=subprocess.DEVNULL))
+    show("  to its end: time, CPU, p99 of GET",
+         [f"{time.perf_counter() - start:.2f} s", f"{node.cpu_seconds() - cpu:.2f} s", p99])
+    show("  p99 of GET while one opens", [get_p99(node, [opening])])
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--count", type=int, default=10_000)
@@ -75,7 +90,8 @@ def main() -> None:
               (int(node.info()["used_memory"]) - used) // options.count])
         if options.vectors:
             report_vector_queries(node, queries)
-        report_queries(node, repeats=200 if options.count <= 100_000 else 20)
+        report_queries(node, repeats=200 if options.count <= 100_000 else 8)
+        report_cursor(node, options.count)
 
 
 if __name__ == "__main__":

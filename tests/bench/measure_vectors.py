@@ -13,7 +13,7 @@ import contextlib
 import pathlib
 import random
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any
 
@@ -70,6 +70,10 @@ def get_p99(node: interop.Node, searches: list[list[Any]]) -> str:
             for command in searches:
                 searcher.call(*command)
 
+    return get_p99_during(node, search)
+
+
+def get_p99_during(node: interop.Node, search: Callable[[], object]) -> str:
     seconds = []
     with concurrent.futures.ThreadPoolExecutor() as pool, resp.Connection(node.port) as client:
         searching = pool.submit(search)
