@@ -23,6 +23,14 @@ namespace {
 // All nodes have recorded an interval this long after its end, if their clocks agree.
 constexpr uint64_t kSampleSettlesMs = 1000;
 
+// Returns nullopt after an error reply.
+std::optional<uint64_t> ParseOptionValue(SessionCall& call, const std::string& name,
+                                         std::string_view text, uint64_t max) {
+  const std::optional<uint64_t> value = base::ParseNumber<uint64_t>(text);
+  if (value && *value <= max) return value;
+  return call.reply.Fail("ERR " + name + " must be an integer from 0 to " + std::to_string(max));
+}
+
 // Reads the only option of a subcommand. Returns nullopt after an error reply.
 std::optional<uint64_t> ParseOption(SessionCall& call, const std::string& name, uint64_t usual,
                                     uint64_t max) {
@@ -31,9 +39,7 @@ std::optional<uint64_t> ParseOption(SessionCall& call, const std::string& name, 
     ReplySubcommandSyntaxError(call);
     return std::nullopt;
   }
-  const std::optional<uint64_t> value = base::ParseNumber<uint64_t>(call.args[3]);
-  if (value && *value <= max) return value;
-  return call.reply.Fail("ERR " + name + " must be an integer from 0 to " + std::to_string(max));
+  return ParseOptionValue(call, name, call.args[3], max);
 }
 
 // Describes a single server as a cluster of one node with one partition.
@@ -67,6 +73,13 @@ struct Gathered {
   };
   std::vector<Answer> answers;
   std::vector<std::string> missing;
+
+  // Returns false if no member has this name.
+  bool KeepOnly(const std::string& node) {
+    std::erase_if(answers, [&](const Answer& answer) { return answer.node != node; });
+    std::erase_if(missing, [&](const std::string& name) { return name != node; });
+    return !answers.empty() || !missing.empty();
+  }
 
   void WriteMissing(MapReply& map) const {
     resp::Writer& out = map.Key("missing-nodes");
@@ -276,11 +289,23 @@ void commands::OverviewStatus(SessionCall& call) {
 }
 
 void commands::OverviewHistory(SessionCall& call) {
-  const std::optional<uint64_t> since_ms = overview::ParseOption(call, "SINCE", 0, INT64_MAX);
-  if (!since_ms) return;
+  if (call.args.size() % 2 != 0) return ReplySubcommandSyntaxError(call);
+  std::optional<uint64_t> since_ms;
+  std::optional<std::string> node;
+  for (size_t i = 2; i < call.args.size(); i += 2) {
+    if (!node && base::EqualsIgnoreCase(call.args[i], "node")) {
+      node = call.args[i + 1];
+    } else if (!since_ms && base::EqualsIgnoreCase(call.args[i], "since")) {
+      since_ms = overview::ParseOptionValue(call, "SINCE", call.args[i + 1], INT64_MAX);
+      if (!since_ms) return;
+    } else {
+      return ReplySubcommandSyntaxError(call);
+    }
+  }
   overview::ReplyFromNodes<std::vector<overview::Sample>>(
-      call, {.topic = overview::Question::kHistory, .number = *since_ms},
-      [now_ms = static_cast<uint64_t>(call.node.wall_ms())](const auto& all, resp::Writer& out) {
+      call, {.topic = overview::Question::kHistory, .number = since_ms.value_or(0)},
+      [node, now_ms = static_cast<uint64_t>(call.node.wall_ms())](auto& all, resp::Writer& out) {
+        if (node && !all.KeepOnly(*node)) return out.Error("ERR No node has this name");
         overview::WriteHistory(all, now_ms, out);
       });
 }
