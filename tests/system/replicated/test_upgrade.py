@@ -42,6 +42,25 @@ class Upgrade(ThreeNodes):
             self.assertEqual(client.call("AUTH", "kept", "secret"), "OK")
         self.assertIsNone(why_replicas_differ(fleet, partitions))
 
+    def search_through_all(self, fleet: Deployment, new: server.Server) -> None:
+        """A newer form works, or an old leader refuses it."""
+        client, keys = self.connect(new), [f"doc:{number}" for number in range(20)]
+        pipeline(client, "FT.CREATE index PREFIX 1 doc: SCHEMA title TEXT n NUMERIC",
+                 *(f"HSET {key} title chair n {number}" for number, key in enumerate(keys)))
+        for node in fleet.servers:
+            self.eventually(lambda: node.answers("FT.SEARCH", "index", "chair", "SORTBY", "n", "LIMIT", 0, 0), [20])
+            paged = self.connect(node)
+            page, cursor = paged.call(*"FT.AGGREGATE index * LOAD 1 @n SORTBY 1 @n MAX 20 WITHCURSOR COUNT 12".split())
+            rows = page[1:] + paged.call("FT.CURSOR", "READ", "index", cursor)[0][1:]
+            self.assertEqual([int(row[1]) for row in rows], list(range(20)))
+        for command, expected in (("FT.SEARCH index * FILTER n 0 4 LIMIT 0 0", [5]),
+                                  ("FT.SYNUPDATE index seats chair stool", "OK")):
+            client.send(*command.split())
+            if (reply := client.read_or_error()) != expected:
+                self.assertIn("newer than 0.2.0", str(reply))
+        client.call("FT.DROP", "index")
+        self.assertEqual(client.call("EXISTS", *keys), 0)
+
     def scan_and_report_through_all(self, fleet: Deployment) -> None:
         """Each page of a script goes through another node, whose cursors may be of another kind."""
         clients = [self.connect(node) for node in fleet.servers]
@@ -71,8 +90,9 @@ class Upgrade(ThreeNodes):
         replace(fleet, first, sys.argv[1])
         self.write_through_all(fleet, partitions)
         self.scan_and_report_through_all(fleet)
+        self.search_through_all(fleet, new=first)
         # An old follower would stop at the effect of such a command.
-        known = write_commands(second)
+        known = {*write_commands(second), b"ft.drop", b"ft.synupdate"}  # These two log no effects of their own.
         for name, arity in write_commands(first).items():
             if name not in known:
                 self.refused("once all nodes run a version that knows it", first, name, *["1"] * (arity - 1))
