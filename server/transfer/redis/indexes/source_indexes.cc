@@ -18,7 +18,7 @@ std::string IndexActionOf(std::string_view name) {
   if (!base::EqualsIgnoreCase(name.substr(0, 3), "ft.")) return {};
   std::string action = base::ToUpper(name.substr(name.substr(3, 1) == "_" ? 4 : 3, 32));
   for (const std::string_view suffix : {"IFNX", "IFX"}) {
-    if (action.ends_with(suffix)) action.resize(action.size() - suffix.size());
+    if (action.ends_with(suffix)) action.erase(action.size() - suffix.size());
   }
   return action;
 }
