@@ -78,6 +78,7 @@ void TierWatch::Update(uint64_t now_ms) {
   memory.tier_disk_max =
       wanted != 0 ? wanted
                   : AutomaticDiskMax(*space, store_.disk()->file_bytes, memory.tier_disk_max);
+  WarnIfFull(memory.tier_disk_max);
   const bool is_cache =
       !settings_.appendonly && settings_.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
   const bool is_allowed =
@@ -86,6 +87,19 @@ void TierWatch::Update(uint64_t now_ms) {
                          .written_bytes = store_.disk()->written_bytes,
                          .read_bytes = SumOverShards(shards_, &ShardMemory::disk_hit_bytes)});
   memory.tier_may_write = is_allowed || !is_cache;
+}
+
+// Clients get Redis's error about maxmemory, so only the log can name this limit. Values may take
+// two thirds of it.
+void TierWatch::WarnIfFull(uint64_t disk_max) {
+  const uint64_t bytes = SumOverShards(shards_, &ShardMemory::stored_bytes) +
+                         SumOverShards(shards_, &ShardMemory::unplaced_bytes);
+  if (bytes < disk_max / 2) has_warned_ = false;
+  if (bytes <= disk_max / 8 * 5 || std::exchange(has_warned_, true)) return;
+  logging::Warn(
+      "values are reaching their limit on disk, where maxmemory-policy applies: "
+      "tiering-max-disk={} values={}",
+      disk_max, bytes);
 }
 
 }  // namespace server

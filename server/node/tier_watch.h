@@ -51,6 +51,7 @@ class TierWatch {
   using Limit = std::pair<TieringMode, int64_t>;
 
   void Update(uint64_t now_ms);
+  void WarnIfFull(uint64_t disk_max);
 
   const Settings& settings_;
   ShardGroup& shards_;
@@ -62,6 +63,7 @@ class TierWatch {
   uint64_t updated_ms_ = 0;
   uint64_t removed_ms_ = 0;
   uint64_t uncached_ms_ = 0;
+  bool has_warned_ = false;
 };
 
 }  // namespace server

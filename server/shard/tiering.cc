@@ -129,7 +129,7 @@ bool Tiering::WantsCheckpoint(PartitionHost& host) const {
   const bool is_due = unplaced != 0 && unplaced >= own_.unplaced / hosts_.all().size();
   if (!keyspace.rates().may_write) return is_due && is_behind_;  // Eviction has not made room.
   if (IsColdFollower(host)) {
-    // After a few checkpoints, compaction rewrites the rows of all keys. So batches grow with them.
+    // Batches grow with the partition, because compaction rewrites its rows after a few of them.
     const uint64_t all = keyspace.full_bytes();
     const uint64_t batch_bytes = Every(kRestMs) ? std::max(all / 256, kCheckpointBytesMin)
                                                 : std::max<uint64_t>(all / 32, 1 << 20);

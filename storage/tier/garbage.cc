@@ -7,7 +7,7 @@ namespace {
 
 constexpr uint64_t kGarbageBytesMin = 256 << 10;
 // Shares of the data. A checkpoint writes before it removes, so the files peak about a fifth of the
-// data higher. Less garbage would mean more than three writes of each value under even overwrites.
+// data higher. Less garbage means that each value is written more often.
 constexpr uint64_t kGarbagePercentMax = 26;
 constexpr uint64_t kGarbagePercentLeft = 23;
 constexpr size_t kSmallFilesMax = 48;

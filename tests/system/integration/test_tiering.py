@@ -84,6 +84,7 @@ class Capacity(Tiered):
         self.assertLess(len(stored) * VALUE_BYTES, 3 * MAXMEMORY)
         self.assertEqual(sorted(set(MANY) - set(self.missing(node, MANY))), stored)
         self.assertLessEqual(file_bytes(node), 3 * MAXMEMORY)
+        self.eventually(lambda: f"tiering-max-disk={3 * MAXMEMORY} " in node.log(), True)
         node.call("DEL", *map(key, stored[::2]))
         self.eventually(lambda: node.answers("SET", "new", value(0)), "OK")
 
