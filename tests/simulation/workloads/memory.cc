@@ -119,11 +119,14 @@ void RunHeavySlot(Stage& stage) {
   const uint64_t partitions = stage.plan.partitions * stage.random.Between(2, 3);
   if (!IsError(client.Insist({"CLUSTER", "PARTITIONS", std::to_string(partitions)})))
     stage.Count("heavy-slot: splits");
+  // With tiering the slot fits twice, and may move. Less tiering then acts like a lower limit.
+  const auto may_be_full = [&] { return stage.tally.sums.contains("tiering: reduced"); };
   for (; !stage.calm(); stage.Think(100 * kMillisecond)) {
     const std::string key = "light:" + std::to_string(stage.random.Below(20));
-    if (client.Call({"SET", key, "written"}).text.starts_with("OOM"))
+    if (client.Call({"SET", key, "written"}).text.starts_with("OOM") && !may_be_full())
       stage.Violation("a split below the memory limit refuses a write");
   }
+  if (may_be_full() && stage.plan.settings.at("maxmemory-policy").starts_with("allkeys")) return;
   if (const Reply left = client.Insist(exists); left.text != std::to_string(kKeys))
     stage.Violation("a split below the memory limit evicts: " + left.text + " keys are left");
 }

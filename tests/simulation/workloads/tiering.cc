@@ -22,14 +22,13 @@ void RunTiering(Stage& stage) {
   constexpr std::array kModes = {"no", "followers", "yes", "yes"};
   // At a memory limit, the data would not fit without the disk.
   const bool changes_mode = !stage.plan.Has("memory") && stage.random.Percent(30);
-  // Less tiering acts like a lower limit: a heavy slot on its way would no longer fit twice.
-  const bool only_rises = stage.plan.Has("heavy-slot");
   for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
     Client client(stage, stage.AnySeat());
     client.timeout = 300 * kMillisecond;
     if (changes_mode && stage.random.Percent(10)) {
-      const char* mode = kModes[stage.random.Below(kModes.size())];
-      client.Call({"CONFIG", "SET", "tiering", only_rises ? "yes" : mode});
+      const std::string mode = kModes[stage.random.Below(kModes.size())];
+      if (mode != "yes") stage.Count("tiering: reduced");
+      client.Call({"CONFIG", "SET", "tiering", mode});
     }
     client.Call({"DEBUG", "TIERING", stage.random.Percent(80) ? "FORCE" : "AUTO"});
   }
