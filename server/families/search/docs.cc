@@ -46,7 +46,7 @@ constexpr commands::CommandDoc kDocs[] = {
     {.name = "ft.sugadd", .complexity = "O(log texts)",
      .arguments = "key text score:double [INCR] [PAYLOAD=payload]"},
     {.name = "ft.sugdel", .complexity = "O(log texts)", .arguments = "key text"},
-    {.name = "ft.sugget", .complexity = "O(matching texts)",
+    {.name = "ft.sugget", .complexity = "O(matching texts), plus O(alphabet * prefix) with FUZZY",
      .arguments = "key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX=count:integer]"},
     {.name = "ft.suglen", .arguments = "key"},
     {.name = "ft.syndump", .complexity = "O(synonyms)", .arguments = "index"},
