@@ -89,17 +89,16 @@ void TierWatch::Update(uint64_t now_ms) {
   memory.tier_may_write = is_allowed || !is_cache;
 }
 
-// Clients get Redis's error about maxmemory, so only the log can name this limit. Values may take
-// two thirds of it.
+// Clients get Redis's error about maxmemory, so only the log can name this limit.
 void TierWatch::WarnIfFull(uint64_t disk_max) {
   const uint64_t bytes = SumOverShards(shards_, &ShardMemory::stored_bytes) +
                          SumOverShards(shards_, &ShardMemory::unplaced_bytes);
   if (bytes < disk_max / 2) has_warned_ = false;
   if (bytes <= disk_max / 8 * 5 || std::exchange(has_warned_, true)) return;
   logging::Warn(
-      "values are reaching their limit on disk, where maxmemory-policy applies: "
-      "tiering-max-disk={} values={}",
-      disk_max, bytes);
+      "values approach two thirds of their disk limit, where maxmemory-policy applies: "
+      "tiering-max-disk={} automatic={} values={}",
+      disk_max, settings_.tiering_max_disk == 0 ? "yes" : "no", bytes);
 }
 
 }  // namespace server

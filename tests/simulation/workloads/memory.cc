@@ -119,7 +119,7 @@ void RunHeavySlot(Stage& stage) {
   const uint64_t partitions = stage.plan.partitions * stage.random.Between(2, 3);
   if (!IsError(client.Insist({"CLUSTER", "PARTITIONS", std::to_string(partitions)})))
     stage.Count("heavy-slot: splits");
-  // With tiering the slot fits twice, and may move. Less tiering then acts like a lower limit.
+  // With tiering the slot fits twice, and may move. It may not fit in the next mode.
   const auto may_be_full = [&] { return stage.tally.sums.contains("tiering: reduced"); };
   for (; !stage.calm(); stage.Think(100 * kMillisecond)) {
     const std::string key = "light:" + std::to_string(stage.random.Below(20));

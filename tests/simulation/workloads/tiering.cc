@@ -22,12 +22,14 @@ void RunTiering(Stage& stage) {
   constexpr std::array kModes = {"no", "followers", "yes", "yes"};
   // At a memory limit, the data would not fit without the disk.
   const bool changes_mode = !stage.plan.Has("memory") && stage.random.Percent(30);
+  bool has_been_yes = stage.plan.settings.at("tiering") == "yes";
   for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
     Client client(stage, stage.AnySeat());
     client.timeout = 300 * kMillisecond;
     if (changes_mode && stage.random.Percent(10)) {
       const std::string mode = kModes[stage.random.Below(kModes.size())];
-      if (mode != "yes") stage.Count("tiering: reduced");
+      has_been_yes = has_been_yes || mode == "yes";
+      if (mode == "no" || (mode == "followers" && has_been_yes)) stage.Count("tiering: reduced");
       client.Call({"CONFIG", "SET", "tiering", mode});
     }
     client.Call({"DEBUG", "TIERING", stage.random.Percent(80) ? "FORCE" : "AUTO"});
