@@ -217,7 +217,9 @@ DefiningCommands ChangeStream::CurrentIndexes() const {
 
 void ChangeStream::AddIndexChanges() {
   const DefiningCommands before = std::exchange(indexes_, CurrentIndexes());
-  if (before != indexes_) AddIndexCommands(IndexChanges(before, indexes_));
+  if (before == indexes_) return;
+  probes_.clear();  // WAIT covers a change. Repetitions could put it off forever.
+  AddIndexCommands(IndexChanges(before, indexes_));
 }
 
 void ChangeStream::RepeatIndexes() { AddIndexCommands(IndexChanges({}, indexes_)); }
@@ -230,7 +232,6 @@ void ChangeStream::AddIndexCommands(const DefiningCommands& commands) {
       return Break("this server lacks the memory to pass on its search indexes");
     backlog_.AddText(text);
   }
-  probes_.clear();
   events_.on_changed();
 }
 

@@ -196,6 +196,23 @@ class FromLoomCache(Moves):
                      "FT._ALIASDELIFX b", "FT._DROPINDEXIFX a _FORCEKEEPDOCS"):
             self.assertEqual(link.read(), line.encode().split())
 
+    def test_the_synchronisation_of_another_replica_does_not_prolong_wait(self) -> None:
+        node = self.single("--repl-ping-replica-period", "3600")
+        run(node, "FT.CREATE a SCHEMA t TAG")
+        link, other, client = (self.connect(node) for _ in range(3))
+        link.send("PSYNC", "?", "-1")
+        lines = (line for line in link.file if line.strip())
+        offset = int(next(lines).split()[2])
+        link.file.read(int(next(lines)[1:]))
+        client.call("SET", "k", "v")
+        client.send("WAIT", 1, 0)
+        while (command := link.read())[0] != b"REPLCONF":
+            offset += len(resp.encode(command))
+        other.send("SYNC")
+        self.assertEqual(link.read()[0], b"FT._CREATEIFNX")
+        link.send("REPLCONF", "ACK", offset)
+        self.assertEqual(client.read(), 1)
+
     def test_replicas_follow_random_changes(self) -> None:
         fleet = self.deploy(*fixture.ELECTING, view="one-redis", partitions=1)
         source = fleet.master()
