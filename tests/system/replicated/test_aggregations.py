@@ -217,8 +217,14 @@ class OneServer(Visiting):
         whole = self.second.call("FT.HYBRID", "both", "SEARCH", "nothing", "VSIM", "@a-t", blob([5, 1]), "LOAD", "*")
         self.assertEqual(resp.fields(whole[3][0]), resp.fields(run(self.client, "HGETALL v:5")))
 
+        modern = self.connect(self.nodes[-1])
+        typed(modern, "HELLO", 3)
+        kind, items = typed(modern, *"FT.HYBRID both SEARCH nothing VSIM @a-t".split(), blob([5, 1]), "LOAD", 1, "@n")
+        self.assertEqual([kind, *(item[0] for item in items[1::2])], [b"%", b":", b"*", b"*", b","])
+        self.assertEqual(items[3][1][0], (b"%", [(b"$", b"n"), (b"$", b"5")]))
+
         for error, line in (*((word, f"@a-t $v {word}") for word in ("WITHCURSOR", "NOSORT", "EXPLAINSCORE")),
-                            ("no parameter", "@a-t $missing"),
+                            ("no parameter", "@a-t $missing"), ("rename", "@a-t $v YIELD_SCORE_AS s LOAD 3 @s AS t"),
                             ("VECTOR", "@n $v"), ("RADIUS", "@a-t $v RANGE 0"), ("Syntax", "@a-t $v FILTER x)|(y"),
                             ("10000", "@a-t $v COMBINE RRF 2 WINDOW 10001"), ("taken", "@a-t $v YIELD_SCORE_AS n")):
             self.assertRaisesRegex(resp.ReplyError, error, hybrid, "shop VSIM " + line)
@@ -278,6 +284,12 @@ class Alone(Visiting):
         for clauses in "SORTBY 1 @n", "GROUPBY 1 @n":
             numbers = numbers_in(pages(self.pool, f"* {clauses} WITHCURSOR COUNT 7500 TIMEOUT 0"))
             self.assertTrue(numbers == list(range(count)), clauses)
+
+    def test_a_cursor_cannot_make_millions_of_groups_from_few_matches(self) -> None:
+        self.fill([self.start_alone()])
+        numbers = ",".join(map(str, range(75)))
+        self.refused("16 groups for each match", self.client, "FT.AGGREGATE", "visits", "*", "APPLY",
+                     f"split('{numbers}')", *"AS a APPLY @a AS b GROUPBY 3 @n @a @b WITHCURSOR TIMEOUT 0".split())
 
     def test_open_cursors_hold_no_documents_and_a_failed_read_loses_no_row(self) -> None:
         """The 20 results have 600 MB, which is more than a node's cursors may hold."""

@@ -19,6 +19,8 @@ inline constexpr size_t kMaxExpressionDepth = 64;
 inline constexpr size_t kMaxStringBytes = 1 << 20;  // That a function returns.
 inline constexpr size_t kMaxSampleSize = 1000;
 inline constexpr size_t kMaxHeldRows = 100'000;  // Groups count as rows.
+// A cursor may hold so many more. GROUPBY of lists can make thousands of groups from one hit.
+inline constexpr size_t kCursorRowsPerHit = 16;
 inline constexpr size_t kMaxHeldBytes = 128 << 20;
 
 // A step is one operation of an expression, or the handling of kBytesPerStep bytes.
@@ -45,9 +47,13 @@ inline std::string Quoted(std::string_view word) {
 class Budget {
  public:
   void set_memory(queries::QueryMemory& memory) { memory_ = &memory; }
-  // Then only the memory of the process limits what it holds.
-  void LiftHeldLimits() { rows_max_ = bytes_max_ = SIZE_MAX; }
-  void Clear() { rows_ = bytes_ = steps_ = 0; }
+  // Then only the memory of the process limits the bytes that it holds.
+  void LiftByteLimit() { bytes_max_ = SIZE_MAX; }
+  void AllowMoreRows(size_t rows) { rows_max_ += rows; }
+  void Clear() {
+    rows_ = bytes_ = steps_ = 0;
+    rows_max_ = kMaxHeldRows;
+  }
 
   void AllowSteps(size_t steps) {
     steps_ = 0;
@@ -71,6 +77,8 @@ class Budget {
   }
   Result<void> Check() const {
     if (!exceeded()) return {};
+    if (rows_ > rows_max_ && rows_max_ != kMaxHeldRows)
+      return Beyond(kCursorRowsPerHit, "groups for each match");
     if (rows_ > rows_max_)
       return Beyond(kMaxHeldRows, "rows in memory; use LIMIT, MAX or WITHCURSOR");
     if (bytes_ > bytes_max_) return Beyond(kMaxHeldBytes, "bytes in memory");

@@ -55,6 +55,10 @@ Result<void> Pipeline::Plan(const queries::Query& query, queries::Selection& sel
 }
 
 Result<queries::Selection> Pipeline::PlanFused(std::vector<std::string> score_names) {
+  for (const queries::Load& load : clauses_.loads) {
+    if (load.name != load.source && std::ranges::count(score_names, load.source) != 0)
+      return Failure("LOAD cannot rename the score " + Quoted(load.source) + "; use APPLY");
+  }
   clauses_.fused_scores = std::move(score_names);
   if (!clauses_.loads_all && clauses_.loads.empty())
     clauses_.loads = {{"__key", "__key"}, {"__score", "__score"}};
@@ -67,7 +71,7 @@ Result<queries::Selection> Pipeline::PlanFused(std::vector<std::string> score_na
 }
 
 Pipeline::Output Pipeline::PlanCursor(queries::Selection& selection) {
-  budget_.LiftHeldLimits();
+  budget_.LiftByteLimit();
   if (program_.is_grouped || program_.ranks_by_distance) return output_ = Output::kEncodedRows;
   selection.loads_all = false;
   std::erase_if(selection.loads, [this](const queries::Load& load) {
@@ -81,6 +85,7 @@ Pipeline::Output Pipeline::PlanCursor(queries::Selection& selection) {
 
 Result<void> Pipeline::Push(queries::Hit hit) {
   budget_.AllowSteps(kMaxStepsPerHit);
+  if (output_ != Output::kRows) budget_.AllowMoreRows(kCursorRowsPerHit);
   Record record = RecordOf(std::move(hit));
   return Feed(0, record);
 }

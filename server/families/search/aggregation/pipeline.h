@@ -46,7 +46,7 @@ class Pipeline {
   // Instead of Plan, for FT.HYBRID, which adds values with these names to its hits. The result has
   // only the loads.
   queries::Result<queries::Selection> PlanFused(std::vector<std::string> score_names);
-  // After Plan, for a cursor. It lifts the limits of rows and bytes. If each row depends on only
+  // After Plan, for a cursor. It raises the limits of rows and bytes. If each row depends on only
   // its document, the result is the keys for RowOf, and `selection` loads only what the clauses
   // read.
   Output PlanCursor(queries::Selection& selection);
