@@ -70,3 +70,16 @@ export function unescaped(text, isPattern = false) {
  * @param {Bytes} bytes
  */
 export const readable = (bytes) => plainText(bytes) ?? escaped(bytes);
+
+/**
+ * The same JSON, with each character that is not visible text as `\uNNNN`.
+ * @param {Bytes} json Without white space between its tokens.
+ * @returns {Bytes}
+ */
+export function visibleJson(json) {
+  return json.replace(CHARACTER, (character) => {
+    const text = decode(character);
+    if (text === null || !HIDDEN.test(text)) return character;
+    return text.split('').map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`).join('');
+  });
+}

@@ -16,11 +16,12 @@ import {Cut, Failure, checked, onKeys} from './server.js';
  * @property {(key: Bytes, row: Bytes[]) => Promise<unknown>} remove
  * @property {{column: number, run: (key: Bytes, row: Bytes[], value: Bytes) => Promise<unknown>}} [edit]
  */
+/** @typedef {Omit<Collection, 'length' | 'inputs' | 'add'>} Elements Of a type to which the console adds nothing. */
 
-const PAGE = 50;
+export const PAGE = 50;
 
 /** @param {any[]} flat @returns {Row[]} */
-const pairsOf = (flat) => Array.from({length: flat.length / 2}, (_, i) => flat.slice(2 * i, 2 * i + 2));
+export const pairsOf = (flat) => Array.from({length: flat.length / 2}, (_, i) => flat.slice(2 * i, 2 * i + 2));
 
 /** @param {Command[]} commands */
 async function atomically(...commands) {

@@ -1,5 +1,6 @@
 // The parts that pages are made of. Strings always become text nodes, never markup.
 import {readable} from './bytes.js';
+import {count} from './format.js';
 import {Failure} from './server.js';
 
 /** @typedef {Node | string | null | false} Child */
@@ -94,6 +95,9 @@ export const badge = (text, tone = '') => h('span', `badge ${tone}`, text);
 /** @param {string} title @param {Child[]} children */
 export const empty = (title, ...children) => h('div', 'empty', h('strong', {}, title), h('p', {}, ...children));
 
+/** @param {Child[][]} pairs Of name and value. */
+export const facts = (pairs) => h('dl', {}, ...pairs.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value))));
+
 export const loading = () => h('div', {class: 'empty loading', role: 'status'}, 'Loading…');
 
 /** A box that shows `loading` until it is filled. */
@@ -126,6 +130,31 @@ export async function show(box, render) {
   } catch (error) {
     fill(box, problem(error));
   }
+}
+
+/**
+ * Like `show`, for the answer to a user's request. A late answer to an earlier request fills a box that is gone.
+ * @param {Element} parent
+ * @param {() => Promise<Child[]>} render
+ */
+export async function showLatest(parent, render) {
+  const restoreFocus = rememberFocus(parent);
+  const box = pending();
+  fill(parent, box);
+  await show(box, render);
+  restoreFocus();
+}
+
+/**
+ * The range that a page shows, and the buttons for its neighbours.
+ * @param {{first: number, size: number, total: number}} page
+ * @param {(first: number) => unknown} go
+ */
+export function pager({first, size, total}, go, kind = '') {
+  const [previous, next] = [button('Previous', () => go(Math.max(0, first - size)), kind), button('Next', () => go(first + size), kind)];
+  previous.disabled = first === 0;
+  next.disabled = first + size >= total;
+  return [h('span', 'muted', `${count(first + 1)} to ${count(Math.min(total, first + size))} of ${count(total)}`), previous, next];
 }
 
 /**

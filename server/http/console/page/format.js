@@ -16,6 +16,7 @@ const scaled = (step, units) => orDash((value) => {
 });
 
 export const count = orDash((value) => Math.round(value).toLocaleString('en-US'));
+export const decimal = orDash((value) => Math.abs(value) >= 1e5 ? count(value) : value.toLocaleString('en-US', {maximumSignificantDigits: 6}));
 export const compact = scaled(1000, ['', 'k', 'M', 'G']);
 export const size = scaled(1024, [' B', ' KiB', ' MiB', ' GiB', ' TiB']);
 export const nanoseconds = scaled(1000, [' ns', ' µs', ' ms', ' s']);

@@ -1,7 +1,8 @@
 // The Keys page: a search on the left, and the chosen key on the right.
 import {escaped, unescaped} from './bytes.js';
 import {COLLECTIONS, editor} from './collections.js';
-import {ask, badge, button, card, dataIsOff, empty, field, fill, form, h, input, loading, select, show} from './dom.js';
+import {ask, button, card, dataIsOff, empty, field, fill, form, h, input, loading, select, show} from './dom.js';
+import {FAMILIES, typeBadge} from './families.js';
 import * as format from './format.js';
 import {Cut, Failure, checked, onKeys, pipeline, session} from './server.js';
 import {showKey} from './value.js';
@@ -9,7 +10,7 @@ import {showKey} from './value.js';
 const KEYS_PER_PAGE = 50;
 // A rare pattern would otherwise scan the whole keyspace with one click.
 const SCANS_PER_PAGE = 25;
-const TYPES = ['string', ...Object.keys(COLLECTIONS)];
+const CORE_TYPES = ['string', ...Object.keys(COLLECTIONS)].map((kind) => [kind, kind]);
 
 /** @param {Bytes} key @param {number} database */
 export const keyLink = (key, database) =>
@@ -36,7 +37,7 @@ async function scanPage(cursor, filter) {
 /** @param {(key: Bytes) => void} onCreated */
 function createKey(onCreated) {
   const name = input({required: ''});
-  const type = select('Type', TYPES.map((each) => [each, each]));
+  const type = select('Type', [...CORE_TYPES, ['json', 'JSON']]);
   const fields = h('div', 'stack');
   let editors = [editor('Value', '')];
   const choose = () => {
@@ -50,7 +51,8 @@ function createKey(onCreated) {
     const values = editors.map((each) => each.read());
     const taken = new Failure('A key of this name exists already.');
     if (type.value !== 'string' && (await onKeys(['EXISTS', key]))[0]) throw taken;
-    const [reply] = await onKeys(COLLECTIONS[type.value]?.add(key, values) ?? ['SET', key, values[0], 'NX']);
+    const set = type.value === 'json' ? ['JSON.SET', key, '$'] : ['SET', key];
+    const [reply] = await onKeys(COLLECTIONS[type.value]?.add(key, values) ?? [...set, values[0], 'NX']);
     if (reply === null) throw taken;
     onCreated(key);
   });
@@ -61,7 +63,7 @@ export function keysPage(parameters) {
   if (!session.showsData) return {content: [card('Keys', null, dataIsOff())]};
   session.database = Number(parameters.get('db') ?? session.database) || 0;
   const pattern = input({type: 'search', placeholder: 'Pattern, such as user:*', 'aria-label': 'Pattern'});
-  const type = select('Type', [['', 'All types'], ...TYPES.map((each) => [each, each])]);
+  const type = select('Type', [['', 'All types'], ...CORE_TYPES, ...Object.entries(FAMILIES).map(([kind, {label}]) => [kind, label])]);
   const database = input({type: 'number', min: '0', max: '1023', required: '', value: String(session.database)});
   const [list, detail] = [h('div'), h('section', 'card detail')];
   /** The cursors at which the pages up to the current one begin. */
@@ -86,7 +88,7 @@ export function keysPage(parameters) {
       row.setAttribute('aria-current', 'true');
       open(key);
     }, 'key');
-    fill(row, h('span', 'name', escaped(key) || '(empty name)'), typeof kind === 'string' && badge(kind, `type-${kind}`));
+    fill(row, h('span', 'name', escaped(key) || '(empty name)'), typeof kind === 'string' && typeBadge(kind));
     return row;
   }
 

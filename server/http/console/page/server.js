@@ -19,6 +19,11 @@ export class Cut {
     this.start = start;
     this.size = size;
   }
+
+  /** As the name of an item in a map. */
+  toString() {
+    return this.start;
+  }
 }
 
 /** A reply such as OK, where the caller has asked to tell it from a string. */
@@ -67,6 +72,7 @@ function parseReplies(wire, exact) {
       return wire.slice(end + (type === '=' ? 6 : 2), at - 2);  // A verbatim string begins with "txt:".
     }
     if (exact) return new Word(type === ':' ? `(integer) ${line}` : readable(line));
+    if (type === '#') return line === 't';
     return type === ':' || type === ',' ? Number(line.replace('inf', 'Infinity')) : line;
   }
   const replies = [];

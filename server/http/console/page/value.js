@@ -1,17 +1,13 @@
 // One key: its facts, its time to live, and its value in pages.
-import {escaped, readable} from './bytes.js';
+import {escaped} from './bytes.js';
 import {COLLECTIONS, editor} from './collections.js';
-import {ask, badge, button, empty, field, fill, form, h, input, pending, problem, show, table} from './dom.js';
+import {ask, button, empty, facts, field, fill, form, h, input, pending, problem, show} from './dom.js';
+import {collectionView} from './elements.js';
+import {FAMILIES, typeBadge} from './families.js';
 import * as format from './format.js';
-import {Cut, Failure, checked, onKeys, pipeline, session} from './server.js';
+import {Failure, checked, onKeys, pipeline, session} from './server.js';
 
 const STRING_PAGE_BYTES = 65536;
-const CELL_CHARACTERS = 300;
-/** @type {Record<string, string | undefined>} By the reply of TYPE. */
-const FAMILY_COMMANDS = {
-  'ReJSON-RL': 'JSON.GET', 'MBbloom--': 'BF.INFO', 'MBbloomCF': 'CF.INFO', 'CMSk-TYPE': 'CMS.INFO', 'TopK-TYPE': 'TOPK.INFO',
-  'TDIS-TYPE': 'TDIGEST.INFO', 'vectorset': 'VINFO',
-};
 
 /** @param {Bytes} key @param {number} size @param {() => Promise<unknown>} reload */
 function stringView(key, size, reload) {
@@ -50,66 +46,6 @@ function stringView(key, size, reload) {
   return load(0).then(() => box);
 }
 
-/** @param {Bytes | Cut} cell */
-function cellView(cell) {
-  const bytes = cell instanceof Cut ? cell.start : cell;
-  const text = readable(bytes);
-  const isLong = text.length > CELL_CHARACTERS;
-  const all = () => ask(cell instanceof Cut ? `The first ${format.size(bytes.length)} of ${format.size(cell.size)}` : format.size(bytes.length),
-      [h('pre', {class: 'scroll', tabindex: '0'}, text)], 'Close', async () => {});
-  return h('span', 'cell', text.slice(0, CELL_CHARACTERS), isLong && button(`… ${format.size(cell instanceof Cut ? cell.size : bytes.length)}`, all, 'quiet'));
-}
-
-/**
- * @param {Bytes} key
- * @param {import('./collections.js').Collection} type
- * @param {(string | null)[]} starts Of the pages so far.
- * @param {() => Promise<unknown>} reload
- */
-async function collectionView(key, type, starts, reload) {
-  const {rows, next} = await type.read(key, starts[starts.length - 1]);
-
-  /** @param {import('./collections.js').Row} row */
-  const summaryOf = (row) => h('dl', {}, ...row.map((cell, i) => h('div', {}, h('dt', {}, type.columns[i]), h('dd', {}, cellView(cell)))));
-
-  /** @param {import('./collections.js').Row} row */
-  function actions(row) {
-    if (row[0] instanceof Cut) return '';
-    const cells = /** @type {Bytes[]} */ (row);
-    const {edit} = type;
-    const change = edit && !(row[edit.column] instanceof Cut) && button('Edit', () => {
-      const value = editor(type.columns[edit.column], cells[edit.column], 8);
-      ask(`Edit the ${type.noun}`, [edit.column > 0 && summaryOf(row.slice(0, 1)), value.element], 'Save', () => edit.run(key, cells, value.read()).then(reload));
-    }, 'quiet');
-    const remove = () => ask(`Delete this ${type.noun}?`, [summaryOf(row)], 'Delete', () => type.remove(key, cells).then(reload), 'danger');
-    return h('span', {}, change ?? null, button('Delete', remove, 'quiet'));
-  }
-  function add() {
-    const editors = type.inputs.map((label) => editor(label, ''));
-    ask(`New ${type.noun}`, editors.map((each) => each.element), 'Add', async () => {
-      const [reply] = await onKeys(type.add(key, editors.map((each) => each.read())));
-      if (reply === 0) throw new Failure(`This ${type.noun} exists already.`);
-      await reload();
-    });
-  }
-  const [previous, further] = [button('Previous', () => starts.pop() && reload()), button('Next', () => starts.push(next) && reload())];
-  previous.disabled = starts.length === 1;
-  further.disabled = next === null;
-  return h('div', {}, rows.length === 0 ? empty('Nothing on this page') : table([...type.columns, '>'], rows.map((row) => [...row.map(cellView), actions(row)])),
-      h('footer', {}, h('span', 'muted', `Page ${starts.length}`), previous, further, button(`Add ${type.noun}`, add, 'primary')));
-}
-
-// Shows a document's text, or the facts of another family's value.
-/** @param {Bytes} key @param {string} kind */
-async function familyView(key, kind) {
-  const command = FAMILY_COMMANDS[kind];
-  if (command === undefined) return empty('The console cannot show this type');
-  const [reply] = await onKeys([command, key]);
-  if (!Array.isArray(reply)) return h('div', 'padded', cellView(reply ?? ''));
-  const names = reply.filter((_, i) => i % 2 === 0);
-  return table(['Name', 'Value'], names.map((name, i) => [String(name), String(reply[2 * i + 1])]));
-}
-
 /** @param {Bytes} key @param {number} ttlMs @param {() => Promise<unknown>} reload */
 function changeTtl(key, ttlMs, reload) {
   const seconds = input({type: 'number', min: '1', value: ttlMs > 0 ? String(Math.ceil(ttlMs / 1000)) : ''});
@@ -124,8 +60,8 @@ function changeTtl(key, ttlMs, reload) {
  * @param {() => void} onGone Called when the key was shown, and exists no longer.
  */
 export function showKey(box, key, onGone) {
-  /** @type {(string | null)[]} */
-  const starts = [null];
+  /** @type {import('./families.js').ViewState} */
+  const state = {starts: [null], branches: new Map()};
   let wasShown = false;
   /** @returns {Promise<void>} */
   const reload = () => show(box, async () => {
@@ -144,15 +80,20 @@ export function showKey(box, key, onGone) {
       fill(box, empty('The key is deleted', 'Choose another key to see its value.'));
       onGone();
     }, 'danger');
-    const facts = isCore ? [[type ? 'Elements' : 'Length', type ? format.count(length) : format.size(length)]] : [];
-    if (typeof memory === 'number') facts.push(['Memory', format.size(memory)]);
-    if (typeof ttlMs === 'number') facts.push(['Expires', ttlMs < 0 ? 'never' : `in ${format.seconds(ttlMs / 1000)}`]);
-    if (Array.isArray(tags) && tags.length > 0) facts.push(['Tags', tags.map(escaped).join(', ')]);
+    const figures = isCore ? [[type ? 'Elements' : 'Length', type ? format.count(length) : format.size(length)]] : [];
+    if (typeof memory === 'number') figures.push(['Memory', format.size(memory)]);
+    if (typeof ttlMs === 'number') figures.push(['Expires', ttlMs < 0 ? 'never' : `in ${format.seconds(ttlMs / 1000)}`]);
+    if (Array.isArray(tags) && tags.length > 0) figures.push(['Tags', tags.map(escaped).join(', ')]);
+    async function view() {
+      if (type) return collectionView(key, type, state.starts, reload);
+      if (isCore) return stringView(key, length, reload);
+      const family = FAMILIES[kind];  // During an upgrade, another node may hold a newer type.
+      return family ? h('div', {}, ...await family.view(key, state, reload)) : empty('The console cannot show this type');
+    }
     return [
-      h('header', {}, h('div', 'title', badge(kind, `type-${kind}`), title),
+      h('header', {}, h('div', 'title', typeBadge(kind), title),
           h('div', 'aside', button('Reload', reload), button('Expiry', () => changeTtl(key, ttlMs, reload)), button('Delete key', remove, 'danger'))),
-      h('dl', {}, ...facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
-      await (type ? collectionView(key, type, starts, reload) : isCore ? stringView(key, length, reload) : familyView(key, kind)).catch(problem),
+      facts(figures), h('div', 'value', await view().catch(problem)),
     ];
   });
   reload();
