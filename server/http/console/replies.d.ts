@@ -48,6 +48,15 @@ type Curve<Ratio extends string> = Record<Ratio, number> & {
   'missing-nodes': Bytes[]; curve: (Record<Ratio, number> & { size: number; bytes: number })[];
 };
 
+type IndexField = { identifier: Bytes; attribute: Bytes; type: string; flags: string[] } & Record<string, unknown>;
+interface IndexInfo {
+  index_definition: { key_type: string; prefixes: Bytes[]; filter?: Bytes }; attributes: IndexField[];
+  num_docs: number; hash_indexing_failures: number; indexing: number; percent_indexed: number;
+  total_index_memory_sz_mb: number; pending_keys: number; unlinked_vectors: number;
+  'Index Errors': Record<'last indexing error' | 'last indexing error key' | 'background indexing status', Bytes>;
+}
+interface Hit { id: Bytes; score: number; extra_attributes?: Record<Bytes, Bytes | null> }
+
 /** The fields of INFO by their names. */
 type Info = Record<string, string>;
 

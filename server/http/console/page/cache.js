@@ -1,10 +1,11 @@
 // The Cache page: the miss ratio against memory, tiering, hot keys, large keys, prefixes, tags, and what spans partitions.
-import {escaped, unescaped} from './bytes.js';
+import {escaped} from './bytes.js';
 import {LineChart} from './charts.js';
-import {ask, button, card, dataIsOff, empty, field, fill, h, input, meter, missingNodes, pending, show, table, tile, update} from './dom.js';
+import {card, dataIsOff, empty, fill, h, meter, missingNodes, pending, show, table, tile, update} from './dom.js';
 import * as format from './format.js';
 import {keyLink} from './keys.js';
-import {call, checked, Failure, onKeys, pipeline, session} from './server.js';
+import {call, checked, Failure, pipeline, session} from './server.js';
+import {tagsCard} from './tags.js';
 
 // The reports on large keys and prefixes inspect thousands of keys on each node.
 const SURVEY_MS = 60000;
@@ -164,62 +165,33 @@ function spanning({scripts, prefixes}) {
     ...prefixes.length === 0 ? [] : [table(['Prefix', ...costs], prefixes.map((row) => [prefixName(row.prefix), ...spanningCost(row)]))]];
 }
 
-/** @param {Bytes} tag @param {HTMLElement} outcome @param {number} database */
-function invalidate(tag, outcome, database) {
-  const name = input({value: escaped(tag), required: ''});
-  ask('Invalidate a tag', [field('Tag', name), h('p', 'muted', `This deletes every key of database ${database} that has the tag.`)],
-      'Invalidate', async () => {
-        const [deleted] = await pipeline([['CACHE.INVALIDATE', unescaped(name.value)]], {database});
-        fill(outcome, h('div', {class: 'notice ok', role: 'status'}, `Invalidated ${format.plural(checked(deleted), 'key')}.`));
-      }, 'danger');
-}
-
-/**
- * The server keeps no ranking of tags, so this lists those of the reported keys.
- * @param {ReportedKey[]} reported
- * @param {HTMLElement} outcome
- */
-async function tags(reported, outcome) {
-  const keys = [...new Set(reported.filter((row) => row.db === session.database).map((row) => row.key))];
-  /** @type {Map<Bytes, number>} */
-  const counts = new Map();
-  for (const tag of (await onKeys(...keys.map((key) => ['CACHE.TAGS', key]))).flat()) counts.set(tag, (counts.get(tag) ?? 0) + 1);
-  if (counts.size === 0) return empty('No tags found', 'None of the hottest and largest keys has a tag. CACHE.SET and CACHE.TAG add tags.');
-  return table(['Tag', '>Hot or large keys', '>'], [...counts].sort((a, b) => b[1] - a[1]).slice(0, 10).map(([tag, number]) =>
-    [h('code', 'name', escaped(tag)), format.count(number), button('Invalidate', () => invalidate(tag, outcome, session.database), 'quiet')]));
-}
-
 /** @returns {import('./dom.js').Page} */
 export function cachePage() {
   const head = sizing();
-  const [hot, large, prefix, tagged, across, outcome] = [pending(), pending(), pending(), pending(), pending(), h('div')];
+  const [hot, large, prefix, across] = [pending(), pending(), pending(), pending()];
+  const tags = tagsCard();
   const showsData = session.showsData;
   let surveyedMs = -Infinity;
 
   async function refresh() {
     await head.refresh();
     if (!showsData) return;
-    /** @type {ReportedKey[]} */
-    const reported = [];
-    const top = async (/** @type {string} */ topic) => {
-      const {keys} = await call('CACHE.REPORT', topic, 'COUNT', 64);
-      reported.push(...keys);
-      return keys.slice(0, 10);
-    };
+    const top = async (/** @type {string} */ topic) => (await call('CACHE.REPORT', topic)).keys;
     await show(hot, async () => [hotKeys(await top('HOT'))]);
     await show(across, async () => {
       const report = await call('CACHE.REPORT', 'SPANNING');
       return [missingNodes(await namesOf(report['missing-nodes'])), ...spanning(report)];
     });
     if (performance.now() - surveyedMs < SURVEY_MS) return;
+    const isFirst = surveyedMs === -Infinity;
     surveyedMs = performance.now();
     await show(large, async () => [largeKeys(await top('LARGE'))]);
     await show(prefix, async () => [prefixes((await call('CACHE.REPORT', 'PREFIXES')).prefixes)]);
-    await show(tagged, async () => [await tags(reported, outcome)]);
+    if (isFirst) await tags.count();
   }
   const reports = !showsData ? card('Hot keys, large keys, prefixes and tags', null, dataIsOff()) : h('div', 'pairs',
       card('Hot keys', 'about the last minute', hot), card('Large keys', 'from samples', large), card('Prefixes', 'from samples', prefix),
-      card('Tags', button('Invalidate a tag…', () => invalidate('', outcome, session.database), 'quiet'), outcome, tagged));
+      tags.element);
   return {
     content: [...head.content, reports,
       ...showsData ? [card('Across partitions', 'about the last minute', across)] : []],

@@ -1,6 +1,6 @@
 // The Cluster page: nodes by zone, the map of the partitions, and recent events.
 import {readable} from './bytes.js';
-import {badge, button, card, empty, h, meter, pending, show, table} from './dom.js';
+import {badge, button, card, empty, facts, h, meter, pending, show, table} from './dom.js';
 import * as format from './format.js';
 import {verdict} from './overview.js';
 import {checked, pipeline} from './server.js';
@@ -19,20 +19,21 @@ const swatchOf = (index) => index === null ? 'leaderless' : `series-${index % 6}
 /** @param {ClusterNode} node @param {number} index @param {Status} status */
 function nodeCard(node, index, status) {
   const [data, limit, heard] = [node['data-bytes'], node['data-limit-bytes'], node['last-heard-ms']];
-  const facts = [['Leads', format.count(node.leaders)], ['Replicas', format.count(node.replicas)]];
-  if (heard !== null) facts.push(['Last heard', format.moment(heard)]);
+  const figures = [['Leads', format.count(node.leaders)], ['Replicas', format.count(node.replicas)]];
+  if (heard !== null) figures.push(['Last heard', format.moment(heard)]);
   if (node['uptime-s'] !== null) {
-    facts.push(['Commands', `${format.compact(node['commands-per-second'])}/s`], ['Clients', format.count(node.clients)],
+    figures.push(['Commands', `${format.compact(node['commands-per-second'])}/s`], ['Clients', format.count(node.clients)],
         ['Memory', format.size(node['memory-bytes'])], ['Data', format.size(data) + (limit ? ` of ${format.size(limit)}` : '')],
         ['Disk free', format.size(node['disk-free-bytes'])], ['Uptime', format.seconds(node['uptime-s'])]);
   }
-  if (node.version) facts.push(['Version', readable(node.version)]);
+  if (node.version) figures.push(['Version', readable(node.version)]);
   return h('article', `card node ${node.health}`,
       h('header', {}, h('h3', {class: `swatch ${swatchOf(index)}`, title: node.id}, readable(node.name)),
-          h('div', 'aside', index === status.cluster.self && badge('this node'),
+          h('div', 'aside', status.nodes.length > 1 && h('a', {href: `#overview?${new URLSearchParams({node: node.name})}`}, 'Charts'),
+              index === status.cluster.self && badge('this node'),
               node.membership !== 'active' && badge(node.membership, 'info'), node.unfit && badge(node.unfit, 'warning'),
               badge(node.health, TONES[node.health]))),
-      h('dl', {}, ...facts.map(([name, value]) => h('div', {}, h('dt', {}, name), h('dd', {}, value)))),
+      facts(figures),
       data !== null && limit !== null && meter(data / limit));
 }
 

@@ -4,6 +4,7 @@ import {cachePage} from './cache.js';
 import {clusterPage} from './cluster.js';
 import {button, field, fill, form, h, input, problem} from './dom.js';
 import {clock} from './format.js';
+import {indexesPage} from './indexes.js';
 import {keysPage} from './keys.js';
 import {overviewPage} from './overview.js';
 import {Failure, pipeline, session} from './server.js';
@@ -16,6 +17,7 @@ const PAGES = [
   {id: 'cluster', title: 'Cluster', open: clusterPage},
   {id: 'cache', title: 'Cache', open: cachePage},
   {id: 'keys', title: 'Keys', open: keysPage},
+  {id: 'indexes', title: 'Indexes', open: indexesPage},
   {id: 'slowlog', title: 'Slow log', open: slowLogPage},
   {id: 'clients', title: 'Clients', open: clientsPage},
   {id: 'terminal', title: 'Command line', open: terminalPage},

@@ -1,4 +1,4 @@
-// The Overview page: the verdict, the main figures, and charts of the last hour.
+// The Overview page: the verdict, the main figures, and charts of the last hour for all nodes or for one.
 import {readable} from './bytes.js';
 import {LineChart} from './charts.js';
 import {badge, card, fill, h, missingNodes, pending, problem, select, show, tile} from './dom.js';
@@ -68,11 +68,28 @@ function pointsOf(samples, intervalMs, read) {
   });
 }
 
-/** @returns {import('./dom.js').Page} */
-export function overviewPage() {
+/**
+ * Replacing the options would close an open menu, so they change only with the names.
+ * @param {HTMLSelectElement} menu
+ * @param {Bytes[]} names
+ * @param {Bytes} chosen Empty for all nodes.
+ */
+function offerNodes(menu, names, chosen) {
+  const values = [...new Set(['', ...names, chosen])];
+  menu.hidden = names.length < 2 && !chosen;
+  if (values.join() === [...menu.options].map((option) => option.value).join()) return;
+  fill(menu, ...values.map((value) => h('option', {value}, readable(value) || 'All nodes')));
+  menu.value = chosen;
+}
+
+/** @param {URLSearchParams} parameters @returns {import('./dom.js').Page} */
+export function overviewPage(parameters) {
   /** @type {Sample[]} */
   let samples = [];
   let intervalMs = 5000;
+  let requests = 0;
+  const node = select('Node', [['', 'All nodes']]);
+  offerNodes(node, [], parameters.get('node') ?? '');
   const head = pending();
   const note = h('div');
   const range = select('Period', [['60', 'Last hour'], ['15', 'Last 15 minutes'], ['5', 'Last 5 minutes']]);
@@ -93,20 +110,29 @@ export function overviewPage() {
     }
   }
   range.addEventListener('change', draw);
+  node.addEventListener('change', () => {
+    samples = [];
+    draw();
+    refresh().catch((error) => fill(note, problem(error)));
+  });
 
   async function refresh() {
     const since = samples.at(-1)?.['time-ms'] ?? 0;
-    const [status, history] = await pipeline([['OVERVIEW', 'STATUS', 'BRIEF'], ['OVERVIEW', 'HISTORY', 'SINCE', since]]);
+    const request = ++requests;
+    const [status, history] = await pipeline([
+      ['OVERVIEW', 'STATUS', 'BRIEF'], ['OVERVIEW', 'HISTORY', 'SINCE', since, ...node.value ? ['NODE', node.value] : []]]);
     await show(head, () => [verdict(checked(status)), tiles(status)]);
+    if (request !== requests) return undefined;  // The samples may be those of another node.
+    offerNodes(node, status.nodes?.map((/** @type {ClusterNode} */ each) => each.name) ?? [], node.value);
     grid.hidden = history instanceof Error;
     if (grid.hidden) return fill(note, problem(history));
     intervalMs = history['interval-ms'];
     samples = [...samples, ...history.samples].filter((sample) => sample['time-ms'] > history['time-ms'] - HOUR_MS);
-    fill(note, missingNodes(history['missing-nodes']), samples.length === 0 && h('div', 'notice', 'The first sample arrives within seconds.'));
+    fill(note, missingNodes(history['missing-nodes']) || samples.length === 0 && h('div', 'notice', 'The first sample arrives within seconds.'));
     return draw();
   }
   return {
-    content: [head, h('div', 'bar', h('h2', {}, 'Activity'), range), note, grid],
+    content: [head, h('div', 'bar', h('h2', {}, 'Activity'), h('div', 'bar', node, range)), note, grid],
     refresh,
     close: () => charts.forEach(({chart}) => chart.close()),
   };
