@@ -117,6 +117,11 @@ class Browser:
                   "field && (field.focus(), field.select(), true))")
         self.call("Input.insertText", text=text)
 
+    def choose(self, label: str, value: str) -> None:
+        """Chooses an option of the menu with this label."""
+        self.wait(f"[{SCOPE}.querySelector('select[aria-label={label}]')].some((menu) => menu && "
+                  f"(menu.value = {json.dumps(value)}) === menu.value && menu.dispatchEvent(new Event('change')))")
+
     def press(self, key: str) -> None:
         text = {"text": "\r"} if key == "Enter" else {}
         self.call("Input.dispatchKeyEvent", type="keyDown", key=key, windowsVirtualKeyCode=KEY_CODES[key], **text)

@@ -2,3 +2,4 @@
 loom_unit_test(console LINK loom_console)
 loom_test(console.http 300 ${python} tests/system/console/test_http.py ${server})
 loom_test(console.browser 900 ${python} tests/system/console/test_browser.py ${server})
+loom_test(console.data 900 ${python} tests/system/console/test_data.py ${server})

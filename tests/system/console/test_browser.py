@@ -1,26 +1,17 @@
 #!/usr/bin/python3
-"""The console in Chromium, against three nodes and a single server. CONSOLE_SCREENSHOTS names a folder for pictures."""
+"""The console in Chromium, against three nodes and a single server."""
 
 import json
 import math
 import os
-import pathlib
 import random
 import time
-import unittest
-import urllib.parse
-from typing import Any
 
-from browser import CHROMIUM, Browser
+from browser import Browser
+from console_case import MARKUP, PAGES, SCREENSHOTS, ClusterTest, ConsoleTest
 from fixture import WAIT_SECONDS, with_console
-from loomtools import resp, server
+from loomtools import resp
 from loomtools.case import main
-from loomtools.deployment import Deployment
-from loomtools.wait import wait_until
-
-SCREENSHOTS = os.environ.get("CONSOLE_SCREENSHOTS")
-PAGES = ("overview", "cluster", "cache", "keys", "slowlog", "clients", "terminal")
-MARKUP = "<script>window.broken=1</script><img/src=x/onerror=window.broken=1>"
 
 
 def run_shop(client: resp.Connection, seconds: int) -> None:
@@ -41,62 +32,7 @@ def run_shop(client: resp.Connection, seconds: int) -> None:
         time.sleep(max(0, began + 0.25 - time.monotonic()))
 
 
-@unittest.skipUnless(CHROMIUM, "chromium is not on PATH")
-class ConsoleTest(unittest.TestCase):
-    fleet: Deployment
-    node: server.Server  # It takes the commands of the test itself.
-    browser: Browser
-
-    def setUp(self) -> None:
-        self.call("FLUSHALL")
-        self.browser.load(self.fleet.ports_of("http")[0])
-
-    def tearDown(self) -> None:
-        self.assertIsNone(self.browser.evaluate("window.broken"))
-        faults, self.browser.faults = self.browser.faults, []
-        self.assertEqual(faults, [])
-
-    def call(self, *command: object) -> Any:
-        return self.node.call(*command, timeout=WAIT_SECONDS)
-
-    def expect(self, reply: object, *command: object) -> None:
-        wait_until(lambda: self.call(*command) == reply, WAIT_SECONDS, f"{command} returns {reply!r}")
-        self.browser.settle()
-
-    def open_key(self, key: str) -> None:
-        self.browser.go(f"keys?key={urllib.parse.quote(key)}")
-
-    def type_command(self, line: str, reply: str) -> None:
-        self.browser.enter("input", line)
-        self.browser.press("Enter")
-        self.browser.wait(f"document.querySelector('.log > :last-child').innerText.includes({json.dumps(reply)})")
-
-    def picture(self, name: str) -> None:
-        if SCREENSHOTS:
-            self.browser.screenshot(pathlib.Path(SCREENSHOTS, f"{name}.png"))
-
-    def tour(self, state: str, pages: tuple[str, ...] = PAGES) -> None:
-        for page in pages:
-            self.browser.go("keys?key=cart:1042" if page == "keys" else page)
-            if page == "terminal":
-                self.type_command("HGETALL cart:1042", '"items" => "3"')
-                self.browser.enter("input", "set greeting")
-            self.assertEqual(self.browser.evaluate("document.querySelector('[role=alert]')?.innerText"), None, page)
-            self.assertTrue(self.browser.evaluate("document.documentElement.scrollWidth <= innerWidth"), page)
-            self.picture(f"{page}-{state}")
-
-
-class Cluster(ConsoleTest):
-    @classmethod
-    def setUpClass(cls) -> None:
-        # The console's node answers MOVED to ordinary clients. The tests use the second node, which forwards.
-        cls.fleet = cls.enterClassContext(with_console(
-            3, "--partitions", "6", "--http-console-data", "yes", "--election-timeout-ms", "4000",
-            "--phi-acceptable-pause-ms", "3000", "--cluster-election-wait", "60000"))
-        cls.node = cls.fleet.servers[1]
-        cls.node.call("CONFIG", "SET", "cluster-view", "forwarding")
-        cls.browser = cls.enterClassContext(Browser())
-
+class Cluster(ClusterTest):
     def test_markup_stays_text(self) -> None:
         self.call("HSET", MARKUP, MARKUP, MARKUP)
         self.browser.go("keys")
@@ -239,9 +175,26 @@ class Cluster(ConsoleTest):
     def test_keys_are_hidden_without_the_setting(self) -> None:
         self.browser.load(self.fleet.ports_of("http")[2])
         self.fleet.servers[2].call("CONFIG", "SET", "http-console-data", "no")
-        for page in ("cache", "keys", "slowlog"):
+        for page in ("cache", "keys", "indexes", "slowlog"):
             self.browser.go(page)
             self.browser.see("Keys and values are hidden")
+
+    def test_each_node_has_its_charts(self) -> None:
+        crowded, other = (f"127.0.0.1:{node.port}" for node in self.fleet.servers[1:])
+        for _ in range(40):
+            self.enterContext(resp.Connection(self.node.port, timeout=WAIT_SECONDS))
+        clients = "Chart.getChart(document.querySelector('[aria-label$=Clients]')).data.datasets[0]?.data"
+        self.browser.go("cluster")
+        self.browser.evaluate(f"document.querySelector('.node a[href$=\"{self.node.port}\"]').click()")
+        self.browser.wait(f"document.querySelector('[aria-label=Node]')?.value === '{crowded}'")
+        self.browser.wait(f"{clients}.at(-1)?.y >= 40")
+        self.picture("overview-node")
+        self.browser.choose("Node", other)
+        self.browser.wait(f"{clients}.length > 0 && {clients}.every((point) => point.y < 40)")
+        self.browser.choose("Node", "")
+        self.browser.wait(f"{clients}.at(-1)?.y >= 40")
+        self.browser.go("overview?node=gone")
+        self.browser.see("No node has this name")
 
     def test_command_line(self) -> None:
         self.browser.go("terminal")
@@ -260,6 +213,7 @@ class Cluster(ConsoleTest):
     def test_whole_cluster_healthy_and_with_nodes_down(self) -> None:
         """It comes last by its name, because it stops nodes."""
         self.call("HSET", "cart:1042", "items", 3, "total", "59.90", "currency", "EUR", "note", "Leave at the door")
+        self.call("FT.CREATE", "carts", "PREFIX", 1, "cart:", "SCHEMA", "items", "NUMERIC", "note", "TEXT")
         client = self.enterContext(resp.Connection(self.fleet.servers[1].port, timeout=WAIT_SECONDS))
         run_shop(client, int(os.environ.get("CONSOLE_LOAD_SECONDS", 300)) if SCREENSHOTS else 1)
         self.browser.go("overview")
@@ -279,6 +233,8 @@ class Cluster(ConsoleTest):
         self.tour("down")
         self.browser.go("cache")
         self.browser.see(f"did not answer: 127.0.0.1:{self.fleet.servers[2].port}")
+        self.browser.go(f"overview?node=127.0.0.1:{self.fleet.servers[2].port}")
+        self.browser.see(f"did not answer: 127.0.0.1:{self.fleet.servers[2].port}")
         self.browser.go("overview")
         self.fleet.servers[0].kill()
         self.browser.see("This node does not answer")
@@ -295,6 +251,9 @@ class SingleServer(ConsoleTest):
 
     def test_all_pages_open(self) -> None:
         self.call("HSET", "cart:1042", "items", 3)
+        self.browser.go("indexes")
+        self.browser.see("No indexes")
+        self.call("FT.CREATE", "carts", "PREFIX", 1, "cart:", "SCHEMA", "items", "NUMERIC", "note", "TEXT")
         self.browser.go("overview")
         self.browser.see("single server")
         self.browser.see("1 of 1")
@@ -403,11 +362,7 @@ class Tiering(ConsoleTest):
 
     def test_a_user_without_the_disk_report_sees_the_miss_ratio(self) -> None:
         self.call("ACL", "SETUSER", "watcher", "on", ">password", "+info", "+cache.report|misses")
-        self.browser.click("Log in")
-        self.browser.enter("[name=user]", "watcher")
-        self.browser.enter("[name=password]", "password")
-        self.browser.press("Enter")
-        self.browser.see("Log out")
+        self.log_in("watcher")
         self.see_the_page_without_tiering()
 
 
