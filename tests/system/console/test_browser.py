@@ -183,7 +183,7 @@ class Cluster(ClusterTest):
         crowded, other = (f"127.0.0.1:{node.port}" for node in self.fleet.servers[1:])
         for _ in range(40):
             self.enterContext(resp.Connection(self.node.port, timeout=WAIT_SECONDS))
-        clients = "Chart.getChart(document.querySelector('[aria-label$=Clients]')).data.datasets[0].data"
+        clients = "Chart.getChart(document.querySelector('[aria-label$=Clients]')).data.datasets[0]?.data"
         self.browser.go("cluster")
         self.browser.evaluate(f"document.querySelector('.node a[href$=\"{self.node.port}\"]').click()")
         self.browser.wait(f"document.querySelector('[aria-label=Node]')?.value === '{crowded}'")
