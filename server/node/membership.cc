@@ -123,12 +123,13 @@ bool ElectionHold::SaveTimeout() {
   return storage_.SaveMeta(changed);
 }
 
-Unfit NodeLoad::UpdateFitness(uint64_t now_ms, bool stopping) {
+Unfit NodeLoad::UpdateFitness(uint64_t now_ms, bool stopping, bool lacks_disk) {
   // A long command would take as long on any other node.
   const uint64_t excuse = shards_.shared().busy.busy(now_ms) ? SlowClock::kSlowdown : 1;
+  const bool disk_full = lacks_disk || shards_.Max(&ShardStats::disk_is_full) != 0;
   return fitness_.Update(now_ms, {.stopping = stopping,
                                   .to_apply = shards_.Max(&ShardStats::entries_to_apply),
-                                  .disk_full = shards_.Max(&ShardStats::disk_is_full) != 0,
+                                  .disk_full = disk_full,
                                   .write_ms = shards_.Max(&ShardStats::log_write_ms),
                                   .iteration_ms = shards_.Max(&ShardStats::iteration_ms) / excuse});
 }
@@ -173,11 +174,11 @@ void Membership::Stop() {
   cluster_.reset();
 }
 
-void Membership::Tick(uint64_t now_ms) {
+void Membership::Tick(uint64_t now_ms, bool lacks_disk) {
   if (!cluster_) return;
   access_.Tick(registry());
   addresses_.Tick(now_ms, cluster_->registry());
-  const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable());
+  const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable(), lacks_disk);
   // Clients are sent to leaders, so a node must not be given a leadership before they reach it.
   const bool serves = formed() && definitions_.known() && listening_ && !addresses_.AwaitsOwnName();
   cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));

@@ -53,7 +53,7 @@ class NodeLoad {
  public:
   explicit NodeLoad(ShardGroup& shards) : shards_(shards) {}
 
-  Unfit UpdateFitness(uint64_t now_ms, bool stopping);
+  Unfit UpdateFitness(uint64_t now_ms, bool stopping, bool lacks_disk);
 
  private:
   ShardGroup& shards_;
@@ -74,7 +74,7 @@ class Membership {
   // Opens the replicas and the cluster port. Logs the cause if it returns false.
   bool Start(const Growth& growth);
   void Stop();
-  void Tick(uint64_t now_ms);
+  void Tick(uint64_t now_ms, bool lacks_disk);
   // The cluster is formed, led and settled, and this node has nothing new to announce.
   bool idle() const;
 

@@ -139,7 +139,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
   assert(shards_.IsCurrent(0));  // The node's parts have no locks.
   memory_watch_.Tick(monotonic_ms);
   tier_watch_->Tick(monotonic_ms);
-  membership_.Tick(monotonic_ms);
+  membership_.Tick(monotonic_ms, tier_watch_->lacks_disk());
   rebalancing_.Tick(monotonic_ms, stopping());
   if (NodeRelay* relay = shards_.relay()) relay->Tick();
   definitions_.Tick(monotonic_ms, membership_.registry());

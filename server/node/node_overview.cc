@@ -200,7 +200,8 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.data_bytes = shards.Sum(&ShardStats::keyspace_bytes);
   facts.data_limit_bytes = DataBudget(shards, settings);
   facts.evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
-  const bool uses_disk = settings.appendonly || !settings.save.empty();
+  const bool uses_disk =
+      settings.appendonly || !settings.save.empty() || settings.tiering != TieringMode::kNo;
   if (uses_disk) {
     const auto space = storage::SystemDisk().Space(settings.dir).value_or(storage::DiskSpace());
     facts.disk_free_bytes = space.available_bytes;

@@ -5,6 +5,7 @@
 
 #include "server/platform/logging/logging.h"
 #include "server/shard/data_budget.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -20,15 +21,21 @@ void DropPageCache(const std::string& folder) {
   }
 }
 
-// Only a checkpoint returns the space of evicted values, and it writes before it removes. If other
-// files leave no room for that, a lower limit would cost keys on all replicas and free nothing.
-uint64_t AutomaticDiskMax(const storage::DiskSpace& space, uint64_t file_bytes, uint64_t previous) {
-  constexpr uint64_t kFreeBytesMin = 1 << 20;
-  if (space.available_bytes >= kFreeBytesMin) return (file_bytes + space.available_bytes) / 4 * 3;
-  return previous != 0 ? previous : std::max(space.capacity_bytes / 4 * 3, kFreeBytesMin);
-}
-
 }  // namespace
+
+uint64_t AutomaticDiskLimit::Update(const Sample& sample) {
+  constexpr uint64_t kFreeBytesMin = 1 << 20;
+  const uint64_t room = (sample.file_bytes + sample.space.available_bytes) / 4 * 3;
+  const uint64_t needed = std::min(limit_, sample.value_bytes / 8 * 13);  // It evicts nothing.
+  const bool is_full = sample.space.available_bytes < kFreeBytesMin;
+  // The log comes and goes. A quarter of the space is spare, so a small shortage does no harm.
+  exceeds_disk_ = is_full || room < needed / 8 * 7;
+  if (!exceeds_disk_ || !sample.leads) waits_since_ms_ = sample.now_ms;
+  // Only a checkpoint returns the space of evicted values, and it writes before it removes.
+  if (is_full) return std::min(limit_, std::max(sample.space.capacity_bytes, kFreeBytesMin));
+  const bool may_wait = sample.has_peers && sample.now_ms - waits_since_ms_ < kHandoverMs;
+  return limit_ = exceeds_disk_ && !may_wait ? room : std::max(room, needed);
+}
 
 bool WriteAllowance::Update(const Sample& sample) {
   constexpr double kDayMs = 86'400'000;
@@ -67,6 +74,7 @@ void TierWatch::Tick(uint64_t now_ms) {
 void TierWatch::Update(uint64_t now_ms) {
   updated_ms_ = now_ms;
   NodeMemory& memory = shards_.shared().memory;
+  if (settings_.tiering == TieringMode::kNo || settings_.tiering_max_disk != 0) automatic_ = {};
   if (settings_.tiering == TieringMode::kNo) {
     memory.tier_disk_max = 0;
     return;
@@ -75,10 +83,18 @@ void TierWatch::Update(uint64_t now_ms) {
   const storage::Result<storage::DiskSpace> space = storage::SystemDisk().Space(settings_.dir);
   if (!space) return logging::Debug("{}", space.error().what);
   const auto wanted = static_cast<uint64_t>(settings_.tiering_max_disk);
-  memory.tier_disk_max =
-      wanted != 0 ? wanted
-                  : AutomaticDiskMax(*space, store_.disk()->file_bytes, memory.tier_disk_max);
-  WarnIfFull(memory.tier_disk_max);
+  const Topology& topology = *shards_[0].state().topology;
+  const AutomaticDiskLimit::Sample sample{
+      .now_ms = now_ms,
+      .space = *space,
+      .file_bytes = store_.disk()->file_bytes,
+      .value_bytes = SumOverShards(shards_, &ShardMemory::stored_bytes) +
+                     SumOverShards(shards_, &ShardMemory::unplaced_bytes),
+      .has_peers = topology.nodes.size() > 1,
+      .leads =
+          std::ranges::count(topology.partitions, topology.self, &PartitionPlacement::leader) != 0};
+  memory.tier_disk_max = wanted != 0 ? wanted : automatic_.Update(sample);
+  WarnIfFull(sample.value_bytes);
   const bool is_cache =
       !settings_.appendonly && settings_.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
   const bool is_allowed =
@@ -90,11 +106,10 @@ void TierWatch::Update(uint64_t now_ms) {
 }
 
 // Clients get Redis's error about maxmemory, so only the log can name this limit.
-void TierWatch::WarnIfFull(uint64_t disk_max) {
-  const uint64_t bytes = SumOverShards(shards_, &ShardMemory::stored_bytes) +
-                         SumOverShards(shards_, &ShardMemory::unplaced_bytes);
+void TierWatch::WarnIfFull(uint64_t bytes) {
+  const uint64_t disk_max = shards_.shared().memory.tier_disk_max;
   if (bytes < disk_max / 2) has_warned_ = false;
-  if (bytes <= disk_max / 8 * 5 || std::exchange(has_warned_, true)) return;
+  if (bytes <= disk_max / 5 * 3 || std::exchange(has_warned_, true)) return;
   logging::Warn(
       "values approach two thirds of their disk limit, where maxmemory-policy applies: "
       "tiering-max-disk={} automatic={} values={}",

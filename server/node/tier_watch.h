@@ -35,6 +35,29 @@ class WriteAllowance {
   bool may_write_ = true;
 };
 
+// `tiering-max-disk 0`. A leader evicts for all replicas, so if other files take the space that its
+// values need, the limit waits for its partitions to be handed over.
+class AutomaticDiskLimit {
+ public:
+  static constexpr uint64_t kHandoverMs = 30'000;
+
+  struct Sample {
+    uint64_t now_ms;
+    storage::DiskSpace space;
+    uint64_t file_bytes;
+    uint64_t value_bytes;
+    bool has_peers;
+    bool leads;
+  };
+  uint64_t Update(const Sample& sample);  // Returns the limit.
+  bool exceeds_disk() const { return exceeds_disk_; }
+
+ private:
+  uint64_t limit_ = UINT64_MAX;
+  uint64_t waits_since_ms_ = 0;
+  bool exceeds_disk_ = false;
+};
+
 class TierWatch {
  public:
   TierWatch(const Settings& settings, ShardGroup& shards, storage::TieredStore& store,
@@ -46,12 +69,13 @@ class TierWatch {
         directory_(std::move(directory)) {}
 
   void Tick(uint64_t now_ms);
+  bool lacks_disk() const { return automatic_.exceeds_disk(); }  // The node should not lead.
 
  private:
   using Limit = std::pair<TieringMode, int64_t>;
 
   void Update(uint64_t now_ms);
-  void WarnIfFull(uint64_t disk_max);
+  void WarnIfFull(uint64_t bytes);
 
   const Settings& settings_;
   ShardGroup& shards_;
@@ -59,6 +83,7 @@ class TierWatch {
   RdbWorker& saves_;
   const std::string directory_;
   Limit limit_ = {};
+  AutomaticDiskLimit automatic_;
   WriteAllowance allowance_;
   uint64_t updated_ms_ = 0;
   uint64_t removed_ms_ = 0;

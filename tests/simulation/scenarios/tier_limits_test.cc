@@ -32,9 +32,11 @@ TEST_CASE("tier limits: a disk that other files have filled costs no key") {
     Fleet fleet(EvictingPlan(tiering));
     fleet.Form();
     const Words exists = WriteTaggedKeys(fleet, "tag");
-    auto& faults = fleet.node(fleet.Leader(fleet.cluster.PartitionOf("tag"))).disk().faults();
+    const Seat full = fleet.Leader(fleet.cluster.PartitionOf("tag"));
+    auto& faults = fleet.node(full).disk().faults();
     faults.no_space_to_create = true;
     fleet.Run(5 * kSecond);
+    CHECK(fleet.Leader(fleet.cluster.PartitionOf("tag")) != full);
     CHECK(Client(fleet.cluster).Insist(exists).text == std::to_string(kTaggedKeys));
     faults.no_space_to_create = false;
   }
