@@ -197,10 +197,11 @@ queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
     std::optional<queries::LoadedValue>& value = *loaded;
     if (!value) continue;
     value->name = load.name;
+    const size_t read_bytes = value->text.size();  // A summary is short, but costs the whole text.
     if (origin.field != nullptr) {
       if (auto rewritten = Rewrite(doc, *origin.field, *value); !rewritten) return rewritten;
     }
-    bytes += value->text.size();
+    bytes += std::max(read_bytes, value->text.size());
     if (bytes > bytes_max)
       return tl::unexpected<std::string>("ERR The values to return exceed 16 times their key");
     if (!may_allocate_(sizeof *value + load.name.size())) return queries::NoMemory();
