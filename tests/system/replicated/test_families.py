@@ -17,7 +17,8 @@ class AcrossPartitions(Spanning):
 
     def setUp(self) -> None:
         super().setUp()
-        families.adopt(self.client)
+        for client in self.client, self.second, self.third:
+            families.adopt(client)
 
     def test_a_value_is_renamed_and_copied_to_other_partitions(self) -> None:
         for family in SAMPLES:
@@ -88,7 +89,8 @@ class Failures(ThreeNodes):
 
     def check_survival(self, *arguments: str) -> None:
         self.start(*ELECTING, "--enable-debug-command", "yes", *arguments)
-        families.adopt(self.connect(self.leader))
+        for node in self.fleet.servers:
+            families.adopt(self.connect(node))
         self.leader.call("BF.RESERVE", "large", 0.001, 2_000_000)
         families.play(self.follower.port, range(3))
         for node in self.fleet.servers:
