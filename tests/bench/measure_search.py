@@ -44,8 +44,8 @@ def report_vector_queries(node: interop.Node, queries: list[bytes]) -> None:
 def report_queries(node: interop.Node, repeats: int) -> None:
     for text in "@t:{t7}", "@n:[100 199]", "w500", "w5*", "*":
         show(f"{text}: CPU", run([node], [["FT.SEARCH", "i", text, "NOCONTENT"]] * repeats)[1])
-    for text in "%w5000%", "%%w5000%%", "%%%w5000%%%":
-        searches = [["FT.SEARCH", "i", text, "NOCONTENT"]] * max(repeats // 4, 1)
+    for text, fewer in ("%w5000%", 1), ("%%w5000%%", 4), ("%%%w5000%%%", 100):
+        searches = [["FT.SEARCH", "i", text, "NOCONTENT"]] * max(repeats // fewer, 1)
         resident, start = int(node.info()["used_memory_rss"]), time.perf_counter()
         replies, cpu = run([node], searches)
         milliseconds = (time.perf_counter() - start) * 1000 / len(searches)

@@ -66,7 +66,7 @@ def show(label: str, cells: Iterable[object]) -> None:
 def get_p99(node: interop.Node, searches: list[list[Any]]) -> str:
     """One client sends the searches back to back, and another a GET every millisecond."""
     def search() -> None:
-        with resp.Connection(node.port) as searcher:
+        with resp.Connection(node.port, timeout=60) as searcher:
             for command in searches:
                 searcher.call(*command)
 
