@@ -126,7 +126,6 @@ void RunHeavySlot(Stage& stage) {
     if (client.Call({"SET", key, "written"}).text.starts_with("OOM") && !may_be_full())
       stage.Violation("a split below the memory limit refuses a write");
   }
-  if (may_be_full() && stage.plan.settings.at("maxmemory-policy").starts_with("allkeys")) return;
   if (const Reply left = client.Insist(exists); left.text != std::to_string(kKeys))
     stage.Violation("a split below the memory limit evicts: " + left.text + " keys are left");
 }

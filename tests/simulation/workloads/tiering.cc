@@ -22,12 +22,18 @@ void RunTiering(Stage& stage) {
   constexpr std::array kModes = {"no", "followers", "yes", "yes"};
   // At a memory limit, the data would not fit without the disk.
   const bool changes_mode = !stage.plan.Has("memory") && stage.random.Percent(30);
-  bool has_been_yes = stage.plan.settings.at("tiering") == "yes";
+  // A heavy slot that moves may not fit twice in the next mode. The other workloads' checks allow
+  // for refused writes then, but not for evicted keys.
+  const Plan& plan = stage.plan;
+  const bool may_reduce =
+      !plan.Has("heavy-slot") ||
+      (plan.settings.at("maxmemory-policy") == "noeviction" && !plan.Has("unnoticed"));
+  bool has_been_yes = plan.settings.at("tiering") == "yes";
   for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
     Client client(stage, stage.AnySeat());
     client.timeout = 300 * kMillisecond;
     if (changes_mode && stage.random.Percent(10)) {
-      const std::string mode = kModes[stage.random.Below(kModes.size())];
+      const std::string mode = may_reduce ? kModes[stage.random.Below(kModes.size())] : "yes";
       has_been_yes = has_been_yes || mode == "yes";
       if (mode == "no" || (mode == "followers" && has_been_yes)) stage.Count("tiering: reduced");
       client.Call({"CONFIG", "SET", "tiering", mode});
