@@ -22,8 +22,8 @@ void RunTiering(Stage& stage) {
   constexpr std::array kModes = {"no", "followers", "yes", "yes"};
   // At a memory limit, the data would not fit without the disk.
   const bool changes_mode = !stage.plan.Has("memory") && stage.random.Percent(30);
-  // A heavy slot that moves may not fit twice in the next mode. The other workloads' checks allow
-  // for refused writes then, but not for evicted keys.
+  // In the next mode, a heavy slot may not fit beside its moving copy, or beside the tables that
+  // tiering has added. The other workloads allow for refused writes, but not for evicted keys.
   const Plan& plan = stage.plan;
   const bool may_reduce =
       !plan.Has("heavy-slot") ||
