@@ -49,6 +49,9 @@ std::vector<Setting> ReplicationRows() {
       {"repl-backlog-ttl", When::kShared, "3600",
        IntegerKind{&Settings::repl_backlog_ttl, 0, INT64_MAX},
        "Seconds for which replicas can resume after the last one has left. 0 means no limit."},
+      {"repl-search-indexes", When::kShared, "yes", BoolKind{&Settings::repl_search_indexes},
+       "Send replicas the commands that define and drop search indexes. A Redis without search "
+       "logs them as errors, or stops if its `propagation-error-behavior` is not `ignore`."},
       {"min-replicas-max-lag", When::kShared, "10",
        IntegerKind{&Settings::min_replicas_max_lag, 0, kIntMax},
        "Seconds after its last acknowledgement for which a single server's replica counts for "

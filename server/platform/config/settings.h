@@ -249,6 +249,7 @@ struct Settings {
   int64_t repl_ping_replica_period = 0;
   int64_t repl_backlog_size = 0;
   int64_t repl_backlog_ttl = 0;
+  bool repl_search_indexes = false;
   int64_t min_replicas_max_lag = 0;
 
   // Cluster.

@@ -197,6 +197,7 @@ void ChangeStream::OnSecond(int64_t waiting_bytes_max) {
   if (awaited_seconds_ == kAwaitedSecondsMax)
     return Break("this node has only one of the partitions between which slots have moved");
   FollowPartitions();
+  if (has_withheld_indexes_) AddIndexChanges();
   messages_.AskAgain();
   backlog_.ForgetReleased();
 }
@@ -215,14 +216,24 @@ DefiningCommands ChangeStream::CurrentIndexes() const {
   return ExportDefinitions(*loop_.state().counters.definitions.Get(), /*for_replica=*/true);
 }
 
+bool ChangeStream::WithholdsIndexes() {
+  const bool withholds = !loop_.settings().repl_search_indexes;
+  has_withheld_indexes_ |= withholds;
+  return withholds;
+}
+
 void ChangeStream::AddIndexChanges() {
+  if (WithholdsIndexes()) return;
+  if (std::exchange(has_withheld_indexes_, false)) RepeatIndexes();
   const DefiningCommands before = std::exchange(indexes_, CurrentIndexes());
   if (before == indexes_) return;
   probes_.clear();  // WAIT covers a change. Repetitions could put it off forever.
   AddIndexCommands(IndexChanges(before, indexes_));
 }
 
-void ChangeStream::RepeatIndexes() { AddIndexCommands(IndexChanges({}, indexes_)); }
+void ChangeStream::RepeatIndexes() {
+  if (!WithholdsIndexes()) AddIndexCommands(IndexChanges({}, indexes_));
+}
 
 void ChangeStream::AddIndexCommands(const DefiningCommands& commands) {
   if (commands.empty() || !broken_.empty()) return;

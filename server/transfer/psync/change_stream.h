@@ -87,6 +87,7 @@ class ChangeStream final : private RetainedLogs {
   void OnEntries(uint32_t partition, std::vector<raft::Entry> entries);
   void AddEntry(const EntryMerger::Merged& merged);
   void AddMessages();
+  bool WithholdsIndexes();
   void AddIndexCommands(const DefiningCommands& commands);
   DefiningCommands CurrentIndexes() const;
   void Break(std::string_view reason);
@@ -119,6 +120,7 @@ class ChangeStream final : private RetainedLogs {
   std::deque<Probe> probes_;
   std::string_view broken_;
   DefiningCommands indexes_ = CurrentIndexes();  // As of the end of the stream.
+  bool has_withheld_indexes_ = false;            // They are due once repl-search-indexes allows it.
   MessageFeed messages_;
   RemoteFeeds remote_;
   base::Lifetime lifetime_;

@@ -196,6 +196,18 @@ class FromLoomCache(Moves):
                      "FT._ALIASDELIFX b", "FT._DROPINDEXIFX a _FORCEKEEPDOCS"):
             self.assertEqual(link.read(), line.encode().split())
 
+    def test_a_replica_catches_up_on_withheld_changes(self) -> None:
+        node = self.single("--repl-search-indexes", "no")
+        run(node, "FT.CREATE altered SCHEMA t TAG", "FT.CREATE dropped SCHEMA t TAG", "SET step 1")
+        replica = self.single("--replicaof", f"127.0.0.1 {node.port}")
+        self.eventually(lambda: replica.answers("GET", "step"), b"1")
+        before = definitions(node)
+        run(node, "FT.ALTER altered SCHEMA ADD n NUMERIC", "FT.DROPINDEX dropped", PEOPLE, ALIAS, "SET step 2")
+        self.eventually(lambda: replica.answers("GET", "step"), b"2")
+        self.assertEqual(definitions(replica), before)
+        run(node, "CONFIG SET repl-search-indexes yes")
+        self.eventually(lambda: definitions(replica), definitions(node))
+
     def test_the_synchronisation_of_another_replica_does_not_prolong_wait(self) -> None:
         node = self.single("--repl-ping-replica-period", "3600")
         run(node, "FT.CREATE a SCHEMA t TAG")

@@ -55,6 +55,15 @@ class Master(Case):
         self.ours.run("MULTI", "SET p 1", "HSET g a b", "HEXPIRE g 1000 FIELDS 1 a", "SET q 1", "EXEC", "WAIT 1 0")
         self.assertEqual(self.replica.call("EXISTS", "p", "g", "q"), 3)
 
+    def test_a_strict_replica_without_search_survives_if_indexes_are_withheld(self) -> None:
+        master = self.loomcache("repl-search-indexes no")
+        master.run("FT.CREATE early SCHEMA t TAG")
+        replica = self.redis(replicaof(master), "propagation-error-behavior panic")
+        self.wait_equal(master, replica)
+        master.run("FT.ALIASADD other early", "FT.CREATE late SCHEMA t TAG", "EVAL \"redis.call('flushall')\" 0",
+                   "FT.DROPINDEX early", "HSET last t x")
+        self.wait_equal(master, replica)
+
     def test_a_replica_without_field_deadlines_gets_the_values(self) -> None:
         self.start()
         self.ours.run("HSETEX g EX 1000 FIELDS 3 a 1 b 1 c 1", "HSETEX g KEEPTTL FIELDS 2 a 2 d 2",
