@@ -1,6 +1,7 @@
 // This node's view of the cluster's members and leaders. Every shard holds an immutable snapshot.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "discovery/partition_map.h"
 #include "raft/core/types.h"
+#include "server/call/features.h"
 
 namespace server {
 
@@ -35,6 +37,7 @@ struct ClusterNode {
   Unfit unfit = Unfit::kNo;
   uint64_t memory_level = 0;  // See memory_level.h; 0 without maxmemory.
   int64_t heard_ms = 0;       // Unix time of its last message; 0: never.
+  FeatureSet lacks = {};      // Empty until it has been heard from.
   bool operator==(const ClusterNode&) const = default;
 
   // Whether clients can be sent there. A member's address is unknown until it has been heard from.
@@ -77,6 +80,10 @@ struct Topology {
       if (node.id == id) return &node;
     }
     return nullptr;
+  }
+  bool AnyNodeLacks(Feature feature) const {
+    return std::ranges::any_of(nodes,
+                               [=](const ClusterNode& node) { return node.lacks.Has(feature); });
   }
 };
 

@@ -71,9 +71,7 @@ void NodeTable::SetHealing(HealingReport report, HealingPolicy policy) {
 
 bool NodeTable::AnyMemberLacks(Feature feature) const {
   return registry_ && std::ranges::any_of(entries_, [&](const auto& named) {
-           const Announcement& announced = named.second.announced;
-           return !announced.node.empty() && !announced.features.Has(feature) &&
-                  registry_->IsMember(named.first);
+           return named.second.node.lacks.Has(feature) && registry_->IsMember(named.first);
          });
 }
 
@@ -125,6 +123,7 @@ NodeTable::Update NodeTable::OnAnnouncement(const Announcement& announcement, in
   node.zone = announcement.zone;
   node.unfit = announcement.unfit;
   node.memory_level = announcement.memory_level;
+  node.lacks = FeatureSet::All().Without(announcement.features);
   return node != before ? Update::kTopology : Update::kAnnouncementOnly;
 }
 

@@ -24,6 +24,8 @@ constexpr std::string_view kIndexExists = "Index already exists";
 constexpr std::string_view kNameTooLong = "ERR The name of an index is limited to 1024 bytes";
 constexpr std::string_view kDefinitionTooLong =
     "ERR The definition of an index is limited to 256 KiB";
+constexpr std::string_view kNeedsNewerNodes =
+    "ERR Synonyms, FILTER and vectors of integers need all nodes to be newer than 0.2.0";
 constexpr std::string_view kForeignIndex =
     "NOPERM The prefixes of the index cover keys for which this user lacks permissions";
 
@@ -89,6 +91,30 @@ bool MayDefine(SessionCall& call) {
     call.reply.Error("ERR Cannot create index on db != 0");
   }
   return fits && call.session.database == 0;
+}
+
+bool IsTooNewFor020(std::string_view definition) {
+  const queries::Result<SchemaPtr> schema = SchemaOf(definition);
+  const auto has_integers = [](const queries::Field& field) {
+    return field.vector.component == queries::Component::kInt8 ||
+           field.vector.component == queries::Component::kUint8;
+  };
+  return schema && ((*schema)->filter || !(*schema)->synonyms.empty() ||
+                    std::ranges::any_of((*schema)->fields, has_integers));
+}
+
+// Runs an edit that writes the definition of one index, unless a member could not read the result.
+// It adopts no feature, so dropping the index opens the way back to 0.2.0 again.
+void ChangeIndex(SessionCall& call, DefinitionEdit edit) {
+  const auto checked = [has_old_node = call.node.topology()->AnyNodeLacks(kFamily.feature),
+                        edit = std::move(edit)](const DefinitionSet& present) -> DefinitionChanges {
+    DefinitionChanges changes = edit(present);
+    if (has_old_node && changes && !changes->empty() &&
+        IsTooNewFor020(changes->front().bytes.value_or("")))
+      return tl::unexpected(std::string(kNeedsNewerNodes));
+    return changes;
+  };
+  ChangeCatalog(call.node, checked, call.session.Defer());
 }
 
 bool IsTemporary(std::string_view definition) {
@@ -241,7 +267,7 @@ void Create(SessionCall& call) {
     if (FindIndex(present, name)) return tl::unexpected(std::string(kIndexExists));
     return PutNew(present, IndexEntry(name), bytes);
   };
-  ChangeCatalog(call.node, edit, call.session.Defer());
+  ChangeIndex(call, edit);
 }
 
 void Alter(SessionCall& call) {
@@ -267,7 +293,7 @@ void Alter(SessionCall& call) {
     if (!bytes) return tl::unexpected(bytes.error());
     return Put(IndexEntry(index->name), std::move(*bytes));
   };
-  ChangeCatalog(call.node, edit, call.session.Defer());
+  ChangeIndex(call, edit);
 }
 
 void DropIndex(SessionCall& call) {
@@ -286,8 +312,7 @@ void Drop(SessionCall& call) {
 }
 
 void UpdateSynonyms(SessionCall& call) {
-  const std::optional<IndexDefinition> known = FindIndex(call, call.args[1]);
-  if (!known) return call.reply.Error(kUnknownIndex);
+  if (!FindIndex(call, call.args[1])) return call.reply.Error(kUnknownIndex);
   size_t size = 0;
   for (const std::string_view word : call.args) size += word.size() + 1;
   if (size > kDefinitionBytesMax) return call.reply.Error(kDefinitionTooLong);
@@ -298,15 +323,7 @@ void UpdateSynonyms(SessionCall& call) {
       return tl::unexpected(std::string(kForeignIndex));
     return AddSynonyms(present, command);
   };
-  // A leader that runs 0.2.0 could no longer read the index, so the first synonyms ask all leaders.
-  const Answer answer = call.session.Defer();
-  const queries::Result<SchemaPtr> schema = SchemaOf(known->bytes);
-  if (!schema || !(*schema)->synonyms.empty()) return ChangeCatalog(call.node, edit, answer);
-  Gathering probe = DescriptionOf(*known, /*finish=*/nullptr);
-  probe.request.selection.query.RequireUpgrade();
-  probe.answer = answer;
-  probe.sequel = [&node = call.node, edit, answer] { ChangeCatalog(node, edit, answer); };
-  Gather(call.node, std::move(probe));
+  ChangeIndex(call, edit);
 }
 
 void DumpSynonyms(SessionCall& call) {

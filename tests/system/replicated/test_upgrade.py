@@ -43,7 +43,7 @@ class Upgrade(ThreeNodes):
         self.assertIsNone(why_replicas_differ(fleet, partitions))
 
     def search_through_all(self, fleet: Deployment, new: server.Server) -> None:
-        """A newer form works, or an old leader refuses it."""
+        """A newer query works, or an old leader refuses it. A newer definition is refused."""
         client, keys = self.connect(new), [f"doc:{number}" for number in range(20)]
         pipeline(client, "FT.CREATE index PREFIX 1 doc: SCHEMA title TEXT n NUMERIC",
                  *(f"HSET {key} title chair n {number}" for number, key in enumerate(keys)))
@@ -53,11 +53,13 @@ class Upgrade(ThreeNodes):
             page, cursor = paged.call(*"FT.AGGREGATE index * LOAD 1 @n SORTBY 1 @n MAX 20 WITHCURSOR COUNT 12".split())
             rows = page[1:] + paged.call("FT.CURSOR", "READ", "index", cursor)[0][1:]
             self.assertEqual([int(row[1]) for row in rows], list(range(20)))
-        for command, expected in (("FT.SEARCH index * FILTER n 0 4 LIMIT 0 0", [5]),
-                                  ("FT.SYNUPDATE index seats chair stool", "OK")):
-            client.send(*command.split())
-            if (reply := client.read_or_error()) != expected:
-                self.assertIn("newer than 0.2.0", str(reply))
+        client.send(*"FT.SEARCH index * FILTER n 0 4 LIMIT 0 0".split())
+        if (reply := client.read_or_error()) != [5]:
+            self.assertIn("newer than 0.2.0", str(reply))
+        integers = "v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"
+        for command in ("FT.SYNUPDATE index seats chair stool", f"FT.ALTER index SCHEMA ADD {integers}",
+                        f"FT.CREATE other SCHEMA {integers}", "FT.CREATE other FILTER @n>1 SCHEMA n NUMERIC"):
+            self.refused("newer than 0.2.0", new, *command.split())
         client.call("FT.DROP", "index")
         self.assertEqual(client.call("EXISTS", *keys), 0)
 
