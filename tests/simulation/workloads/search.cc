@@ -48,13 +48,15 @@ class Searcher {
   std::string Sort(SessionClient& client, const Filter& filter);
   std::string Score(SessionClient& client, const Filter& filter);
   std::string FindNearest(SessionClient& client, const Filter& filter);
+  std::string Fuse(SessionClient& client, const Filter& filter);
   std::string Aggregate(SessionClient& client, const Filter& filter);
   std::string PageThrough(SessionClient& client, const Filter& filter);
   std::string Transact(SessionClient& client, const Filter& filter);
-  static constexpr std::array kQueries = {&Searcher::Sort,        &Searcher::Score,
-                                          &Searcher::FindNearest, &Searcher::Aggregate,
-                                          &Searcher::PageThrough, &Searcher::Transact};
+  static constexpr std::array kQueries = {
+      &Searcher::Sort,      &Searcher::Score,       &Searcher::FindNearest, &Searcher::Fuse,
+      &Searcher::Aggregate, &Searcher::PageThrough, &Searcher::Transact};
 
+  static std::vector<uint64_t> NearestTo(float position, const Filter& filter);
   Words QueryOf(const char* name, const std::string& query, const std::string& options) const;
   std::string CheckPages(SessionClient& client, const Words& query, const Words& wanted);
   std::string Check(const Words& query, const Reply& reply, const Words& wanted);
@@ -168,8 +170,11 @@ Searcher::Filter Searcher::DrawFilter() {
   for (const uint64_t id : unknown_)
     filter.text += " -@id:[" + std::to_string(id) + " " + std::to_string(id) + "]";
   if (by_color) filter.text += std::string(" @color:{") + kColors[like.color] + "}";
-  if (by_word)
-    filter.text += std::string(" ") + kWords[like.word] + (random_.Percent(50) ? "*" : "");
+  if (by_word) {
+    const std::string word = kWords[like.word];
+    const Words forms = {word, word + "*", "%" + word + "z%", "w'?" + word.substr(1) + "*'"};
+    filter.text += " " + forms[random_.Below(forms.size())];
+  }
   if (by_price) filter.text += " @price:[0 " + std::to_string(like.price) + "]";
   for (const auto& [id, each] : documents_) {
     if ((!by_color || each.color == like.color) && (!by_word || each.word == like.word) &&
@@ -210,18 +215,50 @@ std::string Searcher::Score(SessionClient& client, const Filter& filter) {
   return Check(query, client.Call(query), wanted);
 }
 
-std::string Searcher::FindNearest(SessionClient& client, const Filter& filter) {
-  const float position = static_cast<float>(random_.Below(24)) + 0.25F;
+std::vector<uint64_t> Searcher::NearestTo(float position, const Filter& filter) {
   std::vector<uint64_t> ids = filter.ids;
   std::ranges::sort(ids, {},
                     [&](uint64_t id) { return std::abs(static_cast<float>(id) - position); });
   ids.resize(std::min<size_t>(ids.size(), 4));
+  return ids;
+}
+
+std::string Searcher::FindNearest(SessionClient& client, const Filter& filter) {
+  const float position = static_cast<float>(random_.Below(24)) + 0.25F;
+  const std::vector<uint64_t> ids = NearestTo(position, filter);
   Words wanted = {std::to_string(ids.size())};
   for (const uint64_t id : ids) wanted.push_back(KeyOf(id));
   Words query = QueryOf(
       "FT.SEARCH", "(" + filter.text + ")=>[KNN 4 @place $v HYBRID_POLICY ADHOC_BF]", "NOCONTENT");
   query.insert(query.end(), {"PARAMS", "2", "v", VectorAt(position)});
   return Check(query, client.Call(query), wanted);
+}
+
+// The text search ranks the cheap matches by their keys, because they all have the same score.
+std::string Searcher::Fuse(SessionClient& client, const Filter& filter) {
+  const float position = static_cast<float>(random_.Below(24)) + 0.25F;
+  std::vector<uint64_t> cheap = filter.ids;
+  std::erase_if(cheap, [this](uint64_t id) { return documents_.at(id).price > 50; });
+  std::ranges::sort(cheap, {}, KeyOf);
+  cheap.resize(std::min<size_t>(cheap.size(), 5));
+  std::map<uint64_t, int> scores;  // Times 60, which every rank divides.
+  for (const std::vector<uint64_t>& ranking : {cheap, NearestTo(position, filter)}) {
+    for (int rank = 0; const uint64_t id : ranking) scores[id] += 60 / ++rank;
+  }
+  Words rows;
+  for (const auto& [id, score] : scores)
+    rows.push_back("[id " + std::to_string(id) + " sum " + std::to_string(score) + "]");
+
+  Words query = SplitAtSpaces(
+      "POLICY ADHOC COMBINE RRF 6 CONSTANT 0 WINDOW 5 YIELD_SCORE_AS fused "
+      "APPLY floor(@fused*60+0.5) AS whole GROUPBY 1 @id REDUCE SUM 1 @whole AS sum "
+      "SORTBY 1 @id MAX 10");
+  query.insert(query.begin(),
+               {"FT.HYBRID", index(), "SEARCH", filter.text + " warm @price:[0 50]", "VSIM",
+                "@place", VectorAt(position), "KNN", "2", "K", "4", "FILTER", filter.text});
+  const Reply reply = client.Call(query);
+  if (!IsError(reply)) stage_.Count("search: fused queries");
+  return Check(query, IsError(reply) ? reply : FieldOf(reply, "results"), rows);
 }
 
 std::string Searcher::Aggregate(SessionClient& client, const Filter& filter) {
