@@ -13,6 +13,7 @@ from console_case import MARKUP, ClusterTest
 from fixture import WAIT_SECONDS
 from loomtools import families, resp
 from loomtools.case import main
+from loomtools.wait import wait_until
 
 SERVER = pathlib.Path(__file__).resolve().parents[3] / "server"
 CHANGED = "has changed since it was loaded"
@@ -131,6 +132,77 @@ class Data(ClusterTest):
                 self.browser.choose("Type", kind)
                 self.browser.see("Page 1: 1 key")
                 self.see_in(".keys", key)
+
+    def before_the_next_write(self, *command: object) -> None:
+        """Runs the command just before the page's next request that can write, and so after any check of its own."""
+        self.browser.evaluate("""{const real = fetch; fetch = async (path, request) => {
+            if (/\\n(EVAL|MULTI|L?SET|SETRANGE)\\r/.test(new TextDecoder().decode(request.body))) {
+                fetch = real;
+                await real(path, {...request, body: %s});
+            }
+            return real(path, request);
+        }; 0}""" % json.dumps(resp.encode(command).decode()))
+
+    def test_edits_of_elements_overwrite_no_concurrent_change(self) -> None:
+        for create, theirs, labels in (
+                ("HSET k a 1", "HSET k a 2", "Edit Delete"), ("HSET k a false b 1", "HDEL k a", "Edit"),
+                ("HSET k a 1", "DEL k", "Edit Add"), ("RPUSH k a", "LPUSH k b", "Edit Delete"),
+                ("SADD k a", "DEL k", "Edit Add"), ("ZADD k 1 a", "ZADD k 2 a", "Edit Delete"),
+                ("XADD k 1 a 1", "DEL k", "Add")):
+            with self.subTest(create=create, theirs=theirs):
+                self.call("DEL", "k")
+                self.call(*create.split())
+                self.open_key("k")
+                self.call(*theirs.split())
+                before = self.call("DUMP", "k")
+                for label in labels.split():
+                    self.browser.evaluate("[...document.querySelectorAll('.value button')]"
+                                          f".find((each) => each.innerText.startsWith('{label}')).click()")
+                    if label != "Delete":
+                        self.browser.enter("textarea", "7")
+                    self.browser.click("Save" if label == "Edit" else label)
+                    self.browser.wait("!document.querySelector('dialog') || !!document.querySelector('[role=alert]')")
+                    self.assertEqual(self.call("DUMP", "k"), before, label)
+                    self.refused(CHANGED)
+
+    def test_no_write_comes_between_a_check_and_its_edit(self) -> None:
+        for create, theirs, read in (("SET k a", "SET k b", "GET k"), ("RPUSH k a", "LSET k 0 b", "LINDEX k 0"),
+                                     ("SETRANGE k 70000 a", "SETRANGE k 0 b", "GETRANGE k 0 0")):
+            with self.subTest(create):
+                self.call("DEL", "k")
+                self.call(*create.split())
+                self.open_key("k")
+                if create.startswith("RPUSH"):
+                    self.browser.click("Edit")
+                self.before_the_next_write(*theirs.split())
+                self.browser.click("Save")
+                self.browser.wait("!!document.querySelector('[role=alert]') || !document.querySelector('dialog') && "
+                                  "/Saved|Add element/.test(document.body.innerText)")
+                self.assertEqual(self.call(*read.split()), b"b")
+                self.browser.see(CHANGED)
+
+    def test_edits_keep_deadlines_and_tags(self) -> None:
+        for create in ("SET k a", "JSON.SET k $ 1", "SADD k a", "ZADD k 1e21 a", "ZADD k -inf a", "ZADD k 1e-7 a",
+                       "HSETEX k EX 8000 FIELDS 1 a 1"):
+            with self.subTest(create):
+                for command in ("DEL k", create, "EXPIRE k 9000", "CACHE.TAG k kept"):
+                    self.call(*command.split())
+                value, deadline = self.call("DUMP", "k"), self.call("PEXPIRETIME", "k")
+                self.open_key("k")
+                if not create.startswith("SET"):
+                    self.browser.click("Edit")
+                self.browser.enter("textarea", "7")
+                self.browser.click("Save")
+                wait_until(lambda old=value: self.call("DUMP", "k") != old, WAIT_SECONDS, "the edit is stored")
+                self.assertEqual((self.call("PEXPIRETIME", "k"), self.call("CACHE.TAGS", "k")), (deadline, [b"kept"]))
+        self.assertGreater(self.call("HTTL", "k", "FIELDS", 1, "a")[0], 0)
+
+    def test_an_element_that_is_cut_can_be_deleted(self) -> None:
+        self.call("RPUSH", "k", "x" * 200_000, "kept")
+        self.open_key("k")
+        self.browser.click("Delete")
+        self.browser.click("Delete")
+        self.expect([b"kept"], "LRANGE", "k", 0, -1)
 
     def test_sketches_may_be_empty_and_vector_sets_long(self) -> None:
         for command, text in (("TDIGEST.CREATE d", "No observations"), ("TOPK.RESERVE t 5", "No items")):

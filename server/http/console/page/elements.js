@@ -3,7 +3,8 @@ import {readable} from './bytes.js';
 import {editor} from './collections.js';
 import {ask, button, empty, facts, h, table} from './dom.js';
 import * as format from './format.js';
-import {Cut, Failure, onKeys} from './server.js';
+import {guardedWrite} from './guarded_write.js';
+import {Cut, Failure} from './server.js';
 
 const CELL_CHARACTERS = 300;
 
@@ -45,7 +46,8 @@ export async function collectionView(key, type, starts, reload) {
   function add(collection) {
     const editors = collection.inputs.map((label) => editor(label, ''));
     ask(`New ${type.noun}`, editors.map((each) => each.element), 'Add', async () => {
-      const [reply] = await onKeys(collection.add(key, editors.map((each) => each.read())));
+      // A key that has expired meanwhile would come back without its time to live.
+      const reply = await guardedWrite(key, [{read: ['EXISTS'], shown: 1}], collection.add(editors.map((each) => each.read())));
       if (reply === 0) throw new Failure(`This ${type.noun} exists already.`);
       await reload();
     });

@@ -1,7 +1,8 @@
 // Reads a JSON document in parts, and changes a part only if it still is what was read.
 // Values stay text: JSON.parse would round integers beyond 2^53, turn 1.0 into 1, and reorder members.
 import {PAGE} from './collections.js';
-import {Cut, Failure, checked, onKeys, pipeline, session} from './server.js';
+import {guardedWrite} from './guarded_write.js';
+import {Cut, Failure, onKeys} from './server.js';
 
 // A value within both limits is read whole, with everything in it.
 const WHOLE_BYTES_MAX = 64 << 10;
@@ -13,17 +14,8 @@ const TOKEN = /"[^"\\]*(?:\\[^][^"\\]*)*"|\{\}|\[\]|[{}[\],:]|[^"{}[\],:]+/g;
 const KINDS = {'{': 'object', '[': 'array', '"': 'string', 't': 'boolean', 'f': 'boolean', 'n': 'null'};
 /** @type {Record<string, string>} */
 const LENGTH_COMMANDS = {object: 'JSON.OBJLEN', array: 'JSON.ARRLEN', string: 'JSON.STRLEN'};
-// ARGV holds the number of checks, then a command, a path and its expected reply for each, and then the write.
-const CHECK_AND_WRITE = `
-local write = 2 + 3 * ARGV[1]
-for i = 2, write - 1, 3 do
-  local now = redis.call(ARGV[i], KEYS[1], ARGV[i + 1])
-  while type(now) == 'table' do now = now[1] end
-  if tostring(now) ~= ARGV[i + 2] then return 'changed' end
-end
-return redis.call(ARGV[write], KEYS[1], unpack(ARGV, write + 1))`;
 
-/** @typedef {import('./server.js').Command} Command */
+/** @typedef {import('./guarded_write.js').Check} Check */
 /** @typedef {{key: Bytes, path: Bytes, parent: Part | null, name: Bytes | number}} Address An element's name is its index. */
 /**
  * `text` is null for a large value. `length` counts children, or the bytes of a large string.
@@ -120,32 +112,28 @@ export async function readChildren(parent, from) {
 /** @param {Part} part A large string. @returns {Promise<Bytes | Cut>} */
 export const readString = async ({key, path}) => (await onKeys(['JSON.RESP', key, path]))[0]?.[0] ?? '';
 
-/** @param {Part} part @returns {Command} */
-const sameText = (part) => ['JSON.GET', part.path, `[${part.text}]`];
+/** @param {Part} part @returns {Check} */
+const sameText = (part) => ({read: ['JSON.GET', part.path], shown: `[${part.text}]`});
 
 /**
  * An insertion into an array makes a path name another element, which may hold an equal value. So the outermost element
  * around the part must be unchanged. If an element is too large to compare, its array must have the same length.
  * @param {Part} part
- * @param {Command} own The check of the part itself.
+ * @param {Check} own The check of the part itself.
  */
 function checksFor(part, own) {
   let checks = [own];
   for (let each = part; each.parent; each = each.parent) {
     if (each.parent.kind !== 'array') continue;
-    if (each.text === null) checks.push(['JSON.ARRLEN', each.parent.path, each.parent.length]);
+    if (each.text === null) checks.push({read: ['JSON.ARRLEN', each.parent.path], shown: each.parent.length});
     else checks = [sameText(each)];
   }
   return checks;
 }
 
-/** @param {Part} part @param {Command} own @param {Command} command Without its key. */
+/** @param {Part} part @param {Check} own @param {import('./server.js').Command} command Without its key. */
 async function write(part, own, command) {
-  const checks = checksFor(part, own);
-  const [reply] = await pipeline([['EVAL', CHECK_AND_WRITE, 1, part.key, checks.length, ...checks.flat(), ...command]], {database: session.database});
-  if (reply instanceof Failure) reply.message = reply.message.replace(/ script: [0-9a-f]{40}.*$/, '');
-  if (checked(reply) === 'changed') throw new Failure('This part of the document has changed since it was loaded. Reload it, and try again.');
-  if (reply === null) throw new Failure('This member exists already.');
+  if (await guardedWrite(part.key, checksFor(part, own), command) === null) throw new Failure('This member exists already.');
 }
 
 /** @param {Part} part @param {Bytes} text */
@@ -155,5 +143,5 @@ export const replace = (part, text) => write(part, sameText(part), ['JSON.SET', 
 export const remove = (part) => write(part, sameText(part), ['JSON.DEL', part.path]);
 
 /** @param {Part} parent @param {Bytes} name Ignored for an array. @param {Bytes} text */
-export const add = (parent, name, text) => write(parent, ['JSON.TYPE', parent.path, parent.kind],
+export const add = (parent, name, text) => write(parent, {read: ['JSON.TYPE', parent.path], shown: parent.kind},
     parent.kind === 'array' ? ['JSON.ARRAPPEND', parent.path, text] : ['JSON.SET', addressOf(parent, name).path, text, 'NX']);

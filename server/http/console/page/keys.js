@@ -51,8 +51,9 @@ function createKey(onCreated) {
     const values = editors.map((each) => each.read());
     const taken = new Failure('A key of this name exists already.');
     if (type.value !== 'string' && (await onKeys(['EXISTS', key]))[0]) throw taken;
-    const set = type.value === 'json' ? ['JSON.SET', key, '$'] : ['SET', key];
-    const [reply] = await onKeys(COLLECTIONS[type.value]?.add(key, values) ?? [...set, values[0], 'NX']);
+    const set = type.value === 'json' ? ['JSON.SET', '$'] : ['SET'];
+    const [command, ...words] = COLLECTIONS[type.value]?.add(values) ?? [...set, values[0], 'NX'];
+    const [reply] = await onKeys([command, key, ...words]);
     if (reply === null) throw taken;
     onCreated(key);
   });

@@ -5,6 +5,7 @@ import {ask, button, empty, facts, field, fill, form, h, input, pending, problem
 import {collectionView} from './elements.js';
 import {FAMILIES, typeBadge} from './families.js';
 import * as format from './format.js';
+import {changedMeanwhile, guardedWrite} from './guarded_write.js';
 import {Failure, checked, onKeys, pipeline, session} from './server.js';
 
 const STRING_PAGE_BYTES = 65536;
@@ -16,8 +17,8 @@ function stringView(key, size, reload) {
 
   /** @param {number} page @returns {Promise<void>} */
   const load = (page) => show(box, async () => {
-    const first = page * STRING_PAGE_BYTES;
-    const [bytes] = await onKeys(['GETRANGE', key, first, first + STRING_PAGE_BYTES - 1]);
+    const [first, last] = [page * STRING_PAGE_BYTES, (page + 1) * STRING_PAGE_BYTES - 1];
+    const [bytes] = await onKeys(['GETRANGE', key, first, last]);
     const label = pages === 1 ? 'Value' : `Bytes ${format.count(first)} to ${format.count(first + bytes.length - 1)}`;
     const value = editor(label, bytes, 16);
     const outcome = h('div', {role: 'status'});
@@ -27,9 +28,8 @@ function stringView(key, size, reload) {
         if (pages > 1 && edited.length !== bytes.length) {
           throw new Failure(`A page of a long value must keep its size of ${format.count(bytes.length)} bytes, but has ${format.count(edited.length)}.`);
         }
-        const [now] = await onKeys(['GETRANGE', key, first, first + STRING_PAGE_BYTES - (pages > 1 ? 1 : 0)]);
-        if (now !== bytes) throw new Failure('The value has changed since it was loaded. Reload it, and try again.');
-        await onKeys(pages > 1 ? ['SETRANGE', key, first, edited] : ['SET', key, edited, 'XX', 'KEEPTTL']);
+        if (pages > 1) await guardedWrite(key, [{read: ['GETRANGE', first, last], shown: bytes}], ['SETRANGE', first, edited]);
+        else if ((await onKeys(['SET', key, edited, 'IFEQ', bytes, 'KEEPTTL']))[0] === null) throw changedMeanwhile();
         await (pages > 1 ? load(page) : reload());
         document.querySelector('.detail [role=status]')?.append(h('div', 'notice ok', 'Saved.'));
       } catch (error) {
