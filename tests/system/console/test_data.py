@@ -289,6 +289,17 @@ class Data(ClusterTest):
         self.edit("$", "7")
         self.refused(CHANGED)
 
+    def test_json_edits_notice_that_large_elements_have_moved(self) -> None:
+        self.open_document({"queue": [{"id": i, "done": False, "text": "x" * 70_000} for i in range(2)]})
+        self.act("queue", "▸")
+        self.act("0", "▸")
+        self.browser.settle()
+        self.call("JSON.ARRPOP", "doc", "$.queue", 0)
+        self.call("JSON.ARRAPPEND", "doc", "$.queue", '{"id":2,"done":false}')
+        self.edit("done", "true")
+        self.refused(CHANGED)
+        self.assertEqual(self.document("$.queue[*].done"), [False, False])
+
     def test_large_json_comes_in_parts(self) -> None:
         self.open_document({"rows": [f"row {i:040}" for i in range(60_000)], "parts": [{"text": "y" * 200_000, "n": 1}],
                             "users": {f"u{i}": i for i in range(60_000)}})

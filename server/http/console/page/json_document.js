@@ -9,6 +9,8 @@ const WHOLE_BYTES_MAX = 64 << 10;
 const WHOLE_CHILDREN_MAX = 10000;
 // JSON.OBJKEYS has no pages.
 const NAMES_MAX = 50000;
+// The values that identify a large array element must fit into a request.
+const LANDMARK_BYTES_MAX = 256;
 const TOKEN = /"[^"\\]*(?:\\[^][^"\\]*)*"|\{\}|\[\]|[{}[\],:]|[^"{}[\],:]+/g;
 /** @type {Record<string, string>} By the first character of a value. */
 const KINDS = {'{': 'object', '[': 'array', '"': 'string', 't': 'boolean', 'f': 'boolean', 'n': 'null'};
@@ -19,7 +21,8 @@ const LENGTH_COMMANDS = {object: 'JSON.OBJLEN', array: 'JSON.ARRLEN', string: 'J
 /** @typedef {{key: Bytes, path: Bytes, parent: Part | null, name: Bytes | number}} Address An element's name is its index. */
 /**
  * `text` is null for a large value. `length` counts children, or the bytes of a large string.
- * @typedef {Address & {kind: string, text: Bytes | null, length: number}} Part
+ * `landmarks` are the short children of a large value that were read last.
+ * @typedef {Address & {kind: string, text: Bytes | null, length: number, landmarks?: Part[]}} Part
  */
 
 /** @param {Part} parent @param {Bytes | number} name @returns {Address} */
@@ -90,6 +93,16 @@ export const readRoot = async (key) => (await readParts([{key, path: '$', parent
 /** @param {Part} part */
 export const isListable = (part) => part.kind === 'array' || part.length <= NAMES_MAX;
 
+/** @param {Part} parent A large value. @param {number | Bytes} from @returns {Promise<(number | Bytes)[]>} */
+async function namesOf(parent, from) {
+  if (typeof from !== 'number') return [from];
+  if (parent.kind === 'array') return Array.from({length: PAGE}, (_, i) => from + i);
+  if (!isListable(parent)) return [];
+  /** @type {(Bytes | Cut)[]} */
+  const names = (await onKeys(['JSON.OBJKEYS', parent.key, parent.path]))[0][0] ?? [];
+  return names.slice(from, from + PAGE).map(String);
+}
+
 /**
  * Reads a page of children, or one member.
  * @param {Part} parent
@@ -101,12 +114,9 @@ export async function readChildren(parent, from) {
     const chosen = typeof from === 'number' ? all.slice(from, from + PAGE) : all.filter(([name]) => name === from);
     return chosen.map(([name, text]) => wholePart(addressOf(parent, name), text));
   }
-  if (typeof from !== 'number') return readParts([addressOf(parent, from)]);
-  if (parent.kind === 'array') return readParts(Array.from({length: PAGE}, (_, i) => addressOf(parent, from + i)));
-  if (!isListable(parent)) return [];
-  /** @type {(Bytes | Cut)[]} */
-  const names = (await onKeys(['JSON.OBJKEYS', parent.key, parent.path]))[0][0] ?? [];
-  return readParts(names.slice(from, from + PAGE).map((name) => addressOf(parent, String(name))));
+  const children = await readParts((await namesOf(parent, from)).map((name) => addressOf(parent, name)));
+  parent.landmarks = children.filter(({text}) => text !== null && text.length <= LANDMARK_BYTES_MAX);
+  return children;
 }
 
 /** @param {Part} part A large string. @returns {Promise<Bytes | Cut>} */
@@ -117,7 +127,8 @@ const sameText = (part) => ({read: ['JSON.GET', part.path], shown: `[${part.text
 
 /**
  * An insertion into an array makes a path name another element, which may hold an equal value. So the outermost element
- * around the part must be unchanged. If an element is too large to compare, its array must have the same length.
+ * around the part must be unchanged. If an element is too large to compare, its array must have the same length,
+ * and the element the same landmarks.
  * @param {Part} part
  * @param {Check} own The check of the part itself.
  */
@@ -125,7 +136,7 @@ function checksFor(part, own) {
   let checks = [own];
   for (let each = part; each.parent; each = each.parent) {
     if (each.parent.kind !== 'array') continue;
-    if (each.text === null) checks.push({read: ['JSON.ARRLEN', each.parent.path], shown: each.parent.length});
+    if (each.text === null) checks.push({read: ['JSON.ARRLEN', each.parent.path], shown: each.parent.length}, ...(each.landmarks ?? []).map(sameText));
     else checks = [sameText(each)];
   }
   return checks;
