@@ -327,6 +327,12 @@ class Data(ClusterTest):
         self.assertLess(self.browser.evaluate(
             "performance.getEntriesByType('resource').reduce((sum, each) => sum + each.decodedBodySize, 0)"), 1_000_000)
 
+    def test_the_focus_survives_a_jump_in_json(self) -> None:
+        self.open_document(list(range(200)))
+        self.submit("[aria-label=Index]", "120")
+        self.see_in(".member", "120 120")
+        self.assertEqual(self.browser.evaluate("document.activeElement.ariaLabel"), "Index")
+
     def test_indexes_show_their_failures_and_answer_queries(self) -> None:
         self.call(*"FT.CREATE products PREFIX 1 product: SCHEMA title TEXT color TAG price NUMERIC SORTABLE "
                    "look VECTOR HNSW 6 TYPE FLOAT32 DIM 16 DISTANCE_METRIC L2".split())

@@ -27,12 +27,12 @@ export function h(tag, attributes = {}, ...children) {
 }
 
 /**
- * Returns a function to call after the parent has changed. If the focused link or button is gone by then, the function
+ * Returns a function to call after the parent has changed. If the focused link, button or field is gone by then, the function
  * focuses the nearest one with the same text, or else the nearest of all.
  * @param {Element} parent
  */
 function rememberFocus(parent) {
-  const stops = () => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll('a, button:enabled, .scroll')]);
+  const stops = () => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll('a, button:enabled, input, .scroll')]);
   const focused = /** @type {HTMLElement} */ (document.activeElement);
   const index = stops().indexOf(focused);
   return () => {
