@@ -43,7 +43,7 @@ SAMPLES = {
     "CMSk-TYPE": Sample("CMS.INITBYDIM K 200 4; CMS.INCRBY K M 7 b 2", "Total count 9", (("M", "at most 7 times"),)),
     "TopK-TYPE": Sample("TOPK.RESERVE K 3 200 4 0.9; TOPK.INCRBY K M 30 b 12", "M 30 b 12", (("b", "about 12"),)),
     "TDIS-TYPE": Sample("TDIGEST.CREATE K; TDIGEST.ADD K 1 2 3 50", "Maximum 50", (("99", "About 100%"),)),
-    "trietype0": Sample("FT.SUGADD K M 2; FT.SUGADD K shoe 1", "M", (("x", "No suggestion"), ("sh", "Score shoe"))),
+    "trietype0": Sample("FT.SUGADD K M 2; FT.SUGADD K shoe 1", "M", (("x", "No suggestion"), ("sh", "score shoe"))),
 }
 
 
@@ -216,6 +216,21 @@ class Data(ClusterTest):
         self.browser.click("Delete")
         self.browser.click("Delete")
         self.expect([b"e49", b"e51"], "VRANGE", "v", "[e49", "+")
+
+    def test_extreme_figures_have_an_exponent(self) -> None:
+        self.call("TDIGEST.CREATE", "d")
+        self.call("TDIGEST.ADD", "d", "-1.5e-30", 0, "1e300")
+        self.open_key("d")
+        for row in ("Minimum -1.5e-30", "50% 0", "Maximum 1e+300"):
+            self.see_in("tr", row)
+
+    def test_suggestions_do_not_show_their_rank_as_the_stored_score(self) -> None:
+        with resp.Connection(self.node.port, timeout=WAIT_SECONDS) as client:
+            families.adopt(client)
+        self.call("FT.SUGADD", "s", "shoe", 1)
+        self.open_key("s")
+        self.submit(".lookup input", "shoe")
+        self.see_in(".lookup", "Match score shoe exact")
 
     def test_json_is_created_and_edited(self) -> None:
         order: dict[str, Any] = {"id": 1042, "paid": False, "coupon": None, "customer": {"name": "Zoë", "tags": []},

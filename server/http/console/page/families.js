@@ -122,14 +122,20 @@ const vectorsView = async (key, {starts}, reload) => [
   figures(await read('VINFO', key), {'size': 'Elements', 'vector-dim': 'Dimensions', 'quant-type': 'Quantization', 'hnsw-m': 'M'}),
   lookup('Element', 'Find similar', (name) => similarElements(key, name)), await collectionView(key, VECTORS, starts, reload)];
 
+/**
+ * FT.SUGGET weighs the stored score by the length of the match, and gives 2^31 to a text that equals the prefix.
+ * @param {number} score
+ */
+const matchScore = (score) => score === 2 ** 31 ? 'exact' : format.decimal(score);
+
 /** @type {View} */
 async function suggestionsView(key) {
   /** @param {Bytes} prefix */
   async function suggest(prefix) {
     const flat = await read('FT.SUGGET', key, prefix, 'WITHSCORES', 'WITHPAYLOADS', 'MAX', PAGE) ?? [];
     const rows = Array.from({length: flat.length / 3}, (_, i) =>
-      [cellView(flat[3 * i]), cellView(flat[3 * i + 2] ?? ''), format.decimal(Number(flat[3 * i + 1]))]);
-    return [rows.length === 0 ? empty('No suggestion has this prefix') : table(['Best suggestions', 'Payload', '>Score'], rows)];
+      [cellView(flat[3 * i]), cellView(flat[3 * i + 2] ?? ''), matchScore(Number(flat[3 * i + 1]))]);
+    return [rows.length === 0 ? empty('No suggestion has this prefix') : table(['Best suggestions', 'Payload', '>Match score'], rows)];
   }
   return [facts([['Suggestions', format.count(await read('FT.SUGLEN', key))]]), lookup('Prefix', 'Suggest', suggest, ...await suggest(''))];
 }

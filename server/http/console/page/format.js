@@ -16,11 +16,16 @@ const scaled = (step, units) => orDash((value) => {
 });
 
 export const count = orDash((value) => Math.round(value).toLocaleString('en-US'));
-export const decimal = orDash((value) => Math.abs(value) >= 1e5 ? count(value) : value.toLocaleString('en-US', {maximumSignificantDigits: 6}));
 export const compact = scaled(1000, ['', 'k', 'M', 'G']);
 export const size = scaled(1024, [' B', ' KiB', ' MiB', ' GiB', ' TiB']);
 export const nanoseconds = scaled(1000, [' ns', ' µs', ' ms', ' s']);
 export const percent = orDash((ratio) => `${Number((100 * ratio).toFixed(1))}%`);
+
+export const decimal = orDash((value) => {
+  const magnitude = Math.abs(value);
+  if (magnitude >= 1e15 || (magnitude > 0 && magnitude < 1e-4)) return Number(value.toPrecision(6)).toExponential();
+  return magnitude >= 1e5 ? count(value) : value.toLocaleString('en-US', {maximumSignificantDigits: 6});
+});
 
 export const seconds = orDash((value) => {
   const s = Math.round(value);
