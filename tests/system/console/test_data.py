@@ -379,12 +379,21 @@ class Data(ClusterTest):
     def test_indexes_show_a_build_and_a_stop(self) -> None:
         """A real build may end before the page looks, so the test changes the replies on their way."""
         self.call("FT.CREATE", "all", "SCHEMA", "a", "TAG")
-        for old, new, row in ((r"percent_indexed\r\n,1", r"percent_indexed\r\n,0.25", "building 25%"),
-                              (r"$2\r\nOK", "+OOM failure", "stopped 25%")):
+        for old, new, row, notice in (
+                (r"percent_indexed\r\n,1", r"percent_indexed\r\n,0.9999", "building 99.9%", "A query waits"),
+                (r"$2\r\nOK", "+OOM failure", "stopped 99.9%", "lack of memory")):
             self.browser.evaluate("{const real = fetch; fetch = (...request) => real(...request).then(async (reply) => "
                                   f"new Response((await reply.text()).replace('{old}', '{new}'), reply)); 0}}")
             self.browser.go("indexes")
             self.see_in("tr", row)
+            self.see_in(".notice", notice)
+
+    def test_a_hit_names_only_the_size_of_a_long_binary_value(self) -> None:
+        self.call("FT.CREATE", "all", "SCHEMA", "a", "TAG")
+        self.call("HSET", "k", "image", b"\1" * (200 << 10))
+        self.browser.go("indexes")
+        self.browser.click("Search")
+        self.see_in(".hits", "image 200 KiB, binary")
 
     def test_the_largest_tags_are_counted_or_estimated(self) -> None:
         self.call_all(("CACHE.SET", f"k{i}", 1, "TAGS", 1, MARKUP if i % 3 else "few") for i in range(300))

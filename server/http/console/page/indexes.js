@@ -4,7 +4,7 @@ import {badge, card, dataIsOff, empty, facts, fill, form, h, input, meter, pager
 import {cellView} from './elements.js';
 import * as format from './format.js';
 import {keyLink} from './keys.js';
-import {Failure, call, checked, pipeline, session} from './server.js';
+import {Cut, Failure, call, checked, pipeline, session} from './server.js';
 
 // Each FT.INFO asks all partitions.
 const INDEXES_PER_PAGE = 20;
@@ -18,7 +18,10 @@ const isStopped = (info) => info['Index Errors']['background indexing status'] !
  * `indexing` is also set while recent writes wait, which is normal for a busy index.
  * @param {IndexInfo} info
  */
-const stateOf = (info) => isStopped(info) ? badge('stopped', 'critical') : info.percent_indexed < 1 ? badge('building', 'info') : badge('ready', 'ok');
+const isBuilding = (info) => !isStopped(info) && info.percent_indexed < 1;
+
+/** @param {IndexInfo} info */
+const stateOf = (info) => isStopped(info) ? badge('stopped', 'critical') : isBuilding(info) ? badge('building', 'info') : badge('ready', 'ok');
 
 /** @param {IndexInfo} info */
 const patternsOf = ({index_definition: {prefixes}}) => prefixes.map((prefix) => `${escaped(prefix)}*`).join(' ') || '*';
@@ -28,8 +31,9 @@ function indexRow(name, info, isChosen) {
   const link = h('a', {class: 'name', href: `#indexes?${new URLSearchParams({name})}`, 'aria-current': String(isChosen)}, escaped(name) || '(empty name)');
   if (info instanceof Failure) return [link, '', h('span', 'wraps failed', info.message), badge('unknown', 'warning'), '', '', '', '', ''];
   const failures = info.hash_indexing_failures;
-  return [link, info.index_definition.key_type, h('code', 'name', patternsOf(info)), stateOf(info), format.percent(info.percent_indexed),
-    meter(info.percent_indexed), format.count(info.num_docs), failures > 0 ? badge(format.count(failures), 'warning') : '0',
+  const share = Math.floor(1000 * info.percent_indexed) / 1000;  // Only a complete index shows 100%.
+  return [link, info.index_definition.key_type, h('code', 'name', patternsOf(info)), stateOf(info), format.percent(share),
+    meter(share), format.count(info.num_docs), failures > 0 ? badge(format.count(failures), 'warning') : '0',
     format.size(info.total_index_memory_sz_mb * 2 ** 20)];
 }
 
@@ -50,17 +54,20 @@ function fieldRow({identifier, attribute, type, flags, ...options}) {
 /** @param {IndexInfo} info */
 function description(info) {
   const {filter} = info.index_definition;
-  return [lastFailure(info), facts([['Keys', h('code', {}, patternsOf(info))], ...filter ? [['Filter', cellView(filter)]] : [],
+  const building = isBuilding(info) && h('div', 'notice info', 'The index is being built. A query waits for the build, and may time out.');
+  return [building, lastFailure(info), facts([['Keys', h('code', {}, patternsOf(info))], ...filter ? [['Filter', cellView(filter)]] : [],
     ['Keys waiting', format.count(info.pending_keys)], ['Vectors waiting', format.count(info.unlinked_vectors)]]),
   table(['Field', 'Source', 'Type', 'Options'], info.attributes.map(fieldRow))];
 }
 
 /**
  * A vector in a hash would fill the row with escapes.
- * @param {Bytes} value
+ * @param {Bytes | Cut} value
  */
-const hitValue = (value) => value.length > 32 && /[\0-\x08]/.test(value) ?
-  h('span', 'muted', `${format.size(value.length)}, binary`) : cellView(value);
+function hitValue(value) {
+  const size = value instanceof Cut ? value.size : value.length;
+  return size > 32 && /[\0-\x08]/.test(String(value)) ? h('span', 'muted', `${format.size(size)}, binary`) : cellView(value);
+}
 
 /** @param {Hit} hit */
 function hitRow({id, score, extra_attributes: values = {}}) {
