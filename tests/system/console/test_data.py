@@ -262,6 +262,11 @@ class Data(ClusterTest):
         self.browser.resize(390, 844)
         self.assertTrue(self.browser.evaluate("document.documentElement.scrollWidth <= innerWidth"))
         self.picture("json-narrow")
+        self.open_document({"customer": {"address": {"lines": [{"street": "Rua Augusta 100", "geo": {"lat": 38.7}}]}}})
+        self.assertEqual(self.browser.evaluate("{const tree = document.querySelector('.tree'); "
+                                               "tree.scrollWidth - tree.clientWidth}"), 0)
+        self.browser.evaluate("scrollTo(0, 9999)")
+        self.picture("json-narrow-deep")
 
     def test_json_keeps_its_numbers_order_and_expiry(self) -> None:
         self.open_document('{"9":9007199254740993,"1":[18446744073709551615,-9223372036854775808,1.0,{}],'
