@@ -13,6 +13,7 @@ from console_case import MARKUP, ClusterTest
 from fixture import WAIT_SECONDS
 from loomtools import families, resp
 from loomtools.case import main
+from loomtools.wait import wait_until
 
 SERVER = pathlib.Path(__file__).resolve().parents[3] / "server"
 CHANGED = "has changed since it was loaded"
@@ -42,7 +43,7 @@ SAMPLES = {
     "CMSk-TYPE": Sample("CMS.INITBYDIM K 200 4; CMS.INCRBY K M 7 b 2", "Total count 9", (("M", "at most 7 times"),)),
     "TopK-TYPE": Sample("TOPK.RESERVE K 3 200 4 0.9; TOPK.INCRBY K M 30 b 12", "M 30 b 12", (("b", "about 12"),)),
     "TDIS-TYPE": Sample("TDIGEST.CREATE K; TDIGEST.ADD K 1 2 3 50", "Maximum 50", (("99", "About 100%"),)),
-    "trietype0": Sample("FT.SUGADD K M 2; FT.SUGADD K shoe 1", "M", (("x", "No suggestion"), ("sh", "Score shoe"))),
+    "trietype0": Sample("FT.SUGADD K M 2; FT.SUGADD K shoe 1", "M", (("x", "No suggestion"), ("sh", "score shoe"))),
 }
 
 
@@ -132,6 +133,77 @@ class Data(ClusterTest):
                 self.browser.see("Page 1: 1 key")
                 self.see_in(".keys", key)
 
+    def before_the_next_write(self, *command: object) -> None:
+        """Runs the command just before the page's next request that can write, and so after any check of its own."""
+        self.browser.evaluate("""{const real = fetch; fetch = async (path, request) => {
+            if (/\\n(EVAL|MULTI|L?SET|SETRANGE)\\r/.test(new TextDecoder().decode(request.body))) {
+                fetch = real;
+                await real(path, {...request, body: %s});
+            }
+            return real(path, request);
+        }; 0}""" % json.dumps(resp.encode(command).decode()))
+
+    def test_edits_of_elements_overwrite_no_concurrent_change(self) -> None:
+        for create, theirs, labels in (
+                ("HSET k a 1", "HSET k a 2", "Edit Delete"), ("HSET k a false b 1", "HDEL k a", "Edit"),
+                ("HSET k a 1", "DEL k", "Edit Add"), ("RPUSH k a", "LPUSH k b", "Edit Delete"),
+                ("SADD k a", "DEL k", "Edit Add"), ("ZADD k 1 a", "ZADD k 2 a", "Edit Delete"),
+                ("XADD k 1 a 1", "DEL k", "Add")):
+            with self.subTest(create=create, theirs=theirs):
+                self.call("DEL", "k")
+                self.call(*create.split())
+                self.open_key("k")
+                self.call(*theirs.split())
+                before = self.call("DUMP", "k")
+                for label in labels.split():
+                    self.browser.evaluate("[...document.querySelectorAll('.value button')]"
+                                          f".find((each) => each.innerText.startsWith('{label}')).click()")
+                    if label != "Delete":
+                        self.browser.enter("textarea", "7")
+                    self.browser.click("Save" if label == "Edit" else label)
+                    self.browser.wait("!document.querySelector('dialog') || !!document.querySelector('[role=alert]')")
+                    self.assertEqual(self.call("DUMP", "k"), before, label)
+                    self.refused(CHANGED)
+
+    def test_no_write_comes_between_a_check_and_its_edit(self) -> None:
+        for create, theirs, read in (("SET k a", "SET k b", "GET k"), ("RPUSH k a", "LSET k 0 b", "LINDEX k 0"),
+                                     ("SETRANGE k 70000 a", "SETRANGE k 0 b", "GETRANGE k 0 0")):
+            with self.subTest(create):
+                self.call("DEL", "k")
+                self.call(*create.split())
+                self.open_key("k")
+                if create.startswith("RPUSH"):
+                    self.browser.click("Edit")
+                self.before_the_next_write(*theirs.split())
+                self.browser.click("Save")
+                self.browser.wait("!!document.querySelector('[role=alert]') || !document.querySelector('dialog') && "
+                                  "/Saved|Add element/.test(document.body.innerText)")
+                self.assertEqual(self.call(*read.split()), b"b")
+                self.browser.see(CHANGED)
+
+    def test_edits_keep_deadlines_and_tags(self) -> None:
+        for create in ("SET k a", "JSON.SET k $ 1", "SADD k a", "ZADD k 1e21 a", "ZADD k -inf a", "ZADD k 1e-7 a",
+                       "HSETEX k EX 8000 FIELDS 1 a 1"):
+            with self.subTest(create):
+                for command in ("DEL k", create, "EXPIRE k 9000", "CACHE.TAG k kept"):
+                    self.call(*command.split())
+                value, deadline = self.call("DUMP", "k"), self.call("PEXPIRETIME", "k")
+                self.open_key("k")
+                if not create.startswith("SET"):
+                    self.browser.click("Edit")
+                self.browser.enter("textarea", "7")
+                self.browser.click("Save")
+                wait_until(lambda old=value: self.call("DUMP", "k") != old, WAIT_SECONDS, "the edit is stored")
+                self.assertEqual((self.call("PEXPIRETIME", "k"), self.call("CACHE.TAGS", "k")), (deadline, [b"kept"]))
+        self.assertGreater(self.call("HTTL", "k", "FIELDS", 1, "a")[0], 0)
+
+    def test_an_element_that_is_cut_can_be_deleted(self) -> None:
+        self.call("RPUSH", "k", "x" * 200_000, "kept")
+        self.open_key("k")
+        self.browser.click("Delete")
+        self.browser.click("Delete")
+        self.expect([b"kept"], "LRANGE", "k", 0, -1)
+
     def test_sketches_may_be_empty_and_vector_sets_long(self) -> None:
         for command, text in (("TDIGEST.CREATE d", "No observations"), ("TOPK.RESERVE t 5", "No items")):
             self.call(*command.split())
@@ -144,6 +216,21 @@ class Data(ClusterTest):
         self.browser.click("Delete")
         self.browser.click("Delete")
         self.expect([b"e49", b"e51"], "VRANGE", "v", "[e49", "+")
+
+    def test_extreme_figures_have_an_exponent(self) -> None:
+        self.call("TDIGEST.CREATE", "d")
+        self.call("TDIGEST.ADD", "d", "-1.5e-30", 0, "1e300")
+        self.open_key("d")
+        for row in ("Minimum -1.5e-30", "50% 0", "Maximum 1e+300"):
+            self.see_in("tr", row)
+
+    def test_suggestions_do_not_show_their_rank_as_the_stored_score(self) -> None:
+        with resp.Connection(self.node.port, timeout=WAIT_SECONDS) as client:
+            families.adopt(client)
+        self.call("FT.SUGADD", "s", "shoe", 1)
+        self.open_key("s")
+        self.submit(".lookup input", "shoe")
+        self.see_in(".lookup", "Match score shoe exact")
 
     def test_json_is_created_and_edited(self) -> None:
         order: dict[str, Any] = {"id": 1042, "paid": False, "coupon": None, "customer": {"name": "Zoë", "tags": []},
@@ -175,6 +262,11 @@ class Data(ClusterTest):
         self.browser.resize(390, 844)
         self.assertTrue(self.browser.evaluate("document.documentElement.scrollWidth <= innerWidth"))
         self.picture("json-narrow")
+        self.open_document({"customer": {"address": {"lines": [{"street": "Rua Augusta 100", "geo": {"lat": 38.7}}]}}})
+        self.assertEqual(self.browser.evaluate("{const tree = document.querySelector('.tree'); "
+                                               "tree.scrollWidth - tree.clientWidth}"), 0)
+        self.browser.evaluate("scrollTo(0, 9999)")
+        self.picture("json-narrow-deep")
 
     def test_json_keeps_its_numbers_order_and_expiry(self) -> None:
         self.open_document('{"9":9007199254740993,"1":[18446744073709551615,-9223372036854775808,1.0,{}],'
@@ -217,6 +309,17 @@ class Data(ClusterTest):
         self.edit("$", "7")
         self.refused(CHANGED)
 
+    def test_json_edits_notice_that_large_elements_have_moved(self) -> None:
+        self.open_document({"queue": [{"id": i, "done": False, "text": "x" * 70_000} for i in range(2)]})
+        self.act("queue", "▸")
+        self.act("0", "▸")
+        self.browser.settle()
+        self.call("JSON.ARRPOP", "doc", "$.queue", 0)
+        self.call("JSON.ARRAPPEND", "doc", "$.queue", '{"id":2,"done":false}')
+        self.edit("done", "true")
+        self.refused(CHANGED)
+        self.assertEqual(self.document("$.queue[*].done"), [False, False])
+
     def test_large_json_comes_in_parts(self) -> None:
         self.open_document({"rows": [f"row {i:040}" for i in range(60_000)], "parts": [{"text": "y" * 200_000, "n": 1}],
                             "users": {f"u{i}": i for i in range(60_000)}})
@@ -243,6 +346,12 @@ class Data(ClusterTest):
         self.assertEqual(self.document("$.parts[*].n"), [2, 2])
         self.assertLess(self.browser.evaluate(
             "performance.getEntriesByType('resource').reduce((sum, each) => sum + each.decodedBodySize, 0)"), 1_000_000)
+
+    def test_the_focus_survives_a_jump_in_json(self) -> None:
+        self.open_document(list(range(200)))
+        self.submit("[aria-label=Index]", "120")
+        self.see_in(".member", "120 120")
+        self.assertEqual(self.browser.evaluate("document.activeElement.ariaLabel"), "Index")
 
     def test_indexes_show_their_failures_and_answer_queries(self) -> None:
         self.call(*"FT.CREATE products PREFIX 1 product: SCHEMA title TEXT color TAG price NUMERIC SORTABLE "
@@ -275,12 +384,21 @@ class Data(ClusterTest):
     def test_indexes_show_a_build_and_a_stop(self) -> None:
         """A real build may end before the page looks, so the test changes the replies on their way."""
         self.call("FT.CREATE", "all", "SCHEMA", "a", "TAG")
-        for old, new, row in ((r"percent_indexed\r\n,1", r"percent_indexed\r\n,0.25", "building 25%"),
-                              (r"$2\r\nOK", "+OOM failure", "stopped 25%")):
+        for old, new, row, notice in (
+                (r"percent_indexed\r\n,1", r"percent_indexed\r\n,0.9999", "building 99.9%", "A query waits"),
+                (r"$2\r\nOK", "+OOM failure", "stopped 99.9%", "lack of memory")):
             self.browser.evaluate("{const real = fetch; fetch = (...request) => real(...request).then(async (reply) => "
                                   f"new Response((await reply.text()).replace('{old}', '{new}'), reply)); 0}}")
             self.browser.go("indexes")
             self.see_in("tr", row)
+            self.see_in(".notice", notice)
+
+    def test_a_hit_names_only_the_size_of_a_long_binary_value(self) -> None:
+        self.call("FT.CREATE", "all", "SCHEMA", "a", "TAG")
+        self.call("HSET", "k", "image", b"\1" * (200 << 10))
+        self.browser.go("indexes")
+        self.browser.click("Search")
+        self.see_in(".hits", "image 200 KiB, binary")
 
     def test_the_largest_tags_are_counted_or_estimated(self) -> None:
         self.call_all(("CACHE.SET", f"k{i}", 1, "TAGS", 1, MARKUP if i % 3 else "few") for i in range(300))
