@@ -1,5 +1,6 @@
 """The manual's examples do what they show. Takes the server, loomcache-admin, then unittest's arguments."""
 
+import functools
 import os
 import re
 import shlex
@@ -7,9 +8,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import unittest
+from collections.abc import Iterator
 from pathlib import Path
 
 from loomtools import case, families, own_network
+from loomtools.deployment import ELECTING
 from loomtools.server import ROOT, Server
 
 
@@ -18,6 +22,12 @@ def blocks_by_page(beginning: str) -> dict[str, list[str]]:
                          if block.startswith(beginning)] for path in sorted(Path(ROOT, "docs").glob("*/*.md"))}
     assert any(pages.values()), f"no example begins with {beginning}"
     return {name: blocks for name, blocks in pages.items() if blocks}
+
+
+def blocks_in(language: str) -> Iterator[tuple[str, str]]:
+    for path in sorted(Path(ROOT, "docs").glob("*/*.md")):
+        for block in re.findall(rf"^```{language}\n(.*?)^```", path.read_text(), re.M | re.S):
+            yield path.name, block
 
 
 class Examples(case.Case):
@@ -53,6 +63,50 @@ class Examples(case.Case):
                               'redis-cli() { command redis-cli -e "$@"; }', *steps]
                     subprocess.run(["bash", "-ec", "\n".join(script)], cwd=home, check=True, env=os.environ | {
                         "XDG_STATE_HOME": home, "PATH": f"{programs}:{os.environ['PATH']}"})
+
+    def test_each_call_of_the_admin_program_has_a_command_and_options_that_exist(self) -> None:
+        @functools.cache
+        def help_on(*command: str) -> str:
+            return subprocess.check_output([sys.argv[2], "help", *command], text=True)
+
+        for path in Path(ROOT, "docs").glob("*/*.md"):
+            for command, rest in re.findall(r"(?:^|`|-- )loomcache-admin ([a-z]+)([^`#\n]*)", path.read_text(), re.M):
+                with self.subTest(f"{path.name}: {command}{rest}"):
+                    known = re.findall(r"--[a-z-]+", help_on() + help_on(*{command} - {"help"}))
+                    self.assertLessEqual(set(re.findall(r"--[a-z-]+", rest)), set(known))
+
+    @unittest.skipUnless(shutil.which("curl"), "curl is not installed")
+    def test_the_requests_over_http(self) -> None:
+        blocks = [block for page, block in blocks_in("sh") if page == "http.md"]
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        Path(folder, "page.html").write_text("<p>hello</p>")
+        statuses = []
+        for block in blocks:
+            node = self.deploy("--http-data", "yes", profile="cache", serves=["http"]).servers[0]
+            if password := re.search(r"--requirepass (\w+)", block):
+                node.call("CONFIG", "SET", "requirepass", password[1])
+            token = ""
+            for call in re.findall(r"^curl (.*)", block.replace("\\\n", ""), re.M):
+                call = re.sub(r"X-Lease: \w+", f"X-Lease: {token}", call.replace(":8080", f":{node.ports['http']}"))
+                printed = subprocess.check_output(["curl", "-si", "--noproxy", "*", *shlex.split(call, comments=True)],
+                                                  cwd=folder, text=True)
+                token = "".join(re.findall(r"^X-Lease: (\w+)", printed, re.M))
+                statuses.append(int(printed.split()[1]))
+        self.assertEqual(statuses, [201, 200, 201, 200, 200, 404, 201])
+
+    def test_the_steps_that_get_access_again(self) -> None:
+        line = next(block for page, block in blocks_in("conf") if page == "recovery.md")
+        fleet = self.deploy(*ELECTING, view="one-redis", partitions=1)
+        first, other = fleet.replicas()
+        first.call("ACL", "SETUSER", "default", "resetpass", ">forgotten")
+        first.stop()
+        first.configure(line)
+        first.start()
+        self.eventually(lambda: first.answers("AUTH", "rescue", "a-long-password"), "OK")
+        client = self.connect(first)
+        client.call("AUTH", "rescue", "a-long-password")
+        client.call("ACL", "SETUSER", "default", "resetpass", ">new")
+        self.eventually(lambda: other.answers("AUTH", "new"), "OK")
 
     def test_the_steps_that_undo_a_mistake(self) -> None:
         node, spare = self.deploy(view="one-redis", partitions=4).servers[0], self.deploy().servers[0]
