@@ -58,7 +58,7 @@ std::string ReplicationRefusal(const ShardState& state, const Session& session,
   const bool needs_data = MayChangeKeys(command) || (command.Has(kRead) && !session.modes.readonly);
   if (session.modes.redirects && needs_data)
     return "REDIRECT " + settings.replicaof->host + ":" + std::to_string(settings.replicaof->port);
-  // A master's stream brings no indexes, so clients must be able to define them here.
+  // Clients may define indexes here, because not every master passes its own on.
   const bool only_defines = command.session != nullptr && FamilyOf(command) != nullptr;
   if (settings.replica_read_only && command.Has(kWrite) && !only_defines)
     return std::string(kReadOnlyReplicaError);
@@ -90,7 +90,7 @@ size_t QueuedBytes(Args args) {
 
 DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   if (!Admit(prepared)) [[unlikely]]
-    return DispatchOutcome::kRejected;
+    return status_.Has(Hold::kFeature) ? DispatchOutcome::kPostponed : DispatchOutcome::kRejected;
   const Command& command = *prepared.command;
   const size_t bytes = RequestBytes(prepared.parsed);
   if (bytes > kAlwaysAllowedKeyBytes &&
@@ -128,7 +128,7 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   return outcome;
 }
 
-// Returns false after rejecting the command or closing the session.
+// Returns false after rejecting the command, or after holding or closing the session.
 inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   const Args args = prepared.parsed.args;
   if (prepared.command == nullptr) [[unlikely]] {
@@ -148,11 +148,8 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = AccessRefusal(context_.services, session_, command, args);
     if (!error.empty()) return Reject(&command, error);
   }
-  if (!state_.features.Has(command.needs)) [[unlikely]] {
-    if (!kFeaturesOnDemand.Has(command.needs)) return Reject(&command, kNotUpgradedError);
-    context_.coordinator.WantFeature(command.needs);
-    return Reject(&command, kNotYetAdoptedError);
-  }
+  if (!state_.features.Has(command.needs)) [[unlikely]]
+    return AwaitFeature(command);
   if (session_.subscriptions.any() && session_.resp_version == 2 && !command.Has(kAllowSubscribed))
       [[unlikely]]
     return Reject(&command, NotWhileSubscribed(command));
@@ -181,6 +178,19 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   if (script && !RunsWhileBusy(command)) [[unlikely]]
     return Reject(&command, scripting::BusyError(*script));
   return true;
+}
+
+// The first use of a feature waits until the cluster has adopted it. The limit is for the whole
+// session, or each command of a pipeline would wait in turn. Always returns false.
+bool Dispatcher::AwaitFeature(const Command& command) {
+  constexpr unsigned kPollsMax = 5000 / kMemoryPollMs;
+  if (!kFeaturesOnDemand.Has(command.needs)) return Reject(&command, kNotUpgradedError);
+  context_.coordinator.WantFeature(command.needs);
+  if (feature_polls_ == kPollsMax || state_.topology->AnyNodeLacks(command.needs))
+    return Reject(&command, kNotYetAdoptedError);
+  ++feature_polls_;
+  status_.HoldForPoll(Hold::kFeature);
+  return false;
 }
 
 bool Dispatcher::Reject(const Command* command, std::string_view error) {

@@ -33,6 +33,7 @@ class Dispatcher {
 
  private:
   bool Admit(PreparedCommand& prepared);
+  [[gnu::cold]] bool AwaitFeature(const Command& command);
   bool MustWait(const Command& command, Args args);
   bool WaitForSubscribers(const Command& command);
   DispatchOutcome PrepareFlush(const Command& command);
@@ -53,6 +54,7 @@ class Dispatcher {
   std::string flush_error_;  // For the postponed flush, like the next.
   std::function<void()> restore_definitions_;
   unsigned backlog_polls_ = 0;
+  unsigned feature_polls_ = 0;
 };
 
 }  // namespace server
