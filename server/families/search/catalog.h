@@ -21,6 +21,7 @@ struct SessionCall;
 
 namespace server::search {
 
+inline constexpr size_t kNameBytesMax = 1024;  // Of an index or alias.
 inline constexpr std::string_view kIndexPrefix = "search/index/";
 inline constexpr std::string_view kAliasPrefix = "search/alias/";
 

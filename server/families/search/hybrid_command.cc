@@ -62,18 +62,29 @@ class FusingReceiver final : public RankingReceiver {
   void Restart() override {
     RankingReceiver::Restart();
     pipeline_.Restart();
+    unpushed_.clear();
+    total_.reset();
+  }
+
+  Sequel EndRound() override {
+    if (!total_) {
+      RankingReceiver::EndRound();
+      Add(kText, text_->hits());
+      Add(kVector, hits());
+      total_ = unpushed_.size();
+    }
+    progress_ = pipeline_.PushSome([this]() -> std::optional<queries::Hit> {
+      if (unpushed_.empty()) return std::nullopt;
+      const Fused fused = unpushed_.extract(unpushed_.begin()).mapped();
+      if (!memory.Hold(queries::QueryMemory::kPage, BytesOf(*fused.hit))) return std::nullopt;
+      return HitOf(fused);
+    });
+    return {.yields = progress_.value_or(false)};
   }
 
   std::string Finish() override {
-    FusedHits all;
-    Add(kText, text_->hits(), all);
-    Add(kVector, hits(), all);
-    for (const auto& [key, fused] : all) {
-      if (!memory.Hold(queries::QueryMemory::kPage, BytesOf(*fused.hit))) return {};
-      if (const auto pushed = pipeline_.Push(HitOf(fused)); !pushed)
-        return commands::ErrorReply(pushed.error());
-    }
-    const queries::Result<aggregation::Rows> rows = pipeline_.Finish(all.size());
+    if (!progress_) return commands::ErrorReply(progress_.error());
+    const queries::Result<aggregation::Rows> rows = pipeline_.Finish(*total_);
     return rows ? ReplyWith(*rows) : commands::ErrorReply(rows.error());
   }
 
@@ -84,7 +95,6 @@ class FusingReceiver final : public RankingReceiver {
     std::array<std::optional<double>, 2> scores = {};
     double combined = 0;
   };
-  using FusedHits = std::map<std::string_view, Fused>;
 
   double SimilarityOf(double distance) const {
     const double similarity =
@@ -92,12 +102,11 @@ class FusingReceiver final : public RankingReceiver {
     return std::clamp<double>(similarity, -FLT_MAX, FLT_MAX);  // A weight of 0 must not give NaN.
   }
 
-  void Add(HybridOptions::Side side, const std::vector<queries::Hit>& ranking,
-           FusedHits& all) const {
+  void Add(HybridOptions::Side side, const std::vector<queries::Hit>& ranking) {
     double rank = 0;
     for (const queries::Hit& hit : ranking) {
       const double score = side == kText ? hit.score : SimilarityOf(hit.sort_number);
-      Fused& fused = all[hit.key];
+      Fused& fused = unpushed_[hit.key];
       fused.hit = &hit;
       fused.scores[side] = score;
       fused.combined += options_.is_linear ? options_.weights[side] * score
@@ -148,6 +157,9 @@ class FusingReceiver final : public RankingReceiver {
   const HybridOptions options_;
   aggregation::Pipeline pipeline_;
   const std::shared_ptr<RankingReceiver> text_;
+  std::map<std::string_view, Fused> unpushed_;
+  std::optional<uint64_t> total_;           // Set once all partitions have answered.
+  queries::Result<bool> progress_ = false;  // Whether the pipeline has more to do.
 };
 
 }  // namespace

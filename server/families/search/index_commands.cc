@@ -17,7 +17,6 @@
 namespace server::search {
 namespace {
 
-constexpr size_t kNameBytesMax = 1024;
 constexpr size_t kDefinitionBytesMax = 256 << 10;
 constexpr size_t kNamesMax = 1000;  // Of indexes and aliases together.
 constexpr std::string_view kIndexExists = "Index already exists";
@@ -173,7 +172,11 @@ void DropNamed(SessionCall& call, bool with_keys) {
 DefinitionChanges AddSynonyms(const DefinitionSet& present, std::span<const std::string> command) {
   const std::optional<IndexDefinition> index = FindIndex(present, command[1]);
   if (!index) return tl::unexpected(std::string(kUnknownIndex));
-  if (base::EqualsIgnoreCase(command[3], "skipinitialscan"))
+  // An export sorts the words, so any of them can become the first, where it would be the option.
+  const auto is_option = [](const std::string& word) {
+    return base::EqualsIgnoreCase(word, "skipinitialscan");
+  };
+  if (std::ranges::any_of(command.subspan(3), is_option))
     return tl::unexpected<std::string>("ERR SKIPINITIALSCAN is not supported");
   queries::Result<std::string> bytes = WithSynonyms(index->bytes, command[2], command.subspan(3));
   if (!bytes) return tl::unexpected(bytes.error());

@@ -16,7 +16,7 @@ constexpr uint64_t kListedMax = 4096;  // Of RETURN, INFIELDS and PARAMS.
 constexpr uint64_t kDialectMax = 4;
 
 constexpr std::pair<std::string_view, queries::Scoring> kScorers[] = {
-    {"BM25STD", queries::Scoring::kBm25},      {"BM25", queries::Scoring::kBm25},
+    {"BM25STD", queries::Scoring::kBm25},      {"BM25", queries::Scoring::kOldBm25},
     {"BM25STD.NORM", queries::Scoring::kBm25}, {"BM25STD.TANH", queries::Scoring::kBm25Tanh},
     {"TFIDF", queries::Scoring::kTfIdf},       {"TFIDF.DOCNORM", queries::Scoring::kTfIdfByLength},
     {"DISMAX", queries::Scoring::kDisMax},     {"DOCSCORE", queries::Scoring::kDocument}};
@@ -318,9 +318,10 @@ queries::Result<QueryOptions> OptionReader::Finish() {
   options_.query.extras = extras_;
   options_.selection.query.Attach(extras_);
   // While a leader runs 0.2.0, all leaders give a query without text the same constant score.
+  const bool is_known =
+      extras_.scoring == queries::Scoring::kBm25 || extras_.scoring == queries::Scoring::kOldBm25;
   const bool changes_scores =
-      extras_.scoring == queries::Scoring::kBm25Tanh ||
-      (extras_.scoring != queries::Scoring::kBm25 && options_.query.HasText());
+      extras_.scoring == queries::Scoring::kBm25Tanh || (!is_known && options_.query.HasText());
   if (changes_scores || !extras_.ranges.empty() || extras_.proximity.is_set() ||
       extras_.highlight || extras_.summary)
     options_.selection.query.RequireUpgrade();

@@ -1,4 +1,5 @@
 // FT.AGGREGATE and FT.CURSOR.
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -33,6 +34,7 @@ class AggregateReceiver final : public Receiver {
     best_.Clear();
     pipeline_.Restart();
     total_.reset();
+    unpushed_ = std::vector<queries::Hit>();
     progress_ = false;
   }
 
@@ -45,10 +47,16 @@ class AggregateReceiver final : public Receiver {
   Sequel EndRound() override {
     if (!total_) {
       total_ = best_.total();
-      if (const auto pushed = Push(best_.Release()); !pushed)
-        progress_ = tl::unexpected(pushed.error());
+      unpushed_ = best_.Release();
+      std::ranges::reverse(unpushed_);
     }
-    if (progress_ && cursor_) progress_ = pipeline_.FinishSome();
+    progress_ = pipeline_.PushSome([this]() -> std::optional<queries::Hit> {
+      if (unpushed_.empty()) return std::nullopt;
+      queries::Hit hit = std::move(unpushed_.back());
+      unpushed_.pop_back();
+      return hit;
+    });
+    if (progress_ && !*progress_ && cursor_) progress_ = pipeline_.FinishSome();
     return {.yields = progress_.value_or(false)};
   }
 
@@ -94,7 +102,8 @@ class AggregateReceiver final : public Receiver {
   aggregation::Pipeline pipeline_;
   BestHits best_;
   std::optional<uint64_t> total_;           // Set once all partitions have answered.
-  queries::Result<bool> progress_ = false;  // As from Pipeline::FinishSome.
+  std::vector<queries::Hit> unpushed_;      // Of the best hits, the worst first.
+  queries::Result<bool> progress_ = false;  // Whether the pipeline has more to do.
 };
 
 uint64_t CursorIdOf(const SessionCall& call) {
@@ -150,13 +159,14 @@ void CursorRead(SessionCall& call) {
       ->Read();
 }
 
+// A cursor outlives its index, and keeps its memory until it is deleted or idle.
 void CursorDel(SessionCall& call) {
   const std::optional<IndexDefinition> index = FindIndex(call, call.args[2]);
-  if (!index) return call.reply.Error(NoSuchIndex(call.args[2]));
+  const std::string name = index ? index->name : std::string(call.args[2].substr(0, kNameBytesMax));
   const auto answer = commands::AnswerOkOrError(call.session.Defer());
   AskCursor(call.node,
             {.action = CursorRequest::Action::kClose,
-             .name = {CursorIdOf(call), index->name, call.session.login.user}},
+             .name = {CursorIdOf(call), name, call.session.login.user}},
             [answer](const std::optional<CursorReply>& reply) {
               answer(std::string(reply ? "" : kCursorNotFound));
             });

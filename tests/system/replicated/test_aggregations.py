@@ -75,7 +75,7 @@ class OneServer(Visiting):
         nodes = self.start_nodes()
         for check in (self.check_dates, self.check_distances, self.check_reducers, self.check_pages,
                       self.check_changes_between_pages, self.check_ends, self.check_rights, self.check_transactions,
-                      self.check_hybrid):
+                      self.check_hybrid, self.check_dropped_index):
             with self.subTest(check.__name__):
                 self.fill(nodes)
                 check()
@@ -183,6 +183,10 @@ class OneServer(Visiting):
             pipeline = library.pipeline().hset("v:1", "url", "rare").execute_command(*find.split())
             self.assertEqual(pipeline.execute(), [1, found])
 
+    def check_dropped_index(self) -> None:
+        cursor = self.open()
+        self.assertEqual(run(self.second, "FT.DROPINDEX visits", f"FT.CURSOR DEL visits {cursor}"), "OK")
+
     def check_hybrid(self) -> None:
         run(self.client, "FT.CREATE both PREFIX 1 v: SCHEMA n NUMERIC url TEXT "
                          "at AS a-t VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "
@@ -214,6 +218,12 @@ class OneServer(Visiting):
                                 "CONSTANT 1 YIELD_SCORE_AS c LOAD 1 @n APPLY @s*10 AS x SORTBY 2 @n DESC LIMIT 0 1"),
                          [{"s": "0.2", "c": "0.25", "n": "2", "x": "2"}])
         self.assertEqual(hybrid("@n>297 VSIM @a-t $v GROUPBY 0 REDUCE COUNT 0 AS c"), [{"c": "12"}])
+        slow = "+".join(["abs(@n)"] * 100)  # The hits take several slices.
+        self.assertEqual(hybrid(f"* VSIM @a-t $v COMBINE RRF 2 WINDOW 999 NOSORT APPLY {slow} AS x "
+                                "GROUPBY 0 REDUCE SUM 1 @x AS c"), [{"c": str(100 * sum(range(VISITS)))}])
+        nearest = self.second.call("FT.AGGREGATE", "both", "*=>[KNN 40 @angle $v]", "APPLY", "+".join([slow] * 3),
+                                   "AS", "x", "PARAMS", 2, "v", blob([0, 1]), "DIALECT", 2)
+        self.assertEqual([int(row["x"]) for row in rows_in(nearest)], [300 * n for n in range(40)])
         whole = self.second.call("FT.HYBRID", "both", "SEARCH", "nothing", "VSIM", "@a-t", blob([5, 1]), "LOAD", "*")
         self.assertEqual(resp.fields(whole[3][0]), resp.fields(run(self.client, "HGETALL v:5")))
 
@@ -223,7 +233,7 @@ class OneServer(Visiting):
         self.assertEqual([kind, *(item[0] for item in items[1::2])], [b"%", b":", b"*", b"*", b","])
         self.assertEqual(items[3][1][0], (b"%", [(b"$", b"n"), (b"$", b"5")]))
 
-        for error, line in (*((word, f"@a-t $v {word}") for word in ("WITHCURSOR", "NOSORT", "EXPLAINSCORE")),
+        for error, line in (*((word, f"@a-t $v {word}") for word in ("WITHCURSOR", "EXPLAINSCORE")),
                             ("no parameter", "@a-t $missing"), ("rename", "@a-t $v YIELD_SCORE_AS s LOAD 3 @s AS t"),
                             ("VECTOR", "@n $v"), ("RADIUS", "@a-t $v RANGE 0"), ("Syntax", "@a-t $v FILTER x)|(y"),
                             ("10000", "@a-t $v COMBINE RRF 2 WINDOW 10001"), ("taken", "@a-t $v YIELD_SCORE_AS n")):

@@ -62,7 +62,7 @@ class OneServer(Searching):
         for check in (self.check_tutorials, self.check_vectors_and_groups, self.check_items_of_hits, self.check_scorers,
                       self.check_excerpts, self.check_tag_values, self.check_unindexed_fields, self.check_drop,
                       self.check_integer_vectors, self.check_filtered_indexes, self.check_synonyms,
-                      self.check_many_words):
+                      self.check_many_words, self.check_large_documents):
             with self.subTest(check.__name__):
                 self.client, self.second = self.connect(self.nodes[0]), self.connect(self.nodes[-1])
                 run(self.client, "FLUSHALL")
@@ -127,6 +127,7 @@ class OneServer(Searching):
                 ("red SCORER TFIDF", [1 / 2, 1 / 8, 1 / 2]), ("red SCORER tfidf.docnorm", [1 / 4, 1 / 10, 1 / 2]),
                 ("'red oak' SCORER TFIDF", [1]), ("'red elm' SCORER TFIDF", [1 / 2]), ("'red oak' SCORER DISMAX", [3]),
                 ("red|fir SCORER DISMAX", [2, 4, 1]), ("red SCORER DOCSCORE", [1 / 2] * 3),
+                ("red SCORER BM25", [2 / 4 / 2, 1 / 3 / 2, 1 / 3 / 2]),
                 ("red SCORER BM25STD.NORM", [score / max(plain) for score in plain]),
                 ("red SCORER BM25STD.TANH", [math.tanh(score / 4) for score in plain]),
                 ("red SCORER BM25STD.TANH BM25STD_TANH_FACTOR 9", [math.tanh(score / 9) for score in plain]))
@@ -213,6 +214,10 @@ class OneServer(Searching):
         self.eventually(lambda: keys_of(self.second, "*"), ["a"])
         run(self.client, "FT.DROPINDEX index DD")
         self.assertEqual(sorted(self.second.call("KEYS", "*")), [b"b", b"c", b"d"])
+        for name, (condition, keys) in enumerate((
+                ("@age != 30", []), ("@x == @y", []), ("!(@age == 30)", ["b", "d"]))):
+            run(self.client, f"FT.CREATE missing{name} FILTER '{condition}' SCHEMA name TEXT")
+            self.assertEqual(keys_of(self.second, "*", f"missing{name}"), keys, condition)
 
     def check_synonyms(self) -> None:
         self.add_tents()
@@ -244,6 +249,21 @@ class OneServer(Searching):
         self.assertEqual(sorted(map(int, run(self.second, "FT.TAGVALS index tag"))), list(range(1500)))
         late = self.search("*bbb HIGHLIGHT SCORER BM25STD.NORM WITHSCORES LIMIT 100 1")
         self.assertEqual((late[2], pairs(late[3])["text"].count(b"bbb</b>")), (b"1", 1))
+
+    def check_large_documents(self) -> None:
+        """A step that is sized for the small documents meets the large ones, and has to end early."""
+        run(self.client, "FT.CREATE index SCHEMA text TEXT tag TAG")
+        large = range(1000, 1012)
+        run_all(self.client, [("HSET", f"{{a}}{number}", "text", "pad " * 60_000 * (number in large) + "red oak")
+                              for number in range(2000)])
+        for arguments in "'\"red oak\"'", "'red oak' SLOP 0", "'red oak' SCORER TFIDF", "'red oak'":
+            reply = self.search(f"{arguments} NOCONTENT LIMIT 0 3000")
+            self.assertEqual((reply[0], len(set(reply[1:]))), (2000, 2000), arguments)
+        self.client.call("HSET", "long", "tag", "a" * 200_000)
+        pattern = f"w'*{'a' * 120}b'"
+        self.assertEqual(self.second.call("FT.SEARCH", "index", f"@tag:{{{pattern}}}", "DIALECT", 2), [0])
+        self.refused("too much work", self.second, "FT.SEARCH", "index", f"@tag:{{{'|'.join([pattern] * 20)}}}",
+                     "DIALECT", 2)
 
 
 class Cluster(OneServer):

@@ -1,5 +1,6 @@
 #include "server/families/search/aggregation/expression.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 
@@ -11,6 +12,8 @@ namespace {
 struct Operator {
   std::string_view symbol;
   int precedence;
+
+  bool compares() const { return precedence == 3 || precedence == 4; }
 };
 
 constexpr int kPowerPrecedence = 7;
@@ -30,7 +33,8 @@ bool IsInName(char c) {
 // Parses by precedence climbing. Its functions return false after they have set `error_`.
 class Expression::Compiler {
  public:
-  Compiler(std::string_view text, Resolver resolve) : text_(text), resolve_(resolve) {}
+  Compiler(std::string_view text, Resolver resolve, Nulls nulls)
+      : text_(text), resolve_(resolve), nulls_(nulls) {}
 
   Result<Expression> Run() {
     if (ParseOperations(0, 0) && (AtEnd() || FailSyntax())) return std::move(result_);
@@ -102,7 +106,9 @@ class Expression::Compiler {
       if (!ParseOperations(std::min(taken->precedence + 1, kPowerPrecedence), depth + 1))
         return false;
       if (function == nullptr) result_.program_[jump].operand = result_.program_.size();
-      Emit(function == nullptr ? Type::kTruth : Type::kCall, 2, function);
+      const bool is_strict = taken->compares() && nulls_ == Nulls::kIncomparable;
+      const Type call = is_strict ? Type::kCompare : Type::kCall;
+      Emit(function == nullptr ? Type::kTruth : call, 2, function);
     }
     return true;
   }
@@ -173,13 +179,14 @@ class Expression::Compiler {
 
   std::string_view text_;
   Resolver resolve_;
+  Nulls nulls_;
   size_t at_ = 0;
   Expression result_;
   std::string error_;
 };
 
-Result<Expression> Expression::Compile(std::string_view text, Resolver resolve) {
-  return Compiler(text, resolve).Run();
+Result<Expression> Expression::Compile(std::string_view text, Resolver resolve, Nulls nulls) {
+  return Compiler(text, resolve, nulls).Run();
 }
 
 Result<Value> Expression::Evaluate(std::span<const Value> row, Budget& budget) {
@@ -197,8 +204,11 @@ Result<Value> Expression::Evaluate(std::span<const Value> row, Budget& budget) {
     }
     if (type == Type::kTruth) {
       stack_.back() = Value::Number(stack_.back().IsTrue() ? 1 : 0);
-    } else if (type == Type::kCall) {
-      Result<Value> result = Invoke(*function, std::span(stack_).last(operand));
+    } else if (type == Type::kCall || type == Type::kCompare) {
+      const std::span<Value> arguments = std::span(stack_).last(operand);
+      const bool is_false =
+          type == Type::kCompare && std::ranges::any_of(arguments, &Value::is_null);
+      Result<Value> result = is_false ? Value::Number(0) : Invoke(*function, arguments);
       if (!result) return result;
       stack_.resize(stack_.size() - operand + 1);
       stack_.back() = std::move(*result);

@@ -16,7 +16,11 @@ using Resolver = base::FunctionRef<Result<size_t>(std::string_view name)>;
 
 class Expression {
  public:
-  static Result<Expression> Compile(std::string_view text, Resolver resolve);
+  // With kIncomparable, each comparison with null is false, even `!=`.
+  enum class Nulls : uint8_t { kEqual, kIncomparable };
+
+  static Result<Expression> Compile(std::string_view text, Resolver resolve,
+                                    Nulls nulls = Nulls::kEqual);
 
   Result<Value> Evaluate(std::span<const Value> row, Budget& budget);
 
@@ -27,8 +31,9 @@ class Expression {
     enum class Type : uint8_t {
       kConstant,  // Pushes the constant, or the property, with the index `operand`.
       kProperty,
-      kCall,  // Replaces `operand` arguments with the result.
-      kAnd,   // These two jump to `operand` if the top decides the result, and otherwise pop it.
+      kCall,     // Replaces `operand` arguments with the result.
+      kCompare,  // The same, but the result is 0 if an argument is null.
+      kAnd,      // These two jump to `operand` if the top decides the result, and otherwise pop it.
       kOr,
       kTruth,  // Replaces the top with 0 or 1.
     };

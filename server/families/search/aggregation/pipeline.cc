@@ -9,6 +9,9 @@
 namespace server::aggregation {
 namespace {
 
+constexpr size_t kSliceRows = 500;
+constexpr size_t kSliceSteps = 10'000;
+
 std::optional<size_t> IndexOf(const std::vector<Property>& properties, std::string_view name) {
   for (size_t i = 0; i < properties.size(); ++i) {
     if (properties[i].name == name) return i;
@@ -90,6 +93,16 @@ Result<void> Pipeline::Push(queries::Hit hit) {
   return Feed(0, record);
 }
 
+Result<bool> Pipeline::PushSome(base::FunctionRef<std::optional<queries::Hit>()> next) {
+  for (size_t row = 0, steps = 0; row < kSliceRows && steps < kSliceSteps; ++row) {
+    std::optional<queries::Hit> hit = next();
+    if (!hit) return false;
+    if (Result<void> pushed = Push(std::move(*hit)); !pushed) return tl::unexpected(pushed.error());
+    steps += budget_.steps();
+  }
+  return true;
+}
+
 Result<std::optional<Row>> Pipeline::RowOf(queries::Hit hit) {
   budget_.AllowSteps(kMaxStepsToFinish);
   Record record = RecordOf(std::move(hit));
@@ -120,8 +133,6 @@ Result<bool> Pipeline::FlushOne() {
 }
 
 Result<bool> Pipeline::FinishSome() {
-  constexpr size_t kSliceRows = 500;
-  constexpr size_t kSliceSteps = 10'000;
   budget_.AllowSteps(kMaxStepsToFinish);
   for (size_t row = 0; row < kSliceRows && budget_.steps() < kSliceSteps; ++row) {
     if (Result<bool> flushed = FlushOne(); !flushed || !*flushed) return flushed;

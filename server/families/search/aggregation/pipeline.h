@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "server/families/search/aggregation/entry_queue.h"
 #include "server/families/search/aggregation/program.h"
 #include "server/families/search/queries/hits.h"
@@ -55,6 +56,8 @@ class Pipeline {
 
   // These fail if an expression does, or if the rows that it holds exceed a limit.
   queries::Result<void> Push(queries::Hit hit);
+  // Pushes hits for a short time. Returns false once `next` has no more.
+  queries::Result<bool> PushSome(base::FunctionRef<std::optional<queries::Hit>()> next);
   // Does a short part of the work of Finish, and returns true if more is left.
   queries::Result<bool> FinishSome();
   // Runs only APPLY and FILTER on the hit. Its row counts as held until Restart.

@@ -70,6 +70,7 @@ class Finder {
   std::vector<Doc> AskGraph(uint64_t vector_count);
   bool SearchGraph();
   bool ListTags(Doc doc);
+  Doc OfferSome(Window& window, uint64_t work_max);
   Doc Scan();
   queries::Result<void> Complete(Candidate& candidate);
 
@@ -81,7 +82,6 @@ class Finder {
   Matcher matcher_;
   StepMemory memory_{step_.memory};
   const HitMaker maker_;
-  const uint64_t hit_work_ = kHitWork + maker_.excerpt_work();
   const VectorColumn* column_ = nullptr;  // For KNN, like `row_`.
   std::string row_;
   std::vector<Doc> named_;       // By INKEYS, sorted.
@@ -170,7 +170,7 @@ bool Finder::Offer(Doc doc) {
     std::pop_heap(best_.begin(), best_.end(), BetterFirst());
   } else {
     best_.emplace_back();
-    work_ += hit_work_;
+    work_ += kHitWork + maker_.excerpt_work(contents_.terms.CountWords(doc));
   }
   std::swap(best_.back(), offered_);
   std::push_heap(best_.begin(), best_.end(), BetterFirst());
@@ -246,18 +246,32 @@ bool Finder::ListTags(Doc doc) {
   return !memory_.refused;
 }
 
-// Returns the document at which the next step begins, or 0.
+// Returns the end of the documents that it has considered, and leaves only those in the window.
+Doc Finder::OfferSome(Window& window, uint64_t work_max) {
+  const uint64_t limit = work() + work_max;
+  Doc end = window.end();
+  window.Keep([&](Doc doc) {
+    if (work() > limit) end = std::min(end, doc);
+    return doc < end && Offer(doc);
+  });
+  return end;
+}
+
+// Returns the document at which the next step begins, or 0. A window has the size that suits
+// average documents, and is cut short where they are much larger.
 Doc Finder::Scan() {
   // Each step binds the query again, which must not be most of its work.
   const uint64_t budget = std::max(step_.work, 2 * work());
   const uint64_t limit = work() + budget;
   const uint64_t offer_work = OfferWork();
   const bool lists_tags = step_.query.extras.lists_tags.has_value();
+  const uint64_t words =
+      contents_.terms.total_words() / std::max<size_t>(contents_.documents.size(), 1);
+  const uint64_t hit_work = kHitWork + maker_.excerpt_work(words);
   const uint64_t document_work = matcher_.narrow_work() + offer_work +
                                  (step_.admits != nullptr ? kAdmitWork : 0) +
-                                 (count_ > budget / hit_work_ || lists_tags ? hit_work_ : 0);
-  const auto size =
-      static_cast<Doc>(std::clamp<uint64_t>(budget / document_work, 1, Window::kSizeMax));
+                                 (count_ > budget / hit_work || lists_tags ? hit_work : 0);
+  auto size = static_cast<Doc>(std::clamp<uint64_t>(budget / document_work, 1, Window::kSizeMax));
   const Doc end = contents_.documents.end();
   for (auto begin = static_cast<Doc>(std::min<uint64_t>(step_.position.next, end)); begin < end;) {
     if (!step_.selection.in_keys.empty()) {
@@ -267,12 +281,18 @@ Doc Finder::Scan() {
     }
     const uint64_t work_before = work();
     Window window(begin, std::min(begin + size, end));
+    matcher_.AllowWork(size > 1 ? 4 * budget : queries::kUninterruptedWorkMax);
     Filter(window);
+    if (matcher_.is_exhausted()) {
+      if (std::exchange(size, std::max<Doc>(size / 16, 1)) == 1) return 0;
+      continue;
+    }
+    matcher_.AllowWork(queries::kUninterruptedWorkMax);
     work_ += offer_work * window.Count();
-    if (count_ != 0) window.Keep([this](Doc doc) { return Offer(doc); });
+    begin = count_ != 0 ? OfferSome(window, 4 * budget) : window.end();
+    if (matcher_.is_exhausted()) return 0;
     if (lists_tags) window.Keep([this](Doc doc) { return ListTags(doc); });
     total_ += window.Count();
-    begin = window.end();
     const uint64_t window_work = work() - work_before;  // The next one will cost about as much.
     if (work() + window_work > limit && begin < end) return begin;
   }
@@ -289,12 +309,13 @@ queries::Result<void> Finder::Complete(Candidate& candidate) {
 
 queries::Result<Found> Finder::Run() {
   Found found;
-  if (!SearchGraph()) found.next = {.next = Scan(), .began = began_};
+  if (!SearchGraph() && !matcher_.is_exhausted()) found.next = {.next = Scan(), .began = began_};
   found.total = std::max<uint64_t>(total_, best_.size());
   const bool streams = count_ == queries::kAllHits && step_.bound == nullptr;
   if (streams) std::ranges::sort(best_, {}, &Candidate::doc);
   size_t bytes = 0;
   for (Candidate& candidate : best_) {
+    if (matcher_.is_exhausted()) break;
     if (streams && bytes > kStreamedBytes) {
       found.next.next = candidate.doc;
       found.total = found.hits.size();
@@ -306,6 +327,7 @@ queries::Result<Found> Finder::Run() {
     if (bytes > queries::kHitsBytesMax) return tl::unexpected(std::string(queries::kHitsTooLarge));
     found.hits.push_back(std::move(candidate.hit));
   }
+  if (matcher_.is_exhausted()) return tl::unexpected(std::string(queries::kTooMuchWork));
   if (!memory_(bytes)) return memory_.Fail();  // For the encoded hits.
   for (const TermId id : listed_tags_)
     found.hits.emplace_back().key = contents_.terms.dictionary().text(id);

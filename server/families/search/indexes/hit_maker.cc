@@ -71,11 +71,10 @@ uint64_t HitMaker::sort_work() const {
              : 5;
 }
 
-uint64_t HitMaker::excerpt_work() const {
+uint64_t HitMaker::excerpt_work(uint64_t words) const {
   constexpr uint64_t kWordWork = 150;
   if (!step_.query.extras.highlight && !step_.query.extras.summary) return 0;
-  return matcher_.score_work() + kWordWork * contents_.terms.total_words() /
-                                     std::max<size_t>(contents_.documents.size(), 1);
+  return matcher_.score_work() + kWordWork * words;
 }
 
 Source HitMaker::SourceOf(Doc doc) const {

@@ -16,7 +16,7 @@ class HitMaker {
            MayAllocate may_allocate);
 
   uint64_t sort_work() const;  // For one document, like the next.
-  uint64_t excerpt_work() const;
+  uint64_t excerpt_work(uint64_t words) const;
 
   // Both need the hit's distance if the query has KNN.
   void SetSortValue(Doc doc, queries::Hit& hit) const;

@@ -20,7 +20,8 @@ queries::Result<KeyFilter> KeyFilter::Compile(const queries::Schema& schema) {
     if (index == names.size()) names.emplace_back(name);
     return index;
   };
-  auto expression = aggregation::Expression::Compile(*schema.filter, resolve);
+  auto expression = aggregation::Expression::Compile(*schema.filter, resolve,
+                                                     aggregation::Expression::Nulls::kIncomparable);
   if (!expression) return tl::unexpected(expression.error());
   filter.expression_ = std::move(*expression);
   return filter;

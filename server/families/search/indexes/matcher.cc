@@ -14,6 +14,7 @@ using Match = queries::Term::Match;
 
 // The entries of the dictionary that the patterns of a query may visit.
 constexpr size_t kExpansionsMax = 4096;
+constexpr size_t kUsualTermBytes = 8;
 
 constexpr uint64_t kLookupWork = 400;
 constexpr uint64_t kSeekWork = 40;
@@ -22,6 +23,7 @@ constexpr uint64_t kRecordWork = 30;
 constexpr uint64_t kCellWork = 3;
 constexpr uint64_t kNumberWork = 4;
 constexpr uint64_t kPointWork = 60;
+constexpr uint64_t kNormWork = 50;  // For each word.
 
 constexpr size_t kUncounted = SIZE_MAX;  // In place of a count's index, for a part of a term.
 
@@ -55,22 +57,6 @@ int RankOf(Type type) {
 
 }  // namespace
 
-// A prefix stands for many terms, among which each word of each document is looked up.
-void Matcher::TermSet::Seal() {
-  constexpr size_t kIdsMin = 4;
-  constexpr size_t kBitsPerIdMax = 4096;
-  SortUnique(ids);
-  if (ids.size() < kIdsMin || ids.back() - ids.front() > ids.size() * kBitsPerIdMax) return;
-  bitmap.resize(ids.back() - ids.front() + 1);
-  for (const TermId id : ids) bitmap[id - ids.front()] = true;
-}
-
-bool Matcher::TermSet::Has(TermId id) const {
-  if (bitmap.empty()) return Lists(ids, id);
-  const TermId offset = id - ids.front();  // A lower id wraps around.
-  return offset < bitmap.size() && bitmap[offset];
-}
-
 Matcher::Matcher(Contents& contents, const queries::Query& query, const queries::TextCounts* sums)
     : contents_(contents),
       counts_{.documents = contents.documents.size(), .words = contents.terms.total_words()},
@@ -78,14 +64,17 @@ Matcher::Matcher(Contents& contents, const queries::Query& query, const queries:
       scorer_(contents, query.extras, sums_),
       expansions_left_(kExpansionsMax),
       root_(Bind(query.filter)) {
-  if (scorer_.is_tf_idf())
-    score_work_ += 4 * score_work_ + 50 * counts_.words / std::max<uint64_t>(counts_.documents, 1);
+  if (scorer_.counts_distances())
+    score_work_ +=
+        4 * score_work_ + kNormWork * counts_.words / std::max<uint64_t>(counts_.documents, 1);
   has_exact_sums_ = sums_.matches.size() == counts_.matches.size() + exact_counts_.size() + 1 &&
                     sums_.matches.back() == sums_.documents;
+  if (!has_exact_sums_) scorer_.AgreeWithOldLeader();
   for (std::vector<const Node*> pending = {&root_}; !pending.empty();) {
     const Node* node = pending.back();
     pending.pop_back();
-    if (!node->condition->distance_name.empty()) spheres_.push_back(node);
+    if (node->condition->type == Type::kSphere && !node->condition->distance_name.empty())
+      spheres_.push_back(node);
     for (const Node& child : node->children) pending.push_back(&child);
   }
 }
@@ -173,15 +162,15 @@ void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
   const auto visit = [&](TermId id) {
     if (expansions_left_ == 0) return false;
     --expansions_left_;
-    work_ += skips ? kSkipWork : std::max(kSeekWork, pattern.work());
-    if (pattern.Matches(dictionary.text(id))) set.ids.push_back(id);
+    work_ += skips ? kSkipWork : kSeekWork;
+    if (Fits(pattern, id)) set.ids.push_back(id);
     return true;
   };
   if (skips ? SkipThrough(dictionary, pattern, visit)
             : dictionary.Scan(realm, pattern.prefix(), visit))
     return;
   set.ids.resize(listed);
-  set.pattern_work += pattern.work();
+  set.pattern_work += pattern.work(kUsualTermBytes);
   set.patterns.push_back(std::move(pattern));
 }
 
@@ -316,12 +305,18 @@ bool Matcher::Matches(const Node& node, Doc doc) {
   return !one.IsEmpty();
 }
 
+bool Matcher::Fits(const queries::Pattern& pattern, TermId id) const {
+  const std::string_view text = contents_.terms.dictionary().text(id);
+  work_ += pattern.work(text.size());
+  return !is_exhausted() && pattern.Matches(text);
+}
+
 bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId id) const {
   if (set.Has(id) || (!field.no_stem && Lists(set.by_stem, id))) return true;
   const Dictionary& dictionary = contents_.terms.dictionary();
   if (set.patterns.empty() || id == kGap || dictionary.realm(id) == kMissingRealm) return false;
-  return std::ranges::any_of(
-      set.patterns, [&](const auto& pattern) { return pattern.Matches(dictionary.text(id)); });
+  return !is_exhausted() &&
+         std::ranges::any_of(set.patterns, [&](const auto& pattern) { return Fits(pattern, id); });
 }
 
 Matcher::Frequency Matcher::Occurrences(const Node& node, Doc doc, Marks* marks) {
@@ -333,10 +328,10 @@ Matcher::Frequency Matcher::Occurrences(const Node& node, Doc doc, Marks* marks)
     if (!Lists(node.fields, index)) return;
     const queries::Field& field = contents_.schema->fields[index];
     const size_t length = node.terms.size();
-    for (size_t first = 0; first + length <= ids.size(); ++first) {
+    for (size_t first = 0; first + length <= ids.size() && !is_exhausted(); ++first) {
       size_t same = 0;
       while (same < length && Contains(node.terms[same], field, ids[first + same])) ++same;
-      work_ += kCellWork * (1 + same) + node.terms[0].pattern_work;
+      work_ += kCellWork * (1 + same);
       if (same != length) continue;
       ++found.count;
       found.weighted += field.weight;
@@ -404,7 +399,9 @@ double Matcher::Score(Doc doc) {
   if (!has_terms || scorer_.is(queries::Scoring::kDocument)) return scorer_.Finish(1);
   const double sum = Score(root_, doc);
   if (scorer_.is(queries::Scoring::kDisMax)) return sum;
-  return scorer_.Finish(scorer_.is_tf_idf() ? sum / scorer_.Norm(doc) / Spread(root_, doc) : sum);
+  if (!scorer_.counts_distances()) return scorer_.Finish(sum);
+  work_ += kNormWork * contents_.terms.CountWords(doc);
+  return scorer_.Finish(sum / scorer_.Norm(doc) / Spread(root_, doc));
 }
 
 // It is 0 if the node does not match.
@@ -445,7 +442,7 @@ double Matcher::ScoreTags(const Node& node, Doc doc) {
   if (!has_exact_sums_) return 0;
   matched_tags_.clear();
   contents_.terms.ForEachField(doc, [&](uint32_t field, std::span<const TermId> ids) {
-    if (field != node.fields[0]) return;
+    if (field != node.fields[0] || is_exhausted()) return;
     work_ += kCellWork * ids.size();
     for (const TermId id : ids) {
       if (!Contains(node.terms[0], contents_.schema->fields[field], id)) continue;

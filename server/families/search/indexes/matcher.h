@@ -11,7 +11,9 @@
 
 #include "server/families/search/indexes/contents.h"
 #include "server/families/search/indexes/scorer.h"
+#include "server/families/search/indexes/term_set.h"
 #include "server/families/search/indexes/word_positions.h"
+#include "server/families/search/queries/limits.h"
 #include "server/families/search/queries/pattern.h"
 
 namespace server::indexes {
@@ -28,6 +30,11 @@ class Matcher {
   uint64_t narrow_work() const { return narrow_work_; }  // For one document, at worst.
   uint64_t score_work() const { return score_work_; }
 
+  // Beyond so much further work it stops reading documents, and its results are wrong until the
+  // next call. At first it may do queries::kUninterruptedWorkMax.
+  void AllowWork(uint64_t work) { work_max_ = work_ + work; }
+  bool is_exhausted() const { return work_ > work_max_; }
+
   void Narrow(Window& window) { Narrow(root_, window); }  // Keeps the documents that match.
   bool Matches(Doc doc) { return Matches(root_, doc); }
   double Score(Doc doc);  // The document must match.
@@ -37,19 +44,6 @@ class Matcher {
   std::set<std::string_view> FoundWords(Doc doc, uint32_t field) const;
 
  private:
-  // The terms of the table that one term of the query stands for.
-  struct TermSet {
-    std::vector<TermId> ids;                 // Sorted, like `by_stem`.
-    std::vector<TermId> by_stem;             // They do not count in a field with NOSTEM.
-    std::vector<queries::Pattern> patterns;  // Those with too many terms to list them.
-    uint64_t pattern_work = 0;               // To compare one term with them.
-    std::optional<size_t> count_index;       // In TextCounts::matches, for a whole word.
-    std::vector<bool> bitmap;                // Empty, or `ids` again, counted from the first.
-
-    void Seal();                // Call it after adding ids.
-    bool Has(TermId id) const;  // In `ids`.
-  };
-
   struct Node {
     const queries::Condition* condition;
     std::vector<Node> children = {};    // The cheapest first.
@@ -86,6 +80,7 @@ class Matcher {
   void NarrowByTerms(const Node& node, Window& window);
   void NarrowByValues(const Node& node, Window& window);
   bool Matches(const Node& node, Doc doc);
+  bool Fits(const queries::Pattern& pattern, TermId id) const;
   bool Contains(const TermSet& set, const queries::Field& field, TermId id) const;
   Frequency Occurrences(const Node& node, Doc doc, Marks* marks = nullptr);
   std::optional<Marks> Locate(const Node& node, Doc doc);
@@ -99,11 +94,12 @@ class Matcher {
   queries::TextCounts counts_;          // With the first part of its `matches`.
   std::vector<uint64_t> exact_counts_;  // The second part.
   const queries::TextCounts& sums_;
-  const Scorer scorer_;
+  Scorer scorer_;
   bool has_exact_sums_ = false;
   std::vector<size_t> matched_tags_;  // A buffer of ScoreTags.
   size_t expansions_left_;
-  uint64_t work_ = 0;
+  mutable uint64_t work_ = 0;
+  uint64_t work_max_ = queries::kUninterruptedWorkMax;
   uint64_t narrow_work_ = 0;
   uint64_t score_work_ = 0;
   Node root_;

@@ -12,7 +12,8 @@ double Scorer::Rarity(size_t count_index) const {
   if (count_index >= sums_.matches.size() || is(Scoring::kDisMax)) return 1;
   const auto documents = static_cast<double>(sums_.documents);
   const double matches = std::min(static_cast<double>(sums_.matches[count_index]), documents);
-  if (is_tf_idf()) return std::floor(std::log2(1 + (documents + 1) / std::max(matches, 1.0)));
+  if (counts_distances())
+    return std::floor(std::log2(1 + (documents + 1) / std::max(matches, 1.0)));
   return std::log1p((documents - matches + 0.5) / (matches + 0.5));
 }
 
@@ -20,6 +21,11 @@ double Scorer::Weigh(double rarity, double frequency, Doc doc) const {
   constexpr double kSaturation = 1.2;
   constexpr double kLengthShare = 0.75;
   if (is_tf_idf() || is(Scoring::kDisMax)) return rarity * frequency;
+  if (is(Scoring::kOldBm25)) {  // It uses the average length where it means the relative one.
+    const double average = static_cast<double>(sums_.words) /
+                           static_cast<double>(std::max<uint64_t>(sums_.documents, 1));
+    return rarity * frequency / (frequency + kSaturation * (1 + average) / 2);
+  }
   const double length = contents_.terms.CountWords(doc) * static_cast<double>(sums_.documents) /
                         static_cast<double>(std::max<uint64_t>(sums_.words, 1));
   return rarity * frequency * (kSaturation + 1) /
@@ -28,6 +34,7 @@ double Scorer::Weigh(double rarity, double frequency, Doc doc) const {
 
 double Scorer::Norm(Doc doc) const {
   constexpr size_t kCountedWordsMax = 4096;  // A word that first occurs later is hardly frequent.
+  if (!is_tf_idf()) return 1;
   std::unordered_map<TermId, double> frequencies;
   double norm = 0;
   contents_.terms.ForEachField(doc, [&](uint32_t index, std::span<const TermId> ids) {

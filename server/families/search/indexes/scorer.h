@@ -13,21 +13,27 @@ class Scorer {
   Scorer(const Contents& contents, const queries::Extras& extras, const queries::TextCounts& sums)
       : contents_(contents), extras_(extras), sums_(sums) {}
 
-  bool is(queries::Scoring scoring) const { return extras_.scoring == scoring; }
+  bool is(queries::Scoring scoring) const { return scoring_ == scoring; }
   bool is_tf_idf() const {
     return is(queries::Scoring::kTfIdf) || is(queries::Scoring::kTfIdfByLength);
+  }
+  bool counts_distances() const { return is_tf_idf() || is(queries::Scoring::kOldBm25); }
+  // Version 0.2.0 takes BM25 for BM25STD, and the scores of all leaders must be comparable.
+  void AgreeWithOldLeader() {
+    if (is(queries::Scoring::kOldBm25)) scoring_ = queries::Scoring::kBm25;
   }
 
   // The inverse document frequency of an element of TextCounts::matches. Beyond them it is 1.
   double Rarity(size_t count_index) const;
   double Weigh(double rarity, double frequency, Doc doc) const;
-  double Norm(Doc doc) const;  // TF-IDF divides the sum by it.
+  double Norm(Doc doc) const;  // The sum is divided by it.
   double Finish(double sum) const;
 
  private:
   const Contents& contents_;
   const queries::Extras& extras_;
   const queries::TextCounts& sums_;
+  queries::Scoring scoring_ = extras_.scoring;
 };
 
 }  // namespace server::indexes

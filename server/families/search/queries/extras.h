@@ -13,7 +13,15 @@
 
 namespace server::queries {
 
-enum class Scoring : uint8_t { kBm25, kBm25Tanh, kTfIdf, kTfIdfByLength, kDisMax, kDocument };
+enum class Scoring : uint8_t {
+  kBm25,
+  kBm25Tanh,
+  kTfIdf,
+  kTfIdfByLength,
+  kDisMax,
+  kDocument,
+  kOldBm25
+};
 
 inline constexpr uint32_t kAnySlop = UINT32_MAX;
 

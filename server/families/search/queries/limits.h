@@ -33,6 +33,11 @@ inline constexpr size_t kParametersMax = 65536;
 inline constexpr size_t kSubstitutedBytesMax = 4 << 20;  // Each use of a parameter counts.
 inline constexpr uint64_t kNearestMax = 1'000'000;       // The k of KNN.
 
+// Of a step that cannot get shorter, such as that for one document. In the unit of Step::work.
+inline constexpr uint64_t kUninterruptedWorkMax = 200'000'000;
+inline constexpr std::string_view kTooMuchWork =
+    "ERR The query needs too much work for a large document: use fewer words or patterns";
+
 inline constexpr size_t kHitsBytesMax = 512 << 20;
 inline constexpr size_t kListedTagsMax = 1'000'000;
 inline constexpr size_t kExcerptBytesMax = 1 << 20;  // Of a text, and of what is added to it.

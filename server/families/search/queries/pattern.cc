@@ -111,9 +111,11 @@ bool Pattern::Matches(std::string_view text) const {
   return text == term_->text;
 }
 
-uint64_t Pattern::work() const {
+uint64_t Pattern::work(size_t text_size) const {
   if (term_->match == Term::Match::kFuzzy) return 50 * uint64_t{term_->edits} + word_.size();
-  return term_->match == Term::Match::kWildcard ? 30 + 2 * term_->text.size() : 12;
+  const uint64_t size = term_->text.size();
+  if (term_->match == Term::Match::kWildcard) return 30 + 2 * size * (1 + text_size);
+  return 12 + (term_->match == Term::Match::kInfix ? text_size * (1 + size / 32) : 0);
 }
 
 std::string_view Pattern::prefix() const {

@@ -16,7 +16,8 @@ class Pattern {
   explicit Pattern(const Term& term);  // The term must outlive it.
 
   bool Matches(std::string_view text) const;
-  uint64_t work() const;            // Of Matches, in units of about a nanosecond.
+  // Of Matches at worst, in units of about a nanosecond.
+  uint64_t work(size_t text_size) const;
   std::string_view prefix() const;  // All matches start with it.
 
   // For a fuzzy word, returns a text after `text` such that no match lies between the two. Returns

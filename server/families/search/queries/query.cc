@@ -100,7 +100,7 @@ class QueryParser {
   void ReadExtras(Query& query) {
     if (text_.parameters.empty() || !text_.parameters.back().name.empty()) return;
     std::optional<Extras> extras = base::DecodeFields<Extras>(text_.parameters.back().value);
-    if (!extras || extras->scoring > Scoring::kDocument)
+    if (!extras || extras->scoring > Scoring::kOldBm25)
       return in_.Fail("ERR The query has options that this node's version lacks");
     query.extras = std::move(*extras);
     Junction all(Condition::Type::kAll);
@@ -116,7 +116,7 @@ class QueryParser {
     using Type = Condition::Type;
     const auto is_unindexed = [this](uint32_t field) { return schema_.fields[field].no_index; };
     if (std::erase_if(condition.fields, is_unindexed) != 0 && condition.fields.empty())
-      condition = {.type = Type::kNothing};
+      condition = {.type = Type::kNothing, .distance_name = condition.distance_name};
     size_t words = condition.type == Type::kWord || condition.type == Type::kPhrase ? 1 : 0;
     size_t operands = 0;
     for (Condition& child : condition.children) {
