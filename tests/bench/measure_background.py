@@ -14,7 +14,7 @@ from itertools import islice
 from typing import Any
 
 from loomtools import interop, resp
-from measure_vectors import show
+from loomtools.bench.table import Figure, Table
 
 WORK_SECONDS_MAX = 15
 SETTINGS = ['save ""', "hz 10", "activedefrag no", "active-defrag-ignore-bytes 1", "active-defrag-threshold-lower 1",
@@ -62,16 +62,16 @@ def probe(port: int, stop: Any, results: Any) -> None:
     results.put(sorted(waits))
 
 
-def run_work(node: interop.Node, count: int) -> dict[str, str]:
-    """Starts all work at once, and returns the duration of each kind."""
-    def timed(command: str, is_done: Callable[[], bool]) -> str:
+def run_work(node: interop.Node, count: int) -> dict[str, Figure]:
+    """Starts all work at once, and returns the seconds that each kind takes."""
+    def timed(command: str, is_done: Callable[[], bool]) -> Figure:
         start = time.monotonic()
         resp.call_once(node.port, *command.split(), timeout=WORK_SECONDS_MAX)
         while not is_done():
             if time.monotonic() - start > WORK_SECONDS_MAX:
                 return "unfinished"
             time.sleep(0.02)
-        return f"{time.monotonic() - start:.2f} s"
+        return time.monotonic() - start
 
     def number(field: str) -> int:
         return int(node.info()[field])
@@ -87,10 +87,10 @@ def run_work(node: interop.Node, count: int) -> dict[str, str]:
     }
     checkpoints = number("checkpoints")
     with ThreadPoolExecutor(len(work)) as pool:
-        return dict(zip(work, pool.map(lambda each: timed(*each), work.values())))
+        return dict(zip((f"{kind}, s" for kind in work), pool.map(lambda each: timed(*each), work.values())))
 
 
-def measure(program: str, count: int, busy: bool) -> dict[str, str]:
+def measure(program: str, count: int, busy: bool) -> dict[str, Figure]:
     with interop.Nodes(program, *SETTINGS) as fleet:
         [node] = fleet.servers
         fill(node, count)
@@ -109,7 +109,7 @@ def measure(program: str, count: int, busy: bool) -> dict[str, str]:
         for client in clients:
             client.join(10)
     for name, share in ("median", 0.5), ("p99", 0.99), ("worst", 1):
-        figures[f"wait of GET, {name}"] = f"{waits[int((len(waits) - 1) * share)] * 1000:.2f} ms"
+        figures[f"GET, {name} ms"] = waits[int((len(waits) - 1) * share)] * 1000
     return figures
 
 
@@ -118,11 +118,11 @@ def main() -> None:
     parser.add_argument("--count", type=int, default=100_000, help="keys of each kind")
     parser.add_argument("programs", nargs="+")
     options = parser.parse_args()
+    table = Table()
     for program in options.programs:
-        idle, busy = (measure(program, options.count, is_busy) for is_busy in (False, True))
-        show(program, ["idle", "busy"])
-        for name in idle:
-            show(f"  {name}", [idle[name], busy[name]])
+        for others in "none", "busy":
+            table.line({"program": program, "other clients": others,
+                        **measure(program, options.count, others == "busy")})
 
 
 if __name__ == "__main__":

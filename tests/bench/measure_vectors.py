@@ -10,7 +10,6 @@ import array
 import collections
 import concurrent.futures
 import contextlib
-import pathlib
 import random
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -18,6 +17,8 @@ from itertools import islice
 from typing import Any
 
 from loomtools import interop, resp
+from loomtools.bench import measure
+from loomtools.bench.table import Figure, Table
 
 DIMENSIONS = 768
 FREEDOM = 48
@@ -45,9 +46,9 @@ def make_vectors() -> Iterator[bytes]:
         yield array.array("f", array.array("i", signed.to_bytes(4 * DIMENSIONS, "little"))).tobytes()
 
 
-def run(nodes: list[interop.Node], commands: Iterable[Sequence[Any]]) -> tuple[Replies, list[str]]:
-    """Returns each server's replies, and the CPU time of all its threads for one command."""
-    before = [node.cpu_seconds() for node in nodes]
+def run(nodes: list[interop.Node], commands: Iterable[Sequence[Any]]) -> tuple[Replies, list[float]]:
+    """Returns each server's replies, and the CPU time of all its threads for one command in milliseconds."""
+    before = [measure.cpu_seconds(node) for node in nodes]
     replies: Replies = collections.defaultdict(list)
     pending = iter(commands)
     while batch := [resp.encode(command) for command in islice(pending, PIPELINE)]:
@@ -55,15 +56,11 @@ def run(nodes: list[interop.Node], commands: Iterable[Sequence[Any]]) -> tuple[R
             with resp.Connection(node.port, timeout=600) as client:
                 client.socket.sendall(b"".join(batch))
                 replies[node] += [client.read() for _ in batch]
-    return replies, [f"{(node.cpu_seconds() - start) * 1e6 / len(replies[node]):.0f} us"
+    return replies, [(measure.cpu_seconds(node) - start) * 1000 / len(replies[node])
                      for node, start in zip(nodes, before)]
 
 
-def show(label: str, cells: Iterable[object]) -> None:
-    print(f"{label:<44}", *(f"{cell:>20}" for cell in cells), flush=True)
-
-
-def get_p99(node: interop.Node, searches: list[list[Any]]) -> str:
+def get_p99(node: interop.Node, searches: list[list[Any]]) -> float:
     """One client sends the searches back to back, and another a GET every millisecond."""
     def search() -> None:
         with resp.Connection(node.port, timeout=60) as searcher:
@@ -73,29 +70,32 @@ def get_p99(node: interop.Node, searches: list[list[Any]]) -> str:
     return get_p99_during(node, search)
 
 
-def get_p99_during(node: interop.Node, search: Callable[[], object]) -> str:
+def get_p99_during(node: interop.Node, search: Callable[[], object]) -> float:
+    """In milliseconds."""
     seconds = []
     with concurrent.futures.ThreadPoolExecutor() as pool, resp.Connection(node.port) as client:
         searching = pool.submit(search)
-        while not searching.done():
+        while not (seconds and searching.done()):
             start = time.perf_counter()
             client.call("GET", "absent")
             seconds.append(time.perf_counter() - start)
             time.sleep(0.001)
         searching.result()
-    return f"{sorted(seconds)[len(seconds) * 99 // 100] * 1000:.2f} ms"
+    return sorted(seconds)[len(seconds) * 99 // 100] * 1000
 
 
-def report_queries(nodes: list[interop.Node], queries: list[bytes], efforts: list[int]) -> None:
+def query_figures(nodes: list[interop.Node], queries: list[bytes], efforts: list[int]) -> dict[str, Sequence[Figure]]:
     searches: list[list[Any]] = [["VSIM", "k", "FP32", query] for query in queries]
     truths, cpu = run(nodes, [[*search, "TRUTH", "NOTHREAD"] for search in searches])
-    show("VSIM TRUTH NOTHREAD", cpu)
+    figures: dict[str, Sequence[Figure]] = {"exact VSIM: CPU ms": cpu}
     for effort in efforts:
         replies, cpu = run(nodes, [[*search, "EF", effort, "NOTHREAD"] for search in searches] * 4)
         hits = [sum(len({*truth} & {*reply}) for truth, reply in zip(truths[node], replies[node])) for node in nodes]
-        show(f"VSIM EF {effort} NOTHREAD: recall, CPU", (f"{n / QUERIES / 10:.1%}, {us}" for n, us in zip(hits, cpu)))
-    show("p99 of GET during PING", (get_p99(node, [["PING"]] * 20_000) for node in nodes))
-    show("p99 of GET during VSIM", (get_p99(node, searches * 6) for node in nodes))
+        figures[f"VSIM EF {effort}: CPU ms"] = cpu
+        figures[f"VSIM EF {effort}: recall, %"] = [count * 10 / QUERIES for count in hits]
+    figures["p99 ms of GET during PING"] = [get_p99(node, [["PING"]] * 20_000) for node in nodes]
+    figures["p99 ms of GET during VSIM"] = [get_p99(node, searches * 6) for node in nodes]
+    return figures
 
 
 def main() -> None:
@@ -111,15 +111,18 @@ def main() -> None:
         nodes = [stack.enter_context(interop.Nodes(program, 'save ""', "hz 10")).servers[0]
                  for program in options.programs]
         empty = [(int(node.info()["used_memory"]), node.rss_bytes()) for node in nodes]
-        show(f"{options.count} vectors, seed {SEED}", (pathlib.Path(program).name for program in options.programs))
+        table = Table()
         for done in range(1 + options.rounds):
             _, cpu = run(nodes, (["VADD", "k", "FP32", next(vectors), i] for i in range(options.count)))
-            show(f"VADD, replacement {done}" if done else "VADD", cpu)
+            figures: dict[str, Sequence[Figure]] = {"VADD: CPU ms": cpu}
             if done in (0, options.rounds):
-                show("bytes for each vector: used_memory, RSS",
-                     (f"{(int(node.info()['used_memory']) - used) // options.count}, "
-                      f"{(node.rss_bytes() - rss) // options.count}" for node, (used, rss) in zip(nodes, empty)))
-                report_queries(nodes, queries, options.efforts)
+                figures["used_memory of a vector"] = [(int(node.info()["used_memory"]) - used) // options.count
+                                                      for node, (used, _) in zip(nodes, empty)]
+                figures["resident bytes of a vector"] = [(node.rss_bytes() - resident) // options.count
+                                                         for node, (_, resident) in zip(nodes, empty)]
+                figures |= query_figures(nodes, queries, options.efforts)
+            for what, cells in figures.items():
+                table.line({"figure": what, "replacements": done, **dict(zip(options.programs, cells))})
             nodes = nodes[:1]
 
 

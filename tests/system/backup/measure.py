@@ -14,13 +14,14 @@ import time
 
 import fixture
 from loomtools import forwarding, own_network, resp
+from loomtools.bench.table import Table
 from loomtools.deployment import STEADY, Deployment
 
 VALUE_BYTES = 1000
 SETTINGS = ("--cluster-view", "forwarding", "--partitions", "16", "--appendfsync", "always", *STEADY)
 
 
-def measure(fleet: Deployment, writes: bool, *arguments: str) -> None:
+def measure(table: Table, fleet: Deployment, writes: bool, *arguments: str) -> None:
     before = max(node.rss_bytes() for node in fleet.servers)
     for node in fleet.servers:
         node.reset_peak_rss()
@@ -38,23 +39,24 @@ def measure(fleet: Deployment, writes: bool, *arguments: str) -> None:
     if tool.returncode != 0:
         raise RuntimeError(f"{arguments[0]} failed")
     peak = max(node.peak_rss_bytes() for node in fleet.servers)
-    print(f"{arguments[0]}: {time.monotonic() - started:.1f} s; tool {tool_kib / 1024:.0f} MiB; largest node "
-          f"{before >> 20} MiB before, {peak >> 20} MiB at its peak; {'SET' if writes else 'GET'}: "
-          f"p99 {sorted(waits)[len(waits) * 99 // 100] * 1000:.0f} ms, longest {max(waits) * 1000:.0f} ms", flush=True)
+    table.line({"step": arguments[0], "s": time.monotonic() - started, "tool MB": tool_kib * 1024 / 1e6,
+                "node MB before": before / 1e6, "node MB at its peak": peak / 1e6, "client": "SET" if writes else "GET",
+                "p99 ms": sorted(waits)[len(waits) * 99 // 100] * 1000, "longest ms": max(waits) * 1000})
 
 
 def main() -> None:
     if len(sys.argv) != 4:
         sys.exit(__doc__)
     own_network.enter()
+    table = Table()
     with tempfile.TemporaryDirectory() as folder:
         with fixture.running(5, *SETTINGS) as fleet:
             forwarding.wait_balanced(fleet.ports)
             fixture.fill(fleet.servers[0], int(sys.argv[3]) * 1_000_000 // VALUE_BYTES, os.urandom(VALUE_BYTES))
-            measure(fleet, True, "backup", f"{folder}/backup.rdb")
+            measure(table, fleet, True, "backup", f"{folder}/backup.rdb")
         with fixture.running(3, *SETTINGS) as fleet:
             forwarding.wait_balanced(fleet.ports)
-            measure(fleet, False, "restore", f"{folder}/backup.rdb")
+            measure(table, fleet, False, "restore", f"{folder}/backup.rdb")
 
 
 if __name__ == "__main__":

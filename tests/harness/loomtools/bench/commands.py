@@ -66,7 +66,7 @@ ROWS = (
 
 
 def commands(options: argparse.Namespace, table: Table) -> None:
-    others = peers.installed()
+    others = peers.chosen(options.peer or ".")
     with Contestants(options) as systems:
         builds = systems.with_variants()
         for name, (program, *settings) in builds.items():

@@ -1,7 +1,7 @@
 """How long writes pause when a leader goes, suddenly or as planned."""
 
-import os
 import signal
+import tempfile
 import time
 
 from .. import resp, server
@@ -24,13 +24,12 @@ def _leader_and_its_partitions(fleet):
     return fleet.by_port(port), led[port]
 
 
-def _measure(options, what, disturb):
+def _measure(options, table, what, disturb, goal):
     """Writers stay with one partition each; the longest pause of those that lost their leader."""
     pauses, lost = [], 0
     for number in range(options.rounds):
-        directory = os.path.join(options.dir, f"{what}-{number}")
         with Deployment(server.loomcache_path(), view="redis-cluster", until="settled", threads=1,
-                        directory=directory) as fleet, \
+                        directory=tempfile.mkdtemp(dir=options.dir)) as fleet, \
                 CrashClient(fleet.nodes(), partitions=PARTITIONS, patient=3, impatient=0,
                             seed=number + 1) as client:
             time.sleep(1.0)  # Leadership has spread.
@@ -45,8 +44,9 @@ def _measure(options, what, disturb):
             verdict = client.verify()
             lost += verdict["lost"] + verdict["applied_twice"] + verdict["unreadable"]
             pauses.append(measure.Sample(s=max(load["gaps"][p]["seconds"] for p in partitions)))
-    worst = max(pause["s"] for pause in pauses)
-    return measure.median(pauses)["s"], worst, lost
+    table.line({"event": what, "longest pause, s": measure.median(pauses)["s"],
+                "in the worst round": max(pause["s"] for pause in pauses), "goal": goal,
+                "writes lost or applied twice": str(lost)})
 
 
 def failover(options, table):
@@ -60,20 +60,12 @@ def failover(options, table):
         victim.kill()
         slow.signal(signal.SIGCONT)
 
-    for what, disturb in (("leader killed", kill),
-                          ("leader killed, a follower stopped before",
-                           kill_beside_a_stopped_follower)):
-        middle, worst, lost = _measure(options, "failover", disturb)
-        table.row(f"{what}: longest pause, s (worst of {options.rounds})", "<= 1.5 s",
-                  f"{middle:.2f} ({worst:.2f})", "-")
-        table.row(f"{what}: acknowledged writes lost or applied twice", "0", str(lost), "-")
+    _measure(options, table, "leader killed", kill, "<= 1.5 s")
+    _measure(options, table, "leader killed, a follower stopped before", kill_beside_a_stopped_follower, "<= 1.5 s")
 
 
 def handover(options, table):
     def stop(_, victim):
         victim.signal(signal.SIGTERM)
 
-    middle, worst, lost = _measure(options, "handover", stop)
-    table.row(f"planned handover: longest pause, s (worst of {options.rounds})", "<= 0.1 s",
-              f"{middle:.3f} ({worst:.3f})", "-")
-    table.row("planned handover: acknowledged writes lost or applied twice", "0", str(lost), "-")
+    _measure(options, table, "planned handover", stop, "<= 0.1 s")

@@ -1,14 +1,19 @@
 """Memory, checkpoints and restarts: what the data costs while it is kept."""
 
+import argparse
+import functools
 import os
+import tempfile
 import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from .. import real_redis, resp, server
 from ..deployment import Deployment
 from ..wait import wait_until
-from . import measure
+from . import measure, peers
+from .table import Goal, Table, show_goal, show_ratio
 from .throughput import IN_MEMORY
 
 EVERY_SECOND = ("--appendonly", "yes", "--appendfsync", "everysec", "--save", "")
@@ -19,21 +24,35 @@ def _both(options, ours=(), theirs=()):
             real_redis.single(os.path.join(options.dir, "redis"), *theirs))
 
 
-def bytes_per_key(options, table):
-    for keys in (options.scaled(1_000_000), options.scaled(5_000_000)):
-        ours, theirs = _both(options, IN_MEMORY, IN_MEMORY)
-        with ours, theirs:
-            found = {}
-            for name, fleet in (("ours", ours), ("theirs", theirs)):
-                node = fleet.servers[0]
-                rss, used = node.rss_bytes(), int(resp.info(node.port)["used_memory"])
-                measure.fill(fleet.nodes(), keys)
-                assert resp.call_once(node.port, "DBSIZE") == keys
-                found[name] = ((node.rss_bytes() - rss) / keys,
-                               (int(resp.info(node.port)["used_memory"]) - used) / keys)
-        what = f"{keys / 1e6:g} M keys of 16 B with 32 B values"
-        table.row(f"{what}: RSS bytes per key", ("<=", 0.8), found["ours"][0], found["theirs"][0])
-        table.row(f"{what}: used_memory per key", ("<=", 0.8), found["ours"][1], found["theirs"][1])
+def _bytes_of_each(options: argparse.Namespace, count: int,
+                   fill: Callable[[Deployment], None]) -> dict[str, measure.Sample]:
+    """Fills a new server of each system with that many keys. The last peer comes last."""
+    found = {}
+    for name, program in ({"LoomCache": server.loomcache_path()} | peers.chosen(options.peer)).items():
+        with Deployment(program, IN_MEMORY, directory=tempfile.mkdtemp(dir=options.dir)) as fleet:
+            node = fleet.servers[0]
+            resident, used = node.rss_bytes(), int(node.info()["used_memory"])
+            fill(fleet)
+            assert node.call("DBSIZE") == count, f"{name} lacks keys"
+            found[name] = measure.Sample(resident=(node.rss_bytes() - resident) / count,
+                                         used_memory=(int(node.info()["used_memory"]) - used) / count)
+    return found
+
+
+def _show_bytes(table: Table, what: str, keys: int, figure: str, found: dict[str, measure.Sample], goal: Goal) -> None:
+    ours, *_, theirs = (sample[figure] for sample in found.values())
+    table.line({"bytes a key": what, "keys": f"{keys:,}", "figure": figure}
+               | {name: sample[figure] for name, sample in found.items()}
+               | {"ratio": show_ratio(ours / theirs, goal), "goal": show_goal(goal)})
+
+
+def bytes_per_key(options: argparse.Namespace, table: Table) -> None:
+    """The keys have 16 bytes."""
+    for count, value_bytes, goal in (1_000_000, 32, 0.8), (5_000_000, 32, 0.8), (500_000, 1000, 1):
+        keys = options.scaled(count)
+        found = _bytes_of_each(options, keys, lambda fleet: measure.fill(fleet.nodes(), keys, value_bytes=value_bytes))
+        for figure in "resident", "used_memory":
+            _show_bytes(table, f"string of {value_bytes:,} bytes", keys, figure, found, ("<=", goal))
 
 
 def _members(number, count):
@@ -57,20 +76,18 @@ COLLECTIONS = {
 }
 
 
-def bytes_per_collection(options, table):
+def bytes_per_collection(options: argparse.Namespace, table: Table) -> None:
     """As most people have them: many and small, and some that are larger."""
+    def fill(commands: list[list[object]], fleet: Deployment) -> None:
+        with resp.Connection(fleet.servers[0].port) as connection:
+            for first in range(0, len(commands), 50):
+                connection.call_all(commands[first:first + 50])
+
     for what, (count, make) in COLLECTIONS.items():
-        found = []
-        for fleet in _both(options, IN_MEMORY, IN_MEMORY):
-            with fleet:
-                port = fleet.servers[0].port
-                before = int(resp.info(port)["used_memory"])
-                with resp.Connection(port) as connection:
-                    for i in range(options.scaled(count)):
-                        name, *members = make(i)
-                        connection.call(name, f"key:{i}", *members)
-                found.append((int(resp.info(port)["used_memory"]) - before) / options.scaled(count))
-        table.row(f"{what}: used_memory", ("<=", 1.0), *found)
+        keys = options.scaled(count)
+        commands = [[name, f"key:{i}", *members] for i, (name, *members) in enumerate(map(make, range(keys)))]
+        found = _bytes_of_each(options, keys, functools.partial(fill, commands))
+        _show_bytes(table, what, keys, "used_memory", found, ("<=", 1.0))
 
 
 def _save_later(port):

@@ -11,9 +11,9 @@ from typing import Any
 from .. import real_redis, resp, server
 from ..deployment import Deployment
 from ..wait import POLL_SECONDS, wait_until
-from . import measure
+from . import measure, peers
 from .memory import PeakMemory
-from .table import Table
+from .table import Figure, Table
 
 FILE_BYTES = 2_000_000_000
 USERS_PER_CALL = 200
@@ -21,7 +21,7 @@ SESSIONS_PER_USER = 10
 SESSION_BYTES = 200
 RATE = 5000  # Per second, of GET and of SET each.
 LIMIT_SECONDS = 900
-SETTLE_SECONDS = 8  # Freeing the previous file disturbs the machine, which would flatter the ratio.
+SETTLE_SECONDS = 8  # Times --scale. Freeing the previous file disturbs the machine, which would flatter the ratio.
 
 # Writes 25 keys for each user, and three large collections for every hundredth. The sessions have the names that
 # bench_client uses, so its writes are spread over the whole heap.
@@ -77,7 +77,7 @@ class SourceFile:
             bytes_per_call = self._grow(node, 1)
             size = self._grow(node, math.ceil(options.scaled(FILE_BYTES) / bytes_per_call) - 1)
             self.keys = node.call("DBSIZE")
-        self.label = f"{size / 1e9:.2f} GB with {self.keys / 1e6:.2f} M keys"
+        self.label = f"{size / 1e6:,.0f} MB with {self.keys:,} keys"
 
     def _grow(self, node: server.Server, calls: int) -> int:
         """Adds users and returns the new size of the file."""
@@ -108,22 +108,21 @@ class SourceFile:
         return seconds
 
 
-def _programs() -> dict[str, str]:
-    return {"ours": server.loomcache_path(), "theirs": "redis-server"}
+def _programs(options: Any) -> dict[str, str]:
+    return {"LoomCache": server.loomcache_path()} | peers.chosen(options.peer)
 
 
 def load(options: Any, table: Table) -> None:
-    """The file is in the page cache for both servers."""
+    """The file is in the page cache for all servers."""
     file = SourceFile(options)
 
     def run(_: str, program: str) -> measure.Sample:
         with file.fleet(program) as fleet:
             node = fleet.servers[0]
             return measure.Sample(seconds=file.load(node), cpu=node.cpu_seconds(), peak=node.peak_rss_bytes() / 1e6)
-    found = measure.interleaved(options.rounds, _programs(), run)
-    for figure, what, goal in (("seconds", "s to the first read", ("<=", 1.0)), ("cpu", "CPU s", None),
-                               ("peak", "peak RSS MB", None)):
-        table.row(f"rdb-load, {file.label}: {what}", goal, found["ours"][figure], found["theirs"][figure])
+    for name, sample in measure.interleaved(options.rounds, _programs(options), run).items():
+        table.line({"load": file.label, "system": name, "s to the first read": sample["seconds"],
+                    "CPU s": sample["cpu"], "peak resident MB": sample["peak"]})
 
 
 def _bgsave(node: server.Server) -> float:
@@ -150,30 +149,25 @@ def _under_load(fleet: Deployment, keys: int, seconds: float, saves: bool) -> me
     return measure.Sample(latencies, seconds=duration, before=before / 1e6, peak=memory.peak / 1e6)
 
 
-def _save_rounds(file: SourceFile, program: str, rounds: int) -> tuple[measure.Sample, measure.Sample]:
-    """Returns the medians without and with a save. Memory is the highest peak, against the use before any save."""
+def _save_rounds(options: Any, file: SourceFile, program: str) -> dict[str, Figure]:
+    """Latencies are medians. Memory is the highest peak, against the use before any save."""
     keys = file.users * SESSIONS_PER_USER
     with file.fleet(program) as fleet:
-        file.load(fleet.servers[0])
+        load_seconds = file.load(fleet.servers[0])
         # The load lasts as long as the previous save, so that quiet time does not dilute the percentile.
         quiet, busy = [], [_under_load(fleet, keys, 1, saves=True)]
-        for _ in range(rounds):
-            time.sleep(SETTLE_SECONDS)
+        for _ in range(options.rounds):
+            time.sleep(max(1, SETTLE_SECONDS * options.scale))
             quiet.append(_under_load(fleet, keys, busy[-1]["seconds"], saves=False))
             busy.append(_under_load(fleet, keys, busy[-1]["seconds"], saves=True))
-    memory = {"before": busy[0]["before"], "peak": max(each["peak"] for each in busy)}
-    return measure.median(quiet), measure.Sample(measure.median(busy[1:]) | memory)
+    without, during = measure.median(quiet), measure.median(busy[1:])
+    return {"s to the first read": load_seconds, "s for BGSAVE": during["seconds"],
+            "GET p99.9 ms without": without["get"], "GET p99.9 ms during": during["get"],
+            "SET p99.9 ms without": without["set"], "SET p99.9 ms during": during["set"],
+            "MB before": busy[0]["before"], "peak MB": max(each["peak"] for each in busy)}
 
 
 def save(options: Any, table: Table) -> None:
     file = SourceFile(options)
-    found = [_save_rounds(file, program, options.rounds) for program in _programs().values()]
-    label = f"rdb-save, {file.label}, under {2 * RATE:,} ops/s"
-    for name in ("get", "set"):
-        table.row(f"{label}: {name.upper()} p99.9 without / with", "with <= 1.2 x without",
-                  *(f"{quiet[name]:.2f} / {busy[name]:.2f} ms ({busy[name] / quiet[name]:.2f} x)"
-                    for quiet, busy in found))
-    table.row(f"{label}: memory before / peak", "peak <= 1.05 x before",
-              *(f"{busy['before']:,.0f} / {busy['peak']:,.0f} MB ({busy['peak'] / busy['before']:.2f} x)"
-                for _, busy in found))
-    table.row(f"{label}: s for BGSAVE", None, *(busy["seconds"] for _, busy in found))
+    for name, program in _programs(options).items():
+        table.line({"save": file.label, "system": name} | _save_rounds(options, file, program))
