@@ -33,9 +33,14 @@ class Program:
     probe: tuple[str, ...]  # A command that fails unless the application is installed.
     arguments: tuple[str, ...] = ()
 
+    def remedy(self) -> str | None:
+        """What to do if the application is not installed."""
+        if shutil.which(self.probe[0]) and subprocess.run(self.probe, capture_output=True).returncode == 0:
+            return None
+        return "install Node.js with npm" if self.file.endswith(".mjs") else "run tools/setup --applications"
+
     def require(self, name: str) -> None:
-        if not shutil.which(self.probe[0]) or subprocess.run(self.probe, capture_output=True).returncode != 0:
-            remedy = "install Node.js with npm" if self.file.endswith(".mjs") else "run tools/setup --applications"
+        if remedy := self.remedy():
             raise RuntimeError(f"the row {name} needs a program that is missing: {remedy}, or choose rows with --only")
         applications.install_for([self.file])
 

@@ -1,0 +1,1 @@
+"""What tools/measure runs, and how it turns the results into the tables of the manual."""

@@ -1,0 +1,126 @@
+"""The commands of a run, with their sizes, their durations and what they need."""
+
+import dataclasses
+import os
+import shutil
+from collections.abc import Callable
+
+from .. import container
+from ..bench import real_programs, tiered_systems
+from ..crash import sandbox
+
+SERVER, ADMIN = "build/release/loomcache", "build/release/tools/loomcache-admin"
+TARGETS = ("loomcache", "loomcache_admin", "bench_client", "crash_client", "crash_network")
+PROGRAMS = (SERVER, ADMIN, *(f"build/release/tests/drivers/{name}" for name in TARGETS[2:]))
+REDIS = "build/peers/redis-server-8.8/bin/redis-server"
+WEB07, ORM_BUSY = "build/traces/web07.u32.xz", "build/traces/orm-busy.u32.xz"
+PEERS = "--peer '8.8|valkey'"
+BRIEFLY = "--rounds 1 --scale 0.02"
+DEADLINE_FACTOR, DEADLINE_EXTRA_SECONDS = 3, 60
+
+Need = Callable[[], str | None]  # Returns what is missing, and how to get it.
+
+
+@dataclasses.dataclass(frozen=True)
+class Section:
+    name: str
+    seconds: int  # Expected, on two idle cores of a 2.0 GHz Xeon.
+    command: str  # It runs in the repository's root, and prints Markdown tables.
+    trial: str = BRIEFLY  # Is appended to the command in a trial, to make it short.
+    needs: tuple[Need, ...] = ()
+
+    @property
+    def deadline_seconds(self) -> int:
+        return DEADLINE_FACTOR * self.seconds + DEADLINE_EXTRA_SECONDS
+
+    def missing(self) -> list[str]:
+        return [reason for need in self.needs if (reason := need())]
+
+
+def _applications() -> str | None:
+    for row in real_programs.ROWS:
+        if isinstance(row.run, real_programs.Program) and (remedy := row.run.remedy()):
+            return f"{row.name} is missing: {remedy}"
+    return None
+
+
+def _node_js() -> str | None:
+    return None if shutil.which("npm") else "Node.js is missing: install it with npm"
+
+
+def _control_groups() -> str | None:
+    parent, limit = container.own_control_group()
+    group = parent / f"loomcache-{os.getpid()}"
+    try:
+        group.mkdir()
+        has_limit = (group / limit).exists()
+        group.rmdir()
+    except OSError as error:
+        return f"it takes the right to create memory control groups: {error}"
+    return None if has_limit else f"new control groups in {parent} have no memory controller"
+
+
+def _peers_on_disk() -> str | None:
+    if not (shutil.which("memcached") and shutil.which("fio")):
+        return "memcached or fio is missing: apt-get install memcached fio"
+    if not (shutil.which("kvrocks") or shutil.which(tiered_systems.KVROCKS)):
+        return ("Kvrocks is missing: micromamba create --yes --prefix build/peers/kvrocks --override-channels "
+                "--channel conda-forge kvrocks")
+    return None
+
+
+def _traces() -> str | None:
+    absent = [path for path in (WEB07, ORM_BUSY) if not os.path.exists(path)]
+    return f"{' and '.join(absent)} must exist: see docs/development/benchmarks.md" if absent else None
+
+
+COMMANDS = "[gs]et( unpipelined)?|m[gs]et.*|[gs]et of.*|h[gs]et|lpush.*|zincrby|xadd|multi.*|eval"
+EVICTION = "tests/drivers/eviction-hit-rate"
+
+SECTIONS = (
+    Section("commands", 90, f"tools/bench commands --pin --rounds 5 --scale 0.15 {PEERS} --only '{COMMANDS}'"),
+    Section("one-server", 90, f"tools/bench one-server --rounds 3 --scale 0.15 {PEERS}"),
+    Section("applications", 200, f"tools/bench applications --rounds 2 --scale 0.25 {PEERS}", needs=(_applications,)),
+    Section("one-redis", 150, f"tools/bench one-address --rounds 3 --scale 0.15 {PEERS} --variant='--partitions auto' "
+            "--only 'limiter.*|brpop.*|scan.* 2,000 keys|pipelined get|[gs]et.*'"),
+    Section("sharded", 60, f"tools/bench cluster-client --rounds 3 --scale 0.25 {PEERS}"),
+    Section("zones", 60, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} --variant='--cluster-features all'",
+            needs=(sandbox.why_not,)),
+    Section("any-node", 50, "tools/bench any-node --rounds 3 --scale 0.15"),
+    Section("log", 25, "tools/bench log --pin --rounds 3 --scale 0.4 --only '100000 full'"),
+    Section("threads", 40, "tools/bench threads --rounds 3 --scale 0.1"),
+    Section("memory", 40, f"tools/bench bytes-per-key bytes-per-collection --scale 0.2 {PEERS}"),
+    Section("large-value", 60, f"python3 tests/system/limits/carry_values.py {SERVER} {ADMIN} --types hash "
+            "--limit-mb 256 --value-mb 100 --pauses", "--value-mb 10", (_control_groups,)),
+    Section("tiering", 200, "tools/bench tiering --only 'load|cold|zipf' --container-mb 200 --data-mb 800 "
+            "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
+    Section("copies", 150, "tools/bench tiering --only 'copies|failover' --data-mb 500 --seconds 10 --scale 0.25",
+            "--data-mb 20 --seconds 4 --scale 0.02", (_control_groups,)),
+    Section("failover", 70, "tools/bench failover handover --rounds 1"),
+    Section("sentinel", 30, "tests/drivers/sentinel-clients --failovers 3 ioredis node-redis redis-py",
+            "--failovers 1", (_node_js,)),
+    Section("split", 35, "tools/bench split --rounds 1 --scale 0.3 --megabytes 100 --only strings",
+            "--scale 0.02"),
+    Section("rdb", 60, f"tools/bench rdb-save --rounds 1 --scale 0.1 {PEERS}", "--scale 0.005"),
+    Section("backup", 40, f"python3 tests/system/backup/measure.py {SERVER} {ADMIN} 100", ""),
+    Section("background", 25, f"python3 tests/bench/measure_background.py {SERVER} --count 100000", "--count 10000"),
+    Section("stampede", 50, "tools/bench stampede invalidation --rounds 1 --scale 0.1"),
+    Section("eviction-web07", 30, f"{EVICTION} --trace {WEB07} --redis {REDIS} --value-bytes 1000 --cached 2000 8000",
+            "--cached 500", (_traces,)),
+    Section("eviction-orm-busy", 40, f"{EVICTION} --trace {ORM_BUSY} --redis {REDIS} --value-bytes 1000 --cached 3000",
+            f"--trace {WEB07} --cached 500", (_traces,)),
+    Section("eviction-memory", 25, f"{EVICTION} --trace {WEB07} --redis {REDIS} --value-bytes 14000 --cached 4000 "
+            "--equal memory --policies allkeys-lru allkeys-lhd", "", (_traces,)),
+    Section("eviction-disk", 20, f"{EVICTION} --trace {WEB07} --redis '' --value-bytes 4000 --cached 2000 "
+            "--equal memory --policies allkeys-lhd --tiering-max-disk 192mb", "", (_traces,)),
+    Section("miss-curve", 20, f"tests/drivers/miss-curve {WEB07} --keys 1000 2000 4000 8000 --points 100",
+            "--keys 1000 2000", (_traces,)),
+    Section("search", 35, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 100000",
+            "--count 5000"),
+    Section("search-million", 150, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 1000000",
+            "--count 20000"),
+    Section("search-vectors", 50, f"python3 tests/bench/measure_search.py {SERVER} --count 10000", "--count 1500"),
+    Section("vector-sets", 60, f"python3 tests/bench/measure_vectors.py {SERVER} {REDIS} --count 10000 --rounds 0 "
+            "--efforts 100", "--count 1000"),
+    Section("json", 20, f"python3 tests/bench/measure_json.py {SERVER}", ""),
+)
