@@ -75,9 +75,10 @@ def cost_of(node: interop.Node, work: Callable[[], object], seconds: float = 0) 
 def report_queries(table: Table, node: interop.Node) -> None:
     with resp.Connection(node.port, timeout=600) as client:
         for text in TEXTS:
+            # On a slow processor, the widest fuzzy word takes longer than the default timeout for a million keys.
+            search = ["FT.SEARCH", "i", text, "NOCONTENT", "TIMEOUT", 0]
             matches = set()
-            cost = cost_of(node, lambda: matches.add(client.call("FT.SEARCH", "i", text, "NOCONTENT")[0]),
-                           QUERY_SECONDS)
+            cost = cost_of(node, lambda: matches.add(client.call(*search)[0]), QUERY_SECONDS)
             table.line({"query": text, "matches": f"{max(matches):,}", **cost})
 
 

@@ -54,7 +54,7 @@ def any_node(options: argparse.Namespace, table: Table) -> None:
                     and systems.fleets[build].servers[0].call("CONFIG", "GET", "pipeline-order")):
                 start(build, RELAXED)
         for fleet in systems.fleets.values():
-            _prepare(options, fleet)
+            _prepare(fleet)
 
         for row in rows:
             able = [build for build in builds if build + row.cluster in systems.fleets]
@@ -70,12 +70,12 @@ def any_node(options: argparse.Namespace, table: Table) -> None:
             _show(table, "enqueue: transactions/s", (">=", 0.33), found, "rps")
 
 
-def _prepare(options: argparse.Namespace, fleet: Deployment) -> None:
+def _prepare(fleet: Deployment) -> None:
     ports = fleet.ports
     fleet.wait_healed(START_SECONDS)
     forwarding.wait_balanced(ports)
     forwarding.wait_for_transactions(ports)
-    measure.fill(fleet.nodes(), options.scaled(KEYS))
+    measure.fill(fleet.nodes(), KEYS)  # Not scaled, because transactions on fewer keys conflict more often.
 
 
 def _run(options: argparse.Namespace, row: Row, name: str, fleet: Deployment) -> measure.Sample:
@@ -84,7 +84,7 @@ def _run(options: argparse.Namespace, row: Row, name: str, fleet: Deployment) ->
         [(_, _, (leader, *_))] = resp.slot_ranges(fleet.servers[0].port)
         nodes = f"127.0.0.1:{leader}"
     return measure.for_seconds(fleet, nodes, SECONDS * options.scale, commands=row.commands, pipeline=row.pipeline,
-                               keys=options.scaled(KEYS))
+                               keys=KEYS)
 
 
 def _enqueue(options: argparse.Namespace, name: str, fleet: Deployment) -> measure.Sample:

@@ -27,7 +27,8 @@ from .tiered_systems import IN_FLIGHT, MB, System
 ROWS = ("copies", "load", "hot", "cold", "zipf", "wear", "failover", "restart")
 SMALL_BYTES, LARGE_BYTES = 1000, 4000  # Of a value.
 RUN_SECONDS, FAILOVER_SECONDS, WEAR_SECONDS, RESTART_SECONDS_MAX = 10, 30, 1800, 900
-REST_SECONDS = 60  # After a load, leaders are balanced and followers defragment.
+REST_SECONDS = 15  # After a load, leaders are balanced and the allocators return free pages.
+TIERED_REST_SECONDS = 60  # Followers also defragment.
 PIPELINES = (1, 16)
 ZIPF = 0.99
 SAMPLED_KEYS = 20_000
@@ -166,7 +167,7 @@ def _fill_redis_cluster(fleet: Deployment, data: Data) -> None:
 
 
 def _copies(scenario: Scenario, system: System, fleet: Deployment, data: Data) -> None:
-    time.sleep(REST_SECONDS * scenario.options.scale)
+    time.sleep((TIERED_REST_SECONDS if system.is_tiered else REST_SECONDS) * scenario.options.scale)
     goal = ("<=", 1.4) if system.is_tiered else None
     scenario.add("copies", f"{data.size // MB} MB", system, {
         "copies of a value": "3" if system.tiering else "2",

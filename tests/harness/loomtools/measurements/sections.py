@@ -13,7 +13,7 @@ SERVER, ADMIN = "build/release/loomcache", "build/release/tools/loomcache-admin"
 TARGETS = ("loomcache", "loomcache_admin", "bench_client", "crash_client", "crash_network")
 PROGRAMS = (SERVER, ADMIN, *(f"build/release/tests/drivers/{name}" for name in TARGETS[2:]))
 REDIS = "build/peers/redis-server-8.8/bin/redis-server"
-WEB07, ORM_BUSY = "build/traces/web07.u32.xz", "build/traces/orm-busy.u32.xz"
+WEB07 = "build/traces/web07.u32.xz"
 PEERS = "--peer '8.8|valkey'"
 BRIEFLY = "--rounds 1 --scale 0.02"
 DEADLINE_FACTOR, DEADLINE_EXTRA_SECONDS = 3, 60
@@ -69,58 +69,55 @@ def _peers_on_disk() -> str | None:
     return None
 
 
-def _traces() -> str | None:
-    absent = [path for path in (WEB07, ORM_BUSY) if not os.path.exists(path)]
-    return f"{' and '.join(absent)} must exist: see docs/development/benchmarks.md" if absent else None
+def _trace() -> str | None:
+    return None if os.path.exists(WEB07) else f"{WEB07} is missing: see docs/development/benchmarks.md"
 
 
 COMMANDS = "[gs]et( unpipelined)?|m[gs]et.*|[gs]et of.*|h[gs]et|lpush.*|zincrby|xadd|multi.*|eval"
-EVICTION = "tests/drivers/eviction-hit-rate"
+EVICTION = f"tests/drivers/eviction-hit-rate --trace {WEB07}"
 
+# README's figures come first.
 SECTIONS = (
-    Section("commands", 90, f"tools/bench commands --pin --rounds 5 --scale 0.15 {PEERS} --only '{COMMANDS}'"),
-    Section("one-server", 90, f"tools/bench one-server --rounds 3 --scale 0.15 {PEERS}"),
-    Section("applications", 200, f"tools/bench applications --rounds 2 --scale 0.25 {PEERS}", needs=(_applications,)),
-    Section("one-redis", 150, f"tools/bench one-address --rounds 3 --scale 0.15 {PEERS} --variant='--partitions auto' "
+    Section("commands", 65, f"tools/bench commands --pin --rounds 5 --scale 0.1 {PEERS} --only '{COMMANDS}'"),
+    Section("one-server", 80, f"tools/bench one-server --rounds 3 --scale 0.15 {PEERS}"),
+    Section("applications", 145, f"tools/bench applications --rounds 2 --scale 0.25 {PEERS}", needs=(_applications,)),
+    Section("one-redis", 135, f"tools/bench one-address --rounds 3 --scale 0.125 {PEERS} --variant='--partitions auto' "
             "--only 'limiter.*|brpop.*|scan.* 2,000 keys|pipelined get|[gs]et.*'"),
-    Section("sharded", 60, f"tools/bench cluster-client --rounds 3 --scale 0.25 {PEERS}"),
-    Section("zones", 60, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} --variant='--cluster-features all'",
+    Section("sharded", 50, f"tools/bench cluster-client --rounds 3 --scale 0.25 {PEERS}"),
+    Section("zones", 50, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} --variant='--cluster-features all'",
             needs=(sandbox.why_not,)),
-    Section("any-node", 50, "tools/bench any-node --rounds 3 --scale 0.15"),
-    Section("log", 25, "tools/bench log --pin --rounds 3 --scale 0.4 --only '100000 full'"),
-    Section("threads", 40, "tools/bench threads --rounds 3 --scale 0.1"),
-    Section("memory", 40, f"tools/bench bytes-per-key bytes-per-collection --scale 0.2 {PEERS}"),
-    Section("large-value", 60, f"python3 tests/system/limits/carry_values.py {SERVER} {ADMIN} --types hash "
-            "--limit-mb 256 --value-mb 100 --pauses", "--value-mb 10", (_control_groups,)),
-    Section("tiering", 200, "tools/bench tiering --only 'load|cold|zipf' --container-mb 200 --data-mb 800 "
-            "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
-    Section("copies", 150, "tools/bench tiering --only 'copies|failover' --data-mb 500 --seconds 10 --scale 0.25",
+    Section("copies", 190, "tools/bench tiering --only 'copies|failover' --data-mb 400 --seconds 12",
             "--data-mb 20 --seconds 4 --scale 0.02", (_control_groups,)),
-    Section("failover", 70, "tools/bench failover handover --rounds 1"),
-    Section("sentinel", 30, "tests/drivers/sentinel-clients --failovers 3 ioredis node-redis redis-py",
-            "--failovers 1", (_node_js,)),
-    Section("split", 35, "tools/bench split --rounds 1 --scale 0.3 --megabytes 100 --only strings",
-            "--scale 0.02"),
-    Section("rdb", 60, f"tools/bench rdb-save --rounds 1 --scale 0.1 {PEERS}", "--scale 0.005"),
-    Section("backup", 40, f"python3 tests/system/backup/measure.py {SERVER} {ADMIN} 100", ""),
-    Section("background", 25, f"python3 tests/bench/measure_background.py {SERVER} --count 100000", "--count 10000"),
-    Section("stampede", 50, "tools/bench stampede invalidation --rounds 1 --scale 0.1"),
-    Section("eviction-web07", 30, f"{EVICTION} --trace {WEB07} --redis {REDIS} --value-bytes 1000 --cached 2000 8000",
-            "--cached 500", (_traces,)),
-    Section("eviction-orm-busy", 40, f"{EVICTION} --trace {ORM_BUSY} --redis {REDIS} --value-bytes 1000 --cached 3000",
-            f"--trace {WEB07} --cached 500", (_traces,)),
-    Section("eviction-memory", 25, f"{EVICTION} --trace {WEB07} --redis {REDIS} --value-bytes 14000 --cached 4000 "
-            "--equal memory --policies allkeys-lru allkeys-lhd", "", (_traces,)),
-    Section("eviction-disk", 20, f"{EVICTION} --trace {WEB07} --redis '' --value-bytes 4000 --cached 2000 "
-            "--equal memory --policies allkeys-lhd --tiering-max-disk 192mb", "", (_traces,)),
-    Section("miss-curve", 20, f"tests/drivers/miss-curve {WEB07} --keys 1000 2000 4000 8000 --points 100",
-            "--keys 1000 2000", (_traces,)),
-    Section("search", 35, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 100000",
+    Section("search", 30, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 100000",
             "--count 5000"),
-    Section("search-million", 150, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 1000000",
+    Section("search-million", 160, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 1000000",
             "--count 20000"),
-    Section("search-vectors", 50, f"python3 tests/bench/measure_search.py {SERVER} --count 10000", "--count 1500"),
-    Section("vector-sets", 60, f"python3 tests/bench/measure_vectors.py {SERVER} {REDIS} --count 10000 --rounds 0 "
+    Section("tiering", 150, "tools/bench tiering --only 'load|cold|zipf' --container-mb 200 --data-mb 800 "
+            "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
+    Section("memory", 60, f"tools/bench bytes-per-key bytes-per-collection --scale 0.4 {PEERS}"),
+    Section("failover", 45, "tools/bench failover handover --rounds 1"),
+    Section("sentinel", 20, "tests/drivers/sentinel-clients --failovers 3 ioredis node-redis redis-py",
+            "--failovers 1", (_node_js,)),
+    Section("any-node", 45, "tools/bench any-node --rounds 3 --scale 0.12"),
+    Section("log", 25, "tools/bench log --pin --rounds 3 --scale 0.4 --only '100000 full'"),
+    Section("threads", 35, "tools/bench threads --rounds 2 --scale 0.08"),
+    Section("background", 15, f"python3 tests/bench/measure_background.py {SERVER} --count 50000", "--count 10000"),
+    Section("large-value", 40, f"python3 tests/system/limits/carry_values.py {SERVER} {ADMIN} --types hash "
+            "--limit-mb 256 --value-mb 64 --pauses", "--value-mb 10", (_control_groups,)),
+    Section("split", 35, "tools/bench split --rounds 1 --scale 0.2 --megabytes 100 --only strings", "--scale 0.02"),
+    Section("rdb", 45, f"tools/bench rdb-save --rounds 1 --scale 0.05 {PEERS}", "--scale 0.005"),
+    Section("backup", 25, f"python3 tests/system/backup/measure.py {SERVER} {ADMIN} 100", ""),
+    Section("stampede", 40, "tools/bench stampede invalidation --rounds 1 --scale 0.1"),
+    Section("eviction", 35, f"{EVICTION} --redis {REDIS} --value-bytes 1000 --cached 2000 8000", "--cached 500",
+            (_trace,)),
+    Section("eviction-memory", 15, f"{EVICTION} --redis {REDIS} --value-bytes 14000 --cached 4000 --equal memory "
+            "--policies allkeys-lru allkeys-lhd", "", (_trace,)),
+    Section("eviction-disk", 15, f"{EVICTION} --redis '' --value-bytes 4000 --cached 2000 --equal memory "
+            "--policies allkeys-lhd --tiering-max-disk 192mb", "", (_trace,)),
+    Section("miss-curve", 25, f"tests/drivers/miss-curve {WEB07} --keys 2000 4000 8000 --points 100",
+            "--keys 1000 2000", (_trace,)),
+    Section("search-vectors", 45, f"python3 tests/bench/measure_search.py {SERVER} --count 10000", "--count 1500"),
+    Section("vector-sets", 50, f"python3 tests/bench/measure_vectors.py {SERVER} {REDIS} --count 10000 --rounds 0 "
             "--efforts 100", "--count 1000"),
-    Section("json", 20, f"python3 tests/bench/measure_json.py {SERVER}", ""),
+    Section("json", 25, f"python3 tests/bench/measure_json.py {SERVER}", ""),
 )

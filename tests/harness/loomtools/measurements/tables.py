@@ -218,30 +218,24 @@ def invalidation(result: Result) -> Rows:
         "longest": "longest, ms"})
 
 
-def _trace(result: Result) -> str:
-    return re.findall(r"([\w-]+)\.u32", result.command)[-1]
-
-
 def _percent(cell: str) -> str:
     return f"{number(cell):.1f} %"
 
 
-def eviction(*results: Result) -> Rows:
+def eviction(result: Result) -> Rows:
     policies = {"Redis LRU": ("redis", "allkeys-lru"), "Redis LFU": ("redis", "allkeys-lfu"),
                 **{f"`allkeys-{name}`": ("loomcache", f"allkeys-{name}") for name in ("lru", "lfu", "lhd")}}
-    rows = [["trace", "keys", "exact LRU", *policies]]
-    for result in results:
-        for cached in by(result.lines("cached"), "cached"):
-            lines = {(line["system"], line["policy"]): line
-                     for line in result.lines("cached") if line["cached"] == cached}
-            rows.append([_trace(result), cached, _percent(lines["loomcache", "allkeys-lhd"]["exact LRU"]),
-                         *(_percent(lines[each]["misses"]) for each in policies.values())])
+    rows = [["keys that fit", "exact LRU", *policies]]
+    for cached in by(result.lines("cached"), "cached"):
+        lines = {(line["system"], line["policy"]): line for line in result.lines("cached") if line["cached"] == cached}
+        rows.append([cached, _percent(lines["loomcache", "allkeys-lhd"]["exact LRU"]),
+                     *(_percent(lines[each]["misses"]) for each in policies.values())])
     return rows
 
 
 def eviction_in_equal_memory(result: Result) -> Rows:
     names = {"redis": REDIS, "loomcache": OURS}
-    return [[_trace(result), "resident MB", "keys", "misses"],
+    return [["cache", "resident MB", "keys", "misses"],
             *([f"{names[line['system']]}, `{line['policy']}`", show(line["resident MB"]), line["keys"],
                _percent(line["misses"])] for line in result.lines("cached"))]
 
@@ -249,16 +243,16 @@ def eviction_in_equal_memory(result: Result) -> Rows:
 def eviction_with_disk(result: Result) -> Rows:
     lines = by(result.lines("cached"), "system")
     tiered = lines["with disk"]
-    return [["trace", "keys that fit", "misses without disk", "misses with disk", "reads from disk",
+    return [["keys that fit", "misses without disk", "misses with disk", "reads from disk",
              "estimated by `CACHE.REPORT DISK`"],
-            [_trace(result), tiered["cached"], _percent(lines["no disk"]["misses"]),
+            [tiered["cached"], _percent(lines["no disk"]["misses"]),
              *(_percent(tiered[column]) for column in ("misses", "from disk", "estimated"))]]
 
 
 def miss_curve(result: Result) -> Rows:
     lines = result.lines("misses in %")
     sizes = list(lines[0])[2:]
-    rows = [[f"{_trace(result)}, by keys that fit", *sizes]]
+    rows = [["keys that fit", *sizes]]
     for policy in by(lines, "policy"):
         measured, *estimates = (line for line in lines if line["policy"] == policy)
         errors = (max(abs(number(line[size]) - number(measured[size])) for line in estimates if line[size] != "-")
@@ -368,7 +362,7 @@ TABLES = {
     "background": Table(background, ["background"]),
     "stampede": Table(stampede, ["stampede"], has_caption=False),
     "invalidation": Table(invalidation, ["stampede"]),
-    "eviction": Table(eviction, ["eviction-web07", "eviction-orm-busy"]),
+    "eviction": Table(eviction, ["eviction"]),
     "eviction-memory": Table(eviction_in_equal_memory, ["eviction-memory"]),
     "eviction-disk": Table(eviction_with_disk, ["eviction-disk"]),
     "miss-curve": Table(miss_curve, ["miss-curve"]),
