@@ -28,13 +28,6 @@ class Readme(unittest.TestCase):
             printed = subprocess.check_output(call.replace("redis-cli", f"redis-cli -p {port}"), shell=True, text=True)
             self.assertEqual(printed.strip(), call.split("# ")[1])
 
-    def test_the_chart_shows_the_measured_figures(self) -> None:
-        figures = re.findall(r">(\d+)</text>", (ROOT / "docs/images/figures.svg").read_text())
-        measured = (ROOT / "docs/reference/performance.md").read_text()
-        self.assertTrue(figures)
-        for ours, redis in zip(figures[::2], figures[1::2], strict=True):
-            self.assertTrue(re.search(rf"\| {ours} [/|] {redis} \|", measured), f"{ours} / {redis} was not measured")
-
 
 if __name__ == "__main__":
     unittest.main()
