@@ -34,7 +34,7 @@ def definition(index: str) -> list[str]:
     """The indexes `hash` and `json` cover the same keys. Only exact queries use the field `graph`."""
     root, each = ("$.", "[*]") if index == "json" else ("", "")
     vector = "6 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2"
-    return f"""FT.CREATE {index} ON {index} PREFIX 2 {" ".join(PREFIXES)} FILTER @number!={LEFT_OUT} SCHEMA
+    return f"""FT.CREATE {index} ON {index} PREFIX 2 {" ".join(PREFIXES)} FILTER !(@number=={LEFT_OUT}) SCHEMA
         {root}number AS number NUMERIC SORTABLE {root}color AS color TAG INDEXMISSING {root}tags{each} AS tags TAG
         {root}text AS text TEXT {root}title AS title TEXT NOSTEM {root}place AS place GEO
         {root}vector AS vector VECTOR FLAT {vector} {root}vector AS graph VECTOR HNSW {vector}""".split()
@@ -325,7 +325,7 @@ class Questions:
 
     def narrowed(self, index: str, query: str) -> Question:
         question, extra = self.all_keys(index, query), self.chance.choice((self.numbers, self.circle))()
-        scorer = self.chance.choice(("TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE", "BM25STD.NORM"))
+        scorer = self.chance.choice(("TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE", "BM25", "BM25STD.NORM"))
         return Question((*question.command, *extra.options, "SCORER", scorer), question.read, lambda documents: (
             question.expect({key: document for key, document in documents.items() if extra.holds(document)})))
 

@@ -134,6 +134,9 @@ class OneServer(Searching):
         for arguments, expected in cases:
             for score, wanted in zip(scores(arguments), expected, strict=True):
                 self.assertAlmostEqual(score, wanted, msg=arguments)
+        run(self.client, "HSET d t 'peak peaks'", "HSET e t peak", "HSET f t peaks")
+        both, exact, stem = scores("peak SCORER BM25")  # Redis's quick start expects the tie.
+        self.assertEqual((both, 0 < stem <= exact), (exact, True))
 
     def check_excerpts(self) -> None:
         self.add_tents()

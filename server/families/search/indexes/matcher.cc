@@ -418,7 +418,8 @@ double Matcher::Score(const Node& node, Doc doc) {
 }
 
 // A word and its stem are two terms, so the word that was asked for scores twice. They are one term
-// if the word is its own stem and the index has no other form of it.
+// if the word is its own stem and the index has no other form of it. The older BM25 counts the stem
+// only where the word is missing.
 double Matcher::ScoreText(const Node& node, Doc doc) {
   const Frequency frequency = Occurrences(node, doc);
   if (frequency.weighted == 0) return 0;
@@ -433,6 +434,7 @@ double Matcher::ScoreText(const Node& node, Doc doc) {
 
   const size_t index = counts_.matches.size() + node.exact_index;
   const double by_word = scorer_.Weigh(weight * scorer_.Rarity(index), frequency.exact, doc);
+  if (scorer_.is(queries::Scoring::kOldBm25)) return frequency.exact != 0 ? by_word : by_stem;
   const bool is_only_form = node.is_own_stem && sums_.matches[index] == sums_.matches[*stem_index];
   return node.stems && !is_only_form ? by_word + by_stem : by_word;
 }

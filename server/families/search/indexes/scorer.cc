@@ -21,10 +21,11 @@ double Scorer::Weigh(double rarity, double frequency, Doc doc) const {
   constexpr double kSaturation = 1.2;
   constexpr double kLengthShare = 0.75;
   if (is_tf_idf() || is(Scoring::kDisMax)) return rarity * frequency;
-  if (is(Scoring::kOldBm25)) {  // It uses the average length where it means the relative one.
+  if (is(Scoring::kOldBm25)) {  // Redis has a float here, and not the relative length.
     const double average = static_cast<double>(sums_.words) /
                            static_cast<double>(std::max<uint64_t>(sums_.documents, 1));
-    return rarity * frequency / (frequency + kSaturation * (1 + average) / 2);
+    return rarity * frequency /
+           (frequency + double{static_cast<float>(kSaturation)} * ((1 + average) / 2));
   }
   const double length = contents_.terms.CountWords(doc) * static_cast<double>(sums_.documents) /
                         static_cast<double>(std::max<uint64_t>(sums_.words, 1));
