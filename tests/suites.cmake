@@ -26,6 +26,7 @@ loom_test(unit.slot_copier_move 60 env LOOM_SEED=929683579 $<TARGET_FILE:partiti
 loom_test(unit.posix_disk 300 storage_test --source-file=*/posix_disk_test.cc)
 loom_test(docs.checker 60 ${python} tests/deployment/docs/test_checker.py)
 loom_test(docs.settings 60 settings_page --check docs/reference/configuration.md)
+loom_test(docs.measure 60 ${python} tests/deployment/docs/test_measure.py)
 loom_test(docs.examples 600 ${python} tests/deployment/docs/test_examples.py ${server} $<TARGET_FILE:loomcache_admin>)
 if(PROJECT_BINARY_DIR STREQUAL ${PROJECT_SOURCE_DIR}/build/release)  # Which tools/run and tools/package use.
   loom_test(docs.readme 300 ${python} tests/deployment/docs/test_readme.py)
