@@ -262,7 +262,7 @@ class OneServer(Searching):
         for arguments in "'\"red oak\"'", "'red oak' SLOP 0", "'red oak' SCORER TFIDF", "'red oak'":
             reply = self.search(f"{arguments} NOCONTENT LIMIT 0 3000")
             self.assertEqual((reply[0], len(set(reply[1:]))), (2000, 2000), arguments)
-        self.client.call("HSET", "long", "tag", "a" * 200_000)
+        self.client.call("HSET", "long", "tag", "a" * 50_000)
         pattern = f"w'*{'a' * 120}b'"
         self.assertEqual(self.second.call("FT.SEARCH", "index", f"@tag:{{{pattern}}}", "DIALECT", 2), [0])
         self.refused("too much work", self.second, "FT.SEARCH", "index", f"@tag:{{{'|'.join([pattern] * 20)}}}",

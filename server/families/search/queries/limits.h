@@ -34,7 +34,7 @@ inline constexpr size_t kSubstitutedBytesMax = 4 << 20;  // Each use of a parame
 inline constexpr uint64_t kNearestMax = 1'000'000;       // The k of KNN.
 
 // Of a step that cannot get shorter, such as that for one document. In the unit of Step::work.
-inline constexpr uint64_t kUninterruptedWorkMax = 200'000'000;
+inline constexpr uint64_t kUninterruptedWorkMax = 100'000'000;
 inline constexpr std::string_view kTooMuchWork =
     "ERR The query needs too much work for a large document: use fewer words or patterns";
 

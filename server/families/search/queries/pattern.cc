@@ -114,7 +114,7 @@ bool Pattern::Matches(std::string_view text) const {
 uint64_t Pattern::work(size_t text_size) const {
   if (term_->match == Term::Match::kFuzzy) return 50 * uint64_t{term_->edits} + word_.size();
   const uint64_t size = term_->text.size();
-  if (term_->match == Term::Match::kWildcard) return 30 + 2 * size * (1 + text_size);
+  if (term_->match == Term::Match::kWildcard) return 30 + 6 * size * text_size;
   return 12 + (term_->match == Term::Match::kInfix ? text_size * (1 + size / 32) : 0);
 }
 
