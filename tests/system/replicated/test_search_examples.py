@@ -62,7 +62,7 @@ class OneServer(Searching):
         for check in (self.check_tutorials, self.check_vectors_and_groups, self.check_items_of_hits, self.check_scorers,
                       self.check_excerpts, self.check_tag_values, self.check_unindexed_fields, self.check_drop,
                       self.check_integer_vectors, self.check_filtered_indexes, self.check_synonyms,
-                      self.check_many_words, self.check_large_documents):
+                      self.check_many_words, self.check_large_documents, self.check_long_tags):
             with self.subTest(check.__name__):
                 self.client, self.second = self.connect(self.nodes[0]), self.connect(self.nodes[-1])
                 run(self.client, "FLUSHALL")
@@ -218,7 +218,8 @@ class OneServer(Searching):
         run(self.client, "FT.DROPINDEX index DD")
         self.assertEqual(sorted(self.second.call("KEYS", "*")), [b"b", b"c", b"d"])
         for name, (condition, keys) in enumerate((
-                ("@age != 30", []), ("@x == @y", []), ("!(@age == 30)", ["b", "d"]))):
+                ("@age != 30", []), ("@age != NULL", ["c"]),
+                ("@x == @y", []), ("!(@age == 30)", ["b", "d"]))):
             run(self.client, f"FT.CREATE missing{name} FILTER '{condition}' SCHEMA name TEXT")
             self.assertEqual(keys_of(self.second, "*", f"missing{name}"), keys, condition)
 
@@ -267,6 +268,15 @@ class OneServer(Searching):
         self.assertEqual(self.second.call("FT.SEARCH", "index", f"@tag:{{{pattern}}}", "DIALECT", 2), [0])
         self.refused("too much work", self.second, "FT.SEARCH", "index", f"@tag:{{{'|'.join([pattern] * 20)}}}",
                      "DIALECT", 2)
+
+    def check_long_tags(self) -> None:
+        """The limit of work is for one document, and not for the dictionary or for all hits."""
+        run(self.client, "FT.CREATE index SCHEMA url TAG n NUMERIC")
+        run_all(self.client, [("HSET", f"{{a}}{n}", "n", n, "url", f"{n}{'a' * 500}c") for n in range(600)])
+        query = f"@n:[0 600] | @url:{{w'*{'a' * 100}b'}}"
+        for options in "LIMIT 0 600", "SORTBY n WITHSCORES LIMIT 0 600":
+            reply = self.second.call("FT.SEARCH", "index", query, "NOCONTENT", "DIALECT", 2, *options.split())
+            self.assertEqual(reply[0], 600, options)
 
 
 class Cluster(OneServer):

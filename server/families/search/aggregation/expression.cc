@@ -94,6 +94,12 @@ class Expression::Compiler {
     return Emit(Type::kConstant, result_.constants_.size() - 1);
   }
 
+  // Whether the operand that ends before this instruction is the literal NULL.
+  bool EndsWithNull(size_t end) const {
+    const Instruction& last = result_.program_[end - 1];
+    return last.type == Type::kConstant && result_.constants_[last.operand].is_null();
+  }
+
   bool ParseOperations(int precedence_min, size_t depth) {
     if (depth > kMaxExpressionDepth)
       return Fail(Beyond(kMaxExpressionDepth, "levels in an expression"));
@@ -106,7 +112,8 @@ class Expression::Compiler {
       if (!ParseOperations(std::min(taken->precedence + 1, kPowerPrecedence), depth + 1))
         return false;
       if (function == nullptr) result_.program_[jump].operand = result_.program_.size();
-      const bool is_strict = taken->compares() && nulls_ == Nulls::kIncomparable;
+      const bool is_strict = taken->compares() && nulls_ == Nulls::kIncomparable &&
+                             !EndsWithNull(jump) && !EndsWithNull(result_.program_.size());
       const Type call = is_strict ? Type::kCompare : Type::kCall;
       Emit(function == nullptr ? Type::kTruth : call, 2, function);
     }

@@ -16,7 +16,7 @@ using Resolver = base::FunctionRef<Result<size_t>(std::string_view name)>;
 
 class Expression {
  public:
-  // With kIncomparable, each comparison with null is false, even `!=`.
+  // With kIncomparable, a comparison with null is false, even `!=`, unless it has the literal NULL.
   enum class Nulls : uint8_t { kEqual, kIncomparable };
 
   static Result<Expression> Compile(std::string_view text, Resolver resolve,

@@ -63,6 +63,11 @@ class Finder {
   }
   uint64_t work() const { return work_ + matcher_.work(); }
 
+  // Each document may take the whole allowance. An exhaustion stays, and fails the step.
+  void RenewAllowance() {
+    if (!matcher_.is_exhausted()) matcher_.AllowWork(queries::kUninterruptedWorkMax);
+  }
+
   uint64_t OfferWork() const;
   void Filter(Window& window);
   bool Accepts(Doc doc);
@@ -139,6 +144,7 @@ void Finder::Filter(Window& window) {
 }
 
 bool Finder::Accepts(Doc doc) {
+  RenewAllowance();
   Window one(doc, doc + 1);
   Filter(one);
   return !one.IsEmpty();
@@ -154,6 +160,7 @@ bool Finder::Offer(Doc doc) {
   } else if (order_ != queries::Order::kScore) {
     maker_.SetSortValue(doc, hit);
   } else if (step_.selection.scores) {
+    RenewAllowance();
     hit.score = matcher_.Score(doc);
   }
 
@@ -287,7 +294,6 @@ Doc Finder::Scan() {
       if (std::exchange(size, std::max<Doc>(size / 16, 1)) == 1) return 0;
       continue;
     }
-    matcher_.AllowWork(queries::kUninterruptedWorkMax);
     work_ += offer_work * window.Count();
     begin = count_ != 0 ? OfferSome(window, 4 * budget) : window.end();
     if (matcher_.is_exhausted()) return 0;
@@ -301,6 +307,7 @@ Doc Finder::Scan() {
 
 // Adds what the order did not need.
 queries::Result<void> Finder::Complete(Candidate& candidate) {
+  RenewAllowance();
   if (step_.selection.scores && order_ != queries::Order::kScore)
     candidate.hit.score = matcher_.Score(candidate.doc);
   if (order_ == queries::Order::kDistance) maker_.SetSortValue(candidate.doc, candidate.hit);

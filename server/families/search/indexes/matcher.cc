@@ -14,7 +14,7 @@ using Match = queries::Term::Match;
 
 // The entries of the dictionary that the patterns of a query may visit.
 constexpr size_t kExpansionsMax = 4096;
-constexpr size_t kUsualTermBytes = 8;
+constexpr uint64_t kExpansionWork = 1000;  // A long entry counts as several.
 
 constexpr uint64_t kLookupWork = 400;
 constexpr uint64_t kSeekWork = 40;
@@ -161,16 +161,17 @@ void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
   const bool skips = term.match == Match::kFuzzy;
   const auto visit = [&](TermId id) {
     if (expansions_left_ == 0) return false;
-    --expansions_left_;
     work_ += skips ? kSkipWork : kSeekWork;
+    const uint64_t before = work_;
     if (Fits(pattern, id)) set.ids.push_back(id);
+    expansions_left_ -= std::min<size_t>(expansions_left_, 1 + (work_ - before) / kExpansionWork);
     return true;
   };
   if (skips ? SkipThrough(dictionary, pattern, visit)
             : dictionary.Scan(realm, pattern.prefix(), visit))
     return;
   set.ids.resize(listed);
-  set.pattern_work += pattern.work(kUsualTermBytes);
+  set.pattern_work += pattern.work();
   set.patterns.push_back(std::move(pattern));
 }
 
@@ -306,9 +307,7 @@ bool Matcher::Matches(const Node& node, Doc doc) {
 }
 
 bool Matcher::Fits(const queries::Pattern& pattern, TermId id) const {
-  const std::string_view text = contents_.terms.dictionary().text(id);
-  work_ += pattern.work(text.size());
-  return !is_exhausted() && pattern.Matches(text);
+  return pattern.Matches(contents_.terms.dictionary().text(id), work_, work_max_);
 }
 
 bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId id) const {

@@ -20,11 +20,15 @@ size_t CharacterSize(char first) {
 
 // Unlike a glob, it has no classes, and `?` is a whole character. After a mismatch, only the last
 // star needs to take more.
-bool MatchesWildcard(std::string_view pattern, std::string_view text) {
+bool MatchesWildcard(std::string_view pattern, std::string_view text, uint64_t& spent,
+                     uint64_t work_max) {
+  constexpr uint64_t kCharacterWork = 6;
   size_t next = 0;
   size_t after_star = 0;
   size_t star_end = 0;
   for (size_t at = 0; at < text.size();) {
+    spent += kCharacterWork;
+    if (spent > work_max) return false;
     const std::string_view rest = pattern.substr(next);
     const size_t escape = rest.size() > 1 && rest[0] == '\\' ? 1 : 0;
     if (rest.starts_with('*')) {
@@ -93,6 +97,13 @@ Pattern::Comparison Pattern::CompareFuzzy(std::string_view text) const {
 }
 
 bool Pattern::Matches(std::string_view text) const {
+  uint64_t spent = 0;
+  return Matches(text, spent, UINT64_MAX);
+}
+
+bool Pattern::Matches(std::string_view text, uint64_t& spent, uint64_t work_max) const {
+  spent += term_->match == Term::Match::kInfix ? work() + text.size() : work();
+  if (spent > work_max) return false;
   switch (term_->match) {
     case Term::Match::kPrefix:
       return text.starts_with(term_->text);
@@ -101,7 +112,7 @@ bool Pattern::Matches(std::string_view text) const {
     case Term::Match::kInfix:
       return text.find(term_->text) != std::string_view::npos;
     case Term::Match::kWildcard:
-      return !text.empty() && MatchesWildcard(term_->text, text);
+      return !text.empty() && MatchesWildcard(term_->text, text, spent, work_max);
     case Term::Match::kFuzzy:
       return !text.empty() && text.size() + term_->edits >= word_.size() &&
              CompareFuzzy(text).matches;
@@ -111,11 +122,9 @@ bool Pattern::Matches(std::string_view text) const {
   return text == term_->text;
 }
 
-uint64_t Pattern::work(size_t text_size) const {
+uint64_t Pattern::work() const {
   if (term_->match == Term::Match::kFuzzy) return 50 * uint64_t{term_->edits} + word_.size();
-  const uint64_t size = term_->text.size();
-  if (term_->match == Term::Match::kWildcard) return 30 + 6 * size * text_size;
-  return 12 + (term_->match == Term::Match::kInfix ? text_size * (1 + size / 32) : 0);
+  return term_->match == Term::Match::kWildcard ? 30 + 2 * term_->text.size() : 12;
 }
 
 std::string_view Pattern::prefix() const {

@@ -16,8 +16,9 @@ class Pattern {
   explicit Pattern(const Term& term);  // The term must outlive it.
 
   bool Matches(std::string_view text) const;
-  // Of Matches at worst, in units of about a nanosecond.
-  uint64_t work(size_t text_size) const;
+  // The same, but it adds to `spent`, and gives up with false once that exceeds `work_max`.
+  bool Matches(std::string_view text, uint64_t& spent, uint64_t work_max) const;
+  uint64_t work() const;            // Of Matches with a short text, in units of about a nanosecond.
   std::string_view prefix() const;  // All matches start with it.
 
   // For a fuzzy word, returns a text after `text` such that no match lies between the two. Returns
