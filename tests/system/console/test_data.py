@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from console_case import MARKUP, ClusterTest
 from fixture import WAIT_SECONDS
-from loomtools import resp
+from loomtools import families, resp
 from loomtools.case import main
 from loomtools.wait import wait_until
 
@@ -113,6 +113,8 @@ class Data(ClusterTest):
         self.browser.click("Cancel")
 
     def test_every_type_has_a_view(self) -> None:
+        with resp.Connection(self.node.port, timeout=WAIT_SECONDS) as client:
+            families.adopt(client)
         self.call("ACL", "SETUSER", "reader", "on", ">password", "~*", "+@read")
         self.log_in("reader")
         for kind in sorted(registered_types()):
@@ -195,6 +197,17 @@ class Data(ClusterTest):
                 self.assertEqual((self.call("PEXPIRETIME", "k"), self.call("CACHE.TAGS", "k")), (deadline, [b"kept"]))
         self.assertGreater(self.call("HTTL", "k", "FIELDS", 1, "a")[0], 0)
 
+    def test_a_forbidden_deletion_leaves_no_mark_in_a_list(self) -> None:
+        self.call("RPUSH", "k", "a")
+        self.call("ACL", "SETUSER", "editor", "on", ">password", "~*", "+@all", "-lrem")
+        self.log_in("editor")
+        self.open_key("k")
+        self.browser.evaluate("[...document.querySelectorAll('.value button')]"
+                              ".find((each) => each.innerText.startsWith('Delete')).click()")
+        self.browser.click("Delete")
+        self.refused("lrem")
+        self.assertEqual(self.call("LRANGE", "k", 0, -1), [b"a"])
+
     def test_an_element_that_is_cut_can_be_deleted(self) -> None:
         self.call("RPUSH", "k", "x" * 200_000, "kept")
         self.open_key("k")
@@ -223,6 +236,8 @@ class Data(ClusterTest):
             self.see_in("tr", row)
 
     def test_suggestions_do_not_show_their_rank_as_the_stored_score(self) -> None:
+        with resp.Connection(self.node.port, timeout=WAIT_SECONDS) as client:
+            families.adopt(client)
         self.call("FT.SUGADD", "s", "shoe", 1)
         self.open_key("s")
         self.submit(".lookup input", "shoe")

@@ -2,23 +2,25 @@
 import {Cut, Failure, checked, pipeline, session} from './server.js';
 
 // ARGV holds the number of checks, the checks, and the writes. A command is its number of words, and its words without the key.
-// A check is a command, and the size and start of its expected reply.
+// A check is a command, and the size and start of its expected reply. A forbidden write fails before any other has run.
 const CHECK_AND_WRITE = `
 local at = 2
-local function run()
+local function run(call)
   local first = at + 1
   at = first + ARGV[at]
-  return redis.call(ARGV[first], KEYS[1], unpack(ARGV, first + 1, at - 1))
+  return call(ARGV[first], KEYS[1], unpack(ARGV, first + 1, at - 1))
 end
 for _ = 1, ARGV[1] + 0 do
-  local now = run()
+  local now = run(redis.call)
   while type(now) == 'table' do now = now[1] end
   now = now and tostring(now)
   if not now or #now ~= ARGV[at] + 0 or now:sub(1, #ARGV[at + 1]) ~= ARGV[at + 1] then return 'changed' end
   at = at + 2
 end
-local reply
-while ARGV[at] do reply = run() end
+local writes, reply = at, nil
+while ARGV[at] do run(function(...) return redis.acl_check_cmd(...) or redis.call(...) end) end
+at = writes
+while ARGV[at] do reply = run(redis.call) end
 return reply`;
 
 /** @typedef {import('./server.js').Command} Command */
