@@ -183,13 +183,23 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
 // The first use of a feature waits until the cluster has adopted it. The limit is for the whole
 // session, or each command of a pipeline would wait in turn. Always returns false.
 bool Dispatcher::AwaitFeature(const Command& command) {
-  constexpr unsigned kPollsMax = 5000 / kMemoryPollMs;
+  constexpr int64_t kPollMs = 500;
+  constexpr unsigned kPollsMax = 10;
+  static constexpr int64_t kLeadersMs = 500;  // They may learn of it a moment after this node.
   if (!kFeaturesOnDemand.Has(command.needs)) return Reject(&command, kNotUpgradedError);
   context_.coordinator.WantFeature(command.needs);
   if (feature_polls_ == kPollsMax || state_.topology->AnyNodeLacks(command.needs))
     return Reject(&command, kNotYetAdoptedError);
   ++feature_polls_;
-  status_.HoldForPoll(Hold::kFeature);
+  status_.Add(Hold::kFeature);
+  const auto release = status_.lifetime().Guard([this] {
+    status_.Release(Hold::kFeature);
+    status_.Activate();
+  });
+  const auto poll = status_.lifetime().Guard([this, release, feature = command.needs] {
+    context_.services.scheduler.After(state_.features.Has(feature) ? kLeadersMs : 1, release);
+  });
+  context_.services.scheduler.After(kPollMs, poll);
   return false;
 }
 

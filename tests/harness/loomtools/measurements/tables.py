@@ -243,7 +243,7 @@ def eviction_in_equal_memory(result: Result) -> Rows:
 def eviction_with_disk(result: Result) -> Rows:
     lines = by(result.lines("cached"), "system")
     tiered = lines["with disk"]
-    return [["keys that fit", "misses without disk", "misses with disk", "reads from disk",
+    return [["keys that fit into the tiered memory", "misses without disk", "misses with disk", "reads from disk",
              "estimated by `CACHE.REPORT DISK`"],
             [tiered["cached"], _percent(lines["no disk"]["misses"]),
              *(_percent(tiered[column]) for column in ("misses", "from disk", "estimated"))]]
@@ -264,7 +264,7 @@ def miss_curve(result: Result) -> Rows:
 
 def search(small: Result, large: Result) -> Rows:
     counts = [result.lines("documents")[0]["documents"] for result in (small, large)]
-    rows = [["query", "matches", *(f"{count}: {title}" for count in counts
+    rows = [["query", f"matches of {counts[1]}", *(f"{count}: {title}" for count in counts
                                    for title in ("ms", "added MB", "p99 of `GET`, ms"))]]
     for pair in zip(small.lines("query"), large.lines("query"), strict=True):
         query, share = pair[1]["query"], 100 * number(pair[1]["matches"]) / number(counts[1])
