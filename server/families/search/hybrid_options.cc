@@ -140,7 +140,7 @@ class HybridReader {
         parameters_.push_back(in_.Word(SIZE_MAX));
     } else if (in_.Take("timeout")) {
       timeout_ = in_.Word();
-    } else if (!in_.Take("nosort")) {  // It allows any order, and so the usual one.
+    } else if (!in_.Take("nosort")) {  // NOSORT allows any order, so also the usual one.
       Refuse(in_);
     }
   }

@@ -114,7 +114,7 @@ class Manual:
         settings = re.findall(r"CONFIG [GS]ET ([a-z][\w-]+)", code)
         settings += [name.lower().replace("_", "-") for name in re.findall(r"LOOMCACHE_(\w*[A-Z\d])\b", code)]
         for arguments in re.findall(r"(?:^loomcache|/loomcache|tools/run) (.*)", code):
-            if not code.startswith(("kubectl", "sudo loomcache-")):
+            if not code.startswith(("kubectl", "sudo loomcache-", "python3 ")):  # The options are theirs.
                 settings += re.findall(r"--([\w-]+)", arguments)
         yield from (f"setting {name}" for name in settings
                     if name not in self.settings | PROGRAM_OPTIONS and not NOT_SETTINGS.fullmatch(name))

@@ -264,8 +264,8 @@ def miss_curve(result: Result) -> Rows:
 
 def search(small: Result, large: Result) -> Rows:
     counts = [result.lines("documents")[0]["documents"] for result in (small, large)]
-    rows = [["query", f"matches of {counts[1]}", *(f"{count}: {title}" for count in counts
-                                   for title in ("ms", "added MB", "p99 of `GET`, ms"))]]
+    rows = [["query", f"matches of {counts[1]}",
+             *(f"{count}: {title}" for count in counts for title in ("ms", "added MB", "p99 of `GET`, ms"))]]
     for pair in zip(small.lines("query"), large.lines("query"), strict=True):
         query, share = pair[1]["query"], 100 * number(pair[1]["matches"]) / number(counts[1])
         rows.append([query if "page" in query else f"`{query}`", f"{show(share)} %",
