@@ -73,6 +73,9 @@ class Root:
         """Leaving the context ends the command and all that it started."""
         environment = {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}
         environment.update(PATH="/usr/sbin:/usr/bin:/sbin:/bin", HOME="/root", LANG="C.UTF-8")
+        if authorities := os.environ.get("NODE_EXTRA_CA_CERTS"):  # npm trusts the same proxy as on this machine.
+            shutil.copy(authorities, self.path / "etc/host-authorities.crt")
+            environment["NODE_EXTRA_CA_CERTS"] = "/etc/host-authorities.crt"
         enter = ["unshare", "--mount", "--pid", "--kill-child", "bash", "-c", ENTER, str(self.path)]
         with subprocess.Popen([*enter, *command], env=environment, stdin=subprocess.DEVNULL, stdout=self.log,
                               stderr=self.log) as process:
