@@ -30,7 +30,8 @@ _TAGS_MAX = 64
 _TAG_BYTES_MAX = 256
 # RedisCluster raises IndexError for a slot whose leader it does not know.
 _LAYOUT_FAILURES = (exceptions.RedisClusterException, IndexError)
-_FAILURES = (exceptions.RedisError, *_LAYOUT_FAILURES)
+# It raises ValueError if another thread has closed the connections to a failed node during a read.
+_FAILURES = (exceptions.RedisError, ValueError, *_LAYOUT_FAILURES)
 
 Text = Union[str, bytes]
 _Commands = dict[Text, tuple[object, ...]]  # By their keys.
@@ -90,7 +91,7 @@ def _is_transient(error: Exception) -> bool:
         return False
     return (isinstance(error, (exceptions.ConnectionError, exceptions.TimeoutError, exceptions.ClusterError,
                                exceptions.TryAgainError, exceptions.ReadOnlyError, *_LAYOUT_FAILURES))
-            or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN")))
+            or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN", "I/O operation on closed")))
 
 
 def _is_full(error: Exception) -> bool:
@@ -372,7 +373,7 @@ else:
                 pool = options.pop("pool_class", None) or redis.ConnectionPool
                 return redis.Redis(connection_pool=pool.from_url(self._urls[0], **options))
             for url in self._urls[:-1]:
-                with contextlib.suppress(*_FAILURES):
+                with contextlib.suppress(exceptions.RedisError, *_LAYOUT_FAILURES):  # Not a malformed URL.
                     return RedisCluster.from_url(url, **options)
             return RedisCluster.from_url(self._urls[-1], **options)
 
