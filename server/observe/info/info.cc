@@ -28,6 +28,7 @@ constexpr SectionRow kSections[] = {
     {"persistence", PersistenceSection},
     {"stats", StatsSection},
     {"replication", ReplicationSection},
+    {"threads", ThreadsSection, false},
     {"cpu", CpuSection},
     {"modules", ModulesSection},
     {"commandstats", CommandstatsSection, false},

@@ -89,6 +89,7 @@ std::string MemorySection(const InfoParts& parts) {
   // Replicas share the backlog, and have no buffers of their own.
   section.Add("mem_replication_backlog", parts.home.replication.backlog_memory_bytes);
   section.Add("mem_total_replication_buffers", parts.home.replication.backlog_memory_bytes);
+  section.Add("mem_replica_full_sync_buffer", 0);  // The master holds the changes meanwhile.
   section.Add("mem_clients_slaves", 0);
   section.Add("mem_clients_normal", memory.client_bytes);
   section.Add("mem_cluster_links", parts.Sum(&ShardInfo::peer_queued_bytes));

@@ -93,6 +93,7 @@ std::string PersistenceSection(const InfoParts& parts);
 std::string StatsSection(const InfoParts& parts);
 std::string ReplicationSection(const InfoParts& parts);
 std::string CpuSection(const InfoParts& parts);
+std::string ThreadsSection(const InfoParts& parts);
 std::string ModulesSection(const InfoParts& parts);
 std::string CommandstatsSection(const InfoParts& parts);
 std::string ErrorstatsSection(const InfoParts& parts);

@@ -388,6 +388,16 @@ std::string StatsSection(const InfoParts& parts) {
   return section.text();
 }
 
+std::string ThreadsSection(const InfoParts& parts) {
+  InfoSection section("Threads");
+  for (size_t number = 0; const ShardInfo& shard : parts.shards) {
+    section.Add("io_thread_" + std::to_string(number++),
+                "clients=" + std::to_string(shard.connections) + ",reads=" +
+                    std::to_string(shard.reads) + ",writes=" + std::to_string(shard.writes));
+  }
+  return section.text();
+}
+
 std::string CpuSection(const InfoParts& parts) {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
