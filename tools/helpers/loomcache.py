@@ -30,8 +30,9 @@ _TAGS_MAX = 64
 _TAG_BYTES_MAX = 256
 # RedisCluster raises IndexError for a slot whose leader it does not know.
 _LAYOUT_FAILURES = (exceptions.RedisClusterException, IndexError)
-# It raises ValueError if another thread has closed the connections to a failed node during a read.
-_FAILURES = (exceptions.RedisError, ValueError, *_LAYOUT_FAILURES)
+# It raises these while another thread closes the connections to a failed node, or reads the layout again.
+_RACES = ("I/O operation on closed", "'NoneType' object has no attribute", "dictionary changed size")
+_FAILURES = (exceptions.RedisError, ValueError, AttributeError, RuntimeError, *_LAYOUT_FAILURES)
 
 Text = Union[str, bytes]
 _Commands = dict[Text, tuple[object, ...]]  # By their keys.
@@ -91,7 +92,7 @@ def _is_transient(error: Exception) -> bool:
         return False
     return (isinstance(error, (exceptions.ConnectionError, exceptions.TimeoutError, exceptions.ClusterError,
                                exceptions.TryAgainError, exceptions.ReadOnlyError, *_LAYOUT_FAILURES))
-            or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN", "I/O operation on closed")))
+            or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN", *_RACES)))
 
 
 def _is_full(error: Exception) -> bool:
