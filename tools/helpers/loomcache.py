@@ -30,9 +30,7 @@ _TAGS_MAX = 64
 _TAG_BYTES_MAX = 256
 # RedisCluster raises IndexError for a slot whose leader it does not know.
 _LAYOUT_FAILURES = (exceptions.RedisClusterException, IndexError)
-# It raises these while another thread closes the connections to a failed node, or reads the layout again.
-_RACES = ("I/O operation on closed", "'NoneType' object has no attribute", "dictionary changed size")
-_FAILURES = (exceptions.RedisError, ValueError, AttributeError, RuntimeError, *_LAYOUT_FAILURES)
+_FAILURES = (exceptions.RedisError, *_LAYOUT_FAILURES)
 
 Text = Union[str, bytes]
 _Commands = dict[Text, tuple[object, ...]]  # By their keys.
@@ -92,7 +90,7 @@ def _is_transient(error: Exception) -> bool:
         return False
     return (isinstance(error, (exceptions.ConnectionError, exceptions.TimeoutError, exceptions.ClusterError,
                                exceptions.TryAgainError, exceptions.ReadOnlyError, *_LAYOUT_FAILURES))
-            or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN", *_RACES)))
+            or str(error).startswith(("UNCERTAIN", "UNBLOCKED", "TRYAGAIN", "CLUSTERDOWN")))
 
 
 def _is_full(error: Exception) -> bool:
@@ -374,7 +372,7 @@ else:
                 pool = options.pop("pool_class", None) or redis.ConnectionPool
                 return redis.Redis(connection_pool=pool.from_url(self._urls[0], **options))
             for url in self._urls[:-1]:
-                with contextlib.suppress(exceptions.RedisError, *_LAYOUT_FAILURES):  # Not a malformed URL.
+                with contextlib.suppress(*_FAILURES):
                     return RedisCluster.from_url(url, **options)
             return RedisCluster.from_url(self._urls[-1], **options)
 

@@ -357,14 +357,6 @@ class Outage(unittest.TestCase):
         self.assertRaises(failures, cache.get_or_set, "page", unexpected)
         self.assertRaises(failures, cache.invalidate, "tag")
 
-    def test_a_read_is_repeated_if_another_thread_has_closed_its_connection(self) -> None:
-        client = redis.Redis()  # It never connects.
-        replies = [ValueError("I/O operation on closed file."), RuntimeError("dictionary changed size"),
-                   AttributeError("'NoneType' object has no attribute 'readline'"), 3, ValueError("other")]
-        self.enterContext(mock.patch.object(client, "execute_command", side_effect=replies))
-        self.assertEqual(Cache(client).invalidate("tag"), 3)
-        self.assertRaisesRegex(ValueError, "other", Cache(client).invalidate, "tag")
-
     def test_django_fails_at_once_without_its_server(self) -> None:
         self.check_django_does_not_retry(self.enterContext(fleets.single()))
 
