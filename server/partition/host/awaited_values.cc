@@ -34,10 +34,7 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   ColdValues& cold = command.cold;
   if (!keyspace.has_cold_values() || !partition_.started()) return true;
   if (status_.lost() || !cold.have_arrived()) return false;
-  // The next leader may have the value.
-  const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
-  if (partition_.state().core().transferring() && std::ranges::any_of(cold.tickets, has_failed))
-    return false;
+  if (AwaitsPeers(command)) return false;
   storage::ValueTier& tier = keyspace.tier();
   std::vector<const storage::Item*> missing;
   size_t bytes = 0;
@@ -57,6 +54,21 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   for (const storage::Item* item : missing)
     cold.tickets.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
   return cold.have_arrived();
+}
+
+// A peer may supply a value that cannot be read, or lead next and have it.
+bool AwaitedValues::AwaitsPeers(Deferred& command) {
+  if (!status_.awaits_repair() && !partition_.state().core().transferring()) return false;
+  const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
+  std::vector<storage::ValueTicket>& tickets = command.cold.tickets;
+  if (std::ranges::any_of(tickets, has_failed)) return true;
+  storage::ValueTier& tier = partition_.keyspace().tier();
+  ForEachOf(command, [&](int, const storage::Item& item) {  // Another command may have read it.
+    if (!tier.IsAtHand(item)) return;
+    storage::ValueTicket ticket = tier.Fetch(item, storage::Urgency::kCommand);
+    if (has_failed(ticket)) tickets.push_back(std::move(ticket));
+  });
+  return std::ranges::any_of(tickets, has_failed);
 }
 
 void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {

@@ -28,6 +28,7 @@ class AwaitedValues {
  private:
   using Visit = base::FunctionRef<void(int database, storage::Item&)>;
 
+  bool AwaitsPeers(Deferred& command);
   void ForEachOf(const Deferred& command, Visit visit);
   void ForEachOf(const StepRequest& step, Visit visit);
 

@@ -91,10 +91,11 @@ uint64_t ReplicaTier::waited_ms() const {
 
 void ReplicaTier::Tick() {
   constexpr size_t kRescueBytes = 4 << 20;
+  const bool was_repairing = repair_.active();
   repair_.Tick(
-      /*may_load=*/repair_.active() && !is_behind_ &&
+      /*may_load=*/was_repairing && !is_behind_ &&
       base::MayAllocate(partition_.options().memory, base::MemoryUse::kUpkeep, kRescueBytes));
-  if (repair_.active()) on_arrived_();  // Commands may have waited for a handover that has failed.
+  if (was_repairing) on_arrived_();  // Commands may have waited for the repair.
 }
 
 void ReplicaTier::OnMessage(raft::NodeId node, std::string_view bytes) {

@@ -84,11 +84,12 @@ class Followers(Cluster):
         self.write(leader, KEYS)
         # A leader keeps 64 MB of its log, from which a new node would need no snapshot.
         self.connect(leader).call_all([("SET", "filler", bytes(MB))] * 70 + [("DEL", "filler")])
-        self.force(leader)  # So the snapshot and the split must read from its disk.
+        # So the snapshot and the split must read from a disk, even if a slow leader hands over during the filler.
+        self.force(*fleet.servers)
         self.wait_cold(fleet.servers, 0.95 * len(KEYS))
         self.assert_replicas_equal(fleet)  # No follower holds the log back, so the next checkpoint releases it.
         self.write(leader, [0])
-        self.force(leader)
+        self.force(*fleet.servers)
 
         new = fleet.make(3).start().wait_ready()
         self.wait_at_rest(fleet)
@@ -254,7 +255,12 @@ class SeveralFaults(Damaged):
         self.damaged(fleet, leader := fleet.master())
         for node in fleet.replicas():
             damage(node, value(0))
-        self.refused(DAMAGED, leader, "GET", key(0))
+
+        def error() -> str:
+            with self.assertRaises(resp.ReplyError) as refusal:
+                leader.call("GET", key(0), timeout=WAIT_SECONDS)
+            return str(refusal.exception)
+        self.assertIn(DAMAGED, poll(error, lambda text: not text.startswith("TRYAGAIN"), WAIT_SECONDS))
         self.assert_has(leader, FEW[1:])
         self.write(leader, [0])
         self.assert_repaired(fleet, leader, value(0))
