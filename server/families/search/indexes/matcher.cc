@@ -159,11 +159,15 @@ void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
   const size_t listed = set.ids.size();
   queries::Pattern pattern(term);
   const bool skips = term.match == Match::kFuzzy;
+  uint64_t visits = 0;
+  uint64_t compare_work = 0;
   const auto visit = [&](TermId id) {
     if (expansions_left_ == 0) return false;
     work_ += skips ? kSkipWork : kSeekWork;
     const uint64_t before = work_;
     if (Fits(pattern, id)) set.ids.push_back(id);
+    ++visits;
+    compare_work += work_ - before;
     expansions_left_ -= std::min<size_t>(expansions_left_, 1 + (work_ - before) / kExpansionWork);
     return true;
   };
@@ -171,7 +175,8 @@ void Matcher::BindTerm(Realm realm, const queries::Term& term, TermSet& set) {
             : dictionary.Scan(realm, pattern.prefix(), visit))
     return;
   set.ids.resize(listed);
-  set.pattern_work += pattern.work();
+  // Long terms cost more. With a low estimate, each step would begin with a window in vain.
+  set.pattern_work += visits == 0 ? pattern.work() : compare_work / visits;
   set.patterns.push_back(std::move(pattern));
 }
 
