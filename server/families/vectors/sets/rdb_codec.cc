@@ -2,7 +2,7 @@
 //   dimensions | count | M << 8, precision | flags | with a projection: inputs, matrix
 //   each element: name | attributes, if any element has some | components | count of items | items
 //   items: id | version << 24, level | each layer | range << 32, length
-//   layer: count | capacity | ids | distance << 32, index of the farthest link
+//   layer: count | capacity | ids | in version 1: distance << 32, index of the farthest link
 #include <algorithm>
 #include <bit>
 #include <deque>
@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint64_t kRdbHasProjection = 1;
 constexpr uint64_t kRdbHasAttributes = 2;
-constexpr uint64_t kRdbNodeVersion = 1;  // Version 0 has no farthest link.
+constexpr uint64_t kRdbNodeVersionMax = 1;
 
 using RdbIds = std::deque<std::pair<uint64_t, Slot>>;
 
@@ -33,7 +33,7 @@ std::optional<vectors::Node> ReadRdbNode(storage::rdb::ModuleReader& in, Slot sl
   const uint64_t header = next();
   const uint64_t level = header & 0xffffff;
   const uint64_t version = header >> 24;
-  if (level > vectors::kLevelMax || version > kRdbNodeVersion) {
+  if (level > vectors::kLevelMax || version > kRdbNodeVersionMax) {
     return std::nullopt;
   }
   vectors::Node node = {.base = {}, .upper = std::vector<vectors::Links>(level)};
@@ -51,17 +51,15 @@ std::optional<vectors::Node> ReadRdbNode(storage::rdb::ModuleReader& in, Slot sl
   return node;
 }
 
+// Writes version 0, because Redis 8.0.2 takes a later version for a huge level.
 void WriteRdbNode(const vectors::Index& index, Slot slot, std::string_view row,
                   const vectors::Node& node, storage::rdb::ModuleWriter& out) {
-  std::vector<uint64_t> items = {uint64_t{slot} + 1, node.level() | kRdbNodeVersion << 24};
+  std::vector<uint64_t> items = {uint64_t{slot} + 1, node.level()};
   for (size_t layer = 0; layer <= node.level(); ++layer) {
     const vectors::Links& links = node.layer(layer);
     items.push_back(links.size());
     items.push_back(std::max<size_t>(links.size(), (layer == 0 ? 2 : 1) * index.degree()));
     for (const vectors::Neighbor& link : links) items.push_back(uint64_t{link.slot} + 1);
-    items.push_back(links.empty() ? 0
-                                  : uint64_t{std::bit_cast<uint32_t>(links.back().distance)} << 32 |
-                                        (links.size() - 1));
   }
   items.push_back(base::GetInteger<uint64_t>(&row[index.space().component_bytes()]));
   out.Unsigned(items.size());
