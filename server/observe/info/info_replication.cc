@@ -1,4 +1,4 @@
-// INFO replication. The fields and their order are those of Redis 7.0.
+// INFO replication. The fields and their order are those of Redis 8.0.
 #include <fmt/format.h>
 
 #include <string>
@@ -21,6 +21,9 @@ void AddMasterLink(const MasterLinkStatus& link, const Settings& settings, InfoS
   section.Add("master_sync_in_progress", syncs ? 1 : 0);
   section.Add("slave_read_repl_offset", link.offset);
   section.Add("slave_repl_offset", link.offset);
+  // The master holds the changes during a full synchronisation.
+  section.Add("replica_full_sync_buffer_size", 0);
+  section.Add("replica_full_sync_buffer_peak", 0);
   if (syncs) {
     const double share = link.transfer_bytes <= 0 ? 0
                                                   : static_cast<double>(link.received_bytes) /
