@@ -2,6 +2,7 @@
 
 import pathlib
 
+import accepted
 from calls import Step, tame
 from findings import Difference
 from replies import name_of, same
@@ -84,11 +85,16 @@ def same_in_exec(steps, a, b):
         return False
     words = None
     for one, other in zip(a[1], b[1]):
-        if one != other and (words is None or not same(words, one, other)):
+        if one != other and (words is None or not (same(words, one, other) or is_intended(words, one, other))):
             return False
         number = mark_of(one)
         words = steps[number + 1].words if number is not None and number + 1 < len(steps) else None
     return True
+
+
+def is_intended(words: list, theirs: tuple, ours: tuple) -> bool:
+    difference = Difference.of(words, theirs, ours)
+    return accepted.why(difference.command, difference.kind, difference.theirs) is not None
 
 
 def mark_of(reply):

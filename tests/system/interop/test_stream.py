@@ -50,7 +50,7 @@ class Stream(Case):
             cli = self.enterContext(subprocess.Popen(["stdbuf", "-oL", "redis-cli", "-p", str(ours.port), "--replica"],
                                                      stdout=file, stderr=file))
         self.addCleanup(cli.kill)
-        self.eventually(lambda: "SYNC done" in output.read_text())
+        self.eventually(lambda: "Logging commands from master" in output.read_text())
         ours.run("SET a b")
         self.eventually(lambda: '"set","a","b"' in output.read_text().lower())
 
