@@ -79,8 +79,9 @@ class Servers(unittest.TestCase):
 
     def hold(self, result: object) -> tuple[Query, Future]:
         query = Query(result)
-        self.addCleanup(query.may_end.set)
         holder = self.pool.submit(self.cache.get_or_compute, self.key, 600, [self.tag], query)
+        self.addCleanup(holder.exception, WAIT_S)  # It must end before its client is closed.
+        self.addCleanup(query.may_end.set)
         self.assertTrue(query.started.wait(WAIT_S))
         return query, holder
 
@@ -356,6 +357,14 @@ class Outage(unittest.TestCase):
         failures = (redis.RedisError, redis.exceptions.RedisClusterException)
         self.assertRaises(failures, cache.get_or_set, "page", unexpected)
         self.assertRaises(failures, cache.invalidate, "tag")
+
+    def test_a_read_is_repeated_if_another_thread_has_closed_its_connection(self) -> None:
+        client = redis.Redis()  # It never connects.
+        replies = [ValueError("I/O operation on closed file."), RuntimeError("dictionary changed size"),
+                   AttributeError("'NoneType' object has no attribute 'readline'"), 3, ValueError("other")]
+        self.enterContext(mock.patch.object(client, "execute_command", side_effect=replies))
+        self.assertEqual(Cache(client).invalidate("tag"), 3)
+        self.assertRaisesRegex(ValueError, "other", Cache(client).invalidate, "tag")
 
     def test_django_fails_at_once_without_its_server(self) -> None:
         self.check_django_does_not_retry(self.enterContext(fleets.single()))
