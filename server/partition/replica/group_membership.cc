@@ -128,7 +128,8 @@ GroupMembership::GroupMembership(HostStatus& status, Partition& partition,
 
 bool GroupMembership::alone() const {
   const raft::Configuration& members = state_.started() ? state_.core().configuration() : initial_;
-  return members.voters.size() == 1 && !members.joint() && members.learners.empty();
+  return members.voters.size() == 1 && !members.joint() && members.learners.empty() &&
+         members.IsVoter(state_.options().raft.id);
 }
 
 bool GroupMembership::IsOnlyVoter() const {

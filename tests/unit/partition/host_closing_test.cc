@@ -28,6 +28,12 @@ TEST_CASE("host: when it closes, what has run is of unknown fate and what has no
   }
 }
 
+// A newcomer restarts with the snapshot of a founder. Its node must not wait until it leads.
+TEST_CASE("host: a replica is not alone in a group whose only member is another") {
+  CHECK(HostFixture({1}).host->membership().alone());
+  CHECK(!HostFixture({2}).host->membership().alone());
+}
+
 TEST_CASE("host: a learner answers no stale reads, since it may be as old as the group") {
   HostFixture fixture({2, 3, 4});  // This one is 1.
   fixture.From(2, raft::Heartbeat{.term = 1, .commit = 0, .round = 1});
