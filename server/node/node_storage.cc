@@ -308,7 +308,7 @@ bool NodeStorage::OpenLog(uint32_t index) {
     logging::Error("{}", log.error().what);
     if (meta.cluster.empty() || log.error().code == storage::Code::kInvalid) return false;
     for (const uint32_t partition : replicas) MarkLost(partition, "its log cannot be opened");
-    shards_[index].log().Open(nullptr, options, {});
+    shards_[index].log().Open(nullptr, options, {replicas.begin(), replicas.end()});
     return true;
   }
   for (const storage::Error& damage : (*log)->damage())

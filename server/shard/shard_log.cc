@@ -69,12 +69,12 @@ ShardLog::~ShardLog() = default;
 void ShardLog::Open(std::unique_ptr<storage::SharedLog> log, const Options& options,
                     std::set<uint32_t> partitions) {
   options_ = options;
-  partitions_ = std::move(partitions);
   log_ = std::move(log);
   if (!log_) {
-    recovery_ = Recovery();
+    recovery_ = Recovery{.wipes = {}, .awaits_wipe = !partitions.empty()};
     return;
   }
+  partitions_ = std::move(partitions);
   base_bytes_ = bytes();
   StartWriter();
 }
@@ -166,7 +166,8 @@ void ShardLog::DropCheckpoint(const Wipe& wipe) {
 
 bool ShardLog::MayRecreate() const {
   const std::vector<Wipe>& wipes = recovery_->wipes;
-  if (recovery_->reopening || wipes.empty() || !writer_.idle()) return false;
+  if (recovery_->reopening || !writer_.idle()) return false;
+  if (recovery_->awaits_wipe && wipes.empty()) return false;
   if (loop_.monotonic_ms() < recovery_->next_try_ms) return false;
   if (std::ranges::any_of(hosts_.all(), [](const auto& host) { return host->logged(); }))
     return false;

@@ -40,7 +40,7 @@ class ShardLog {
   ShardLog(ShardLoop& loop, HostTable& hosts, ShardOwner& node, Events events);
   ~ShardLog();
 
-  // A null `log` counts as failed. `partitions` are those that have records in it.
+  // `partitions` are those that have records in it. A null `log` counts as failed.
   void Open(std::unique_ptr<storage::SharedLog> log, const Options& options,
             std::set<uint32_t> partitions);
   void SetClusterId(const std::string& id);
@@ -68,6 +68,7 @@ class ShardLog {
   // them. Until then it is the best copy that this node has.
   struct Recovery {
     std::vector<Wipe> wipes;
+    bool awaits_wipe = false;  // It could not be opened, so any replica's wipe may replace it.
     bool reopening = false;
     uint64_t next_try_ms = 0;
   };

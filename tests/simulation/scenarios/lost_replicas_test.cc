@@ -96,6 +96,26 @@ TEST_CASE("membership: a failed log is replaced, though it has records of a repl
   CHECK(fleet.Read() == "second");
 }
 
+TEST_CASE("membership: a node without replicas replaces its failed log") {
+  Fleet fleet({.nodes = 6, .partitions = 1});
+  fleet.Form();
+  Seat spare = 1;
+  while (!fleet.node(spare).replicas().empty()) ++spare;
+  NodeMachine& node = fleet.node(spare);
+  fleet.Kill({spare});
+  node.disk_damaged = true;
+  REQUIRE(node.disk().LoseFile(".dat"));  // So it has to write a segment.
+  node.disk().set_fault(
+      [](std::string_view operation, const std::string& path) -> std::optional<storage::Error> {
+        if (operation != "write" || path.find("/wal/") == std::string::npos) return std::nullopt;
+        return storage::Error{storage::Code::kIo, path + " is broken", EIO};
+      });
+  fleet.Start({spare});
+  REQUIRE(fleet.Until([&] { return fleet.Logged(spare, "cannot be re-created"); }));
+  node.disk().set_fault(nullptr);
+  CHECK(fleet.Until([&] { return fleet.Logged(spare, "log of shard 0 begins anew"); }));
+}
+
 // Fleet checks that no node has two votes.
 TEST_CASE("membership: a lost replica does not vote beside its successor while the factor rises") {
   Fleet fleet({.nodes = 4, .partitions = 1, .logged = false});
