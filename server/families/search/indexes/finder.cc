@@ -269,7 +269,7 @@ Doc Finder::OfferSome(Window& window, uint64_t work_max) {
 Doc Finder::Scan() {
   // Each step binds the query again, which must not be most of its work.
   const uint64_t budget = std::max(step_.work, 2 * work());
-  const uint64_t limit = work() + budget;
+  uint64_t limit = work() + budget;
   const uint64_t offer_work = OfferWork();
   const bool lists_tags = step_.query.extras.lists_tags.has_value();
   const uint64_t words =
@@ -292,6 +292,7 @@ Doc Finder::Scan() {
     Filter(window);
     if (matcher_.is_exhausted()) {
       if (std::exchange(size, std::max<Doc>(size / 16, 1)) == 1) return 0;
+      limit = work() + budget;  // Otherwise the step would end after its first small window.
       continue;
     }
     work_ += offer_work * window.Count();
