@@ -120,10 +120,13 @@ bool ValueTier::Restore(int database, Item& item, std::string_view value) {
 
 void ValueTier::ForgetReads() {
   if (reads_.empty()) return;
+  fetched_bytes_ = 0;
   std::erase_if(reads_, [this](const auto& entry) {
-    if (!entry.second->has_arrived || entry.second.use_count() > 1) return false;
-    fetched_bytes_ -= entry.second->location.value_bytes();
-    return true;
+    const ValueRead& read = *entry.second;
+    if (read.has_arrived && entry.second.use_count() == 1) return true;
+    // A failed read holds no value. It counts as a byte, so that its owner calls this again.
+    fetched_bytes_ += read.has_arrived && !read.value ? 1 : read.location.value_bytes();
+    return false;
   });
 }
 

@@ -1,6 +1,7 @@
 #include "server/partition/host/awaited_values.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "server/call/cold_values.h"
 #include "server/call/key_positions.h"
@@ -58,17 +59,36 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
 
 // A peer may supply a value that cannot be read, or lead next and have it.
 bool AwaitedValues::AwaitsPeers(Deferred& command) {
-  if (!status_.awaits_repair() && !partition_.state().core().transferring()) return false;
-  const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
+  if (!status_.repairs_values()) return false;
+  const auto awaits = [this](const storage::ValueTicket& ticket) {
+    return !ticket->value && MayComeFromPeers(*ticket);
+  };
   std::vector<storage::ValueTicket>& tickets = command.cold.tickets;
-  if (std::ranges::any_of(tickets, has_failed)) return true;
+  if (MayMiss(command) && std::ranges::any_of(tickets, awaits)) return true;
+  // The tickets do not tell: another command may have read a value, or a peer restored it.
   storage::ValueTier& tier = partition_.keyspace().tier();
-  ForEachOf(command, [&](int, const storage::Item& item) {  // Another command may have read it.
-    if (!tier.IsAtHand(item)) return;
-    storage::ValueTicket ticket = tier.Fetch(item, storage::Urgency::kCommand);
-    if (has_failed(ticket)) tickets.push_back(std::move(ticket));
+  std::vector<storage::ValueTicket> held;
+  ForEachOf(command, [&](int, const storage::Item& item) {
+    if (tier.IsAtHand(item)) held.push_back(tier.Fetch(item, storage::Urgency::kCommand));
   });
-  return std::ranges::any_of(tickets, has_failed);
+  if (std::ranges::count_if(held, awaits) == 0) return false;  // It starts the time of each.
+  tickets = std::move(held);
+  return true;
+}
+
+bool AwaitedValues::MayComeFromPeers(const storage::ValueRead& failed) {
+  constexpr uint64_t kWaitMs = 12'000;  // Enough for three handovers and two rescues.
+  constexpr uint64_t kRememberedMs = 600'000;
+  constexpr size_t kRememberedMax = 4096;
+  const raft::Core& core = partition_.state().core();
+  if (core.configuration().voters.size() == 1) return false;
+  const uint64_t now_ms = partition_.state().monotonic_ms();
+  if (now_ms > std::exchange(last_failure_ms_, now_ms) + kRememberedMs) failed_since_ms_.clear();
+  if (failed_since_ms_.size() < kRememberedMax)
+    failed_since_ms_.try_emplace(failed.location.checksum, now_ms);
+  const auto since = failed_since_ms_.find(failed.location.checksum);
+  return core.transferring() ||
+         (since != failed_since_ms_.end() && now_ms < since->second + kWaitMs);
 }
 
 void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {

@@ -2,6 +2,9 @@
 // LockQueue.
 #pragma once
 
+#include <cstdint>
+#include <map>
+
 #include "base/function_ref.h"
 #include "server/call/cold_values.h"
 #include "server/partition/execution/deferred.h"
@@ -29,12 +32,16 @@ class AwaitedValues {
   using Visit = base::FunctionRef<void(int database, storage::Item&)>;
 
   bool AwaitsPeers(Deferred& command);
+  bool MayComeFromPeers(const storage::ValueRead& failed);
   void ForEachOf(const Deferred& command, Visit visit);
   void ForEachOf(const StepRequest& step, Visit visit);
 
   const HostStatus& status_;
   Partition& partition_;
   Participant& participant_;
+  // When a read of each value first failed, by its checksum, which stays if the record moves.
+  std::map<uint32_t, uint64_t> failed_since_ms_;
+  uint64_t last_failure_ms_ = 0;
 };
 
 }  // namespace server

@@ -13,17 +13,13 @@ constexpr uint64_t kRepairMs = 600'000;
 constexpr uint64_t kSearchEveryMs = 1000;
 constexpr uint64_t kRescueAgainMs = 10'000;
 constexpr uint64_t kHandOverEveryMs = 5000;
-// Time for three handovers and two rescues. Then the value counts as lost on all replicas.
-constexpr uint64_t kCommandsWaitMs = 12'000;
 
 }  // namespace
 
 void ValueRepair::OnDamage(const storage::Error& error) {
-  if (!active()) {
+  if (!active())
     status_.owner().Report(status_.host(), /*error=*/true, "has lost a value: " + error.what);
-    began_ms_ = state_.monotonic_ms();
-    status_.set_awaits_repair(state_.started() && state_.core().configuration().voters.size() > 1);
-  }
+  status_.set_repairs_values(true);
   until_ms_ = state_.monotonic_ms() + kRepairMs;
   HandOver();
 }
@@ -40,7 +36,6 @@ void ValueRepair::Tick(bool may_load) {
   if (!damage) tier.ForgetFailure();
   if (!damage && active()) status_.Report("has no damaged value any more");
   if (!damage || now_ms >= until_ms_) return End();
-  if (now_ms >= began_ms_ + kCommandsWaitMs) status_.set_awaits_repair(false);
   Rescue();
   using Repair = Snapshots::Repair;
   snapshots_.SetRepair(needs_snapshot_ ? Repair::kBySnapshot : Repair::kByItself);
@@ -59,7 +54,7 @@ void ValueRepair::Rescue() {
 void ValueRepair::End() {
   until_ms_ = rescue_at_ms_ = 0;
   needs_snapshot_ = false;
-  status_.set_awaits_repair(false);
+  status_.set_repairs_values(false);
   rescue_.Stop();
   snapshots_.SetRepair(Snapshots::Repair::kNone);
 }

@@ -43,7 +43,6 @@ class ValueRepair {
   bool needs_snapshot_ = false;
   std::string found_;  // By the last search.
   uint64_t searched_ms_ = 0;
-  uint64_t began_ms_ = 0;
   uint64_t until_ms_ = 0;
   std::optional<uint64_t> handed_over_ms_;
 };

@@ -101,16 +101,16 @@ class HostStatus {
   // A component clears the flag when it gets work that needs a full Tick.
   void set_quiet(bool quiet) { quiet_ = quiet; }
   bool quiet() const { return quiet_; }
-  // A value on disk is damaged, and a peer may yet supply it or take over. See ValueRepair.
-  void set_awaits_repair(bool awaits) { awaits_repair_ = awaits; }
-  bool awaits_repair() const { return awaits_repair_; }
+  // Whether ValueRepair is active.
+  void set_repairs_values(bool repairs) { repairs_values_ = repairs; }
+  bool repairs_values() const { return repairs_values_; }
 
  private:
   PartitionHost& host_;
   HostOwner& owner_;
   MemoryShortage* shortage_ = nullptr;
   bool quiet_ = false;
-  bool awaits_repair_ = false;
+  bool repairs_values_ = false;
   bool lost_ = false;
 };
 

@@ -205,7 +205,8 @@ void Clients::OnReplies(const OperationPtr& operation, Seat from,
   // A follower may have seen the change, so the node need not be the leader.
   if (*reply == kWatchFailed) return Retry(operation, Delay());
   if (reply->starts_with('-'))  // The history does not keep the text.
-    stage_.Note("registers: " + operation->request.object + ": " + reply->substr(0, reply->find('\r')));
+    stage_.Note("registers: " + operation->request.object + ": " +
+                reply->substr(0, reply->find('\r')));
   view = from;
   Finish(operation, Outcome::kDone, *reply);
 }
