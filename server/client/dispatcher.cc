@@ -185,7 +185,7 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
 bool Dispatcher::AwaitFeature(const Command& command) {
   constexpr int64_t kPollMs = 500;
   constexpr unsigned kPollsMax = 10;
-  static constexpr int64_t kLeadersMs = 500;  // They may learn of it a moment after this node.
+  static constexpr int64_t kLeadersMs = 500;  // Leaders may learn of the feature after this node.
   if (!kFeaturesOnDemand.Has(command.needs)) return Reject(&command, kNotUpgradedError);
   context_.coordinator.WantFeature(command.needs);
   if (feature_polls_ == kPollsMax || state_.topology->AnyNodeLacks(command.needs))

@@ -68,7 +68,7 @@ class ShardLog {
   // them. Until then it is the best copy that this node has.
   struct Recovery {
     std::vector<Wipe> wipes;
-    bool awaits_wipe = false;  // It could not be opened, so any replica's wipe may replace it.
+    bool awaits_wipe = false;  // It has replicas and could not be opened. One wipe then suffices.
     bool reopening = false;
     uint64_t next_try_ms = 0;
   };

@@ -49,7 +49,7 @@ class GroupMembership {
  public:
   GroupMembership(HostStatus& status, Partition& partition, const HostOptions& options);
 
-  // Whether the group has no other member, not even a learner.
+  // Whether this replica is the group's only member, with no learner.
   bool alone() const;
   bool IsOnlyVoter() const;  // Requires a started partition.
 
