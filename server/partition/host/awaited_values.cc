@@ -1,6 +1,7 @@
 #include "server/partition/host/awaited_values.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "server/call/cold_values.h"
@@ -59,20 +60,32 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
 
 // A peer may supply a value that cannot be read, or lead next and have it.
 bool AwaitedValues::AwaitsPeers(Deferred& command) {
-  if (!status_.repairs_values()) return false;
-  const auto awaits = [this](const storage::ValueTicket& ticket) {
-    return !ticket->value && MayComeFromPeers(*ticket);
-  };
+  const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
   std::vector<storage::ValueTicket>& tickets = command.cold.tickets;
-  if (MayMiss(command) && std::ranges::any_of(tickets, awaits)) return true;
-  // The tickets do not tell: another command may have read a value, or a peer restored it.
+  if (!status_.repairs_values() && std::ranges::none_of(tickets, has_failed)) return false;
+  // The tickets may be out of date: another command may have read a value, or a peer restored it.
+  // But only they name the values that a script has found by itself.
+  std::vector<storage::ValueTicket> failed;
+  if (MayMiss(command)) std::ranges::copy_if(tickets, std::back_inserter(failed), has_failed);
   storage::ValueTier& tier = partition_.keyspace().tier();
-  std::vector<storage::ValueTicket> held;
+  bool has_read_all = true;
   ForEachOf(command, [&](int, const storage::Item& item) {
-    if (tier.IsAtHand(item)) held.push_back(tier.Fetch(item, storage::Urgency::kCommand));
+    if (!tier.IsAtHand(item)) {
+      has_read_all = false;
+    } else if (auto ticket = tier.Fetch(item, storage::Urgency::kCommand); has_failed(ticket)) {
+      failed.push_back(std::move(ticket));
+    }
   });
-  if (std::ranges::count_if(held, awaits) == 0) return false;  // It starts the time of each.
-  tickets = std::move(held);
+  if (failed.empty() && has_read_all) {  // If they are damaged again, their time starts anew.
+    for (const auto& ticket : tickets) failed_since_ms_.erase(ticket->location.checksum);
+  }
+  if (!status_.repairs_values()) return false;
+  bool waits = false;
+  for (const auto& ticket : failed) waits = MayComeFromPeers(*ticket) || waits;
+  if (!waits) return false;
+  std::ranges::sort(failed);
+  failed.erase(std::unique(failed.begin(), failed.end()), failed.end());
+  tickets = std::move(failed);  // Intact values would take the room of other commands.
   return true;
 }
 
