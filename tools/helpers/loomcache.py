@@ -94,7 +94,7 @@ def _is_transient(error: Exception) -> bool:
 
 
 @contextlib.contextmanager
-def _races_as_failures() -> Iterator[None]:
+def _catching_races() -> Iterator[None]:
     """A call into redis-py 6 raises these while another thread closes its connection, or reads the layout again."""
     try:
         yield
@@ -197,7 +197,7 @@ class Cache:
         outage_end = time.monotonic() + self._outage_s
         while True:
             try:
-                with _races_as_failures():
+                with _catching_races():
                     if self._is_cluster and not has_key:
                         return self._client.execute_command(*command, target_nodes=self._client.get_random_node())
                     return self._client.execute_command(*command)
@@ -233,7 +233,7 @@ class Cache:
 
     def _try_pipeline(self, commands: _Commands) -> dict[Text, Any]:
         """Leaves out the commands that fail, unless they fail because the server is full."""
-        with contextlib.suppress(*_FAILURES), _races_as_failures(), self._client.pipeline(transaction=False) as pipeline:
+        with contextlib.suppress(*_FAILURES), _catching_races(), self._client.pipeline(transaction=False) as pipeline:
             for command in commands.values():
                 pipeline.execute_command(*command)
             return {key: reply for key, reply in zip(commands, pipeline.execute(raise_on_error=False))
@@ -242,7 +242,7 @@ class Cache:
 
     def _reaches_a_server(self) -> bool:
         for node in self._client.get_nodes() if self._is_cluster else [None]:
-            with contextlib.suppress(*_FAILURES), _races_as_failures():
+            with contextlib.suppress(*_FAILURES), _catching_races():
                 with contextlib.suppress(exceptions.ResponseError):  # A refusal is an answer too.
                     (self._client.get_redis_connection(node) if node else self._client).ping()
                 return True
@@ -250,7 +250,7 @@ class Cache:
 
     def _find_leaders(self) -> None:
         """redis-py 4.3 drops its client for a dead node, and then fails whenever it reads the cluster's layout."""
-        with contextlib.suppress(*_FAILURES), _races_as_failures():
+        with contextlib.suppress(*_FAILURES), _catching_races():
             for node in list(self._client.nodes_manager.startup_nodes.values()):
                 self._client.get_redis_connection(node)
             self._client.nodes_manager.initialize()
