@@ -260,7 +260,7 @@ class SeveralFaults(Damaged):
             with self.assertRaises(resp.ReplyError) as refusal:
                 leader.call("GET", key(0), timeout=WAIT_SECONDS)
             return str(refusal.exception)
-        self.assertIn(DAMAGED, poll(error, lambda text: not text.startswith("TRYAGAIN"), WAIT_SECONDS))
+        self.assertIn(DAMAGED, poll(error, lambda text: "TRYAGAIN" not in str(text), WAIT_SECONDS))
         self.assert_has(leader, FEW[1:])
         self.write(leader, [0])
         self.assert_repaired(fleet, leader, value(0))
