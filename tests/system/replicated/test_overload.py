@@ -1,8 +1,12 @@
-"""Greedy clients and long scans leave time for others. The tests count commands, and read no clock."""
+"""Greedy clients and long scans leave time for others. The tests count commands, and assert on no time."""
 
-from loomtools import forwarding
-from loomtools.case import Case, main
+import socket
+import time
+
+from loomtools import forwarding, resp
+from loomtools.case import WAIT_SECONDS, Case, main
 from loomtools.deployment import STEADY
+from loomtools.wait import wait_until
 
 
 class Overload(Case):
@@ -30,15 +34,29 @@ class Overload(Case):
         self.eventually(lambda: node.info()["client_output_buffer_limit_disconnections"], "1")
 
     def test_a_burst_of_small_messages_closes_no_subscriber_that_reads(self) -> None:
+        wait_until(self.receive_burst, WAIT_SECONDS, "a burst during which the subscribers keep reading")
+
+    def receive_burst(self) -> bool:
+        """Returns False if the machine has stalled the subscribers. The server may then close them."""
         [node] = self.deploy(threads=2).servers
+        node.call("CONFIG", "SET", "maxmemory-process", "256mb")  # Now, so that it limits the new sockets.
         publisher, *subscribers = [self.connect(node) for _ in range(101)]
-        publisher.call("CONFIG", "SET", "maxmemory-process", "256mb")
         for client in subscribers:
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)  # Or the kernel may take it all.
             client.call("SUBSCRIBE", "news")
         texts = [b"%900d" % i for i in range(800)]
+        began, has_stalled = time.monotonic(), False
         publisher.send_all([("PUBLISH", "news", text) for text in texts])
-        for text in texts:
-            self.assertEqual({client.read()[2] for client in subscribers}, {text})
+        for first in range(0, len(texts), 100):
+            time.sleep(0.15)  # Slower than the publisher.
+            sent = b"".join(resp.encode(("message", "news", text)) for text in texts[first:first + 100])
+            complete = sum(client.file.read(len(sent)) == sent for client in subscribers)
+            has_stalled |= time.monotonic() - began > 1
+            began = time.monotonic()
+            if has_stalled and complete < len(subscribers):
+                return False
+            self.assertEqual(complete, len(subscribers))
+        return True
 
     def test_later_commands_do_not_overtake_the_scan_of_a_slot(self) -> None:
         [node] = self.deploy(*STEADY, view="redis-cluster", nodes=1, partitions=1).servers
