@@ -10,6 +10,7 @@ from loomtools import forwarding, resp, server
 from loomtools.case import WAIT_SECONDS, main
 from loomtools.crash.campaign import why_replicas_differ
 from loomtools.deployment import ELECTING
+from loomtools.wait import wait_until
 from spanning import A, B, C, D, NEAR_A, Spanning, transaction
 
 LISTS = f"RPUSH {A} 3 1 2; RPUSH {B} x"
@@ -75,17 +76,21 @@ class Commands(Spanning):
     arguments = ALL_FEATURES
 
     def test_a_transaction_commits_in_one_round_and_logs_its_values_once(self) -> None:
-        def commits_in_one_round() -> bool:
-            before = self.cluster.total("transactions_one_round_commits")
-            self.client.call("MSET", A, 1, B, 1)
-            return self.cluster.total("transactions_one_round_commits") > before
-        self.eventually(commits_in_one_round, True)
         first, second = "x" * 400_000, "y" * 400_000
-        before = self.cluster.total("total_net_repl_output_bytes")
-        self.client.call("MSET", A, first, B, second)
-        self.assertEqual(self.client.call("WAIT", 2, 0), 2)
+
+        def bytes_of_one_round() -> int | None:
+            """A writer that stalls causes a second attempt, which takes two rounds and sends the values again."""
+            self.assertEqual(self.client.call("WAIT", 2, 0), 2)
+            commits = self.cluster.total("transactions_one_round_commits")
+            sent = self.cluster.total("total_net_repl_output_bytes")
+            self.client.call("MSET", A, first, B, second)
+            self.assertEqual(self.client.call("WAIT", 2, 0), 2)
+            if self.cluster.total("transactions_one_round_commits") == commits:
+                return None
+            return self.cluster.total("total_net_repl_output_bytes") - sent
+        sent = wait_until(bytes_of_one_round, WAIT_SECONDS, "a commit in one round")
         # Each value goes to two followers, and perhaps to its leader first.
-        self.assertLess(self.cluster.total("total_net_repl_output_bytes") - before, 3.5 * (len(first) + len(second)))
+        self.assertLess(sent, 3.5 * (len(first) + len(second)))
         self.assertIsNone(why_replicas_differ(self.cluster, forwarding.PARTITIONS))
 
     def test_each_family_works_alone_in_a_transaction_and_in_a_script(self) -> None:
