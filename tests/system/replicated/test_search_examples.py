@@ -272,11 +272,11 @@ class OneServer(Searching):
     def check_long_tags(self) -> None:
         """The limit of work is for one document, and not for the dictionary or for all hits."""
         run(self.client, "FT.CREATE index SCHEMA url TAG n NUMERIC")
-        run_all(self.client, [("HSET", f"{{a}}{n}", "n", n, "url", f"{n}{'a' * 500}c") for n in range(600)])
-        query = f"@n:[0 600] | @url:{{w'*{'a' * 100}b'}}"
-        for options in "LIMIT 0 600", "SORTBY n WITHSCORES LIMIT 0 600":
+        run_all(self.client, [("HSET", f"{{a}}{n}", "n", n, "url", f"{n}{'a' * 8100}c") for n in range(30)])
+        query = f"@n:[0 30] | @url:{{w'*{'a' * 100}b'}}"
+        for options in "LIMIT 0 30 TIMEOUT 0", "SORTBY n WITHSCORES LIMIT 0 30 TIMEOUT 0":
             reply = self.second.call("FT.SEARCH", "index", query, "NOCONTENT", "DIALECT", 2, *options.split())
-            self.assertEqual(reply[0], 600, options)
+            self.assertEqual(reply[0], 30, options)
 
 
 class Cluster(OneServer):
