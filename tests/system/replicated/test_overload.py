@@ -1,4 +1,4 @@
-"""Greedy clients and long scans leave time for others. The tests count commands, and assert on no time."""
+"""Greedy clients and long scans leave time for others. The tests count commands instead of measuring time."""
 
 import socket
 import time
@@ -38,11 +38,13 @@ class Overload(Case):
 
     def receive_burst(self) -> bool:
         """Returns False if the machine has stalled the subscribers. The server may then close them."""
+        self.doCleanups()  # The server and the sockets of an earlier attempt.
         [node] = self.deploy(threads=2).servers
         node.call("CONFIG", "SET", "maxmemory-process", "256mb")  # Now, so that it limits the new sockets.
         publisher, *subscribers = [self.connect(node) for _ in range(101)]
         for client in subscribers:
-            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)  # Or the kernel may take it all.
+            # Otherwise the kernel may buffer the whole burst.
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
             client.call("SUBSCRIBE", "news")
         texts = [b"%900d" % i for i in range(800)]
         began, has_stalled = time.monotonic(), False
@@ -50,12 +52,16 @@ class Overload(Case):
         for first in range(0, len(texts), 100):
             time.sleep(0.15)  # Slower than the publisher.
             sent = b"".join(resp.encode(("message", "news", text)) for text in texts[first:first + 100])
-            complete = sum(client.file.read(len(sent)) == sent for client in subscribers)
+            received = [client.file.read(len(sent)) for client in subscribers]
+            is_held_back = node.info("commandstats").get("cmdstat_publish", "").split(",")[0] != f"calls={len(texts)}"
             has_stalled |= time.monotonic() - began > 1
             began = time.monotonic()
-            if has_stalled and complete < len(subscribers):
+            self.assertTrue(all(sent.startswith(each) for each in received))
+            outcome = {"complete": received.count(sent), "publisher waits": first > 0 or is_held_back}
+            expected = {"complete": len(subscribers), "publisher waits": True}
+            if has_stalled and outcome != expected:
                 return False
-            self.assertEqual(complete, len(subscribers))
+            self.assertEqual(outcome, expected)
         return True
 
     def test_later_commands_do_not_overtake_the_scan_of_a_slot(self) -> None:
