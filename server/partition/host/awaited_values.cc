@@ -76,16 +76,19 @@ bool AwaitedValues::AwaitsPeers(Deferred& command) {
       failed.push_back(std::move(ticket));
     }
   });
-  if (failed.empty() && has_read_all) {  // If they are damaged again, their time starts anew.
-    for (const auto& ticket : tickets) failed_since_ms_.erase(ticket->location.checksum);
+  // Forget repaired values, so that new damage gets a full wait. A value that was never damaged may
+  // have the checksum of another key's lost one.
+  for (const auto& ticket : tickets) {
+    if (failed.empty() && has_read_all && has_failed(ticket))
+      failed_since_ms_.erase(ticket->location.checksum);
   }
   if (!status_.repairs_values()) return false;
-  bool waits = false;
+  bool waits = false;  // The loop must start the time of each value.
   for (const auto& ticket : failed) waits = MayComeFromPeers(*ticket) || waits;
   if (!waits) return false;
   std::ranges::sort(failed);
   failed.erase(std::unique(failed.begin(), failed.end()), failed.end());
-  tickets = std::move(failed);  // Intact values would take the room of other commands.
+  tickets = std::move(failed);  // Intact values would count against kFetchedBytesMax.
   return true;
 }
 

@@ -93,5 +93,29 @@ TEST_CASE("value repair: values that are lost everywhere hold up no other, and a
   CheckReadsWait(fleet, /*distance=*/1);
 }
 
+TEST_CASE("value repair: a lost value is reported while other keys with that value are read") {
+  constexpr int kOtherKeys = 40;
+  Fleet fleet(TieredPlan("noeviction"));
+  fleet.Form();
+  WriteCold(fleet, "lost", kValue);
+  for (Seat seat = 1; seat <= 3; ++seat) BreakValueFiles(fleet, seat);
+  for (int i = 1; i < kOtherKeys; ++i)
+    Client(fleet.cluster).Insist({"SET", std::to_string(i), kValue});
+  WriteCold(fleet, "0", kValue);
+  int reads = 0;
+  const auto read_lost = [&] {
+    const Reply reply = Client(fleet.cluster).Insist({"GET", "lost"});
+    CHECK(reply.text.substr(0, 24) == "ERR The value is damaged");
+    CHECK(reads < kOtherKeys);
+  };
+  const auto read_others = [&] {
+    for (; reads < kOtherKeys; ++reads) {
+      fleet.Run(kSecond);
+      CHECK(Client(fleet.cluster).Insist({"GET", std::to_string(reads)}).text == kValue);
+    }
+  };
+  fleet.cluster.Together({read_lost, read_others});
+}
+
 }  // namespace
 }  // namespace sim
