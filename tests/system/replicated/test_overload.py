@@ -53,11 +53,12 @@ class Overload(Case):
             time.sleep(0.15)  # Slower than the publisher.
             sent = b"".join(resp.encode(("message", "news", text)) for text in texts[first:first + 100])
             received = [client.file.read(len(sent)) for client in subscribers]
-            is_held_back = node.info("commandstats").get("cmdstat_publish", "").split(",")[0] != f"calls={len(texts)}"
+            is_held_back = not node.info("commandstats")["cmdstat_publish"].startswith(f"calls={len(texts)},")
             has_stalled |= time.monotonic() - began > 1
             began = time.monotonic()
             self.assertTrue(all(sent.startswith(each) for each in received))
-            outcome = {"complete": received.count(sent), "publisher waits": first > 0 or is_held_back}
+            # The buffers hold about 300 messages. Without a wait, all would be published within two rounds.
+            outcome = {"complete": received.count(sent), "publisher waits": first > 100 or is_held_back}
             expected = {"complete": len(subscribers), "publisher waits": True}
             if has_stalled and outcome != expected:
                 return False
