@@ -73,9 +73,9 @@ TEST_CASE("value repair: values that are lost everywhere hold up no other, and a
   Fleet fleet(TieredPlan("noeviction"));
   fleet.Form();
   Words read_all = {"MGET"};
-  for (const char letter : {'a', 'b', 'c', 'd', 'e'}) {  // More than a partition fetches at once.
-    read_all.push_back(std::string("{lost}") + letter);
-    WriteCold(fleet, read_all.back(), std::string(900'000, letter));
+  for (const char byte : {'a', 'b', 'c', 'd', 'e'}) {  // More than a partition fetches at once.
+    read_all.push_back(std::string("{lost}") + byte);
+    WriteCold(fleet, read_all.back(), std::string(900'000, byte));
   }
   for (Seat seat = 1; seat <= 3; ++seat) BreakValueFiles(fleet, seat);
   WriteCold(fleet, "intact", kValue);
