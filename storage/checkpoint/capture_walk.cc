@@ -360,6 +360,7 @@ void CaptureWalk::Apply(std::span<const Placement> placements) {
     if (item == nullptr || item->location().id() != placement.from.id()) continue;
     if (placement.from.file == 0 && item->epoch_ != 0) continue;
     keyspace_.tier().AddFile(placement.file);
+    keyspace_.tier().failure_times().OnMoved(placement.from, placement.to);
     database.SetLocation(item, placement.hash, placement.to);
   }
 }

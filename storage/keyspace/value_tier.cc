@@ -114,6 +114,7 @@ bool ValueTier::Restore(int database, Item& item, std::string_view value) {
     return false;
   if (!keyspace_.database(database).FillValue(&item, keyspace_.Hash(item.key()).hash, value))
     return false;
+  failure_times_.OnRepaired(item.location());
   Unplace(database, item);
   return true;
 }

@@ -15,6 +15,7 @@
 #include "storage/keyspace/eviction.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/tier/failure_times.h"
 #include "storage/tier/garbage.h"
 #include "storage/tier/value_reads.h"
 
@@ -89,6 +90,7 @@ class ValueTier {
   std::optional<Error> FindDamage() const;
   bool has_failed() const { return has_failed_; }  // A Load or a Copy has met damage.
   void ForgetFailure() { has_failed_ = false; }
+  FailureTimes& failure_times() { return failure_times_; }
   // Whether a checkpoint would remove enough files. Without `places` any file is enough.
   bool HasGarbage(bool places) const;
   TierPlan Plan(bool places, bool places_small = false);
@@ -117,6 +119,7 @@ class ValueTier {
   uint64_t sample_cursor_ = 0;
   bool has_adopted_ = false;
   bool has_failed_ = false;
+  FailureTimes failure_times_;
   Counts counts_;
 };
 

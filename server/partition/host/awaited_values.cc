@@ -60,29 +60,19 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
 
 // A peer may supply a value that cannot be read, or lead next and have it.
 bool AwaitedValues::AwaitsPeers(Deferred& command) {
+  if (!status_.repairs_values()) return false;
   const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
   std::vector<storage::ValueTicket>& tickets = command.cold.tickets;
-  if (!status_.repairs_values() && std::ranges::none_of(tickets, has_failed)) return false;
   // The tickets may be out of date: another command may have read a value, or a peer restored it.
   // But only they name the values that a script has found by itself.
   std::vector<storage::ValueTicket> failed;
   if (MayMiss(command)) std::ranges::copy_if(tickets, std::back_inserter(failed), has_failed);
   storage::ValueTier& tier = partition_.keyspace().tier();
-  bool has_read_all = true;
   ForEachOf(command, [&](int, const storage::Item& item) {
-    if (!tier.IsAtHand(item)) {
-      has_read_all = false;
-    } else if (auto ticket = tier.Fetch(item, storage::Urgency::kCommand); has_failed(ticket)) {
-      failed.push_back(std::move(ticket));
-    }
+    if (!tier.IsAtHand(item)) return;
+    storage::ValueTicket ticket = tier.Fetch(item, storage::Urgency::kCommand);
+    if (has_failed(ticket)) failed.push_back(std::move(ticket));
   });
-  // Forget repaired values, so that new damage gets a full wait. A value that was never damaged may
-  // have the checksum of another key's lost one.
-  for (const auto& ticket : tickets) {
-    if (failed.empty() && has_read_all && has_failed(ticket))
-      failed_since_ms_.erase(ticket->location.checksum);
-  }
-  if (!status_.repairs_values()) return false;
   bool waits = false;  // The loop must start the time of each value.
   for (const auto& ticket : failed) waits = MayComeFromPeers(*ticket) || waits;
   if (!waits) return false;
@@ -94,17 +84,12 @@ bool AwaitedValues::AwaitsPeers(Deferred& command) {
 
 bool AwaitedValues::MayComeFromPeers(const storage::ValueRead& failed) {
   constexpr uint64_t kWaitMs = 12'000;  // Enough for three handovers and two rescues.
-  constexpr uint64_t kRememberedMs = 600'000;
-  constexpr size_t kRememberedMax = 4096;
   const raft::Core& core = partition_.state().core();
   if (core.configuration().voters.size() == 1) return false;
   const uint64_t now_ms = partition_.state().monotonic_ms();
-  if (now_ms > std::exchange(last_failure_ms_, now_ms) + kRememberedMs) failed_since_ms_.clear();
-  if (failed_since_ms_.size() < kRememberedMax)
-    failed_since_ms_.try_emplace(failed.location.checksum, now_ms);
-  const auto since = failed_since_ms_.find(failed.location.checksum);
-  return core.transferring() ||
-         (since != failed_since_ms_.end() && now_ms < since->second + kWaitMs);
+  const std::optional<uint64_t> since_ms =
+      partition_.keyspace().tier().failure_times().OnFailure(failed.location, now_ms);
+  return core.transferring() || (since_ms && now_ms < *since_ms + kWaitMs);
 }
 
 void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {

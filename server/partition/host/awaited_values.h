@@ -2,8 +2,7 @@
 // LockQueue.
 #pragma once
 
-#include <cstdint>
-#include <map>
+#include <string>
 
 #include "base/function_ref.h"
 #include "server/call/cold_values.h"
@@ -39,9 +38,6 @@ class AwaitedValues {
   const HostStatus& status_;
   Partition& partition_;
   Participant& participant_;
-  // When a read of each value first failed, by its checksum, which stays if the record moves.
-  std::map<uint32_t, uint64_t> failed_since_ms_;
-  uint64_t last_failure_ms_ = 0;
 };
 
 }  // namespace server

@@ -69,6 +69,16 @@ TEST_CASE("value repair: commands wait for the only peer that has the value") {
   }
 }
 
+TEST_CASE("value repair: commands wait again if a lost value is written and damaged again") {
+  Fleet fleet(TieredPlan("noeviction"));
+  fleet.Form();
+  WriteCold(fleet, "key", kValue);
+  for (Seat seat = 1; seat <= 3; ++seat) BreakValueFiles(fleet, seat);
+  const Reply reply = Client(fleet.cluster).Insist({"GET", "key"});
+  REQUIRE(reply.text.substr(0, 24) == "ERR The value is damaged");
+  CheckReadsWait(fleet, /*distance=*/1);
+}
+
 TEST_CASE("value repair: values that are lost everywhere hold up no other, and are reported") {
   Fleet fleet(TieredPlan("noeviction"));
   fleet.Form();

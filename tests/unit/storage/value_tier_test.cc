@@ -283,6 +283,38 @@ TEST_CASE("value tier: only the version that was lost restores a value") {
   CHECK(tiered.At("key").string() == Noise(1, 1000));
 }
 
+TEST_CASE("value tier: the time of a failure follows the record, and ends with it") {
+  Tiered tiered;
+  for (int i = 0; i < 1000; ++i) tiered.Put(std::to_string(i), Noise(i, 2000));
+  tiered.Save();
+  tiered.Drop();
+  FailureTimes& times = tiered.keyspace->tier().failure_times();
+  const Location first = tiered.At("0").location();
+  REQUIRE(times.OnFailure(first, 1) == 1);
+
+  for (int i = 1; i < 1000; ++i) tiered.Put(std::to_string(i), "small");
+  tiered.Save();
+  REQUIRE(tiered.At("0").location().file != first.file);
+  CHECK(times.OnFailure(tiered.At("0").location(), 2) == 1);
+
+  tiered.Put("0", Noise(0, 2000));
+  tiered.Save();
+  CHECK(times.OnFailure(tiered.At("0").location(), 3) == 3);
+}
+
+TEST_CASE("value tier: the times of failures are bounded, and forgotten after a quiet time") {
+  FailureTimes times;
+  for (uint32_t file = 1; file <= FailureTimes::kRecordsMax; ++file)
+    REQUIRE(times.OnFailure({.file = file}, 1) == 1);
+  const Location other{.file = FailureTimes::kRecordsMax + 1};
+  CHECK(!times.OnFailure(other, 2));
+  CHECK(times.OnFailure({.file = 1}, 2) == 1);
+  times.OnRepaired({.file = 2});
+  CHECK(times.OnFailure(other, 3) == 3);
+  constexpr uint64_t kLaterMs = 4 + FailureTimes::kRememberedMs;
+  CHECK(times.OnFailure(other, kLaterMs) == kLaterMs);
+}
+
 TEST_CASE("value tier: hot values that are overwritten cause no checkpoints of their own") {
   Tiered tiered;
   for (int i = 0; i < 4000; ++i) tiered.Put(std::to_string(i), Noise(i, 2000));
