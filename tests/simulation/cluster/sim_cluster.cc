@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "raft/core/quorum.h"
 #include "server/partition/host/host_table.h"
 
 namespace sim {
@@ -75,12 +76,25 @@ void SimCluster::OnRegistry(NodeMachine& node) {
     if (group.recreated == raft::kNobody || is_founder) continue;
     if (restarted_.emplace(partition, group.founding.revision).second)
       Count("raft: groups restarted");
-    // A founder that never got its replica and a damaged disk can be a majority.
-    if (!absent_founders_[partition].empty() && !plan.damaged.empty()) continue;
-    if (plan.keeps_data && !plan.Has("cache"))
+    if (!heirs_.emplace(partition, group.recreated).second) continue;
+    if (plan.keeps_data && !plan.Has("cache") && HasSoundMajority(partition))
       Report(node,
              "partition " + std::to_string(partition) + " is given up, though a majority is sound");
   }
+}
+
+// A damaged disk costs the majority if a founder never got its replica, or if the group has dropped
+// a dead newcomer and has two voters left.
+bool SimCluster::HasSoundMajority(uint32_t partition) {
+  const auto led = last_led_.find(partition);
+  const std::set<raft::NodeId>& absent = absent_founders_[partition];
+  if (plan.damaged.empty()) return true;
+  if (led == last_led_.end()) return absent.empty();
+  return raft::IsQuorum(led->second.configuration, [&](raft::NodeId voter) {
+    const NodeMachine* own = NodeWith(voter);
+    return !absent.contains(voter) &&
+           (own == nullptr || std::ranges::count(plan.damaged, own->seat()) == 0);
+  });
 }
 
 // A single server without a log begins a new history at each start.
@@ -90,6 +104,12 @@ bool SimCluster::HasOneHistory(const WatchedReplica& replica) const {
 }
 
 void SimCluster::OnFlushed(NodeMachine& node, WatchedReplica& replica) {
+  if (!plan.damaged.empty() && node.Leads(replica.host->id())) {
+    const raft::Core& core = replica.host->core();
+    Leadership& last = last_led_[replica.host->id()];
+    if (std::pair(replica.group, core.term()) >= std::pair(last.group, last.term))
+      last = {replica.group, core.term(), core.configuration()};
+  }
   if (HasOneHistory(replica)) {
     Report(node, invariants_.AfterFlush(node, replica));
     for (const auto& other : nodes_) {
@@ -106,15 +126,6 @@ void SimCluster::OnSlotsMoved(NodeMachine& node, const server::PartitionHost& so
 }
 
 void SimCluster::Audit() {
-  for (auto& [id, founders] : absent_founders_) {
-    const NodeMachine* leader = LeaderOf(id);
-    if (leader == nullptr || NewestRegistry()->PlacementOf(id) == nullptr ||
-        NewestRegistry()->PlacementOf(id)->recreated != raft::kNobody)
-      continue;
-    const raft::Core& core = leader->replica(id)->host->core();
-    if (core.ConfigurationChanging()) continue;
-    std::erase_if(founders, [&](raft::NodeId each) { return !core.configuration().IsVoter(each); });
-  }
   for (const auto& each : nodes_) {
     if (!each->at_rest()) continue;
     for (const auto& [id, replica] : each->replicas()) {

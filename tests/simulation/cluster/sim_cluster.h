@@ -45,6 +45,12 @@ class SimCluster final : public Stage, private NodeObserver {
   void HandOverAll(Seat from) override;
 
  private:
+  struct Leadership {
+    GroupId group;
+    raft::Term term = 0;
+    raft::Configuration configuration;
+  };
+
   // NodeObserver
   void OnRegistry(NodeMachine& node) override;
   void OnFlushed(NodeMachine& node, WatchedReplica& replica) override;
@@ -54,6 +60,7 @@ class SimCluster final : public Stage, private NodeObserver {
   void Report(const NodeMachine& node, const std::string& fault);
   void Every(Time interval, const std::function<void()>& check);
   void Audit();
+  bool HasSoundMajority(uint32_t partition);
   bool HasOneHistory(const WatchedReplica& replica) const;
   std::string WhatMoves() const;
   std::string WhatDiffersIn(uint32_t partition, const server::Registry& registry,
@@ -71,8 +78,10 @@ class SimCluster final : public Stage, private NodeObserver {
   std::vector<NodeObserver*> observers_ = {this, &locks_};
   std::set<GroupId> restarted_;      // Groups that have continued without a majority.
   std::set<raft::NodeId> informed_;  // Nodes that have had a registry.
+  std::set<std::pair<uint32_t, raft::NodeId>> heirs_;  // Of the restarts that have been checked.
   // By partition: voters that never got their replica, because they learned of the cluster late.
   std::map<uint32_t, std::set<raft::NodeId>> absent_founders_;
+  std::map<uint32_t, Leadership> last_led_;  // By partition, and only if disks are damaged.
 };
 
 }  // namespace sim
