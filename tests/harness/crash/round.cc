@@ -24,6 +24,8 @@ int64_t Nanoseconds(steady_clock::time_point time) { return time.time_since_epoc
 
 // Whether the error is normal while a cluster recovers. Other errors are reported.
 bool IsOrdinaryRefusal(std::string_view error) {
+  constexpr std::string_view kOfExec = "EXECABORT Transaction discarded because of: ";
+  if (error.starts_with(kOfExec)) error.remove_prefix(kOfExec.size());
   for (const std::string_view prefix : {"MOVED", "ASK", "CLUSTERDOWN", "TRYAGAIN", "LOADING",
                                         "MASTERDOWN", "READONLY", "MISCONF", "cannot connect"}) {
     if (error.starts_with(prefix)) return true;
