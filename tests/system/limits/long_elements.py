@@ -42,9 +42,14 @@ class FullStore:
         self.options, self.fleet, self.home = options, fleet, fleet.servers[0]
         self.store_longest_key()
         size = options.limit_mb * MB // 8 - 1000
+        limit = self.home.call("CONFIG", "GET", "maxmemory-process")[1]
+        if options.nodes > 1:  # The write may need seven times its size there, which the usual limit does not leave.
+            self.home.call("CONFIG", "SET", "maxmemory-process", "100%")
         for command in WRITES[kind]((TEXT * (size // len(TEXT) + 1))[:size]):
             # A cluster's nodes announce their free memory a moment after a large write.
-            wait_until(lambda: not self.error_of(command), options.timeout, f"{command[0]} is accepted")
+            if error := poll(lambda: self.error_of(command), lambda error: not error, options.timeout):
+                raise RuntimeError(f"{command[0]}: {error}")
+        self.home.call("CONFIG", "SET", "maxmemory-process", limit)
         self.digest = self.home.call("DEBUG", "DIGEST-VALUE", KEY)
         self.fillers = 0
 
