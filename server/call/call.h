@@ -280,8 +280,7 @@ class Call {
 
   // False inside a transaction or script.
   bool may_block() const { return context_.block != nullptr; }
-  // The key whose change makes a blocked command run again, or null. On such a retry, the command
-  // ignores keys of other types.
+  // The key whose change makes a blocked command run again, or null.
   const std::string* changed_key() const { return may_block() ? context_.block->changed : nullptr; }
   // Blocks a command that has not replied. It runs again when one of `keys` changes, with `as_args`
   // if given. It gets a null array after `timeout_ms` (0: never).
@@ -306,11 +305,6 @@ class Call {
   storage::HashedKey first_key_;
   bool reads_ = false;
 };
-
-// As in Redis, a blocked client is served only from the key that changed.
-inline bool MayServeFrom(const Call& call, std::string_view key) {
-  return call.changed_key() == nullptr || *call.changed_key() == key;
-}
 
 // Brackets an in-place change to a collection. As in Redis, a collection that becomes empty is
 // deleted, which invalidates the item pointer.

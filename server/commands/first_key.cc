@@ -49,13 +49,10 @@ std::optional<int64_t> ParseTimeout(Call& call, std::string_view seconds) {
 
 FirstKey FindFirst(Call& call, std::span<const std::string_view> keys, storage::Type type) {
   for (const std::string_view name : keys) {
-    if (!MayServeFrom(call, name)) continue;
     const storage::HashedKey key = call.Hash(name);
     storage::Item* item = call.Find(key);
     if (item == nullptr) continue;
     if (item->type() == type) return {.item = item, .key = key};
-    // Only the first attempt reports WRONGTYPE. A client that is already blocked skips the key.
-    if (call.changed_key() != nullptr) continue;
     call.reply.Error(kWrongType);
     return {.ok = false};
   }

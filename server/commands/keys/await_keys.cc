@@ -34,11 +34,11 @@ void AwaitKeys(Call& call) {
   std::vector<std::string_view> keys;
   for (size_t i = 2; i + 1 < call.args.size(); i += 2) {
     const std::string_view key = keys.emplace_back(call.args[i]);
+    if (call.changed_key() != nullptr && *call.changed_key() != key) continue;
     // This may run while the key is locked, so it must not delete an expired one.
-    storage::Item* item = MayServeFrom(call, key) ? call.db().Find(call.Hash(key)) : nullptr;
+    storage::Item* item = call.db().Find(call.Hash(key));
     if (item != nullptr && call.IsExpired(*item)) item = nullptr;
-    if (MayServeFrom(call, key) && WouldEndWait(call, call.args[1], item, call.args[i + 1]))
-      return call.reply.Integer(1);
+    if (WouldEndWait(call, call.args[1], item, call.args[i + 1])) return call.reply.Integer(1);
   }
   if (!call.may_block()) return call.reply.Integer(0);
   call.Block(keys, /*timeout_ms=*/0).polls =

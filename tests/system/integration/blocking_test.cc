@@ -121,7 +121,7 @@ TEST_CASE("blocking: within a transaction nothing waits") {
   CHECK(client.Call({"EXEC"}) == "[(nil)]");
 }
 
-TEST_CASE("blocking: who waits for several keys is served from the one that changed first") {
+TEST_CASE("blocking: who waits for several keys is served from the first that has data") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
   REQUIRE(server.WaitReady());
@@ -138,7 +138,7 @@ TEST_CASE("blocking: who waits for several keys is served from the one that chan
                                              {"EXEC"}}) {
     client.Call(command);
   }
-  const std::string popped = "*2\r\n$1\r\nb\r\n$1\r\nx\r\n";
+  const std::string popped = "*2\r\n$1\r\na\r\n$1\r\ny\r\n";
   CHECK(popper.Take(popped) == popped);
   const std::string read =
       // A reader of streams gets all that it can, as since Redis 7.2.
