@@ -85,7 +85,8 @@ bool Hash::Set(std::string_view field, std::string_view value, const Thresholds&
     if (field.size() <= thresholds.hash_value_max && value.size() <= thresholds.hash_value_max) {
       PackedPairs view = pairs();
       const PackedElement name(field);
-      if (const Packed::Position at = view.Find(name)) {
+      const Packed::Position at = view.Find(name);
+      if (at && view.count() <= thresholds.hash_entries_max) {
         view.ReplaceValue(at, PackedElement(value));
         set_pointer(view.block());
         return false;

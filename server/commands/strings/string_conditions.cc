@@ -65,7 +65,9 @@ void DelEx(Call& call) {
     return call.reply.Error("ERR wrong number of arguments for 'delex' command");
   }
   const storage::HashedKey key = call.Hash(call.args[1]);
+  call.set_reads(call.args.size() == 4);
   const storage::Item* item = call.Find(key);
+  call.set_reads(false);
   if (item == nullptr) return call.reply.Integer(0);
   if (call.args.size() == 4) {
     if (item->type() != storage::Type::kString) {
