@@ -194,6 +194,14 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
       locked_out_.insert(key);
       continue;
     }
+    // A pop may take from any of its keys, but not the element that an earlier client was offered.
+    const auto is_offered = [&](const std::string& name) {
+      return offered_.contains({key.database, name});
+    };
+    if (!only_awaits && !offered_.empty() && std::ranges::any_of(entry->second.keys, is_offered)) {
+      locked_out_.insert(key);
+      return;
+    }
     BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
     Outcome outcome;
     const Gate gate = server::Run(*command.call, partition_, outcome, &request);

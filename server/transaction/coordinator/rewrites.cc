@@ -46,9 +46,11 @@ std::string_view PoppedType(const Original& command) {
 }
 
 Rewritten RewritePop(Original& command, Found types) {
+  const auto has_data = [&](const auto& type) { return HasType(type, PoppedType(command)); };
+  if (command.has_blocked && std::ranges::none_of(types, has_data)) return {};
   for (size_t i = 0; i < types.size(); ++i) {
-    if (HasOtherType(types[i], PoppedType(command)) && !command.has_blocked) return WrongType();
-    if (!HasType(types[i], PoppedType(command))) continue;
+    if (HasOtherType(types[i], PoppedType(command))) return WrongType();
+    if (!has_data(types[i])) continue;
     OneKeyCommand pop = UpToKey(command, i);
     const auto rest = std::span(command.args).subspan(command.keys.back() + 1);
     pop.args.insert(pop.args.end(), rest.begin(), rest.end());

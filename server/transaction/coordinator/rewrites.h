@@ -18,7 +18,7 @@ struct Original {
   std::vector<std::string> args;
   std::vector<size_t> keys;  // Indexes into `args`.
   int resp_version = 2;
-  bool has_blocked = false;  // It then ignores keys of other types, as in Redis.
+  bool has_blocked = false;  // As in Redis, a key of another type alone does not end its wait.
 
   const std::string& key(size_t index) const { return args[keys[index]]; }
 };

@@ -121,7 +121,7 @@ TEST_CASE("blocking: within a transaction nothing waits") {
   CHECK(client.Call({"EXEC"}) == "[(nil)]");
 }
 
-TEST_CASE("blocking: who waits for several keys is served from the first that has data") {
+TEST_CASE("blocking: a client is served from the first of its keys that has data") {
   const TemporaryFolder folder;
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
   REQUIRE(server.WaitReady());

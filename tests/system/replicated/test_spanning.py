@@ -248,6 +248,19 @@ class Commands(Spanning):
         self.assertEqual([text(each.read()) for each in waiting[1:]], [[B, str(n)] for n in range(1, 6)])
         self.assertEqual(self.client.call("LRANGE", B, 0, -1), [b"6"])
 
+    def test_a_later_client_does_not_take_the_element_that_has_woken_an_earlier_one(self) -> None:
+        first = self.block(self.cluster.servers[0], "BLPOP", A, B, 0)
+        second = self.block(self.cluster.servers[1], "BLPOP", A, NEAR_A, 0)
+        pipeline(self.client, "MULTI", f"RPUSH {A} 1", f"RPUSH {NEAR_A} 2", "EXEC")
+        self.assertEqual([text(second.read()), text(first.read())], [[NEAR_A, "2"], [A, "1"]])
+
+    def test_a_blocked_client_gets_wrongtype_once_a_later_key_has_data(self) -> None:
+        waiting = self.block(self.cluster.servers[0], "BLPOP", A, B, 0)
+        self.client.call("SET", A, 1)
+        self.client.call("RPUSH", B, 1)
+        self.assertRegex(str(waiting.read_or_error()), "^WRONGTYPE")
+        self.assertEqual(self.client.call("LLEN", B), 1)
+
     def test_a_blocked_client_times_out_or_is_unblocked(self) -> None:
         self.assertEqual(pipeline(self.client, f"BLPOP {A} {B} 0.05", f"XREAD BLOCK 50 STREAMS {A} {B} $ $",
                                   f"BZPOPMIN {A} {B} 0.05", f"BLMOVE {A} {B} LEFT LEFT 0.05"), [None] * 4)
