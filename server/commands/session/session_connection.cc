@@ -144,21 +144,23 @@ void Hello(SessionCall& call) {
     }
     version = static_cast<int>(*asked);
   }
+  std::span<const std::string_view> login;
+  std::optional<std::string_view> name;
   for (size_t i = 2; i < call.args.size(); ++i) {
     const size_t more = call.args.size() - 1 - i;
     if (EqualsIgnoreCase(call.args[i], "auth") && more >= 2) {
-      if (!Authenticate(call, call.args[i + 1], call.args[i + 2])) {
-        return call.reply.Error(kWrongPassword);
-      }
+      login = call.args.subspan(i + 1, 2);
       i += 2;
     } else if (EqualsIgnoreCase(call.args[i], "setname") && more >= 1) {
       if (!MayKeepClientText(call, call.args[i + 1])) return;
       if (!IsClientText(call.args[i + 1])) return call.reply.Error(kBadClientName);
-      call.session.info.name = call.args[++i];
+      name = call.args[++i];
     } else {
       return call.reply.Error("ERR Syntax error in HELLO option '" + Excerpt(call.args[i]) + "'");
     }
   }
+  if (!login.empty() && !Authenticate(call, login[0], login[1]))
+    return call.reply.Error(kWrongPassword);
   if (!call.session.login.authenticated) {
     return call.reply.Error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
@@ -166,6 +168,7 @@ void Hello(SessionCall& call) {
         "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
         "version at the same time");
   }
+  if (name) call.session.info.name = *name;
   call.session.resp_version = version;
   call.reply.set_version(version);
   ReplyHello(call);
