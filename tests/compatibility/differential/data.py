@@ -1,5 +1,6 @@
 """Sends batches of calls that read and change keys, then compares the contents of both servers."""
 
+import re
 import time
 
 from contents import differing
@@ -104,6 +105,9 @@ class Data:
         """Compares a complete scan. Each server may divide it into different steps."""
         name = self.random.choice([name for name in sorted(SCANS) if name not in self.calls.missing])
         words = self.calls.write(name)
+        cursor = words[1:2] if name == "scan" else words[2:3]
+        if cursor and re.fullmatch(r"-\d+", cursor[0]):
+            return False  # Unlike Redis, we take a cursor that a client has stored as a signed number.
         self.calls.used[name] = self.calls.used.get(name, 0) + 1
         self.compared += 1
 

@@ -2,6 +2,7 @@
 
 import itertools
 
+from calls import Step
 from findings import Difference
 from replies import name_of
 from wire import Lost, parse_all
@@ -53,7 +54,15 @@ class Messages:
         for step, a, b in zip(steps, theirs, ours):
             if a != b and not (step.dying and as_deleted(a) == as_deleted(b)):
                 return Difference(name_of(step.command()), "other messages", (b"*", a), (b"*", b))
+            if may_store_expired(step):
+                break
         return None
+
+
+def may_store_expired(step: Step) -> bool:
+    """Redis's MSETEX stores a key whose deadline has passed, and a later command may then report its deletion."""
+    words = {word.lower() for wire in step.wires() for word in wire}
+    return "msetex" in words and not words.isdisjoint({"exat", "pxat"})
 
 
 def heard(subscriber, marks):
