@@ -92,8 +92,7 @@ bool SimCluster::HasSoundMajority(uint32_t partition) {
   if (led == last_led_.end()) return absent.empty();
   return raft::IsQuorum(led->second.configuration, [&](raft::NodeId voter) {
     const NodeMachine* own = NodeWith(voter);
-    return !absent.contains(voter) &&
-           (own == nullptr || std::ranges::count(plan.damaged, own->seat()) == 0);
+    return !absent.contains(voter) && (own == nullptr || !own->disk_damaged);
   });
 }
 
