@@ -5,7 +5,8 @@
 namespace storage {
 
 std::optional<uint64_t> FailureTimes::OnFailure(const Location& record, uint64_t now_ms) {
-  if (now_ms > std::exchange(last_ms_, now_ms) + kRememberedMs) since_ms_.clear();
+  if (now_ms > last_ms_ + kRememberedMs) since_ms_.clear();
+  last_ms_ = now_ms;
   if (since_ms_.size() == kRecordsMax && !since_ms_.contains(record.id())) return std::nullopt;
   return since_ms_.try_emplace(record.id(), now_ms).first->second;
 }

@@ -283,7 +283,7 @@ TEST_CASE("value tier: only the version that was lost restores a value") {
   CHECK(tiered.At("key").string() == Noise(1, 1000));
 }
 
-TEST_CASE("value tier: the time of a failure follows the record, and ends with it") {
+TEST_CASE("value tier: the time of a failure follows a moved record, but not a new write") {
   Tiered tiered;
   for (int i = 0; i < 1000; ++i) tiered.Put(std::to_string(i), Noise(i, 2000));
   tiered.Save();
