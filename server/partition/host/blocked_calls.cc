@@ -24,6 +24,10 @@ constexpr size_t kRemoteBytesAtOnce = 2 << 20;  // A link drops what exceeds its
 
 bool OnlyAwaits(const Command& command) { return &command == &commands::kAwaitKeys; }
 
+bool IsPop(const Command& command) {
+  return command.verb() == Verb::kListPop || command.verb() == Verb::kSortedSetPop;
+}
+
 // XREAD takes nothing away from the clients behind it.
 bool AwaitsElement(const Deferred& command) {
   return OnlyAwaits(*command.command) && command.call->steps.front().args[1] != "stream";
@@ -145,8 +149,6 @@ bool BlockedCalls::MayRun(const Deferred& command) const {
 }
 
 void BlockedCalls::OnUnlocked(bool ran_work) {
-  for (const KeyWaits::Key& key : std::exchange(locked_out_, {}))
-    partition_.key_waits().KeyChanged(key.database, key.name);
   for (auto next = offered_.begin(); next != offered_.end();) {
     const auto entry = next++;
     auto& [key, offer] = *entry;
@@ -157,9 +159,13 @@ void BlockedCalls::OnUnlocked(bool ran_work) {
     const uint64_t now_ms = partition_.monotonic_ms();
     if (was_locked) offer.until_ms = ran_work ? now_ms : now_ms + kRetryMs;
     if (now_ms < offer.until_ms) continue;
-    partition_.key_waits().KeyChanged(key.database, key.name);
+    locked_out_.insert(key);
     offered_.erase(entry);
   }
+  // The keys stay listed until Serve, so that no client of another key overtakes theirs.
+  KeyWaits& waits = partition_.key_waits();
+  std::erase_if(locked_out_, [&](const KeyWaits::Key& key) { return waits.On(key).empty(); });
+  for (const KeyWaits::Key& key : locked_out_) waits.KeyChanged(key.database, key.name);
 }
 
 void BlockedCalls::ServeChanged() {
@@ -174,7 +180,13 @@ void BlockedCalls::ServeChanged() {
 void BlockedCalls::Serve(const KeyWaits::Key& key) {
   const storage::Keyspace& keyspace = partition_.keyspace();
   const storage::HashedKey hashed = keyspace.Hash(key.name);
+  locked_out_.erase(key);
   if (offered_.contains(key)) return;
+  const auto is_owed = [&](const std::string& name) {
+    if (offered_.empty() && locked_out_.empty()) return false;
+    const KeyWaits::Key other{key.database, name};
+    return offered_.contains(other) || locked_out_.contains(other);
+  };
   base::Reservation memory(partition_.options().memory, base::MemoryUse::kWork);
   size_t reply_bytes = 0;
   size_t remote_bytes = 0;
@@ -188,19 +200,18 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     if (EndOf(command) != KeyWait::End::kNone) continue;
     if (!Concerns(*command.command, item)) continue;
     if (!MayRun(command)) continue;  // Leadership is moving. EndAll or Tick follows.
+    // A pop takes from its first key with data. Earlier clients may be owed that element.
+    const std::vector<std::string>& keys = entry->second.keys;
+    if (IsPop(*command.command) &&
+        std::any_of(keys.begin(), std::ranges::find(keys, key.name), is_owed)) {
+      locked_out_.insert(key);
+      return;
+    }
     const bool only_awaits = OnlyAwaits(*command.command);
     if (!only_awaits && !partition_.locked().empty() &&
         partition_.locked().Conflicts(ClaimOf(command))) {
       locked_out_.insert(key);
       continue;
-    }
-    // A pop may take from any of its keys, but not the element that an earlier client was offered.
-    const auto is_offered = [&](const std::string& name) {
-      return offered_.contains({key.database, name});
-    };
-    if (!only_awaits && !offered_.empty() && std::ranges::any_of(entry->second.keys, is_offered)) {
-      locked_out_.insert(key);
-      return;
     }
     BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
     Outcome outcome;

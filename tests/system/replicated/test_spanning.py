@@ -248,11 +248,17 @@ class Commands(Spanning):
         self.assertEqual([text(each.read()) for each in waiting[1:]], [[B, str(n)] for n in range(1, 6)])
         self.assertEqual(self.client.call("LRANGE", B, 0, -1), [b"6"])
 
-    def test_a_later_client_does_not_take_the_element_that_has_woken_an_earlier_one(self) -> None:
-        first = self.block(self.cluster.servers[0], "BLPOP", A, B, 0)
-        second = self.block(self.cluster.servers[1], "BLPOP", A, NEAR_A, 0)
-        pipeline(self.client, "MULTI", f"RPUSH {A} 1", f"RPUSH {NEAR_A} 2", "EXEC")
-        self.assertEqual([text(second.read()), text(first.read())], [[NEAR_A, "2"], [A, "1"]])
+    def test_a_later_client_does_not_take_an_element_that_an_earlier_one_is_owed(self) -> None:
+        near, nearer = NEAR_A, forwarding.key_in(1, "other")
+        for waits, served in [([(A, B), (A, near)], [A, near]),
+                              ([(A, B), (near, A), (near, nearer)], [A, near, nearer]),
+                              ([(A, B), (A, near), (near, nearer)], [A, near, nearer]),
+                              ([(B, A), (A,), (A, near)], [B, A, near])]:
+            with self.subTest(waits=waits):
+                waiting = [self.block(node, "BLPOP", *keys, 0) for node, keys in zip(self.cluster.servers, waits)]
+                pushes = [f"RPUSH {key} x" for key in (A, B, near, nearer) if key in served]
+                pipeline(self.client, "MULTI", *pushes, "EXEC")
+                self.assertEqual([text(each.read())[0] for each in waiting], served)
 
     def test_a_blocked_client_gets_wrongtype_once_a_later_key_has_data(self) -> None:
         waiting = self.block(self.cluster.servers[0], "BLPOP", A, B, 0)
