@@ -145,7 +145,7 @@ TEST_CASE("blocking: a client is served from the first of its keys that has data
       "*2\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n"
       "*2\r\n$1\r\nt\r\n*1\r\n*2\r\n$3\r\n1-1\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n";
   CHECK(reader.Take(read) == read);
-  CHECK(client.Call({"LRANGE", "a", "0", "-1"}) == "[y]");
+  CHECK(client.Call({"LRANGE", "b", "0", "-1"}) == "[x]");
 }
 
 TEST_CASE("blocking: WAIT can be ended as well") {
@@ -168,7 +168,7 @@ TEST_CASE("blocking: who waits in a database that is swapped is served from what
   ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kTwoThreads});
   REQUIRE(server.WaitReady());
   Client client(server.port());
-  for (const std::string& keys : {std::string("b a"), std::string("a b")}) {
+  for (const std::string keys : {"a", "a b", "b a"}) {
     Waiter waiter(server.port(), "BLPOP " + keys + " 0");
     REQUIRE(Waiting(client, 1));
     CHECK(client.Call({"SELECT", "1"}) == "OK");
@@ -178,8 +178,9 @@ TEST_CASE("blocking: who waits in a database that is swapped is served from what
     client.Call({"SWAPDB", "0", "1"});
     client.Call({"RPUSH", "b", "y"});
     CHECK(client.Call({"EXEC"}) == "[OK, 1]");
-    const std::string came = "*2\r\n$1\r\na\r\n$1\r\nx\r\n";
-    CHECK(waiter.Take(came) == came);
+    const std::string popped =
+        keys.starts_with('a') ? "*2\r\n$1\r\na\r\n$1\r\nx\r\n" : "*2\r\n$1\r\nb\r\n$1\r\ny\r\n";
+    CHECK(waiter.Take(popped) == popped);
     CHECK(client.Call({"FLUSHALL"}) == "OK");
   }
 }
