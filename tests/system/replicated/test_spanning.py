@@ -250,10 +250,12 @@ class Commands(Spanning):
 
     def test_a_later_client_does_not_take_an_element_that_an_earlier_one_is_owed(self) -> None:
         near, nearer = NEAR_A, forwarding.key_in(1, "other")
-        for waits, served in [([(A, B), (A, near)], [A, near]),
-                              ([(A, B), (near, A), (near, nearer)], [A, near, nearer]),
-                              ([(A, B), (A, near), (near, nearer)], [A, near, nearer]),
-                              ([(B, A), (A,), (A, near)], [B, A, near])]:
+        cases: list[tuple[list[list[str]], list[str]]] = [
+            ([[A, B], [A, near]], [A, near]),
+            ([[A, B], [near, A], [near, nearer]], [A, near, nearer]),
+            ([[A, B], [A, near], [near, nearer]], [A, near, nearer]),
+            ([[B, A], [A], [A, near]], [B, A, near])]
+        for waits, served in cases:
             with self.subTest(waits=waits):
                 waiting = [self.block(node, "BLPOP", *keys, 0) for node, keys in zip(self.cluster.servers, waits)]
                 pushes = [f"RPUSH {key} x" for key in (A, B, near, nearer) if key in served]
