@@ -130,12 +130,21 @@ void ReplyCounts(SessionCall& call, ChannelKind kind) {
   }
 }
 
-void Post(SessionCall& call, ChannelKind kind) {
+// Returns the number of receivers.
+int64_t Send(SessionCall& call, ChannelKind kind) {
   ChannelsApi& channels = call.node.channels;
   const int64_t receivers = channels.Publish(kind, call.args[1], call.args[2]);
-  if (call.covers_cluster() || !call.node.state.clustered()) return call.reply.Integer(receivers);
+  if (call.covers_cluster() || !call.node.state.clustered()) return receivers;
   // Redis Cluster counts the subscribers of one node.
-  call.reply.Integer(std::ssize(channels.subscribers().Find(kind, call.args[1])));
+  return std::ssize(channels.subscribers().Find(kind, call.args[1]));
+}
+
+void Post(SessionCall& call, ChannelKind kind) {
+  if (!call.session.subscriptions.any() || call.session.multi.executing)
+    return call.reply.Integer(Send(call, kind));
+  // As in Redis, the reply precedes the client's own message, so its position is reserved first.
+  const auto answer = call.session.Defer();
+  answer(IntegerReply(Send(call, kind)));
 }
 
 }  // namespace
