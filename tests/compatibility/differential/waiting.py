@@ -90,6 +90,8 @@ class Waiting:
         if self.random.random() < 0.45:
             return Step(self.write(self.random.choice(self.waiting)), about=[self.random.choice((2, 3))])
         calls = [self.write(self.random.choice(self.filling)) for _ in range(self.random.choice((1, 1, 1, 2, 3)))]
+        # Redis wakes nobody if SORT replaces a value of another type.
+        calls = [each for call in calls for each in ([["del", call[-1]], call] if call[0] == "sort" else [call])]
         if len(calls) > 1:
             return Step(calls, transaction=True)
         if self.random.random() < 0.1 and "eval" not in self.calls.missing:
