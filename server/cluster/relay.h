@@ -35,6 +35,7 @@ struct RelayMessage {
     kMonitorLine = 14,   // `value` is for those clients.
     kPause = 15,         // The pause with the stamp `number` and the mode `name` lasts `value` ms.
     kUnpause = 16,       // The pauses with a stamp below `number` have ended.
+    kTracking = 17,      // The sender now tracks the reads of the receiver's client `number`.
   };
   Kind kind;
   uint64_t number = 0;

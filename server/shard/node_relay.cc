@@ -242,6 +242,7 @@ void NodeRelay::OnMessage(raft::NodeId from, const RelayMessage& message) {
     case RelayKind::kPrefixes:
     case RelayKind::kRedirected:
     case RelayKind::kListenerGone:
+    case RelayKind::kTracking:
       return home_.tracking().OnRelayed(from, message);
   }
 }

@@ -150,7 +150,7 @@ void PeerCalls::AdoptOrigin(raft::NodeId from, PartitionCall& call) {
   call.began_ms =
       static_cast<int64_t>(loop_.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
   call.caller.touches = origin.touches;
-  call.caller.tracker = tracking_.remote().For(from, origin);
+  call.caller.tracker = tracking_.TrackerFor(from, origin);
 }
 
 }  // namespace server

@@ -17,7 +17,8 @@ constexpr std::string_view kByPrefix = "b";
 constexpr std::string_view kNoLoop = "noloop";
 
 bool IsSharedBroadcast(const Tracker& tracker) {
-  return tracker.covers_cluster && !tracker.prefixes.empty() && !tracker.replaced.load();
+  return tracker.covers_cluster && !tracker.prefixes.empty() && !tracker.replaced.load() &&
+         !tracker.state->gone;
 }
 
 RelayMessage InvalidationFor(const Tracker& remote, std::string_view key) {
@@ -41,6 +42,14 @@ void Tracking::Track(TrackerPtr tracker, std::function<void()> done) {
         return true;
       },
       [done = std::move(done)](const std::vector<bool>&) { done(); });
+}
+
+// The call may have been overtaken by its client's kClientGone. Its node then sends that again.
+Tracking::TrackerPtr Tracking::TrackerFor(raft::NodeId from, const CallOrigin& origin) {
+  if (!origin.tracks) return nullptr;
+  if (!remote_.TracksReads(from, origin.client))
+    Send(from, {RelayMessage::Kind::kTracking, origin.client});
+  return remote_.For(from, origin);
 }
 
 void Tracking::OnChange(const KeyNotification& change, bool is_leader) {
@@ -225,6 +234,9 @@ void Tracking::OnRelayed(raft::NodeId from, const RelayMessage& message) {
     InvalidateAllOnNode();
   } else if (message.kind == kClientGone) {
     loop_.group().OnAll([=](Shard& shard) { shard.tracking().remote_.RemoveClient(from, client); });
+  } else if (message.kind == kTracking) {
+    const auto report = [=](Tracking& here) { here.Send(from, {kClientGone, client}); };
+    OnClient(client, [](Tracking&, Session&) {}, report);
   } else if (message.kind == kPrefixes) {
     loop_.group().OnAll([from, client, prefixes = SplitRelayTexts(message.value),
                          no_loop = message.name == kNoLoop](Shard& shard) {
@@ -272,6 +284,10 @@ void Tracking::OnStreamStarted(raft::NodeId to) {
   // The node has reported no changes until it has these prefixes.
   if (has_prefixes) AfterPeersKnow([this] { InvalidateAllOnNode(); });
   InvalidateAllOnNode(/*listener_node=*/to);
+  loop_.group().OnAll([to](Shard& shard) {
+    for (const uint64_t client : shard.tracking().remote_.ReadersOn(to))
+      shard.tracking().Send(to, {RelayMessage::Kind::kTracking, client});
+  });
 }
 
 // The trackers of its clients are dropped, so those clients must drop their copies.

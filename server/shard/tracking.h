@@ -26,7 +26,8 @@ class Tracking final : public TrackingApi {
 
   void Track(TrackerPtr tracker, std::function<void()> done) override;
   TrackedKeys& keys() { return keys_; }
-  RemoteTrackers& remote() { return remote_; }
+  // For a forwarded call. Returns null if its reads are not tracked.
+  TrackerPtr TrackerFor(raft::NodeId from, const CallOrigin& origin);
 
   // A committed change has made copies out of date.
   void OnChange(const KeyNotification& change, bool is_leader);

@@ -2,8 +2,22 @@
 
 namespace server {
 
+bool RemoteTrackers::TracksReads(raft::NodeId node, uint64_t client) const {
+  const auto clients = trackers_.find(node);
+  return clients != trackers_.end() && clients->second.contains({client, false});
+}
+
+std::vector<uint64_t> RemoteTrackers::ReadersOn(raft::NodeId node) const {
+  std::vector<uint64_t> readers;
+  if (const auto clients = trackers_.find(node); clients != trackers_.end()) {
+    for (const auto& [key, tracker] : clients->second) {
+      if (tracker->prefixes.empty()) readers.push_back(key.first);
+    }
+  }
+  return readers;
+}
+
 TrackedKeys::TrackerPtr RemoteTrackers::For(raft::NodeId node, const CallOrigin& origin) {
-  if (!origin.tracks) return nullptr;
   const auto& clients = trackers_[node];
   const auto found = clients.find({origin.client, false});
   const std::shared_ptr<Tracker> tracker =

@@ -17,7 +17,9 @@ class RemoteTrackers {
  public:
   explicit RemoteTrackers(TrackedKeys& keys) : keys_(keys) {}
 
-  // The tracker for a call; null if its reads are not tracked.
+  bool TracksReads(raft::NodeId node, uint64_t client) const;
+  std::vector<uint64_t> ReadersOn(raft::NodeId node) const;  // The clients for which that is true.
+  // The tracker for a call whose reads are tracked.
   TrackedKeys::TrackerPtr For(raft::NodeId node, const CallOrigin& origin);
   // BCAST. No prefixes end it.
   void SetPrefixes(raft::NodeId node, uint64_t client, std::vector<std::string> prefixes,

@@ -1,6 +1,10 @@
 #include <doctest/doctest.h>
 
+#include <deque>
+
+#include "server/shard/shard.h"
 #include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/scenarios/fleet.h"
 #include "tests/simulation/workloads/session_client.h"
 
 namespace sim {
@@ -43,6 +47,29 @@ TEST_CASE("tracking: a client of a deposed leader hears of the new leader's writ
   cluster.network.Heal();
   CHECK(cluster.WaitUntil([&] { return invalidated; }, 20 * kSecond));
   CHECK(cluster.violation() == "");
+}
+
+TEST_CASE("tracking: a read that arrives after its client has left is not tracked") {
+  Fleet fleet({.traits = {"forwarding", "one-redis"}, .partitions = 1});
+  fleet.Form();
+  const Seat old = fleet.Leader(0);
+  const Fleet::Seats others = {old % 3 + 1, (old + 1) % 3 + 1};
+  std::deque<SessionClient> readers;
+  for (size_t i = 0; i < 100; ++i) {
+    readers.emplace_back(fleet.cluster, others[i % 2]).on_push = [](const Reply&) {};
+    REQUIRE(readers.back().Open({{"HELLO", "3"}, {"CLIENT", "TRACKING", "ON"}}));
+  }
+
+  fleet.Kill({old});
+  for (SessionClient& reader : readers) {  // Some of these reads wait for the next leader.
+    reader.link().Send({{"GET", "key"}}, [](const auto&) {});
+    fleet.Run(10 * kMillisecond);
+    reader.link().Reset();
+  }
+  fleet.Run(10 * kSecond);
+  for (const Seat seat : others) {
+    for (server::Shard* shard : fleet.node(seat).shards()) CHECK(shard->tracking().keys().empty());
+  }
 }
 
 }  // namespace sim
