@@ -106,7 +106,8 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
   storage::Item* old = nullptr;
   KeyLookup lookup;
   if (options->get || options->condition.given()) {
-    call.set_reads(true);
+    // As in Redis, a condition counts a hit, but no miss.
+    call.set_reads(options->get || call.Find(key) != nullptr);
     const Call::FoundString found = call.FindString(key);
     if (!found.ok) return;
     const std::string_view invalid = options->condition.WhyInvalid();
