@@ -16,7 +16,7 @@ from findings import Difference, Findings
 from loomtools.wait import poll
 from replies import same
 from servers import Pair, Server
-from wire import Connection, parse_all
+from wire import FLUSHERS, Connection, parse_all
 
 CLIENTS = 6
 KEYS = "a1|a2|a3|b1|b2|c1"
@@ -191,6 +191,12 @@ class Statistics(AcrossNodes):
                 "client setname worker1|worker2|worker3")
     cleanup = [["CONFIG", "RESETSTAT"]]
     COUNTED = {pattern.split(" ")[0].encode() for pattern in patterns} - {b"client"}
+
+    def __init__(self, pair: Pair, calls: Calls, findings: Findings) -> None:
+        super().__init__(pair, calls, findings)
+        ports = pair.servers[1].ports
+        if len(ports) > 1 and ports[0] in FLUSHERS:  # A read across partitions that waits for the disk runs twice.
+            self.patterns = tuple(each for each in self.patterns if not each.startswith(("mget", "exists")))
 
     def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
         """Sums the counters over the nodes, and reads keys and clients from each node."""

@@ -263,6 +263,9 @@ def tame(words):
     # In a small list, Redis since 7.2 cuts LSET's index to 32 bits, and changes an element instead of refusing.
     if Reference.version >= (7, 2) and words[0].lower() == "lset" and len(words) > 2 and len(words[2]) > 9:
         words[2] = "1000000"
+    # The record of an entry from 1970 has expired at once, but Redis keeps it until its next sweep.
+    if words[0].lower() == "xidmprecord" and len(words) == 5 and words[4][:1].isdigit():
+        words[4] = "1000-1000"
     place, low, high = GREEDY.get(words[0].lower(), (0, 0, 0))
     if 0 < place < len(words):
         try:
