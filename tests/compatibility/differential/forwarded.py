@@ -4,7 +4,6 @@ import collections
 import contextlib
 import dataclasses
 import re
-import select
 import time
 from typing import Any
 
@@ -15,7 +14,7 @@ from messages import MARK, Messages, as_deleted, is_untimely, without_kind
 from replies import name_of, same
 from servers import Server
 from sessions import Sessions
-from waiting import Waiting
+from waiting import Waiting, is_answered
 from wire import Connection, Lost, parse_all
 from words import ANY_KEY, Key
 
@@ -111,9 +110,6 @@ class Waiter:
     connection: Connection
     number: str
 
-    def is_answered(self) -> bool:
-        return bool(self.connection.unread or select.select([self.connection.socket], [], [], 0)[0])
-
 
 class WaitingOnAnyNode(Waiting):
     """A client that waits for several partitions is served after the write, so each step waits for that."""
@@ -146,7 +142,7 @@ def settle(nodes: list[Connection], waiters: list[Waiter], expected: set[int] | 
     """Waits until each client is answered or blocked. Returns the steps of the answered ones."""
     deadline = time.monotonic() + 10
     while True:
-        answered = {waiter.at for waiter in waiters if waiter.is_answered()}
+        answered = {waiter.at for waiter in waiters if is_answered(waiter.connection)}
         texts = b"".join(node.exchange([BARRIER, ["INFO", "clients"]]) for node in nodes)
         blocked = sum(map(int, re.findall(rb"\nblocked_clients:(\d+)", texts)))
         if blocked + len(answered) == len(waiters) and answered >= (expected or set()) or time.monotonic() > deadline:

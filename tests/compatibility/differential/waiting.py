@@ -57,12 +57,19 @@ xtrim <x> maxlen 0
 """.strip().splitlines()
 
 
-def wait_for_disk(driver: Connection, waiter: Connection, number: str) -> None:
-    """Waits until the client is answered or blocked. Others may overtake a command whose value is being read."""
-    def has_run() -> bool:
-        return bool(waiter.unread or select.select([waiter.socket], [], [], 0)[0]
-                    or b" flags=b" in driver.ask("CLIENT", "LIST", "ID", number)[1])
-    poll(has_run, bool, 10)
+def is_answered(waiter: Connection) -> bool:
+    return bool(waiter.unread or select.select([waiter.socket], [], [], 0)[0])
+
+
+def wait_for_disk(driver: Connection, waiters: list[Connection]) -> None:
+    """Waits until each client is answered or blocked. Others may overtake a command whose value is being read.
+
+    CLIENT LIST would not tell, because it shows a forwarded command as blocked from the start.
+    """
+    def have_run() -> bool:
+        unanswered = sum(not is_answered(waiter) for waiter in waiters)
+        return b"\nblocked_clients:%d\r" % unanswered in driver.ask("INFO", "clients")[1]
+    poll(have_run, bool, 10)
 
 
 class Waiting:
@@ -136,9 +143,9 @@ class Waiting:
                     # The PONG shows that the server has also read the command after it.
                     waiter.send_all([["PING", "=before="], step.words])
                     waiter.read_until("=before=")
-                    if port in FLUSHERS:
-                        wait_for_disk(driver, waiter, number)
                     waiters.append((at, waiter, number))
+                    if port in FLUSHERS:
+                        wait_for_disk(driver, [each for _, each, _ in waiters])
                 else:
                     said[at] = parse_all(driver.exchange(step.wires()))
             for at, waiter, number in waiters:
