@@ -28,14 +28,18 @@ class ReplicatedCalls(Calls):
         return iter(())
 
 
+def damages_hll(words: list[str]) -> bool:
+    return words[0].lower() in ("setrange", "setbit", "bitfield") and any(word.startswith("hll") for word in words[1:2])
+
+
 class CallsForRedis(ReplicatedCalls):
     """Omits the calls after which a Redis 7.0 master differs even from a Redis replica."""
 
     def one(self) -> list[str]:
         words = super().one()
         # SORT ... STORE is replicated verbatim, but ties depend on the hash seed. If all operations of a BITFIELD
-        # fail, it still grows the string and is not replicated.
-        while in_any_order(words) or {"bitfield", "fail"} <= {word.lower() for word in words}:
+        # fail, it still grows the string and is not replicated. Nor is a PFADD that finds damage after an element.
+        while in_any_order(words) or {"bitfield", "fail"} <= {word.lower() for word in words} or damages_hll(words):
             words = super().one()
         return words
 

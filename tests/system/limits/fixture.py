@@ -41,7 +41,7 @@ class Findings:
 
     def add(self, where: str, what: object) -> None:
         self.count += 1
-        print(f"FAULT {where}: {' '.join(str(what).split())[:500]}", flush=True)
+        print(f"FAULT {where}: {' '.join(str(what).split())[:800]}", flush=True)
 
     def exit_code(self) -> int:
         print(f"{self.count} faults")
