@@ -24,10 +24,6 @@ constexpr size_t kRemoteBytesAtOnce = 2 << 20;  // A link drops what exceeds its
 
 bool OnlyAwaits(const Command& command) { return &command == &commands::kAwaitKeys; }
 
-bool IsPop(const Command& command) {
-  return command.verb() == Verb::kListPop || command.verb() == Verb::kSortedSetPop;
-}
-
 // XREAD takes nothing away from the clients behind it.
 bool AwaitsElement(const Deferred& command) {
   return OnlyAwaits(*command.command) && command.call->steps.front().args[1] != "stream";
@@ -55,6 +51,16 @@ bool Concerns(const Command& command, const storage::Item* item) {
     default:
       return false;
   }
+}
+
+// Whether the command, or the coordinator for which it waits, would take an element of the item.
+bool TakesElement(const Deferred& command, const storage::Item* item) {
+  if (item == nullptr) return false;
+  const bool is_list = item->type() == storage::Type::kList;
+  if (!is_list && item->type() != storage::Type::kSortedSet) return false;
+  if (OnlyAwaits(*command.command))
+    return command.call->steps.front().args[1] == (is_list ? "list" : "zset");
+  return !WakesOnDeletion(*command.command) && Concerns(*command.command, item);
 }
 
 KeyWait::End EndOf(const Deferred& command) {
@@ -182,10 +188,16 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
   const storage::HashedKey hashed = keyspace.Hash(key.name);
   locked_out_.erase(key);
   if (offered_.contains(key)) return;
-  const auto is_owed = [&](const std::string& name) {
+  // Only an older client counts, so that the clients of two keys cannot wait for each other.
+  const auto is_owed = [&](const std::string& name, uint64_t id) {
     if (offered_.empty() && locked_out_.empty()) return false;
     const KeyWaits::Key other{key.database, name};
-    return offered_.contains(other) || locked_out_.contains(other);
+    if (offered_.contains(other)) return true;
+    if (!locked_out_.contains(other)) return false;
+    const storage::Item* item = keyspace.database(key.database).Find(keyspace.Hash(name));
+    return std::ranges::any_of(partition_.key_waits().On(other), [&](uint64_t waiter) {
+      return waiter < id && TakesElement(blocked_.at(waiter).command, item);
+    });
   };
   base::Reservation memory(partition_.options().memory, base::MemoryUse::kWork);
   size_t reply_bytes = 0;
@@ -202,8 +214,9 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     if (!MayRun(command)) continue;  // Leadership is moving. EndAll or Tick follows.
     // A pop takes from its first key with data. Earlier clients may be owed that element.
     const std::vector<std::string>& keys = entry->second.keys;
-    if (IsPop(*command.command) &&
-        std::any_of(keys.begin(), std::ranges::find(keys, key.name), is_owed)) {
+    if (TakesElement(command, item) &&
+        std::any_of(keys.begin(), std::ranges::find(keys, key.name),
+                    [&](const std::string& name) { return is_owed(name, id); })) {
       locked_out_.insert(key);
       return;
     }

@@ -255,12 +255,21 @@ class Commands(Spanning):
             ([[A, B], [near, A], [near, nearer]], [A, near, nearer]),
             ([[A, B], [A, near], [near, nearer]], [A, near, nearer]),
             ([[B, A], [A], [A, near]], [B, A, near])]
+        cases += 8 * [([[A, B], [A, near, B]], [A, near])]  # Two coordinators would race.
         for waits, served in cases:
             with self.subTest(waits=waits):
                 waiting = [self.block(node, "BLPOP", *keys, 0) for node, keys in zip(self.cluster.servers, waits)]
                 pushes = [f"RPUSH {key} x" for key in (A, B, near, nearer) if key in served]
                 pipeline(self.client, "MULTI", *pushes, "EXEC")
                 self.assertEqual([text(each.read())[0] for each in waiting], served)
+
+    def test_pops_of_two_types_do_not_hold_each_other(self) -> None:
+        pops = [["BLPOP", A, B], ["BLPOP", NEAR_A, A], ["BZPOPMIN", A, NEAR_A], ["BLPOP", A], ["BZPOPMIN", NEAR_A]]
+        waiting = [self.block(self.cluster.servers[at % 3], *pop, 0) for at, pop in enumerate(pops)]
+        pipeline(self.client, "MULTI", f"RPUSH {A} 1 2 3", f"ZADD {NEAR_A} 1 m 2 n", "EXEC")
+        self.assertEqual([text(waiting[at].read())[:2] for at in (0, 3, 4)], [[A, "1"], [A, "2"], [NEAR_A, "m"]])
+        for each in waiting[1:3]:
+            self.assertRegex(str(each.read_or_error()), "^WRONGTYPE")
 
     def test_a_blocked_client_gets_wrongtype_once_a_later_key_has_data(self) -> None:
         waiting = self.block(self.cluster.servers[0], "BLPOP", A, B, 0)
