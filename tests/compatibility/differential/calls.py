@@ -264,7 +264,7 @@ def tame(words):
     if Reference.version >= (7, 2) and words[0].lower() == "lset" and len(words) > 2 and len(words[2]) > 9:
         words[2] = "1000000"
     # The record of an entry from 1970 has expired at once, but Redis keeps it until its next sweep.
-    if words[0].lower() == "xidmprecord" and len(words) == 5 and words[4][:1].isdigit():
+    if words[0].lower() == "xidmprecord" and len(words) == 5 and re.fullmatch(r"\d{1,9}(-\d{1,9})?", words[4]):
         words[4] = "1000-1000"
     place, low, high = GREEDY.get(words[0].lower(), (0, 0, 0))
     if 0 < place < len(words):

@@ -45,6 +45,8 @@ class Sessions:
         for _ in range(SESSIONS):
             self.protocol = self.random.choice((2, 3))
             steps = [Step(self.call()) for _ in range(self.random.randrange(1, 7))]
+            if any(name_of(step.words) == "client|tracking" for step in steps):  # Redis forgets to invalidate.
+                steps = [step for step in steps if step.words[0].lower() != "swapdb"]
             found = self.difference(steps)
             if found:
                 self.findings.add(found, steps, self.difference, f"a session in RESP{self.protocol}")
