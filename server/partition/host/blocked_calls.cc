@@ -188,13 +188,17 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
   const storage::HashedKey hashed = keyspace.Hash(key.name);
   locked_out_.erase(key);
   if (offered_.contains(key)) return;
-  // Only an older client counts, so that the clients of two keys cannot wait for each other.
+  // An offer ends in time. Otherwise only an older client that can be served counts, so that the
+  // clients of two keys cannot wait for each other.
   const auto is_owed = [&](const std::string& name, uint64_t id) {
     if (offered_.empty() && locked_out_.empty()) return false;
     const KeyWaits::Key other{key.database, name};
     if (offered_.contains(other)) return true;
     if (!locked_out_.contains(other)) return false;
     const storage::Item* item = keyspace.database(key.database).Find(keyspace.Hash(name));
+    if (item == nullptr ||
+        (item->expires() && item->expire_at_ms() <= partition_.state().wall_ms()))
+      return false;
     return std::ranges::any_of(partition_.key_waits().On(other), [&](uint64_t waiter) {
       return waiter < id && TakesElement(blocked_.at(waiter).command, item);
     });

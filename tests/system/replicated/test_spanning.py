@@ -271,6 +271,15 @@ class Commands(Spanning):
         for each in waiting[1:3]:
             self.assertRegex(str(each.read_or_error()), "^WRONGTYPE")
 
+    def test_an_expired_key_holds_no_pop(self) -> None:
+        for node in self.cluster.servers:
+            node.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+            self.addCleanup(node.call, "DEBUG", "SET-ACTIVE-EXPIRE", 1)
+        pops = [["BLPOP", A, B], ["BLPOP", A, B], ["BZPOPMIN", A, NEAR_A], ["BLPOP", NEAR_A, A], ["BZPOPMIN", NEAR_A]]
+        waiting = [self.block(self.cluster.servers[0], *pop, 0) for pop in pops]
+        pipeline(self.client, "MULTI", f"RPUSH {A} 1 2 3 4", f"PEXPIRE {A} 1", f"ZADD {NEAR_A} 1 m 2 n", "EXEC")
+        self.assertEqual(text(waiting[-1].read())[0], NEAR_A)
+
     def test_a_blocked_client_gets_wrongtype_once_a_later_key_has_data(self) -> None:
         waiting = self.block(self.cluster.servers[0], "BLPOP", A, B, 0)
         self.client.call("SET", A, 1)
