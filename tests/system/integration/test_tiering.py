@@ -206,14 +206,16 @@ class Reads(Tiered):
         with self.from_disk("MULTI"):
             replies = self.client.call_all([("MULTI",), ("INCR", "runs"), *(("GET", each) for each in keys), ("EXEC",)])
             self.assertEqual(replies[-1], [1, *values])
-        script = """local found = {redis.call('incr', 'runs')}
-                    for n = 0, 19 do found[n + 2] = redis.call('get', 'key:' .. n) end
+        # The script starts over for each key, for up to 32 ms in all. A sanitizer makes each run slower.
+        count = 3 if "LOOM_SANITIZER" in os.environ else 20
+        script = f"""local found = {{redis.call('incr', 'runs')}}
+                    for n = 0, {count - 1} do found[n + 2] = redis.call('get', 'key:' .. n) end
                     return found"""
         with self.from_disk("a script with undeclared keys, which writes first"):
-            self.assertEqual(self.client.call("EVAL", script, 0), [2, *values[:20]])
+            self.assertEqual(self.client.call("EVAL", script, 0), [2, *values[:count]])
         with self.from_disk("the same in MULTI"):
             replies = self.client.call_all([("MULTI",), ("INCR", "runs"), ("EVAL", script, 0), ("EXEC",)])
-            self.assertEqual(replies[-1], [3, [4, *values[:20]]])
+            self.assertEqual(replies[-1], [3, [4, *values[:count]]])
         self.client.call("RPUSH", "numbers", *FEW)
         self.client.call_all([("HSET", f"weight:{each}", "w", -each) for each in FEW])
         with self.from_disk("SORT"):

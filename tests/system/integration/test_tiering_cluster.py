@@ -1,7 +1,9 @@
 """Tiering on three nodes that act as one Redis. tiering_fixture.py names the arguments."""
 
+import os
 import re
 import time
+import unittest
 
 from loomtools import forwarding, growing, resp
 from loomtools.case import WAIT_SECONDS
@@ -67,6 +69,7 @@ class Followers(Cluster):
         self.wait_cold([leader], 0.9 * len(KEYS))
         self.assert_replicas_equal(fleet)
 
+    @unittest.skipIf(os.environ.get("LOOM_SANITIZER") == "thread", "its allocator reports no holes")
     def test_they_close_the_holes_of_dropped_values(self) -> None:
         fleet = self.cluster("no", "--appendfsync", "everysec")
         leader, follower = fleet.master(), fleet.replicas()[0]
