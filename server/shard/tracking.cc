@@ -236,7 +236,8 @@ void Tracking::OnRelayed(raft::NodeId from, const RelayMessage& message) {
     loop_.group().OnAll([=](Shard& shard) { shard.tracking().remote_.RemoveClient(from, client); });
   } else if (message.kind == kTracking) {
     const auto report = [=](Tracking& here) { here.Send(from, {kClientGone, client}); };
-    OnClient(client, [](Tracking&, Session&) {}, report);
+    OnClient(
+        client, [](Tracking&, Session&) {}, report);
   } else if (message.kind == kPrefixes) {
     loop_.group().OnAll([from, client, prefixes = SplitRelayTexts(message.value),
                          no_loop = message.name == kNoLoop](Shard& shard) {

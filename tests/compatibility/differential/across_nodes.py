@@ -185,10 +185,11 @@ class Settings(AcrossNodes):
 
 
 class Statistics(AcrossNodes):
-    patterns = (f"get {KEYS}", f"mget {KEYS} {KEYS} {KEYS}", f"set {KEYS} <v> ?ex ?1000", f"incr {KEYS}",
-                f"mset {KEYS} 1 {KEYS} 2", f"del {KEYS} {KEYS}", f"exists {KEYS} {KEYS}", f"lpush {KEYS} a",
-                f"rename {KEYS} {KEYS}", f"eval return(redis.call('get',ARGV[1])) 1 {KEYS} {KEYS}",
-                "client setname worker1|worker2|worker3")
+    patterns: tuple[str, ...] = (
+        f"get {KEYS}", f"mget {KEYS} {KEYS} {KEYS}", f"set {KEYS} <v> ?ex ?1000", f"incr {KEYS}",
+        f"mset {KEYS} 1 {KEYS} 2", f"del {KEYS} {KEYS}", f"exists {KEYS} {KEYS}", f"lpush {KEYS} a",
+        f"rename {KEYS} {KEYS}", f"eval return(redis.call('get',ARGV[1])) 1 {KEYS} {KEYS}",
+        "client setname worker1|worker2|worker3")
     cleanup = [["CONFIG", "RESETSTAT"]]
     COUNTED = {pattern.split(" ")[0].encode() for pattern in patterns} - {b"client"}
 
