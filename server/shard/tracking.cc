@@ -235,9 +235,7 @@ void Tracking::OnRelayed(raft::NodeId from, const RelayMessage& message) {
   } else if (message.kind == kClientGone) {
     loop_.group().OnAll([=](Shard& shard) { shard.tracking().remote_.RemoveClient(from, client); });
   } else if (message.kind == kTracking) {
-    const auto report = [=](Tracking& here) { here.Send(from, {kClientGone, client}); };
-    OnClient(
-        client, [](Tracking&, Session&) {}, report);
+    if (!clients_.AddressOf(client)) Send(from, {kClientGone, client});
   } else if (message.kind == kPrefixes) {
     loop_.group().OnAll([from, client, prefixes = SplitRelayTexts(message.value),
                          no_loop = message.name == kNoLoop](Shard& shard) {
