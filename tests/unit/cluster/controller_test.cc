@@ -291,5 +291,15 @@ TEST_CASE("resizing: figures that change a little are announced unchanged") {
   CHECK(Steadied(announced, with(101'000'000, 0)) == with(100'000'000, 0));
 }
 
+TEST_CASE("resizing: a node announces the memory that it has freed since its last report") {
+  const auto announced_after = [](uint64_t room) {
+    return Steadied({.threads = 1, .room = 320'000'000}, {.threads = 1, .room = room}).room;
+  };
+  CHECK(announced_after(380'000'000) == 380'000'000);
+  CHECK(announced_after(322'000'000) == 320'000'000);
+  CHECK(announced_after(280'000'000) == 320'000'000);
+  CHECK(announced_after(200'000'000) == 200'000'000);
+}
+
 }  // namespace
 }  // namespace server
