@@ -8,6 +8,9 @@ namespace sim {
 namespace {
 
 constexpr uint64_t kTinyMaxMemory = 400'000;
+// Leaves space for nine partitions beside the heavy slot. A table takes at least 4 KiB, and a
+// partition may have several.
+constexpr uint64_t kHeavySlotMaxMemory = 800'000;
 // Only a percentage can be this low. The simulated gauge adds 8 MiB to the keys.
 constexpr uint64_t kTinyProcessLimit = Machine::Hardware().memory_bytes / 100;
 constexpr uint64_t kTinyProcessBudget = kTinyProcessLimit / 16 * 15 - (8 << 20);
@@ -99,7 +102,7 @@ bool PrepareHeavySlot(Plan& plan, Random& random) {
   if (!plan.keeps_data || plan.Has("single") || plan.Has("growth") || plan.partitions > 3)
     return false;
   AllowForBulk(plan);
-  plan.settings["maxmemory"] = std::to_string(kTinyMaxMemory);
+  plan.settings["maxmemory"] = std::to_string(kHeavySlotMaxMemory);
   plan.settings["maxmemory-policy"] = DrawMemoryPolicy(random);
   return true;
 }
@@ -113,7 +116,7 @@ void RunHeavySlot(Stage& stage) {
   Words exists = {"EXISTS"};
   for (uint64_t number = 0; number < kKeys; ++number) {
     exists.push_back(tag + std::to_string(number));
-    client.Insist({"SET", exists.back(), std::string(kTinyMaxMemory / 100, '.')});
+    client.Insist({"SET", exists.back(), std::string(kHeavySlotMaxMemory / 100, '.')});
   }
   stage.Sleep(3 * kSecond);  // The nodes announce their sizes.
   const uint64_t partitions = stage.plan.partitions * stage.random.Between(2, 3);
