@@ -155,10 +155,13 @@ class Group {
                          });
     });
   }
-  // A node ignores a removed voter only once it has the registry that says so.
+  // A node ignores a removed voter only once it has the registry that says so. A voter with a more
+  // complete log refuses its vote.
   bool MayReachQuorum(const NodeFacts& node, const StrandedReplica& intact) const {
     return raft::IsQuorum(intact.what.members, [&](raft::NodeId voter) {
-      return IsRemoved(voter) ? node.registry < registry_.revision : !IsGone(voter);
+      if (IsRemoved(voter)) return node.registry < registry_.revision;
+      const StrandedReplica* other = IntactReport(voter);
+      return !IsGone(voter) && (other == nullptr || other->what.last <= intact.what.last);
     });
   }
   // Whether the voter can never vote again: its node reports it as lost, or knows of a newer

@@ -54,6 +54,28 @@ TEST_CASE("majority: a replica that has missed a move does not wait for the wipe
   CHECK(fleet.Read() == "first");
 }
 
+TEST_CASE("majority: a survivor does not wait for a replica that has missed its own removal") {
+  Fleet fleet({.nodes = 4, .partitions = 1, .logged = false, .keeps_data = false});
+  fleet.Form();
+  const std::vector<raft::NodeId> replicas = fleet.registry().placements[0].replicas;
+  const Seat survivor = fleet.SeatOf(replicas[0]);
+  const Seat removed = fleet.SeatOf(replicas[2]);
+  fleet.cluster.network.Isolate(removed);
+  fleet.Run(2 * kSecond);
+  fleet.Tell(survivor, "DRAIN", removed);
+  fleet.Run(3 * kSecond);
+  for (Seat seat = 1; seat <= 4; ++seat) {
+    if (seat != survivor && seat != removed) fleet.node(seat).LosePower();
+  }
+  fleet.Run(kSecond);
+  REQUIRE(fleet.node(removed).replica(0) != nullptr);
+  fleet.cluster.network.ResetConnections(removed);
+  fleet.cluster.network.Heal();
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first");
+}
+
 TEST_CASE("majority: a survivor with uncommitted writes continues after a failed checkpoint") {
   Fleet fleet({.partitions = 1,
                .logged = false,

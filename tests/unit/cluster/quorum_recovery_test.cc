@@ -134,6 +134,19 @@ TEST_CASE("remains: a replica that is to go, and has more or may still elect, is
   CHECK(cluster.Home() == 0);  // It is away, with what it has.
 }
 
+// Node 4 was away while its replica moved to node 3.
+TEST_CASE("remains: an outdated replica that cannot win an election does not prevent recovery") {
+  GroupOfThree cluster;
+  cluster.registry.placements[0].past = {cluster.At(4)};
+  cluster.IsStranded(1, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
+  cluster.IsLost(2, kEarly);
+  cluster.IsLost(3, {});
+  cluster.IsStranded(4, kEarly, {cluster.At(1), cluster.At(2), cluster.At(4)});
+  CHECK(cluster.Home() == 1);
+  cluster.IsStranded(4, kEarly, {cluster.At(1), cluster.At(4), cluster.At(5)});
+  CHECK(cluster.Home() == 0);  // Node 5 may vote for it.
+}
+
 // The group was recovered from node 1, whose disk was lost before another replica joined.
 TEST_CASE("remains: what was passed over before is better than nothing") {
   GroupOfThree cluster;
