@@ -18,8 +18,9 @@ uint64_t KeepIfClose(uint64_t before, uint64_t now, Tolerance tolerance) {
 }  // namespace
 
 NodeMeasures Steadied(const NodeMeasures& announced, NodeMeasures fresh) {
-  // A figure that stays too low could refuse the move of a heavy slot for ever.
-  const uint64_t divisor = fresh.room > announced.room ? 64 : 4;
+  // The move of a heavy slot may take 7/8 of the announced figure. One that stays too low could
+  // refuse the move for ever, and one that is over an eighth too high could overfill the node.
+  const uint64_t divisor = fresh.room > announced.room ? 64 : 8;
   fresh.room = KeepIfClose(announced.room, fresh.room, {.divisor = divisor, .least = 64 << 10});
   for (PartitionMeasure& now : fresh.partitions) {
     const auto before = std::ranges::lower_bound(announced.partitions, now.partition, {},

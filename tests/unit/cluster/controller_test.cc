@@ -297,8 +297,8 @@ TEST_CASE("resizing: a node announces the memory that it has freed since its las
   };
   CHECK(announced_after(380'000'000) == 380'000'000);
   CHECK(announced_after(322'000'000) == 320'000'000);
-  CHECK(announced_after(280'000'000) == 320'000'000);
-  CHECK(announced_after(200'000'000) == 200'000'000);
+  CHECK(announced_after(300'000'000) == 320'000'000);
+  CHECK(announced_after(270'000'000) == 270'000'000);
 }
 
 }  // namespace
