@@ -207,7 +207,9 @@ std::vector<LostReplica> Membership::LostReplicas() const {
   if (stranded_.empty() || registry() == nullptr) return lost;
   std::set<uint32_t> groups;
   for (const auto& [node, replicas] : stranded_) {
-    for (const StrandedReplica& replica : replicas) groups.insert(replica.partition);
+    for (const StrandedReplica& replica : replicas) {
+      if (replica.what.last != kUnknownPosition) groups.insert(replica.partition);
+    }
   }
   for (const Record& record : replicas_.keeper()->records()) groups.erase(record.partition);
   for (const uint32_t id : groups) {

@@ -50,16 +50,17 @@ class Group {
       return !facts_.healing.may_lose_keys && !IsRemoved(replica) &&
              (FactsOf(replica) == nullptr || HasReport(replica));
     };
-    const bool uses_past = furthest.source.node == raft::kNobody ||
-                           (!furthest.any_intact && furthest.source.last.index == 0 &&
-                            std::ranges::any_of(placement_.past, may_have_data));
+    const bool uses_past =
+        furthest.source.node == raft::kNobody ||
+        (furthest.source.last.index == 0 && std::ranges::any_of(placement_.past, may_have_data));
     if ((uses_past || furthest.any_intact) && !AllPastNodesReported()) return std::nullopt;
     for (const raft::NodeId replica : placement_.past) {
-      if (uses_past && HasReport(replica) && !Compare(replica, furthest)) return std::nullopt;
+      const bool competes = uses_past ? HasReport(replica) : IsOutgoing(replica);
+      if (competes && !Compare(replica, furthest)) return std::nullopt;
     }
-    if (furthest.any_intact && AnyBlocksRecovery(furthest.source.last)) return std::nullopt;
     RecoverySource source = furthest.source;
     source.is_complete = IsWarm();
+    if (!source.is_complete && (AnyPastNodeLags() || AnyMayWinElection())) return std::nullopt;
     // A node that is chosen below would continue from its warm replica. So wait until no node calls
     // its replica warm; see ReplicaKeeper::MayStayWarm.
     if (source.node == raft::kNobody && HasWarmReport()) return std::nullopt;
@@ -143,16 +144,29 @@ class Group {
         [this](raft::NodeId replica) { return IsRemoved(replica) || FactsOf(replica) != nullptr; });
   }
 
-  // Whether an intact replica knows members that could still elect a leader, or an outgoing replica
-  // has a more complete log than the remaining ones.
-  bool AnyBlocksRecovery(const raft::Position& furthest) const {
-    return std::any_of(facts_.nodes.begin(), facts_.nodes.end(), [&](const NodeFacts& node) {
-      return node.connected &&
-             std::any_of(node.stranded.begin(), node.stranded.end(),
-                         [&](const StrandedReplica& intact) {
-                           return intact.partition == partition_ &&
-                                  (intact.what.last > furthest || MayReachQuorum(node, intact));
-                         });
+  // A node announces an outgoing replica only once it has the placement that omits it.
+  bool AnyPastNodeLags() const {
+    return std::ranges::any_of(placement_.past, [this](raft::NodeId replica) {
+      const NodeFacts* facts = IsRemoved(replica) ? nullptr : FactsOf(replica);
+      return facts != nullptr && facts->registry < placement_.since && !HasReport(replica);
+    });
+  }
+  // Whether a past replica is intact and shares a configuration with a current one. Others may have
+  // been passed over by an earlier recovery, and then their positions cannot be compared.
+  bool IsOutgoing(raft::NodeId replica) const {
+    const StrandedReplica* intact = IntactReport(replica);
+    return intact != nullptr && std::ranges::any_of(placement_.replicas, [&](raft::NodeId current) {
+             return intact->what.members.IsVoter(current);
+           });
+  }
+
+  // A replica with an unknown position may be loading, or may still follow a leader.
+  bool AnyMayWinElection() const {
+    return std::ranges::any_of(facts_.nodes, [this](const NodeFacts& node) {
+      return node.connected && std::ranges::any_of(node.stranded, [&](const StrandedReplica& one) {
+               return one.partition == partition_ &&
+                      (one.what.last == kUnknownPosition || MayReachQuorum(node, one));
+             });
     });
   }
   // A node ignores a removed voter only once it has the registry that says so. A voter with a more
@@ -164,12 +178,15 @@ class Group {
       return !IsGone(voter) && (other == nullptr || other->what.last <= intact.what.last);
     });
   }
-  // Whether the voter can never vote again: its node reports it as lost, or knows of a newer
-  // generation and wipes it.
+  // Whether the voter can never vote again: its node reports it or a successor as lost, or knows of
+  // a newer generation and wipes it.
   bool IsGone(raft::NodeId voter) const {
     const NodeFacts* facts = FactsOf(voter);
     if (facts == nullptr) return false;
-    if (Find(facts->lost, voter) != nullptr) return true;
+    const auto covers_it = [&](const LostReplica& lost) {
+      return lost.partition == partition_ && lost.generation >= GenerationOf(voter);
+    };
+    if (std::ranges::any_of(facts->lost, covers_it)) return true;
     const raft::NodeId now = placement_.ReplicaOn(NodeOf(voter));
     return now != raft::kNobody && GenerationOf(now) > GenerationOf(voter) &&
            facts->registry >= placement_.since;

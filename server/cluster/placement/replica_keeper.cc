@@ -155,9 +155,14 @@ void ReplicaKeeper::Tick(uint64_t now_ms) {
 void ReplicaKeeper::PruneUnhealthy() {
   std::erase_if(unhealthy_, [this](uint32_t partition) {
     const auto found = replicas_.find(partition);
-    return found == replicas_.end() ||
-           (found->second.record.state != State::kLost && !found->second.stranded);
+    return found == replicas_.end() || (found->second.record.state != State::kLost &&
+                                        !found->second.stranded && !IsOutgoing(partition));
   });
+}
+
+bool ReplicaKeeper::IsOutgoing(uint32_t partition) const {
+  const GroupPlacement* placement = registry_ ? registry_->PlacementOf(partition) : nullptr;
+  return placement != nullptr && placement->ReplicaOn(node_) == raft::kNobody;
 }
 
 void ReplicaKeeper::RetryLater(Replica& replica) {
@@ -212,6 +217,7 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
   if (wanted == raft::kNobody) {
     if (replica.open) Want(partition, placement);
     // Until the group runs without this replica, it may be needed for a majority or for recovery.
+    unhealthy_.insert(partition);
     const auto settled = settled_.find(partition);
     const bool done = settled != settled_.end() && settled->second >= placement.since;
     if (done) Wipe(partition);
@@ -451,8 +457,9 @@ std::vector<StrandedReplica> ReplicaKeeper::stranded() const {
     const auto found = replicas_.find(partition);
     if (found == replicas_.end()) continue;
     const Replica& replica = found->second;
-    if (!replica.open || !replica.stranded) continue;
-    stranded.push_back({partition, replica.record.generation, *replica.stranded});
+    if (!replica.open || (!replica.stranded && !IsOutgoing(partition))) continue;
+    stranded.push_back({partition, replica.record.generation,
+                        replica.stranded.value_or(Stranded{kUnknownPosition, {}})});
     stranded.back().what.members.learners.clear();
   }
   return stranded;

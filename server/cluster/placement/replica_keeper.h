@@ -105,6 +105,8 @@ class ReplicaKeeper {
 
   // A lost replica is announced until a new generation replaces it.
   std::vector<LostReplica> lost() const;
+  // Includes every open replica that the placement omits, at kUnknownPosition until it is stranded.
+  // Recovery could not tell such a replica from a wiped one otherwise.
   std::vector<StrandedReplica> stranded() const;
   std::vector<Record> records() const;
   // Whether this node still has a replica of a retired group with this id. Its reports would be
@@ -130,6 +132,7 @@ class ReplicaKeeper {
   void Reconcile(uint32_t partition, const GroupPlacement& placement);
   bool MayStayWarm(const Replica& replica, const GroupPlacement& placement) const;
   bool IsDiscarded(const Record& record) const;
+  bool IsOutgoing(uint32_t partition) const;
   void MarkLost(Replica& replica, const std::string& reason);
   void Create(uint32_t partition, raft::NodeId replica, const GroupPlacement& placement);
   void Open(Replica& replica);
@@ -146,8 +149,8 @@ class ReplicaKeeper {
   const raft::NodeId node_;
   Events events_;
   std::map<uint32_t, Replica> replicas_;
-  // Includes every partition whose replica is lost or stranded, so that lost() and stranded() need
-  // not walk all replicas. Tick removes those that have recovered.
+  // Includes every partition whose replica is lost, stranded or outgoing, so that lost() and
+  // stranded() need not walk all replicas. Tick removes the others.
   std::set<uint32_t> unhealthy_;
   std::map<uint32_t, uint64_t> settled_;  // The newest OnSettled revision per partition.
   std::optional<Registry> registry_;

@@ -76,6 +76,39 @@ TEST_CASE("majority: a survivor does not wait for a replica that has missed its 
   CHECK(fleet.Read() == "first");
 }
 
+TEST_CASE("majority: a replica that is moving away survives the loss of the other voters") {
+  for (const auto& [away, has_checkpoints] :
+       {std::pair(Time{0}, false), {0, true}, {9 * kSecond, false}, {9 * kSecond, true}}) {
+    CAPTURE(away);
+    CAPTURE(has_checkpoints);
+    Fleet fleet({.nodes = 4, .partitions = 1, .logged = false, .keeps_data = false});
+    fleet.Form();
+    const std::vector<raft::NodeId> replicas = fleet.registry().placements[0].replicas;
+    const Seat leader = fleet.SeatOf(replicas[0]);
+    const Seat follower = fleet.SeatOf(replicas[1]);
+    const Seat survivor = fleet.SeatOf(replicas[2]);
+    const Seat target = 1 + 2 + 3 + 4 - leader - follower - survivor;
+    if (has_checkpoints) CHECK(fleet.Ask(leader, {"SAVE"}) == "OK");
+    REQUIRE(fleet.Leader(0) == leader);
+    fleet.cluster.network.Cut(leader, target);  // The new replica stays empty.
+    fleet.Tell(follower, "DRAIN", survivor);
+    REQUIRE(fleet.Until([&] { return fleet.node(target).replica(0) != nullptr; }));
+    CHECK(fleet.Ask(leader, {"SET", "late", "written"}) == "OK");
+    fleet.Run(3 * kSecond);
+    REQUIRE(fleet.node(survivor).replica(0) != nullptr);
+
+    for (const Seat seat : {leader, follower}) fleet.node(seat).LosePower();
+    if (has_checkpoints) fleet.node(target).LosePower();
+    fleet.cluster.network.ResetConnections(leader);
+    fleet.cluster.network.Heal();
+    fleet.Run(away);
+    fleet.StartStopped();
+    fleet.AwaitWhole();
+    CHECK(fleet.Read() == "first");
+    CHECK(TextOf(Client(fleet.cluster).Insist({"GET", "late"})) == "written");
+  }
+}
+
 TEST_CASE("majority: a survivor with uncommitted writes continues after a failed checkpoint") {
   Fleet fleet({.partitions = 1,
                .logged = false,

@@ -55,7 +55,7 @@ struct GroupOfThree {
 
 }  // namespace
 
-TEST_CASE("remains: the furthest replica is gone on from, sound or lost") {
+TEST_CASE("quorum loss: the furthest replica is chosen, intact or lost") {
   for (const bool sound_is_further : {true, false}) {
     GroupOfThree cluster;
     cluster.IsStranded(1, sound_is_further ? kLate : kEarly,
@@ -66,7 +66,7 @@ TEST_CASE("remains: the furthest replica is gone on from, sound or lost") {
   }
 }
 
-TEST_CASE("remains: an outgoing replica with data is preferred to empty ones") {
+TEST_CASE("quorum loss: an outgoing replica with data is preferred to empty ones") {
   GroupOfThree cluster;
   cluster.registry.placements[0].past = {cluster.At(4)};
   for (const int node : {1, 2, 3}) cluster.IsLost(node, {});
@@ -79,7 +79,7 @@ TEST_CASE("remains: an outgoing replica with data is preferred to empty ones") {
   CHECK(cluster.Home() == 1);
 }
 
-TEST_CASE("remains: nothing is given up while a majority is sound, or may be") {
+TEST_CASE("quorum loss: nothing is given up while a majority may be intact") {
   GroupOfThree cluster;
   const std::vector<raft::NodeId> members{cluster.At(1), cluster.At(2), cluster.At(3)};
   cluster.IsStranded(1, kEarly, members);
@@ -99,7 +99,7 @@ TEST_CASE("remains: nothing is given up while a majority is sound, or may be") {
 
 // Two replicas were lost while their leader was still taken for one, and wiped for new ones, which
 // it could not take in any more.
-TEST_CASE("remains: a sound replica whose new peers never joined it is gone on from") {
+TEST_CASE("quorum loss: an intact replica is chosen if its new peers never joined it") {
   GroupOfThree cluster;
   GroupPlacement& place = cluster.registry.placements[0];
   place = {.since = 8,
@@ -114,7 +114,7 @@ TEST_CASE("remains: a sound replica whose new peers never joined it is gone on f
 }
 
 // Its replica was to move from node 4 to node 3.
-TEST_CASE("remains: a replica that is to go, and has more or may still elect, is not passed over") {
+TEST_CASE("quorum loss: an outgoing replica that has more, or may be elected, is not ignored") {
   GroupOfThree cluster;
   GroupPlacement& place = cluster.registry.placements[0];
   place.since = 8;
@@ -123,8 +123,11 @@ TEST_CASE("remains: a replica that is to go, and has more or may still elect, is
   cluster.IsLost(2, kEarly);
   cluster.IsLost(3, {});
   CHECK(cluster.Home() == 1);
+  cluster.Facts(4).registry = 7;
+  CHECK(cluster.Home() == 0);  // It does not know yet that its replica is outgoing.
+  cluster.Facts(4).registry = 9;
   cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
-  CHECK(cluster.Home() == 0);
+  CHECK(cluster.Home() == 4);
   cluster.IsStranded(4, kEarly, {cluster.At(1), cluster.At(2), cluster.At(4)});
   CHECK(cluster.Home() == 0);  // With node 1.
   cluster.IsStranded(4, kUnknownPosition, {});
@@ -134,8 +137,33 @@ TEST_CASE("remains: a replica that is to go, and has more or may still elect, is
   CHECK(cluster.Home() == 0);  // It is away, with what it has.
 }
 
+TEST_CASE("quorum loss: an intact outgoing replica is compared with lost and with empty ones") {
+  GroupOfThree cluster;
+  cluster.registry.placements[0].past = {cluster.At(4)};
+  for (const int node : {1, 2}) cluster.IsLost(node, kEarly);
+  SUBCASE("the new replica is lost") { cluster.IsLost(3, {}); }
+  SUBCASE("the new replica is empty") { cluster.IsStranded(3, {}, {}); }
+  cluster.IsStranded(4, kUnknownPosition, {});
+  CHECK(cluster.Home() == 0);
+  cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(4)});
+  CHECK(cluster.Home() == 4);
+}
+
+// The group was recovered without node 4, and has reused its terms since.
+TEST_CASE("quorum loss: a replica from before an earlier recovery neither wins nor blocks") {
+  GroupOfThree cluster;
+  cluster.registry.placements[0] = {
+      .replicas = {cluster.At(1, 1), cluster.At(2, 1), cluster.At(3, 1)},
+      .past = {cluster.At(1), cluster.At(2), cluster.At(4)}};
+  cluster.IsStranded(1, kEarly, cluster.registry.placements[0].replicas, 1);
+  for (const int node : {2, 3}) cluster.IsLost(node, {}, 1);
+  cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(4)});
+  CHECK(cluster.Home() == 1);
+}
+
 // Node 4 was away while its replica moved to node 3.
-TEST_CASE("remains: an outdated replica that cannot win an election does not prevent recovery") {
+TEST_CASE(
+    "quorum loss: an outdated replica that cannot win an election does not prevent recovery") {
   GroupOfThree cluster;
   cluster.registry.placements[0].past = {cluster.At(4)};
   cluster.IsStranded(1, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
@@ -148,7 +176,7 @@ TEST_CASE("remains: an outdated replica that cannot win an election does not pre
 }
 
 // The group was recovered from node 1, whose disk was lost before another replica joined.
-TEST_CASE("remains: what was passed over before is better than nothing") {
+TEST_CASE("quorum loss: what was passed over before is better than nothing") {
   GroupOfThree cluster;
   GroupPlacement& place = cluster.registry.placements[0];
   place = {.since = 8,
