@@ -75,6 +75,7 @@ inline void FillCaller(const ShardState& state, const Session& session, bool sta
   caller.redirects = session.origin.redis_cluster;
   caller.encrypted = session.origin.encrypted;
   caller.tracks = session.tracking.tracker != nullptr;
+  caller.no_loop = caller.tracks && session.tracking.client->no_loop;
   if (caller.tracks) {
     caller.tracker = session.tracking.ForReads(session.tracking.caching);
     if (stale) session.tracking.client->reads_followers = true;

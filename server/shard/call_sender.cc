@@ -20,7 +20,7 @@ CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms)
           .waited_ms = static_cast<uint64_t>(std::max<int64_t>(waited_ms, 0)),
           .touches = call.caller.touches,
           .tracks = call.caller.tracker != nullptr,
-          .no_loop = call.caller.tracker != nullptr && call.caller.tracker->state->no_loop};
+          .no_loop = call.caller.no_loop};
 }
 
 // Job queues do not handle UNCERTAIN from a pop, transaction or script. For a plain command, a

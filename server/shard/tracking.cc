@@ -46,10 +46,12 @@ void Tracking::Track(TrackerPtr tracker, std::function<void()> done) {
 
 // The call may have been overtaken by its client's kClientGone. Its node then sends that again.
 Tracking::TrackerPtr Tracking::TrackerFor(raft::NodeId from, const CallOrigin& origin) {
-  if (!origin.tracks) return nullptr;
-  if (!remote_.TracksReads(from, origin.client))
+  if (!remote_.TracksReads(from, origin.client)) {
+    if (!origin.tracks) return nullptr;
     Send(from, {RelayMessage::Kind::kTracking, origin.client});
-  return remote_.For(from, origin);
+  }
+  TrackerPtr tracker = remote_.For(from, origin);  // A call that is not tracked updates NOLOOP too.
+  return origin.tracks ? tracker : nullptr;
 }
 
 void Tracking::OnChange(const KeyNotification& change, bool is_leader) {

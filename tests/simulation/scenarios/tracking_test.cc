@@ -49,6 +49,24 @@ TEST_CASE("tracking: a client of a deposed leader hears of the new leader's writ
   CHECK(cluster.violation() == "");
 }
 
+TEST_CASE("tracking: a forwarded write follows NOLOOP as it is now, not as it was at the read") {
+  Fleet fleet({.traits = {"forwarding", "one-redis"}, .partitions = 1});
+  fleet.Form();
+  for (const bool ends_without_loop : {false, true}) {
+    CAPTURE(ends_without_loop);
+    Words before = {"CLIENT", "TRACKING", "ON"};
+    Words after = {"CLIENT", "TRACKING", "ON", "OPTIN"};
+    (ends_without_loop ? after : before).emplace_back("NOLOOP");
+    bool invalidated = false;
+    SessionClient client(fleet.cluster, fleet.Leader(0) % 3 + 1);
+    client.on_push = [&](const Reply&) { invalidated = true; };
+    REQUIRE(client.Open({{"HELLO", "3"}, before, {"GET", "key"}}));
+    client.link().Send({after, {"SET", "key", "new"}}, [](const auto&) {});
+    fleet.Run(kSecond);
+    CHECK(invalidated != ends_without_loop);
+  }
+}
+
 TEST_CASE("tracking: a read that arrives after its client has left is not tracked") {
   Fleet fleet({.traits = {"forwarding", "one-redis"}, .partitions = 1});
   fleet.Form();
