@@ -23,16 +23,21 @@ namespace {
 
 using NodeReplies = std::vector<std::string>;
 
-// Visits this node's sessions, and has the other nodes run the whole command.
+// Visits this node's sessions, and has the other nodes run the whole command, unless `may_ask`
+// rejects the size of this node's result.
 void VisitClients(SessionCall& call, ClientsApi::Visitor visit,
-                  std::function<void(std::string here, const NodeReplies& others)> done) {
+                  std::function<void(std::string here, const NodeReplies& others)> done,
+                  std::function<bool(size_t bytes)> may_ask = nullptr) {
   RelayApi::Question question{{call.args.begin(), call.args.end()}, call.session.id};
   call.node.clients.ForEachSession(
-      std::move(visit), [&node = call.node, asks = call.sees_one_redis(),
-                         question = std::move(question), done = std::move(done)](std::string here) {
-        if (!asks) return done(std::move(here), {});
+      std::move(visit),
+      [&node = call.node, asks = call.sees_one_redis(), question = std::move(question),
+       done = std::move(done), may_ask = std::move(may_ask)](std::string here) {
+        if (!asks || (may_ask && !may_ask(here.size()))) return done(std::move(here), {});
+        // The callback is copied several times.
         node.relay->Ask(node.state.index, question,
-                        [here, done](const NodeReplies& others) { done(here, others); });
+                        [kept = std::make_shared<std::string>(std::move(here)),
+                         done](const NodeReplies& others) { done(std::move(*kept), others); });
       });
 }
 
@@ -92,15 +97,22 @@ void ClientList(SessionCall& call) {
     out += '\n';
     if (out.size() / base::kUnreservedBytes != steps && !may_copy(out.size())) *refused = true;
   };
-  VisitClients(call, describe,
-               [=, answer = call.session.Defer(), version = call.reply.version()](
-                   std::string lines, const NodeReplies& others) {
-                 for (const std::string& reply : others) lines += TextOfBulk(reply);
-                 if (*refused || std::ranges::count(others, resp::kRefusedReply) != 0 ||
-                     !may_copy(lines.size()))
-                   return answer(std::string(resp::kRefusedReply));
-                 answer(VerbatimReply(SortedById(lines), version));
-               });
+  // The lines are kept while those of the other nodes arrive, whose size can only be guessed.
+  const auto waiting =
+      std::make_shared<base::Reservation>(call.node.state.memory, base::MemoryUse::kWork);
+  const auto may_ask = [=](size_t bytes) {
+    if (!*refused && !waiting->Cover(4 * bytes)) *refused = true;
+    return !*refused;
+  };
+  const auto reply = [=, answer = call.session.Defer(), version = call.reply.version()](
+                         std::string lines, const NodeReplies& others) {
+    waiting->ShrinkTo(0);
+    for (const std::string& other : others) lines += TextOfBulk(other);
+    if (*refused || std::ranges::count(others, resp::kRefusedReply) != 0 || !may_copy(lines.size()))
+      return answer(std::string(resp::kRefusedReply));
+    answer(VerbatimReply(SortedById(lines), version));
+  };
+  VisitClients(call, describe, reply, may_ask);
 }
 
 void ClientKill(SessionCall& call) {
