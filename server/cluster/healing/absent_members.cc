@@ -201,7 +201,12 @@ std::string DescribeLoss(const Registry& registry, const ControlFacts& facts,
       const auto node = present.find(NodeOf(replica));
       return is_gone(replica) || (node != present.end() && ReportsEmpty(*node->second, id));
     });
-    (empty ? emptied : shortened).push_back(id);
+    const bool has_survivor = std::ranges::any_of(placement.past, [&](raft::NodeId replica) {
+      const auto node = present.find(NodeOf(replica));
+      return !is_gone(replica) && node != present.end() && !ReportsEmpty(*node->second, id) &&
+             std::ranges::count(node->second->stranded, id, &StrandedReplica::partition) != 0;
+    });
+    (empty && !has_survivor ? emptied : shortened).push_back(id);
   }
   std::vector<std::string> losses;
   if (!emptied.empty()) losses.push_back(ListPartitions(registry, emptied) + " lose all keys");

@@ -60,7 +60,7 @@ class Group {
     }
     RecoverySource source = furthest.source;
     source.is_complete = IsWarm();
-    if (!source.is_complete && (AnyPastNodeLags() || AnyMayWinElection())) return std::nullopt;
+    if (!source.is_complete && AnyMayWinElection()) return std::nullopt;
     // A node that is chosen below would continue from its warm replica. So wait until no node calls
     // its replica warm; see ReplicaKeeper::MayStayWarm.
     if (source.node == raft::kNobody && HasWarmReport()) return std::nullopt;
@@ -144,20 +144,17 @@ class Group {
         [this](raft::NodeId replica) { return IsRemoved(replica) || FactsOf(replica) != nullptr; });
   }
 
-  // A node announces an outgoing replica only once it has the placement that omits it.
-  bool AnyPastNodeLags() const {
-    return std::ranges::any_of(placement_.past, [this](raft::NodeId replica) {
-      const NodeFacts* facts = IsRemoved(replica) ? nullptr : FactsOf(replica);
-      return facts != nullptr && facts->registry < placement_.since && !HasReport(replica);
-    });
-  }
-  // Whether a past replica is intact and shares a configuration with a current one. Others may have
-  // been passed over by an earlier recovery, and then their positions cannot be compared.
+  // Whether a past replica is intact and belongs to the group's present history. One that an
+  // earlier recovery has passed over knows no current replica, and its position cannot be compared.
   bool IsOutgoing(raft::NodeId replica) const {
     const StrandedReplica* intact = IntactReport(replica);
-    return intact != nullptr && std::ranges::any_of(placement_.replicas, [&](raft::NodeId current) {
-             return intact->what.members.IsVoter(current);
-           });
+    if (intact == nullptr) return false;
+    const bool has_recovered = partition_ == kControlGroup
+                                   ? EpochOf(registry_.revision) != 0
+                                   : registry_.healing.losses.contains(partition_);
+    return !has_recovered || std::ranges::any_of(placement_.replicas, [&](raft::NodeId current) {
+      return intact->what.members.IsVoter(current);
+    });
   }
 
   // A replica with an unknown position may be loading, or may still follow a leader.
@@ -178,18 +175,19 @@ class Group {
       return !IsGone(voter) && (other == nullptr || other->what.last <= intact.what.last);
     });
   }
-  // Whether the voter can never vote again: its node reports it or a successor as lost, or knows of
-  // a newer generation and wipes it.
+  // Whether the voter can never vote again: its node reports it as lost, or has or knows of a newer
+  // generation, which replaces it.
   bool IsGone(raft::NodeId voter) const {
     const NodeFacts* facts = FactsOf(voter);
     if (facts == nullptr) return false;
-    const auto covers_it = [&](const LostReplica& lost) {
-      return lost.partition == partition_ && lost.generation >= GenerationOf(voter);
+    const auto is_newer = [&](const auto& report) {
+      return report.partition == partition_ && report.generation > GenerationOf(voter);
     };
-    if (std::ranges::any_of(facts->lost, covers_it)) return true;
+    if (LostReport(voter) != nullptr || std::ranges::any_of(facts->lost, is_newer)) return true;
     const raft::NodeId now = placement_.ReplicaOn(NodeOf(voter));
-    return now != raft::kNobody && GenerationOf(now) > GenerationOf(voter) &&
-           facts->registry >= placement_.since;
+    const bool has_successor = now == raft::kNobody ? std::ranges::any_of(facts->stranded, is_newer)
+                                                    : GenerationOf(now) > GenerationOf(voter);
+    return has_successor && facts->registry >= placement_.since;
   }
 
   const Registry& registry_;

@@ -66,7 +66,7 @@ struct LostReplica {
   bool operator==(const LostReplica&) const = default;
 };
 
-// An intact replica whose group has had no leader for seconds.
+// An intact replica whose group has had no leader for seconds, or that is loading or moving away.
 struct StrandedReplica {
   uint32_t partition = 0;
   Generation generation = 0;

@@ -6,8 +6,8 @@
 
 namespace server {
 
-// The position of a replica that is loading, or of a lost one whose disk no restart has inspected
-// yet. It is above all others, so that quorum loss recovery waits for this replica.
+// The position of a replica that is loading, of one that is moving away and not stranded, or of a
+// lost one whose disk no restart has inspected yet. Quorum loss recovery waits for such a replica.
 inline constexpr raft::Position kUnknownPosition = {.term = UINT64_MAX, .index = UINT64_MAX};
 
 struct Stranded {

@@ -76,37 +76,66 @@ TEST_CASE("majority: a survivor does not wait for a replica that has missed its 
   CHECK(fleet.Read() == "first");
 }
 
-TEST_CASE("majority: a replica that is moving away survives the loss of the other voters") {
-  for (const auto& [away, has_checkpoints] :
-       {std::pair(Time{0}, false), {0, true}, {9 * kSecond, false}, {9 * kSecond, true}}) {
-    CAPTURE(away);
-    CAPTURE(has_checkpoints);
-    Fleet fleet({.nodes = 4, .partitions = 1, .logged = false, .keeps_data = false});
+// The replica of `survivor` is moving to `target`, whose new replica stays empty.
+struct StalledMove {
+  explicit StalledMove(bool has_checkpoint) {
     fleet.Form();
     const std::vector<raft::NodeId> replicas = fleet.registry().placements[0].replicas;
-    const Seat leader = fleet.SeatOf(replicas[0]);
-    const Seat follower = fleet.SeatOf(replicas[1]);
-    const Seat survivor = fleet.SeatOf(replicas[2]);
-    const Seat target = 1 + 2 + 3 + 4 - leader - follower - survivor;
-    if (has_checkpoints) CHECK(fleet.Ask(leader, {"SAVE"}) == "OK");
+    leader = fleet.SeatOf(replicas[0]);
+    follower = fleet.SeatOf(replicas[1]);
+    survivor = fleet.SeatOf(replicas[2]);
+    target = 1 + 2 + 3 + 4 - leader - follower - survivor;
     REQUIRE(fleet.Leader(0) == leader);
-    fleet.cluster.network.Cut(leader, target);  // The new replica stays empty.
+    if (has_checkpoint) CHECK(fleet.Ask(leader, {"SAVE"}) == "OK");
+    fleet.cluster.network.Cut(leader, target);
     fleet.Tell(follower, "DRAIN", survivor);
     REQUIRE(fleet.Until([&] { return fleet.node(target).replica(0) != nullptr; }));
     CHECK(fleet.Ask(leader, {"SET", "late", "written"}) == "OK");
     fleet.Run(3 * kSecond);
     REQUIRE(fleet.node(survivor).replica(0) != nullptr);
+  }
 
-    for (const Seat seat : {leader, follower}) fleet.node(seat).LosePower();
-    if (has_checkpoints) fleet.node(target).LosePower();
+  void LoseOtherVoters() {
+    fleet.Kill({leader, follower});
     fleet.cluster.network.ResetConnections(leader);
     fleet.cluster.network.Heal();
-    fleet.Run(away);
-    fleet.StartStopped();
+  }
+
+  void CheckKeys() {
     fleet.AwaitWhole();
     CHECK(fleet.Read() == "first");
     CHECK(TextOf(Client(fleet.cluster).Insist({"GET", "late"})) == "written");
   }
+
+  Fleet fleet{{.nodes = 4, .partitions = 1, .logged = false, .keeps_data = false}};
+  Seat leader = 0;
+  Seat follower = 0;
+  Seat survivor = 0;
+  Seat target = 0;
+};
+
+TEST_CASE("majority: a replica that is moving away survives the loss of the other voters") {
+  for (const Time away : {Time{0}, 9 * kSecond}) {
+    for (const bool has_checkpoint : {false, true}) {
+      CAPTURE(away);
+      CAPTURE(has_checkpoint);
+      StalledMove move(has_checkpoint);
+      move.LoseOtherVoters();
+      if (has_checkpoint) move.fleet.node(move.target).LosePower();
+      move.fleet.Run(away);
+      move.fleet.StartStopped();
+      move.CheckKeys();
+    }
+  }
+}
+
+TEST_CASE("majority: FORCE does not announce the loss of keys that an outgoing replica has") {
+  StalledMove move(/*has_checkpoint=*/false);
+  move.LoseOtherVoters();
+  move.fleet.Run(9 * kSecond);
+  const std::string loss = GiveUpAt(move.fleet, move.target, {move.leader, move.follower});
+  CHECK_MESSAGE(loss.find("may lose their latest writes") != std::string::npos, loss);
+  move.CheckKeys();
 }
 
 TEST_CASE("majority: a survivor with uncommitted writes continues after a failed checkpoint") {

@@ -123,8 +123,8 @@ TEST_CASE("quorum loss: an outgoing replica that has more, or may be elected, is
   cluster.IsLost(2, kEarly);
   cluster.IsLost(3, {});
   CHECK(cluster.Home() == 1);
-  cluster.Facts(4).registry = 7;
-  CHECK(cluster.Home() == 0);  // It does not know yet that its replica is outgoing.
+  cluster.Facts(4).registry = 7;  // Its disk may be full.
+  CHECK(cluster.Home() == 1);
   cluster.Facts(4).registry = 9;
   cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
   CHECK(cluster.Home() == 4);
@@ -149,7 +149,7 @@ TEST_CASE("quorum loss: an intact outgoing replica is compared with lost and wit
   CHECK(cluster.Home() == 4);
 }
 
-// The group was recovered without node 4, and has reused its terms since.
+// A recovered group may reuse terms.
 TEST_CASE("quorum loss: a replica from before an earlier recovery neither wins nor blocks") {
   GroupOfThree cluster;
   cluster.registry.placements[0] = {
@@ -158,7 +158,12 @@ TEST_CASE("quorum loss: a replica from before an earlier recovery neither wins n
   cluster.IsStranded(1, kEarly, cluster.registry.placements[0].replicas, 1);
   for (const int node : {2, 3}) cluster.IsLost(node, {}, 1);
   cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(4)});
+  CHECK(cluster.Home() == 4);  // Its peers were only replaced.
+  cluster.registry.healing.losses[0].recovered = 5;
   CHECK(cluster.Home() == 1);
+  cluster.IsStranded(4, kLate, {cluster.At(1, 1), cluster.At(2, 1), cluster.At(4)});
+  cluster.IsLost(1, kEarly, 1);
+  CHECK(cluster.Home() == 4);  // It has been a member since.
 }
 
 // Node 4 was away while its replica moved to node 3.
@@ -173,6 +178,8 @@ TEST_CASE(
   CHECK(cluster.Home() == 1);
   cluster.IsStranded(4, kEarly, {cluster.At(1), cluster.At(4), cluster.At(5)});
   CHECK(cluster.Home() == 0);  // Node 5 may vote for it.
+  cluster.IsStranded(5, {}, {}, 1);
+  CHECK(cluster.Home() == 1);  // Node 5 has replaced that voter.
 }
 
 // The group was recovered from node 1, whose disk was lost before another replica joined.
