@@ -101,7 +101,7 @@ void ClientList(SessionCall& call) {
   const auto waiting =
       std::make_shared<base::Reservation>(call.node.state.memory, base::MemoryUse::kWork);
   const auto may_ask = [=](size_t bytes) {
-    if (!*refused && !waiting->Cover(4 * bytes)) *refused = true;
+    if (!*refused && !waiting->Cover(3 * bytes)) *refused = true;
     return !*refused;
   };
   const auto reply = [=, answer = call.session.Defer(), version = call.reply.version()](

@@ -12,7 +12,7 @@ loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 
           --kinds cluster keys list)
 # These commands collect their replies from other nodes.
 loom_test(limits.walk_gathering 900 ${walk} --limit-mb 192 --profile store --nodes 3 --forms crowd
-          --commands sort_ro cache.report|hot --kinds list keys)
+          --commands sort_ro cache.report|hot client|list --kinds list keys nothing)
 loom_test(limits.each_type 900 ${carry} --value-mb 3 --steps save restart backup restore)
 # A copy of this value would exceed the extra memory that passes.
 loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types list)
