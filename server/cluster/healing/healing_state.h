@@ -43,7 +43,7 @@ struct DataLoss {
 
 struct HealingRecord {
   MaintenanceWindow maintenance = {};
-  // By partition. Version 0.2.0 drops it in an edit, so no decision may depend on it.
+  // By partition. Version 0.2.0 drops it in an edit, so a missing entry proves nothing.
   std::map<uint32_t, DataLoss> losses = {};
   // The rest needs Feature::kHealing.
   uint64_t leases_since = 0;  // From this revision on, a node serves only with a lease. 0: never.

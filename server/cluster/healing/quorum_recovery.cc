@@ -54,13 +54,14 @@ class Group {
         furthest.source.node == raft::kNobody ||
         (furthest.source.last.index == 0 && std::ranges::any_of(placement_.past, may_have_data));
     if ((uses_past || furthest.any_intact) && !AllPastNodesReported()) return std::nullopt;
+    const bool is_warm = IsWarm();
     for (const raft::NodeId replica : placement_.past) {
-      const bool competes = uses_past ? HasReport(replica) : IsOutgoing(replica);
+      const bool competes = uses_past ? HasReport(replica) : !is_warm && IsOutgoing(replica);
       if (competes && !Compare(replica, furthest)) return std::nullopt;
     }
+    if (!is_warm && (MayMissOutgoing() || AnyMayWinElection())) return std::nullopt;
     RecoverySource source = furthest.source;
-    source.is_complete = IsWarm();
-    if (!source.is_complete && AnyMayWinElection()) return std::nullopt;
+    source.is_complete = is_warm;
     // A node that is chosen below would continue from its warm replica. So wait until no node calls
     // its replica warm; see ReplicaKeeper::MayStayWarm.
     if (source.node == raft::kNobody && HasWarmReport()) return std::nullopt;
@@ -149,12 +150,23 @@ class Group {
   bool IsOutgoing(raft::NodeId replica) const {
     const StrandedReplica* intact = IntactReport(replica);
     if (intact == nullptr) return false;
-    const bool has_recovered = partition_ == kControlGroup
-                                   ? EpochOf(registry_.revision) != 0
-                                   : registry_.healing.losses.contains(partition_);
-    return !has_recovered || std::ranges::any_of(placement_.replicas, [&](raft::NodeId current) {
+    const auto is_known = [&](raft::NodeId current) {
       return intact->what.members.IsVoter(current);
-    });
+    };
+    return !MayHaveRecovered() || std::ranges::any_of(placement_.replicas, is_known);
+  }
+  bool MayHaveRecovered() const {
+    return placement_.recreated != raft::kNobody || registry_.healing.losses.contains(partition_) ||
+           (partition_ == kControlGroup && EpochOf(registry_.revision) != 0);
+  }
+  // A node announces an outgoing replica at once only if it has the placement. One that cannot save
+  // the registry does so when the replica is stranded, which is before the group is `leaderless`.
+  bool MayMissOutgoing() const {
+    return !facts_.leaderless.contains(partition_) &&
+           std::ranges::any_of(placement_.past, [this](raft::NodeId replica) {
+             const NodeFacts* facts = IsRemoved(replica) ? nullptr : FactsOf(replica);
+             return facts != nullptr && facts->registry < placement_.since && !HasReport(replica);
+           });
   }
 
   // A replica with an unknown position may be loading, or may still follow a leader.

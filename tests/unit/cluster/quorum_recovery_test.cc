@@ -123,7 +123,9 @@ TEST_CASE("quorum loss: an outgoing replica that has more, or may be elected, is
   cluster.IsLost(2, kEarly);
   cluster.IsLost(3, {});
   CHECK(cluster.Home() == 1);
-  cluster.Facts(4).registry = 7;  // Its disk may be full.
+  cluster.Facts(4).registry = 7;
+  CHECK(cluster.Home() == 0);  // It may not know yet that its replica is outgoing.
+  cluster.facts.leaderless = {0};
   CHECK(cluster.Home() == 1);
   cluster.Facts(4).registry = 9;
   cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
@@ -149,6 +151,17 @@ TEST_CASE("quorum loss: an intact outgoing replica is compared with lost and wit
   CHECK(cluster.Home() == 4);
 }
 
+TEST_CASE("quorum loss: a group that was stopped in order does not wait for a former replica") {
+  GroupOfThree cluster;
+  cluster.registry.placements[0].past = {cluster.At(4)};
+  for (const int node : {1, 2, 3}) {
+    cluster.IsLost(node, kLate);
+    cluster.Facts(node).lost[0].is_warm = true;
+  }
+  cluster.IsStranded(4, kUnknownPosition, {});
+  CHECK(cluster.Home() == 1);
+}
+
 // A recovered group may reuse terms.
 TEST_CASE("quorum loss: a replica from before an earlier recovery neither wins nor blocks") {
   GroupOfThree cluster;
@@ -159,7 +172,8 @@ TEST_CASE("quorum loss: a replica from before an earlier recovery neither wins n
   for (const int node : {2, 3}) cluster.IsLost(node, {}, 1);
   cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(4)});
   CHECK(cluster.Home() == 4);  // Its peers were only replaced.
-  cluster.registry.healing.losses[0].recovered = 5;
+  SUBCASE("the loss is recorded") { cluster.registry.healing.losses[0].recovered = 5; }
+  SUBCASE("0.2.0 has recovered it") { cluster.registry.placements[0].recreated = cluster.At(1, 1); }
   CHECK(cluster.Home() == 1);
   cluster.IsStranded(4, kLate, {cluster.At(1, 1), cluster.At(2, 1), cluster.At(4)});
   cluster.IsLost(1, kEarly, 1);
