@@ -160,13 +160,14 @@ class Group {
            (partition_ == kControlGroup && EpochOf(registry_.revision) != 0);
   }
   // A node announces an outgoing replica at once only if it has the placement. One that cannot save
-  // the registry does so when the replica is stranded, which is before the group is `leaderless`.
+  // the registry does so when the replica is stranded. That time counts from the leader's loss, or
+  // from the node's return, because it may have been suspended.
   bool MayMissOutgoing() const {
-    return !facts_.leaderless.contains(partition_) &&
-           std::ranges::any_of(placement_.past, [this](raft::NodeId replica) {
-             const NodeFacts* facts = IsRemoved(replica) ? nullptr : FactsOf(replica);
-             return facts != nullptr && facts->registry < placement_.since && !HasReport(replica);
-           });
+    return std::ranges::any_of(placement_.past, [this](raft::NodeId replica) {
+      const NodeFacts* facts = IsRemoved(replica) ? nullptr : FactsOf(replica);
+      return facts != nullptr && facts->registry < placement_.since && !HasReport(replica) &&
+             (facts->has_just_returned || !facts_.leaderless.contains(partition_));
+    });
   }
 
   // A replica with an unknown position may be loading, or may still follow a leader.

@@ -191,6 +191,7 @@ bool NodeTable::PollConnections(uint64_t now_ms) {
     if (!node.connected && connected) {
       logging::Info("node {} at {}:{} is connected", name, node.host, node.port);
     }
+    if (connected && !suspected) entry.responsive_since_ms = now_ms;
     node.connected = connected;
     node.suspected = suspected;
   }

@@ -20,7 +20,8 @@ class NodeTable {
     Announcement announced;  // The latest. Empty for this node and for a peer not heard yet.
     uint64_t heard_at_revision = 0;  // The local registry revision when it was recorded.
     uint64_t disconnected_since_ms = 0;
-    uint64_t outdated_since_ms = 0;  // 0 unless the peer announces an older registry.
+    uint64_t responsive_since_ms = 0;  // When it was last connected or heard again.
+    uint64_t outdated_since_ms = 0;    // 0 unless the peer announces an older registry.
     uint64_t registry_sent_ms = 0;
   };
   enum class Update { kNone, kAnnouncementOnly, kTopology };

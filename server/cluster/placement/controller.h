@@ -38,6 +38,8 @@ struct NodeFacts {
   HealingReport healing = {};
   uint32_t threads = 0;  // See NodeMeasures.
   uint64_t room = kUnlimitedRoom;
+  // It lacks the newest registry, and has not been back for as long as an election takes.
+  bool has_just_returned = false;
   bool operator==(const NodeFacts&) const = default;
 };
 

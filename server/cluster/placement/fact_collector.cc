@@ -6,10 +6,14 @@
 namespace server {
 namespace {
 
-constexpr uint64_t kLeaderlessMs = 10'000;  // Longer than an election takes.
 constexpr uint64_t kMapKnownMs = 2000;
 constexpr uint64_t kCalmSecondsMs = 3000;
 constexpr uint64_t kCalmLongMs = 30'000;  // Leaders have measured their load by then.
+
+// Longer than an election takes, and than a replica without a leader takes to become stranded.
+uint64_t LeaderlessMs(const Settings& settings) {
+  return std::max<uint64_t>(10'000, 6 * static_cast<uint64_t>(settings.election_timeout_ms));
+}
 
 size_t CountUnsettled(const Registry& registry, const ControlFacts& facts) {
   size_t unsettled = 0;
@@ -62,6 +66,9 @@ NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& 
   const uint64_t gone_ms =
       connected ? 0 : std::min(now_ms - entry.disconnected_since_ms, kGoneAfterMs);
   if (!connected && gone_ms < kGoneAfterMs) timeout_pending_ = true;
+  const bool has_just_returned = !own && connected && announced.registry < registry.revision &&
+                                 now_ms < entry.responsive_since_ms + LeaderlessMs(settings_);
+  if (has_just_returned) timeout_pending_ = true;
   const NodeMeasures& measures = own ? slots_.measures() : announced.measures;
   return {.name = entry.node.name,
           .cluster = own ? registry.cluster_id : announced.cluster,
@@ -77,7 +84,8 @@ NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& 
           .absent = own ? nodes_.AbsentMembers() : announced.absent,
           .healing = own ? nodes_.healing_report() : announced.healing,
           .threads = measures.threads,
-          .room = measures.room};
+          .room = measures.room,
+          .has_just_returned = has_just_returned};
 }
 
 Calm FactCollector::CalmOf(const Registry& registry, uint64_t now_ms) {
@@ -154,7 +162,7 @@ void FactCollector::AddLeaders(ControlFacts& facts, const Registry& registry,
 
   for (const auto& [partition, since_ms] : outages_.leaderless_since_ms()) {
     if (partition >= registry.placements.size()) continue;
-    if (now_ms - since_ms < kLeaderlessMs) {
+    if (now_ms - since_ms < LeaderlessMs(settings_)) {
       timeout_pending_ = true;
     } else if (!facts.settled.contains(partition)) {
       facts.leaderless.insert(partition);

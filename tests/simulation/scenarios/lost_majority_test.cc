@@ -76,6 +76,34 @@ TEST_CASE("majority: a survivor does not wait for a replica that has missed its 
   CHECK(fleet.Read() == "first");
 }
 
+TEST_CASE("majority: a former holder that returns late gets time to announce the only copy") {
+  Fleet fleet({.nodes = 4, .partitions = 1, .logged = false, .keeps_data = false});
+  fleet.Form();
+  const std::vector<raft::NodeId> replicas = fleet.registry().placements[0].replicas;
+  const Seat holder = fleet.SeatOf(replicas[2]);
+  fleet.cluster.network.Isolate(holder);
+  fleet.node(holder).Pause(25 * kSecond);
+  auto& faults = fleet.node(holder).disk().faults();
+  faults.no_space_to_create = faults.no_space_to_write = true;  // So it cannot take the placement.
+  fleet.Run(2 * kSecond);
+  const Seat leader = fleet.Leader(0);
+  fleet.node(leader).faults.store_error_percent = 100;  // So the move leaves no checkpoint.
+  fleet.Tell(leader, "DRAIN", holder);
+  fleet.Run(3 * kSecond);
+  fleet.node(leader).faults.store_error_percent = 0;
+  for (Seat seat = 1; seat <= 4; ++seat) {
+    if (seat != holder) fleet.node(seat).LosePower();
+  }
+  fleet.StartStopped();
+  fleet.Run(20 * kSecond);
+  fleet.cluster.network.ResetConnections(holder);
+  fleet.cluster.network.Heal();
+  fleet.Run(2 * kSecond);
+  faults.no_space_to_create = faults.no_space_to_write = false;
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first");
+}
+
 // The replica of `survivor` is moving to `target`, whose new replica stays empty.
 struct StalledMove {
   explicit StalledMove(bool has_checkpoint) {

@@ -127,6 +127,8 @@ TEST_CASE("quorum loss: an outgoing replica that has more, or may be elected, is
   CHECK(cluster.Home() == 0);  // It may not know yet that its replica is outgoing.
   cluster.facts.leaderless = {0};
   CHECK(cluster.Home() == 1);
+  cluster.Facts(4).has_just_returned = true;
+  CHECK(cluster.Home() == 0);
   cluster.Facts(4).registry = 9;
   cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
   CHECK(cluster.Home() == 4);
