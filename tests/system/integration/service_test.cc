@@ -123,12 +123,12 @@ TEST_CASE("service: a node without a log is not ready before it has its data aga
   cluster.node(port).Kill();
   cluster.node(port).Start();
   std::string verdict;
-  REQUIRE(WaitFor(
-      [&] {
-        verdict = integration::HttpGet(Cluster::HttpPortOf(port), "/readyz").body;
-        return verdict.starts_with("ok");
-      },
-      std::chrono::seconds(60)));
+  const auto is_ready = [&] {
+    verdict = integration::HttpGet(Cluster::HttpPortOf(port), "/readyz").body;
+    return verdict.starts_with("ok");
+  };
+  // On a busy machine, the checkpoint of each partition takes a second on either side.
+  REQUIRE_MESSAGE(WaitFor(is_ready, std::chrono::seconds(180)), verdict);
   CHECK(verdict.find("all 32 partitions here are caught up") != std::string::npos);
   const std::string metrics = integration::HttpGet(Cluster::HttpPortOf(port), "/metrics").body;
   CHECK(metrics.find("keys{db=\"0\"} 64\n") != std::string::npos);
