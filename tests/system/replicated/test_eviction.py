@@ -3,6 +3,7 @@
 import sys
 import unittest
 from collections.abc import Sequence
+from functools import partial
 
 from fixture import ThreeNodes, pipeline
 from loomtools import forwarding, resp, server
@@ -14,6 +15,7 @@ from released import RELEASED
 MB = 1 << 20
 LIMIT = 8 * MB
 VALUE = b"x" * 2000
+BATCH = 50
 CACHE = ("--appendonly", "no", "--save", "", "--maxmemory", str(LIMIT))
 
 
@@ -23,11 +25,19 @@ def names(prefix: str, count: int) -> list[str]:
 
 def each(client: resp.Connection, command: str, keys: Sequence[str], *rest: object) -> list[object]:
     replies = []
-    for first in range(0, len(keys), 50):
-        batch = keys[first:first + 50]
+    for first in range(0, len(keys), BATCH):
+        batch = keys[first:first + BATCH]
         client.socket.sendall(b"".join(resp.encode((command, key, *rest)) for key in batch))
         replies += [client.read() for _ in batch]
     return replies
+
+
+def is_stored(client: resp.Connection, keys: Sequence[str]) -> bool:
+    """Sets the keys in one pipeline. Raises any error but TRYAGAIN."""
+    client.socket.sendall(b"".join(resp.encode(("SET", key, VALUE)) for key in keys))
+    replies = [client.read_or_error() for _ in keys]
+    stored = [resp.checked(reply) for reply in replies if not str(reply).startswith("TRYAGAIN")]
+    return len(stored) == len(keys)
 
 
 def read_and_fill(client: resp.Connection, keys: Sequence[str]) -> int:
@@ -163,7 +173,11 @@ class Eviction(ThreeNodes):
     def test_nodes_of_the_last_release_stay_within_their_limit(self) -> None:
         settings = [*forwarding.FOR_TESTS, *STEADY, *ELECTING, *CACHE, "--maxmemory-policy", "allkeys-lru"]
         self.fleet = self.enterContext(Deployment.partitioned(RELEASED, settings))
-        each(self.connect(self.upgrade_first()), "SET", names("key", 8000), VALUE)
+        client = self.connect(self.upgrade_first())
+        keys = names("key", 8000)
+        for first in range(0, len(keys), BATCH):
+            # The last release is not optimised, so on a busy machine a pipeline's locks may expire.
+            wait_until(partial(is_stored, client, keys[first:first + BATCH]), WAIT_SECONDS, "the keys are stored")
         self.wait_within_limit()
         self.eventually(lambda: min(map(data_bytes, self.fleet.servers)) > LIMIT // 2, True)
 
