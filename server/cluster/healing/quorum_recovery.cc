@@ -161,12 +161,15 @@ class Group {
   }
   // A node announces an outgoing replica at once only if it has the placement. One that cannot save
   // the registry does so when the replica is stranded. That time counts from the leader's loss, or
-  // from the node's return, because it may have been suspended.
+  // from the node's return, because it may have been suspended. A node that keeps stalling would
+  // hold a cache up for ever.
   bool MayMissOutgoing() const {
     return std::ranges::any_of(placement_.past, [this](raft::NodeId replica) {
       const NodeFacts* facts = IsRemoved(replica) ? nullptr : FactsOf(replica);
-      return facts != nullptr && facts->registry < placement_.since && !HasReport(replica) &&
-             (facts->has_just_returned || !facts_.leaderless.contains(partition_));
+      if (facts == nullptr || facts->registry >= placement_.since || HasReport(replica))
+        return false;
+      return !facts_.leaderless.contains(partition_) ||
+             (facts->has_just_returned && !facts_.healing.may_lose_keys);
     });
   }
 

@@ -129,6 +129,9 @@ TEST_CASE("quorum loss: an outgoing replica that has more, or may be elected, is
   CHECK(cluster.Home() == 1);
   cluster.Facts(4).has_just_returned = true;
   CHECK(cluster.Home() == 0);
+  cluster.facts.healing.may_lose_keys = true;
+  CHECK(cluster.Home() == 1);
+  cluster.facts.healing.may_lose_keys = false;
   cluster.Facts(4).registry = 9;
   cluster.IsStranded(4, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
   CHECK(cluster.Home() == 4);
