@@ -99,6 +99,16 @@ TEST_CASE("membership: a node with an empty disk takes the place of its namesake
   CHECK(fleet.Read() == "first");
 }
 
+TEST_CASE("membership: a refill without logs does not blame wal-memory-size") {
+  Fleet fleet({.partitions = 1, .logged = false, .keeps_data = false});
+  fleet.Form();
+  const Seat leader = fleet.Leader(0);
+  fleet.Replace(leader % 3 + 1);
+  fleet.AwaitWhole();
+  CHECK(fleet.Logged(leader, "sends a snapshot"));
+  CHECK_FALSE(fleet.Logged(leader, "wal-memory-size is used up"));
+}
+
 TEST_CASE("membership: nobody takes the place of a node that is there") {
   Fleet fleet({.nodes = 4});
   FormBesideNamesake(fleet);
