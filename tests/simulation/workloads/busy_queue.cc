@@ -1,5 +1,5 @@
 // A worker passes the jobs of a long queue through a second list with LMOVE, while their slot
-// moves. No job is lost or doubled, and TrafficWatch finds a queue that is copied again and again.
+// moves. No job is lost or doubled.
 #include <algorithm>
 
 #include "discovery/slots.h"
