@@ -142,9 +142,9 @@ void LogRetention::TrimWindow() {
   if (has_log()) return window_.Trim(replica, std::nullopt, state_.monotonic_ms());
   window_.Trim(replica, log_holds_.lowest(), state_.monotonic_ms());
   // A hold that has lost an entry is useless, and its memory may let another transfer succeed.
-  // That is no news if all followers have the entry.
+  // But an entry that all followers have is not lost; the next Tick moves the hold past it.
   const raft::Index released = replica.core().log().window_start();
-  if (log_holds_.DropBelow(released) && replica.core().replicated() < released)
+  if (replica.core().replicated() < released && log_holds_.DropBelow(released))
     status_.Report(
         "keeps no more log for a follower that is far behind: wal-memory-size is used up");
 }

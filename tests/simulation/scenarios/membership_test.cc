@@ -109,6 +109,22 @@ TEST_CASE("membership: a refill without logs does not blame wal-memory-size") {
   CHECK_FALSE(fleet.Logged(leader, "wal-memory-size is used up"));
 }
 
+TEST_CASE("membership: a refill without logs names wal-memory-size if the writes exceed it") {
+  Fleet fleet({.partitions = 1,
+               .logged = false,
+               .settings = {{"wal-memory-size", "20000"}},
+               .keeps_data = false});
+  fleet.Form();
+  const Seat leader = fleet.Leader(0);
+  const Seat refilled = leader % 3 + 1;
+  fleet.Replace(refilled);
+  REQUIRE(fleet.Until([&] { return fleet.Logged(leader, "sends a snapshot"); }));
+  fleet.node(refilled).Pause(5 * kSecond);
+  for (int i = 0; i < 40; ++i) fleet.Ask(leader, {"SET", "large", std::string(2000, 'x')});
+  CHECK(fleet.Logged(leader, "wal-memory-size is used up"));
+  fleet.AwaitWhole();
+}
+
 TEST_CASE("membership: nobody takes the place of a node that is there") {
   Fleet fleet({.nodes = 4});
   FormBesideNamesake(fleet);
