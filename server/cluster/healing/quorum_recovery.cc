@@ -160,9 +160,9 @@ class Group {
            (partition_ == kControlGroup && EpochOf(registry_.revision) != 0);
   }
   // A node announces an outgoing replica at once only if it has the placement. One that cannot save
-  // the registry does so when the replica is stranded. That time counts from the leader's loss. In a
-  // store it also counts from the node's return, because the node may have been suspended. A cache
-  // does not wait again, because a node that keeps stalling would block it for ever.
+  // the registry does so when the replica is stranded. That time counts from the leader's loss. In
+  // a store it also counts from the node's return, because the node may have been suspended. A
+  // cache does not wait again, because a node that keeps stalling would block it for ever.
   bool MayMissOutgoing() const {
     return std::ranges::any_of(placement_.past, [this](raft::NodeId replica) {
       const NodeFacts* facts = IsRemoved(replica) ? nullptr : FactsOf(replica);
