@@ -27,14 +27,14 @@ def each(client: resp.Connection, command: str, keys: Sequence[str], *rest: obje
     replies = []
     for first in range(0, len(keys), BATCH):
         batch = keys[first:first + BATCH]
-        client.socket.sendall(b"".join(resp.encode((command, key, *rest)) for key in batch))
+        client.send_all((command, key, *rest) for key in batch)
         replies += [client.read() for _ in batch]
     return replies
 
 
 def is_stored(client: resp.Connection, keys: Sequence[str]) -> bool:
     """Sets the keys in one pipeline. Raises any error but TRYAGAIN."""
-    client.socket.sendall(b"".join(resp.encode(("SET", key, VALUE)) for key in keys))
+    client.send_all(("SET", key, VALUE) for key in keys)
     replies = [client.read_or_error() for _ in keys]
     stored = [resp.checked(reply) for reply in replies if not str(reply).startswith("TRYAGAIN")]
     return len(stored) == len(keys)
