@@ -100,11 +100,15 @@ class Changes(threading.Thread):
                 self.lift_memory_limit(port)
 
     def lift_memory_limit(self, port: int) -> None:
-        """The node may be restarting, and its limit holds for the whole cluster meanwhile."""
+        """The node may be restarting, and its limit holds for the whole cluster meanwhile.
+
+        It may also have stopped forwarding since it shared the limit. CONFIG SET then reaches no other node.
+        """
         deadline = time.monotonic() + ANSWER_SECONDS
         while time.monotonic() < deadline and not self.scene.is_stopping.is_set():
             try:
-                if self.call(port, "CONFIG", "SET", "maxmemory", "0"):
+                if self.call(port, "CONFIG", "SET", "maxmemory", "0") and (
+                        not self.scene.is_cluster or self.call(port, "CONFIG", "UNSET", "maxmemory")):
                     return
             except OSError:
                 self.connections.pop(port, None)
