@@ -3,6 +3,15 @@
 #include <algorithm>
 
 namespace server {
+namespace {
+
+// Null unless `core` leads a group with that follower.
+const raft::Progress* FindFollower(const raft::Core& core, raft::NodeId id) {
+  const auto found = std::ranges::find(core.followers(), id, &raft::Progress::id);
+  return found == core.followers().end() ? nullptr : &*found;
+}
+
+}  // namespace
 
 void LogHolds::Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms) {
   const auto held = std::find_if(holds_.begin(), holds_.end(),
@@ -16,16 +25,23 @@ void LogHolds::Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms) 
 void LogHolds::Update(const raft::Core& core, raft::NodeId sending, uint64_t now_ms) {
   if (core.role() != raft::Role::kLeader) return Clear();
   std::erase_if(holds_, [&](Hold& hold) {
-    const auto& followers = core.followers();
-    const auto follower =
-        std::find_if(followers.begin(), followers.end(),
-                     [&](const raft::Progress& one) { return one.id == hold.follower; });
-    if (follower == followers.end() || follower->match >= hold.goal) return true;
+    const raft::Progress* follower = FindFollower(core, hold.follower);
+    if (follower == nullptr || follower->match >= hold.goal) return true;
     if (follower->match > hold.index || sending == hold.follower) hold.progress_ms = now_ms;
     hold.index = std::max(hold.index, follower->match);
     hold.goal = core.commit();
     return now_ms - hold.progress_ms > kIdleTimeoutMs;
   });
+}
+
+// Entries that all followers have are released past a hold, whose index only Update moves.
+bool LogHolds::DropLost(const raft::Core& core) {
+  if (core.role() != raft::Role::kLeader) Clear();  // A later term begins with each match at 0.
+  const auto is_lost = [&](const Hold& hold) {
+    const raft::Progress* follower = FindFollower(core, hold.follower);
+    return follower != nullptr && std::max(hold.index, follower->match) < core.log().window_start();
+  };
+  return std::erase_if(holds_, is_lost) != 0;
 }
 
 std::optional<raft::Index> LogHolds::lowest() const {
@@ -142,9 +158,7 @@ void LogRetention::TrimWindow() {
   if (has_log()) return window_.Trim(replica, std::nullopt, state_.monotonic_ms());
   window_.Trim(replica, log_holds_.lowest(), state_.monotonic_ms());
   // A hold that has lost an entry is useless, and its memory may let another transfer succeed.
-  // But an entry that all followers have is not lost; the next Tick moves the hold past it.
-  const raft::Index released = replica.core().log().window_start();
-  if (replica.core().replicated() < released && log_holds_.DropBelow(released))
+  if (log_holds_.DropLost(replica.core()))
     status_.Report(
         "keeps no more log for a follower that is far behind: wal-memory-size is used up");
 }

@@ -32,11 +32,9 @@ class LogHolds {
   // Drops the holds of followers that have caught up, were removed or make no progress. `sending`
   // is the follower that is being sent a snapshot, or kNobody.
   void Update(const raft::Core& core, raft::NodeId sending, uint64_t now_ms);
-  // Drops the holds that need entries up to `index`, which are gone. Returns false if there is
-  // none.
-  bool DropBelow(raft::Index index) {
-    return std::erase_if(holds_, [index](const Hold& hold) { return hold.index < index; }) != 0;
-  }
+  // Drops the holds of followers that lack an entry which has left the memory. Returns false if
+  // there is none.
+  bool DropLost(const raft::Core& core);
   void Clear() { holds_.clear(); }
 
   bool empty() const { return holds_.empty(); }

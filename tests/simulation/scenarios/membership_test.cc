@@ -99,29 +99,55 @@ TEST_CASE("membership: a node with an empty disk takes the place of its namesake
   CHECK(fleet.Read() == "first");
 }
 
-TEST_CASE("membership: a refill without logs does not blame wal-memory-size") {
-  Fleet fleet({.partitions = 1, .logged = false, .keeps_data = false});
-  fleet.Form();
-  const Seat leader = fleet.Leader(0);
-  fleet.Replace(leader % 3 + 1);
-  fleet.AwaitWhole();
-  CHECK(fleet.Logged(leader, "sends a snapshot"));
-  CHECK_FALSE(fleet.Logged(leader, "wal-memory-size is used up"));
-}
+// One replica is being refilled, and has just acknowledged an entry after its snapshot.
+struct RefillWithoutLogs {
+  RefillWithoutLogs() {
+    fleet.Form();
+    leader = fleet.Leader(0);
+    refilled = leader % 3 + 1;
+    fleet.Replace(refilled);
+    REQUIRE(fleet.Until([&] { return fleet.Logged(leader, "partition 0 sends a snapshot"); }));
+    fleet.Ask(leader, {"SET", "small", "x"});
+    REQUIRE(fleet.Until([&] { return AllHaveTheLog(); }));
+  }
 
-TEST_CASE("membership: a refill without logs names wal-memory-size if the writes exceed it") {
-  Fleet fleet({.partitions = 1,
+  bool AllHaveTheLog() {
+    const raft::Core& core = fleet.node(leader).replicas().at(0).host->core();
+    return core.replicated() == core.last().index;
+  }
+
+  void WriteBeyondMemory() {
+    fleet.node(refilled).Pause(5 * kSecond);
+    for (int i = 0; i < 40; ++i) fleet.Ask(leader, {"SET", "large", std::string(2000, 'x')});
+  }
+
+  bool BlamesMemory() { return fleet.Logged(leader, "wal-memory-size is used up"); }
+
+  Fleet fleet{{.partitions = 1,
                .logged = false,
                .settings = {{"wal-memory-size", "20000"}},
-               .keeps_data = false});
-  fleet.Form();
-  const Seat leader = fleet.Leader(0);
-  const Seat refilled = leader % 3 + 1;
-  fleet.Replace(refilled);
-  REQUIRE(fleet.Until([&] { return fleet.Logged(leader, "sends a snapshot"); }));
-  fleet.node(refilled).Pause(5 * kSecond);
-  for (int i = 0; i < 40; ++i) fleet.Ask(leader, {"SET", "large", std::string(2000, 'x')});
-  CHECK(fleet.Logged(leader, "wal-memory-size is used up"));
+               .keeps_data = false}};
+  Seat leader = 0;
+  Seat refilled = 0;
+};
+
+TEST_CASE_FIXTURE(RefillWithoutLogs, "membership: when a refill blames wal-memory-size") {
+  SUBCASE("the writes exceed it") {
+    WriteBeyondMemory();
+    CHECK(BlamesMemory());
+  }
+  SUBCASE("the leader hands over") {
+    fleet.node(leader).TransferLeadership(0, fleet.node(refilled % 3 + 1).self());
+    REQUIRE(fleet.Until([&] { return fleet.Logged(leader, "partition 0 ceased to lead"); }));
+    fleet.Run(3 * kSecond);
+    CHECK_FALSE(BlamesMemory());
+  }
+  SUBCASE("the replica has caught up before the writes") {
+    fleet.AwaitWhole();
+    fleet.Run(3 * kSecond);
+    WriteBeyondMemory();
+    CHECK_FALSE(BlamesMemory());
+  }
   fleet.AwaitWhole();
 }
 
