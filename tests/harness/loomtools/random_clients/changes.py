@@ -119,6 +119,8 @@ class Changes(threading.Thread):
         self.call(port, "CONFIG", "SET", "maxclients", "5")
         time.sleep(0.05)
         self.call(port, "CONFIG", "SET", "maxclients", "10000")
+        if self.scene.is_cluster:  # See lift_memory_limit.
+            self.call(port, "CONFIG", "UNSET", "maxclients")
 
     def forward(self, port: int) -> None:
         value = "yes" if self.scene.spans else self.random.choice(("yes", "no"))
