@@ -99,7 +99,7 @@ TEST_CASE("membership: a node with an empty disk takes the place of its namesake
   CHECK(fleet.Read() == "first");
 }
 
-// One replica is being refilled, and has just acknowledged an entry after its snapshot.
+// The leader has just begun to send its snapshot to an empty replica.
 struct RefillWithoutLogs {
   RefillWithoutLogs() {
     fleet.Form();
@@ -107,13 +107,12 @@ struct RefillWithoutLogs {
     refilled = leader % 3 + 1;
     fleet.Replace(refilled);
     REQUIRE(fleet.Until([&] { return fleet.Logged(leader, "partition 0 sends a snapshot"); }));
-    fleet.Ask(leader, {"SET", "small", "x"});
-    REQUIRE(fleet.Until([&] { return AllHaveTheLog(); }));
   }
 
-  bool AllHaveTheLog() {
+  void AwaitEntryAfterSnapshot() {
+    fleet.Ask(leader, {"SET", "small", "x"});
     const raft::Core& core = fleet.node(leader).replicas().at(0).host->core();
-    return core.replicated() == core.last().index;
+    REQUIRE(fleet.Until([&] { return core.replicated() == core.last().index; }));
   }
 
   void WriteBeyondMemory() {
@@ -132,14 +131,21 @@ struct RefillWithoutLogs {
 };
 
 TEST_CASE_FIXTURE(RefillWithoutLogs, "membership: when a refill blames wal-memory-size") {
-  SUBCASE("the writes exceed it") {
+  SUBCASE("the writes exceed it during the snapshot") {
     WriteBeyondMemory();
     CHECK(BlamesMemory());
   }
-  SUBCASE("the leader hands over") {
+  SUBCASE("the writes exceed it just after the snapshot") {
+    AwaitEntryAfterSnapshot();
+    WriteBeyondMemory();
+    CHECK(BlamesMemory());
+  }
+  SUBCASE("the leader hands over, and soon leads again") {
+    AwaitEntryAfterSnapshot();
     fleet.node(leader).TransferLeadership(0, fleet.node(refilled % 3 + 1).self());
     REQUIRE(fleet.Until([&] { return fleet.Logged(leader, "partition 0 ceased to lead"); }));
     fleet.Run(3 * kSecond);
+    CHECK(fleet.Leader(0) == leader);
     CHECK_FALSE(BlamesMemory());
   }
   SUBCASE("the replica has caught up before the writes") {
