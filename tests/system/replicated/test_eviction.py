@@ -89,17 +89,16 @@ class Eviction(ThreeNodes):
 
     def test_without_a_policy_one_partition_may_fill_the_node_and_no_more(self) -> None:
         client = self.start_cache("noeviction", 16)
-        keys = iter(names("{tenant}", 100_000))
 
-        def is_full() -> bool:
+        def outcome(key: str) -> str | None:
             try:
-                for _ in range(200):
-                    client.call("SET", next(keys), VALUE)
+                return str(client.call("SET", key, VALUE))
             except resp.ReplyError as error:
                 self.assertRegex(str(error), "^OOM")
-                return max(map(data_bytes, self.fleet.servers)) > 0.95 * LIMIT
-            return False
-        wait_until(is_full, WAIT_SECONDS, "writes are refused")
+                return "full" if max(map(data_bytes, self.fleet.servers)) > 0.95 * LIMIT else None
+        outcomes = (wait_until(partial(outcome, key), WAIT_SECONDS, "a node with room takes a write")
+                    for key in names("{tenant}", 2 * LIMIT // len(VALUE)))
+        self.assertTrue("full" in outcomes)
         self.assertLess(max(map(data_bytes, self.fleet.servers)), 1.01 * LIMIT)
 
     def test_a_value_that_can_never_fit_fails_its_whole_transaction(self) -> None:
