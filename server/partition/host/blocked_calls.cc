@@ -67,7 +67,14 @@ KeyWait::End EndOf(const Deferred& command) {
   return command.wait ? command.wait->end.load() : KeyWait::End::kNone;
 }
 
+// A command that only leaves for the next leader or partition still counts as blocked. Otherwise
+// CLIENT UNBLOCK would miss it on its way.
+void MarkAnswered(const Deferred& command) {
+  if (command.wait) command.wait->waits.store(false, std::memory_order_relaxed);
+}
+
 void Unblock(const Deferred& command, KeyWait::End end) {
+  MarkAnswered(command);
   if (end == KeyWait::End::kGone) return;
   if (end == KeyWait::End::kError) return command.answer(Outcome::Of(Outcome::Status::kUnblocked));
   if (end == KeyWait::End::kLinkLost)
@@ -109,9 +116,9 @@ void BlockedCalls::Run(Deferred command) {
   BlockRequest request;
   Outcome outcome;
   const Gate gate = server::Run(*command.call, partition_, outcome, &request);
-  if (request.keys.empty())
-    return replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
-  Park(std::move(command), std::move(request));
+  if (!request.keys.empty()) return Park(std::move(command), std::move(request));
+  MarkAnswered(command);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
 }
 
 void BlockedCalls::Park(Deferred command, BlockRequest request) {
@@ -139,7 +146,6 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
 Deferred BlockedCalls::Take(Entry entry) {
   Deferred command = std::move(entry->second.command);
   partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
-  if (command.wait) command.wait->waits.store(false, std::memory_order_relaxed);
   if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
   alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
   polling_.erase(entry->first);
@@ -242,6 +248,7 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     remote_bytes += command.caller.remote ? outcome.reply.size() : 0;
     const bool offers = item != nullptr && AwaitsElement(command);
     if (offers) offered_[key] = {.until_ms = partition_.monotonic_ms() + kOfferMs};
+    MarkAnswered(command);
     replies_.AnswerWhenOpen(gate, std::move(outcome), Take(entry).answer);
     if (offers) return;
     if (remote_bytes > kRemoteBytesAtOnce || !memory.Cover(reply_bytes)) {

@@ -21,4 +21,25 @@ TEST_CASE("session: a blocked read that is forwarded again leaves nothing at the
   CHECK(leader.replica(0)->host->deferred().idle());
 }
 
+TEST_CASE("session: CLIENT UNBLOCK ends a blocked command during an election") {
+  for (const uint32_t threads : {1, 2}) {
+    CAPTURE(threads);
+    SessionRig rig({.mode = ServerMode::kForwarding, .threads = threads, .nodes = 3});
+    auto& reader = rig.Connect();
+    auto& popper = rig.Connect(threads - 1);
+    CHECK(rig.Ask(reader, "XREAD BLOCK 0 STREAMS s $") == "");
+    CHECK(rig.Ask(popper, "BLPOP l 0") == "");
+    for (const Seat other : {2, 3}) rig.cluster.network.CutBoth(1, other);
+    REQUIRE(rig.RunUntil([&] { return !rig.node().Leads(0); }));
+    rig.Settle();
+
+    CHECK(rig.Ask("CLIENT UNBLOCK " + rig.IdOf(reader)) == ":1|");
+    CHECK(rig.Ask("CLIENT UNBLOCK " + rig.IdOf(popper) + " ERROR") == ":1|");
+    rig.cluster.network.Heal();
+    rig.Run(5000);
+    CHECK(rig.Output(reader) == "*-1|");
+    CHECK(rig.Output(popper) == "-UNBLOCKED|");
+  }
+}
+
 }  // namespace sim
