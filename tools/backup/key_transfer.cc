@@ -1,6 +1,7 @@
 #include "tools/backup/key_transfer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "tools/administration/frame/text.h"
 #include "tools/backup/fingerprint.h"
@@ -50,13 +51,15 @@ Status KeyTransfer::ForEachBatch(std::string_view title, base::FunctionRef<Statu
   return handle(batch);
 }
 
-Result<std::vector<client::Reply>> KeyTransfer::Run(
-    const std::vector<copier::KeyCommand>& commands) {
-  auto replies = target_.Run(commands);
+Result<std::vector<client::Reply>> KeyTransfer::Run(std::vector<copier::KeyCommand> commands) {
+  std::vector<copier::KeyCommand> heads;  // For the message. A value may be too large to copy.
+  heads.reserve(commands.size());
+  for (const auto& [database, words] : commands) heads.push_back({database, {words[0], words[1]}});
+  auto replies = target_.Run(std::move(commands));
   if (!replies) return Fail(replies.error().what);
-  for (size_t index = 0; index < commands.size(); ++index) {
+  for (size_t index = 0; index < heads.size(); ++index) {
     if (!(*replies)[index].is_error()) continue;
-    const auto& [database, words] = commands[index];
+    const auto& [database, words] = heads[index];
     return Fail("the target refuses " + words[0] + " of " + NameKey(database, words[1]) + ": " +
                 (*replies)[index].text);
   }
@@ -74,7 +77,7 @@ Status KeyTransfer::Load() {
       words.insert(words.end(), key.tags.begin(), key.tags.end());
       commands.push_back({key.database, std::move(words)});
     }
-    const auto replies = Run(commands);
+    const auto replies = Run(std::move(commands));
     return replies ? Status() : tl::unexpected(replies.error());
   });
 }
@@ -113,7 +116,7 @@ Status KeyTransfer::CompareBatch(const Batch& batch, Comparison& comparison) {
     commands.push_back({key.database, {"PEXPIRETIME", key.name}});
     if (!key.tags.empty()) commands.push_back({key.database, {"CACHE.TAGS", key.name}});
   }
-  const auto replies = Run(commands);
+  const auto replies = Run(std::move(commands));
   if (!replies) return tl::unexpected(replies.error());
   const int64_t now_ms = target_.NowMs() + kClockSkewMs;
   auto reply = replies->begin();

@@ -39,7 +39,7 @@ class KeyTransfer {
   using Batch = std::vector<copier::RdbKey>;
 
   Status ForEachBatch(std::string_view title, base::FunctionRef<Status(Batch&)> handle);
-  Result<std::vector<client::Reply>> Run(const std::vector<copier::KeyCommand>& commands);
+  Result<std::vector<client::Reply>> Run(std::vector<copier::KeyCommand> commands);
   Result<std::optional<bool>> CompareLarge(const copier::RdbKey& key);
   Status CompareBatch(const Batch& batch, Comparison& comparison);
 

@@ -77,7 +77,7 @@ class LargeComparison {
   client::Reply Ask(const std::string& name, const client::Words& arguments = {}) {
     if (!is_equal_.value_or(false)) return {};
     const copier::KeyCommand command{key_.database, copier::OnKey(key_, name, arguments).words};
-    auto replies = target_.Run({&command, 1});
+    auto replies = target_.Run({command});
     if (!replies) {
       is_equal_ = tl::unexpected(replies.error());
       return {};

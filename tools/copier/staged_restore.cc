@@ -63,7 +63,7 @@ class PieceSender {
   Result<Reply> Ask(std::string name, const Words& arguments) {
     const KeyCommand command{restore_.database,
                              OnKey(restore_.keys[0], std::move(name), arguments).words};
-    Result<std::vector<Reply>> replies = target_.Run({&command, 1});
+    Result<std::vector<Reply>> replies = target_.Run({command});
     if (!replies) return tl::unexpected(replies.error());
     return std::move(replies->front());
   }

@@ -145,7 +145,7 @@ bool Target::TakesPieces(const std::string& key) {
     return takes_pieces_.value_or(false);
   const KeyCommand question{.words = {"restore.finish", key, "0", "0"}};
   const int64_t usual_ms = std::exchange(options_.unavailable_ms_max, kAdoptionMsMax);
-  const Result<std::vector<Reply>> replies = Run({&question, 1});
+  const Result<std::vector<Reply>> replies = Run({question});
   options_.unavailable_ms_max = usual_ms;
   return takes_pieces_.emplace(replies && !replies->front().is_error());
 }
@@ -176,12 +176,12 @@ Result<Reply> Target::RunOnAny(const Words& words) {
   return reply;
 }
 
-Result<std::vector<Reply>> Target::Run(std::span<const KeyCommand> commands) {
+Result<std::vector<Reply>> Target::Run(std::vector<KeyCommand> commands) {
   std::vector<Command> full;
-  for (const KeyCommand& each : commands) {
+  for (KeyCommand& each : commands) {
     assert(each.words.size() >= 2);  // It names a key.
-    full.push_back(
-        {.database = each.database, .words = each.words, .keys = {{each.database, each.words[1]}}});
+    const Key key{each.database, each.words[1]};
+    full.push_back({.database = each.database, .words = std::move(each.words), .keys = {key}});
   }
   return RunRepeating(full, [&](std::vector<size_t> indexes, std::span<const Reply> replies) {
     std::set<Key> unfinished;

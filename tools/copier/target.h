@@ -38,7 +38,7 @@ class Target {
   // Runs one pipeline on each node, and returns each command's reply. An error reply is final, such
   // as OOM. If one command must be repeated, all commands on its key are, in their order. A few
   // thousand commands or a few MB make a good batch.
-  Result<std::vector<Reply>> Run(std::span<const KeyCommand> commands);
+  Result<std::vector<Reply>> Run(std::vector<KeyCommand> commands);
   // The same for any commands. A transient error remains where Repeatable says so.
   Result<std::vector<Reply>> Apply(std::span<const Command> commands);
   // Sends a command without keys to one master, once.

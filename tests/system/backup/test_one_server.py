@@ -107,6 +107,17 @@ class OneServer(fixture.Backups):
         self.fails("not in the backup", self.target, "restore", self.file)
         self.assertNotIn("cmdstat_unlink", str(self.target.call("INFO", "commandstats")))
 
+    @unittest.skipIf("LOOM_SANITIZER" in os.environ, "the sanitizer's own memory would count")
+    def test_a_restore_holds_a_large_value_at_most_twice(self) -> None:
+        megabytes = 128
+        for _ in range(megabytes):
+            self.source.call("RPUSH", "list", *(os.urandom(4096) for _ in range(256)))
+        self.succeeds(self.source, "backup", self.file)
+        with subprocess.Popen(fixture.admin(self.target, "restore", self.file), stdout=subprocess.DEVNULL) as tool:
+            _, status, usage = os.wait4(tool.pid, 0)
+        self.assertEqual(status, 0)
+        self.assertLess(usage.ru_maxrss / 1024, 2.5 * megabytes)
+
     def test_missing_rights_are_found_first(self) -> None:
         self.source.call("SET", "other", "1")
         self.source.call("FUNCTION", "LOAD", LIBRARY)

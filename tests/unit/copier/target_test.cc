@@ -17,7 +17,7 @@ TEST_CASE(
       if (command.starts_with("CLIENT KILL") || command.ends_with(" k")) seen += command + ";";
       return command == "tag k" && !std::exchange(has_closed, true) ? "close" : "+OK\r\n";
     });
-    const KeyCommand commands[] = {{0, {"set", "k"}}, {0, {"tag", "k"}}};
+    const std::vector<KeyCommand> commands = {{0, {"set", "k"}}, {0, {"tag", "k"}}};
     CHECK(Target::Open(server.url()).value().Run(commands).value()[1].text == "OK");
   }
   CHECK(seen == "set k;tag k;CLIENT KILL ID 7 ADDR h:1;set k;tag k;");
@@ -37,7 +37,7 @@ TEST_CASE("copier: a command follows its slot to another node") {
     return "-MOVED 7629 elsewhere\r\n";
   });
   owner = first.url().address.port;
-  const KeyCommand commands[] = {{0, {"get", "k"}}};
+  const std::vector<KeyCommand> commands = {{0, {"get", "k"}}};
   CHECK(Target::Open(first.url()).value().Run(commands).value()[0].text == "v");
 }
 
@@ -49,7 +49,7 @@ TEST_CASE(
     return command == "SELECT 99" ? "-ERR DB index is out of range\r\n" : "+OK\r\n";
   });
   Target target = Target::Open(server.url(), {.unavailable_ms_max = 0}).value();
-  const auto run = [&](const KeyCommand& command) { return target.Run({&command, 1}); };
+  const auto run = [&](const KeyCommand& command) { return target.Run({command}); };
   CHECK(run({0, {"set", "full"}}).value()[0].error_code() == "OOM");
   CHECK(run({99, {"set", "k"}}).error().what.find("database 99") != std::string::npos);
   CHECK(run({0, {"set", "down"}}).error().what.find("unavailable") != std::string::npos);
