@@ -17,6 +17,8 @@ namespace {
 namespace rdb = storage::rdb;
 using server::RdbWalker;
 
+constexpr size_t kSealBytes = sizeof(uint16_t) + sizeof(uint64_t);
+
 // Names an old version that has the type, because Redis refuses versions newer than its own.
 void Seal(std::string& payload, uint16_t file_version) {
   const rdb::ValueType type{static_cast<uint8_t>(payload.front())};
@@ -56,7 +58,9 @@ storage::Result<std::string> TakePayload(RdbWalker& walker, server::FileInput& i
     }
   }
   // The original bytes keep what our encoder would drop, such as a consumer's second time.
-  payload.resize(1 + input.offset() - start);
+  const size_t size = 1 + input.offset() - start;
+  payload.reserve(size + kSealBytes);  // Otherwise Seal would copy the value.
+  payload.resize(size);
   const storage::Result<size_t> read = file.ReadAt(start, &payload[1], payload.size() - 1);
   if (!read) return tl::unexpected(read.error());
   if (*read != payload.size() - 1) {

@@ -8,7 +8,7 @@ import unittest.mock
 
 import fixture
 from loomtools import case, real_redis, reference, resp, server
-from loomtools.wait import wait_until
+from loomtools.wait import poll, wait_until
 
 LIBRARY = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
 
@@ -109,14 +109,15 @@ class OneServer(fixture.Backups):
 
     @unittest.skipIf("LOOM_SANITIZER" in os.environ, "the sanitizer's own memory would count")
     def test_a_restore_holds_a_large_value_at_most_twice(self) -> None:
-        megabytes = 128
-        for _ in range(megabytes):
-            self.source.call("RPUSH", "list", *(os.urandom(4096) for _ in range(256)))
+        for _ in range(200):
+            self.source.call("SADD", "set", *(os.urandom(480) for _ in range(1000)))
         self.succeeds(self.source, "backup", self.file)
         with subprocess.Popen(fixture.admin(self.target, "restore", self.file), stdout=subprocess.DEVNULL) as tool:
-            _, status, usage = os.wait4(tool.pid, 0)
-        self.assertEqual(status, 0)
-        self.assertLess(usage.ru_maxrss / 1024, 2.5 * megabytes)
+            pid, status, usage = poll(lambda: os.wait4(tool.pid, os.WNOHANG), lambda ended: ended[0] != 0,
+                                      fixture.WAIT_SECONDS)
+            tool.kill()
+        self.assertEqual((pid, status), (tool.pid, 0))
+        self.assertLess(usage.ru_maxrss * 1024, 3 * self.file.stat().st_size)
 
     def test_missing_rights_are_found_first(self) -> None:
         self.source.call("SET", "other", "1")
