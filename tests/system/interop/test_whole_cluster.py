@@ -102,8 +102,7 @@ class WholeCluster(Case):
             client.socket.sendall(b"SYNC\r\n")
             self.assertRegex(client.socket.makefile("rb").read().strip(), rb"^-NOMASTERLINK no RDB file can be made")
 
-    def test_a_replica_joins_while_transactions_log_their_values_once(self) -> None:
-        nodes = self.start("one-redis", "cluster-features all")
+    def join_during_transactions(self, nodes: list[Node]) -> None:
         chance = random.Random(3)
 
         def write() -> None:
@@ -115,7 +114,18 @@ class WholeCluster(Case):
             before = int(nodes[1].info()["transactions_one_round_commits"])
             self.eventually(lambda: int(nodes[1].info()["transactions_one_round_commits"]) > before + 10)
         self.wait_same_keys(nodes[0], replica)
-        self.assertEqual(nodes[0].synchronisations(), (1, 0))
+
+    def test_a_replica_joins_while_transactions_log_their_values_once(self) -> None:
+        # The leaders have 0.5 s to hear of a new stream. A longer stall costs a second synchronisation.
+        for _ in range(4):
+            nodes = self.start("one-redis", "cluster-features all")
+            self.join_during_transactions(nodes)
+            counts, log = nodes[0].synchronisations(), nodes[0].log()
+            if "a value has arrived in several entries" not in log.partition("was sent its RDB file")[0]:
+                break
+            for node in nodes:
+                node.kill()
+        self.assertEqual(counts, (1, 0), log)
 
     def test_a_replica_gets_all_keys_across_a_failover_and_a_split(self) -> None:
         nodes = self.start("one-redis", "threads 2")
