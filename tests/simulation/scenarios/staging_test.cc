@@ -26,6 +26,23 @@ TEST_CASE("staging: a client's pieces may repeat, outlast a failover, and expire
   CHECK(fleet.cluster.Settle());
 }
 
+TEST_CASE("staging: a value above partition-size-max causes no split until it is complete") {
+  Fleet fleet({.nodes = 1, .partitions = 1, .settings = {{"partition-size-max", "1mb"}}});
+  fleet.Form();
+  REQUIRE(fleet.Ask(1, {"CLUSTER", "PARTITIONS", "AUTO"}) == "OK");
+  const auto ask = [&](const Words& command) { return Client(fleet.cluster).Insist(command).text; };
+  const std::string piece(200'000, '\0');  // The first byte begins a string without a deadline.
+  for (size_t offset = 0; offset < 2'000'000; offset += piece.size()) {
+    REQUIRE(ask({"RESTORE.PIECE", "k", "1", std::to_string(offset), "2000000", piece}) ==
+            std::to_string(offset + piece.size()));
+    fleet.Run(2 * kSecond);
+  }
+  CHECK(fleet.registry().map.partitions() == 1);
+  CHECK(ask({"RESTORE.FINISH", "k", "1", "2000000"}) == "1");
+  CHECK(fleet.Until([&] { return fleet.registry().map.partitions() > 1; }));
+  CHECK(ask({"STRLEN", "k"}) == "1999999");
+}
+
 TEST_CASE("staging: a full store splits") {
   Fleet fleet({.partitions = 1, .settings = {{"maxmemory", "4mb"}}});
   fleet.Form();
