@@ -178,6 +178,7 @@ void OrderlyShutdown::SyncLogs() {
 void OrderlyShutdown::FinishReplies() {
   const bool closes = settings_.cluster_enabled && stage_ms() >= kRedirectMs;
   const auto is_done = [closes, busy_too = stage_ms() >= kBusyClientsMs](Shard& shard) {
+    if (!shard.ports().Close()) return false;
     const bool served =
         closes ? shard.clients().Dismiss(kSilentMs, busy_too) : !shard.clients().OweReplies();
     // A split may have founded a partition here since the handover.

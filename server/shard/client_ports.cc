@@ -61,9 +61,9 @@ void ClientPorts::AcceptPending() {
   for (const auto& listener : listeners_) listener->AcceptPending();
 }
 
-void ClientPorts::Close() {
-  AcceptPending();
-  listeners_.clear();
+bool ClientPorts::Close() {
+  std::erase_if(listeners_, [](const auto& listener) { return listener->Close(); });
+  return listeners_.empty();
 }
 
 bool ClientPorts::AcceptLocal(Stream stream, const std::string& address) {

@@ -21,7 +21,8 @@ class ClientPorts {
   bool Listen();
   // Accepts the connections that the kernel has completed, without the event loop.
   void AcceptPending();
-  void Close();
+  // Begins to close the ports, and returns whether all are closed. See Listener::Close.
+  bool Close();
 
   // Serves a stream whose other end is in this process, on behalf of the HTTP client at `address`.
   // Returns false if there are too many clients.

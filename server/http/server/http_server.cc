@@ -85,15 +85,8 @@ bool HttpServer::Listen() {
 }
 
 bool HttpServer::Close() {
-  // Ignore new connections one call before closing, so that none arrives after the last accept.
-  if (!std::exchange(closing_, true)) {
-    for (const auto& listener : listeners_) listener->IgnoreNewConnections();
-    return false;
-  }
-  // Closing a listener resets its pending connections, and their clients could not know the outcome
-  // of their requests. So accept them first.
-  for (const auto& listener : listeners_) listener->AcceptPending();
-  listeners_.clear();
+  std::erase_if(listeners_, [](const auto& listener) { return listener->Close(); });
+  if (!listeners_.empty()) return false;
   for (const auto& connection : connections_) connection->Leave(kIdleAtEndMs);
   std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
   return connections_.empty();

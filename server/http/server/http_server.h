@@ -91,7 +91,6 @@ class HttpServer {
   ClientPorts& ports_;
   HttpConnection::Events events_;
   std::vector<std::unique_ptr<Listener>> listeners_;
-  bool closing_ = false;
   std::list<std::unique_ptr<HttpConnection>> connections_;
   Timer tick_;
 };

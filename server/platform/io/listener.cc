@@ -20,6 +20,10 @@
 namespace server {
 namespace {
 
+// Longer than a round trip between zones. It is no longer than that, because a client that connects
+// meanwhile waits a second for its refusal.
+constexpr uint64_t kHandshakeMs = 3;
+
 // An errno value and its description.
 struct Failure {
   int code = 0;
@@ -202,7 +206,10 @@ class Listener::SocketFile {
 };
 
 Listener::Listener(EventLoop& loop, OnAccept on_accept)
-    : setups_(loop.setups()), on_accept_(std::move(on_accept)) {}
+    : setups_(loop.setups()), on_accept_(std::move(on_accept)), close_timer_(loop, [this] {
+        AcceptPending();
+        server_.reset();
+      }) {}
 Listener::~Listener() = default;
 
 bool Listener::Bind(EventLoop& loop, const std::vector<std::string>& hosts, const Port& port,
@@ -262,6 +269,7 @@ std::unique_ptr<Listener> Listener::BindPath(EventLoop& loop, const std::string&
 }
 
 bool Listener::Listen(int backlog, std::string& error) {
+  if (closing_) return true;
   std::optional<PathLock> lock;
   if (file_) lock.emplace(file_->path());
   int result = uv_listen(server_.get(), backlog, OnConnection);
@@ -277,7 +285,18 @@ bool Listener::Listen(int backlog, std::string& error) {
   return result == 0;
 }
 
+bool Listener::Close() {
+  if (std::exchange(closing_, true)) return server_ == nullptr;
+  IgnoreNewConnections();
+  uv_update_time(server_->loop);  // Timers count from the loop's time.
+  close_timer_.After(kHandshakeMs);
+  return false;
+}
+
+// Handshakes that have begun still complete. A later client is refused when it repeats its SYN, so
+// it knows that it has sent nothing.
 void Listener::IgnoreNewConnections() {
+  if (file_) return file_.reset();
   constexpr uint32_t kTcpFlagsOffset = 13;
   constexpr uint32_t kSyn = 0x02;
   sock_filter drop_syn[] = {
@@ -294,6 +313,7 @@ void Listener::IgnoreNewConnections() {
 }
 
 void Listener::AcceptPending() {
+  if (!server_) return;
   AcceptAnnounced();
   int fd = -1;
   if (uv_fileno(reinterpret_cast<uv_handle_t*>(server_.get()), &fd) != 0) return;

@@ -10,6 +10,7 @@
 #include "base/lifetime.h"
 #include "server/platform/io/event_loop.h"
 #include "server/platform/io/stream.h"
+#include "server/platform/io/timer.h"
 
 namespace server {
 
@@ -36,25 +37,27 @@ class Listener {
                                             int permissions, OnAccept on_accept,
                                             std::string& error);
   bool Listen(int backlog, std::string& error);
-  // Accepts the connections in the backlog. Closing the listener would reset them, and their
-  // clients would not know the outcome of their commands.
+  // Accepts the connections in the backlog, without the event loop.
   void AcceptPending();
-  // For a TCP listener that is about to close. Handshakes that have begun still complete. A later
-  // client is refused when it repeats its SYN, so it knows that it has sent nothing.
-  void IgnoreNewConnections();
+  // Begins to close, and returns whether the listener is closed. It first accepts the clients whose
+  // handshakes have begun: after a reset, they would not know the outcome of their commands.
+  bool Close();
   ~Listener();
 
  private:
   Listener(EventLoop& loop, OnAccept on_accept);
+  void IgnoreNewConnections();
   void AcceptAnnounced();
   static void OnConnection(uv_stream_t* server, int status);
 
   class SocketFile;
-  Stream server_;
+  Stream server_;                     // Null once closed.
   std::unique_ptr<SocketFile> file_;  // Null for TCP.
   SetupQueue& setups_;
   OnAccept on_accept_;
   bool announced_ = false;  // libuv holds a connection, and leaves the others in the backlog.
+  bool closing_ = false;
+  Timer close_timer_;
   base::Lifetime lifetime_;
 };
 

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -58,6 +59,40 @@ bool Leads(LivingCluster& cluster, size_t node, size_t asked) {
   return owners && owners->contains(cluster.node(node).port());
 }
 
+// Connects until the node refuses, and checks that each connection's one request is answered. It
+// reads the replies late, so that it is still connecting at the moment when the port closes.
+size_t CountRepliesUntilRefused(uint16_t port) {
+  constexpr size_t kUnreadMax = 256;  // Fewer than the backlog holds.
+  struct Request {
+    explicit Request(uint16_t to) : client(to) {}
+    integration::RawClient client;
+    bool was_idle = false;
+  };
+  std::deque<Request> unread;
+  size_t replies = 0;
+  const auto check_oldest = [&] {
+    const std::string reply = unread.front().client.ReadReply();
+    if (!reply.empty() || !unread.front().was_idle) {
+      CAPTURE(reply);
+      CHECK((reply == "+OK\r\n" || reply.starts_with("-MOVED ")));
+      ++replies;
+    }
+    unread.pop_front();
+  };
+  while (true) {
+    if (unread.size() == kUnreadMax) check_oldest();
+    const auto began = std::chrono::steady_clock::now();
+    Request& request = unread.emplace_back(port);
+    if (request.client.closed()) break;
+    request.client.Send("SET key value\r\n");
+    // A node that stops may close a connection that has been idle for 150 ms, less its rounding.
+    request.was_idle = std::chrono::steady_clock::now() - began >= std::chrono::milliseconds(148);
+  }
+  unread.pop_back();
+  while (!unread.empty()) check_oldest();
+  return replies;
+}
+
 }  // namespace
 
 TEST_CASE("handover: the first map that a node gives out after its start is whole and true") {
@@ -108,23 +143,8 @@ TEST_CASE("handover: whoever has connected to a node that stops is answered") {
     REQUIRE(attempts < 9);
     CAPTURE(round);
     cluster.node(1).Signal(SIGTERM);
-    // Connect repeatedly until the node refuses. Each connection sends one request.
-    size_t answered = 0;
-    while (true) {
-      const auto began = std::chrono::steady_clock::now();
-      integration::RawClient client(cluster.node(1).port());
-      if (client.closed()) break;
-      client.Send("SET key value\r\n");
-      // A node that stops may close a connection that has been idle for 150 ms, less its rounding.
-      const bool was_idle =
-          std::chrono::steady_clock::now() - began >= std::chrono::milliseconds(148);
-      const std::string answer = client.ReadReply();
-      if (was_idle && answer.empty()) continue;
-      CAPTURE(answer);
-      CHECK((answer == "+OK\r\n" || answer.starts_with("-MOVED ")));
-      ++answered;
-    }
-    if (answered > 0) ++round;  // Otherwise the port had closed before the test connected.
+    // Without a reply, the port had closed before the test connected. The round is then repeated.
+    if (CountRepliesUntilRefused(cluster.node(1).port()) > 0) ++round;
     REQUIRE(WaitFor([&] { return !cluster.node(1).IsRunning(); }));
     cluster.node(1).Start();
     REQUIRE(cluster.WaitWhole(1));
