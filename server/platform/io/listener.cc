@@ -1,6 +1,5 @@
 #include "server/platform/io/listener.h"
 
-#include <linux/filter.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -9,6 +8,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <climits>
 #include <cstring>
 #include <functional>
 #include <optional>
@@ -20,9 +20,7 @@
 namespace server {
 namespace {
 
-// Longer than a round trip between zones. It is no longer than that, because a client that connects
-// meanwhile waits a second for its refusal.
-constexpr uint64_t kHandshakeMs = 3;
+constexpr uint64_t kHandshakeMs = 10;  // Several round trips between zones.
 
 // An errno value and its description.
 struct Failure {
@@ -287,29 +285,20 @@ bool Listener::Listen(int backlog, std::string& error) {
 
 bool Listener::Close() {
   if (std::exchange(closing_, true)) return server_ == nullptr;
-  IgnoreNewConnections();
+  RefuseNewConnections();
   uv_update_time(server_->loop);  // Timers count from the loop's time.
   close_timer_.After(kHandshakeMs);
   return false;
 }
 
-// Handshakes that have begun still complete. A later client is refused when it repeats its SYN, so
-// it knows that it has sent nothing.
-void Listener::IgnoreNewConnections() {
+// Linux gives a socket that is bound to a missing interface no new connection, but completes its
+// handshakes. Dropping the SYNs instead would delay each refusal by a second.
+void Listener::RefuseNewConnections() {
   if (file_) return file_.reset();
-  constexpr uint32_t kTcpFlagsOffset = 13;
-  constexpr uint32_t kSyn = 0x02;
-  sock_filter drop_syn[] = {
-      BPF_STMT(BPF_LD | BPF_B | BPF_ABS, kTcpFlagsOffset),
-      BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, kSyn, 0, 1),
-      BPF_STMT(BPF_RET | BPF_K, 0),
-      BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
-  };
-  const sock_fprog program = {.len = std::size(drop_syn), .filter = drop_syn};
-  int fd = -1;
-  if (uv_fileno(reinterpret_cast<uv_handle_t*>(server_.get()), &fd) != 0) return;
-  // Where the kernel refuses filters, a client that connects at the last moment is reset.
-  (void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program);
+  const int missing_interface = INT_MAX;
+  // Before Linux 5.7 this needs CAP_NET_RAW. Without it, the last clients may be reset.
+  (void)setsockopt(FileDescriptorOf(server_), SOL_SOCKET, SO_BINDTOIFINDEX, &missing_interface,
+                   sizeof missing_interface);
 }
 
 void Listener::AcceptPending() {

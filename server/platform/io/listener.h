@@ -39,14 +39,15 @@ class Listener {
   bool Listen(int backlog, std::string& error);
   // Accepts the connections in the backlog, without the event loop.
   void AcceptPending();
-  // Begins to close, and returns whether the listener is closed. It first accepts the clients whose
-  // handshakes have begun: after a reset, they would not know the outcome of their commands.
+  // Refuses new clients from the first call on, and returns whether the listener is closed. It
+  // stays open briefly for handshakes that have begun: after a reset, a client would not know the
+  // outcome of its command.
   bool Close();
   ~Listener();
 
  private:
   Listener(EventLoop& loop, OnAccept on_accept);
-  void IgnoreNewConnections();
+  void RefuseNewConnections();
   void AcceptAnnounced();
   static void OnConnection(uv_stream_t* server, int status);
 

@@ -69,10 +69,10 @@ WRAP(recv, ssize_t, (int file, char* out, size_t size, int flags), (file, out, s
   return SizeOrErrno(SocketAt(file).Receive({out, size}, (flags & MSG_PEEK) != 0));
 }
 
-// The server's only filter drops SYNs.
+// The server binds a socket only to an interface that is missing.
 WRAP(setsockopt, int, (int file, int level, int option, const void* value, socklen_t size),
      (file, level, option, value, size)) {
-  if (level == SOL_SOCKET && option == SO_ATTACH_FILTER) SocketAt(file).IgnoreNewConnections();
+  if (level == SOL_SOCKET && option == SO_BINDTOIFINDEX) SocketAt(file).RefuseNewConnections();
   return 0;
 }
 

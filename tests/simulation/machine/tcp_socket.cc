@@ -142,12 +142,12 @@ bool TcpSocket::Knock() {
   std::erase_if(listeners, [this](const auto& each) {
     return each->state_ != State::kListening || each->local_.port != remote_.port;
   });
-  if (listeners.empty()) {
+  if (std::ranges::none_of(listeners, &TcpSocket::accepts)) {
     Fail(ECONNREFUSED);
     return true;
   }
   TcpSocket& listener = *listeners[network_.random_.Below(listeners.size())];
-  if (listener.ignores_new_) return false;
+  if (listener.refuses_new_) return false;  // Linux chooses among all sockets of the port.
   output_.clear();
   retransmissions_ = 0;
   const std::shared_ptr<TcpSocket> accepted = network_.NewSocket(remote_.seat());

@@ -21,7 +21,7 @@ class TcpSocket final : public Descriptor, public std::enable_shared_from_this<T
 
   void Bind(uint16_t port) { local_.port = port; }
   void Listen() { state_ = State::kListening; }  // Sockets may share a port.
-  void IgnoreNewConnections() { ignores_new_ = true; }
+  void RefuseNewConnections() { refuses_new_ = true; }
   std::shared_ptr<TcpSocket> Accept();  // Null if none waits.
   void Connect(Address remote);
   void PairWith(TcpSocket& other);
@@ -39,7 +39,7 @@ class TcpSocket final : public Descriptor, public std::enable_shared_from_this<T
   const Address& local() const { return local_; }
   const Address& remote() const { return remote_; }
   bool connected() const { return state_ == State::kConnected; }
-  bool accepts() const { return state_ == State::kListening && !ignores_new_; }
+  bool accepts() const { return state_ == State::kListening && !refuses_new_; }
   bool readable() const { return !input_.empty() || input_ended_ || error_ || !backlog_.empty(); }
   int error() const { return error_; }
   uint64_t acknowledged_bytes() const { return acknowledged_; }
@@ -73,7 +73,7 @@ class TcpSocket final : public Descriptor, public std::enable_shared_from_this<T
   std::weak_ptr<TcpSocket> peer_;
 
   std::list<std::shared_ptr<TcpSocket>> backlog_;
-  bool ignores_new_ = false;
+  bool refuses_new_ = false;
 
   std::string input_;
   bool input_ended_ = false;

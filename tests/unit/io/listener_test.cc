@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -34,6 +35,14 @@ class LoopbackSocket {
     REQUIRE(getsockname(fd_, address(), &size) == 0);
     return ntohs(address_.sin_port);
   }
+
+  // The server's side of the handshake then stays incomplete until Send, or for 200 ms.
+  void DelayLastAcknowledgement() const {
+    const int on = 1;
+    REQUIRE(setsockopt(fd_, IPPROTO_TCP, TCP_DEFER_ACCEPT, &on, sizeof on) == 0);
+  }
+
+  void Send() const { REQUIRE(send(fd_, "x", 1, MSG_NOSIGNAL) == 1); }
 
   void BeginConnecting(int port) {
     address_.sin_port = htons(static_cast<uint16_t>(port));
@@ -68,7 +77,7 @@ void RunUntilClosed(EventLoop& loop, Listener& listener) {
   REQUIRE(listener.Close());
 }
 
-TEST_CASE("listener: while it closes, earlier clients are accepted and later ones are refused") {
+TEST_CASE("listener: while it closes, handshakes complete and new clients are refused") {
   EventLoop loop;
   LoopbackSocket reservation;
   const int port = reservation.ReservePort();
@@ -82,16 +91,18 @@ TEST_CASE("listener: while it closes, earlier clients are accepted and later one
   REQUIRE(listener.Listen(/*backlog=*/8, error));
 
   LoopbackSocket early;
+  early.DelayLastAcknowledgement();
   early.BeginConnecting(port);
   REQUIRE(early.AwaitError() == 0);
   CHECK_FALSE(listener.Close());
+  early.Send();
   LoopbackSocket late;
   late.BeginConnecting(port);
-  RunUntilClosed(loop, listener);
+  CHECK(late.AwaitError() == ECONNREFUSED);
 
+  RunUntilClosed(loop, listener);
   CHECK(accepted.size() == 1);
   CHECK(early.AwaitError() == 0);
-  CHECK(late.AwaitError() == ECONNREFUSED);
   listener.AcceptPending();  // A busy script may call it at any time.
   CHECK(accepted.size() == 1);
 }
