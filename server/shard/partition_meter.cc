@@ -7,16 +7,6 @@
 #include "server/shard/data_budget.h"
 
 namespace server {
-namespace {
-
-// Staged values do not count. A split would discard them, and their next attempt would cause the
-// next split.
-uint64_t BytesOfSlots(const storage::Keyspace& keyspace) {
-  const size_t bytes = keyspace.charged_bytes();
-  return bytes - std::min(bytes, keyspace.database(storage::kLedgerDatabase).item_bytes());
-}
-
-}  // namespace
 
 void PartitionMeter::Measure() {
   if (!loop_.state().clustered() || !loop_.state().features.Has(Feature::kSlots)) return;
@@ -34,7 +24,7 @@ void PartitionMeter::Measure() {
                                     .epoch = host->state().map().EpochOf(host->id()),
                                     .idle = host->slots().idle(),
                                     .vacant = host->slots().vacant(),
-                                    .bytes = BytesOfSlots(host->keyspace()),
+                                    .bytes = host->keyspace().charged_slot_bytes(),
                                     .load = traffic.load,
                                     .overloaded = traffic.overload.overloaded()});
   }

@@ -28,8 +28,8 @@ std::vector<HeavySlot> HeaviestSlots(const std::vector<uint64_t>& item_bytes,
 
 // The rate changes with the settings of tiering, so a result must not keep it.
 uint64_t ChargeFor(uint64_t full_bytes, const storage::Keyspace& keyspace) {
-  const double rate = static_cast<double>(keyspace.charged_bytes()) /
-                      static_cast<double>(std::max<size_t>(keyspace.full_bytes(), 1));
+  const double rate = static_cast<double>(keyspace.charged_slot_bytes()) /
+                      static_cast<double>(std::max<size_t>(keyspace.full_slot_bytes(), 1));
   return static_cast<uint64_t>(rate * static_cast<double>(full_bytes));
 }
 
@@ -92,7 +92,7 @@ void SlotCensus::Advance() {
       .slots = std::move(walk_->slots),
       .repeat_ms =
           now_ms + kPauseMsMin + kPausePerWalk * results_.size() * (now_ms - walk_->began_ms),
-      .heavy = HeaviestSlots(walk_->bytes, host->keyspace().full_bytes())};
+      .heavy = HeaviestSlots(walk_->bytes, host->keyspace().full_slot_bytes())};
   walk_.reset();
 }
 

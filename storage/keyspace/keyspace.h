@@ -298,9 +298,10 @@ class Keyspace {
   size_t memory_bytes() const { return state_.item_bytes + state_.table_bytes; }
   // What counts against the memory limit. Unlike memory_bytes, it does not depend on which values
   // are cold, so it is about equal on all replicas.
-  size_t charged_bytes() const {
-    return rates_.memory_per_disk_byte == 0 ? full_bytes() : ChargeByRates();
-  }
+  size_t charged_bytes() const { return ChargeWithout(0); }
+  // charged_bytes and full_bytes without the ledger's records, which belong to no slot.
+  size_t charged_slot_bytes() const { return ChargeWithout(ledger_bytes()); }
+  size_t full_slot_bytes() const { return full_bytes() - ledger_bytes(); }
   // Whether evicting a value that is on disk would not lower that.
   bool is_charged_for_unplaced() const;
   size_t full_bytes() const { return memory_bytes() + state_.tally.cold_bytes; }
@@ -358,7 +359,13 @@ class Keyspace {
     return database != nullptr ? *database : FindOrCreate(index);
   }
   [[gnu::cold]] Database& FindOrCreate(int index) const;
-  size_t ChargeByRates() const;
+  size_t ledger_bytes() const { return At(kLedgerDatabase).item_bytes(); }
+  // `omitted_bytes` are a part of the memory that no movable value takes.
+  size_t ChargeWithout(size_t omitted_bytes) const {
+    return rates_.memory_per_disk_byte == 0 ? full_bytes() - omitted_bytes
+                                            : ChargeByRates(omitted_bytes);
+  }
+  size_t ChargeByRates(size_t omitted_bytes) const;
 
   mutable KeyspaceState state_;  // Mutable because At() hands it to new databases.
   mutable std::vector<std::unique_ptr<Database>> databases_;  // Up to the highest one named.

@@ -28,9 +28,9 @@ ValueTier& Keyspace::tier() const {
 }
 
 // The parts are linear in the data, so that freeing bytes here frees about as many on each replica.
-size_t Keyspace::ChargeByRates() const {
+size_t Keyspace::ChargeByRates(size_t omitted_bytes) const {
   const TierTally& tally = state_.tally;
-  const auto fixed = static_cast<double>(memory_bytes() - tally.movable_bytes);
+  const auto fixed = static_cast<double>(memory_bytes() - tally.movable_bytes - omitted_bytes);
   const auto values = static_cast<double>(tally.movable_bytes + tally.cold_bytes);
   // Keys leave a quarter of the memory to the values that are being read and written.
   const double in_memory =
@@ -38,7 +38,7 @@ size_t Keyspace::ChargeByRates() const {
   const auto on_disk = static_cast<double>(tally.record_bytes + tally.unplaced_bytes());
   const auto charge =
       static_cast<size_t>(std::max(in_memory, rates_.memory_per_disk_byte * on_disk));
-  return rates_.may_write ? charge : std::max(charge, UnplacedCharge(*this));
+  return rates_.may_write ? charge : std::max(charge, UnplacedCharge(*this) - omitted_bytes);
 }
 
 bool Keyspace::is_charged_for_unplaced() const {

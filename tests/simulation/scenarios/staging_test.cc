@@ -43,6 +43,29 @@ TEST_CASE("staging: a value above partition-size-max causes no split until it is
   CHECK(ask({"STRLEN", "k"}) == "1999999");
 }
 
+TEST_CASE("staging: with tiering, pieces do not raise what the other values count for") {
+  Fleet fleet({.nodes = 1,
+               .partitions = 1,
+               .settings = {{"tiering", "yes"},
+                            {"maxmemory", "32mb"},
+                            {"partition-size-max", "1mb"},
+                            {"cluster-features", "all"}}});
+  fleet.Form();
+  const auto ask = [&](const Words& command) { return Client(fleet.cluster).Insist(command).text; };
+  for (int number = 0; number < 30; ++number)
+    REQUIRE(ask({"SET", std::to_string(number), std::string(50'000, 'v')}) == "OK");
+  REQUIRE(fleet.Ask(1, {"CLUSTER", "PARTITIONS", "AUTO"}) == "OK");
+  fleet.Run(20 * kSecond);
+  REQUIRE(fleet.registry().map.partitions() == 1);
+  const std::string piece(400'000, '\0');
+  for (size_t offset = 0; offset < 4'000'000; offset += piece.size()) {
+    REQUIRE(ask({"RESTORE.PIECE", "k", "1", std::to_string(offset), "4000000", piece}) ==
+            std::to_string(offset + piece.size()));
+    fleet.Run(4 * kSecond);
+  }
+  CHECK(fleet.registry().map.partitions() == 1);
+}
+
 TEST_CASE("staging: a full store splits") {
   Fleet fleet({.partitions = 1, .settings = {{"maxmemory", "4mb"}}});
   fleet.Form();
