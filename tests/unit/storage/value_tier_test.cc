@@ -377,5 +377,30 @@ TEST_CASE("value tier: a digest walk reads cold values as they were at its start
   CHECK(tiered.keyspace->tally().placed_bytes == 0);
 }
 
+TEST_CASE("value tier: the sizes of the slots do not grow with the ledger, at any rates") {
+  const TierRates all_rates[] = {
+      {},
+      {.resident_share = 0, .memory_per_disk_byte = 0.001},
+      {.resident_share = 0, .memory_per_disk_byte = 10},
+      {.resident_share = 0, .memory_per_disk_byte = 0.001, .may_write = false}};
+  for (const TierRates& rates : all_rates) {
+    CAPTURE(rates.memory_per_disk_byte);
+    CAPTURE(rates.may_write);
+    Tiered tiered;
+    Keyspace& keyspace = *tiered.keyspace;
+    keyspace.set_rates(rates);
+    for (int i = 0; i < 100; ++i) tiered.Put(std::to_string(i), Noise(i, 10'000));
+    Database& ledger = keyspace.database(kLedgerDatabase);
+    ledger.PutString(keyspace.Hash("record"), "small");
+    const size_t charged = keyspace.charged_slot_bytes();
+    const size_t full = keyspace.full_slot_bytes();
+
+    ledger.PutString(keyspace.Hash("record"), std::string(2'000'000, 'x'));
+    CHECK(keyspace.charged_slot_bytes() == charged);
+    CHECK(keyspace.full_slot_bytes() == full);
+    CHECK(keyspace.full_bytes() >= full + 2'000'000);
+  }
+}
+
 }  // namespace
 }  // namespace storage
