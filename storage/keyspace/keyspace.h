@@ -360,7 +360,7 @@ class Keyspace {
   }
   [[gnu::cold]] Database& FindOrCreate(int index) const;
   size_t ledger_bytes() const { return At(kLedgerDatabase).item_bytes(); }
-  // `omitted_bytes` are a part of the memory that no movable value takes.
+  // `omitted_bytes` must not include movable values.
   size_t ChargeWithout(size_t omitted_bytes) const {
     return rates_.memory_per_disk_byte == 0 ? full_bytes() - omitted_bytes
                                             : ChargeByRates(omitted_bytes);

@@ -23,7 +23,7 @@ struct PartitionMeasure {
   discovery::SlotEpoch epoch = 0;  // The partition's epoch in the leader's map.
   bool idle = false;               // SlotKeeper::idle
   bool vacant = false;             // SlotKeeper::vacant
-  // Without staged values. A split would discard them, and each new attempt would cause another.
+  // Without staged values. A split would discard them, and staging again would cause another.
   uint64_t bytes = 0;
   uint64_t load = 0;          // Keys read or changed per second.
   bool lacks_census = false;  // `heavy` is not known yet. Version 0.2.0 reports neither.

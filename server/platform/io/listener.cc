@@ -296,7 +296,7 @@ bool Listener::Close() {
 void Listener::RefuseNewConnections() {
   if (file_) return file_.reset();
   const int missing_interface = INT_MAX;
-  // Before Linux 5.7 this needs CAP_NET_RAW. Without it, the last clients may be reset.
+  // Before Linux 5.7 this may fail, and the last clients are then reset.
   (void)setsockopt(FileDescriptorOf(server_), SOL_SOCKET, SO_BINDTOIFINDEX, &missing_interface,
                    sizeof missing_interface);
 }

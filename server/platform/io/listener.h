@@ -39,7 +39,7 @@ class Listener {
   bool Listen(int backlog, std::string& error);
   // Accepts the connections in the backlog, without the event loop.
   void AcceptPending();
-  // Refuses new clients from the first call on, and returns whether the listener is closed. It
+  // Takes no new clients from the first call on, and returns whether the listener is closed. It
   // stays open briefly for handshakes that have begun: after a reset, a client would not know the
   // outcome of its command.
   bool Close();
