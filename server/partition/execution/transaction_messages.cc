@@ -171,11 +171,15 @@ StepReply DecodeStepReply(const Outcome& outcome) {
     }
     if (in.AtEnd() && IsValid(decoded)) return decoded;
   }
-  const std::string_view error =
-      outcome.is_error() ? reply.substr(1, reply.find('\r') - 1) : kUnknownCallError;
+  if (!outcome.is_error()) {
+    return {.status = StepReply::Status::kFailed,
+            .error = std::string(kUnknownCallError),
+            .failure = Outcome::Status::kUnsupported};
+  }
+  // An error such as LOADING arrives as kReplied, which would say that the commands have run.
   return {.status = StepReply::Status::kFailed,
-          .error = std::string(error),
-          .failure = outcome.is_error() ? outcome.status : Outcome::Status::kUnsupported};
+          .error = std::string(reply.substr(1, reply.find('\r') - 1)),
+          .failure = outcome.is_final() ? Outcome::Status::kRefused : outcome.status};
 }
 
 }  // namespace server

@@ -110,6 +110,14 @@ TEST_CASE("steps: a request that a participant cannot run is refused") {
   CHECK_FALSE(StepRequestOf(as_read));
 }
 
+TEST_CASE("steps: an error without a status of its own, such as LOADING, is a refusal") {
+  const StepReply reply = DecodeStepReply(Outcome::Recognize("-LOADING the dataset\r\n"));
+  CHECK(reply.status == StepReply::Status::kFailed);
+  CHECK(reply.failure == Outcome::Status::kRefused);
+  CHECK(DecodeStepReply(Outcome::Of(Outcome::Status::kUnknown)).failure ==
+        Outcome::Status::kUnknown);
+}
+
 TEST_CASE("steps: a reply that is an error or malformed has failed") {
   const std::string good = EncodeStepReply({.ticket = 7, .replies = {":1\r\n"}});
   CHECK(DecodeStepReply(Outcome::Replied(good)).ok());
