@@ -79,9 +79,11 @@ size_t CountRepliesUntilRefused(uint16_t port) {
     }
     unread.pop_front();
   };
+  const auto deadline = std::chrono::steady_clock::now() + integration::kPatientLimit;
   while (true) {
     if (unread.size() == kUnreadMax) check_oldest();
     const auto began = std::chrono::steady_clock::now();
+    REQUIRE(began < deadline);
     Request& request = unread.emplace_back(port);
     if (request.client.closed()) break;
     request.client.Send("SET key value\r\n");
