@@ -19,8 +19,16 @@ bool HasAddress(const Topology& topology, raft::NodeId id) {
   return node != nullptr && (id == topology.self || node->has_address());
 }
 
+// A node that starts reports that it is behind until it accepts clients.
+bool SurelyAcceptsClients(const Topology& topology, raft::NodeId id) {
+  return IsReachable(topology, id) && topology.Find(id)->unfit < Unfit::kBehind;
+}
+
 raft::NodeId OwnerOf(const Topology& topology, const PartitionPlacement& placement) {
   if (HasAddress(topology, placement.leader)) return placement.leader;
+  for (const raft::NodeId replica : placement.replicas) {
+    if (SurelyAcceptsClients(topology, replica)) return replica;
+  }
   for (const raft::NodeId replica : placement.replicas) {
     if (IsReachable(topology, replica)) return replica;
   }

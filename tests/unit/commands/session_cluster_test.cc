@@ -88,6 +88,22 @@ TEST_CASE("cluster: a partition without a leader stands under a replica that liv
   CHECK(ranges[1].last == 16383);
 }
 
+TEST_CASE("cluster: a partition without a leader stands under no replica that starts or stops") {
+  FakeNode node;
+  Form(node, {0});
+  node.map->partitions[0].replicas = {2, 3};
+  const auto owner = [&] { return SlotRanges(*node.map).at(0).owner; };
+  node.map->nodes[1].unfit = Unfit::kBusy;
+  CHECK(owner() == 2);
+  node.map->nodes[1].unfit = Unfit::kBehind;
+  CHECK(owner() == 3);
+  node.map->nodes[1].unfit = Unfit::kStopping;
+  CHECK(owner() == 3);
+  node.map->nodes[2].unfit = Unfit::kBehind;
+  node.map->nodes[1].connected = false;
+  CHECK(owner() == 3);  // There is no better one.
+}
+
 TEST_CASE("cluster: clients are sent to no leader whose address is not known yet") {
   FakeNode node;
   Form(node, {2, 3});
