@@ -80,6 +80,7 @@ void Replicas::FollowTopology() {
   departures_.may_continue_alone = MayContinueAlone(loop_.settings());
   for (const ClusterNode& node : topology_->nodes) {
     if (node.unfit == Unfit::kStopping) departures_.stopping.push_back(node.id);
+    if (node.unfit == Unfit::kBehind) departures_.behind.push_back(node.id);
     if (!node.connected) departures_.disconnected.push_back(node.id);
   }
   for (const auto& host : hosts_.all()) {

@@ -80,11 +80,13 @@ std::optional<Reconfiguration> DemoteStopping(const raft::Core& core,
 // Each step takes round trips and syncs, so more frequent checks would find no progress.
 constexpr uint64_t kReconfigureEveryMs = 20;
 constexpr uint64_t kTransferEveryMs = 2000;
+constexpr uint64_t kAwaitSuccessorMs = 40'000;  // A new pod may wait 35 s for its name in DNS.
 
 }  // namespace
 
 Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted,
-                         const std::vector<raft::NodeId>& absent) {
+                         const std::vector<raft::NodeId>& absent,
+                         const std::vector<raft::NodeId>& behind) {
   using Step = Reconfiguration::Step;
   if (wanted.empty() || !core.OwnTermCommitted() || core.transferring()) return {};
   if (core.ConfigurationChanging()) return {};
@@ -102,11 +104,12 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
   if (!Has(next, core.id())) {
     // The leader could remove itself, but the group would then be leaderless for an election
     // timeout.
+    raft::NodeId successor = raft::kNobody;
     for (const raft::NodeId id : next) {
-      if (now.IsVoter(id) && IsAble(core, absent, id)) {
-        return {.step = Step::kTransfer, .to = id};
-      }
+      if (!now.IsVoter(id) || !IsAble(core, absent, id)) continue;
+      if (successor == raft::kNobody || IsOfOneOf(behind, successor)) successor = id;
     }
+    if (successor != raft::kNobody) return {.step = Step::kTransfer, .to = successor};
     // No successor votes yet, so the leader stays for one more configuration.
     next.push_back(core.id());
   }
@@ -139,6 +142,7 @@ bool GroupMembership::IsOnlyVoter() const {
 }
 
 void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revision) {
+  if (voters != wanted_) awaits_successor_since_ms_.reset();
   wanted_ = std::move(voters);
   wanted_revision_ = revision;
   reconfigure_at_ms_ = 0;
@@ -167,6 +171,13 @@ std::vector<raft::NodeId> GroupMembership::FindAbsent() {
     }
   }
   return absent;
+}
+
+// Clients are sent to the leader, and would be refused by a node that is still starting.
+bool GroupMembership::AwaitsSuccessor(raft::NodeId successor, uint64_t monotonic_ms) {
+  if (!IsOfOneOf(departures_.behind, successor)) return false;
+  if (!awaits_successor_since_ms_) awaits_successor_since_ms_ = monotonic_ms;
+  return monotonic_ms - *awaits_successor_since_ms_ < kAwaitSuccessorMs;
 }
 
 void GroupMembership::Inherit(raft::Term term) {
@@ -201,12 +212,13 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms,
     return status_.owner().OnSettled(status_.host());
   }
   const Reconfiguration next =
-      DemoteStopping(core, departures_).value_or(NextStep(core, wanted_, FindAbsent()));
+      DemoteStopping(core, departures_)
+          .value_or(NextStep(core, wanted_, FindAbsent(), departures_.behind));
   switch (next.step) {
     case Reconfiguration::Step::kNone:
       return;
     case Reconfiguration::Step::kTransfer:
-      if (!is_warm(next.to)) return;
+      if (AwaitsSuccessor(next.to, monotonic_ms) || !is_warm(next.to)) return;
       status_.Report("hands over before it is removed to=" + std::to_string(next.to));
       // A handover blocks writes, so do not retry a failed one at once.
       reconfigure_at_ms_ = monotonic_ms + kTransferEveryMs;

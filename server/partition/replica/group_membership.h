@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -30,14 +31,16 @@ struct Reconfiguration {
 // A wanted replica that is missing is added as a learner. Once caught up it replaces an unwanted
 // voter, provided that a majority of the resulting voters is alive and caught up. Otherwise the
 // change could leave the group unable to commit. The replicas in `absent` count as dead, though
-// they may have answered a moment ago.
+// they may have answered a moment ago. The nodes in `behind` are the last choice as a successor.
 Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted,
-                         const std::vector<raft::NodeId>& absent);
+                         const std::vector<raft::NodeId>& absent,
+                         const std::vector<raft::NodeId>& behind);
 
 // What a node knows about the others, and about itself.
 struct Departures {
-  std::vector<raft::NodeId> stopping;  // Node ids, as are the next.
+  std::vector<raft::NodeId> stopping;  // Node ids, as are the next two.
   std::vector<raft::NodeId> disconnected;
+  std::vector<raft::NodeId> behind;  // These include the nodes that do not accept clients yet.
   bool may_continue_alone = false;  // The leader of two voters may take the vote of a stopping one.
   bool operator==(const Departures&) const = default;
 };
@@ -62,7 +65,7 @@ class GroupMembership {
   // Returns the last wanted revision whose voters were exactly the committed configuration. Returns
   // 0 unless this replica leads and has found one in its current term.
   uint64_t settled_revision() const;
-  // A handover waits until `is_warm` is true for the successor.
+  // A handover waits until `is_warm` is true for the successor, and up to 40 s while it is behind.
   void Reconfigure(uint64_t monotonic_ms, base::FunctionRef<bool(raft::NodeId)> is_warm);
   bool idle() const;
 
@@ -73,6 +76,7 @@ class GroupMembership {
  private:
   bool inheriting() const { return state_.started() && state_.core().last().term < heir_term_; }
   std::vector<raft::NodeId> FindAbsent();
+  bool AwaitsSuccessor(raft::NodeId successor, uint64_t monotonic_ms);
 
   HostStatus& status_;
   Partition& partition_;
@@ -85,6 +89,7 @@ class GroupMembership {
   raft::Term settled_term_ = 0;
   raft::Term heir_term_ = 0;
   uint64_t reconfigure_at_ms_ = 0;
+  std::optional<uint64_t> awaits_successor_since_ms_;
   Departures departures_;
   std::map<raft::NodeId, uint64_t> absent_heard_ms_;  // By replica: its last Progress::heard_ms.
 };

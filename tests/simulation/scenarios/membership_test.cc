@@ -1,4 +1,6 @@
 // Clusters that form, and members that come, go and are replaced.
+#include <algorithm>
+
 #include "tests/simulation/scenarios/fleet.h"
 
 namespace sim {
@@ -48,6 +50,32 @@ TEST_CASE("cluster: a newcomer forms none where there is one, and is taken in") 
   fleet.Form(/*spare=*/1);
   fleet.Start({4});
   fleet.AwaitState(4, Fleet::State::kActive);
+  CHECK(fleet.Read() == "first");
+}
+
+TEST_CASE("cluster: a newcomer is given no leadership before it accepts clients") {
+  uint32_t replicas = 3;
+  SUBCASE("a leader that is to be removed hands over to another replica") {}
+  SUBCASE("a leader without another replica waits") { replicas = 1; }
+  Fleet fleet({.nodes = 4, .partitions = 16, .replicas = replicas});
+  fleet.Form(/*spare=*/1);
+  const Seat controller = fleet.Leader();
+  const Seat leaving = controller % 3 + 1;
+  fleet.Start({4});
+  // It keeps its port closed until the control group's leader has sent it the users.
+  REQUIRE(fleet.cluster.WaitUntil([&] { return fleet.node(4).registry().has_value(); }, kSecond));
+  fleet.cluster.network.Hold(4, controller, 3 * kSecond);
+  fleet.cluster.Spawn([&] { CHECK(fleet.Tell(controller, "DRAIN", leaving) == "OK"); });
+  const auto leads = [&] {
+    return std::ranges::any_of(fleet.node(4).replicas(),
+                               [&](const auto& held) { return fleet.node(4).Leads(held.first); });
+  };
+  const auto accepts = [&] { return fleet.cluster.network.Accepts(fleet.cluster.AddressOf(4)); };
+  REQUIRE(fleet.Until([&] { return leads() || accepts(); }));
+  CHECK_FALSE(leads());
+  CHECK(fleet.PartitionsOn(4) > 0);
+  CHECK(fleet.Logged(leaving, "hands over before it is removed") == (replicas == 3));
+  fleet.AwaitState(leaving, Fleet::State::kDraining);
   CHECK(fleet.Read() == "first");
 }
 

@@ -182,6 +182,22 @@ TEST_CASE("members: a leader that is to go hands over, and its group has a leade
   group.CheckAtTheEnd();
 }
 
+TEST_CASE("members: a leader that is to go waits a limited time for a successor that is behind") {
+  Group group({.seed = 2, .nodes = 2, .founders = 1});
+  auto& membership = group.cluster().WaitForLeader().host().membership();
+  membership.SetDepartures({.stopping = {}, .disconnected = {}, .behind = {2}});
+  group.Want({2});
+  group.Run(3000);
+  CHECK(group.cluster().Leader()->id() == 1);
+  SUBCASE("it catches up") { membership.SetDepartures({}); }
+  SUBCASE("it stays behind, while other partitions change the registry") {
+    group.Want({2});
+    group.Run(37'000);
+  }
+  CHECK(group.RunUntilSettled(2000));
+  group.CheckAtTheEnd();
+}
+
 TEST_CASE("members: one replica becomes three, and three become one") {
   Group group({.seed = 3, .nodes = 3, .founders = 1});
   group.check_strength = true;
