@@ -438,7 +438,10 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
   }
   for (const auto& [partition, reply] : replies) {
     if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure)) {
-      Fail(Outcome::Of(reply.failure, reply.error), FailedAlike(replies, reply.error));
+      // kReplyTooLargeError would tell the client that its command has run.
+      const std::string_view error =
+          reply.error == kReplyTooLargeError ? kNoMemoryToReadError : reply.error;
+      Fail(Outcome::Of(reply.failure, error), FailedAlike(replies, reply.error));
       return false;
     }
     if (reply.status == Status::kWatchedChanged) {
