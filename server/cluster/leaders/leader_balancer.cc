@@ -49,6 +49,7 @@ void LeaderBalancer::FindMisplaced() {
 }
 
 // Returns a few leaderships to their preferred nodes, if those are connected and at least as fit.
+// A node that is behind gets none, because it may not accept clients yet.
 void LeaderBalancer::Balance(const Registry& registry, uint64_t now_ms) {
   if (now_ms - last_run_ms_ < kBalanceEveryMs) return;
   last_run_ms_ = now_ms;
@@ -62,7 +63,7 @@ void LeaderBalancer::Balance(const Registry& registry, uint64_t now_ms) {
     const raft::NodeId preferred = registry.placements[id].replicas.front();
     const ClusterNode* node = nodes_.Find(NodeOf(preferred));
     if (node == nullptr || !events_.connected(node->id)) continue;
-    if (node->unfit > nodes_.self().unfit || node->unfit == Unfit::kStopping) continue;
+    if (node->unfit > nodes_.self().unfit || node->unfit >= Unfit::kBehind) continue;
     if (IsWithheld(node->id, id, now_ms)) continue;
     leads_since_ms_[id] = now_ms;  // Delays the retry if the transfer fails.
     events_.transfer(id, preferred);

@@ -38,7 +38,10 @@ TEST_CASE("leaders: a node on a full disk gives way to a slow one, and not to on
 }
 
 TEST_CASE("leaders: a node that runs its log or is stopping is given nothing") {
-  LeaderOfSix node(Unfit::kNo, Unfit::kBehind, Unfit::kStopping);
+  Unfit own = Unfit::kNo;
+  SUBCASE("by a fit leader") {}
+  SUBCASE("by a leader that is behind too") { own = Unfit::kBehind; }
+  LeaderOfSix node(own, Unfit::kBehind, Unfit::kStopping);
   node.Run(20'000);
   CHECK(node.transfers.empty());
   node.peers[2].unfit = Unfit::kNo;
