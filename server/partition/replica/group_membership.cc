@@ -80,13 +80,14 @@ std::optional<Reconfiguration> DemoteStopping(const raft::Core& core,
 // Each step takes round trips and syncs, so more frequent checks would find no progress.
 constexpr uint64_t kReconfigureEveryMs = 20;
 constexpr uint64_t kTransferEveryMs = 2000;
-constexpr uint64_t kAwaitSuccessorMs = 40'000;  // A new pod may wait 35 s for its name in DNS.
+// Longer than a new node takes to open its port. A node may also stay behind for minutes, and each
+// partition waits anew, with one voter too many.
+constexpr uint64_t kAwaitSuccessorMs = 5000;
 
 }  // namespace
 
 Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted,
-                         const std::vector<raft::NodeId>& absent,
-                         const std::vector<raft::NodeId>& behind) {
+                         const std::vector<raft::NodeId>& absent, const Departures& departures) {
   using Step = Reconfiguration::Step;
   if (wanted.empty() || !core.OwnTermCommitted() || core.transferring()) return {};
   if (core.ConfigurationChanging()) return {};
@@ -104,12 +105,13 @@ Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>
   if (!Has(next, core.id())) {
     // The leader could remove itself, but the group would then be leaderless for an election
     // timeout.
-    raft::NodeId successor = raft::kNobody;
-    for (const raft::NodeId id : next) {
-      if (!now.IsVoter(id) || !IsAble(core, absent, id)) continue;
-      if (successor == raft::kNobody || IsOfOneOf(behind, successor)) successor = id;
-    }
-    if (successor != raft::kNobody) return {.step = Step::kTransfer, .to = successor};
+    const auto can_lead = [&](raft::NodeId id) {
+      return now.IsVoter(id) && IsAble(core, absent, id);
+    };
+    auto successor = std::ranges::find_if(
+        next, [&](raft::NodeId id) { return can_lead(id) && !IsOfOneOf(departures.behind, id); });
+    if (successor == next.end()) successor = std::ranges::find_if(next, can_lead);
+    if (successor != next.end()) return {.step = Step::kTransfer, .to = *successor};
     // No successor votes yet, so the leader stays for one more configuration.
     next.push_back(core.id());
   }
@@ -142,7 +144,7 @@ bool GroupMembership::IsOnlyVoter() const {
 }
 
 void GroupMembership::SetWanted(std::vector<raft::NodeId> voters, uint64_t revision) {
-  if (voters != wanted_) awaits_successor_since_ms_.reset();
+  if (voters != wanted_) successor_wait_ = {};
   wanted_ = std::move(voters);
   wanted_revision_ = revision;
   reconfigure_at_ms_ = 0;
@@ -176,8 +178,9 @@ std::vector<raft::NodeId> GroupMembership::FindAbsent() {
 // Clients are sent to the leader, and would be refused by a node that is still starting.
 bool GroupMembership::AwaitsSuccessor(raft::NodeId successor, uint64_t monotonic_ms) {
   if (!IsOfOneOf(departures_.behind, successor)) return false;
-  if (!awaits_successor_since_ms_) awaits_successor_since_ms_ = monotonic_ms;
-  return monotonic_ms - *awaits_successor_since_ms_ < kAwaitSuccessorMs;
+  if (successor_wait_.term != state_.term())
+    successor_wait_ = {.term = state_.term(), .until_ms = monotonic_ms + kAwaitSuccessorMs};
+  return monotonic_ms < successor_wait_.until_ms;
 }
 
 void GroupMembership::Inherit(raft::Term term) {
@@ -211,9 +214,8 @@ void GroupMembership::Reconfigure(uint64_t monotonic_ms,
     settled_term_ = core.term();
     return status_.owner().OnSettled(status_.host());
   }
-  const Reconfiguration next =
-      DemoteStopping(core, departures_)
-          .value_or(NextStep(core, wanted_, FindAbsent(), departures_.behind));
+  const Reconfiguration next = DemoteStopping(core, departures_)
+                                   .value_or(NextStep(core, wanted_, FindAbsent(), departures_));
   switch (next.step) {
     case Reconfiguration::Step::kNone:
       return;

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -26,16 +25,6 @@ struct Reconfiguration {
   raft::NodeId to = raft::kNobody;
 };
 
-// Returns the next step towards exactly these voters, or kNone if the core does not lead.
-//
-// A wanted replica that is missing is added as a learner. Once caught up it replaces an unwanted
-// voter, provided that a majority of the resulting voters is alive and caught up. Otherwise the
-// change could leave the group unable to commit. The replicas in `absent` count as dead, though
-// they may have answered a moment ago. The nodes in `behind` are the last choice as a successor.
-Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted,
-                         const std::vector<raft::NodeId>& absent,
-                         const std::vector<raft::NodeId>& behind);
-
 // What a node knows about the others, and about itself.
 struct Departures {
   std::vector<raft::NodeId> stopping;  // Node ids, as are the next two.
@@ -44,6 +33,15 @@ struct Departures {
   bool may_continue_alone = false;  // The leader of two voters may take the vote of a stopping one.
   bool operator==(const Departures&) const = default;
 };
+
+// Returns the next step towards exactly these voters, or kNone if the core does not lead.
+//
+// A wanted replica that is missing is added as a learner. Once caught up it replaces an unwanted
+// voter, provided that a majority of the resulting voters is alive and caught up. Otherwise the
+// change could leave the group unable to commit. The replicas in `absent` count as dead, though
+// they may have answered a moment ago. A node that is behind is the last choice as a successor.
+Reconfiguration NextStep(const raft::Core& core, const std::vector<raft::NodeId>& wanted,
+                         const std::vector<raft::NodeId>& absent, const Departures& departures);
 
 // Whether the committed configuration consists of exactly these voters.
 bool IsSettled(const raft::Core& core, const std::vector<raft::NodeId>& wanted);
@@ -65,7 +63,7 @@ class GroupMembership {
   // Returns the last wanted revision whose voters were exactly the committed configuration. Returns
   // 0 unless this replica leads and has found one in its current term.
   uint64_t settled_revision() const;
-  // A handover waits until `is_warm` is true for the successor, and up to 40 s while it is behind.
+  // A handover waits until `is_warm` is true for the successor, and up to 5 s while it is behind.
   void Reconfigure(uint64_t monotonic_ms, base::FunctionRef<bool(raft::NodeId)> is_warm);
   bool idle() const;
 
@@ -74,6 +72,11 @@ class GroupMembership {
   void OnCheckpointDone();
 
  private:
+  struct SuccessorWait {
+    raft::Term term = 0;  // The term in which it began; 0 if there is none.
+    uint64_t until_ms = 0;
+  };
+
   bool inheriting() const { return state_.started() && state_.core().last().term < heir_term_; }
   std::vector<raft::NodeId> FindAbsent();
   bool AwaitsSuccessor(raft::NodeId successor, uint64_t monotonic_ms);
@@ -89,7 +92,7 @@ class GroupMembership {
   raft::Term settled_term_ = 0;
   raft::Term heir_term_ = 0;
   uint64_t reconfigure_at_ms_ = 0;
-  std::optional<uint64_t> awaits_successor_since_ms_;
+  SuccessorWait successor_wait_;
   Departures departures_;
   std::map<raft::NodeId, uint64_t> absent_heard_ms_;  // By replica: its last Progress::heard_ms.
 };

@@ -53,7 +53,7 @@ TEST_CASE("cluster: a newcomer forms none where there is one, and is taken in") 
   CHECK(fleet.Read() == "first");
 }
 
-TEST_CASE("cluster: a newcomer is given no leadership before it accepts clients") {
+TEST_CASE("cluster: a drained node hands no leadership to a newcomer whose port is closed") {
   uint32_t replicas = 3;
   SUBCASE("a leader that is to be removed hands over to another replica") {}
   SUBCASE("a leader without another replica waits") { replicas = 1; }
@@ -71,10 +71,19 @@ TEST_CASE("cluster: a newcomer is given no leadership before it accepts clients"
                                [&](const auto& held) { return fleet.node(4).Leads(held.first); });
   };
   const auto accepts = [&] { return fleet.cluster.network.Accepts(fleet.cluster.AddressOf(4)); };
-  REQUIRE(fleet.Until([&] { return leads() || accepts(); }));
-  CHECK_FALSE(leads());
-  CHECK(fleet.PartitionsOn(4) > 0);
-  CHECK(fleet.Logged(leaving, "hands over before it is removed") == (replicas == 3));
+  const auto votes = [](const auto& held) {
+    const server::PartitionHost& host = *held.second.host;
+    return held.first != server::kControlGroup && host.partition().started() &&
+           host.core().configuration().IsVoter(ReplicaIdOf(host));
+  };
+  bool voted = false;
+  REQUIRE(fleet.Until([&] {
+    voted = voted || std::ranges::any_of(fleet.node(4).replicas(), votes);
+    return leads() || accepts();
+  }));
+  REQUIRE(accepts());
+  CHECK(voted);
+  if (replicas > 1) CHECK(fleet.Logged(leaving, "hands over before it is removed"));
   fleet.AwaitState(leaving, Fleet::State::kDraining);
   CHECK(fleet.Read() == "first");
 }

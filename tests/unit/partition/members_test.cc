@@ -192,9 +192,17 @@ TEST_CASE("members: a leader that is to go waits a limited time for a successor 
   SUBCASE("it catches up") { membership.SetDepartures({}); }
   SUBCASE("it stays behind, while other partitions change the registry") {
     group.Want({2});
-    group.Run(37'000);
+    group.Run(1900);
+    CHECK(group.cluster().Leader()->id() == 1);
   }
-  CHECK(group.RunUntilSettled(2000));
+  SUBCASE("the move is taken back, and a later one waits again") {
+    group.Want({1});
+    group.Run(3000);
+    group.Want({2});
+    group.Run(4900);
+    CHECK(group.cluster().Leader()->id() == 1);
+  }
+  CHECK(group.RunUntilSettled(1000));
   group.CheckAtTheEnd();
 }
 
