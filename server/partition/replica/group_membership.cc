@@ -80,8 +80,8 @@ std::optional<Reconfiguration> DemoteStopping(const raft::Core& core,
 // Each step takes round trips and syncs, so more frequent checks would find no progress.
 constexpr uint64_t kReconfigureEveryMs = 20;
 constexpr uint64_t kTransferEveryMs = 2000;
-// Longer than a new node takes to open its port. A node may also stay behind for minutes, and each
-// partition waits anew, with one voter too many.
+// A new node usually opens its port within a second. A node may also stay behind for minutes, and
+// each partition then waits anew, with one voter too many.
 constexpr uint64_t kAwaitSuccessorMs = 5000;
 
 }  // namespace

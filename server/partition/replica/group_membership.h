@@ -29,7 +29,7 @@ struct Reconfiguration {
 struct Departures {
   std::vector<raft::NodeId> stopping;  // Node ids, as are the next two.
   std::vector<raft::NodeId> disconnected;
-  std::vector<raft::NodeId> behind;  // These include the nodes that do not accept clients yet.
+  std::vector<raft::NodeId> behind;  // Unfit::kBehind, which includes a closed client port.
   bool may_continue_alone = false;  // The leader of two voters may take the vote of a stopping one.
   bool operator==(const Departures&) const = default;
 };
