@@ -296,12 +296,13 @@ void SpanningTransaction::OnCommitted() {
   plan_->OnCommitted();
   EndWatchesOfReaders();
   ByPartition<PartitionCall> calls;
-  StepRequest finish{.kind = Kind::kFinish};
-  if (conditional_) {
-    calls[*decider_] = CallTo(*decider_, finish);
-    finish.prepared = {*decider_};  // Until that has finished, it may verify the others.
+  if (conditional_) calls[*decider_] = CallTo(*decider_, {.kind = Kind::kFinish});
+  for (const uint32_t partition : prepared_) {
+    StepRequest finish{.kind = Kind::kFinish};
+    // Until the decider has finished, it may verify the others.
+    if (conditional_) finish.prepared = {*decider_};
+    calls[partition] = CallTo(partition, std::move(finish));
   }
-  for (const uint32_t partition : prepared_) calls[partition] = CallTo(partition, finish);
   Send(std::move(calls), kPersistMs, &SpanningTransaction::OnFinished);
   undecided_round_.reset();
   if (!ended_ && !plan_->needs_replies() && !MayLoseDecision())
