@@ -62,6 +62,7 @@ void SimCluster::Report(const NodeMachine& node, const std::string& fault) {
 void SimCluster::OnRegistry(NodeMachine& node) {
   const server::Registry& registry = *node.registry();
   const bool is_first = informed_.insert(node.self()).second;
+  if (std::ranges::count(plan.damaged, node.seat()) != 0) on_fragile_disks_.insert(node.self());
   for (uint32_t id = 0; id <= registry.placements.size(); ++id) {
     const uint32_t partition = id < registry.placements.size() ? id : server::kControlGroup;
     const server::GroupPlacement& group = *registry.PlacementOf(partition);
@@ -83,8 +84,8 @@ void SimCluster::OnRegistry(NodeMachine& node) {
   }
 }
 
-// A damaged disk costs the majority if a founder never got its replica, or if the group has dropped
-// a dead newcomer and has two voters left.
+// A damaged or replaced disk costs the majority if a founder never got its replica, or if the group
+// has dropped a dead newcomer and has two voters left.
 bool SimCluster::HasSoundMajority(uint32_t partition) {
   const auto led = last_led_.find(partition);
   const std::set<raft::NodeId>& absent = absent_founders_[partition];
@@ -92,7 +93,9 @@ bool SimCluster::HasSoundMajority(uint32_t partition) {
   if (led == last_led_.end()) return absent.empty();
   return raft::IsQuorum(led->second.configuration, [&](raft::NodeId voter) {
     const NodeMachine* own = NodeWith(voter);
-    return !absent.contains(voter) && (own == nullptr || !own->disk_damaged);
+    const bool has_lost_data =
+        own == nullptr ? on_fragile_disks_.contains(server::NodeOf(voter)) : own->disk_damaged;
+    return !absent.contains(voter) && !has_lost_data;
   });
 }
 
