@@ -204,7 +204,7 @@ bool Nemesis::StrikeDisk(Fault fault) {
       return true;
     case Fault::kReplacedDisk:
       if (plan_.damaged.empty()) return false;
-      DamagedNode().ReplaceDisk();
+      cluster_.ReplaceDisk(DamagedNode());
       return true;
     case Fault::kBitFlip:
     case Fault::kLostSector:

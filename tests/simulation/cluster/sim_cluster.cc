@@ -55,6 +55,11 @@ void SimCluster::Every(Time interval, const std::function<void()>& check) {
   });
 }
 
+void SimCluster::ReplaceDisk(NodeMachine& node) {
+  with_replaced_disks_.insert(node.self());
+  node.ReplaceDisk();
+}
+
 void SimCluster::Report(const NodeMachine& node, const std::string& fault) {
   if (!fault.empty()) Violation(fault, node.seat());
 }
@@ -62,7 +67,6 @@ void SimCluster::Report(const NodeMachine& node, const std::string& fault) {
 void SimCluster::OnRegistry(NodeMachine& node) {
   const server::Registry& registry = *node.registry();
   const bool is_first = informed_.insert(node.self()).second;
-  if (std::ranges::count(plan.damaged, node.seat()) != 0) on_fragile_disks_.insert(node.self());
   for (uint32_t id = 0; id <= registry.placements.size(); ++id) {
     const uint32_t partition = id < registry.placements.size() ? id : server::kControlGroup;
     const server::GroupPlacement& group = *registry.PlacementOf(partition);
@@ -93,9 +97,8 @@ bool SimCluster::HasSoundMajority(uint32_t partition) {
   if (led == last_led_.end()) return absent.empty();
   return raft::IsQuorum(led->second.configuration, [&](raft::NodeId voter) {
     const NodeMachine* own = NodeWith(voter);
-    const bool has_lost_data =
-        own == nullptr ? on_fragile_disks_.contains(server::NodeOf(voter)) : own->disk_damaged;
-    return !absent.contains(voter) && !has_lost_data;
+    return !absent.contains(voter) && !with_replaced_disks_.contains(server::NodeOf(voter)) &&
+           (own == nullptr || !own->disk_damaged);
   });
 }
 

@@ -28,6 +28,8 @@ class SimCluster final : public Stage, private NodeObserver {
   // Waits until all work has finished, nothing is left of it, and all replicas hold the same data.
   bool Settle();
   void Observe(NodeObserver& observer) { observers_.push_back(&observer); }
+  // Replaces the disk as a fault: the node's replicas no longer count towards a sound majority.
+  void ReplaceDisk(NodeMachine& node);
 
   // A seat above Plan::nodes is a single server beside the cluster, which faults and checks spare.
   NodeMachine& node(Seat seat);
@@ -76,9 +78,9 @@ class SimCluster final : public Stage, private NodeObserver {
   LockWatch locks_{*this, nodes_};
   SlotWatch slots_{*this, nodes_};
   std::vector<NodeObserver*> observers_ = {this, &locks_};
-  std::set<GroupId> restarted_;              // Groups that have continued without a majority.
-  std::set<raft::NodeId> informed_;          // Nodes that have had a registry.
-  std::set<raft::NodeId> on_fragile_disks_;  // Nodes that have run on a seat of Plan::damaged.
+  std::set<GroupId> restarted_;      // Groups that have continued without a majority.
+  std::set<raft::NodeId> informed_;  // Nodes that have had a registry.
+  std::set<raft::NodeId> with_replaced_disks_;
   std::set<std::pair<uint32_t, raft::NodeId>> heirs_;  // Of the restarts that have been checked.
   // By partition: voters that never got their replica, because they learned of the cluster late.
   std::map<uint32_t, std::set<raft::NodeId>> absent_founders_;
