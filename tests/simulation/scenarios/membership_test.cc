@@ -57,6 +57,7 @@ TEST_CASE("cluster: a drained node hands no leadership to a newcomer whose port 
   uint32_t replicas = 3;
   SUBCASE("a leader that is to be removed hands over to another replica") {}
   SUBCASE("a leader without another replica waits") { replicas = 1; }
+  std::string drained;
   Fleet fleet({.nodes = 4, .partitions = 16, .replicas = replicas});
   fleet.Form(/*spare=*/1);
   const Seat controller = fleet.Leader();
@@ -65,7 +66,7 @@ TEST_CASE("cluster: a drained node hands no leadership to a newcomer whose port 
   // It keeps its port closed until the control group's leader has sent it the users.
   REQUIRE(fleet.cluster.WaitUntil([&] { return fleet.node(4).registry().has_value(); }, kSecond));
   fleet.cluster.network.Hold(4, controller, 3 * kSecond);
-  fleet.cluster.Spawn([&] { CHECK(fleet.Tell(controller, "DRAIN", leaving) == "OK"); });
+  fleet.cluster.Spawn([&] { drained = fleet.Tell(controller, "DRAIN", leaving); });
   const auto leads = [&] {
     return std::ranges::any_of(fleet.node(4).replicas(),
                                [&](const auto& held) { return fleet.node(4).Leads(held.first); });
@@ -84,6 +85,8 @@ TEST_CASE("cluster: a drained node hands no leadership to a newcomer whose port 
   REQUIRE(accepts());
   CHECK(voted);
   if (replicas > 1) CHECK(fleet.Logged(leaving, "hands over before it is removed"));
+  REQUIRE(fleet.Until([&] { return !drained.empty(); }));
+  CHECK(drained == "OK");
   fleet.AwaitState(leaving, Fleet::State::kDraining);
   CHECK(fleet.Read() == "first");
 }
