@@ -31,6 +31,11 @@ constexpr uint32_t kStampsCallFormat = 4;
 // For this long after an election, the leader's messages wait for those of its predecessor.
 constexpr uint64_t kPredecessorWaitMs = 500;
 
+// Whether messages of this kind are sent to `node`.
+bool Gets(const ClusterNode& node, const Topology& topology, uint8_t kind) {
+  return node.id != topology.self && (kind != kForwardedNotification || node.forwards);
+}
+
 // Sentinel closes all clients of a replica that it promotes, and libraries rely on that to read the
 // role again. Clients that never asked for the role keep their connections.
 void ApplyPromotion(Session& session) {
@@ -43,11 +48,14 @@ void ApplyPromotion(Session& session) {
 int64_t Channels::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
   if (channel == kSentinelHelloChannel) [[unlikely]]
     loop_.group().On(0, [](Shard& home) { home.channels().OnSentinelHello(); });
-  const bool for_all =
-      loop_.settings().one_redis() && loop_.state().partitions() == 1 && IsMaster();
-  const MessageStamp stamp = NextStamp(for_all ? std::optional(kMasterPartition) : std::nullopt);
+  const bool for_all = HasOneLeader() && IsMaster();
+  const MessageStamp stamp = StampOf(for_all ? std::optional(kMasterPartition) : std::nullopt);
   const auto elsewhere = static_cast<int64_t>(subscribers().CountRemoteReceivers(kind, channel));
   return PublishOnAllNodes(stamp, {static_cast<uint8_t>(kind), channel, message}) + elsewhere;
+}
+
+bool Channels::HasOneLeader() const {
+  return loop_.settings().one_redis() && loop_.state().partitions() == 1;
 }
 
 bool Channels::IsMaster() const {
@@ -87,15 +95,15 @@ void Channels::EndTerm(uint32_t partition) {
   const auto lead = leads_.find(partition);
   if (lead == leads_.end()) return;
   StopServing(partition, lead->second);
-  MessageStamp stamp = NextStamp(partition);
+  MessageStamp stamp = StampOf(partition);
   stamp.ends = static_cast<uint16_t>(partition == kMasterPartition ? loop_.group().size() : 1);
   leads_.erase(lead);
   SendToPeers(stamp, {});
   Order(loop_.state().topology->self, stamp, nullptr);
 }
 
-MessageStamp Channels::NextStamp(std::optional<uint32_t> partition) {
-  MessageStamp stamp{.sender = sender_, .number = ++last_number_};
+MessageStamp Channels::StampOf(std::optional<uint32_t> partition) const {
+  MessageStamp stamp;
   const auto lead = partition ? leads_.find(*partition) : leads_.end();
   if (lead == leads_.end()) return stamp;
   const uint64_t until_ms = lead->second.since_ms + kPredecessorWaitMs;
@@ -113,27 +121,48 @@ int64_t Channels::PublishOnAllNodes(const MessageStamp& stamp, Message message) 
   return PublishOnNode(loop_.state().topology->self, stamp, message);
 }
 
+// Each shard has its own links, and a client's messages are published on its shard or on the
+// partition's. With one leader for all, they must share a link, or they could overtake each other.
 void Channels::SendToPeers(const MessageStamp& stamp, const Message& message) {
   const Topology& topology = *loop_.state().topology;
-  if (!topology.cluster_enabled) return;
-  std::string frame;
-  size_t stamp_size = 0;
+  const auto gets_it = [&](const ClusterNode& node) { return Gets(node, topology, message.kind); };
+  if (!topology.cluster_enabled || std::ranges::none_of(topology.nodes, gets_it)) return;
+  std::string body;
+  body.reserve(2 * sizeof stamp + message.channel.size() + message.text.size());
+  base::PutFields(std::tie(message.kind, message.channel), body);
+  body += message.text;
+
+  ShardGroup& group = loop_.group();
+  const uint32_t sender =
+      stamp.term != 0 || HasOneLeader() ? group.IndexOf(stamp.partition) : loop_.index();
+  if (sender == loop_.index()) return SendOnOwnLinks(stamp, std::move(body));
+  Channels& channels = group[sender].channels();
+  const auto bytes = static_cast<int64_t>(body.capacity());
+  channels.CountPosted(bytes);
+  auto send = [&channels, bytes, stamp, body = std::move(body)]() mutable {
+    channels.CountPosted(-bytes);
+    channels.SendOnOwnLinks(stamp, std::move(body));
+  };
+  group[loop_.index()].exchange().PostCall(sender, std::move(send), /*may_run_script=*/false);
+}
+
+void Channels::SendOnOwnLinks(MessageStamp stamp, std::string body) {
+  const auto kind = static_cast<uint8_t>(body.front());
+  stamp.sender = sender_;
+  stamp.number = ++last_number_;
+  std::string head;
+  head.reserve(sizeof kStamped + sizeof stamp);
+  base::PutFields(std::tie(kStamped, stamp), head);
+  const std::string_view frame = body.insert(0, head);
+  if (frame.size() > kPeerPayloadBytesMax)
+    return logging::Warn("a message of {} bytes reaches no other node", frame.size());
+  const Topology& topology = *loop_.state().topology;
   for (const ClusterNode& node : topology.nodes) {
-    if (node.id == topology.self || (message.kind == kForwardedNotification && !node.forwards))
-      continue;
-    if (frame.empty()) {
-      frame.reserve(2 * sizeof stamp + message.channel.size() + message.text.size());
-      base::PutFields(std::tie(kStamped, stamp), frame);
-      stamp_size = frame.size();
-      base::PutFields(std::tie(message.kind, message.channel), frame);
-      frame += message.text;
-    }
-    if (frame.size() > kPeerPayloadBytesMax)
-      return logging::Warn("a message of {} bytes reaches no other node", frame.size());
+    if (!Gets(node, topology, kind)) continue;
     if (peers_.CallFormatOf(node.id) >= kStampsCallFormat) {
       peers_.Send(node.id, PeerFrame::kPublish, frame);
     } else if (stamp.ends == 0) {
-      peers_.Send(node.id, PeerFrame::kPublish, std::string_view(frame).substr(stamp_size));
+      peers_.Send(node.id, PeerFrame::kPublish, frame.substr(head.size()));
     }
   }
 }
@@ -268,7 +297,7 @@ void Channels::PublishEvent(uint32_t partition, std::string_view channel, std::s
   const uint8_t kind = loop_.settings().cluster_share_notifications
                            ? static_cast<uint8_t>(ChannelKind::kPlain)
                            : kForwardedNotification;
-  PublishOnAllNodes(NextStamp(partition), {kind, channel, text, /*is_notification=*/true});
+  PublishOnAllNodes(StampOf(partition), {kind, channel, text, /*is_notification=*/true});
 }
 
 void Channels::OnTopology(const Topology& before) {

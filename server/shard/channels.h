@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -59,12 +60,15 @@ class Channels final : public ChannelsApi {
   };
 
   void StopServing(uint32_t partition, Lead& lead);
-  MessageStamp NextStamp(std::optional<uint32_t> partition);
+  bool HasOneLeader() const;  // The cluster shows one Redis, and has one partition.
+  // It has no sender or number until it is sent.
+  MessageStamp StampOf(std::optional<uint32_t> partition) const;
   void PublishEvent(uint32_t partition, std::string_view channel, std::string_view text);
   // Both return the number of receivers on this node.
   int64_t PublishOnAllNodes(const MessageStamp& stamp, Message message);
   int64_t PublishOnNode(raft::NodeId from, const MessageStamp& stamp, const Message& message);
   void SendToPeers(const MessageStamp& stamp, const Message& message);
+  void SendOnOwnLinks(MessageStamp stamp, std::string body);
   void Order(raft::NodeId from, const MessageStamp& stamp, MessageOrder::Message message);
   // Delivers the messages that `change` makes ready.
   void ChangeOrder(base::FunctionRef<void(MessageOrder&)> change);
