@@ -298,6 +298,13 @@ bool Dispatcher::MustDrainBefore(const Command& command) const {
   return std::ranges::any_of(multi.queued, needs_order, &QueuedCommand::command);
 }
 
+// The only leader of one Redis publishes. That puts all messages in one order, and behind the
+// writes that the client sent before.
+bool Dispatcher::PublishesOnPartition() const {
+  return SeesOneRedis(state_, session_) && state_.partitions() == 1 &&
+         (replies_.forwarded_bytes() != 0 || !context_.services.channels.IsMaster());
+}
+
 inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   const Command& command = *prepared.command;
   context_.stats.counters().commands.Add();
@@ -305,12 +312,8 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   const size_t begin = out.size();
   const int64_t sent_before = session_.info.sent_bytes;
 
-  // The only leader of one Redis publishes. That puts all messages in one order, and behind the
-  // writes that the client sent before.
   const bool on_partition =
-      command.session == nullptr ||
-      (command.handler != nullptr && SeesOneRedis(state_, session_) && state_.partitions() == 1 &&
-       (replies_.forwarded_bytes() != 0 || !context_.services.channels.IsMaster()));
+      command.session == nullptr || (command.handler != nullptr && PublishesOnPartition());
   DispatchOutcome outcome = DispatchOutcome::kRan;
   if (on_partition) {
     const size_t queued_before = replies_.queue().size();

@@ -30,6 +30,7 @@ class Dispatcher {
 
   KeyCommands& keys() { return keys_; }
   SessionCommands& session_commands() { return session_commands_; }
+  bool PublishesOnPartition() const;  // Instead of in the session.
 
  private:
   bool Admit(PreparedCommand& prepared);

@@ -375,7 +375,8 @@ void RunTransaction(const SessionContext& context, SessionStatus& status, Dispat
                     SessionCall& call) {
   Session& session = call.session;
   MultiState& multi = session.multi;
-  TransactionPlan plan(context.state, std::exchange(multi.queued, {}));
+  TransactionPlan plan(context.state, std::exchange(multi.queued, {}),
+                       context.state.clustered() && dispatcher.PublishesOnPartition());
   const std::string_view error =
       plan.Route(dispatcher.keys(), ScopeOf(context.state, session), multi.watched);
   if (error.empty() && multi.watched.empty() && IsStillAllowed(session, plan.commands()) &&

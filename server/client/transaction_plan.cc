@@ -15,8 +15,9 @@ bool RunsAnywhere(const Command& command) {
   return command.session != nullptr && command.keys.first == 0;
 }
 
-bool IsOnKeys(const QueuedCommand& queued) {
-  return queued.command->handler != nullptr && !RunsAnywhere(*queued.command);
+// It would run after a PUBLISH on the partition, whatever the order in which they were sent.
+bool ChangesSubscriptions(const QueuedCommand& queued) {
+  return queued.command->Has(kPubSub) && queued.command->Has(kAllowSubscribed);
 }
 
 // MIGRATE waits for another server.
@@ -34,14 +35,22 @@ bool IsForClusterClients(Outcome::Status status) {
 
 }  // namespace
 
-TransactionPlan::TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands)
+TransactionPlan::TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands,
+                                 bool publishes_on_partition)
     : state_(state),
       commands_(std::move(commands)),
-      has_keys_(std::ranges::any_of(commands_, IsOnKeys)),
+      publishes_on_partition_(publishes_on_partition &&
+                              std::ranges::none_of(commands_, ChangesSubscriptions)),
       interleaved_(!state.clustered() && state.shards == 1 &&
                    std::ranges::none_of(commands_, IsMigrate) &&
                    std::ranges::none_of(commands_, IsQuery)) {
+  for (const QueuedCommand& queued : commands_) has_keys_ = has_keys_ || IsOnKeys(queued);
   for (size_t i = 0; i < size(); ++i) uses_session_ = uses_session_ || IsInSession(i);
+}
+
+bool TransactionPlan::IsOnKeys(const QueuedCommand& queued) const {
+  return queued.command->handler != nullptr &&
+         (publishes_on_partition_ || !RunsAnywhere(*queued.command));
 }
 
 std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,

@@ -21,7 +21,9 @@ inline bool IsQuery(const QueuedCommand& queued) {
 
 class TransactionPlan {
  public:
-  TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands);
+  // With `publishes_on_partition`, PUBLISH counts as a command on keys.
+  TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands,
+                  bool publishes_on_partition);
 
   // Sets destination(), or returns the error for the client.
   std::string_view Route(const KeyCommands& keys, KeyScope scope,
@@ -42,10 +44,13 @@ class TransactionPlan {
   bool interleaved() const { return interleaved_; }
 
  private:
+  bool IsOnKeys(const QueuedCommand& queued) const;
+
   const ShardState& state_;
   std::vector<QueuedCommand> commands_;
   Destination to_;
-  const bool has_keys_;
+  const bool publishes_on_partition_;
+  bool has_keys_ = false;
   const bool interleaved_;
   bool uses_session_ = false;
 };

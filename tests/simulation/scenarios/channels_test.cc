@@ -1,6 +1,5 @@
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <numeric>
 
 #include "tests/simulation/scenarios/fleet.h"
@@ -93,12 +92,38 @@ TEST_CASE("channels: handovers lose no message, and PUBLISH does not overtake a 
     };
     room.fleet.cluster.Together({publish, hand_over});
     room.fleet.Run(kSecond);
-    for (auto& [seat, numbers] : room.received) {
-      // The threads of a leader have a link each.
-      if (*threads != '1') std::ranges::sort(numbers);
-      CHECK(numbers == sent);
-    }
+    for (const auto& [seat, numbers] : room.received) CHECK(numbers == sent);
     CHECK(room.received.size() == 3);
+  }
+}
+
+TEST_CASE("channels: a client's messages keep their order, whichever node and thread has it") {
+  Newsroom room("3");
+  room.fleet.cluster.network.set_quality({.delay_min = 100, .delay_max = 20 * kMillisecond});
+  std::vector<int> sent;
+  const auto next = [&] { return sent.emplace_back(static_cast<int>(sent.size())); };
+  for (Seat turn = 0; turn < 45; ++turn) {  // Each client gets a random thread.
+    Client publisher(room.fleet.cluster, turn % 3 + 1);
+    publisher.Pipeline({Newsroom::Lone(next()), Newsroom::Script(next()), Newsroom::Lone(next())});
+    publisher.Pipeline({{"MULTI"}, Newsroom::Lone(next()), {"EXEC"}, Newsroom::Lone(next())});
+    publisher.Pipeline({{"MULTI"}, {"PING"}, Newsroom::Lone(next()), {"EXEC"}});
+    room.fleet.Run(100 * kMillisecond);
+  }
+  for (Seat seat = 1; seat <= 3; ++seat) CHECK(room.received[seat] == sent);
+}
+
+TEST_CASE("channels: on every node, a transaction publishes to the channel that it has joined") {
+  Newsroom room;
+  for (Seat seat = 1; seat <= 3; ++seat) {
+    const std::string channel = "own:" + std::to_string(seat);
+    int messages = 0;
+    SessionClient client(room.fleet.cluster, seat);
+    client.on_push = [&](const Reply& push) { messages += push.elements.at(0).text == "message"; };
+    REQUIRE(client.Open({{"HELLO", "3"}}));
+    client.link().Send({{"MULTI"}, {"SUBSCRIBE", channel}, {"PUBLISH", channel, "1"}, {"EXEC"}},
+                       [](const auto&) {});
+    room.fleet.Run(kSecond);
+    CHECK(messages == 1);
   }
 }
 

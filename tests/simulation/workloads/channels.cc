@@ -127,11 +127,12 @@ void ChannelClients::KeepPublishing(Kind kind) {
 bool ChannelClients::Publish(SessionClient& client, Kind kind, uint64_t source) {
   const size_t first = messages_.size();
   const Plan& plan = stage_.plan;
-  const bool in_transaction = kind == Kind::kNotification || source % 2 == 0;
   const bool resizes = plan.groups_max() != plan.partitions;
   // The only leader of one Redis publishes for all.
   const bool by_master =
       kind != Kind::kNotification && plan.Has("one-redis") && (plan.partitions == 1 || resizes);
+  // That leader also keeps the order between a connection's transactions and its lone commands.
+  const bool in_transaction = kind == Kind::kNotification || (by_master ? first : source) % 2 == 0;
   const bool by_leader = kind == Kind::kSharded && in_transaction && !plan.Has("single");
   const bool changes_source = by_master || kind == Kind::kNotification ? resizes : by_leader;
   // Messages are not logged, so a deposed leader may publish one whose command is then repeated.
