@@ -270,11 +270,8 @@ bool Nemesis::StrikeWork(Fault fault) {
           node.registry() ? node.registry()->Find(node.self()) : nullptr;
       if (member == nullptr) return false;
       // The others know no other member to ask for admission.
-      const auto has_joined = [](const auto& each) {
-        return each->registry() && each->registry()->Find(each->self()) != nullptr;
-      };
       if (plan_.Has("growth") && node.seat() == 1 &&
-          !std::ranges::all_of(cluster_.nodes(), has_joined))
+          !std::ranges::all_of(cluster_.nodes(), &NodeMachine::has_joined))
         return false;
       ++forgotten_;
       Command(AnyNode(), {"CLUSTER", "FORGET", member->name});

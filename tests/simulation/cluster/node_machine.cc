@@ -206,6 +206,7 @@ void NodeMachine::Adjust(server::ReplicaUse& use) {
 
 void NodeMachine::OnRegistry(const server::Registry& registry) {
   registry_ = registry;
+  has_joined_ = has_joined_ || registry.Find(self_) != nullptr;
   for (NodeObserver* observer : observers_) observer->OnRegistry(*this);
 }
 

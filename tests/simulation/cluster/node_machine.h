@@ -57,7 +57,8 @@ class NodeMachine final : public Machine, private server::Instruments {
  public:
   NodeMachine(Stage& stage, Seat seat, const std::vector<NodeObserver*>& observers);
 
-  raft::NodeId self() const { return self_; }  // That of the last process.
+  raft::NodeId self() const { return self_; }      // That of the last process.
+  bool has_joined() const { return has_joined_; }  // It has seen itself in a registry, at any time.
   // These three are empty unless the process runs.
   const std::optional<server::Registry>& registry() const { return registry_; }
   const std::map<uint32_t, WatchedReplica>& replicas() const { return replicas_; }
@@ -104,6 +105,7 @@ class NodeMachine final : public Machine, private server::Instruments {
   raft::NodeId self_ = raft::kNobody;
   std::string log_;
   std::map<std::pair<uint32_t, raft::NodeId>, uint64_t> foundings_;  // By replica: see GroupId.
+  bool has_joined_ = false;
   std::optional<server::Registry> registry_;
   std::map<uint32_t, WatchedReplica> replicas_;
   std::vector<server::Shard*> shards_;
