@@ -30,7 +30,8 @@ class Dispatcher {
 
   KeyCommands& keys() { return keys_; }
   SessionCommands& session_commands() { return session_commands_; }
-  bool PublishesOnPartition() const;  // Instead of in the session.
+  // Whether a PUBLISH of this client must now go to the partition's leader, like a write.
+  bool PublishesOnPartition() const;
 
  private:
   bool Admit(PreparedCommand& prepared);

@@ -262,9 +262,15 @@ void Transaction::RunOnPartition() {
   }
 
   PartitionCall call = MakeCall();
-  const Command* strictest = call.strictest();
+  const Command* strictest = call.strictest();  // Null if the user has lost all permissions.
+  if (strictest == nullptr && watched_.empty()) {
+    std::string reply;
+    resp::Writer(reply, 2).Array(call.steps.size());
+    for (const PartitionCall::Step& step : call.steps) reply += step.reply;
+    return OnReply({Outcome::Status::kReplied, std::move(reply)});
+  }
   Destination to = plan_.destination();
-  to.spans = to.spans && strictest != nullptr;  // The user may have lost all permissions.
+  to.spans = to.spans && strictest != nullptr;
   if (strictest == nullptr) strictest = &exec_;
   // Only the leader that watches a key knows whether it has changed.
   const bool stale =

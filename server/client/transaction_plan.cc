@@ -15,7 +15,7 @@ bool RunsAnywhere(const Command& command) {
   return command.session != nullptr && command.keys.first == 0;
 }
 
-// It would run after a PUBLISH on the partition, whatever the order in which they were sent.
+// Such commands run in the session, and so after every PUBLISH that runs on the partition.
 bool ChangesSubscriptions(const QueuedCommand& queued) {
   return queued.command->Has(kPubSub) && queued.command->Has(kAllowSubscribed);
 }

@@ -127,6 +127,24 @@ TEST_CASE("channels: on every node, a transaction publishes to the channel that 
   }
 }
 
+TEST_CASE("channels: on every node, EXEC says that the user has lost the right to all its steps") {
+  Newsroom room;
+  for (Seat seat = 1; seat <= 3; ++seat) {
+    for (const Words& step : {Newsroom::Lone(1), Words{"GET", "key"}}) {
+      Client admin(room.fleet.cluster, seat);
+      admin.Insist({"ACL", "SETUSER", "writer", "on", ">pw", "+@all", "allkeys", "allchannels"});
+      SessionClient writer(room.fleet.cluster, seat);
+      REQUIRE(writer.Open({{"AUTH", "writer", "pw"}, {"MULTI"}, step, {"PING"}}));
+      admin.Insist({"ACL", "SETUSER", "writer", "resetkeys", "resetchannels"});
+      const Reply reply = writer.Call({"EXEC"});
+      REQUIRE(reply.elements.size() == 2);
+      CHECK(reply.elements[0].text.starts_with("NOPERM ACLs rules changed"));
+      CHECK(reply.elements[1].text == "PONG");
+    }
+  }
+  CHECK(room.received.empty());
+}
+
 TEST_CASE("channels: a command that was forwarded to a lost leader publishes through the next") {
   for (const auto publish : {Newsroom::Lone, Newsroom::Script}) {
     Newsroom room;
