@@ -262,7 +262,8 @@ void Transaction::RunOnPartition() {
   }
 
   PartitionCall call = MakeCall();
-  const Command* strictest = call.strictest();  // Null if the user has lost all permissions.
+  const Command* strictest = call.strictest();  // Null if the user may run no step on keys.
+  // A leader refuses a call without commands. Watches are steps, and it must still check them.
   if (strictest == nullptr && watched_.empty()) {
     std::string reply;
     resp::Writer(reply, 2).Array(call.steps.size());

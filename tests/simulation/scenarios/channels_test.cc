@@ -145,6 +145,20 @@ TEST_CASE("channels: on every node, EXEC says that the user has lost the right t
   CHECK(room.received.empty());
 }
 
+TEST_CASE("channels: a changed key aborts a transaction whose steps are all refused") {
+  Newsroom room;
+  for (Seat seat = 1; seat <= 3; ++seat) {
+    Client admin(room.fleet.cluster, seat);
+    admin.Insist({"ACL", "SETUSER", "writer", "on", ">pw", "+@all", "allkeys", "allchannels"});
+    SessionClient writer(room.fleet.cluster, seat);
+    REQUIRE(
+        writer.Open({{"AUTH", "writer", "pw"}, {"WATCH", "key"}, {"MULTI"}, Newsroom::Lone(1)}));
+    admin.Insist({"ACL", "SETUSER", "writer", "resetchannels"});
+    admin.Insist({"INCR", "key"});
+    CHECK(TextOf(writer.Call({"EXEC"})) == "nil");
+  }
+}
+
 TEST_CASE("channels: a command that was forwarded to a lost leader publishes through the next") {
   for (const auto publish : {Newsroom::Lone, Newsroom::Script}) {
     Newsroom room;
