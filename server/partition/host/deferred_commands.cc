@@ -37,6 +37,9 @@ bool DependsOnSlots(const Command& command) {
 const Command& AdmittedRowOf(const Deferred& command, const Partition& partition) {
   const Command& row = *command.command;
   if (!row.Has(kReadsIfFresh) || !command.call || command.call->transaction) return row;
+  // Even a hit may log a receipt.
+  if (command.call->origin && command.call->origin->term != 0 && !partition.CanPropose())
+    return row;
   const PartitionCall::Step& step = command.call->steps.front();
   const std::vector<std::string_view> args = step.views();
   const Request request{.command = &row, .args = args, .database = step.database};

@@ -1,6 +1,7 @@
 // Sessions whose commands run on another node.
 #include <doctest/doctest.h>
 
+#include "tests/simulation/scenarios/fleet.h"
 #include "tests/simulation/scenarios/session_rig.h"
 
 namespace sim {
@@ -19,6 +20,27 @@ TEST_CASE("session: a blocked read that is forwarded again leaves nothing at the
   client.Reset();
   rig.Run(200);
   CHECK(leader.replica(0)->host->deferred().idle());
+}
+
+TEST_CASE("session: a forwarded CACHE.GET of a key that has just changed survives a handover") {
+  Fleet fleet({.traits = {"forwarding", "one-redis"},
+               .partitions = 1,
+               .settings = {{"read-consistency", "readindex"}}});
+  fleet.Form();
+  const Seat leader = fleet.Leader(0);
+  const Seat follower = leader % 3 + 1;
+  const Seat successor = follower % 3 + 1;
+  Client reader(fleet.cluster, follower);
+  REQUIRE(reader.Call({"SET", "key", "old"}).text == "OK");
+  for (const Seat seat : {follower, successor})
+    fleet.cluster.network.Hold(leader, seat, 100 * kMillisecond);
+  Client writer(fleet.cluster, leader);
+  writer.timeout = 5 * kMillisecond;
+  writer.Call({"SET", "key", "new"});  // It cannot commit yet.
+  fleet.node(leader).TransferLeadership(0, fleet.node(successor).self());
+  fleet.Run(5 * kMillisecond);
+  CHECK(TextOf(reader.Call({"CACHE.GET", "key", "WAIT", "100"})) == "[fresh new nil]");
+  CHECK(fleet.Until([&] { return fleet.Leader(0) == successor; }));
 }
 
 TEST_CASE("session: CLIENT UNBLOCK ends a blocked command during an election") {
