@@ -81,6 +81,12 @@ void TcpSocket::Break() {
 }
 
 void TcpSocket::Vanish() {
+  // Faults spare a client's links. It may rely on seeing each error that was sent to it.
+  if (const auto peer = peer_.lock(); peer && remote_.seat() == kClientSeat && !output_.empty()) {
+    network_.queue_.At(network_.queue_.now(), [peer, segments = output_] {
+      for (const Segment& segment : segments) peer->OnSegment(segment);
+    });
+  }
   state_ = State::kVanished;
   input_.clear();
   output_.clear();
