@@ -81,7 +81,8 @@ void TcpSocket::Break() {
 }
 
 void TcpSocket::Vanish() {
-  // Faults spare a client's links. It may rely on seeing each error that was sent to it.
+  // Delivers what was sent to a client. ChainClients take a missing reply as proof that no error
+  // was sent.
   if (const auto peer = peer_.lock(); peer && remote_.seat() == kClientSeat && !output_.empty()) {
     network_.queue_.At(network_.queue_.now(), [peer, segments = output_] {
       for (const Segment& segment : segments) peer->OnSegment(segment);
