@@ -37,13 +37,16 @@ bool DependsOnSlots(const Command& command) {
 const Command& AdmittedRowOf(const Deferred& command, const Partition& partition) {
   const Command& row = *command.command;
   if (!row.Has(kReadsIfFresh) || !command.call || command.call->transaction) return row;
-  // Even a hit may log a receipt.
-  if (command.call->origin && command.call->origin->term != 0 && !partition.CanPropose())
-    return row;
   const PartitionCall::Step& step = command.call->steps.front();
   const std::vector<std::string_view> args = step.views();
   const Request request{.command = &row, .args = args, .database = step.database};
   return IsFreshRead(partition, request, partition.state().wall_ms()) ? kFreshRead : row;
+}
+
+// Whether the command may log a receipt even if it is admitted as a read.
+bool MayLogHit(const Deferred& command) {
+  return command.command->Has(kReadsIfFresh) && command.call && command.call->origin &&
+         command.call->origin->term != 0;
 }
 
 // For a leader without a keyspace.
@@ -85,6 +88,9 @@ Admission DeferredCommands::Admit(const Deferred& command) {
                                    partition_.monotonic_ms(), is_nested);
   // The sender has learned of a move before this node.
   if (admission == Admission::kYes && command.caller.slot_epoch > slot_epoch())
+    return Admission::kNoLeader;
+  // This must follow admission, which may have sealed the entry that fills the log.
+  if (admission == Admission::kYes && MayLogHit(command) && !partition_.CanPropose())
     return Admission::kNoLeader;
   // The successor has been sent the watches already.
   if (admission == Admission::kYes && command.command == &commands::kWatchKey &&

@@ -180,6 +180,7 @@ void NodeMachine::Adjust(server::HostOptions& options) {
   Lower(options.snapshot_chunk_bytes, limits.snapshot_chunk_bytes);
   Lower(options.slot_slice_bytes, limits.slot_slice_bytes);
   Lower(core.window_bytes_max, limits.window_bytes);
+  Lower(core.uncommitted_bytes_max, limits.uncommitted_bytes);
   Lower(core.catch_up_bytes_max, limits.catch_up_bytes);
   Lower(core.append_bytes_max, limits.append_bytes);
   Lower(options.partition.full_entry_bytes, limits.append_bytes);

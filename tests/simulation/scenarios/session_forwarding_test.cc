@@ -3,6 +3,7 @@
 
 #include "tests/simulation/scenarios/fleet.h"
 #include "tests/simulation/scenarios/session_rig.h"
+#include "tests/simulation/workloads/session_client.h"
 
 namespace sim {
 
@@ -41,6 +42,28 @@ TEST_CASE("session: a forwarded CACHE.GET of a key that has just changed survive
   fleet.Run(5 * kMillisecond);
   CHECK(TextOf(reader.Call({"CACHE.GET", "key", "WAIT", "100"})) == "[fresh new nil]");
   CHECK(fleet.Until([&] { return fleet.Leader(0) == successor; }));
+}
+
+TEST_CASE("session: a forwarded CACHE.GET waits behind the entry that fills the log") {
+  Plan plan{.traits = {"forwarding", "one-redis"}, .partitions = 1};
+  plan.limits = {.uncommitted_bytes = 2000, .append_bytes = 1000};
+  Fleet fleet(plan);
+  fleet.Form();
+  const Seat leader = fleet.Leader(0);
+  const Seat follower = leader % 3 + 1;
+  fleet.cluster.network.set_quality({.delay_min = 300, .delay_max = 300});
+  SessionClient writer(fleet.cluster, follower);
+  SessionClient reader(fleet.cluster, follower);
+  REQUIRE(writer.Open({{"MSET", "changed", "value", "other", "value"}}));
+  REQUIRE(reader.Open({{"PING"}}));
+  const char* const script =
+      "redis.call('MSET', 'changed', 'value', 'large', string.rep('x', 3000)) return 1";
+  for (int turn = 0; turn < 10; ++turn) {  // The two commands are read in a random order.
+    writer.link().Send({{"EVAL", script, "0"}}, [](const auto&) {});
+    const Words get = {"CACHE.GET", turn % 2 == 0 ? "changed" : "other", "WAIT", "100"};
+    CHECK(TextOf(reader.Call(get)) == "[fresh value nil]");
+    fleet.Run(100 * kMillisecond);
+  }
 }
 
 TEST_CASE("session: CLIENT UNBLOCK ends a blocked command during an election") {

@@ -24,7 +24,8 @@ struct Limits {
   uint64_t kept_log_bytes = kNone;
   uint64_t held_log_bytes = kNone;  // For followers that take a snapshot.
   uint64_t snapshot_chunk_bytes = kNone;
-  uint64_t window_bytes = kNone;  // Entries kept in memory for lagging followers.
+  uint64_t window_bytes = kNone;       // Entries kept in memory for lagging followers.
+  uint64_t uncommitted_bytes = kNone;  // Beyond it, a leader admits no writes.
   uint64_t catch_up_bytes = kNone;
   uint64_t append_bytes = kNone;  // The entries in one message, and the commands in one entry.
   uint64_t slot_slice_bytes = kNone;
