@@ -120,6 +120,7 @@ void DrawLimits(Random& random, Plan& plan) {
     plan.settings["wal-memory-size"] =
         std::to_string(plan.logged ? random.Between(1, 100'000) : random.Between(256, 4096) << 10);
   }
+  if (plan.seed % 5 == 0) limits.uncommitted_bytes = 200 + plan.seed % 4000;
   limits.proves_small_reads = plan.seed % 3 != 0;
   // It is never reached, but a follower then drops its keys before it loads a snapshot.
   if (plan.seed % 2 == 1) plan.settings["maxmemory-process"] = "85%";
