@@ -265,7 +265,9 @@ bool Nemesis::StrikeWork(Fault fault) {
       return StrikeTransfer();
     case Fault::kForget: {
       // Enough nodes stay for every partition, and the control group, to have all its replicas.
-      if (forgotten_ + std::max(plan_.replicas, 3U) >= plan_.nodes) return false;
+      // With healing one may be dead too. A damaged disk must not meet the two voters that remain.
+      const size_t dead = plan_.Has("healing") && !plan_.damaged.empty() ? 1 : 0;
+      if (forgotten_ + dead + std::max(plan_.replicas, 3U) >= plan_.nodes) return false;
       const server::RegistryNode* member =
           node.registry() ? node.registry()->Find(node.self()) : nullptr;
       if (member == nullptr) return false;
