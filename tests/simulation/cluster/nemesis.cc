@@ -265,7 +265,7 @@ bool Nemesis::StrikeWork(Fault fault) {
       return StrikeTransfer();
     case Fault::kForget: {
       // Enough nodes stay for every partition, and the control group, to have all its replicas.
-      // With healing one may be dead too. A damaged disk must not meet the two voters that remain.
+      // With healing, one more may be dead. Three voters must stay to survive a damaged disk.
       const size_t dead = plan_.Has("healing") && !plan_.damaged.empty() ? 1 : 0;
       if (forgotten_ + dead + std::max(plan_.replicas, 3U) >= plan_.nodes) return false;
       const server::RegistryNode* member =
