@@ -27,7 +27,7 @@ Replica::Replica(const Core::Options& options, const Restored& restored, Transpo
 }
 
 std::optional<Index> Replica::Propose(EntryKind kind, Payload payload) {
-  if (!CanPropose()) return std::nullopt;
+  if (!IsServing() || core_.is_handing_over()) return std::nullopt;
   const std::optional<Index> index = core_.Propose(kind, std::move(payload));
   if (!index) return std::nullopt;
   // The state machine has already executed this entry. Any skipped entries are the core's own,

@@ -103,8 +103,9 @@ class Replica {
   Replica(const Core::Options& options, const Restored& restored, Transport& transport,
           LogStorage& log, StateMachine& machine);
 
-  // Appends a kCommands entry that the state machine has ALREADY executed. Returns nullopt if this
-  // replica cannot propose, so check CanPropose before executing.
+  // Appends a kCommands entry that the state machine has ALREADY executed. Returns nullopt unless
+  // this replica serves and keeps leading. A full log is no reason: check CanPropose before
+  // executing, which bounds it.
   std::optional<Index> Propose(EntryKind kind, Payload payload);
   bool CanPropose() const;  // Leader, serving, no transfer under way, log not backed up.
   // Starts a change of the members: see Core::ProposeConfiguration.

@@ -46,7 +46,7 @@ class Core {
     // once.
     size_t catch_up_bytes_max = 4 << 20;
     size_t inflight_messages_max = 256;
-    size_t uncommitted_bytes_max = 64 << 20;  // Proposals are refused beyond it.
+    size_t uncommitted_bytes_max = 64 << 20;  // CanPropose is false beyond it.
     size_t window_bytes_max = 32 << 20;       // Entries kept in memory for followers.
     // A follower that answers heartbeats but accepts no append for this long, plus a second for
     // each MiB in flight, counts as unreachable: the path may drop large packets only. 0 means 4
@@ -192,6 +192,8 @@ class Core {
   bool ConfigurationChanging() const;
   size_t uncommitted_bytes() const { return uncommitted_bytes_; }  // On a leader.
   bool transferring() const { return transfer_to_ != kNobody; }
+  // Also after a transfer has timed out, if its successor has been told to campaign.
+  bool is_handing_over() const { return transferring() || timeout_now_sent_; }
   // The leader's first entry of its term. Until it commits, the commit index may be stale. Raft
   // paper §8.
   Index first_own() const { return first_own_; }

@@ -52,7 +52,7 @@ bool Core::CanPropose() const {
   const bool within_limits =
       uncommitted_bytes_ < options_.uncommitted_bytes_max &&
       log_.window_bytes() < options_.uncommitted_bytes_max + options_.window_bytes_max;
-  return role_ == Role::kLeader && !transferring() && !timeout_now_sent_ && within_limits;
+  return role_ == Role::kLeader && !is_handing_over() && within_limits;
 }
 
 std::optional<Index> Core::Propose(EntryKind kind, Payload payload) {
@@ -202,7 +202,7 @@ uint64_t Core::ReadConfirmed() const {
 }
 
 bool Core::HasReadLease(uint64_t now_ms) const {
-  if (!OwnTermCommitted() || transferring() || timeout_now_sent_) return false;
+  if (!OwnTermCommitted() || is_handing_over()) return false;
   if (IsSoleVoter()) return true;
   return confirmed_sent_ms_ != 0 && now_ms < confirmed_sent_ms_ + ReadLeaseMs();
 }

@@ -134,7 +134,9 @@ void Partition::OnClear(int database) {
 
 void BeginTransfer(Partition& partition, raft::NodeId to) {
   partition.Seal();
-  if (partition.CanPropose() && !partition.admission().disk_full()) {
+  // This entry may exceed the bound of a full log. Otherwise the watches would be lost.
+  if (partition.serving() && partition.state().replica().IsServing() &&
+      !partition.state().core().is_handing_over() && !partition.admission().disk_full()) {
     partition.watches().LogHandover(to, partition.entry());
     partition.Seal();
   }

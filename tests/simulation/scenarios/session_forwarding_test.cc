@@ -66,6 +66,26 @@ TEST_CASE("session: a forwarded CACHE.GET waits behind the entry that fills the 
   }
 }
 
+TEST_CASE("session: a watch survives a handover that begins while the log is full") {
+  Plan plan{.traits = {"forwarding", "one-redis"}, .partitions = 1};
+  plan.limits.uncommitted_bytes = 2000;
+  Fleet fleet(plan);
+  fleet.Form();
+  const Seat leader = fleet.Leader(0);
+  const Seat follower = leader % 3 + 1;
+  const Seat successor = follower % 3 + 1;
+  SessionClient watcher(fleet.cluster, follower);
+  REQUIRE(watcher.Open({{"WATCH", "count"}, {"MULTI"}, {"INCR", "count"}}));
+  for (const Seat seat : {follower, successor})
+    fleet.cluster.network.Hold(leader, seat, 100 * kMillisecond);
+  Client writer(fleet.cluster, leader);
+  writer.timeout = 10 * kMillisecond;
+  writer.Call({"SET", "large", std::string(3000, 'x')});
+  fleet.node(leader).TransferLeadership(0, fleet.node(successor).self());
+  REQUIRE(fleet.Until([&] { return fleet.Leader(0) == successor; }));
+  CHECK(TextOf(watcher.Call({"EXEC"})) == "[1]");
+}
+
 TEST_CASE("session: CLIENT UNBLOCK ends a blocked command during an election") {
   for (const uint32_t threads : {1, 2}) {
     CAPTURE(threads);

@@ -135,7 +135,7 @@ TEST_CASE("replica: a group of one keeps no entry in memory that is committed") 
   CHECK(alone.replica->core().log().window_bytes() == 0);
 }
 
-TEST_CASE("replica: proposals are refused while too much is not committed") {
+TEST_CASE("replica: nothing is admitted while too much is not committed") {
   Outbox outbox;
   HeldLog log;
   Machine machine;
@@ -153,6 +153,7 @@ TEST_CASE("replica: proposals are refused while too much is not committed") {
   REQUIRE(replica.Propose(EntryKind::kCommands, Bytes(999)));
   REQUIRE(replica.Propose(EntryKind::kCommands, Bytes(1)));
   CHECK_FALSE(replica.CanPropose());
+  CHECK(replica.Propose(EntryKind::kCommands, Bytes(1)));  // It was admitted before.
   replica.Flush();
   CHECK_FALSE(replica.CanPropose());
   replica.OnStored(log.tickets.back());

@@ -62,7 +62,6 @@ void SlotSender::Continue() {
   }
   if (ticket_ == 0 && ShouldLock()) return Lock();
   env_.partition.Seal();
-  if (!env_.partition.CanPropose()) return;  // That entry has filled the log.
   if (ticket_ != 0 && is_last_ && copier_.backlog() == 0) return Leave();
 
   SlotChunk chunk{
