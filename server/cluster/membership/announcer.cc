@@ -1,5 +1,6 @@
 #include "server/cluster/membership/announcer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/cluster/memory/memory_plan.h"
@@ -12,9 +13,8 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   if (registry) {
     announcement_.cluster = registry->cluster_id;
     announcement_.registry = registry->revision;
-  } else {
-    ListReachablePeers();
   }
+  if (!registry || HasNewcomer()) ListReachablePeers(registry);
   announcement_.lost = events_.lost();
   leaders_.SetLost(announcement_.lost);
   if (events_.stranded) announcement_.stranded = events_.stranded();
@@ -60,10 +60,19 @@ void Announcer::DescribeSelf() {
   announcement_.election_timeout_ms = static_cast<uint64_t>(settings_.election_timeout_ms);
 }
 
-void Announcer::ListReachablePeers() {
+bool Announcer::HasNewcomer() const {
+  return std::ranges::any_of(nodes_.entries(), [](const auto& each) {
+    const NodeTable::Entry& entry = each.second;
+    return entry.node.connected && !entry.announced.node.empty() && entry.announced.cluster.empty();
+  });
+}
+
+// Only the leader of the control group admits a node, and the node may not know its address.
+void Announcer::ListReachablePeers(const std::optional<Registry>& registry) {
   for (const auto& [name, entry] : nodes_.entries()) {
     const ClusterNode& node = entry.node;
     if (name == nodes_.self().name || !node.connected || node.host.empty()) continue;
+    if (registry && !registry->IsMember(name)) continue;
     announcement_.knows.push_back({name, {node.host, static_cast<uint16_t>(node.bus_port)}});
   }
 }

@@ -31,7 +31,8 @@ class Announcer {
 
  private:
   void DescribeSelf();
-  void ListReachablePeers();
+  bool HasNewcomer() const;  // A connected peer belongs to no cluster.
+  void ListReachablePeers(const std::optional<Registry>& registry);
   void ListLeaderships();
 
   const Settings& settings_;

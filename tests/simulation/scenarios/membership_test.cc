@@ -19,6 +19,17 @@ TEST_CASE("cluster: three nodes that see each other form one, once") {
   for (const auto& replica : fleet.Meta(1).replicas) CHECK(replica.founders.size() == 3);
 }
 
+TEST_CASE("cluster: a new node that knows only a follower of the control group is admitted") {
+  Fleet fleet({.nodes = 4});
+  for (const Seat seat : {1, 2, 3})
+    fleet.node(seat).settings["seeds"] = "10.0.1.1:17000,10.0.1.2:17000,10.0.1.3:17000";
+  fleet.Form(/*spare=*/1);
+  const Seat follower = fleet.Leader() % 3 + 1;
+  fleet.node(4).settings["seeds"] = "10.0.1." + std::to_string(follower) + ":17000";
+  fleet.Start({4});
+  CHECK(fleet.Until([&] { return fleet.registry().nodes.size() == 4; }, 10 * kSecond));
+}
+
 TEST_CASE("cluster: it forms on a bad network, even if its proposer dies after writing it down") {
   for (const uint64_t seed : Seeds(6)) {
     CAPTURE(seed);
