@@ -104,8 +104,8 @@ class Replica {
           LogStorage& log, StateMachine& machine);
 
   // Appends a kCommands entry that the state machine has ALREADY executed. Returns nullopt unless
-  // this replica serves and keeps leading. A full log is no reason: check CanPropose before
-  // executing, which bounds it.
+  // this replica serves and keeps leading. It accepts an entry even if the log is full: callers
+  // bound the log by checking CanPropose before they execute.
   std::optional<Index> Propose(EntryKind kind, Payload payload);
   bool CanPropose() const;  // Leader, serving, no transfer under way, log not backed up.
   // Starts a change of the members: see Core::ProposeConfiguration.

@@ -126,7 +126,7 @@ struct Announcement {
   uint64_t replicas = 0;     // The number of replicas on its disk, including lost ones.
   uint64_t definitions = 0;  // The newest definitions revision that it has seen.
   // The peers that it reaches, sent only while it or one of them has no cluster. Discovery may give
-  // a partial list, but all founders must see each other, and a new node the control leader.
+  // a partial list. But founders must see each other, and a new node must reach the control leader.
   std::vector<PeerAddress> knows;
   NodeMeasures measures;
   std::vector<discovery::SlotEpoch> moved;  // Decided moves that its registry still lists.

@@ -31,18 +31,24 @@ void LocalIdentity::SetCredentials(const PeerCredentials& credentials) {
   EncodeAnnouncement();
 }
 
-void LocalIdentity::EncodeAnnouncement() {
+Announcement LocalIdentity::WholeAnnouncement() const {
   Announcement whole = announcement_;
   whole.plain_key = credentials_.plain_key;
   whole.proofs = credentials_.proofs;
-  text_ = Encode(whole);
+  return whole;
+}
+
+void LocalIdentity::EncodeAnnouncement() {
   ++version_;
   frame_.clear();
-  raft::AppendFrame(kAnnouncementHeader, text_, frame_);
+  raft::AppendFrame(kAnnouncementHeader, Encode(WholeAnnouncement()), frame_);
 }
 
 std::string LocalIdentity::NewGreeting() const {
-  return secrets().empty() ? text_ : WithChallenge(text_);
+  Announcement greeting = WholeAnnouncement();
+  if (has_cluster()) greeting.knows.clear();  // The other side has proved nothing yet.
+  const std::string text = Encode(greeting);
+  return secrets().empty() ? text : WithChallenge(text);
 }
 
 bool LocalIdentity::AdmitsUnproven(const Announcement& peer, bool dialled) const {

@@ -59,6 +59,7 @@ class LocalIdentity {
                PeerObserver& observer) const;
 
  private:
+  Announcement WholeAnnouncement() const;
   void EncodeAnnouncement();
 
   std::string cluster_id_;
@@ -68,7 +69,6 @@ class LocalIdentity {
   std::set<raft::NodeId> fenced_;
   Announcement announcement_;
   PeerCredentials credentials_;
-  std::string text_;  // The payload of frame_.
   std::string frame_;
   uint64_t version_ = 0;
 };

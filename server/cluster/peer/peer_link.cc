@@ -50,7 +50,7 @@ void PeerLink::OnDialled(Dialler::Outcome outcome, Stream stream) {
   handshake_.greeting = context_.identity.NewGreeting();
   raft::AppendFrame({.kind = static_cast<uint8_t>(PeerFrame::kAnnouncement)}, handshake_.greeting,
                     queue_.urgent());
-  announced_version_ = context_.identity.announcement_version();
+  announced_version_ = 0;  // The greeting may have left something out.
   socket_ = std::make_unique<Socket>(std::move(stream), context_.owner.MakeTlsSession(), *this);
   if (!socket_->Read(context_.loop.read_buffer())) return Close();
   Flush();

@@ -154,3 +154,15 @@ TEST_CASE_FIXTURE(LinkFixture, "peer link: a link that is down is idle only duri
   link_->DialSoon();
   CHECK_FALSE(link_->idle());
 }
+
+TEST_CASE("peer link: a member's greeting does not name the other nodes") {
+  server::Announcement announcement;
+  announcement.node = std::string(40, 'a');
+  announcement.knows = {{std::string(40, 'b'), {"10.1.2.3", 17000}}};
+  server::LocalIdentity identity;
+  identity.SetAnnouncement(announcement);
+  CHECK(identity.NewGreeting().find("10.1.2.3") != std::string::npos);
+  identity.SetCluster(std::string(40, 'c'));
+  CHECK(identity.NewGreeting().find("10.1.2.3") == std::string::npos);
+  CHECK(identity.announcement_frame().find("10.1.2.3") != std::string::npos);
+}
