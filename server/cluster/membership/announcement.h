@@ -127,6 +127,7 @@ struct Announcement {
   uint64_t definitions = 0;  // The newest definitions revision that it has seen.
   // The peers that it reaches, sent only while it or one of them has no cluster. Discovery may give
   // a partial list. But founders must see each other, and a new node must reach the control leader.
+  // A member's greeting omits them.
   std::vector<PeerAddress> knows;
   NodeMeasures measures;
   std::vector<discovery::SlotEpoch> moved;  // Decided moves that its registry still lists.
