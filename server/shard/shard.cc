@@ -197,6 +197,8 @@ void Shard::OnTick() {
   coordinator_.Tick();
   call_sender_.Tick();
   if (walks || maintenance_.expiry().has_deadlines()) maintenance_.expiry().Tick();
+  // With sizes that are 100 ms old, a new index could empty a cache that has just filled.
+  if (walks && settings().maxmemory != 0) maintenance_.PublishMemory();
   if (walks) maintenance_.upkeep().Tick(services());
   tracking_.EnforceLimit();
   health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms(),
@@ -285,6 +287,7 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
   coordinator_.workspace_options() = WorkspaceOptionsOf(loop_);
   replicas_.ApplySettings();
   maintenance_.memory().Share();
+  maintenance_.PublishMemory();  // Other shards compare it with a new maxmemory.
 }
 
 void Shard::SetTopology(TopologyPtr topology) {

@@ -39,12 +39,7 @@ UpkeepCycle::UpkeepCycle(ShardLoop& loop, HostTable& hosts) : loop_(loop), hosts
 
 void UpkeepCycle::Tick(Services& services) {
   services_ = &services;
-  // The gauges may be 100 ms old. In that time, a build could empty a cache that has just filled.
-  const ShardMemory& own = loop_.group()[loop_.index()].maintenance().gauges();
-  data_bytes_ = SumOverShards(loop_.group(), &ShardMemory::data_bytes) - own.data_bytes.get();
-  for (const auto& host : hosts_.all()) {
-    if (HasSlots(*host)) data_bytes_ += host->keyspace().memory_bytes();
-  }
+  data_bytes_ = SumOverShards(loop_.group(), &ShardMemory::data_bytes);
   data_bytes_max_ = DataBudget(loop_.group(), loop_.settings());
   if (!hosts_.all().empty()) loop_.background().Wake(BackgroundTask::kIndexing);
   // This tick judges the node's fitness before any step runs, so a new follower's work must be
