@@ -73,40 +73,55 @@ NodesOfPartitions NumbersOf(const Placement& present, std::span<const RingNode> 
   return numbers;
 }
 
-}  // namespace
-
-Placement Place(std::span<const RingNode> nodes, uint32_t partitions, uint32_t replication_factor,
-                const Placement& present) {
-  assert(present.replicas.empty() || present.replicas.size() == partitions);
-  Placement placement;
-  placement.replicas.resize(partitions);
-  if (nodes.empty()) return placement;
-
-  std::vector<RingNode> sorted(nodes.begin(), nodes.end());
-  std::ranges::sort(sorted, {}, &RingNode::id);
-  assert(std::ranges::adjacent_find(sorted, {}, &RingNode::id) == sorted.end());
-  const uint32_t node_count = static_cast<uint32_t>(sorted.size());
-  const uint32_t replicas = std::min(replication_factor, node_count);
-
-  std::vector<Meeting> meetings = WalkRing(sorted, partitions);
-  std::ranges::sort(meetings);
+// `sorted` is in order of id, and `meetings` in order of distance.
+Placement Improve(const Placement& present, std::span<const RingNode> sorted,
+                  std::vector<Meeting> meetings, const Matching::Options& options) {
   NodesOfPartitions stand = NumbersOf(present, sorted);
-  const Matching holders(
-      {.partitions = partitions, .wanted = replicas, .zones = NumberZones(sorted)}, meetings,
-      stand);
+  const Matching holders(options, meetings, stand);
 
   std::erase_if(meetings, [&](const Meeting& m) { return !holders.Holds(m.partition, m.node); });
   for (std::vector<uint32_t>& row : stand) row.resize(std::min<size_t>(row.size(), 1));
-  const Matching leaders({.partitions = partitions,
-                          .wanted = std::min(replicas, 1U),
-                          .zones = std::vector<uint32_t>(node_count, 0)},
+  const Matching leaders({.partitions = options.partitions,
+                          .wanted = std::min(options.wanted, 1U),
+                          .zones = std::vector<uint32_t>(sorted.size(), 0)},
                          meetings, stand);
 
+  Placement placement;
+  placement.replicas.resize(options.partitions);
   for (const bool leading : {true, false}) {
     for (const Meeting& meeting : meetings) {
       if (leaders.Holds(meeting.partition, meeting.node) != leading) continue;
       placement.replicas[meeting.partition].push_back(sorted[meeting.node].id);
     }
+  }
+  return placement;
+}
+
+}  // namespace
+
+Placement Place(std::span<const RingNode> nodes, uint32_t partitions, uint32_t replication_factor,
+                const Placement& present) {
+  assert(present.replicas.empty() || present.replicas.size() == partitions);
+  if (nodes.empty()) return {.replicas = std::vector<std::vector<uint64_t>>(partitions)};
+
+  std::vector<RingNode> sorted(nodes.begin(), nodes.end());
+  std::ranges::sort(sorted, {}, &RingNode::id);
+  assert(std::ranges::adjacent_find(sorted, {}, &RingNode::id) == sorted.end());
+  const Matching::Options options{
+      .partitions = partitions,
+      .wanted = std::min(replication_factor, static_cast<uint32_t>(sorted.size())),
+      .zones = NumberZones(sorted)};
+  std::vector<Meeting> meetings = WalkRing(sorted, partitions);
+  std::ranges::sort(meetings);
+
+  // With fewer zones than replicas, one pass may leave a pair in a zone that the next separates.
+  // Other nodes would then see a move that the control leader does not plan.
+  constexpr int kPassesMax = 4;
+  Placement placement = present;
+  for (int pass = 0; pass < kPassesMax; ++pass) {
+    Placement improved = Improve(placement, sorted, meetings, options);
+    if (improved == placement) break;
+    placement = std::move(improved);
   }
   return placement;
 }

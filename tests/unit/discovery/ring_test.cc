@@ -230,11 +230,14 @@ TEST_CASE("ring: what is placed well stays, however unequal the zones") {
         for (RingNode& node : nodes) {
           if (zones != 0 && random() % 3 == 0) node.zone = "zone-0";
         }
-        const Placement placement = Place(nodes, 48, factor);
-        // With fewer zones than replicas, a second pass may separate another pair.
-        const Placement settled = Place(nodes, 48, factor, placement);
-        CHECK(Moved(placement, settled) <= (factor <= zones || zones < 2 ? 0 : 2));
-        CHECK(Place(nodes, 48, factor, settled) == settled);
+        for (const uint32_t partitions : {1U, 2U, 3U, 5U, 8U, 48U}) {
+          CAPTURE(partitions);
+          const Placement placement = Place(nodes, partitions, factor);
+          CHECK(Place(nodes, partitions, factor, placement) == placement);
+          const std::span<const RingNode> fewer = std::span(nodes).subspan(1);
+          const Placement without = Place(fewer, partitions, factor, placement);
+          CHECK(Place(fewer, partitions, factor, without) == without);
+        }
       }
     }
   }
