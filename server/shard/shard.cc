@@ -275,7 +275,12 @@ void Shard::ServeWhileBusy() {
 }
 
 void Shard::OnClientClosed(const Session& session) {
-  if (session.key_wait) call_sender_.forwarder().OnClientGone(*session.key_wait);
+  // The call was forwarded by its partition's shard, which need not be this one.
+  if (session.key_wait && session.key_wait->call_id.load() != 0) {
+    group().OnAll([wait = session.key_wait](Shard& shard) {
+      shard.call_sender().forwarder().OnClientGone(*wait);
+    });
+  }
   tracking_.OnClientClosed(session);
 }
 

@@ -23,6 +23,24 @@ TEST_CASE("session: a blocked read that is forwarded again leaves nothing at the
   CHECK(leader.replica(0)->host->deferred().idle());
 }
 
+TEST_CASE("session: a leader on another node hears at once that a blocked client has left") {
+  SessionRig rig({.mode = ServerMode::kForwarding, .threads = 2, .nodes = 2});
+  NodeMachine& leader = rig.cluster.node(2);
+  rig.node().TransferLeadership(0, leader.self());
+  REQUIRE(rig.RunUntil([&] { return leader.Leads(0); }));
+  Client pusher(rig.cluster, 2);
+  for (uint32_t round = 0; round < 20; ++round) {  // Each thread, at several points of a tick.
+    CAPTURE(round);
+    auto& client = rig.Connect(round % 2);
+    CHECK(rig.Ask(client, "BLPOP list 0") == "");
+    rig.Run(round);
+    client.Reset();
+    rig.Run(3);
+    pusher.Call({"RPUSH", "list", "element"});
+    CHECK(pusher.Call({"LPOP", "list"}).text == "element");
+  }
+}
+
 TEST_CASE("session: a forwarded CACHE.GET of a key that has just changed survives a handover") {
   Fleet fleet({.traits = {"forwarding", "one-redis"},
                .partitions = 1,
