@@ -8,7 +8,9 @@ namespace {
 
 bool HasCaughtUp(const raft::Core& core, const raft::Progress& follower) {
   constexpr raft::Index kEntriesBehindMax = 64;  // A few iterations of a busy partition.
-  return follower.state == raft::Progress::State::kReplicate &&
+  // A few large entries may be more than the kept log. The follower then needs a snapshot.
+  const bool log_reaches_it = core.log().TermAt(follower.next - 1).has_value();
+  return follower.state == raft::Progress::State::kReplicate && log_reaches_it &&
          core.LagOf(follower) <= kEntriesBehindMax;
 }
 

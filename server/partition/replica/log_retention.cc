@@ -124,6 +124,13 @@ raft::Index LogRetention::ReleasableUpTo() const {
 
 void LogRetention::ReleaseLog() {
   if (log_ == nullptr) return;
+  // A snapshot would delay the successor, and skip the entry that hands it the watches.
+  if (state_.core().transferring()) {
+    for (const raft::Progress& follower : state_.core().followers()) {
+      if (follower.state == raft::Progress::State::kReplicate)
+        HoldLogFor(follower.id, follower.match);
+    }
+  }
   // Keep a tail for followers and Redis replicas that are slightly behind.
   raft::Index index = ReleasableUpTo();
   if (!membership_.alone() || partition_.feed().active()) {

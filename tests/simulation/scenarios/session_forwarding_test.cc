@@ -104,6 +104,34 @@ TEST_CASE("session: a watch survives a handover that begins while the log is ful
   CHECK(TextOf(watcher.Call({"EXEC"})) == "[1]");
 }
 
+TEST_CASE("session: a watch survives a handover to a follower that lacks more than the kept log") {
+  // Four values fill the link. The log is released after the handover has begun, or before.
+  for (const int values : {4, 6}) {
+    CAPTURE(values);
+    Plan plan{.traits = {"forwarding", "one-redis"}, .partitions = 1};
+    plan.limits = {.checkpoint_log_bytes = 200, .kept_log_bytes = 0, .window_bytes = 64};
+    Fleet fleet(plan);
+    fleet.Form();
+    const Seat leader = fleet.Leader(0);
+    const Seat follower = leader % 3 + 1;
+    const Seat successor = follower % 3 + 1;
+    const std::string key(1000, 'k');  // The entry with its watch causes a checkpoint.
+    SessionClient watcher(fleet.cluster, follower);
+    REQUIRE(watcher.Open({{"WATCH", key}, {"MULTI"}, {"INCR", key}}));
+    fleet.cluster.network.Hold(leader, successor, 300 * kMillisecond);
+    Client writer(fleet.cluster, leader);
+    for (int i = 0; i < values; ++i) {
+      REQUIRE(writer.Call({"SET", "large", std::string(1 << 20, 'x')}).text == "OK");
+      REQUIRE(writer.Call({"DEL", "large"}).text == "1");
+    }
+    REQUIRE(fleet.Until([&] {
+      fleet.node(leader).TransferLeadership(0, fleet.node(successor).self());
+      return fleet.Leader(0) == successor;
+    }));
+    CHECK(TextOf(watcher.Call({"EXEC"})) == "[1]");
+  }
+}
+
 TEST_CASE("session: CLIENT UNBLOCK ends a blocked command during an election") {
   for (const uint32_t threads : {1, 2}) {
     CAPTURE(threads);
