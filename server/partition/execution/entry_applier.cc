@@ -114,7 +114,8 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
       continue;
     }
     if (database == kMarkerDatabase && args[0] == kSlotsMarker) {
-      slots_.Apply(args, uncommitted_index_);
+      if (const storage::Status applied = slots_.Apply(args, uncommitted_index_); !applied)
+        OnValueUnreadable(applied.error(), /*affects_one_key=*/true);
       continue;
     }
     if (database == kMarkerDatabase) {
@@ -154,10 +155,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   if (state_.keyspace().has_cold_values()) [[unlikely]] {
     const storage::Status loaded =
         ValueLoader().Load(state_.keyspace(), {*command, effect, database});
-    // Without peers, the key just stays damaged.
-    const bool is_alone = state_.IsLeader() && state_.core().configuration().voters.size() == 1;
-    if (!loaded && is_alone && HasOneKey(*command) && storage::IsDamage(loaded.error())) return;
-    if (!loaded) return owner_.OnEffectFailed(loaded.error().what, /*lacks_value=*/true);
+    if (!loaded) return OnValueUnreadable(loaded.error(), HasOneKey(*command));
   }
   reply_.clear();
   resp::Writer writer(reply_, 2);
@@ -173,6 +171,13 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   if (HasOneKey(*command))
     NoteLargeKey(lack_.keys, database, effect[static_cast<size_t>(command->keys.first)],
                  lack_.bytes);
+}
+
+void EntryApplier::OnValueUnreadable(const storage::Error& error, bool affects_one_key) {
+  // Without peers, the key just stays damaged.
+  const bool is_alone = state_.IsLeader() && state_.core().configuration().voters.size() == 1;
+  if (is_alone && affects_one_key && storage::IsDamage(error)) return;
+  owner_.OnEffectFailed(error.what, /*lacks_value=*/true);
 }
 
 CommittedReceipts EntryApplier::TakeReceipts() {

@@ -55,6 +55,7 @@ class EntryApplier {
 
  private:
   void RunEffect(std::span<const std::string_view> effect, int database, int64_t now_ms);
+  void OnValueUnreadable(const storage::Error& error, bool affects_one_key);
 
   PartitionState& state_;
   const Gates& gates_;

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/field_codec.h"
-#include "server/call/cold_values.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/value_codec.h"
@@ -20,17 +19,37 @@ storage::KeyTally TallyOf(const storage::Item* item) {
 
 }  // namespace
 
+void ForEachEffect(const SlotEdit& edit, base::FunctionRef<void(const KeyUse&)> visit) {
+  for (const KeyChange& change : edit.changes) {
+    if (change.kind != KeyChange::Kind::kEffect) continue;
+    const StoredCommand effect{change.database, change.data};
+    if (const Command* row = effect.row()) visit({*row, effect.views(), change.database});
+  }
+}
+
 bool SlotEditor::Log(const SlotEdit& edit) {
+  if (!LoadValues(edit)) return false;
   const std::string encoded = base::EncodeFields(edit);
   const std::string_view marker[] = {kSlotsMarker, encoded};
   entry_.Add(kMarkerDatabase, marker);
   return Run(edit, entry_.index());
 }
 
-void SlotEditor::Apply(std::span<const std::string_view> marker, raft::Index index) {
+storage::Status SlotEditor::Apply(std::span<const std::string_view> marker, raft::Index index) {
   const std::optional<SlotEdit> edit = base::DecodeFields<SlotEdit>(marker.back());
   assert(edit && "a marker of slots does not parse");
+  storage::Status loaded = LoadValues(*edit);
   (void)Run(*edit, index);
+  return loaded;
+}
+
+storage::Status SlotEditor::LoadValues(const SlotEdit& edit) {
+  storage::Status loaded;
+  if (!state_.keyspace().has_cold_values()) return loaded;
+  ForEachEffect(edit, [&](const KeyUse& use) {
+    if (loaded) loaded = ValueLoader().Load(state_.keyspace(), use);
+  });
+  return loaded;
 }
 
 bool SlotEditor::Run(const SlotEdit& edit, raft::Index index) {

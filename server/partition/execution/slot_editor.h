@@ -5,12 +5,17 @@
 #include <span>
 #include <string_view>
 
+#include "base/function_ref.h"
+#include "server/call/cold_values.h"
 #include "server/partition/execution/gates.h"
 #include "server/partition/execution/key_notifier.h"
 #include "server/partition/execution/slot_record.h"
 #include "server/partition/execution/watches.h"
 
 namespace server {
+
+// Visits the commands of the changes of kind kEffect, which need their keys' values.
+void ForEachEffect(const SlotEdit& edit, base::FunctionRef<void(const KeyUse&)> visit);
 
 class SlotEditor {
  public:
@@ -19,15 +24,18 @@ class SlotEditor {
       : state_(state), entry_(entry), gates_(gates), notifier_(notifier), watches_(watches) {}
 
   // Adds the edit to the open entry, so the partition must be able to propose. Returns false if a
-  // change is malformed. All replicas then skip that change.
+  // change is malformed. All replicas then skip that change. It also returns false, and logs
+  // nothing, if a value cannot be read.
   bool Log(const SlotEdit& edit);
-  // `index` is that of the marker's entry, or 0 if that is committed.
-  void Apply(std::span<const std::string_view> marker, raft::Index index);
+  // `index` is that of the marker's entry, or 0 if that is committed. Fails if a value cannot be
+  // read. Its key may then have missed a change.
+  storage::Status Apply(std::span<const std::string_view> marker, raft::Index index);
   void OnKeyspaceReplaced();
 
   bool editing() const { return editing_; }  // No client must learn of the current change.
 
  private:
+  storage::Status LoadValues(const SlotEdit& edit);
   bool Run(const SlotEdit& edit, raft::Index index);
   void SetRecord(const SlotEdit& edit, raft::Index index);
   void MarkForeign();

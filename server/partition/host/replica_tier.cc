@@ -3,13 +3,30 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "server/call/cold_values.h"
 #include "server/partition/execution/effect_batch.h"
+#include "server/partition/execution/slot_editor.h"
 
 namespace server {
 namespace {
 
 constexpr size_t kAnticipatedBytesMax = 2 << 20;
+
+// Includes the effects on keys that are arriving from another partition.
+void ForEachEffectOf(const raft::Entry& entry, base::FunctionRef<void(const KeyUse&)> visit) {
+  EffectBatchReader reader(*entry.payload);
+  resp::Parser::Command effect;
+  for (int database = 0; reader.Next(database, effect);) {
+    if (database == kMarkerDatabase && effect.args[0] == kSlotsMarker) {
+      if (const auto edit = base::DecodeFields<SlotEdit>(effect.args.back()))
+        ForEachEffect(*edit, visit);
+    }
+    const Command* command = database == kMarkerDatabase ? nullptr : CommandOf(effect.args);
+    if (command != nullptr && database < storage::kDatabases)
+      visit({*command, effect.args, database});
+  }
+}
 
 }  // namespace
 
@@ -117,17 +134,13 @@ bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
   if (std::exchange(entry_, position) != position) entry_values_.clear();
   const auto has_arrived = [](const storage::ValueTicket& ticket) { return ticket->has_arrived; };
   if (!std::ranges::all_of(entry_values_, has_arrived)) return false;
-  EffectBatchReader reader(*entry.payload);
-  resp::Parser::Command effect;
   const size_t known = entry_values_.size();
-  for (int database = 0; reader.Next(database, effect);) {
-    const Command* command = database == kMarkerDatabase ? nullptr : CommandOf(effect.args);
-    if (command == nullptr || database >= storage::kDatabases) continue;
-    ForEachColdValue(keyspace, {*command, effect.args, database}, [&](storage::Item& item) {
+  ForEachEffectOf(entry, [&](const KeyUse& use) {
+    ForEachColdValue(keyspace, use, [&](storage::Item& item) {
       if (known == 0 || !keyspace.tier().IsAtHand(item))
         entry_values_.push_back(keyspace.tier().Fetch(item, storage::Urgency::kCommand));
     });
-  }
+  });
   if (!std::ranges::all_of(entry_values_, has_arrived)) return false;
   const auto failed =
       std::ranges::find_if(entry_values_, [](const auto& each) { return !each->value; });

@@ -58,5 +58,43 @@ TEST_CASE("tier limits: a split leaves a slot that no longer fits twice without 
   CHECK(Client(fleet.cluster).Insist(exists).text == std::to_string(kTaggedKeys));
 }
 
+TEST_CASE("tier limits: a moving list keeps its elements when a read fails on the target") {
+  for (Seat failing = 1; failing <= 3; ++failing) {  // The target's leader, and each follower.
+    CAPTURE(failing);
+    Plan plan{
+        .traits = {"forwarding", "one-redis"},
+        .partitions = 3,
+        .settings = {
+            {"tiering", "yes"}, {"enable-debug-command", "yes"}, {"cluster-features", "all"}}};
+    plan.limits.slot_slice_bytes = 1000;
+    Fleet fleet(plan);
+    fleet.Form();
+    for (Seat seat = 1; seat <= 3; ++seat)
+      REQUIRE(fleet.Ask(seat, {"DEBUG", "TIERING", "FORCE"}) == "OK");
+    // The small keys make the move outlast that of the list, whose changes then follow as effects.
+    Client client(fleet.cluster);
+    client.Insist(
+        {"EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, i) end", "1", "{q}"});
+    client.Insist({"RPUSH", "{q}list", std::string(20'000, '.')});
+    const uint32_t source = fleet.cluster.PartitionOf("q");
+    client.Insist({"CLUSTER", "ISOLATE", std::to_string(discovery::SlotOf("q"))});
+    fleet.node(failing).disk_damaged = true;
+    auto& faults = fleet.node(failing).disk().faults();
+    int length = 1;
+    for (int round = 0; round < 30 && fleet.cluster.PartitionOf("q") == source; ++round) {
+      REQUIRE(client.Call({"RPUSH", "{q}list", "job"}).text == std::to_string(++length));
+      faults.read_errors = 1;
+      fleet.Run(20 * kMillisecond);
+      faults.read_errors = 0;
+      fleet.Run(30 * kMillisecond);
+    }
+    REQUIRE(fleet.Until([&] { return fleet.cluster.PartitionOf("q") != source; }));
+    fleet.AwaitWhole();
+    fleet.Run(2 * kSecond);  // The invariants compare the replicas.
+    CHECK(client.Insist({"LLEN", "{q}list"}).text == std::to_string(length));
+    CHECK_FALSE(fleet.Logged(failing, "cannot apply a change"));
+  }
+}
+
 }  // namespace
 }  // namespace sim
