@@ -24,7 +24,7 @@ void PublishBuffers(Shard& shard) {
   shard.maintenance().gauges().peer_bytes.Set(peer_bytes);
 }
 
-void WatchMemory(Shard& shard, const TickSchedule& schedule, bool walks) {
+void WatchMemory(Shard& shard, const TickSchedule& schedule) {
   // A walk over the clients in each tick is worth its time only if their buffers may matter.
   const uint64_t limit = shard.settings().process_bytes_max();
   const bool is_short = shard.group().shared().memory.pressure >= MemoryPressure::kHigh ||
@@ -34,7 +34,6 @@ void WatchMemory(Shard& shard, const TickSchedule& schedule, bool walks) {
   if (is_short || backlog.slows_publishers() || schedule.Every(100)) backlog.Refresh();
   shard.clients().ReleaseThrottled();
   shard.maintenance().defrag().Tick();
-  if (limit != 0 || (walks && schedule.Every(100))) shard.maintenance().PublishMemory();
   if (schedule.Every(1000)) PublishBuffers(shard);
 }
 
@@ -198,7 +197,8 @@ void Shard::OnTick() {
   call_sender_.Tick();
   if (walks || maintenance_.expiry().has_deadlines()) maintenance_.expiry().Tick();
   // With sizes that are 100 ms old, a new index could empty a cache that has just filled.
-  if (walks && settings().maxmemory != 0) maintenance_.PublishMemory();
+  const bool publishes = walks && (settings().maxmemory != 0 || schedule_.Every(100));
+  if (publishes || settings().process_bytes_max() != 0) maintenance_.PublishMemory();
   if (walks) maintenance_.upkeep().Tick(services());
   tracking_.EnforceLimit();
   health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms(),
@@ -211,7 +211,7 @@ void Shard::OnTick() {
   }
   maintenance_.tiering().Tick();
   maintenance_.memory().Tick();
-  WatchMemory(*this, schedule_, walks);
+  WatchMemory(*this, schedule_);
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
     for (const auto& host : hosts_.all()) {
