@@ -31,7 +31,8 @@ struct Placement {
 //    rounded down where zones allow it, but a twentieth more if that keeps all zones distinct;
 //  - likewise no node is the preferred leader of more than partitions / nodes, rounded up;
 //  - as few `present` replicas move as these rules require, and none if they already hold
-//    (`present` is empty or has a row for each partition).
+//    (`present` is empty or has a row for each partition);
+//  - a further call, with the result as `present`, changes nothing.
 // Ids are distinct. Without nodes every partition has an empty list.
 Placement Place(std::span<const RingNode> nodes, uint32_t partitions, uint32_t replication_factor,
                 const Placement& present = {});
