@@ -192,6 +192,7 @@ class Core {
   bool ConfigurationChanging() const;
   size_t uncommitted_bytes() const { return uncommitted_bytes_; }  // On a leader.
   bool transferring() const { return transfer_to_ != kNobody; }
+  NodeId successor() const { return transfer_to_; }  // kNobody unless it is transferring.
   // Also after a transfer has timed out, if its successor has been told to campaign.
   bool is_handing_over() const { return transferring() || timeout_now_sent_; }
   // The leader's first entry of its term. Until it commits, the commit index may be stale. Raft
@@ -205,6 +206,7 @@ class Core {
   // On a leader: whether `node` is active, accepts appends and is at most `entries_max` behind.
   // Promoting a learner earlier could stall commits (Raft thesis §4.2.1).
   bool IsCaughtUp(NodeId node, Index entries_max) const;
+  bool IsWithin(const Progress& follower, Index entries_max) const;  // Even if it is not active.
   // Counts the entries that it lacks, except those that wait for its next batch.
   Index LagOf(const Progress& follower) const;
 

@@ -134,8 +134,13 @@ bool Core::IsActive(NodeId node) const {
 bool Core::IsCaughtUp(NodeId node, Index entries_max) const {
   if (!IsActive(node)) return false;
   const Progress* follower = Find(node);
-  return follower == nullptr ||
-         (follower->state == Progress::State::kReplicate && LagOf(*follower) <= entries_max);
+  return follower == nullptr || IsWithin(*follower, entries_max);
+}
+
+// A few large entries may be more than the log keeps. The follower then needs a snapshot.
+bool Core::IsWithin(const Progress& follower, Index entries_max) const {
+  return follower.state == Progress::State::kReplicate && LagOf(follower) <= entries_max &&
+         log_.TermAt(follower.next - 1).has_value();
 }
 
 // Commits only by counting copies of an entry of this term; older ones follow. Raft paper figure 8.

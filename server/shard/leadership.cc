@@ -8,10 +8,7 @@ namespace {
 
 bool HasCaughtUp(const raft::Core& core, const raft::Progress& follower) {
   constexpr raft::Index kEntriesBehindMax = 64;  // A few iterations of a busy partition.
-  // A few large entries may be more than the kept log. The follower then needs a snapshot.
-  const bool log_reaches_it = core.log().TermAt(follower.next - 1).has_value();
-  return follower.state == raft::Progress::State::kReplicate && log_reaches_it &&
-         core.LagOf(follower) <= kEntriesBehindMax;
+  return core.IsWithin(follower, kEntriesBehindMax);
 }
 
 // Null if all other voters are stopping too, or lack memory.

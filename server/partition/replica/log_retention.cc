@@ -119,18 +119,14 @@ LogRetention::LogRetention(HostStatus& status, Partition& partition,
 // The newest checkpoint may be ahead of the keyspace, if it is a received snapshot and the replica
 // caught up from the log instead.
 raft::Index LogRetention::ReleasableUpTo() const {
-  return std::min(saver_->newest().index, state_.executed());
+  const raft::Index index = std::min(saver_->newest().index, state_.executed());
+  // A snapshot would delay the successor, and skip the entry that hands it the watches.
+  const raft::Progress* successor = FindFollower(state_.core(), state_.core().successor());
+  return successor != nullptr ? std::min(index, successor->match) : index;
 }
 
 void LogRetention::ReleaseLog() {
   if (log_ == nullptr) return;
-  // A snapshot would delay the successor, and skip the entry that hands it the watches.
-  if (state_.core().transferring()) {
-    for (const raft::Progress& follower : state_.core().followers()) {
-      if (follower.state == raft::Progress::State::kReplicate)
-        HoldLogFor(follower.id, follower.match);
-    }
-  }
   // Keep a tail for followers and Redis replicas that are slightly behind.
   raft::Index index = ReleasableUpTo();
   if (!membership_.alone() || partition_.feed().active()) {
