@@ -203,10 +203,11 @@ class Core {
   // On a leader: whether `node` answered within the last election timeout. True for the leader
   // itself.
   bool IsActive(NodeId node) const;
-  // On a leader: whether `node` is active, accepts appends and is at most `entries_max` behind.
-  // Promoting a learner earlier could stall commits (Raft thesis §4.2.1).
+  // Whether `follower` accepts appends, needs no snapshot and is at most `entries_max` behind.
+  bool IsWithin(const Progress& follower, Index entries_max) const;
+  // On a leader: whether `node` is active and IsWithin `entries_max`. Promoting a learner earlier
+  // could stall commits (Raft thesis §4.2.1).
   bool IsCaughtUp(NodeId node, Index entries_max) const;
-  bool IsWithin(const Progress& follower, Index entries_max) const;  // Even if it is not active.
   // Counts the entries that it lacks, except those that wait for its next batch.
   Index LagOf(const Progress& follower) const;
 

@@ -69,7 +69,7 @@ void ValueRepair::HandOver() {
   const raft::Progress* best = nullptr;
   for (const raft::Progress& follower : core.followers()) {
     const bool may_lead = core.configuration().IsVoter(follower.id) && core.IsActive(follower.id) &&
-                          follower.state == raft::Progress::State::kReplicate &&
+                          core.IsWithin(follower, raft::kIndexMax) &&
                           !status_.shortage().IsFollowerShort(follower.id);
     if (may_lead && (best == nullptr || follower.match > best->match)) best = &follower;
   }
