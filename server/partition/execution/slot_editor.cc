@@ -28,7 +28,6 @@ void ForEachEffect(const SlotEdit& edit, base::FunctionRef<void(const KeyUse&)> 
 }
 
 bool SlotEditor::Log(const SlotEdit& edit) {
-  if (!LoadValues(edit)) return false;
   const std::string encoded = base::EncodeFields(edit);
   const std::string_view marker[] = {kSlotsMarker, encoded};
   entry_.Add(kMarkerDatabase, marker);

@@ -23,19 +23,19 @@ class SlotEditor {
              Watches& watches)
       : state_(state), entry_(entry), gates_(gates), notifier_(notifier), watches_(watches) {}
 
+  // Must succeed before an edit with effects is logged. Otherwise only this replica would skip one.
+  storage::Status LoadValues(const SlotEdit& edit);
   // Adds the edit to the open entry, so the partition must be able to propose. Returns false if a
-  // change is malformed. All replicas then skip that change. It also returns false, and logs
-  // nothing, if a value cannot be read.
+  // change is malformed. All replicas then skip that change.
   bool Log(const SlotEdit& edit);
   // `index` is that of the marker's entry, or 0 if that is committed. Fails if a value cannot be
-  // read. Its key may then have missed a change.
+  // read. The changes to other keys are still applied.
   storage::Status Apply(std::span<const std::string_view> marker, raft::Index index);
   void OnKeyspaceReplaced();
 
   bool editing() const { return editing_; }  // No client must learn of the current change.
 
  private:
-  storage::Status LoadValues(const SlotEdit& edit);
   bool Run(const SlotEdit& edit, raft::Index index);
   void SetRecord(const SlotEdit& edit, raft::Index index);
   void MarkForeign();

@@ -219,7 +219,11 @@ void DeferredCommands::RunChunk(Deferred command) {
   if (!chunk || !partition_.CanPropose())
     return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
   Outcome outcome;
-  const Gate gate = ReceiveChunk(partition_, std::move(*chunk), outcome.reply);
+  const auto report = [this](const storage::Error& error) {
+    status_.Report("cannot read a value that is moving in, so the move starts again: " +
+                   error.what);
+  };
+  const Gate gate = ReceiveChunk(partition_, std::move(*chunk), outcome.reply, report);
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
 }
 

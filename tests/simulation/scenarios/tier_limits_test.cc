@@ -59,6 +59,7 @@ TEST_CASE("tier limits: a split leaves a slot that no longer fits twice without 
 }
 
 TEST_CASE("tier limits: a moving list keeps its elements when a read fails on the target") {
+  int restarts = 0;
   for (Seat failing = 1; failing <= 3; ++failing) {  // The target's leader, and each follower.
     CAPTURE(failing);
     Plan plan{
@@ -74,26 +75,31 @@ TEST_CASE("tier limits: a moving list keeps its elements when a read fails on th
     // The small keys make the move outlast that of the list, whose changes then follow as effects.
     Client client(fleet.cluster);
     client.Insist(
-        {"EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, i) end", "1", "{q}"});
-    client.Insist({"RPUSH", "{q}list", std::string(20'000, '.')});
-    const uint32_t source = fleet.cluster.PartitionOf("q");
-    client.Insist({"CLUSTER", "ISOLATE", std::to_string(discovery::SlotOf("q"))});
+        {"EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, i) end", "1", "{c}"});
+    client.Insist({"RPUSH", "{c}list", std::string(20'000, '.')});
+    const uint32_t source = fleet.cluster.PartitionOf("c");  // Its leader is not the target's.
+    client.Insist({"CLUSTER", "ISOLATE", std::to_string(discovery::SlotOf("c"))});
     fleet.node(failing).disk_damaged = true;
     auto& faults = fleet.node(failing).disk().faults();
     int length = 1;
-    for (int round = 0; round < 30 && fleet.cluster.PartitionOf("q") == source; ++round) {
-      REQUIRE(client.Call({"RPUSH", "{q}list", "job"}).text == std::to_string(++length));
+    for (int round = 0; round < 30 && fleet.cluster.PartitionOf("c") == source; ++round) {
+      faults.read_errors = 1;
+      REQUIRE(client.Call({"RPUSH", "{c}list", "job"}).text == std::to_string(++length));
       faults.read_errors = 1;
       fleet.Run(20 * kMillisecond);
       faults.read_errors = 0;
       fleet.Run(30 * kMillisecond);
     }
-    REQUIRE(fleet.Until([&] { return fleet.cluster.PartitionOf("q") != source; }));
+    REQUIRE(fleet.Until([&] { return fleet.cluster.PartitionOf("c") != source; }));
     fleet.AwaitWhole();
     fleet.Run(2 * kSecond);  // The invariants compare the replicas.
-    CHECK(client.Insist({"LLEN", "{q}list"}).text == std::to_string(length));
+    CHECK(client.Insist({"LLEN", "{c}list"}).text == std::to_string(length));
     CHECK_FALSE(fleet.Logged(failing, "cannot apply a change"));
+    CHECK(fleet.Ask(failing, {"INFO", "tiering"}).find("tiering_read_errors:0") ==
+          std::string::npos);
+    restarts += fleet.Logged(failing, "cannot read a value that is moving in") ? 1 : 0;
   }
+  CHECK(restarts == 1);  // Only a leader cannot wait for a second read.
 }
 
 }  // namespace

@@ -29,7 +29,8 @@ struct MoveTarget : HostFixture {
   ChunkResult Receive(SlotChunk chunk) {
     chunk.move = move;
     std::string reply;
-    ReceiveChunk(host->partition(), std::move(chunk), reply);
+    ReceiveChunk(host->partition(), std::move(chunk), reply,
+                 [](const storage::Error& error) { FAIL(error.what); });
     for (int slice = 0; slice < 3; ++slice) Acknowledge();
     return base::DecodeFields<SlotChunkReply>(reply.substr(1)).value().status;
   }

@@ -46,7 +46,7 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
                                             bytes + record_bytes);
 }
 
-ChunkStatus Store(Partition& partition, SlotChunk chunk) {
+ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreadable) {
   const discovery::SlotMove* move = partition.state().map().MoveOf(partition.id());
   if (move == nullptr || move->epoch != chunk.move || move->to != partition.id())
     return ChunkStatus::kNotYet;
@@ -64,8 +64,11 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk) {
     return partition.services().features().Has(Feature::kPieces) ? ChunkStatus::kNoRoom
                                                                  : ChunkStatus::kNotYet;
   }
+  const SlotEdit edit{.changes = std::move(chunk.changes)};
+  const storage::Status loaded = partition.slots().LoadValues(edit);
+  if (!loaded) on_unreadable(loaded.error());
   // Even without changes, this ends the watches of an earlier last chunk on every replica.
-  if (!partition.slots().Log({.changes = std::move(chunk.changes)})) record.arriving = 0;
+  if (!loaded || !partition.slots().Log(edit)) record.arriving = 0;
   if (chunk.is_last) partition.watches().Adopt(move->slots, chunk.watches);
   record.chunks = chunk.number;
   record.complete = chunk.is_last;
@@ -77,8 +80,9 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk) {
 
 }  // namespace
 
-Gate ReceiveChunk(Partition& partition, SlotChunk chunk, std::string& reply) {
-  const ChunkStatus status = Store(partition, std::move(chunk));
+Gate ReceiveChunk(Partition& partition, SlotChunk chunk, std::string& reply,
+                  OnUnreadable on_unreadable) {
+  const ChunkStatus status = Store(partition, std::move(chunk), on_unreadable);
   const SlotRecord& record = partition.state().slot_record();
   reply = "+";
   base::PutFields(SlotChunkReply{status, record.attempt, record.tallies}, reply);
