@@ -24,12 +24,12 @@ uint64_t Excess(uint64_t bytes, uint64_t allowed) { return bytes - std::min(byte
 uint64_t DropsAbove(uint64_t budget) { return budget / 32 * 31; }
 uint64_t WarmsBelow(uint64_t budget) { return budget / 8 * 7; }
 
-// A checkpoint writes its new and its moved values before it removes a file. Near tiering-max-disk,
-// checkpoints must therefore be small.
+// Before it removes a file, a checkpoint writes its new values, and may move about four times as
+// many bytes (ChooseEmptied). Near tiering-max-disk, checkpoints must therefore be small.
 bool FillsDisk(const NodeMemory& memory, uint64_t unplaced) {
   const uint64_t disk_max = memory.tier_disk_max;
   return memory.tier_may_write && unplaced > std::max(disk_max / 64, kCheckpointBytesMin) &&
-         memory.value_disk->file_bytes + 3 * unplaced > disk_max;
+         memory.value_disk->file_bytes + 5 * unplaced > disk_max;
 }
 
 // The most partitions that a node leads in a balanced cluster, as a share of those that it holds.

@@ -1,5 +1,6 @@
 #include "storage/checkpoint/placing_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/keyspace/value_parser.h"
@@ -15,6 +16,12 @@ constexpr size_t kSyncBytes = 4 << 20;
 constexpr size_t kHeadBytesMax = 80 << 10;  // A note with all its tags.
 
 static_assert(kFileBytes <= Location::kOffsetMax);
+
+// Garbage collection copies the live records of a whole file before it removes that file. A file
+// with much of the node's data would then take the disk far beyond tiering-max-disk.
+uint64_t NextFileBytesMax(const ValueDisk& disk) {
+  return std::clamp<uint64_t>(disk.file_bytes / 16, 2 << 20, kFileBytes);
+}
 
 }  // namespace
 
@@ -81,6 +88,7 @@ Status PlacingWriter::PutPlaced(CheckpointRow row, ValueReference reference, con
     Result<TieredStore::NewFile> file = store_.CreateFile(partition_);
     if (!file) return tl::unexpected(file.error());
     file_ = std::move(*file);
+    file_bytes_max_ = NextFileBytesMax(*store_.disk());
     plan_.files.emplace(file_.shared->number(), file_.shared);
   }
   Location& location = reference.location;
@@ -96,10 +104,10 @@ Status PlacingWriter::PutPlaced(CheckpointRow row, ValueReference reference, con
   reference.Encode(row_);
   row.value = row_;
   if (Status status = rows_->Put(row); !status) return status;
-  if (end < kFileBytes && unsynced_bytes_ < kSyncBytes)
+  if (end < file_bytes_max_ && unsynced_bytes_ < kSyncBytes)
     return unwritten_.size() < kWriteBytes ? Status() : Write();
   Status status = Sync();
-  if (end >= kFileBytes) file_ = {};
+  if (end >= file_bytes_max_) file_ = {};
   return status;
 }
 

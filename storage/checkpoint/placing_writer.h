@@ -53,6 +53,7 @@ class PlacingWriter final : public CheckpointWriter {
   bool is_passing_ = false;    // The current value is too large.
   TieredStore::NewFile file_;  // Null until there is a value for it.
   std::string unwritten_;      // Records for the end of file_.
+  uint64_t file_bytes_max_ = 0;
   size_t unsynced_bytes_ = 0;
   std::vector<Placement> unsynced_;
   std::vector<Placement> durable_;
