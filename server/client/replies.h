@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "server/client/reply_retry.h"
 #include "server/client/session_status.h"
+#include "server/memory/client/reply_retry.h"
 
 namespace server {
 

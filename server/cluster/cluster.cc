@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "server/cluster/healing/absent_members.h"
-#include "server/cluster/memory/memory_level.h"
 #include "server/cluster/placement/sizing.h"
+#include "server/memory/cluster/memory_level.h"
 #include "server/platform/logging/logging.h"
 #include "storage/keyspace/database_numbers.h"
 

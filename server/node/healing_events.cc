@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "server/shard/data_budget.h"
-#include "server/shard/partition_settings.h"
+#include "server/memory/shard/data_budget.h"
+#include "server/shard/replicas/partition_settings.h"
 #include "server/shard/shard.h"
 #include "storage/disk/file.h"
 

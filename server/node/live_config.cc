@@ -14,11 +14,11 @@
 #include "resp/writer.h"
 #include "server/call/replies.h"
 #include "server/http/server/http_server.h"
+#include "server/memory/shard/data_budget.h"
 #include "server/node/start_check.h"
 #include "server/platform/io/spare_memory.h"
 #include "server/platform/io/tls_context.h"
 #include "server/platform/logging/logging.h"
-#include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 #include "storage/tier/value_file.h"
 

@@ -12,7 +12,7 @@
 #include "server/cluster/membership/registry.h"
 #include "server/partition/host/partition_host.h"
 #include "server/platform/logging/logging.h"
-#include "server/shard/partition_settings.h"
+#include "server/shard/replicas/partition_settings.h"
 
 namespace server {
 namespace {

@@ -15,8 +15,8 @@
 #include "server/partition/host/host_table.h"
 #include "server/platform/config/growth_mode.h"
 #include "server/platform/logging/logging.h"
-#include "server/shard/leadership.h"
-#include "server/shard/node_relay.h"
+#include "server/shard/peers/node_relay.h"
+#include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -12,7 +12,7 @@
 #include "server/platform/io/service_manager.h"
 #include "server/platform/io/signal_watch.h"
 #include "server/platform/logging/logging.h"
-#include "server/shard/node_relay.h"
+#include "server/shard/peers/node_relay.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/memory/shard/data_budget.h"
 #include "server/platform/config/version.h"
 #include "server/platform/io/process_memory.h"
-#include "server/shard/data_budget.h"
-#include "server/shard/leadership.h"
+#include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 #include "storage/disk/file.h"
 

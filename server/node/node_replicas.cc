@@ -6,8 +6,8 @@
 
 #include "base/system_random.h"
 #include "server/cluster/peer/send_queue.h"
-#include "server/shard/data_budget.h"
-#include "server/shard/partition_settings.h"
+#include "server/memory/shard/data_budget.h"
+#include "server/shard/replicas/partition_settings.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -5,10 +5,10 @@
 #include <csignal>
 #include <memory>
 
-#include "server/partition/replica/memory_shortage.h"
+#include "server/memory/replica/memory_shortage.h"
 #include "server/platform/io/service_manager.h"
 #include "server/platform/logging/logging.h"
-#include "server/shard/leadership.h"
+#include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 
 namespace server {

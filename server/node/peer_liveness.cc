@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "server/platform/logging/logging.h"
-#include "server/shard/leadership.h"
+#include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 
 namespace server {

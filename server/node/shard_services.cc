@@ -10,7 +10,7 @@
 #include "server/platform/io/process_memory.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/gather_reports.h"
-#include "server/shard/node_relay.h"
+#include "server/shard/peers/node_relay.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "server/call/command_memory.h"
+#include "server/memory/call/command_memory.h"
 #include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
 

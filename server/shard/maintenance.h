@@ -10,14 +10,14 @@
 #include <string>
 #include <vector>
 
+#include "server/memory/shard/access_hints.h"
+#include "server/memory/shard/defrag_cycle.h"
+#include "server/memory/shard/memory_limit.h"
 #include "server/partition/host/host_table.h"
-#include "server/shard/access_hints.h"
-#include "server/shard/defrag_cycle.h"
-#include "server/shard/memory_limit.h"
 #include "server/shard/migration_client.h"
 #include "server/shard/shard_loop.h"
-#include "server/shard/tiering.h"
 #include "server/shard/upkeep_cycle.h"
+#include "server/tiering/shard/tiering.h"
 
 namespace server {
 

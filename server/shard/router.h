@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "server/shard/call_sender.h"
+#include "server/shard/peers/call_sender.h"
 
 namespace server {
 

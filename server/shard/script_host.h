@@ -18,7 +18,7 @@
 #include "server/platform/io/mailbox.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/host.h"
-#include "server/shard/call_sender.h"
+#include "server/shard/peers/call_sender.h"
 
 namespace server {
 

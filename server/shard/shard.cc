@@ -5,9 +5,9 @@
 
 #include "base/system_random.h"
 #include "server/cluster/peer/stand_in.h"
-#include "server/shard/memory_limit.h"
-#include "server/shard/node_relay.h"
-#include "server/shard/partition_settings.h"
+#include "server/memory/shard/memory_limit.h"
+#include "server/shard/peers/node_relay.h"
+#include "server/shard/replicas/partition_settings.h"
 #include "storage/keyspace/slot_index.h"
 
 namespace server {

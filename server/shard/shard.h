@@ -10,20 +10,20 @@
 #include <memory>
 #include <utility>
 
-#include "server/shard/channels.h"
-#include "server/shard/client_ports.h"
-#include "server/shard/count_exchange.h"
+#include "server/shard/clients/channels.h"
+#include "server/shard/clients/client_ports.h"
+#include "server/shard/clients/tracking.h"
 #include "server/shard/maintenance.h"
-#include "server/shard/peer_calls.h"
-#include "server/shard/peer_dispatch.h"
-#include "server/shard/replica_dispatch.h"
+#include "server/shard/peers/count_exchange.h"
+#include "server/shard/peers/peer_calls.h"
+#include "server/shard/peers/peer_dispatch.h"
+#include "server/shard/replicas/replica_dispatch.h"
+#include "server/shard/replicas/sync_requests.h"
 #include "server/shard/router.h"
 #include "server/shard/script_host.h"
 #include "server/shard/shard_exchange.h"
 #include "server/shard/shard_health.h"
-#include "server/shard/sync_requests.h"
 #include "server/shard/tick_schedule.h"
-#include "server/shard/tracking.h"
 #include "server/transaction/coordinator/coordinator.h"
 
 namespace server {

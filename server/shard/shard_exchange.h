@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "server/partition/host/command_batch_runner.h"
-#include "server/shard/count_exchange.h"
+#include "server/shard/peers/count_exchange.h"
 #include "server/shard/router.h"
 
 namespace server {

@@ -5,7 +5,7 @@
 
 #include "server/cluster/peer/stand_in.h"
 #include "server/platform/io/process_scheduling.h"
-#include "server/shard/node_relay.h"
+#include "server/shard/peers/node_relay.h"
 #include "server/shard/shard.h"
 
 namespace server {

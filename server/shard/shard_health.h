@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "server/shard/shard_log.h"
+#include "server/shard/replicas/shard_log.h"
 
 namespace server {
 

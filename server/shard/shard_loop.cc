@@ -1,7 +1,7 @@
 #include "server/shard/shard_loop.h"
 
 #include "base/clock.h"
-#include "server/shard/partition_settings.h"
+#include "server/shard/replicas/partition_settings.h"
 
 namespace server {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "storage/keyspace/value_codec.h"
-#include "storage/keyspace/value_reference.h"
+#include "storage/tier/keyspace/value_reference.h"
 
 namespace storage {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "storage/checkpoint/capture.h"
-#include "storage/checkpoint/placing_writer.h"
+#include "storage/tier/checkpoint/placing_writer.h"
 
 namespace storage {
 namespace {

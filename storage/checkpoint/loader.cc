@@ -5,8 +5,8 @@
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/keyspace/value_reference.h"
-#include "storage/keyspace/value_tier.h"
+#include "storage/tier/keyspace/value_reference.h"
+#include "storage/tier/keyspace/value_tier.h"
 
 namespace storage {
 namespace {

@@ -14,7 +14,7 @@
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/value_parser.h"
 #include "storage/keyspace/value_pins.h"
-#include "storage/keyspace/value_tier.h"
+#include "storage/tier/keyspace/value_tier.h"
 #include "storage/types/bytes_view.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"

@@ -26,7 +26,7 @@ uint64_t FirstNumber(const std::string& text) {
   return at == std::string::npos ? 0 : std::strtoull(text.c_str() + at, nullptr, 10);
 }
 
-// See ClientBudget in server/shard/data_budget.h.
+// See ClientBudget in server/memory/shard/data_budget.h.
 uint64_t ClientBytesMax(const client::Reply& settings, const client::Reply& memory) {
   client::Info info = client::ParseInfo(memory.text);
   const std::string& clients = settings.Get("maxmemory-clients").text;

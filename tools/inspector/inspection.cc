@@ -7,9 +7,9 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "storage/checkpoint/tiered_store.h"
 #include "storage/disk/tolerant_file.h"
 #include "storage/keyspace/keyspace_state.h"
+#include "storage/tier/checkpoint/tiered_store.h"
 #include "storage/wal/shared_log_recovery.h"
 #include "storage/wal/shared_log_segment.h"
 #include "storage/wal/tail_mark.h"

@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "resp/writer.h"
-#include "server/shard/client_ports.h"
+#include "server/shard/clients/client_ports.h"
 
 namespace server {
 namespace {

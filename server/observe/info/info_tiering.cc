@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/shard/data_budget.h"
+#include "server/memory/shard/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
+#include "server/memory/shard/data_budget.h"
 #include "server/observe/info/info_tiering.h"
 #include "server/platform/io/process_memory.h"
-#include "server/shard/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -5,15 +5,15 @@
 #include <string>
 
 #include "discovery/partition_map.h"
-#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
+#include "server/memory/call/command_memory.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/savepoint.h"
 #include "server/partition/execution/split_move.h"
 #include "storage/keyspace/change_count.h"
-#include "storage/keyspace/value_tier.h"
+#include "storage/tier/keyspace/value_tier.h"
 #include "storage/types/list.h"
 
 namespace server {

@@ -11,12 +11,12 @@
 #include <cstdint>
 #include <memory>
 
+#include "server/memory/execution/eviction.h"
 #include "server/partition/execution/active_expiry.h"
 #include "server/partition/execution/admission_control.h"
 #include "server/partition/execution/digest_task.h"
 #include "server/partition/execution/entry_applier.h"
 #include "server/partition/execution/entry_feed.h"
-#include "server/partition/execution/eviction.h"
 #include "server/partition/execution/execution.h"
 #include "server/partition/execution/gates.h"
 #include "server/partition/execution/key_notifier.h"

@@ -11,11 +11,11 @@
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/ticks.h"
+#include "server/memory/execution/write_meter.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/replica_count.h"
 #include "server/partition/execution/savepoint.h"
-#include "server/partition/execution/write_meter.h"
-#include "storage/keyspace/value_tier.h"
+#include "storage/tier/keyspace/value_tier.h"
 
 namespace server {
 namespace {

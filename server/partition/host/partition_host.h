@@ -14,7 +14,6 @@
 #include "server/partition/host/deferred_commands.h"
 #include "server/partition/host/gated_replies.h"
 #include "server/partition/host/raft_driver.h"
-#include "server/partition/host/replica_tier.h"
 #include "server/partition/host/slot_moves/slot_keeper.h"
 #include "server/partition/replica/checkpoint_loader.h"
 #include "server/partition/replica/checkpoint_schedule.h"
@@ -27,6 +26,7 @@
 #include "server/partition/replica/replica_recovery.h"
 #include "server/partition/replica/snapshots.h"
 #include "server/partition/replica/verifier.h"
+#include "server/tiering/host/replica_tier.h"
 
 namespace server {
 

@@ -10,12 +10,12 @@
 #include "raft/replica.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/deferred_commands.h"
-#include "server/partition/host/replica_tier.h"
 #include "server/partition/replica/checkpoint_saver.h"
 #include "server/partition/replica/host_owner.h"
 #include "server/partition/replica/log_retention.h"
 #include "server/partition/replica/replica_recovery.h"
 #include "server/partition/replica/snapshots.h"
+#include "server/tiering/host/replica_tier.h"
 
 namespace server {
 

@@ -5,8 +5,8 @@
 
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/counted_reader.h"
-#include "storage/checkpoint/tiered_store.h"
 #include "storage/disk/failpoint.h"
+#include "storage/tier/checkpoint/tiered_store.h"
 
 namespace server {
 namespace {

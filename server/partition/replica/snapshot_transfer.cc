@@ -6,7 +6,7 @@
 
 #include "server/partition/replica/snapshot_rows.h"
 #include "storage/checkpoint/counted_reader.h"
-#include "storage/checkpoint/tiered_store.h"
+#include "storage/tier/checkpoint/tiered_store.h"
 
 namespace server {
 namespace {

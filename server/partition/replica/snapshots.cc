@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/partition/replica/memory_shortage.h"
+#include "server/memory/replica/memory_shortage.h"
 #include "server/partition/replica/replica_id.h"
 
 namespace server {

@@ -8,13 +8,13 @@
 #include <utility>
 
 #include "server/call/command.h"
-#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/call/replies_ok.h"
 #include "server/call/ticks.h"
+#include "server/memory/call/command_memory.h"
 #include "server/partition/execution/command_batch.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/key_prefetcher.h"

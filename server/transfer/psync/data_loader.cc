@@ -7,7 +7,7 @@
 #include "server/platform/logging/logging.h"
 #include "server/transfer/psync/definition_edits.h"
 #include "storage/checkpoint/full_checkpoint.h"
-#include "storage/checkpoint/spill.h"
+#include "storage/tier/checkpoint/spill.h"
 
 namespace server {
 namespace {

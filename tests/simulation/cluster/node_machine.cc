@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "server/memory/shard/reserved_memory.h"
 #include "server/node/node.h"
-#include "server/shard/leadership.h"
-#include "server/shard/reserved_memory.h"
+#include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 #include "tests/simulation/simulated_disk.h"
 

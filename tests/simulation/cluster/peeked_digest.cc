@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/keyspace/value_tier.h"
+#include "storage/tier/keyspace/value_tier.h"
 
 namespace sim {
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/partition/execution/memory_wait.h"
+#include "server/memory/execution/memory_wait.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "tests/simulation/memory_store.h"

@@ -1,4 +1,4 @@
-#include "server/shard/message_order.h"
+#include "server/shard/clients/message_order.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/shard/overload_watch.h"
+#include "server/shard/replicas/overload_watch.h"
 
 #include <doctest/doctest.h>
 

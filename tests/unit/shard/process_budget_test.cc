@@ -1,12 +1,12 @@
-#include "server/shard/process_budget.h"
+#include "server/memory/shard/process_budget.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "server/shard/data_budget.h"
-#include "server/shard/defrag_schedule.h"
+#include "server/memory/shard/data_budget.h"
+#include "server/memory/shard/defrag_schedule.h"
 
 namespace server {
 namespace {

@@ -7,7 +7,7 @@
 #include "server/cluster/relay.h"
 #include "server/commands/overview/overview_api.h"
 #include "server/observe/sampling/key_report.h"
-#include "server/shard/sync_requests.h"
+#include "server/shard/replicas/sync_requests.h"
 #include "server/transfer/backup/export_messages.h"
 
 namespace server {

@@ -1,10 +1,10 @@
-#include "server/shard/reserved_memory.h"
+#include "server/memory/shard/reserved_memory.h"
 
 #include <doctest/doctest.h>
 
 #include <deque>
 
-#include "server/shard/process_budget.h"
+#include "server/memory/shard/process_budget.h"
 
 namespace server {
 namespace {

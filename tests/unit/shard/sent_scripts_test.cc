@@ -1,4 +1,4 @@
-#include "server/shard/sent_scripts.h"
+#include "server/shard/peers/sent_scripts.h"
 
 #include <doctest/doctest.h>
 

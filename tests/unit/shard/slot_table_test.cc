@@ -1,4 +1,4 @@
-#include "server/shard/slot_table.h"
+#include "server/shard/clients/slot_table.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "storage/keyspace/value_tier.h"
+#include "storage/tier/keyspace/value_tier.h"
 
 #include <doctest/doctest.h>
 
@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
-#include "storage/checkpoint/placing_writer.h"
-#include "storage/checkpoint/spill.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/digest_walk.h"
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/undo_log.h"
+#include "storage/tier/checkpoint/placing_writer.h"
+#include "storage/tier/checkpoint/spill.h"
 #include "storage/types/collections.h"
 #include "tests/harness/seed.h"
 #include "tests/simulation/memory_store.h"

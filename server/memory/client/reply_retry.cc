@@ -1,0 +1,37 @@
+#include "server/memory/client/reply_retry.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace server {
+
+bool ReplyRetry::Wait(size_t wanted_bytes, std::function<void()> again) {
+  if (wanted_bytes == 0 || waits_) return false;
+  Release();
+  const uint64_t now_ms = context_.state.time.monotonic_ms;
+  if (attempts_++ == 0) deadline_ms_ = now_ms + kMemoryWaitMs;
+  if (now_ms >= deadline_ms_) return false;
+  waits_ = true;
+  // Only an attempt shows whether another node has memory, so attempts become rarer.
+  AskAfter(kMemoryPollMs * std::min(attempts_, 10), wanted_bytes, std::move(again));
+  return true;
+}
+
+void ReplyRetry::AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<void()> again) {
+  const auto ask = [this, wanted_bytes, again = std::move(again)] {
+    // The attempt asks for its memory itself. A surplus stays reserved meanwhile, or all waiting
+    // clients would run at once.
+    const size_t surplus = std::min<size_t>(wanted_bytes / 2, 4 << 20);
+    const base::Grant grant = memory_.GrowOrWait(wanted_bytes + surplus);
+    if (grant == base::Grant::kLater && context_.state.time.monotonic_ms < deadline_ms_)
+      return AskAfter(kMemoryPollMs, wanted_bytes, again);
+    if (grant != base::Grant::kYes) deadline_ms_ = 0;  // One last attempt follows.
+    memory_.ShrinkTo(surplus);
+    waits_ = false;
+    again();
+    status_.Activate();
+  };
+  context_.services.scheduler.After(delay_ms, status_.lifetime().Guard(ask));
+}
+
+}  // namespace server

@@ -1,0 +1,37 @@
+// Stops a script or transaction whose many small writes would exhaust the memory. The budget
+// measures the process, so each request also accounts for the undo log, held messages and events.
+#pragma once
+
+#include <cstddef>
+
+#include "server/memory/execution/eviction.h"
+#include "server/partition/execution/open_entry.h"
+#include "server/partition/execution/partition_state.h"
+
+namespace server {
+
+class WriteMeter {
+ public:
+  WriteMeter(const PartitionState& state, const OpenEntry& entry, const Eviction& eviction);
+
+  // Asks for a whole transaction. Allows then refuses nothing, unless the writes turn out to be far
+  // larger than their arguments of that size.
+  bool Admit(size_t bytes, bool grows);
+  // Call it before each write or message, with the size of its arguments. It asks the budget once
+  // for each base::kUnreservedBytes of change.
+  bool Allows(size_t bytes);
+
+ private:
+  bool Ask(size_t bytes, bool grows) const;
+
+  const PartitionState& state_;
+  const OpenEntry& entry_;
+  const Eviction& eviction_;
+  const size_t first_key_bytes_;
+  size_t key_bytes_;  // At the last call, like the next.
+  size_t entry_bytes_;
+  size_t unasked_bytes_ = 0;
+  size_t unasked_bytes_max_ = base::kUnreservedBytes;
+};
+
+}  // namespace server

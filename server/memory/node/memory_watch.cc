@@ -1,0 +1,132 @@
+#include "server/memory/node/memory_watch.h"
+
+#include <sys/prctl.h>
+
+#include <algorithm>
+
+#include "server/memory/shard/data_budget.h"
+#include "server/platform/logging/logging.h"
+
+namespace server {
+namespace {
+
+uint64_t BytesApart(uint64_t one, uint64_t other) {
+  return std::max(one, other) - std::min(one, other);
+}
+
+uint64_t HolesOf(const AllocatorMemory& memory) {
+  return memory.active - std::min(memory.active, memory.allocated);
+}
+
+}  // namespace
+
+void MemoryWatch::Tick(uint64_t now_ms) {
+  // A container's limit can change while it runs.
+  if (config_.settings().maxmemory_process <= 0 && now_ms / 2000 != ticked_ms_ / 2000)
+    config_.ReadAvailableMemory();
+  const Settings& settings = config_.settings();
+  const uint64_t limit = settings.process_bytes_max();
+  if (shards_.shared().limits.has_process_limit.exchange(limit != 0) != (limit != 0)) {
+    if (limit != 0) logging::Info("the process limits its memory: maxmemory-process={}", limit);
+    // With huge pages, touching one byte may take 2 MB, and purging a part of one frees nothing.
+    prctl(PR_SET_THP_DISABLE, limit != 0 ? 1UL : 0UL, 0UL, 0UL, 0UL);
+  }
+  if (limit != 0) {
+    UpdateBudget(now_ms, limit);
+  } else {
+    budget_ = {};
+    demand_ = MemoryPressure::kNone;
+    shards_.shared().memory.reserved.Update(
+        {.now_ms = now_ms, .limit = ReservationLimit(settings)});
+    shards_.shared().memory.data_budget = 0;
+    shards_.shared().memory.pressure = MemoryPressure::kNone;
+    if (settings.activedefrag || settings.tiering == TieringMode::kFollowers)
+      ReadAllocatorIfStale(now_ms, 0, SumOverShards(shards_, &ShardMemory::data_bytes));
+  }
+  UpdateDefrag(now_ms);
+  ticked_ms_ = now_ms;
+}
+
+bool MemoryWatch::idle() const { return defrag_.effort() == 0; }
+
+// The allocator's statistics are expensive, so they are read often only while the sizes change.
+void MemoryWatch::ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint64_t data) {
+  const uint64_t change = BytesApart(resident, read_at_.resident) + BytesApart(data, read_at_.data);
+  const uint64_t interval_ms = change == 0 && idle() ? 1000 : 100;
+  if (now_ms - read_at_.ms < interval_ms && change < (256 << 10) + allocator_.active / 1024) return;
+  allocator_ = ReadAllocatorMemory();
+  read_at_ = {.ms = now_ms, .resident = resident, .data = data};
+}
+
+void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
+  constexpr uint64_t kWarnEveryMs = 60'000;
+  const uint64_t data = SumOverShards(shards_, &ShardMemory::data_bytes);
+  uint64_t resident = ResidentBytes();
+  ReadAllocatorIfStale(now_ms, resident, data);
+  if (resident > ProcessBudget::TargetOf(limit) && allocator_.dirty > limit / 128) {
+    PurgeAllocator();
+    allocator_.dirty = 0;
+    resident = ResidentBytes();
+  }
+  SharedState& shared = shards_.shared();
+  const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
+  const uint64_t record_bytes = RecordBytesOf(shards_);
+  const ProcessBudget::Sample sample{
+      .now_ms = now_ms,
+      .limit = limit,
+      .resident = resident,
+      .data = data,
+      .waste = HolesOf(allocator_) + allocator_.dirty,
+      .copying = SumOverShards(shards_, &ShardMemory::copying) != 0,
+      .freeing = shared.lazy_free.pending() != 0,
+      .temporary = reserved.temporary + reserved.awaited,
+      .promised = std::max(reserved.unwritten + reserved.awaited, record_bytes),
+      .lent = std::min(reserved.held - reserved.temporary, record_bytes)};
+  const uint64_t budget = budget_.Update(sample);
+  shared.memory.data_budget = budget;
+  demand_ = ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample));
+  // Granted work may come close to the limit, and must not be slowed for that.
+  const uint64_t granted =
+      resident > limit ? 0 : std::min({reserved.temporary, limit / 32, resident});
+  shared.memory.pressure = ProcessBudget::PressureOf(limit, resident - granted);
+  const Settings& settings = config_.settings();
+  shared.memory.reserved.Update(
+      {.now_ms = now_ms,
+       .limit = limit,
+       .available_bytes = settings.available_memory,
+       .evicts =
+           ((settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof) ||
+            SumOverShards(shards_, &ShardMemory::placed_bytes) > limit / 16) &&
+           !budget_.is_eviction_stuck(),
+       .transient_bytes = sample.freeing || sample.copying
+                              ? resident - std::min(resident, data)
+                              : SumOverShards(shards_, &ShardMemory::log_bytes) +
+                                    (idle() ? 0 : HolesOf(allocator_) / 2)});
+  const bool is_short = resident > limit || budget < limit / 4;
+  if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
+  warned_ms_ = now_ms;
+  logging::Warn("memory is short, see INFO memory: resident={} maxmemory-process={} data={}",
+                resident, limit, data);
+}
+
+void MemoryWatch::UpdateDefrag(uint64_t now_ms) {
+  NodeMemory& memory = shards_.shared().memory;
+  const bool ended = !idle() && SumOverShards(shards_, &ShardMemory::defrag_pass_done) ==
+                                    defrag_.pass() * shards_.size();
+  if (ended) allocator_ = ReadAllocatorMemory();
+  if (idle()) {
+    memory.current_defrag_ms.Set(0);
+  } else {
+    memory.defrag_ms.Add(now_ms - ticked_ms_);
+    memory.current_defrag_ms.Add(now_ms - ticked_ms_);
+  }
+  defrag_.Update(config_.settings(), {.now_ms = now_ms,
+                                      .allocated = allocator_.allocated,
+                                      .holes = HolesOf(allocator_),
+                                      .pressure = demand_,
+                                      .pass_ended = ended});
+  memory.defrag_pass = defrag_.pass();
+  memory.defrag_effort = defrag_.effort();
+}
+
+}  // namespace server

@@ -1,0 +1,41 @@
+// Measures the process's memory, and tells the shards what follows from it: the budget for keys,
+// the pressure, and when to defragment (docs/internals/process-memory.md).
+#pragma once
+
+#include <cstdint>
+
+#include "server/memory/shard/defrag_schedule.h"
+#include "server/node/live_config.h"
+#include "server/platform/io/process_memory.h"
+
+namespace server {
+
+class MemoryWatch {
+ public:
+  MemoryWatch(LiveConfig& config, ShardGroup& shards) : config_(config), shards_(shards) {}
+
+  void Tick(uint64_t now_ms);
+  bool idle() const;
+
+ private:
+  void ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint64_t data);
+  void UpdateBudget(uint64_t now_ms, uint64_t limit);
+  void UpdateDefrag(uint64_t now_ms);
+
+  LiveConfig& config_;
+  ShardGroup& shards_;
+  ProcessBudget budget_;
+  MemoryPressure demand_ = MemoryPressure::kNone;  // With the memory that requests wait for.
+  DefragSchedule defrag_;
+  AllocatorMemory allocator_;
+  // The moment at which `allocator_` was read.
+  struct {
+    uint64_t ms = 0;
+    uint64_t resident = 0;
+    uint64_t data = 0;
+  } read_at_;
+  uint64_t ticked_ms_ = 0;
+  uint64_t warned_ms_ = 0;
+};
+
+}  // namespace server

@@ -1,0 +1,64 @@
+#include "server/memory/shard/process_budget.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace server {
+
+MemoryPressure ProcessBudget::PressureOf(uint64_t limit, uint64_t resident) {
+  const uint64_t target = TargetOf(limit);
+  const uint64_t step = (limit - target) / 2;
+  if (resident > limit + step) return MemoryPressure::kExhausted;
+  if (resident > limit) return MemoryPressure::kOver;
+  if (resident > target + step) return MemoryPressure::kCritical;
+  if (resident > target) return MemoryPressure::kHigh;
+  return resident > target - step ? MemoryPressure::kNear : MemoryPressure::kNone;
+}
+
+uint64_t ProcessBudget::DemandOf(const Sample& sample) {
+  const uint64_t bytes = sample.resident + sample.promised;
+  return bytes - std::min({bytes, sample.temporary, sample.limit / 32});
+}
+
+// Eviction leaves holes, and the process shrinks only when defragmentation has closed them. To
+// charge the holes at once would therefore evict everything. The budget stays between two bounds,
+// one with the holes and one without, and sinks slowly while the process is too large.
+uint64_t ProcessBudget::Update(const Sample& sample) {
+  constexpr int64_t kSinkMs = 2000;  // The budget sinks by the excess in this time.
+  const auto elapsed_ms = static_cast<int64_t>(
+      std::min<uint64_t>(sample.now_ms - std::exchange(updated_ms_, sample.now_ms), 100));
+  const auto target = static_cast<int64_t>(TargetOf(sample.limit));
+  const auto data = static_cast<int64_t>(sample.data);
+  const uint64_t demand = DemandOf(sample) - std::min(DemandOf(sample), sample.lent);
+  const int64_t excess = static_cast<int64_t>(demand) - target;
+  const int64_t with_waste = data - excess - static_cast<int64_t>(sample.lent);
+  const int64_t without_waste = data - excess + static_cast<int64_t>(sample.waste);
+
+  if (excess > 0 && !sample.freeing) {
+    const bool is_critical = PressureOf(sample.limit, demand) >= MemoryPressure::kCritical;
+    // New values may not fit into the holes, so growth stops. While a replica is being loaded,
+    // `data` is too low for that, and its leader would evict.
+    if (is_critical && !sample.copying) bytes_ = std::min(bytes_, data);
+    bytes_ -= std::min(excess, target / 16) * elapsed_ms / kSinkMs;
+  }
+  if (!sample.copying && !sample.freeing) bytes_ = std::min(bytes_, without_waste);
+  // Keys are not the cause below this, and one node's trouble must not empty the cluster.
+  bytes_ = std::max({bytes_, with_waste, target / 8 + 1});
+  // The zeros of a sparse string or filter are not resident until they are written or loaded.
+  constexpr int64_t kProgramBytes = 16 << 20;
+  bytes_ = std::min(bytes_, target - std::min(kProgramBytes, target / 16));
+  WatchEviction(sample);
+  return static_cast<uint64_t>(bytes_);
+}
+
+void ProcessBudget::WatchEviction(const Sample& sample) {
+  constexpr uint64_t kStuckAfterMs = 2000;
+  constexpr uint64_t kStuckForMs = 10'000;
+  const bool has_shrunk = sample.data < std::exchange(data_, sample.data);
+  if (has_shrunk) stuck_until_ms_ = 0;
+  if (has_shrunk || progressed_ms_ == 0 || sample.data <= static_cast<uint64_t>(bytes_))
+    progressed_ms_ = sample.now_ms;
+  if (sample.now_ms - progressed_ms_ > kStuckAfterMs) stuck_until_ms_ = sample.now_ms + kStuckForMs;
+}
+
+}  // namespace server

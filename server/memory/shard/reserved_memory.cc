@@ -1,0 +1,143 @@
+#include "server/memory/shard/reserved_memory.h"
+
+#include <algorithm>
+#include <cassert>
+
+#include "server/memory/shard/process_budget.h"
+
+namespace server {
+namespace {
+
+bool IsTemporary(base::MemoryUse use) {
+  return use == base::MemoryUse::kWork || use == base::MemoryUse::kWrite;
+}
+
+}  // namespace
+
+void ReservedMemory::Update(const Conditions& conditions) {
+  constexpr uint64_t kPeriodMs = 200;  // A waiting caller asks twice as often.
+  const std::lock_guard lock(mutex_);
+  if (conditions.now_ms / kPeriodMs != conditions_.now_ms / kPeriodMs)
+    awaited_bytes_ = {0, awaited_bytes_[0]};
+  conditions_ = conditions;
+  spare_bytes_ = 0;  // Unreserved memory has changed, so the next request measures.
+  is_exact_ = false;
+}
+
+ReservedMemory::Totals ReservedMemory::totals() const {
+  const std::lock_guard lock(mutex_);
+  Totals totals = totals_;
+  totals.awaited = std::max(awaited_bytes_[0], awaited_bytes_[1]);
+  return totals;
+}
+
+base::Grant ReservedMemory::Take(const Request& request) {
+  const std::lock_guard lock(mutex_);
+  const bool is_possible = request.bytes <= LimitFor(request.use);
+  if (is_possible && Fits(request)) {
+    totals_.held += request.bytes;
+    totals_.unwritten += request.bytes;
+    if (IsTemporary(request.use)) totals_.temporary += request.bytes;
+    if (request.waits) std::ranges::replace(awaited_bytes_, request.bytes, uint64_t{0});
+    return base::Grant::kYes;
+  }
+  const bool may_fit = is_possible && MayFitLater(request);
+  if (!may_fit || !request.waits) {
+    if (request.use != base::MemoryUse::kReplica) ++totals_.refusals;  // A replica keeps asking.
+  } else if (conditions_.evicts && IsWithinShare(request)) {
+    awaited_bytes_[0] = std::max(awaited_bytes_[0], request.bytes);
+  }
+  return may_fit ? base::Grant::kLater : base::Grant::kNever;
+}
+
+void ReservedMemory::Settle(size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  assert(bytes <= totals_.unwritten);
+  totals_.unwritten -= bytes;
+  written_bytes_ += bytes;
+  settled_bytes_ += bytes;
+  is_exact_ = false;
+}
+
+void ReservedMemory::Return(base::MemoryUse use, size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  assert(bytes <= totals_.held);
+  totals_.held -= bytes;
+  written_bytes_ -= bytes;
+  if (IsTemporary(use)) totals_.temporary -= bytes;
+  is_exact_ = false;
+}
+
+size_t ReservedMemory::SpareForReplicas() {
+  const std::lock_guard lock(mutex_);
+  const uint64_t spare = measure_(LimitFor(base::MemoryUse::kReplica), /*purges=*/true);
+  return spare - std::min(spare, totals_.unwritten);
+}
+
+size_t ReservedMemory::limit_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return conditions_.limit;
+}
+
+// A refused replica gives up its keyspace. Only a kill would be worse.
+uint64_t ReservedMemory::LimitFor(base::MemoryUse use) const {
+  if (use != base::MemoryUse::kReplica) return conditions_.limit;
+  return std::max(conditions_.limit, static_cast<uint64_t>(conditions_.available_bytes) / 32 * 31);
+}
+
+bool ReservedMemory::Fits(const Request& request) {
+  // Callers estimate their sizes, so a measurement is trusted for a quarter of what it has found.
+  const uint64_t needed = MarginFor(request) + totals_.unwritten + request.bytes;
+  if (needed + 4 * settled_bytes_ <= spare_bytes_) return true;
+  if (const uint64_t limit = LimitFor(request.use); limit != conditions_.limit) {
+    return needed <= measure_(limit, /*purges=*/false) ||
+           needed <= measure_(limit, /*purges=*/true);
+  }
+  if (is_exact_ && request.waits) return false;  // Hundreds of clients may ask in each tick.
+  settled_bytes_ = 0;
+  spare_bytes_ = measure_(conditions_.limit, /*purges=*/false);
+  is_exact_ = needed > spare_bytes_;
+  if (is_exact_) spare_bytes_ = measure_(conditions_.limit, /*purges=*/true);
+  return needed <= spare_bytes_;
+}
+
+// The memory below the limit that the request must leave to others.
+uint64_t ReservedMemory::MarginFor(const Request& request) const {
+  const uint64_t headroom = conditions_.limit - ProcessBudget::TargetOf(conditions_.limit);
+  const uint64_t step = std::min<uint64_t>(headroom / 4, 16 << 20);
+  if (request.use == base::MemoryUse::kUpkeep || request.use == base::MemoryUse::kReplica) return 0;
+  if (!conditions_.evicts) {
+    // A full store must read the request that deletes many keys.
+    if (request.use == base::MemoryUse::kWrite && totals_.temporary - request.held_bytes < step / 4)
+      return 0;
+    return request.use == base::MemoryUse::kData ? 3 * step : step;
+  }
+  return IsWithinShare(request) ? step : headroom;
+}
+
+// The most for which a cache evicts.
+uint64_t ReservedMemory::ShareOf(base::MemoryUse use) const {
+  return conditions_.limit / (use == base::MemoryUse::kWork ? 8 : 2);
+}
+
+// All temporary memory has the share of work. One write at a time may take more.
+bool ReservedMemory::IsWithinShare(const Request& request) const {
+  if (!IsTemporary(request.use)) return request.bytes <= ShareOf(request.use);
+  const bool is_alone = totals_.temporary - request.held_bytes <= conditions_.limit / 32;
+  return is_alone ? request.held_bytes + request.bytes <= ShareOf(request.use)
+                  : totals_.temporary + request.bytes <= ShareOf(base::MemoryUse::kWork);
+}
+
+bool ReservedMemory::MayFitLater(const Request& request) const {
+  if (conditions_.evicts && request.held_bytes + request.bytes <= ShareOf(request.use)) return true;
+  uint64_t freed_bytes = totals_.held - request.held_bytes + conditions_.transient_bytes;
+  // A little memory is always in use. A large request would wait for it in vain.
+  if (request.held_bytes + request.bytes > conditions_.limit / 64)
+    freed_bytes -= std::min(freed_bytes, conditions_.limit / 256);
+  const uint64_t limit = LimitFor(request.use);
+  const uint64_t spare =
+      limit == conditions_.limit ? spare_bytes_ : measure_(limit, /*purges=*/false);
+  return MarginFor(request) + totals_.unwritten + request.bytes <= spare + freed_bytes;
+}
+
+}  // namespace server

@@ -1,0 +1,116 @@
+#include "server/shard/clients/client_ports.h"
+
+#include <utility>
+
+#include "server/api/replica_set.h"
+#include "server/platform/io/keep_alive.h"
+#include "server/platform/logging/logging.h"
+
+namespace server {
+
+bool ClientPorts::Bind() {
+  const Settings& settings = loop_.settings();
+  if (!BindPort(settings.port, {}) || !BindPort(settings.tls_port, {.encrypted = true}) ||
+      !BindPort(settings.redis_cluster_port,
+                {.encrypted = settings.redis_cluster_tls, .redis_cluster = true}) ||
+      !BindPort(settings.sentinel_port, {.encrypted = settings.sentinel_tls, .sentinel = true}))
+    return false;
+  if (loop_.index() != 0 || settings.unixsocket.empty()) return true;
+
+  const std::string address = settings.unixsocket + ":0";
+  const ClientOrigin origin{.address = address, .local_address = address, .unix_socket = true};
+  std::string error;
+  auto listener = Listener::BindPath(
+      loop_.events(), settings.unixsocket, static_cast<int>(settings.unixsocketperm),
+      [this, origin](Stream stream) { Accept(std::move(stream), origin); }, error);
+  if (!listener) {
+    logging::Error("cannot listen on {}: {}", settings.unixsocket, error);
+    return false;
+  }
+  listeners_.push_back(std::move(listener));
+  return true;
+}
+
+// Port 0 is switched off.
+bool ClientPorts::BindPort(int64_t port, const ClientOrigin& origin) {
+  const uint32_t first = loop_.group().first_with_tcp_clients();
+  if (port == 0 || loop_.index() < first) return true;
+  const Settings& settings = loop_.settings();
+  std::string error;
+  const bool bound = Listener::Bind(
+      loop_.events(), settings.bind,
+      {.number = static_cast<int>(port),
+       .first = loop_.index() == first,
+       .mark = settings.socket_mark_id},
+      [this, origin](Stream stream) { Accept(std::move(stream), origin); }, listeners_, error);
+  if (!bound) logging::Error("cannot listen on {}", error);
+  return bound;
+}
+
+bool ClientPorts::Listen() {
+  std::string error;
+  for (const auto& listener : listeners_) {
+    if (listener->Listen(static_cast<int>(loop_.settings().tcp_backlog), error)) continue;
+    logging::Error("cannot listen for clients: {}", error);
+    return false;
+  }
+  return true;
+}
+
+void ClientPorts::AcceptPending() {
+  for (const auto& listener : listeners_) listener->AcceptPending();
+}
+
+bool ClientPorts::Close() {
+  std::erase_if(listeners_, [](const auto& listener) { return listener->Close(); });
+  return listeners_.empty();
+}
+
+bool ClientPorts::AcceptLocal(Stream stream, const std::string& address) {
+  return Accept(std::move(stream),
+                {.address = address, .local_address = address, .unix_socket = true, .http = true});
+}
+
+bool ClientPorts::Accept(Stream stream, ClientOrigin origin) {
+  loop_.UpdateTime();
+  loop_.stats().connections_received.Add();
+  if (origin.sentinel && !ServesAsSentinel()) {
+    loop_.stats().connections_rejected.Add();
+    return false;
+  }
+  if (const std::string_view refusal = Admit(stream, origin); !refusal.empty()) {
+    loop_.stats().connections_rejected.Add();
+    // A TLS client cannot be told before the handshake.
+    if (!origin.encrypted) SendAndForget(stream, refusal);
+    return false;
+  }
+  if (!origin.unix_socket) {
+    SetNoDelay(stream);
+    const auto keepalive_s = static_cast<int>(loop_.settings().tcp_keepalive);
+    if (keepalive_s > 0) (void)KeepAlive(FileDescriptorOf(stream), keepalive_s);
+    origin.address = PeerAddressOf(stream);
+    origin.local_address = LocalAddressOf(stream);
+  }
+  return clients_.Add(std::move(stream), std::move(origin));
+}
+
+// Lettuce and Redisson ask only the first Sentinel that completes their handshake. A node that has
+// no master to name, and cannot elect one, must therefore fail it. An error reply would stop
+// others.
+bool ClientPorts::ServesAsSentinel() const {
+  const ReplicaSet set = ReplicaSetOf(*loop_.state().topology, loop_.settings(), {});
+  return set.can_name_master() || set.has_quorum();
+}
+
+// Returns the reply for a refused client, or nothing.
+std::string_view ClientPorts::Admit(const Stream& stream, const ClientOrigin& origin) {
+  const bool is_protected = loop_.settings().protected_mode && !NeedsPassword(*loop_.state().users);
+  if (is_protected && !origin.unix_socket && !IsFromLoopback(stream)) {
+    return "-DENIED The server runs in protected mode: no password is set, so only clients on "
+           "this machine are accepted. Set requirepass, or 'protected-mode no' to let in "
+           "everyone who can reach it.\r\n";
+  }
+  return loop_.shared().clients.Admit() ? "" : "-ERR max number of clients reached\r\n";
+}
+
+}  // namespace server

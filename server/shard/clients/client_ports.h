@@ -1,0 +1,42 @@
+// A shard's listeners for clients, and the checks that a new connection has to pass.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/platform/io/listener.h"
+#include "server/shard/clients/clients.h"
+
+namespace server {
+
+class ClientPorts {
+ public:
+  ClientPorts(ShardLoop& loop, Clients& clients) : loop_(loop), clients_(clients) {}
+
+  // Both log the cause if they return false.
+  bool Bind();
+  bool Listen();
+  // Accepts the connections that the kernel has completed, without the event loop.
+  void AcceptPending();
+  // Begins to close the ports, and returns whether all are closed. See Listener::Close.
+  bool Close();
+
+  // Serves a stream whose other end is in this process, on behalf of the HTTP client at `address`.
+  // Returns false if there are too many clients.
+  bool AcceptLocal(Stream stream, const std::string& address);
+
+ private:
+  bool BindPort(int64_t port, const ClientOrigin& origin);
+  bool Accept(Stream stream, ClientOrigin origin);
+  bool ServesAsSentinel() const;
+  std::string_view Admit(const Stream& stream, const ClientOrigin& origin);
+
+  ShardLoop& loop_;
+  Clients& clients_;
+  std::vector<std::unique_ptr<Listener>> listeners_;
+};
+
+}  // namespace server

@@ -1,0 +1,306 @@
+#include "server/shard/clients/clients.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <cassert>
+#include <memory>
+
+#include "base/clock.h"
+#include "resp/split_args.h"
+#include "server/call/client_id.h"
+#include "server/client/pushes.h"
+#include "server/commands/observing/secrets.h"
+#include "server/memory/shard/data_budget.h"
+#include "server/platform/logging/logging.h"
+#include "server/shard/peers/node_relay.h"
+#include "server/shard/shard.h"
+
+namespace server {
+namespace {
+
+// maxmemory-process closes such a client only if its socket is full.
+constexpr size_t kSmallClientBytes = 64 << 10;
+constexpr uint64_t kUnaskedClientsMax = 1024;  // An operator must be able to reach a full node.
+
+void LogClosing(const ClientSession& session) {
+  const CloseReason& reason = session.status().reason();
+  if (reason.kind == CloseReason::Kind::kBug) {
+    logging::Error("closing client {} at {} because of a bug, please report it: {}", session.id,
+                   session.origin.address, reason.text);
+  } else if (reason.kind != CloseReason::Kind::kOrdinary) {
+    logging::Warn("closing client {} at {}: {}", session.id, session.origin.address, reason.text);
+  }
+}
+
+std::unique_ptr<SocketBatch> OpenBatch(ShardLoop& loop) {
+  if (!loop.settings().io_uring) return nullptr;
+  auto batch = SocketBatch::Open(loop.events());
+  if (batch) return std::move(*batch);
+  if (loop.index() == 0) logging::Info("io_uring is not available: {}", batch.error());
+  return nullptr;
+}
+
+}  // namespace
+
+Clients::Clients(ShardLoop& loop, const SessionContext& context, Events events)
+    : loop_(loop), context_(context), events_(std::move(events)), batch_(OpenBatch(loop)) {}
+
+bool Clients::Add(Stream stream, ClientOrigin origin) {
+  origin.file_descriptor = FileDescriptorOf(stream);
+  std::unique_ptr<TlsSession> tls = origin.encrypted ? loop_.tls()->AcceptClient() : nullptr;
+  const uint64_t tag = loop_.state().clustered() && loop_.settings().forwards()
+                           ? ClientTagOfNode(loop_.state().topology->self)
+                           : 0;
+  Connection& connection = connections_.Add([&](uint64_t number) {
+    const ClientAddress address{loop_.index(), number};
+    ClientSession::Identity identity{loop_.shared().clients.Add(address, tag), address,
+                                     std::move(origin)};
+    return std::make_unique<Connection>(loop_, batch_.get(), context_, std::move(identity),
+                                        std::move(stream), std::move(tls), throttled_);
+  });
+  loop_.stats().connections.Add();
+  connection.Start();
+  if (unsent_bytes_max_ != 0) connection.LimitUnsent(unsent_bytes_max_);
+  LimitSockets();
+  if (loop_.group().Sum(&ShardStats::connections) > kUnaskedClientsMax &&
+      !base::Reservation(loop_.state().memory, base::MemoryUse::kUpkeep).Grow(kSmallClientBytes)) {
+    connection.session().Push("-OOM The server lacks the memory for another client\r\n");
+    connection.session().CloseAfterReply();
+  }
+  return !connection.session().status().closed();
+}
+
+// A container pays for the kernel's buffers, which the budget does not see.
+void Clients::LimitSockets() {
+  const uint64_t limit = loop_.settings().process_bytes_max();
+  const uint64_t share = limit / 32 / (loop_.group().Sum(&ShardStats::connections) + 1);
+  const size_t bytes =
+      limit == 0 ? 0 : std::bit_floor(std::clamp<size_t>(share, 16 << 10, 4 << 20));
+  // A number of clients that wavers must not cause a system call for each of them.
+  if (bytes == unsent_bytes_max_ || bytes == 2 * unsent_bytes_max_) return;
+  unsent_bytes_max_ = bytes;
+  connections_.ForEach([bytes](Connection& connection) { connection.LimitUnsent(bytes); });
+}
+
+size_t Clients::write_bytes() const {
+  constexpr size_t kMost = OutputSource::kWriteBytesMax;
+  if (unsent_bytes_max_ == 0) return kMost;
+  return std::clamp(unsent_bytes_max_ / 2, OutputSource::kPieceBytes, kMost);
+}
+
+std::shared_ptr<const std::string> Clients::Share(std::string text) {
+  std::shared_ptr<const std::string> shared = last_shared_.lock();
+  if (!shared || *shared != text) last_shared_ = shared = SessionOwner::Share(std::move(text));
+  return shared;
+}
+
+ClientSession* Clients::Find(uint64_t connection) const {
+  Connection* found = connections_.Find(connection);
+  return found != nullptr ? &found->session() : nullptr;
+}
+
+void Clients::ForEach(base::FunctionRef<void(ClientSession&)> visit) const {
+  connections_.ForEach([&](Connection& connection) { visit(connection.session()); });
+}
+
+void Clients::OnActive(uint64_t connection) {
+  Connection* found = connections_.Find(connection);
+  if (found != nullptr && found->ScheduleFlush()) active_.push_back(connection);
+}
+
+void Clients::OnClosed(uint64_t connection) {
+  Connection& closed = *connections_.Find(connection);
+  ClientSession& session = closed.session();
+  assert(session.status().closed());  // Otherwise late replies would reach freed memory.
+  LogClosing(session);
+  closed.Flush();
+  loop_.shared().clients.Remove(session.id);
+  events_.on_closed(session);
+  connections_.Remove(connection);
+  loop_.stats().connections.Set(loop_.stats().connections.get() - 1);
+}
+
+void Clients::RunSlices() {
+  loop_.UpdateTime();
+  const uint64_t end_ns = loop_.state().monotonic_ns + RunQueue::kIterationNs;
+  while (!run_queue().empty() && loop_.state().monotonic_ns < end_ns) {
+    if (ClientSession* session = Find(run_queue().Pop())) session->RunSlice();
+    loop_.UpdateTime();
+  }
+}
+
+void Clients::Flush() {
+  if (!yielded_.empty()) {
+    for (const uint64_t connection : std::exchange(yielded_, {})) {
+      if (ClientSession* session = Find(connection)) session->Resume();
+    }
+  }
+  if (batch_ && active_.size() > 1) {
+    for (const uint64_t number : active_) {
+      if (Connection* connection = connections_.Find(number)) connection->SendInBatch();
+    }
+    batch_->FinishSending();
+  }
+  // A flush may run commands, which add to the list.
+  for (size_t i = 0; i < active_.size(); ++i) {
+    if (Connection* connection = connections_.Find(active_[i])) connection->Flush();
+  }
+  active_.clear();
+  connections_.FreeRemoved();
+}
+
+void Clients::OnSecond() {
+  LimitSockets();
+  connections_.ForEach([](Connection& connection) { connection.OnSecond(); });
+}
+
+void Clients::LimitMemory() {
+  const uint64_t limit = ClientBudget(loop_.settings(), loop_.shared().memory.pressure);
+  const bool is_explicit = loop_.settings().maxmemory_clients != 0;
+  const bool is_over = loop_.shared().memory.pressure >= MemoryPressure::kOver;
+  std::vector<std::pair<uint64_t, ClientSession*>> candidates;
+  uint64_t bytes = 0;
+  if (limit != 0) {
+    ForEach([&](ClientSession& session) {
+      if (session.is_replica()) return;
+      // Requests and replies wait for the memory budget, but messages cannot.
+      const bool listens = session.subscriptions.any() || session.modes.monitors;
+      const bool may_grow = listens || session.tracking.tracker || is_over;
+      if (!is_explicit && !(may_grow && session.activity().output_bytes != 0)) return;
+      const size_t size = session.memory_bytes(/*unsent_values=*/is_explicit || listens);
+      bytes += size;
+      const bool is_harmless = !is_explicit && size < kSmallClientBytes && !session.sending();
+      if (!session.modes.no_evict && !is_harmless) candidates.emplace_back(size, &session);
+    });
+  }
+  ShardStats& stats = loop_.stats();
+  stats.client_bytes.Set(bytes);
+  const auto size_of = [](const auto& each) { return each.first; };
+  std::ranges::make_heap(candidates, {}, size_of);
+  while (!candidates.empty()) {
+    const auto largest = std::ranges::pop_heap(candidates, {}, size_of) - 1;
+    ClientSession& session = *largest->second;
+    const uint64_t size = largest->first;
+    stats.largest_client_bytes.Set(size);
+    if (loop_.group().Sum(&ShardStats::client_bytes) <= limit) return;
+    // Shards with thousands of similar clients must not take turns for each one.
+    const uint64_t tolerance = is_explicit ? 0 : size;
+    if (size + tolerance < loop_.group().Max(&ShardStats::largest_client_bytes)) return;
+    logging::Info("evicting client {} at {}: its {} bytes are too many for maxmemory-{}",
+                  session.id, session.origin.address, size, is_explicit ? "clients" : "process");
+    stats.evicted_clients.Add();
+    stats.client_bytes.Set(bytes -= size);
+    candidates.erase(largest);
+    session.Close();
+  }
+  stats.largest_client_bytes.Set(0);
+}
+
+void Clients::ReleaseThrottled() {
+  const bool one_only = loop_.shared().memory.pressure >= MemoryPressure::kCritical;
+  while (!throttled_.empty()) {
+    Connection* connection = connections_.Find(throttled_.front());
+    throttled_.pop_front();
+    if (connection == nullptr) continue;
+    connection->EndThrottle();
+    if (one_only) return;
+  }
+}
+
+void Clients::ServeNow() {
+  busy_buffer_.resize(loop_.events().read_buffer().size());
+  connections_.ForEach([this](Connection& connection) { connection.ServeNow(busy_buffer_); });
+}
+
+void Clients::SetUsers(acl::UsersPtr users, bool reloaded) {
+  assert(loop_.group().IsCurrent(loop_.index()));
+  const acl::UsersPtr before = std::exchange(loop_.state().users, std::move(users));
+  ForEach([&](ClientSession& session) { session.OnUsersChanged(*before, reloaded); });
+}
+
+void Clients::Pause(const PauseState& pause) {
+  loop_.group().OnAll([pause](Shard& shard) { shard.clients().SetPause(pause); });
+}
+
+void Clients::SetPause(const PauseState& pause) {
+  assert(loop_.group().IsCurrent(loop_.index()));
+  loop_.state().pause = loop_.state().pause.With(pause);
+  for (const auto& host : context_.hosts.all()) host->state().set_paused(pause.active());
+  if (!pause.active()) ForEach([](ClientSession& session) { session.OnPauseEnded(); });
+}
+
+bool Clients::OweReplies() const {
+  bool owe = false;
+  ForEach([&](const ClientSession& session) { owe = owe || session.owes_replies(); });
+  return owe;
+}
+
+bool Clients::Dismiss(int64_t silent_ms, bool busy_too) {
+  connections_.ForEach([&](Connection& connection) {
+    ClientSession& session = connection.session();
+    if (busy_too) session.CloseWhenAnswered();
+    if (busy_too && session.status().Has(Hold::kBlocked)) session.CloseAfterReply();
+    connection.CloseIfSilent(silent_ms);
+  });
+  return loop_.stats().connections.get() == 0;
+}
+
+bool Clients::EndSessions() {
+  bool answered = true;
+  ForEach([&](ClientSession& session) {
+    if (session.is_replica()) return;  // It has yet to get the last writes.
+    session.CloseAfterReply();
+    if (session.key_wait) session.key_wait->Stop(KeyWait::End::kTimeout);  // WAIT may never end.
+    answered = answered && !session.status().withdrawing() && !session.owes_replies();
+  });
+  return answered;
+}
+
+void Clients::ForEachSession(Visitor visit, std::function<void(std::string)> done) {
+  loop_.group().Gather<std::string>(
+      loop_.index(),
+      [visit = std::move(visit)](Shard& shard) {
+        std::string out;
+        shard.clients().ForEach([&](ClientSession& session) { visit(session, out); });
+        return out;
+      },
+      [done = std::move(done)](const std::vector<std::string>& parts) {
+        std::string joined;
+        for (const std::string& part : parts) joined += part;
+        done(std::move(joined));
+      });
+}
+
+// The line has Redis's format. A transaction's commands are shown when they are queued.
+void Clients::ShowToMonitors(const Command& command, Args args, int database,
+                             std::string_view source) {
+  if ((command.flags & kAdmin) != 0 || IsInternal(command)) return;
+  const int64_t micros = base::ReadUnixMicros();
+  std::string line =
+      fmt::format("+{}.{:06} [{} {}]", micros / 1'000'000, micros % 1'000'000, database, source);
+  for (const std::string_view arg : commands::HideSecrets(command, args)) {
+    line += ' ';
+    // Quoting takes up to four bytes for one, and the line is copied as it grows.
+    const bool fits =
+        base::MayAllocate(loop_.state().memory, base::MemoryUse::kWork, 8 * arg.size());
+    resp::AppendQuoted(fits ? arg : "(too large)", line);
+  }
+  line += "\r\n";
+  if (loop_.settings().one_redis()) loop_.group().relay()->ShowToMonitors(line);
+  PushToMonitors(std::move(line), /*is_remote=*/false);
+}
+
+void Clients::PushToMonitors(std::string line, bool is_remote) {
+  const auto shared = std::make_shared<const std::string>(std::move(line));
+  loop_.group().OnAll([shared, is_remote](Shard& shard) {
+    shard.clients().ForEach([&](ClientSession& session) {
+      if (!session.modes.monitors || session.modes.reply != ReplyMode::kOn) return;
+      if (is_remote && !SeesOneRedis(shard.state(), session)) return;
+      shared->size() < kSharedPushBytesMin ? session.Push(*shared) : session.PushShared(shared);
+    });
+  });
+}
+
+}  // namespace server

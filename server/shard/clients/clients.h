@@ -1,0 +1,112 @@
+// The connections of a shard.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "server/shard/clients/connection.h"
+#include "server/shard/clients/message_backlog.h"
+#include "server/shard/clients/slot_table.h"
+
+namespace server {
+
+class Clients final : public SessionOwner, public ClientsApi {
+ public:
+  struct Events {
+    std::function<void(const Session&)> on_closed;
+    std::function<void()> on_progress;
+  };
+
+  Clients(ShardLoop& loop, const SessionContext& context, Events events);
+
+  bool uses_io_uring() const { return batch_ && batch_->active(); }
+
+  // ClientRegistry has admitted the client. Returns false if the stream cannot be read.
+  bool Add(Stream stream, ClientOrigin origin);
+  ClientSession* Find(uint64_t connection) const;
+  // `visit` may close sessions.
+  void ForEach(base::FunctionRef<void(ClientSession&)> visit) const;
+
+  // Once in each iteration, before the log is flushed: gives slices to the sessions that wait.
+  void RunQueued() {
+    if (!run_queue().empty()) RunSlices();
+    run_queue().BeginIteration();
+  }
+  // At the end of an iteration: sends replies, and runs the commands that have waited.
+  void Flush();
+  bool has_work() { return !yielded_.empty() || !active_.empty() || !run_queue().empty(); }
+  void OnSecond();
+  // Closes the largest clients until the others fit ClientBudget. If another shard has the largest,
+  // it goes first.
+  void LimitMemory();
+  MessageBacklog& backlog() { return backlog_; }
+  // Lets throttled connections read again: one in each tick while memory is critical, else all.
+  void ReleaseThrottled();
+  bool has_throttled() const { return !throttled_.empty(); }
+  // While a script blocks the event loop.
+  void ServeNow();
+  void SetUsers(acl::UsersPtr users, bool reloaded);
+  void SetPause(const PauseState& pause);  // On this shard only.
+
+  void PushToMonitors(std::string line, bool is_remote);  // On all shards.
+
+  // For a shutdown.
+  bool OweReplies() const;
+  // Closes the clients that have been silent for `silent_ms`. With `busy_too`, the others are
+  // closed after their next reply. Returns true once none is left.
+  bool Dismiss(int64_t silent_ms, bool busy_too);
+  // Lets no client run another command. Returns true once all have the replies to the earlier ones.
+  bool EndSessions();
+
+  // ClientsApi
+  void ForEachSession(Visitor visit, std::function<void(std::string)> done) override;
+  void Pause(const PauseState& pause) override;
+  std::optional<ClientAddress> AddressOf(uint64_t client) const override {
+    return loop_.shared().clients.Find(client);
+  }
+  void ShowToMonitors(const Command& command, Args args, int database,
+                      std::string_view source) override;
+
+ private:
+  void RunSlices();
+  void LimitSockets();
+
+  // SessionOwner
+  void OnActive(uint64_t connection) override;
+  void OnYielded(uint64_t connection) override { yielded_.push_back(connection); }
+  void OnClosed(uint64_t connection) override;
+  void OnProgress() override { events_.on_progress(); }
+  std::shared_ptr<const std::string> Share(std::string text) override;
+  bool AdmitPush(uint64_t connection, size_t bytes) override {
+    return backlog_.Admit(connection, bytes);
+  }
+  size_t write_bytes() const override;
+  size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
+    Connection* found = connections_.Find(connection);
+    return found != nullptr ? found->SendNow(parts) : 0;
+  }
+  void RefreshTime() override { loop_.UpdateTime(); }
+  uint64_t ReadNs() override { return base::ReadMonotonicNs(); }
+
+  ShardLoop& loop_;
+  const SessionContext& context_;
+  const Events events_;
+  const std::unique_ptr<SocketBatch> batch_;  // Null without io_uring.
+  SlotTable<Connection> connections_;
+  MessageBacklog backlog_{loop_, connections_};
+  std::vector<uint64_t> active_;
+  std::vector<uint64_t> yielded_;
+  std::deque<uint64_t> throttled_;  // See Connection::OnReceived.
+  std::vector<char> busy_buffer_;   // The loop's read buffer holds the script's arguments.
+  std::weak_ptr<const std::string> last_shared_;
+  size_t unsent_bytes_max_ = 0;  // Of each socket; 0: no limit.
+};
+
+}  // namespace server

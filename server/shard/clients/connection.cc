@@ -1,0 +1,130 @@
+#include "server/shard/clients/connection.h"
+
+#include <optional>
+#include <string>
+
+namespace server {
+
+Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
+                       ClientSession::Identity identity, Stream stream,
+                       std::unique_ptr<TlsSession> tls, std::deque<uint64_t>& throttled)
+    : loop_(loop),
+      batch_(batch),
+      socket_(std::make_unique<Socket>(std::move(stream), std::move(tls), *this)),
+      all_throttled_(throttled),
+      received_ms_(context.state.time.wall_ms),
+      session_(context, std::move(identity)) {}
+
+void Connection::Start() {
+  socket_->PaceHandshake(loop_.events(), SetupKind::kClientHandshake);
+  UpdateReading();
+  if (!reading_) session_.Close();
+}
+
+void Connection::OnReceived(std::string_view bytes) {
+  loop_.UpdateTime();
+  received_ms_ = loop_.state().time.wall_ms;
+  session_.Receive(bytes);
+  // Bulk writes can outrun eviction, defragmentation and checkpoints. Small requests go on.
+  constexpr size_t kBulkBytes = 4 << 10;
+  if (bytes.size() >= kBulkBytes && loop_.shared().memory.pressure >= MemoryPressure::kCritical &&
+      !std::exchange(throttled_, true))
+    all_throttled_.push_back(session_.address.connection);
+  UpdateReading();
+}
+
+void Connection::EndThrottle() {
+  throttled_ = false;
+  UpdateReading();
+}
+
+void Connection::OnEnded(Socket::End end) {
+  reading_ = false;
+  if (end != Socket::End::kEndOfInput) session_.OnOutputFailed();
+  session_.OnInputEnded();
+}
+
+void Connection::SendInBatch() {
+  if (!socket_) return;
+  const ClientSession::Output output = session_.Take();
+  if (!output.bytes.empty()) batch_->Send(*socket_, output.bytes);
+}
+
+void Connection::Flush() {
+  flush_scheduled_ = false;
+  constexpr int kWritesMax = 4;  // Then other clients are served.
+  for (int writes = 1; socket_ && Send() && writes < kWritesMax;) ++writes;
+  if (!socket_) return;
+  if (session_.has_backlog()) loop_.UpdateTime();
+  session_.Continue();
+  UpdateReading();
+}
+
+void Connection::SendEarly() {
+  if (!socket_ || session_.running() || session_.sending() || session_.status().closed() ||
+      !session_.owes_replies())
+    return;
+  Send();
+  session_.Resume();
+}
+
+// Returns true if the session and the socket are ready for another piece.
+bool Connection::Send() {
+  const ClientSession::Output output = session_.Take();
+  const std::optional<size_t> sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
+  if (sent && *sent > 0) session_.OnSent(*sent);
+  if (output.close || !sent) {
+    output.close ? socket_.reset() : session_.OnOutputFailed();
+    return false;
+  }
+  if (*sent == output.bytes.size()) return output.continues;
+
+  size_t begin = 0;
+  std::string rest = session_.TakeRest(begin);
+  const auto on_written = [this](bool ok) {
+    ok ? session_.OnRestSent() : session_.OnOutputFailed();
+  };
+  if (!socket_->Write(std::move(rest), begin, on_written)) session_.OnOutputFailed();
+  return false;
+}
+
+void Connection::LimitUnsent(size_t bytes) {
+  if (socket_ && !session_.origin.unix_socket && !session_.origin.http) socket_->LimitUnsent(bytes);
+}
+
+size_t Connection::SendNow(std::span<const std::string_view> parts) {
+  const size_t sent = socket_ && !session_.sending() ? socket_->TryWriteParts(parts) : 0;
+  if (sent > 0) session_.CountSent(sent);
+  return sent;
+}
+
+void Connection::UpdateReading() {
+  if (!socket_ || (session_.wants_input() && !throttled_) == reading_) return;
+  if (reading_) {
+    socket_->StopReading();
+    reading_ = false;
+  } else {
+    reading_ = socket_->Read(loop_.events().read_buffer(), batch_);
+  }
+}
+
+void Connection::ServeNow(std::span<char> buffer) {
+  if (!socket_ || session_.running()) return;
+  session_.Resume();
+  if (reading_) socket_->ReceiveNow(buffer);
+  Flush();
+  flush_scheduled_ = true;  // Resume has scheduled one, and the list must not grow with each call.
+}
+
+void Connection::OnSecond() {
+  session_.OnSecond(session_.sending() ? socket_->unsent_bytes() : 0);
+  UpdateReading();
+}
+
+void Connection::CloseIfSilent(int64_t silent_ms) {
+  if (session_.owes_replies() || loop_.state().time.wall_ms - received_ms_ < silent_ms) return;
+  // A delayed event loop may not have read the client's last bytes yet.
+  if (!socket_->HasUnreadInput()) session_.CloseAfterReply();
+}
+
+}  // namespace server

@@ -1,0 +1,137 @@
+#include "server/shard/peers/call_sender.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/system_random.h"
+#include "server/call/peer_commands.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/partition/execution/errors.h"
+
+namespace server {
+namespace {
+
+CallOrigin OriginOf(const PartitionCall& call, raft::Term term, uint64_t now_ms) {
+  const int64_t waited_ms = call.began_ms ? static_cast<int64_t>(now_ms) - *call.began_ms : 0;
+  return {.term = term,
+          .client = call.caller.client,
+          .waited_ms = static_cast<uint64_t>(std::max<int64_t>(waited_ms, 0)),
+          .touches = call.caller.touches,
+          .tracks = call.caller.tracker != nullptr,
+          .no_loop = call.caller.no_loop};
+}
+
+// Job queues do not handle UNCERTAIN from a pop, transaction or script. For a plain command, a
+// receipt would add a sixth to its cost.
+bool IsWorthReceipt(const PartitionCall& call) {
+  if (call.transaction || call.may_span) return true;
+  const Command* command = call.steps.front().command;
+  return command == &commands::kBarrier ||
+         (command != nullptr && (command->flags & kBlocking) != 0);
+}
+
+}  // namespace
+
+CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, PartitionsApi& router)
+    : loop_(loop),
+      hosts_(hosts),
+      peers_(peers),
+      forwarder_(base::RandomBits(), static_cast<uint16_t>(loop.index()),
+                 {.send = std::bind_front(&CallSender::Send, this),
+                  .end = std::bind_front(&Peers::SendCallEnd, &peers),
+                  .again = std::bind_front(&PartitionsApi::Submit, &router)}),
+      shared_scripts_(loop, loop.state().time, base::RandomBits(), {.timeout_ms = 1000}) {}
+
+// A call from another node is not passed on. That node looks for the leader itself.
+bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& command) {
+  const Settings& settings = loop_.settings();
+  if (!command.caller.IsForwarded(settings.forwards()) || !command.call || command.caller.remote)
+    return false;
+  // Only a node with a replica sees receipts.
+  const PartitionHost* host = hosts_.FindStarted(partition);
+  const bool gets_receipts =
+      host != nullptr && WantsReceipts(*command.call) && partition != kControlGroup;
+  forwarder_.Forward(partition, leader, std::move(command), loop_.state().time.slow_ms(),
+                     static_cast<uint64_t>(settings.cluster_election_wait),
+                     gets_receipts ? host->core().term() : 0);
+  return true;
+}
+
+// Clients of one Redis know no UNCERTAIN at all. The steps of transactions may be repeated anyway.
+bool CallSender::WantsReceipts(const PartitionCall& call) const {
+  if (call.strictest() == &commands::kSlotChunk) return false;
+  if (loop_.settings().one_redis()) return !commands::IsTransactionStep(*call.strictest());
+  return loop_.state().transactions() && IsWorthReceipt(call);
+}
+
+bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                      const PartitionCall& call, raft::Term term) {
+  std::optional<CallOrigin> origin;
+  const bool needs_origin = WantsReceipts(call) || call.caller.tracks || !call.caller.touches;
+  if (needs_origin && partition != kControlGroup) {
+    origin = OriginOf(call, term, loop_.monotonic_ms());
+  } else if (call.caller.client != 0) {
+    // A command that waits for a lock holds up the later ones of its own client only. The leader
+    // also names the client in its RemoteCounts.
+    origin = {.client = call.caller.client, .only_client = true};
+  }
+  if (!SentScripts::Concern(call)) return peers_.SendCall(to, partition, header, call, origin);
+
+  const auto completed =
+      sent_scripts_[to].Complete(partition, call, loop_.shared().scripts.library);
+  // The peer keeps a source even if it refuses or delays the call. Nothing awaits the reply.
+  const auto send_source = [&](const scripting::Library::EntryPtr& script) {
+    const uint64_t id = script->loaded ? 0 : kEvictableScriptId;
+    return peers_.SendCall(to, partition, {raft::kNobody, header.shard, kScriptAttempt, id},
+                           ScriptCall(*script->source));
+  };
+  const bool sent =
+      std::ranges::all_of(completed.sources, send_source) &&
+      peers_.SendCall(to, partition, header, completed.call ? *completed.call : call, origin);
+  if (!sent) sent_scripts_.erase(to);
+  return sent;
+}
+
+void CallSender::ShareScript(std::optional<std::string_view> source, std::function<void()> done) {
+  const Topology& topology = *loop_.state().topology;
+  if (!topology.cluster_enabled || !loop_.settings().forwards()) return done();
+  std::vector<raft::NodeId> others;
+  for (const ClusterNode& node : topology.nodes) {
+    if (node.id != topology.self) others.push_back(node.id);
+  }
+  const PartitionCall call = ScriptCall(source);  // It is sent once, within Ask.
+  const auto send = [this, &call](const AskAttempt& to) {
+    // The reply echoes the header, whose sender so identifies the node.
+    const CallHeader header{to.node, static_cast<uint16_t>(loop_.index()), kScriptAttempt, to.id};
+    return peers_.SendCall(to.node, kControlGroup, header, call);
+  };
+  shared_scripts_.Ask({.nodes = std::move(others),
+                       .send = send,
+                       .done = [done = std::move(done)](auto) { done(); }});
+}
+
+void CallSender::OnReply(uint32_t partition, std::string_view payload) {
+  CallHeader header;
+  if (!TakeCallHeader(payload, header)) return;
+  if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
+  // PartJoiner leaves only the header of a reply that finds no memory.
+  Outcome outcome = payload.empty() ? Outcome::Of(Outcome::Status::kReplied, kReplyTooLargeError)
+                                    : DecodeOutcome(payload);
+  // The leader may have flushed its scripts.
+  if (outcome.reply.starts_with("-NOSCRIPT ")) sent_scripts_.clear();
+  forwarder_.OnReply(partition, header, std::move(outcome));
+}
+
+void CallSender::Tick() {
+  if (loop_.settings().one_redis() || loop_.state().transactions()) {
+    for (const auto& host : hosts_.all())
+      forwarder_.OnReceipts(host->id(), host->partition().applier().TakeReceipts());
+  }
+  forwarder_.PinSlowScripts(loop_.monotonic_ms(),
+                            static_cast<uint64_t>(loop_.settings().cluster_busy_timeout));
+  forwarder_.Tick(loop_.state().time.slow_ms());
+}
+
+}  // namespace server

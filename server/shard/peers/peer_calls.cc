@@ -1,0 +1,156 @@
+#include "server/shard/peers/peer_calls.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/call/peer_commands.h"
+#include "server/call/replies.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/request_copies.h"
+#include "server/partition/host/reply_congestion.h"
+#include "server/scripting/library.h"
+#include "server/shard/peers/sent_scripts.h"
+
+namespace server {
+namespace {
+
+// A client of another node has sent SCRIPT LOAD or SCRIPT FLUSH.
+void ApplyScriptCall(const PartitionCall& call, uint64_t id, scripting::Library& library) {
+  using Origin = scripting::Library::Origin;
+  const std::vector<std::string>& sources = call.steps.front().args;
+  if (sources.empty()) return library.Forget();
+  for (const std::string& source : sources) {
+    library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source),
+                id == kEvictableScriptId ? Origin::kEval : Origin::kLoad);
+  }
+}
+
+Outcome ResolvedNotice(const Command& command, const std::vector<std::string>& args) {
+  Outcome notice{Outcome::Status::kResolved};
+  Encode(CallOf(command, std::vector<std::string_view>(args.begin(), args.end()), 0, 2),
+         notice.reply);
+  return notice;
+}
+
+}  // namespace
+
+void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view payload) {
+  CallHeader header;
+  if (!TakeCallHeader(payload, header)) return;
+  std::optional<PartitionCall> call = DecodePartitionCall(payload);
+  const bool has_origin = call && call->origin && !call->origin->only_client;
+  const auto answer = [this, from, partition, header, has_origin](Outcome outcome) {
+    if (outcome.status == Outcome::Status::kNotLeader ||
+        outcome.status == Outcome::Status::kThrottled)
+      refused_calls_.Refused(header, partition);
+    if (outcome.status == Outcome::Status::kNotLeader) redirected_ms_ = loop_.monotonic_ms();
+    counts_.Flush(from);
+    peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome), has_origin));
+  };
+  if (payload.empty())
+    return answer(Outcome::Refused(kNoMemoryForRequestError));  // See PartJoiner.
+  if (!call) return answer(Outcome::Of(Outcome::Status::kUnsupported));
+  if (IsScriptCall(*call)) {
+    ApplyScriptCall(*call, header.id, loop_.shared().scripts.library);
+    return answer(Outcome::Replied(commands::OkReply()));
+  }
+  if (!call->user.empty()) {
+    call->caller.rights = loop_.state().users->Find(call->user);
+    if (call->caller.rights == nullptr)
+      return answer(Outcome::Of(Outcome::Status::kRefused, kUnknownUserError));
+  }
+  if (call->origin && call->origin->only_client) {
+    call->caller.client = RemoteClientId(from, call->origin->client);
+    call->origin.reset();
+  }
+  if ((call->origin || !call->may_write()) && IsCongested(from, partition))
+    return answer(Outcome::Of(Outcome::Status::kThrottled));
+  // It must not overtake the refused calls before it.
+  if (refused_calls_.IsOver(header, partition))
+    return answer(Outcome::Of(Outcome::Status::kNotLeader));
+
+  loop_.UpdateTime();
+  call->caller.any_slot = call->caller.remote = true;
+  // The lookups of the control group are no hits or misses.
+  const ClusterNode* sender = loop_.state().topology->Find(from);
+  if (sender != nullptr && partition != kControlGroup) call->caller.counted_by = from;
+  call->receipt = {header.sender, header.id};
+  if (call->origin) AdoptOrigin(from, *call);
+  Deferred command = DeferredOf(std::move(*call), /*slot=*/0);
+  // A removed node may hold definitions that the cluster has continued without.
+  if (partition == kControlGroup && (command.command->flags & kWrite) != 0 &&
+      peers_.IsRemoved(from)) {
+    return answer(Outcome::Of(Outcome::Status::kRefused,
+                              "ERR This node is no member of its cluster any more"));
+  }
+  command.answer = answer;
+  if (payload.size() > base::kUnreservedBytes && partition != kControlGroup && !Reserve(command))
+    return;
+  if ((command.command->flags & kBlocking) != 0) {
+    command.wait = std::make_shared<KeyWait>();
+    if (command.call->origin) {
+      command.wait->on_resolved = [answer, row = command.command](const auto& args) {
+        answer(ResolvedNotice(*row, args));
+      };
+    }
+    waits_.Add(from, header, command.wait);
+  }
+  router_.Submit(partition, std::move(command));
+}
+
+// Reserves the copies of a client's large write until it is answered, or answers it. Its sender
+// repeats a throttled call, but holds back the partition's other calls, so the wait is short.
+bool PeerCalls::Reserve(Deferred& command) {
+  constexpr uint64_t kWaitMs = 3000;
+  const Command& row = *command.command;
+  if (!MayChangeKeys(row) || row.Has(kBlocking) || commands::IsTransactionStep(row) ||
+      &row == &commands::kSlotChunk)
+    return true;
+  auto memory = std::make_shared<base::Reservation>(loop_.state().memory, base::MemoryUse::kWrite);
+  const size_t copies = RequestCopies(/*clustered=*/true, loop_.state().shards) - 2;  // Two exist.
+  const base::Grant grant = memory->GrowOrWait(copies * command.bytes);
+  const uint64_t now_ms = loop_.monotonic_ms();
+  if (grant == base::Grant::kYes) {
+    throttle_until_ms_ = 0;
+    memory->Settle(command.bytes);  // See RequestMemory::BeforeRun.
+    command.answer = [memory, answer = std::move(command.answer)](Outcome outcome) {
+      answer(std::move(outcome));
+    };
+    return true;
+  }
+  if (throttle_until_ms_ == 0 || now_ms > throttle_until_ms_ + kWaitMs)
+    throttle_until_ms_ = now_ms + kWaitMs;
+  const bool waits = grant == base::Grant::kLater && now_ms < throttle_until_ms_;
+  command.answer(waits ? Outcome::Of(Outcome::Status::kThrottled)
+                       : Outcome::Refused(kNoMemoryForRequestError));
+  return false;
+}
+
+// The call's header | KeyWait::End u8
+void PeerCalls::OnCallEnd(std::string_view payload) {
+  CallHeader header;
+  if (!TakeCallHeader(payload, header) || payload.size() != 1) return;
+  if (static_cast<uint8_t>(payload[0]) > static_cast<uint8_t>(KeyWait::End::kError)) return;
+  waits_.End(header, static_cast<KeyWait::End>(payload[0]));
+}
+
+bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {
+  const PartitionHost* host = hosts_.Find(partition);
+  const size_t held = host != nullptr ? host->partition().gates().held_reply_bytes() : 0;
+  return AreRepliesCongested(peers_.QueuedBytes(to) + held, loop_.state().memory);
+}
+
+void PeerCalls::AdoptOrigin(raft::NodeId from, PartitionCall& call) {
+  const CallOrigin& origin = *call.origin;
+  call.caller.client = RemoteClientId(from, origin.client);
+  call.began_ms =
+      static_cast<int64_t>(loop_.monotonic_ms()) - static_cast<int64_t>(origin.waited_ms);
+  call.caller.touches = origin.touches;
+  call.caller.tracker = tracking_.TrackerFor(from, origin);
+}
+
+}  // namespace server

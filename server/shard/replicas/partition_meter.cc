@@ -1,0 +1,75 @@
+#include "server/shard/replicas/partition_meter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/memory/cluster/memory_shares.h"
+#include "server/memory/shard/data_budget.h"
+
+namespace server {
+
+void PartitionMeter::Measure() {
+  if (!loop_.state().clustered() || !loop_.state().features.Has(Feature::kSlots)) return;
+  measured_.threads = static_cast<uint32_t>(loop_.group().size());
+  measured_.room = Room();
+  measured_.partitions.clear();
+  for (const auto& host : hosts_.all()) {
+    if (!HasSlots(*host)) continue;
+    if (!host->partition().serving()) {
+      traffic_.erase(host->id());
+      continue;
+    }
+    const Traffic& traffic = TrafficOf(*host);
+    measured_.partitions.push_back({.partition = host->id(),
+                                    .epoch = host->state().map().EpochOf(host->id()),
+                                    .idle = host->slots().idle(),
+                                    .vacant = host->slots().vacant(),
+                                    .bytes = host->keyspace().charged_slot_bytes(),
+                                    .load = traffic.load,
+                                    .overloaded = traffic.overload.overloaded()});
+  }
+  census_.Complete(measured_.partitions);
+  if (measured_ == reported_) return;
+  reported_ = measured_;
+  node_.OnMeasured(loop_.index(), reported_);
+}
+
+const PartitionMeter::Traffic& PartitionMeter::TrafficOf(PartitionHost& host) {
+  constexpr uint64_t kPeriodMs = 10'000;
+  const Execution::Counts& ran = host.partition().execution().counts();
+  const uint64_t changes = host.keyspace().changes();
+  const OverloadWatch::Period totals{.elapsed_ms = loop_.monotonic_ms(),
+                                     .busy_ms = loop_.stats().cpu_micros.total() / 1000,
+                                     .own_commands = loop_.stats().commands.total(),
+                                     .commands = ran.commands,
+                                     .nested = ran.nested};
+  Traffic& traffic = traffic_.try_emplace(host.id(), Traffic{totals, changes}).first->second;
+  const KeyCounts& counts = host.state().key_counts();
+  traffic.lookups += counts.hits + counts.misses;
+  if (totals.elapsed_ms - traffic.before.elapsed_ms < kPeriodMs) return traffic;
+
+  const OverloadWatch::Period before = std::exchange(traffic.before, totals);
+  const uint64_t keys = std::exchange(traffic.lookups, 0) + changes -
+                        std::min(changes, std::exchange(traffic.changes_before, changes));
+  const OverloadWatch::Period period{.elapsed_ms = totals.elapsed_ms - before.elapsed_ms,
+                                     .busy_ms = totals.busy_ms - before.busy_ms,
+                                     .own_commands = totals.own_commands - before.own_commands,
+                                     .commands = totals.commands - before.commands,
+                                     .nested = totals.nested - before.nested};
+  traffic.load = keys * 1000 / period.elapsed_ms;
+  traffic.overload.Add(period);
+  return traffic;
+}
+
+// A full node has room for a small move: a cache evicts for it, and a store exceeds its budget.
+uint64_t PartitionMeter::Room() const {
+  const uint64_t budget = DataBudget(loop_.group(), loop_.settings());
+  if (budget == 0) return kUnlimitedRoom;
+  const uint64_t used = loop_.group().Sum(&ShardStats::keyspace_bytes);
+  const bool evicts = loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;
+  const uint64_t overdrawn =
+      evicts ? 0 : std::min(used - std::min(used, budget), OverdraftOf(budget));
+  return std::max(budget - std::min(budget, used), OverdraftOf(budget) - overdrawn);
+}
+
+}  // namespace server

@@ -1,0 +1,45 @@
+// Measures the partitions that a shard leads, for the controller (cluster/placement/measures.h).
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "server/partition/host/host_table.h"
+#include "server/shard/node_events.h"
+#include "server/shard/replicas/overload_watch.h"
+#include "server/shard/replicas/slot_census.h"
+#include "server/shard/shard_loop.h"
+
+namespace server {
+
+class PartitionMeter {
+ public:
+  PartitionMeter(ShardLoop& loop, HostTable& hosts, ReplicaEvents& node)
+      : loop_(loop), hosts_(hosts), node_(node), census_(loop, hosts) {}
+
+  // Reports what has changed. Call it just before ShardHealth::PublishStats, which resets the
+  // counts.
+  void Measure();
+
+ private:
+  struct Traffic {
+    OverloadWatch::Period before;  // The totals at the start of this period.
+    uint64_t changes_before = 0;
+    uint64_t lookups = 0;
+    uint64_t load = 0;  // That of the last complete period.
+    OverloadWatch overload = {};
+  };
+
+  const Traffic& TrafficOf(PartitionHost& host);
+  uint64_t Room() const;
+
+  ShardLoop& loop_;
+  HostTable& hosts_;
+  ReplicaEvents& node_;
+  SlotCensus census_;
+  std::map<uint32_t, Traffic> traffic_;  // By partition.
+  NodeMeasures reported_;
+  NodeMeasures measured_;  // A member, so that an idle shard does not allocate.
+};
+
+}  // namespace server

@@ -1,0 +1,165 @@
+#include "server/tiering/host/awaited_values.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "server/call/key_positions.h"
+#include "server/call/peer_commands.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/tiering/call/cold_values.h"
+#include "storage/tier/keyspace/value_tier.h"
+
+namespace server {
+namespace {
+
+constexpr size_t kFetchedBytesMax = 4 << 20;  // For each partition.
+constexpr size_t kUnaskedBytesMax = 2 << 20;
+constexpr size_t kCopies = 3;  // As it is read, in the keyspace, and in the reply.
+// A script that finds one cold key after another starts over for each. Soon, blocking is cheaper.
+constexpr uint64_t kWastedUsMax = 32'000;
+
+bool MayFindKeys(const Command& command, std::span<const std::string_view> args) {
+  return IsScript(command) || command.verb() == Verb::kQueryStep ||
+         (command.Has(kKeyPatterns) && UsesUnnamedKeys(command, args));
+}
+
+}  // namespace
+
+bool AwaitedValues::MayAwait(KeyUse use) const {
+  use.expiry_ms = ExpiryMs(partition_.state());
+  return MayFindKeys(use.command, use.args) || HasColdValue(partition_.keyspace(), use);
+}
+
+bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
+  storage::Keyspace& keyspace = partition_.keyspace();
+  ColdValues& cold = command.cold;
+  if (!keyspace.has_cold_values() || !partition_.started()) return true;
+  if (status_.lost() || !cold.have_arrived()) return false;
+  if (AwaitsPeers(command)) return false;
+  storage::ValueTier& tier = keyspace.tier();
+  std::vector<const storage::Item*> missing;
+  size_t bytes = 0;
+  ForEachOf(command, [&](int, const storage::Item& item) {
+    if (tier.IsAtHand(item)) return;
+    missing.push_back(&item);
+    bytes += item.location().value_bytes();
+  });
+  // New commands leave half of the room, or the postponed ones would have to fetch one by one.
+  const size_t room = cold.is_postponed ? kFetchedBytesMax : kFetchedBytesMax / 2;
+  cold.is_postponed = !missing.empty() && !is_first && tier.fetched_bytes() + bytes > room;
+  if (cold.is_postponed) return false;
+  cold.is_refused =
+      bytes > kUnaskedBytesMax && !commands::IsTransactionStep(*command.command) &&
+      !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork, kCopies * bytes);
+  if (cold.is_refused) return true;
+  for (const storage::Item* item : missing)
+    cold.tickets.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
+  return cold.have_arrived();
+}
+
+// A peer may supply a value that cannot be read, or lead next and have it.
+bool AwaitedValues::AwaitsPeers(Deferred& command) {
+  if (!status_.repairs_values()) return false;
+  const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
+  std::vector<storage::ValueTicket>& tickets = command.cold.tickets;
+  // The tickets may be out of date: another command may have read a value, or a peer restored it.
+  // But only they name the values that a script has found by itself.
+  std::vector<storage::ValueTicket> failed;
+  if (MayMiss(command)) std::ranges::copy_if(tickets, std::back_inserter(failed), has_failed);
+  storage::ValueTier& tier = partition_.keyspace().tier();
+  ForEachOf(command, [&](int, const storage::Item& item) {
+    if (!tier.IsAtHand(item)) return;
+    storage::ValueTicket ticket = tier.Fetch(item, storage::Urgency::kCommand);
+    if (has_failed(ticket)) failed.push_back(std::move(ticket));
+  });
+  bool waits = false;  // The loop must start the time of each value.
+  for (const auto& ticket : failed) waits = MayComeFromPeers(*ticket) || waits;
+  if (!waits) return false;
+  std::ranges::sort(failed);
+  failed.erase(std::unique(failed.begin(), failed.end()), failed.end());
+  tickets = std::move(failed);  // Intact values would count against kFetchedBytesMax.
+  return true;
+}
+
+bool AwaitedValues::MayComeFromPeers(const storage::ValueRead& failed) {
+  constexpr uint64_t kWaitMs = 12'000;  // Enough for three handovers and two rescues.
+  const raft::Core& core = partition_.state().core();
+  if (core.configuration().voters.size() == 1) return false;
+  const uint64_t now_ms = partition_.state().monotonic_ms();
+  const std::optional<uint64_t> since_ms =
+      partition_.keyspace().tier().failure_times().OnFailure(failed.location, now_ms);
+  return core.transferring() || (since_ms && now_ms < *since_ms + kWaitMs);
+}
+
+void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {
+  const PartitionCall* call = command.call ? command.call.get() : command.local_call.get();
+  if (call == nullptr) return;
+  if (commands::IsTransactionStep(*command.command)) {
+    if (const std::optional<StepRequest> step = StepRequestOf(*call)) ForEachOf(*step, visit);
+    return;
+  }
+  const int64_t expiry_ms = ExpiryMs(partition_.state());
+  for (const PartitionCall::Step& step : call->steps) {
+    if (step.command == nullptr || step.command == &commands::kWatchKey) continue;
+    ForEachColdValue(partition_.keyspace(),
+                     {*step.command, step.views(), step.database, nullptr, expiry_ms},
+                     [&](storage::Item& item) { visit(step.database, item); });
+  }
+}
+
+void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
+  storage::Keyspace& keyspace = partition_.keyspace();
+  const auto of_key = [&](int database, std::string_view key) {
+    storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
+    if (item != nullptr && item->is_cold()) visit(database, *item);
+  };
+  const auto of_commands = [&](std::span<const StoredCommand> commands) {
+    for (const StoredCommand& each : commands) {
+      const std::vector<std::string_view> all = each.views();
+      std::span<const std::string_view> args = all;
+      const Command* row = each.row();
+      if (row == &commands::kReplySize) row = CommandOf(args = args.subspan(1));
+      if (row == nullptr || row == &commands::kAwaitedKeys || !ArityFits(*row, args.size()))
+        continue;
+      ForEachColdValue(keyspace, {*row, args, each.database},
+                       [&](storage::Item& item) { visit(each.database, item); });
+    }
+  };
+  of_commands(step.lock.probes);
+  for (const WantedCopy& copy : step.lock.copies) of_key(copy.database, copy.key);
+  for (const ValuePiece& piece : step.lock.pieces) of_key(piece.of.database, piece.of.key);
+  for (const Trial& trial : step.lock.trials) of_key(trial.of.database, trial.of.key);
+  const Work* work = &step.work;
+  if (step.kind == StepRequest::Kind::kFinish) {
+    if (const LockHolder* holder = participant_.locks().Find(step.id)) work = &holder->work;
+  }
+  of_commands(work->commands);
+  of_commands(work->effects);
+}
+
+std::string AwaitedValues::Load(const StepRequest& step) {
+  if (!partition_.keyspace().has_cold_values()) return {};
+  std::vector<std::pair<int, std::string>> keys;  // Loading may delete a key.
+  ForEachOf(step,
+            [&](int database, storage::Item& item) { keys.emplace_back(database, item.key()); });
+  ValueLoader loader(partition_.options().memory);
+  loader.set_counts_hits(step.kind != StepRequest::Kind::kFinish);
+  for (const auto& [database, key] : keys) {
+    const storage::Status status = partition_.execution().LoadValue(loader, database, key);
+    if (!status) return LoadError(status.error());
+  }
+  return {};
+}
+
+// The session's own commands in a transaction cannot be undone.
+bool AwaitedValues::MayMiss(const Deferred& command) const {
+  if (!partition_.keyspace().has_cold_values() || !command.call || command.run) return false;
+  const PartitionCall& call = *command.call;
+  return command.cold.wasted_us < kWastedUsMax && (!call.session || call.may_span) &&
+         std::ranges::any_of(call.steps, [](const PartitionCall::Step& step) {
+           return step.command != nullptr && MayFindKeys(*step.command, step.views());
+         });
+}
+
+}  // namespace server

@@ -1,0 +1,83 @@
+// A replica's part in `tiering` (docs/internals/tiering.md): it fetches cold values, and owns the
+// parts that warm and repair them. The shard decides what stays in memory.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "raft/core/types.h"
+#include "server/partition/execution/partition.h"
+#include "server/partition/replica/host_options.h"
+#include "server/tiering/host/value_repair.h"
+#include "server/tiering/host/value_warming.h"
+#include "server/tiering/host/warm_handover.h"
+#include "storage/tier/keyspace/value_tier.h"
+
+namespace server {
+
+class ReplicaTier final : private storage::ValueReader {
+ public:
+  // `on_arrived` is called when values have arrived.
+  ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots,
+              const HostEnvironment& environment, std::function<void()> on_arrived);
+
+  // Fetches the cold values that the entry's effects use. Returns true once they are at hand.
+  bool HasValuesFor(const raft::Entry& entry);
+  // Loads a cold value that is likely to be needed, unless many others are on their way.
+  void Anticipate(int database, const storage::Item& item, storage::Urgency urgency);
+  // Starts the reads that were asked for. Call it at the end of the host's Flush.
+  void Flush() {
+    if (is_used_) [[unlikely]]
+      StartReads();
+  }
+  void Tick();
+  void OnMessage(raft::NodeId node, std::string_view bytes);  // An encoded TierMessage.
+  bool is_rescuing() { return !repair_.rescue().idle(); }     // That needs each tick.
+  ValueWarming& warming() { return warming_; }
+  WarmHandover& handover() { return handover_; }
+
+  // How long the oldest read of a command has been waiting.
+  uint64_t waited_ms() const;
+  // The node's memory is full of values that have yet to be written, so changes should wait.
+  bool is_behind() const { return is_behind_; }
+  void set_behind(bool behind);
+
+ private:
+  using Reads = std::vector<std::shared_ptr<storage::ValueRead>>;
+  struct Anticipated {
+    int database;
+    std::string key;
+    storage::ValueTicket ticket;
+    storage::Urgency urgency;
+  };
+
+  void Start(std::shared_ptr<storage::ValueRead> read, storage::Urgency urgency) override;
+  void StartReads();
+  void OnArrived(ValueReaders::Reads reads);
+
+  HostStatus& status_;
+  Partition& partition_;
+  const SendTierMessage send_;
+  ValueRepair repair_;
+  ValueWarming warming_{partition_};
+  WarmHandover handover_{status_, partition_.state(), send_};
+  ValueReaders* const readers_;
+  const std::function<void()> on_arrived_;
+  bool is_used_ = false;  // Some value was fetched, and may still be held.
+  Reads for_commands_;    // They have not been submitted, like the next.
+  Reads for_scans_;
+  bool is_scanning_ = false;
+  std::map<uint64_t, size_t> awaited_;  // Counts the reads of commands by the time of their start.
+  raft::Position entry_;                // The one that entry_values_ are for.
+  std::vector<storage::ValueTicket> entry_values_;
+  std::vector<Anticipated> anticipated_;
+  bool is_behind_ = false;
+  base::Lifetime lifetime_;
+};
+
+}  // namespace server

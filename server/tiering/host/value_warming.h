@@ -1,0 +1,64 @@
+// Loads a replica's cold values in the background (docs/internals/tiering.md). The shard decides
+// when, and calls Step.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <string>
+
+#include "server/partition/execution/partition.h"
+#include "server/partition/host/slot_moves/key_walk.h"
+#include "storage/tier/keyspace/value_tier.h"
+
+namespace server {
+
+class ValueWarming {
+ public:
+  explicit ValueWarming(Partition& partition) : partition_(partition) {}
+
+  // The next steps load the cold values that are worth most, about `bytes` of them.
+  void BeginHottest(storage::EvictionPolicy::Order order, uint64_t bytes);
+  bool loads_hottest() const { return hottest_.bar != nullptr; }
+  // Otherwise it loads the values in the order of the keys. With `unplaces` they also leave their
+  // files. Returns false if it must wait for the disk, or has come to the last key.
+  bool Step(bool unplaces);
+  // Whether a walk has just failed to load any of the same values. They are damaged, then.
+  bool IsFutile(bool unplaces) const;
+  bool has_arrivals() const { return !fetched_.empty() && fetched_.front().has_arrived(); }
+  void Stop() { fetched_.clear(); }
+
+ private:
+  struct Fetched {
+    int database;
+    std::string key;
+    storage::ValueTicket ticket;  // Null if the value is in memory.
+
+    bool has_arrived() const { return !ticket || ticket->has_arrived; }
+  };
+  // The first walk takes the values that are worth more than the bar, and a second one those that
+  // are worth as much. The bar is an item, because all worths sink as time passes.
+  struct Hottest {
+    storage::ItemPtr bar = nullptr;
+    storage::EvictionPolicy::Order order = {};
+    uint64_t bytes_left = 0;
+    bool takes_equal = false;
+  };
+
+  struct FutileWalk {
+    uint64_t until_ms = 0;
+    uint64_t cold_keys = 0;
+    bool unplaces = false;
+  };
+
+  void FetchNext(bool unplaces);
+  void FetchHottest();
+
+  Partition& partition_;
+  KeyWalk walk_;
+  bool has_loaded_ = false;  // In this walk.
+  FutileWalk futile_;
+  Hottest hottest_;
+  std::deque<Fetched> fetched_;
+};
+
+}  // namespace server

@@ -1,0 +1,65 @@
+// Writes a checkpoint of a TieredStore. Movable values go into new value files, and their rows
+// become references. A reference into a file that is being emptied moves its value too.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "storage/checkpoint/capture.h"
+#include "storage/tier/checkpoint/tiered_store.h"
+#include "storage/tier/keyspace/value_reference.h"
+#include "storage/tier/value_reads.h"
+
+namespace storage {
+
+class PlacingWriter final : public CheckpointWriter {
+ public:
+  PlacingWriter(TieredStore& store, PartitionId partition, std::unique_ptr<CheckpointWriter> rows,
+                TierPlan plan);
+
+  Status Put(const CheckpointRow& row) override;
+  Status Delete(int database, uint64_t hash, std::string_view key) override {
+    return rows_->Delete(database, hash, key);
+  }
+  Status DeleteDatabase(int database) override { return rows_->DeleteDatabase(database); }
+  uint64_t bytes() const override { return rows_->bytes() + value_bytes_; }
+  Status WritePart(Fill fill) override { return rows_->WritePart(fill); }  // Values stay in rows.
+  Status Finish(const CheckpointInfo& info) override;
+  Status Ingest() override;
+
+  // The locations that have become durable since the last call. They hold even if the checkpoint
+  // fails.
+  std::vector<Placement> TakePlacements() { return std::exchange(durable_, {}); }
+
+ private:
+  friend class TieredStore;
+
+  Status PutWhole(CheckpointRow row);
+  Status PutReference(const CheckpointRow& row);
+  Status PutPlaced(CheckpointRow row, ValueReference reference, const Location& from);
+  Status Write();
+  Status Sync();
+
+  TieredStore& store_;
+  const PartitionId partition_;
+  const std::unique_ptr<CheckpointWriter> rows_;
+  TierPlan plan_;
+  bool captured_ = true;  // False: the rows come from a peer, and have no marks.
+  ValueCursor cursor_;
+  std::string begun_;          // The pieces of a value that may still turn out movable.
+  bool is_passing_ = false;    // The current value is too large.
+  TieredStore::NewFile file_;  // Null until there is a value for it.
+  std::string unwritten_;      // Records for the end of file_.
+  uint64_t file_bytes_max_ = 0;
+  size_t unsynced_bytes_ = 0;
+  std::vector<Placement> unsynced_;
+  std::vector<Placement> durable_;
+  std::vector<uint32_t> listed_;
+  std::string row_;
+  uint64_t value_bytes_ = 0;
+};
+
+}  // namespace storage

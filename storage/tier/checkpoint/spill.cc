@@ -1,0 +1,43 @@
+#include "storage/tier/checkpoint/spill.h"
+
+#include <memory>
+
+#include "storage/checkpoint/capture.h"
+#include "storage/tier/checkpoint/placing_writer.h"
+
+namespace storage {
+namespace {
+
+class DiscardedRows final : public CheckpointWriter {
+ public:
+  Status Put(const CheckpointRow& /*row*/) override { return {}; }
+  Status Delete(int /*database*/, uint64_t /*hash*/, std::string_view /*key*/) override {
+    return {};
+  }
+  Status DeleteDatabase(int /*database*/) override { return {}; }
+  uint64_t bytes() const override { return 0; }
+  Status Finish(const CheckpointInfo& /*info*/) override { return {}; }
+  Status Ingest() override { return {}; }
+};
+
+}  // namespace
+
+// It is a checkpoint that is never ingested.
+Status SpillValues(Keyspace& keyspace, TieredStore& store, PartitionId partition) {
+  constexpr size_t kSliceBytes = 1 << 20;
+  keyspace.tier().ReleaseEmptyFiles();
+  store.RemoveUnusedFiles();
+  const TierPlan plan{.places = true, .files = keyspace.tier().files()};
+  const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/true, &plan);
+  PlacingWriter writer(store, partition, std::make_unique<DiscardedRows>(), plan);
+  while (!capture->done()) {
+    if (Status status = capture->Next(kSliceBytes).WriteTo(writer); !status) return status;
+    capture->Apply(writer.TakePlacements());
+  }
+  if (Status status = writer.Finish({}); !status) return status;
+  capture->Apply(writer.TakePlacements());
+  keyspace.tier().DropAll();
+  return {};
+}
+
+}  // namespace storage
