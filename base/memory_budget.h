@@ -16,6 +16,7 @@ inline constexpr size_t kUnreservedBytes = 64 << 10;
 
 enum class MemoryUse : uint8_t {
   kWork,     // Replies, parsing, scripts, queries and copies. It displaces few keys.
+  kRetry,    // The room in which refused work runs again. It may displace more keys.
   kWrite,    // A large request and its copies in the log. It may displace more keys.
   kData,     // Keys, values and indexes. It leaves a full store enough memory for work.
   kUpkeep,   // Checkpoints, snapshots and imports. It gets the last bytes below the limit.
@@ -44,6 +45,22 @@ class MemoryBudget {
   virtual void Return(MemoryUse use, size_t bytes) = 0;    // They must be settled.
   virtual size_t SpareForReplicas() = 0;                   // The most that kReplica would get now.
   virtual size_t limit_bytes() const { return SIZE_MAX; }  // Of the whole process.
+  // The budget that this one asks in turn. Work that outlasts its command must use that.
+  virtual MemoryBudget* lasting() { return this; }
+  // For work that was refused `needed_bytes` and has been undone, except for `kept_bytes` of loaded
+  // values. Begins to make room. Returns the argument for AwaitRoom, or 0 if waiting cannot help.
+  virtual size_t PlanRetry(size_t needed_bytes, size_t /*kept_bytes*/) {
+    return AwaitRoom(needed_bytes) == Grant::kLater ? needed_bytes : 0;
+  }
+
+  // Like Reservation::GrowOrWait, for work that asks for its memory itself once there is room.
+  Grant AwaitRoom(size_t bytes, size_t held_bytes = 0) {
+    const Grant grant = Take({MemoryUse::kRetry, bytes, held_bytes, /*waits=*/true});
+    if (grant != Grant::kYes) return grant;
+    Settle(bytes);
+    Return(MemoryUse::kRetry, bytes);
+    return grant;
+  }
 };
 
 // Reserved memory. Keep it as long as the memory, or until the memory has become part of the keys.

@@ -24,6 +24,15 @@ inline std::string PostponedReply(size_t wanted_bytes) {
   return std::string(kPostponedReplyPrefix) + std::to_string(wanted_bytes) + "\r\n";
 }
 
+// Both take the result of base::MemoryBudget::PlanRetry.
+inline std::string LackReply(size_t wanted_bytes) {
+  return wanted_bytes != 0 ? PostponedReply(wanted_bytes) : std::string(kRefusedReply);
+}
+inline std::string LackError(size_t wanted_bytes) {
+  const std::string reply = LackReply(wanted_bytes);
+  return reply.substr(1, reply.size() - 3);
+}
+
 // Returns the argument of PostponedReply, or 0 for any other reply. A script can forge it.
 inline size_t WantedMemoryOf(std::string_view reply) {
   if (!reply.starts_with(kPostponedReplyPrefix)) return 0;

@@ -48,7 +48,8 @@ bool Writer::Grow(size_t bytes) {
   const size_t capacity_min = end + end / 16;
   const bool moves = capacity_min > out_->capacity();
   const size_t capacity = std::max(capacity_min, size + size / 2);
-  const size_t needed = (moves ? capacity : end - size) + (is_copied_ ? end : 0);
+  // The old buffer is freed before the copy is made.
+  const size_t needed = std::max(moves ? capacity : 0, end - size + (is_copied_ ? end : 0));
   base::Reservation reservation(memory_, base::MemoryUse::kWork);
   if (!reservation.Grow(needed)) {
     wanted_bytes_ = size - begin_ + needed;
@@ -81,10 +82,14 @@ void Writer::Replace(bool has_effects) {
     return;
   }
   // This also makes a cache evict for a client that waits on another node.
-  const base::Grant grant =
-      base::Reservation(memory_, base::MemoryUse::kWork).GrowOrWait(wanted_bytes_);
-  out_->append(grant == base::Grant::kNever ? std::string(kRefusedReply)
-                                            : PostponedReply(wanted_bytes_));
+  out_->append(LackReply(memory_->PlanRetry(wanted_bytes_, /*kept_bytes=*/0)));
+}
+
+void Writer::Postpone(size_t wanted_bytes) {
+  out_->resize(begin_);
+  out_->append(PostponedReply(wanted_bytes));
+  rest_ = Rest::kReplaced;
+  error_at_ = begin_;
 }
 
 bool Writer::LeavesElements(size_t count, size_t memory_bytes, bool with_scores) {

@@ -83,6 +83,9 @@ class Writer {
   void EndReply(bool has_effects) {
     if (overflowed()) Replace(has_effects);
   }
+  // Replaces the reply since BeginReply by a PostponedReply.
+  void Postpone(size_t wanted_bytes);
+  size_t wanted_bytes() const { return wanted_bytes_; }
   std::string_view failure() const { return FailureAt(begin_); }  // Since BeginReply.
   // For a command that must not fail, or whose reply other code depends on.
   void NeverOverflow() { granted_end_ = SIZE_MAX; }

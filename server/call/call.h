@@ -63,9 +63,9 @@ class User;
 // Returns an upper bound for the size of an effect's argument in the log.
 constexpr size_t LoggedBytes(std::string_view arg) { return arg.size() + 24; }
 
-// Effects are copied into their entry and the log. A cluster adds the frames for the followers.
+// Effects are copied into their entry and the log. A follower also holds their frame.
 inline constexpr size_t kEffectCopiesAlone = 3;
-inline constexpr size_t kEffectCopiesInCluster = 6;
+inline constexpr size_t kEffectCopiesInCluster = 4;
 
 // Collects the effects of the running command.
 class EffectLog {
@@ -80,9 +80,9 @@ class EffectLog {
   virtual void WantFeature(Feature /*feature*/) {}
   // Estimates the memory that logging that many more bytes takes.
   virtual size_t MemoryToLog(size_t bytes) const { return kEffectCopiesInCluster * bytes; }
-  virtual bool ReplicasMayHold(size_t /*more_bytes*/) const { return true; }
-  virtual bool IsDecided() const { return false; }    // The running command must not be refused.
-  virtual bool MayRunAgain() const { return false; }  // It is no script, and has logged nothing.
+  virtual bool ReplicasMayHold(size_t /*more_bytes*/) { return true; }
+  virtual bool IsDecided() const { return false; }  // The running command must not be refused.
+  virtual void OnMemoryLack(size_t /*bytes*/) {}    // The handler fails, and needs about that much.
 };
 
 // Remembers the log index of each key's last write, so that no read reveals an uncommitted one.

@@ -348,6 +348,15 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
     Reject(&command, error);
     return DispatchOutcome::kRejected;
   }
+  if (const base::Grant grant = AskToQueue(args); grant != base::Grant::kYes) [[unlikely]] {
+    const auto resume = [this] { status_.Release(Hold::kReplyMemory); };
+    if (grant == base::Grant::kLater && replies_.retry().Wait(/*wanted_bytes=*/1, resume)) {
+      status_.Add(Hold::kReplyMemory);
+      return DispatchOutcome::kPostponed;
+    }
+    Reject(&command, kNoMemoryForTransactionError);
+    return DispatchOutcome::kRejected;
+  }
   MultiState& multi = session_.multi;
   multi.queued.push_back({&command, {args.begin(), args.end()}});
   if (command.verb() == Verb::kRunDigest) {
@@ -360,6 +369,17 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
   return DispatchOutcome::kQueued;
 }
 
+// EXEC may copy the queue, for example to forward it. A large request has reserved its copies.
+base::Grant Dispatcher::AskToQueue(Args args) const {
+  const size_t queued_bytes = session_.multi.queued_bytes;
+  const size_t total_bytes = queued_bytes + QueuedBytes(args);
+  if (total_bytes / base::kUnreservedBytes == queued_bytes / base::kUnreservedBytes ||
+      base::MayAllocate(state_.memory, base::MemoryUse::kWrite, queued_bytes))
+    return base::Grant::kYes;
+  // The surplus saves the next commands a wait.
+  return state_.memory->AwaitRoom(queued_bytes + queued_bytes / 4, /*held_bytes=*/queued_bytes);
+}
+
 std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
   if ((command.flags & kNoMulti) != 0) return "ERR Command not allowed inside a transaction";
   if ((command.flags & kAllKeys) != 0 && state_.partitions() > 1 &&
@@ -368,12 +388,6 @@ std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
   const bool may_grow = command.Has(kGrows) || (IsScript(command) && command.Has(kMayWrite));
   if (may_grow && (context_.hosts.OutOfMemory() || state_.counters.shards_full != 0))
     return kOutOfMemoryError;
-  const size_t queued_bytes = session_.multi.queued_bytes;
-  const size_t total_bytes = queued_bytes + QueuedBytes(args);
-  // EXEC may copy the queue, for example to forward it. A large request has reserved its copies.
-  if (total_bytes / base::kUnreservedBytes != queued_bytes / base::kUnreservedBytes &&
-      !base::MayAllocate(state_.memory, base::MemoryUse::kWrite, queued_bytes))
-    return kNoMemoryForTransactionError;
   if (command.handler == nullptr) return {};
   Destination to;
   if (const std::string_view error = keys_.Locate(command, args, to); !error.empty()) return error;

@@ -43,6 +43,7 @@ class Dispatcher {
   bool MustDrainBefore(const Command& command) const;
   DispatchOutcome Run(const PreparedCommand& prepared);
   DispatchOutcome Enqueue(const Command& command, Args args);
+  base::Grant AskToQueue(Args args) const;
   std::string_view RefusalToQueue(const Command& command, Args args);
   void ShowToMonitors(const PreparedCommand& prepared);
 

@@ -130,6 +130,11 @@ bool KeyCommands::TryTransaction(const Command& exec, const Destination& to,
   std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
   const Gate gate = RunPlainly(call, host->partition(), out);
+  if (host->partition().execution().wanted_bytes() != 0) [[unlikely]] {
+    out.resize(begin);
+    for (size_t i = 0; i < commands.size(); ++i) commands[i].args = std::move(call.steps[i].args);
+    return false;
+  }
   if (resp::IsError({&out[begin], 1})) [[unlikely]]
     out.replace(begin, out.size(), ExecAbortReply({Outcome::Status::kRefused, out.substr(begin)}));
   Finish(*host, gate);
@@ -216,6 +221,8 @@ inline DispatchOutcome KeyCommands::RunAt(const PreparedCommand& prepared, const
              admission != Admission::kYes) [[unlikely]] {
     return OnNotAdmitted(prepared, to, *host, admission);
   }
+  if (IsScript(command)) [[unlikely]]
+    return RunUndoably(prepared, to, *host, {.stale = stale});
   std::string_view value;
   resp::Writer reply = replies_.writer();
   reply.Borrow(value);
@@ -283,19 +290,26 @@ DispatchOutcome KeyCommands::RunScript(const PreparedCommand& prepared, const De
       to.has_keys && sequencer_.Pass(to.partition, stale && !MayChangeKeys(command));
   PartitionHost* host = may_pass ? HostIfReady(to.partition, command, stale) : nullptr;
   if (host == nullptr || host->deferred().MayDelayAny()) return RunLater(prepared, to);
+  return RunUndoably(prepared, to, *host, {.stale = stale, .may_span = true});
+}
 
+DispatchOutcome KeyCommands::RunUndoably(const PreparedCommand& prepared, const Destination& to,
+                                         PartitionHost& host, ScriptOptions options) {
   std::string& out = replies_.queue().buffer();
   const size_t begin = out.size();
-  Savepoint savepoint(host->partition());
+  Savepoint savepoint(host.partition(), options.may_span);
   resp::Writer reply = replies_.writer();
-  const Gate gate = Execute(prepared, *host, stale, reply);
+  const Gate gate = Execute(prepared, host, options.stale, reply);
   if (!savepoint.abandoned()) {
-    Finish(*host, gate, &savepoint);
+    Finish(host, gate, &savepoint);
     return DispatchOutcome::kRan;
   }
+  const bool lacks_memory = savepoint.lacks_memory();
   out.resize(begin);
   savepoint.Undo();
-  return RunLater(prepared, {.spans = true});
+  if (!lacks_memory) return RunLater(prepared, {.spans = true});
+  if (host.partition().execution().wanted_bytes() != 0) return RunLater(prepared, to);
+  return Fail(commands::kNoMemoryForCommand);
 }
 
 inline Gate KeyCommands::Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,

@@ -45,6 +45,11 @@ class KeyCommands {
   void NoteSubmittedToAll(const Command& command);  // For WAIT.
 
  private:
+  struct ScriptOptions {
+    bool stale;
+    bool may_span = false;
+  };
+
   DispatchOutcome RunInOrder(const PreparedCommand& prepared, const Destination& to);
   bool IsWorthRun(uint32_t partition, bool stale) const;
   bool AddToRun(const PreparedCommand& prepared, const Destination& to);
@@ -54,6 +59,9 @@ class KeyCommands {
   DispatchOutcome RunAt(const PreparedCommand& prepared, const Destination& to);
   bool MayReadFresh(const PreparedCommand& prepared, PartitionHost& host, bool stale) const;
   DispatchOutcome RunScript(const PreparedCommand& prepared, const Destination& to);
+  [[gnu::noinline]] DispatchOutcome RunUndoably(const PreparedCommand& prepared,
+                                                const Destination& to, PartitionHost& host,
+                                                ScriptOptions options);
   Gate Execute(const PreparedCommand& prepared, PartitionHost& host, bool stale,
                resp::Writer& reply);
   [[gnu::noinline]] DispatchOutcome FinishLarge(const PreparedCommand& prepared,

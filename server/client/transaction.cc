@@ -45,6 +45,10 @@ class Transaction final : public TransactionSession,
   // TransactionSession
   bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) override;
   void Complete(Request& request) const override;
+  bool MayRepeat(size_t step) const override;
+  void Rewind() override {
+    if (alive_ && holds_) session_.database = database_before_;
+  }
 
  private:
   bool WatchedChanged(Partition& partition) const;
@@ -319,6 +323,13 @@ bool Transaction::Take(size_t step, const std::vector<std::string>& args, resp::
                                            });
   reply.set_version(session_.resp_version);
   return true;
+}
+
+// SELECT, PING, ECHO, TIME, UNWATCH and the like.
+bool Transaction::MayRepeat(size_t step) const {
+  if (!plan_.IsInSession(step)) return true;
+  const Command& command = *plan_[step].command;
+  return command.Has(kTransaction) || (command.Has(kFast) && !command.Has(kNoScript | kPubSub));
 }
 
 void Transaction::Complete(Request& request) const {

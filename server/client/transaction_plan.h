@@ -32,6 +32,7 @@ class TransactionPlan {
 
   size_t size() const { return commands_.size(); }
   QueuedCommand& operator[](size_t step) { return commands_[step]; }
+  const QueuedCommand& operator[](size_t step) const { return commands_[step]; }
   std::vector<QueuedCommand>& commands() { return commands_; }
   bool IsInSession(size_t step) const;
   // How many leading session commands run before the partition's part.

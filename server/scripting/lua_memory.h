@@ -39,7 +39,7 @@ class LuaMemory {
   bool has_refused_ = false;
 };
 
-// Bounds a buffer that a script fills outside Lua, such as its reply. A table may hold one value
+// Bounds a buffer that a script fills outside Lua, as cjson does. A table may hold one value
 // many times, so that buffer can be far larger than the script's memory.
 class BufferLimit {
  public:

@@ -29,18 +29,21 @@ class ReplyWriter {
 
   void TakeWhole() {
     Take();
-    if (!limit_.exceeded() || reply_.overflowed()) return;
+    if (!is_too_large() || reply_.overflowed()) return;
     reply_.out().resize(begin_);
     reply_.out().shrink_to_fit();
     reply_.Error(kNoMemoryToReplyError);
   }
 
  private:
+  // A table may hold one value many times. The writer asks for the memory.
+  bool is_too_large() const { return reply_.out().size() - begin_ >= LuaMemory::kBytesMax; }
+
   void Take() {
     // This limit stops the recursion on a cyclic table.
     if (lua_checkstack(lua_, kReplyStackPerLevel) == 0) {
       reply_.Error("ERR reached lua stack limit");
-    } else if (!reply_.overflowed() && limit_.AllowsValue(reply_.out().size() - begin_, -1)) {
+    } else if (!reply_.overflowed() && !is_too_large()) {
       Write();
     }
     lua_pop(lua_, 1);
@@ -172,7 +175,6 @@ class ReplyWriter {
   const int script_version_;
   resp::Writer& reply_;
   const size_t begin_;
-  BufferLimit limit_{lua_};
 };
 
 }  // namespace

@@ -157,6 +157,7 @@ void Maintenance::PublishMemory() {
   uint64_t data_bytes = 0;
   uint64_t log_bytes = 0;
   uint64_t copying = 0;
+  uint64_t leader_work_bytes = 0;
   size_t record_bytes = 0;
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
@@ -165,10 +166,13 @@ void Maintenance::PublishMemory() {
     record_bytes = std::max(record_bytes, host->keyspace().record_memory().to_read);
     if (host->partition().started()) log_bytes += host->core().log().window_bytes();
     copying += host->checkpoints().running() || host->loader().busy() ? 1 : 0;
+    if (const auto leader = loop_.shared().memory_board.Peer(NodeOf(host->partition().leader())))
+      leader_work_bytes = std::max(leader_work_bytes, leader->work_bytes);
   }
   gauges_.data_bytes.Set(data_bytes);
   gauges_.log_bytes.Set(log_bytes);
   gauges_.copying.Set(copying);
+  gauges_.leader_work_bytes.Set(leader_work_bytes);
   // A single cache without a log reads values only on request, and can evict then.
   const bool evicts_on_request = !loop_.state().clustered() && !loop_.settings().appendonly &&
                                  loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;

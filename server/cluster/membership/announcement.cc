@@ -79,6 +79,7 @@ std::string MemoryText(const MemoryShares& memory) {
   if (memory == MemoryShares()) return "";
   std::string text;
   if (memory.capacity != 0) text = "memory-capacity=" + std::to_string(memory.capacity) + "\n";
+  if (memory.work_bytes != 0) text += "memory-work=" + std::to_string(memory.work_bytes) + "\n";
   if (memory.feeds_redis) text += "feeds-redis=1\n";
   text += "memory-budget=" + std::to_string(memory.budget) + "\nmemory=";
   for (const ReplicaMemory& replica : memory.replicas) {
@@ -358,6 +359,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.memory.budget = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "memory-capacity")
       announcement.memory.capacity = base::ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "memory-work")
+      announcement.memory.work_bytes = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "feeds-redis") announcement.memory.feeds_redis = true;
     if (key == "memory") DecodeMemory(value, announcement.memory.replicas);
     if (key == "forget") DecodeNames(value, announcement.forget);

@@ -37,7 +37,8 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
 bool Announcer::SetMemory(const MemoryShares& memory) {
   memory_ = memory;
   return DiffersMuch(announcement_.memory, memory_) ||
-         announcement_.memory.feeds_redis != memory_.feeds_redis;
+         announcement_.memory.feeds_redis != memory_.feeds_redis ||
+         announcement_.memory.work_bytes != memory_.work_bytes;
 }
 
 void Announcer::DescribeSelf() {

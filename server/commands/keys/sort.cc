@@ -193,14 +193,14 @@ bool LoadNamed(Call& call, std::span<const std::string_view> patterns,
                std::span<const Entry> entries) {
   storage::Keyspace& keyspace = call.keyspace();
   if (!keyspace.has_cold_values()) return true;
-  ValueLoader loader(call.memory());
+  const storage::LoadBudget memory{call.memory(), base::MemoryUse::kWork};
   storage::Status status;
   for (const std::string_view pattern : patterns) {
     for (const Entry& entry : entries) {
       const std::optional<Named> named = NameOf(pattern, entry.element);
       storage::Item* item = named ? call.db().Find(call.Hash(named->key)) : nullptr;
       if (item != nullptr && status && !keyspace.tier().Misses(*item))
-        status = loader.Load(keyspace, call.database(), *item);
+        status = keyspace.tier().Load(call.database(), *item, memory, storage::Urgency::kScan);
     }
   }
   if (status && !keyspace.tier().has_missed()) return true;

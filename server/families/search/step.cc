@@ -20,6 +20,11 @@
 namespace server::search {
 namespace {
 
+// Indexes outlast the step, and a query repeats a refused step itself.
+base::MemoryBudget* BudgetOfQueries(const Call& call) {
+  return call.memory() != nullptr ? call.memory()->lasting() : nullptr;
+}
+
 constexpr uint32_t kStepWorkMax = 10'000'000;
 
 class StepRun {
@@ -134,7 +139,7 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
                            .work = static_cast<uint64_t>(work),
                            .find = find,
                            .admits = restricts ? &admits : nullptr,
-                           .memory = call_.memory()});
+                           .memory = BudgetOfQueries(call_)});
   if (!found) return tl::unexpected(found.error());
   reply_.total = found->total;
   reply_.hits = std::move(found->hits);
@@ -146,7 +151,7 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
 // Whether the index would hold this key of its type.
 queries::Result<bool> StepRun::IsDocument(const storage::Item& item,
                                           indexes::KeyFilter& filter) const {
-  base::Reservation memory(call_.memory(), base::MemoryUse::kWork);
+  base::Reservation memory(BudgetOfQueries(call_), base::MemoryUse::kWork);
   size_t read_bytes = 0;
   const auto may_read = [&](size_t bytes) { return memory.Cover(read_bytes += bytes); };
   const indexes::Source source(item, call_.now_ms, may_read);
@@ -240,7 +245,7 @@ void RunRequest(Call& call, bool deletes) {
     return call.reply.Error(commands::kSyntaxError);
   call.ReadsWholeKeyspace();
   ReplicaIndexes& indexes = ReplicaIndexes::Of(call.keyspace());
-  indexes.memory.budget = call.memory();
+  indexes.memory.budget = BudgetOfQueries(call);
   const queries::Result<LiveIndex*> index = indexes.Open(request->index, call.now_ms);
   if (!index) return call.reply.Error(index.error());
   if (indexes.HasMoved(request->alias, request->index.name))

@@ -19,7 +19,7 @@ void CommandMemory::Ask(const MemoryNeed& need) {
   base::MemoryBudget* const budget = call_.memory();
   if (refused_ || budget == nullptr) return;
   held_.Settle();
-  const EffectLog* const log = call_.environment_.log;
+  EffectLog* const log = call_.environment_.log;
   base::Reservation stored(budget, base::MemoryUse::kData);
   if (need.stored + need.built > base::kUnreservedBytes) {
     // Followers repeat the work of a command that is logged as it is.
@@ -45,12 +45,8 @@ void CommandMemory::AskAsReplica(size_t bytes) {
 }
 
 bool CommandMemory::Fail() {
-  // A session waits for the memory of a reply that does not fit, and a cache evicts meanwhile.
-  const EffectLog* const log = call_.environment_.log;
-  const bool waits = log != nullptr && log->MayRunAgain() &&
-                     !base::MayAllocate(call_.memory(), base::MemoryUse::kWork, wanted_bytes_) &&
-                     !call_.reply.Expect(wanted_bytes_);
-  if (!waits) call_.reply.Error(commands::kNoMemoryForCommand);
+  if (EffectLog* log = call_.environment_.log) log->OnMemoryLack(wanted_bytes_);
+  call_.reply.Error(commands::kNoMemoryForCommand);
   return false;
 }
 

@@ -57,8 +57,8 @@ class CommandMemory {
     if (need.sum() > asked_bytes_ + base::kUnreservedBytes) Ask(need);
     return !refused_;
   }
-  // Like Allows, but replies with an OOM error if it returns false. The session may run the command
-  // again once there is room.
+  // Like Allows, but replies with an OOM error if it returns false. The command may run again
+  // once there is room.
   [[nodiscard]] bool Check(const MemoryNeed& need = {}) { return Allows(need) || Fail(); }
   bool refused() const { return refused_; }
 

@@ -22,7 +22,8 @@ void ReplyRetry::AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<v
     // The attempt asks for its memory itself. A surplus stays reserved meanwhile, or all waiting
     // clients would run at once.
     const size_t surplus = std::min<size_t>(wanted_bytes / 2, 4 << 20);
-    const base::Grant grant = memory_.GrowOrWait(wanted_bytes + surplus);
+    base::Grant grant = memory_.GrowOrWait(wanted_bytes + surplus);
+    if (grant == base::Grant::kNever) grant = memory_.GrowOrWait(wanted_bytes);
     if (grant == base::Grant::kLater && context_.state.time.monotonic_ms < deadline_ms_)
       return AskAfter(kMemoryPollMs, wanted_bytes, again);
     if (grant != base::Grant::kYes) deadline_ms_ = 0;  // One last attempt follows.

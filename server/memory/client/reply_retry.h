@@ -13,7 +13,9 @@ namespace server {
 class ReplyRetry {
  public:
   ReplyRetry(const SessionContext& context, SessionStatus& status)
-      : context_(context), status_(status), memory_(context.state.memory, base::MemoryUse::kWork) {}
+      : context_(context),
+        status_(status),
+        memory_(context.state.memory, base::MemoryUse::kRetry) {}
 
   // Calls `again` later, unless the session closes. Returns false if the client must get the error.
   [[nodiscard]] bool Wait(size_t wanted_bytes, std::function<void()> again);

@@ -24,6 +24,8 @@ struct MemoryShares {
   std::vector<ReplicaMemory> replicas;
   uint64_t capacity = 0;  // What the budget would be without maxmemory, roughly. 0 means unknown.
   bool feeds_redis = false;  // It keeps a stream for Redis replicas, which need values whole.
+  // What large work has lately held or awaited. Its entries and replies need room on followers too.
+  uint64_t work_bytes = 0;
   bool operator==(const MemoryShares&) const = default;
 };
 

@@ -8,11 +8,12 @@
 namespace server {
 
 WriteMeter::WriteMeter(const PartitionState& state, const OpenEntry& entry,
-                       const Eviction& eviction)
+                       const Eviction& eviction, AttemptBudget& memory)
     : state_(state),
       entry_(entry),
       eviction_(eviction),
-      first_key_bytes_(state.keyspace().memory_bytes()),
+      memory_(memory),
+      first_key_bytes_(state.keyspace().full_bytes()),
       key_bytes_(first_key_bytes_),
       entry_bytes_(entry.bytes()) {}
 
@@ -22,13 +23,11 @@ bool WriteMeter::Admit(size_t bytes, bool grows) {
 }
 
 bool WriteMeter::Allows(size_t bytes) {
-  // Removed data counts only if an undo log may copy it.
-  const bool keeps_removed = state_.keyspace().has_undo_log();
-  const auto change = [keeps_removed](size_t& last, size_t now) {
-    const size_t before = std::exchange(last, now);
-    return (keeps_removed ? std::max(before, now) : now) - std::min(before, now);
+  // Removed data that an undo log keeps takes no more memory than before.
+  const auto change = [](size_t& last, size_t now) {
+    return now - std::min(std::exchange(last, now), now);
   };
-  unasked_bytes_ += bytes + change(key_bytes_, state_.keyspace().memory_bytes()) +
+  unasked_bytes_ += bytes + change(key_bytes_, state_.keyspace().full_bytes()) +
                     change(entry_bytes_, entry_.bytes());
   if (unasked_bytes_ <= unasked_bytes_max_) return true;
   // Deletions must go on in a full store.
@@ -39,12 +38,19 @@ bool WriteMeter::Allows(size_t bytes) {
 }
 
 bool WriteMeter::Ask(size_t bytes, bool grows) const {
-  base::MemoryBudget* const budget = state_.options().memory;
+  base::MemoryBudget* const budget = memory_.get();
   const size_t step_bytes = bytes + base::kUnreservedBytes;
   base::Reservation step(budget, grows ? base::MemoryUse::kData : base::MemoryUse::kWrite);
   const size_t growth = key_bytes_ - std::min(key_bytes_, first_key_bytes_) + bytes;
-  return (!grows || growth <= eviction_.allowance().growth_max) && step.Grow(step_bytes) &&
-         base::MayAllocate(budget, base::MemoryUse::kWrite, entry_.MemoryFor(bytes));
+  if (grows && growth > eviction_.allowance().growth_max) {
+    memory_.NoteLack(AttemptBudget::kHopeless);
+    return false;
+  }
+  const size_t logged = entry_.MemoryFor(bytes);
+  if (step.Grow(step_bytes) && base::MayAllocate(budget, base::MemoryUse::kWrite, logged))
+    return true;
+  memory_.NoteLack(step_bytes + logged);
+  return false;
 }
 
 }  // namespace server

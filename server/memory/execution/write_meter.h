@@ -4,6 +4,7 @@
 
 #include <cstddef>
 
+#include "server/memory/call/attempt_budget.h"
 #include "server/memory/execution/eviction.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/partition_state.h"
@@ -12,7 +13,8 @@ namespace server {
 
 class WriteMeter {
  public:
-  WriteMeter(const PartitionState& state, const OpenEntry& entry, const Eviction& eviction);
+  WriteMeter(const PartitionState& state, const OpenEntry& entry, const Eviction& eviction,
+             AttemptBudget& memory);
 
   // Asks for a whole transaction. Allows then refuses nothing, unless the writes turn out to be far
   // larger than their arguments of that size.
@@ -27,6 +29,7 @@ class WriteMeter {
   const PartitionState& state_;
   const OpenEntry& entry_;
   const Eviction& eviction_;
+  AttemptBudget& memory_;
   const size_t first_key_bytes_;
   size_t key_bytes_;  // At the last call, like the next.
   size_t entry_bytes_;

@@ -14,6 +14,12 @@ uint64_t BytesApart(uint64_t one, uint64_t other) {
   return std::max(one, other) - std::min(one, other);
 }
 
+// The values that can leave memory, now or after a checkpoint.
+uint64_t MovableBytes(const ShardGroup& shards, TieringMode mode) {
+  return SumOverShards(shards, &ShardMemory::placed_bytes) +
+         (mode == TieringMode::kYes ? SumOverShards(shards, &ShardMemory::unplaced_bytes) : 0);
+}
+
 uint64_t HolesOf(const AllocatorMemory& memory) {
   return memory.active - std::min(memory.active, memory.allocated);
 }
@@ -39,6 +45,7 @@ void MemoryWatch::Tick(uint64_t now_ms) {
     shards_.shared().memory.reserved.Update(
         {.now_ms = now_ms, .limit = ReservationLimit(settings)});
     shards_.shared().memory.data_budget = 0;
+    shards_.shared().memory.work_bytes = 0;
     shards_.shared().memory.pressure = MemoryPressure::kNone;
     if (settings.activedefrag || settings.tiering == TieringMode::kFollowers)
       ReadAllocatorIfStale(now_ms, 0, SumOverShards(shards_, &ShardMemory::data_bytes));
@@ -81,32 +88,52 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
       .freeing = shared.lazy_free.pending() != 0,
       .temporary = reserved.temporary + reserved.awaited,
       .promised = std::max(reserved.unwritten + reserved.awaited, record_bytes),
-      .lent = std::min(reserved.held - reserved.temporary, record_bytes)};
+      .lent = std::min(reserved.held - reserved.temporary, record_bytes),
+      .awaited = reserved.awaited};
   const uint64_t budget = budget_.Update(sample);
   shared.memory.data_budget = budget;
-  demand_ = ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample));
+  PublishWork(sample);
+  demand_ =
+      ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample) +
+                                           SumOverShards(shards_, &ShardMemory::leader_work_bytes));
   // Granted work may come close to the limit, and must not be slowed for that.
   const uint64_t granted =
       resident > limit ? 0 : std::min({reserved.temporary, limit / 32, resident});
   shared.memory.pressure = ProcessBudget::PressureOf(limit, resident - granted);
   const Settings& settings = config_.settings();
+  const bool may_evict =
+      settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof;
+  const uint64_t movable = MovableBytes(shards_, settings.tiering);
+  // A store refuses writes once its keys take three quarters of the budget.
+  const uint64_t kept =
+      std::max(ProcessBudget::FloorOf(limit), may_evict ? 0 : Excess(data, movable) / 3 * 4);
   shared.memory.reserved.Update(
       {.now_ms = now_ms,
        .limit = limit,
        .available_bytes = settings.available_memory,
-       .evicts =
-           ((settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof) ||
-            SumOverShards(shards_, &ShardMemory::placed_bytes) > limit / 16) &&
-           !budget_.is_eviction_stuck(),
+       .evicts = (may_evict || movable > limit / 64) && !budget_.is_eviction_stuck(),
        .transient_bytes = sample.freeing || sample.copying
                               ? resident - std::min(resident, data)
                               : SumOverShards(shards_, &ShardMemory::log_bytes) +
-                                    (idle() ? 0 : HolesOf(allocator_) / 2)});
+                                    (idle() ? 0 : HolesOf(allocator_) / 2),
+       .freeable_bytes = Excess(data + sample.waste, kept)});
   const bool is_short = resident > limit || budget < limit / 4;
   if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
   warned_ms_ = now_ms;
   logging::Warn("memory is short, see INFO memory: resident={} maxmemory-process={} data={}",
                 resident, limit, data);
+}
+
+// Every change is sent to all nodes, so the figure is coarse. It stays while the work's entry or
+// reply is on its way.
+void MemoryWatch::PublishWork(const ProcessBudget::Sample& sample) {
+  constexpr uint64_t kKeptMs = 2000;
+  const uint64_t step = sample.limit / 32 + 1;
+  const uint64_t bytes = sample.temporary / step * step;
+  std::atomic<uint64_t>& published = shards_.shared().memory.work_bytes;
+  if (bytes < published && sample.now_ms < worked_ms_ + kKeptMs) return;
+  published = bytes;
+  worked_ms_ = sample.now_ms;
 }
 
 void MemoryWatch::UpdateDefrag(uint64_t now_ms) {

@@ -20,6 +20,7 @@ class MemoryWatch {
  private:
   void ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint64_t data);
   void UpdateBudget(uint64_t now_ms, uint64_t limit);
+  void PublishWork(const ProcessBudget::Sample& sample);
   void UpdateDefrag(uint64_t now_ms);
 
   LiveConfig& config_;
@@ -36,6 +37,7 @@ class MemoryWatch {
   } read_at_;
   uint64_t ticked_ms_ = 0;
   uint64_t warned_ms_ = 0;
+  uint64_t worked_ms_ = 0;
 };
 
 }  // namespace server

@@ -67,6 +67,8 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   constexpr uint64_t kShortPauseMs = 2000;
   constexpr uint64_t kLongPauseMs = 35'000;  // Longer than a client may hold memory.
   if (memory_ == nullptr || !entry.payload) return true;
+  ReplayEviction& eviction = partition_.applier().replay_eviction();
+  if (state_.has_unlogged_evictions()) eviction.MakeRoom(0);
   const std::optional<Refusal> earlier = std::exchange(refusal_, std::nullopt);
   const size_t bytes = state_.keyspace().memory_bytes() + saver_->preserved_bytes();
   granted_bytes_ =
@@ -87,8 +89,9 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   if (is_urgent && bytes + growth <= granted_bytes_ + kOverdraftBytes) return true;
   const uint64_t now_ms = state_.monotonic_ms();
   const uint64_t since_ms = earlier ? earlier->since_ms : now_ms;
+  const bool evicts = now_ms - since_ms >= kShortPauseMs / 2 && eviction.MakeRoom(kStepBytes);
   const uint64_t pause_ms =
-      grant == base::Grant::kLater && !state_.IsLeader() ? kLongPauseMs : kShortPauseMs;
+      evicts || (grant == base::Grant::kLater && !state_.IsLeader()) ? kLongPauseMs : kShortPauseMs;
   refusal_ = Refusal{.since_ms = since_ms,
                      .next_ask_ms = now_ms + kAskEveryMs +
                                     (environment_.log != nullptr ? growth / kRereadBytesPerMs : 0),

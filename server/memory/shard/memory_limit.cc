@@ -43,7 +43,9 @@ void MemoryLimit::Tick() {
   // A plan takes time in proportion to the number of partitions.
   const uint64_t interval_ms = tight_ ? loop_.state().partitions() / 16 : 100;
   const bool is_due = loop_.monotonic_ms() - shared_ms_ >= std::min<uint64_t>(interval_ms, 100);
-  if (is_due || full_ || exhausted_ != IsExhausted() || (limited_ && !loop_.state().clustered()))
+  const bool has_new_work = limited_ && own_.work_bytes < loop_.shared().memory.work_bytes;
+  if (is_due || has_new_work || full_ || exhausted_ != IsExhausted() ||
+      (limited_ && !loop_.state().clustered()))
     Share();
   if (Evict(/*duration_ns=*/0)) loop_.background().Wake(BackgroundTask::kEviction);
 }
@@ -108,7 +110,9 @@ uint64_t MemoryLimit::GrowthMax(uint64_t budget, uint64_t free_bytes) const {
   const auto maxmemory = static_cast<uint64_t>(settings.maxmemory);
   const bool is_maxmemory = maxmemory != 0 && budget >= maxmemory - maxmemory / 32;
   if (!loop_.state().clustered() || budget == UINT64_MAX || is_maxmemory) return UINT64_MAX;
-  if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction) return budget;
+  if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction ||
+      settings.tiering == TieringMode::kYes)
+    return budget;
   return free_bytes + budget / 64;
 }
 

@@ -17,6 +17,7 @@ namespace server {
 struct NodeMemory {
   ReservedMemory reserved{SpareBytesBelow};
   std::atomic<uint64_t> data_budget = 0;  // What maxmemory-process leaves for keys. 0: no limit.
+  std::atomic<uint64_t> work_bytes = 0;   // See MemoryShares::work_bytes.
   std::atomic<MemoryPressure> pressure = MemoryPressure::kNone;
   std::atomic<uint64_t> defrag_pass = 0;  // See DefragSchedule, also for the next.
   std::atomic<uint32_t> defrag_effort = 0;
@@ -34,9 +35,10 @@ struct ShardMemory {
   Counter log_bytes;     // Log entries in memory.
   Counter client_bytes;  // Updated once a second, like the next.
   Counter peer_bytes;
-  Counter record_bytes;  // What must stay free for its long elements (storage::RecordMemory).
-  Counter copying;       // Partitions that write or load a checkpoint.
-  Counter placed_bytes;  // See storage::TierTally, also for the next four.
+  Counter record_bytes;       // What must stay free for its long elements (storage::RecordMemory).
+  Counter leader_work_bytes;  // The largest MemoryShares::work_bytes of its replicas' leaders.
+  Counter copying;            // Partitions that write or load a checkpoint.
+  Counter placed_bytes;       // See storage::TierTally, also for the next four.
   Counter unplaced_bytes;
   Counter cold_keys;
   Counter cold_bytes;

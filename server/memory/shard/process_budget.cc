@@ -42,8 +42,11 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
     bytes_ -= std::min(excess, target / 16) * elapsed_ms / kSinkMs;
   }
   if (!sample.copying && !sample.freeing) bytes_ = std::min(bytes_, without_waste);
-  // Keys are not the cause below this, and one node's trouble must not empty the cluster.
-  bytes_ = std::max({bytes_, with_waste, target / 8 + 1});
+  // Waiting work gets its room during a checkpoint too. With tiering, one is nearly always running.
+  if (const uint64_t more = Excess(sample.awaited, awaited_); more != 0)
+    bytes_ = std::min(bytes_, std::max(without_waste, bytes_ - static_cast<int64_t>(more)));
+  awaited_ = sample.awaited;
+  bytes_ = std::max({bytes_, with_waste, static_cast<int64_t>(FloorOf(sample.limit))});
   // The zeros of a sparse string or filter are not resident until they are written or loaded.
   constexpr int64_t kProgramBytes = 16 << 20;
   bytes_ = std::min(bytes_, target - std::min(kProgramBytes, target / 16));

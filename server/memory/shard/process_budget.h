@@ -6,6 +6,10 @@
 
 namespace server {
 
+inline uint64_t Excess(uint64_t bytes, uint64_t allowed) {
+  return bytes > allowed ? bytes - allowed : 0;
+}
+
 // How close the resident memory is to the limit.
 enum class MemoryPressure : uint8_t {
   kNone,
@@ -33,10 +37,13 @@ class ProcessBudget {
     // The part of the memory kept free that a reader has reserved. It may be resident by now, so it
     // neither raises nor lowers the budget.
     uint64_t lent = 0;
+    uint64_t awaited = 0;  // The part of `promised` that work is waiting for.
   };
 
   // The resident memory at which a full server settles.
   static uint64_t TargetOf(uint64_t limit) { return limit - limit / 16; }
+  // Keys are not the cause below this, and one node's trouble must not empty the cluster.
+  static uint64_t FloorOf(uint64_t limit) { return TargetOf(limit) / 8 + 1; }
   static MemoryPressure PressureOf(uint64_t limit, uint64_t resident);
 
   // The memory that should be at the target. Some temporary memory lives above it, and evicts
@@ -54,6 +61,7 @@ class ProcessBudget {
   int64_t bytes_ = 0;
   uint64_t updated_ms_ = 0;
   uint64_t data_ = 0;
+  uint64_t awaited_ = 0;
   uint64_t progressed_ms_ = 0;  // When the keys last shrank, or were within the budget.
   uint64_t stuck_until_ms_ = 0;
 };

@@ -13,6 +13,7 @@ MemoryShares OwnMemoryShares(ShardLoop& loop) {
                    loop.shared().memory_board.OwnReplicas()};
   own.feeds_redis = loop.shared().memory.change_streams != 0;
   if (own.budget == 0) return own;
+  own.work_bytes = loop.shared().memory.work_bytes;
   const uint64_t exact = loop.shared().memory.data_budget.load(std::memory_order_relaxed);
   const uint64_t step = std::bit_floor(exact / 16 + 1);  // Every change is sent to all nodes.
   own.capacity = exact == 0 ? kUnlimited : exact / step * step;

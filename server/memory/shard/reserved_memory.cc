@@ -8,8 +8,11 @@
 namespace server {
 namespace {
 
+uint64_t StepOf(uint64_t limit) { return std::min<uint64_t>(limit / 64, 16 << 20); }
+
 bool IsTemporary(base::MemoryUse use) {
-  return use == base::MemoryUse::kWork || use == base::MemoryUse::kWrite;
+  return use == base::MemoryUse::kWork || use == base::MemoryUse::kRetry ||
+         use == base::MemoryUse::kWrite;
 }
 
 }  // namespace
@@ -38,7 +41,10 @@ base::Grant ReservedMemory::Take(const Request& request) {
     totals_.held += request.bytes;
     totals_.unwritten += request.bytes;
     if (IsTemporary(request.use)) totals_.temporary += request.bytes;
-    if (request.waits) std::ranges::replace(awaited_bytes_, request.bytes, uint64_t{0});
+    if (request.use == base::MemoryUse::kWrite) totals_.writes += request.bytes;
+    for (uint64_t& awaited : awaited_bytes_) {
+      if (request.waits && awaited <= request.bytes) awaited = 0;
+    }
     return base::Grant::kYes;
   }
   const bool may_fit = is_possible && MayFitLater(request);
@@ -65,6 +71,7 @@ void ReservedMemory::Return(base::MemoryUse use, size_t bytes) {
   totals_.held -= bytes;
   written_bytes_ -= bytes;
   if (IsTemporary(use)) totals_.temporary -= bytes;
+  if (use == base::MemoryUse::kWrite) totals_.writes -= bytes;
   is_exact_ = false;
 }
 
@@ -77,6 +84,33 @@ size_t ReservedMemory::SpareForReplicas() {
 size_t ReservedMemory::limit_bytes() const {
   const std::lock_guard lock(mutex_);
   return conditions_.limit;
+}
+
+size_t ReservedMemory::PlanRetry(size_t needed_bytes, size_t kept_bytes) {
+  const size_t wanted = RoomForRetry(needed_bytes, kept_bytes);
+  return wanted != 0 && AwaitRoom(wanted) != base::Grant::kNever ? wanted : 0;
+}
+
+// The whole need of a script is unknown. Each run therefore gets half as much again as the last.
+size_t ReservedMemory::RoomForRetry(size_t needed_bytes, size_t kept_bytes) {
+  const std::lock_guard lock(mutex_);
+  const uint64_t limit = conditions_.limit;
+  if (needed_bytes > limit) return 0;
+  const uint64_t measured = measure_(limit, /*purges=*/true);
+  const uint64_t spare = Excess(measured, totals_.unwritten + StepOf(limit));
+  if (!conditions_.evicts) return needed_bytes > spare ? needed_bytes : 0;
+
+  // The next run takes its memory as work, which must leave more free beyond its share.
+  const uint64_t extra = needed_bytes > ShareOf(base::MemoryUse::kWork) ? limit / 16 : 0;
+  const uint64_t reachable = measured + conditions_.freeable_bytes + totals_.held - totals_.writes;
+  const uint64_t most =
+      std::min(ShareOf(base::MemoryUse::kRetry), Excess(reachable, totals_.unwritten + limit / 32));
+  const uint64_t tried = spare + kept_bytes;
+  if (needed_bytes > most) return needed_bytes > spare ? needed_bytes : 0;
+  if (tried >= most) return 0;
+  const uint64_t wanted =
+      needed_bytes + extra > tried ? needed_bytes + needed_bytes / 4 + extra : tried + tried / 2;
+  return std::min(most, std::max(wanted, StepOf(limit)));
 }
 
 // A refused replica gives up its keyspace. Only a kill would be worse.
@@ -104,7 +138,7 @@ bool ReservedMemory::Fits(const Request& request) {
 // The memory below the limit that the request must leave to others.
 uint64_t ReservedMemory::MarginFor(const Request& request) const {
   const uint64_t headroom = conditions_.limit - ProcessBudget::TargetOf(conditions_.limit);
-  const uint64_t step = std::min<uint64_t>(headroom / 4, 16 << 20);
+  const uint64_t step = StepOf(conditions_.limit);
   if (request.use == base::MemoryUse::kUpkeep || request.use == base::MemoryUse::kReplica) return 0;
   if (!conditions_.evicts) {
     // A full store must read the request that deletes many keys.
@@ -120,17 +154,22 @@ uint64_t ReservedMemory::ShareOf(base::MemoryUse use) const {
   return conditions_.limit / (use == base::MemoryUse::kWork ? 8 : 2);
 }
 
-// All temporary memory has the share of work. One write at a time may take more.
+// All temporary memory has the share of work. One write and one retry at a time may take more.
 bool ReservedMemory::IsWithinShare(const Request& request) const {
   if (!IsTemporary(request.use)) return request.bytes <= ShareOf(request.use);
-  const bool is_alone = totals_.temporary - request.held_bytes <= conditions_.limit / 32;
+  const uint64_t rivals =
+      totals_.temporary - (request.use == base::MemoryUse::kRetry ? totals_.writes : 0);
+  const bool is_alone = Excess(rivals, request.held_bytes) <= conditions_.limit / 32;
   return is_alone ? request.held_bytes + request.bytes <= ShareOf(request.use)
                   : totals_.temporary + request.bytes <= ShareOf(base::MemoryUse::kWork);
 }
 
 bool ReservedMemory::MayFitLater(const Request& request) const {
-  if (conditions_.evicts && request.held_bytes + request.bytes <= ShareOf(request.use)) return true;
-  uint64_t freed_bytes = totals_.held - request.held_bytes + conditions_.transient_bytes;
+  uint64_t freed_bytes = Excess(totals_.held, request.held_bytes) + conditions_.transient_bytes;
+  if (conditions_.evicts && request.held_bytes + request.bytes <= ShareOf(request.use)) {
+    if (request.bytes <= conditions_.limit / 32) return true;
+    freed_bytes += conditions_.freeable_bytes;
+  }
   // A little memory is always in use. A large request would wait for it in vain.
   if (request.held_bytes + request.bytes > conditions_.limit / 64)
     freed_bytes -= std::min(freed_bytes, conditions_.limit / 256);

@@ -25,10 +25,12 @@ class ReservedMemory : public base::MemoryBudget {
     int64_t available_bytes = 0;  // Of the container or the machine.
     bool evicts = false;
     uint64_t transient_bytes = 0;  // Unreserved memory that will probably be freed soon.
+    uint64_t freeable_bytes = UINT64_MAX / 4;  // The most that dropping and evicting can free.
   };
   struct Totals {
     uint64_t held = 0;
     uint64_t temporary = 0;  // The part of `held` for work and writes.
+    uint64_t writes = 0;     // The part of that for writes.
     uint64_t unwritten = 0;
     uint64_t awaited = 0;  // What eviction should free for the largest waiting request.
     uint64_t refusals = 0;
@@ -46,9 +48,11 @@ class ReservedMemory : public base::MemoryBudget {
   void Return(base::MemoryUse use, size_t bytes) override;
   size_t SpareForReplicas() override;
   size_t limit_bytes() const override;
+  size_t PlanRetry(size_t needed_bytes, size_t kept_bytes) override;
 
  private:
   uint64_t LimitFor(base::MemoryUse use) const;
+  size_t RoomForRetry(size_t needed_bytes, size_t kept_bytes);
   bool Fits(const Request& request);
   uint64_t MarginFor(const Request& request) const;
   uint64_t ShareOf(base::MemoryUse use) const;

@@ -23,7 +23,8 @@ bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
 
 Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
                                   bool nested) {
-  if (!state_.started() || replacing_) return Admission::kLoading;
+  if (!state_.started() || replacing_ || state_.has_unlogged_evictions())
+    return Admission::kLoading;
   if (entry_.full() && !nested) [[unlikely]]
     entry_.Seal();
   const raft::Replica& replica = state_.replica();

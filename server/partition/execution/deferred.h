@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "server/call/key_wait.h"
 #include "server/partition/execution/outcome.h"
 #include "server/partition/execution/partition.h"
@@ -18,16 +19,19 @@ namespace server {
 
 struct PartitionCall;
 
-// The values on disk that a command waits for; see AwaitedValues.
+// The values on disk and the memory that a command waits for; see AwaitedValues.
 struct ColdValues {
   bool have_arrived() const {
     return std::ranges::all_of(tickets, [](const auto& ticket) { return ticket->has_arrived; });
   }
 
   std::vector<std::shared_ptr<const storage::ValueRead>> tickets;
-  bool is_postponed = false;  // Other commands hold too many.
-  bool is_refused = false;    // They do not fit into memory.
-  uint64_t wasted_us = 0;     // By the runs that have missed values.
+  bool is_postponed = false;                    // Other commands hold too many.
+  bool is_refused = false;                      // They do not fit into memory.
+  uint64_t wasted_us = 0;                       // By the runs that have missed values.
+  std::shared_ptr<base::Reservation> arriving;  // For large reads, until they have arrived.
+  size_t wanted_bytes = 0;                      // The room that it waits for.
+  uint64_t give_up_ms = 0;                      // Slow clock. 0 until it has waited.
 };
 
 struct Deferred {

@@ -95,7 +95,9 @@ void EffectBatch::Truncate(size_t bytes) {
     pieces_.pop_back();
     pieces_bytes_ -= bytes_.size();
   }
+  const bool frees_most = bytes_.size() > 2 * (bytes - pieces_bytes_) + kExpectedBytesMax;
   bytes_.resize(bytes - pieces_bytes_);
+  if (frees_most) bytes_.shrink_to_fit();
 }
 
 std::string EffectBatch::Take() {

@@ -70,17 +70,20 @@ class EffectsAhead {
 
 }  // namespace
 
-EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, Digests& digests,
-                           SlotEditor& slots, Watches& watches, PartitionOwner& owner)
+EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, const Eviction& eviction,
+                           Digests& digests, SlotEditor& slots, Watches& watches,
+                           PartitionOwner& owner)
     : state_(state),
       gates_(gates),
       digests_(digests),
       slots_(slots),
       watches_(watches),
       owner_(owner),
+      replay_eviction_(state, eviction),
       environment_{.applying = true, .thresholds = &state.thresholds()} {}
 
-EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBudget* memory) {
+EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBudget* memory,
+                                       base::FunctionRef<void()> make_room) {
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return {};
   environment_.memory = memory;
   environment_.lacking_bytes = &lack_.bytes;
@@ -96,6 +99,7 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
   EffectPosition at{entry.index, 0};
   std::vector<std::string_view> loans;  // The marker for the next effect.
   std::vector<std::string_view> completed;
+  size_t step_end_bytes = state_.keyspace().memory_bytes() + kStepBytes;
   while (const std::optional<EffectsAhead::Effect> effect = effects.Next()) {
     auto [database, args] = *effect;
     ++at.number;
@@ -127,7 +131,12 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
     if (watches_.ApplyHandover(args, entry.term) || receipts_.Read(args, entry.index)) continue;
     if (storage::Failpoint("partition.skip_effect")) continue;
     if (is_incomplete && omissions_.OmitsEffect(at, database, args)) continue;
-    RunEffect(args, database, reader.now_ms());
+    if (state_.keyspace().memory_bytes() > step_end_bytes) [[unlikely]] {
+      make_room();
+      AskForStep();
+      step_end_bytes = state_.keyspace().memory_bytes() + kStepBytes;
+    }
+    if (lack_.bytes == 0) RunEffect(args, database, reader.now_ms());
     if (lack_.bytes != 0) break;
   }
   assert(reader.valid() && "an effect in the log does not parse");
@@ -138,6 +147,13 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
   applying_ = false;
   uncommitted_index_ = 0;
   return std::exchange(lack_, {});
+}
+
+// Many effects may each be too small to ask.
+void EntryApplier::AskForStep() {
+  asked_bytes_ += kStepBytes;
+  if (base::MayAllocate(environment_.memory, base::MemoryUse::kReplica, kStepBytes)) return;
+  if (!replay_eviction_.MakeRoom(2 * kStepBytes)) lack_.bytes = kStepBytes;
 }
 
 void EntryApplier::RunEffect(std::span<const std::string_view> effect, int database,
@@ -152,9 +168,12 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   }
   assert(command != nullptr && command->handler != nullptr && "unknown effect in the log");
   assert(database < storage::kDatabases);
+  if (state_.has_unlogged_evictions() && replay_eviction_.Omits({*command, effect, database}))
+      [[unlikely]]
+    return;
   if (state_.keyspace().has_cold_values()) [[unlikely]] {
-    const storage::Status loaded =
-        ValueLoader().Load(state_.keyspace(), {*command, effect, database});
+    const storage::Status loaded = LoadValuesOf({*command, effect, database}, state_.keyspace(),
+                                                {environment_.memory, base::MemoryUse::kReplica});
     if (!loaded) return OnValueUnreadable(loaded.error(), HasOneKey(*command));
   }
   reply_.clear();
@@ -174,6 +193,10 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
 }
 
 void EntryApplier::OnValueUnreadable(const storage::Error& error, bool affects_one_key) {
+  if (error.code == storage::Code::kNoMemory) {
+    lack_.bytes = kStepBytes;
+    return;
+  }
   // Without peers, the key just stays damaged.
   const bool is_alone = state_.IsLeader() && state_.core().configuration().voters.size() == 1;
   if (is_alone && affects_one_key && storage::IsDamage(error)) return;

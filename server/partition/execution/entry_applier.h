@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/memory/execution/replay_eviction.h"
 #include "server/partition/execution/digest_task.h"
 #include "server/partition/execution/gates.h"
 #include "server/partition/execution/omissions.h"
@@ -21,15 +22,20 @@ namespace server {
 
 class EntryApplier {
  public:
-  EntryApplier(PartitionState& state, const Gates& gates, Digests& digests, SlotEditor& slots,
-               Watches& watches, PartitionOwner& owner);
+  EntryApplier(PartitionState& state, const Gates& gates, const Eviction& eviction,
+               Digests& digests, SlotEditor& slots, Watches& watches, PartitionOwner& owner);
 
   struct Lack {
     size_t bytes = 0;
     std::vector<LargeKey> keys;
   };
   // Stops at an effect that does not fit into `memory`. The caller must then discard the keyspace.
-  Lack Apply(const raft::Entry& entry, base::MemoryBudget* memory = nullptr);
+  // It calls `make_room` between effects, for each kStepBytes by which the entry grows the
+  // keyspace.
+  static constexpr size_t kStepBytes = 2 << 20;
+  Lack Apply(const raft::Entry& entry, base::MemoryBudget* memory,
+             base::FunctionRef<void()> make_room);
+  ReplayEviction& replay_eviction() { return replay_eviction_; }
   // The memory that effects such as COPY have asked for since the last call.
   size_t TakeAskedBytes() { return std::exchange(asked_bytes_, 0); }
   bool applying() const { return applying_; }
@@ -50,11 +56,13 @@ class EntryApplier {
     receipts_.OnGap();
     omissions_ = {};
     first_index_ = 0;
+    replay_eviction_.End();
   }
   CommittedReceipts TakeReceipts();
 
  private:
   void RunEffect(std::span<const std::string_view> effect, int database, int64_t now_ms);
+  void AskForStep();
   void OnValueUnreadable(const storage::Error& error, bool affects_one_key);
 
   PartitionState& state_;
@@ -63,6 +71,7 @@ class EntryApplier {
   SlotEditor& slots_;
   Watches& watches_;
   PartitionOwner& owner_;
+  ReplayEviction replay_eviction_;
   Call::Environment environment_;
   bool applying_ = false;
   raft::Index index_ = 0;

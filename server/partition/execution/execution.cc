@@ -65,7 +65,7 @@ Execution::Execution(PartitionState& state, OpenEntry& entry, Gates& gates, KeyN
                    .runner = this,
                    .thresholds = &state.thresholds(),
                    .databases = state.options().databases,
-                   .memory = state.options().memory},
+                   .memory = memory_.get()},
       scopes_{KeyScopeOf(state, false), KeyScopeOf(state, true)} {}
 
 inline Call::Context Execution::ContextFor(const Request& request, Flags flags) {
@@ -92,10 +92,16 @@ inline void Execution::AfterHandler(Flags flags) {
     environment_.tap->AfterHandler(state_.keyspace(), (flags & kWrite) != 0);
 }
 
+inline void Execution::RunHandler(const Request& request, Call& call) {
+  if (growth_.Watches(request.command->flags)) [[unlikely]]
+    return RunMetered(request, call);
+  request.command->handler(call);
+}
+
 [[gnu::noinline]] void Execution::RunSampled(const Request& request, Call& call) {
   const size_t begin = call.reply.out().size();
   environment_.tap->BeginCommand();
-  request.command->handler(call);
+  RunHandler(request, call);
   const std::string_view out = call.reply.out();
   environment_.tap->EndCommand({.command = *request.command,
                                 .args = request.args,
@@ -120,27 +126,32 @@ bool MayPreserve(const Request& request, const storage::Keyspace& keyspace,
 }  // namespace
 
 // A large request has reserved its own bytes, but many small elements take far more than those.
-[[gnu::noinline]] std::string_view Execution::WhyNotStored(const Request& request,
-                                                           size_t bytes) const {
+[[gnu::noinline]] std::string_view Execution::WhyNotStored(const Request& request, size_t bytes) {
   if (request.is_decided) return {};
   if (!environment_.applying && !MayPreserve(request, state_.keyspace(), environment_.memory))
     return commands::kNoMemoryForCommand;
   if (!request.command->Has(kGrows)) return {};
-  if (admission_.CannotHold(bytes)) return kOutOfMemoryError;
+  if (admission_.CannotHold(bytes)) {
+    memory_.NoteLack(AttemptBudget::kHopeless);
+    return kOutOfMemoryError;
+  }
   const size_t overhead =
       request.command->Has(kPacks) ? 0 : request.args.size() * kElementOverheadBytes;
   if (environment_.applying || bytes + overhead <= base::kUnreservedBytes) return {};
-  const bool fits = eviction_.MayStore(bytes + overhead) &&
+  const bool fits = ReplicasMayHold(bytes + overhead) &&
                     base::MayAllocate(environment_.memory, base::MemoryUse::kData, overhead);
   return fits ? "" : commands::kNoMemoryForCommand;
 }
 
-storage::Status Execution::LoadValue(ValueLoader& loader, int database, std::string_view key) {
+storage::Status Execution::LoadValue(int database, std::string_view key, base::MemoryBudget* memory,
+                                     bool is_hit) {
   storage::Keyspace& keyspace = state_.keyspace();
   const storage::HashedKey hashed = keyspace.Hash(key);
   storage::Item* item = keyspace.database(database).Find(hashed);
+  if (item == nullptr) return {};
   storage::Status status =
-      item != nullptr ? loader.Load(keyspace, database, *item) : storage::Status();
+      keyspace.tier().Load(database, *item, {memory, base::MemoryUse::kWork},
+                           is_hit ? storage::Urgency::kCommand : storage::Urgency::kScan);
   const storage::EvictionPolicy& policy = eviction_.policy();
   if (status || !storage::IsDamage(status.error()) || !state_.CanPropose() ||
       state_.follows_master() || policy.order == storage::EvictionPolicy::Order::kNone ||
@@ -153,28 +164,67 @@ storage::Status Execution::LoadValue(ValueLoader& loader, int database, std::str
   return {};
 }
 
-// Returns false if it has replied with an error.
-[[gnu::noinline]] bool Execution::LoadValues(const Request& request, resp::Writer& reply) {
+// Returns the error for the client, or an empty string.
+[[gnu::noinline]] std::string Execution::LoadValues(const Request& request) {
+  if (IsScript(*request.command)) return {};  // Its commands load what they need.
   storage::ValueTier& tier = state_.keyspace().tier();
-  if (running_ == nullptr)
-    loader_ = ValueLoader(request.is_decided ? nullptr : environment_.memory);
-  if (IsScript(*request.command)) return true;  // Its commands load what they need.
-  loader_.set_counts_hits(request.command->Has(kRead));
+  base::MemoryBudget* const memory = request.is_decided ? nullptr : environment_.memory;
+  const uint64_t loaded_before = tier.loaded_bytes();
+  base::Reservation fetched(memory, base::MemoryUse::kWork);
+  size_t fetched_bytes = 0;
   storage::Status status;
+  const auto load = [&](storage::Item& item) {
+    if (!tier.IsAtHand(item) && tier.expects_misses())
+      fetched_bytes += item.location().value_bytes();
+    const size_t unasked = fetched_bytes - fetched.bytes();
+    if (status && unasked > base::kUnreservedBytes && !fetched.Grow(unasked))
+      status = tl::unexpected(storage::Error{storage::Code::kNoMemory, ""});
+    if (!status || (savepoint_ != nullptr && tier.Misses(item))) return;
+    status =
+        LoadValue(request.database, std::string(item.key()), memory, request.command->Has(kRead));
+  };
   ForEachColdValue(state_.keyspace(),
                    {*request.command, request.args, request.database, nullptr, ExpiryMs(state_)},
-                   [&](storage::Item& item) {
-                     const bool is_missed = savepoint_ != nullptr && tier.Misses(item);
-                     if (status && !is_missed)
-                       status = LoadValue(loader_, request.database, std::string(item.key()));
-                   });
-  if (status && !tier.has_missed()) return true;
-  reply.Error(status ? kMissedValuesError : LoadError(status.error()));
-  return false;
+                   load);
+  loaded_bytes_ = tier.loaded_bytes() - loaded_before;
+  if (!status) return LoadError(status.error());
+  return std::string(tier.has_missed() ? kMissedValuesError : "");
+}
+
+// For a command whose handler does not run.
+[[gnu::cold]] Gate Execution::Refuse(const Request& request, std::string_view error,
+                                     resp::Writer& reply) {
+  reply.BeginReply(nullptr);
+  reply.Error(error);
+  if (memory_.lacks()) OnRefusal(request, reply, /*has_written=*/false);
+  return {};
+}
+
+[[gnu::noinline]] void Execution::RunMetered(const Request& request, Call& call) {
+  const Command& command = *request.command;
+  if (!request.is_decided && !environment_.applying && !growth_.Allows(command))
+    return call.reply.Error(kOutOfMemoryError);
+  const size_t before = state_.keyspace().memory_bytes();
+  command.handler(call);
+  growth_.OnRan(command, before);
+}
+
+// The budget has refused something while the command ran.
+[[gnu::cold]] void Execution::OnRefusal(const Request& request, resp::Writer& reply,
+                                        bool has_written) {
+  const Command& command = *request.command;
+  const bool has_effects = IsScript(command) || (has_written && MayChangeKeys(command));
+  reply.EndReply(has_effects && savepoint_ == nullptr);
+  const bool has_failed = IsScript(command) || !reply.failure().empty();
+  if (has_failed && savepoint_ != nullptr) return;  // The savepoint is abandoned.
+  if (!has_failed || has_effects) return memory_.Forget();
+  wanted_bytes_ = memory_.End(loaded_bytes_);
+  if (wanted_bytes_ != 0) reply.Postpone(wanted_bytes_);
 }
 
 Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   const Flags flags = request.command->flags;
+  loaded_bytes_ = 0;
   if ((flags & kWrite) != 0) {
     const size_t bytes = request.raw.empty() ? EffectBytesMax(request.args) : request.raw.size();
     if (bytes > entry_.BytesLeft()) [[unlikely]] {
@@ -182,15 +232,15 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
       return {};
     }
     if (bytes >= KeyTap::kLargeWriteBytes) [[unlikely]] {
-      if (const std::string_view error = WhyNotStored(request, bytes); !error.empty()) {
-        reply.Error(error);
-        return {};
-      }
+      if (const std::string_view error = WhyNotStored(request, bytes); !error.empty())
+        return Refuse(request, error, reply);
       if (environment_.tap != nullptr) environment_.tap->OnLargeWrite();
     }
   }
-  if (!request.has_values && state_.keyspace().has_cold_values() && !LoadValues(request, reply))
-    return {};
+  if (!request.has_values && state_.keyspace().has_cold_values()) [[unlikely]] {
+    if (const std::string error = LoadValues(request); !error.empty())
+      return Refuse(request, error, reply);
+  }
   running_ = &request;
   ++counts_.commands;
   wrote_ = false;
@@ -204,10 +254,10 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   if (environment_.tap != nullptr && environment_.tap->IsDue()) [[unlikely]] {
     RunSampled(request, call);
   } else {
-    request.command->handler(call);
+    RunHandler(request, call);
   }
-  if (reply.overflowed()) [[unlikely]]
-    reply.EndReply(IsScript(*request.command) || (wrote_ && MayChangeKeys(*request.command)));
+  if (memory_.lacks()) [[unlikely]]
+    OnRefusal(request, reply, wrote_);
   AfterHandler(flags);
   // Without a write the open entry may never be proposed. Events such as a key miss then wait for
   // the data that the command has read.
@@ -231,7 +281,8 @@ void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply,
 
 void Execution::ApplyEffect(const Request& effect) {
   // Without its value the effect is not logged either, so the replicas stay equal.
-  if (!ValueLoader().Load(state_.keyspace(), {*effect.command, effect.args, effect.database}))
+  if (!LoadValuesOf({*effect.command, effect.args, effect.database}, state_.keyspace(),
+                    storage::kGrantedLoad))
     return;
   const Call::Environment applying{.applying = true, .thresholds = &state_.thresholds()};
   const uint16_t event_classes = notifier_.event_classes();
@@ -242,7 +293,7 @@ void Execution::ApplyEffect(const Request& effect) {
   Call call(
       effect.args, nowhere, applying,
       {.keyspace = state_.keyspace(), .now_ms = state_.wall_ms(), .database = effect.database});
-  effect.command->handler(call);
+  RunHandler(effect, call);
   AfterHandler(kWrite);
   LogAsIs(effect.database);
   running_ = nullptr;
@@ -270,7 +321,9 @@ bool Execution::ExpireIfDue(int database, std::string_view key) {
   resp::Writer nowhere(unused, 2);
   Call call({}, nowhere, environment_, ContextFor(request, kRead));
   call.set_reads(false);
+  const bool lacked = memory_.lacks();
   const bool is_due = call.Find(key) == nullptr;  // Find deletes an expired key and logs that.
+  if (!lacked) memory_.Forget();  // Expired fields that have found no memory stay for now.
   AfterHandler(/*flags=*/0);
   running_ = nullptr;
   return is_due && !was_hidden;
@@ -295,6 +348,8 @@ void Execution::Log(int database, std::span<const std::string_view> command) {
 
 void Execution::RunNested(const Command& command, std::span<const std::string_view> args,
                           int database, resp::Writer& reply) {
+  // The script may have caught an error. Its run will be undone, so nothing more must happen.
+  if (savepoint_ != nullptr && memory_.lacks()) return reply.Error(commands::kNoMemoryForCommand);
   Request request = *running_;  // For the same client.
   request.command = &command;
   request.args = args;
@@ -302,17 +357,18 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   request.database = database;
   request.first_key.reset();
   request.block = nullptr;
-  if (state_.keyspace().has_cold_values() && !LoadValues(request, reply)) return;
+  if (state_.keyspace().has_cold_values()) {
+    if (const std::string error = LoadValues(request); !error.empty()) return reply.Error(error);
+  }
   const Request* outer = std::exchange(running_, &request);
   const size_t begin = reply.out().size();
   const uint64_t began = ReadTicks();
   Call call(args, reply, environment_, ContextFor(request, command.flags));
   reply.BeginReply(environment_.memory);
   const bool wrote_before = std::exchange(wrote_, false);
-  const bool was_nested = std::exchange(is_nested_, true);
-  command.handler(call);
-  reply.EndReply(MayChangeKeys(command) && wrote_);
-  is_nested_ = was_nested;
+  RunHandler(request, call);
+  if (memory_.lacks()) [[unlikely]]
+    OnRefusal(request, reply, wrote_);
   wrote_ = wrote_ || wrote_before;
   AfterHandler(command.flags);
   running_ = outer;
@@ -335,8 +391,10 @@ bool Execution::MayRun(const Command& command, std::span<const std::string_view>
   return savepoint_ == nullptr || savepoint_->MayRun(command, args);
 }
 
-bool Execution::MayRunAgain() const {
-  return !wrote_ && !is_nested_ && !IsScript(*running_->command);
+bool Execution::ReplicasMayHold(size_t more_bytes) {
+  if (environment_.applying || eviction_.MayStore(more_bytes)) return true;
+  memory_.NoteLack(AttemptBudget::kHopeless);
+  return false;
 }
 
 bool Execution::IsAbandoned() { return savepoint_ != nullptr && savepoint_->abandoned(); }
@@ -356,7 +414,7 @@ std::string_view Execution::WhyTooLarge(std::span<const std::string_view> args) 
   const size_t bytes = EffectBytesMax(args);
   if (bytes > entry_.BytesLeft()) return commands::kTooMuchAtOnce;
   if (environment_.applying || IsDecided()) return {};
-  if (!script_writes_) script_writes_.emplace(state_, entry_, eviction_);
+  if (!script_writes_) script_writes_.emplace(state_, entry_, eviction_, memory_);
   return script_writes_->Allows(bytes) ? "" : kNoMemoryToWriteError;
 }
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/memory/execution/growth_meter.h"
 #include "server/memory/execution/write_meter.h"
 #include "server/partition/execution/admission_control.h"
 #include "server/partition/execution/command_services.h"
@@ -37,7 +38,18 @@ class Execution final : private CommandRunner, private EffectLog {
   // Deletes the key if it has expired. Returns false if it is live or was already absent.
   bool ExpireIfDue(int database, std::string_view key);
   // In a cache, a damaged value is deleted instead, and that counts as a success.
-  storage::Status LoadValue(ValueLoader& loader, int database, std::string_view key);
+  storage::Status LoadValue(int database, std::string_view key, base::MemoryBudget* memory,
+                            bool is_hit);
+
+  // For work that cannot be refused once it runs; see GrowthMeter::Allows.
+  bool MayGrow(const Command& command) {
+    return !growth_.Watches(command.flags) || growth_.Allows(command);
+  }
+  AttemptBudget& memory() { return memory_; }
+  // Not 0 if the last work has changed nothing for lack of memory, and can run again after
+  // base::MemoryBudget::AwaitRoom. Clear it before the work.
+  size_t wanted_bytes() const { return wanted_bytes_; }
+  void set_wanted_bytes(size_t bytes) { wanted_bytes_ = bytes; }
 
   // `tap` must outlive this. It sees the commands that run here, and their changes.
   void set_tap(KeyTap& tap) { environment_.tap = &tap; }
@@ -75,11 +87,11 @@ class Execution final : private CommandRunner, private EffectLog {
   void Log(int database, std::span<const std::string_view> command) override;
   size_t BytesLeft() const override { return entry_.BytesLeft(); }
   size_t MemoryToLog(size_t bytes) const override { return entry_.MemoryFor(bytes); }
-  bool ReplicasMayHold(size_t more_bytes) const override {
-    return environment_.applying || eviction_.MayStore(more_bytes);
-  }
+  bool ReplicasMayHold(size_t more_bytes) override;
   bool IsDecided() const override { return running_ != nullptr && running_->is_decided; }
-  bool MayRunAgain() const override;
+  void OnMemoryLack(size_t bytes) override {
+    if (memory_.lacks()) memory_.NoteLack(bytes);
+  }
   void KeepWatches() override { added_flags_ = kKeepsWatches; }
   FeatureSet features() const override { return services_.features(); }
   void WantFeature(Feature feature) override { services_.WantFeature(feature); }
@@ -96,8 +108,12 @@ class Execution final : private CommandRunner, private EffectLog {
   scripting::Engine* scripts() override { return services_.scripts(); }
 
   Call::Context ContextFor(const Request& request, Flags flags);
-  std::string_view WhyNotStored(const Request& request, size_t bytes) const;
-  bool LoadValues(const Request& request, resp::Writer& reply);
+  std::string_view WhyNotStored(const Request& request, size_t bytes);
+  std::string LoadValues(const Request& request);
+  Gate Refuse(const Request& request, std::string_view error, resp::Writer& reply);
+  void RunHandler(const Request& request, Call& call);
+  void RunMetered(const Request& request, Call& call);
+  void OnRefusal(const Request& request, resp::Writer& reply, bool has_written);
   void RunSampled(const Request& request, Call& call);
   void AfterHandler(Flags flags);
 
@@ -108,16 +124,18 @@ class Execution final : private CommandRunner, private EffectLog {
   AdmissionControl& admission_;
   const Eviction& eviction_;
   CommandServices& services_;
+  AttemptBudget memory_{state_.options().memory};
+  GrowthMeter growth_{state_, eviction_, memory_};
   Call::Environment environment_;
   std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
   const Request* running_ = nullptr;
   Flags added_flags_ = 0;                    // Until the running handler returns.
   bool wrote_ = false;                       // The running command has logged an effect.
-  bool is_nested_ = false;                   // A script has called the running command.
   std::optional<WriteMeter> script_writes_;  // From the running script's first write or message.
   std::optional<uint16_t> wanted_slot_;
   Savepoint* savepoint_ = nullptr;
-  ValueLoader loader_;  // Of the running command and those that it nests.
+  size_t wanted_bytes_ = 0;
+  size_t loaded_bytes_ = 0;  // By the running command.
   Counts counts_;
 };
 

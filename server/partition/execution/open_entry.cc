@@ -38,7 +38,8 @@ void OpenEntry::AddArguments(int database, std::span<const std::string_view> eff
 size_t OpenEntry::MemoryFor(size_t bytes) const {
   if (!logs_effects_) return 0;
   return (batch_.bytes() + bytes) *
-         (state_.options().clustered ? kEffectCopiesInCluster : kEffectCopiesAlone);
+             (state_.options().clustered ? kEffectCopiesInCluster : kEffectCopiesAlone) -
+         batch_.bytes();
 }
 
 void OpenEntry::SetMasterPosition(std::string_view position) {

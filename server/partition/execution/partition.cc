@@ -27,7 +27,7 @@ Partition::Partition(const Options& options, PartitionOwner& owner, CommandServi
       digests_(state_, entry_),
       watches_(state_, execution_, options.random_seed),
       slots_(state_, entry_, gates_, notifier_, watches_),
-      applier_(state_, gates_, digests_, slots_, watches_, owner),
+      applier_(state_, gates_, eviction_, digests_, slots_, watches_, owner),
       key_waits_(options.random_seed),
       expiry_(state_, entry_, notifier_, execution_) {
   keyspace().set_observer(this);

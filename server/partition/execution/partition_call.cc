@@ -106,9 +106,85 @@ std::string_view WhyTooLarge(const PartitionCall& call, const OpenEntry& entry,
              : kNoMemoryForTransactionError;
 }
 
+// Returns the first step from `first` on that cannot be undone, or the number of steps.
+size_t EndOfRepeatable(const PartitionCall& call, size_t first) {
+  if (!call.session) return call.steps.size();
+  while (first < call.steps.size() && call.session->MayRepeat(first)) ++first;
+  return first;
+}
+
+// Runs the steps of an admitted transaction.
+class StepRunner {
+ public:
+  StepRunner(const PartitionCall& call, Partition& partition, resp::Writer& writer,
+             WriteMeter& writes)
+      : call_(call), partition_(partition), writer_(writer), writes_(writes) {}
+
+  Gate Run() {
+    if (EndOfRepeatable(call_, 0) == call_.steps.size()) {
+      RunRange(0, call_.steps.size());
+    } else {
+      RunInParts();
+    }
+    // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
+    // would report "not executed" for an entry that may still commit.
+    if (wrote_) last_.read = 0;
+    return last_;
+  }
+
+ private:
+  // Only the steps between two that cannot be repeated are undone. All later commands on keys then
+  // fail too, so that none deletes what an earlier one has failed to return.
+  void RunInParts() {
+    for (size_t first = 0; first < call_.steps.size();) {
+      const size_t end = EndOfRepeatable(call_, first);
+      const size_t reply_begin = writer_.out().size();
+      Savepoint savepoint(partition_, /*may_span=*/false);
+      RunRange(first, end);
+      if (savepoint.abandoned()) {
+        writer_.out().resize(reply_begin);
+        savepoint.Undo();
+        refuses_ = true;
+        return RunRange(first, call_.steps.size());
+      }
+      savepoint.Keep();
+      first = std::min(end + 1, call_.steps.size());
+      RunRange(end, first);
+    }
+  }
+
+  void RunRange(size_t first, size_t end) {
+    const Savepoint* savepoint = partition_.execution().savepoint();
+    for (size_t i = first; i < end && (savepoint == nullptr || !savepoint->abandoned()); ++i)
+      RunOne(i);
+  }
+
+  void RunOne(size_t index) {
+    const PartitionCall::Step& step = call_.steps[index];
+    if (step.command == &commands::kWatchKey) return;
+    if (call_.session && call_.session->Take(index, step.args, writer_)) return;
+    if (step.command == nullptr) {
+      writer_.out() += step.reply;
+      return;
+    }
+    // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
+    if (refuses_ || (step.command->Has(kGrows | kMayGrow | kMayWrite) && !writes_.Allows(0)))
+      return writer_.Error(commands::kNoMemoryForCommand);
+    const Gate gate = RunStep(call_, step, partition_, writer_);
+    wrote_ = wrote_ || gate.index == partition_.entry().index();
+    last_ = {std::max(last_.index, gate.index), std::max(last_.read, gate.read)};
+  }
+
+  const PartitionCall& call_;
+  Partition& partition_;
+  resp::Writer& writer_;
+  WriteMeter& writes_;
+  Gate last_;
+  bool wrote_ = false;
+  bool refuses_ = false;
+};
+
 Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string& out) {
-  Gate last;
-  bool wrote = false;
   resp::Writer writer(out, call.caller.resp_version);
   size_t conditions = 0;
   bool changed = false;
@@ -121,38 +197,20 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
   }
   if (changed) {
     writer.NullArray();
-    return last;
+    return {};
   }
-  WriteMeter writes(partition.state(), partition.entry(), partition.eviction());
+  Execution& execution = partition.execution();
+  WriteMeter writes(partition.state(), partition.entry(), partition.eviction(), execution.memory());
   if (const std::string_view error = WhyTooLarge(call, partition.entry(), writes); !error.empty()) {
+    if (execution.memory().lacks())
+      execution.set_wanted_bytes(execution.memory().End(/*kept_bytes=*/0));
     writer.Error(error);
-    return last;
+    return {};
   }
   writer.Array(call.steps.size() - conditions);
-  for (size_t i = 0; i < call.steps.size(); ++i) {
-    const PartitionCall::Step& step = call.steps[i];
-    if (step.command == &commands::kWatchKey) continue;
-    const Savepoint* savepoint = partition.execution().savepoint();
-    if (savepoint != nullptr && savepoint->abandoned()) break;
-    if (call.session && call.session->Take(i, step.args, writer)) continue;
-    if (step.command == nullptr) {
-      out += step.reply;
-      continue;
-    }
-    // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
-    if (step.command->Has(kGrows | kMayGrow | kMayWrite) && !writes.Allows(0)) {
-      writer.Error(commands::kNoMemoryForCommand);
-      continue;
-    }
-    const Gate gate = RunStep(call, step, partition, writer);
-    wrote = wrote || gate.index == partition.entry().index();
-    last.index = std::max(last.index, gate.index);
-    last.read = std::max(last.read, gate.read);
-  }
-  // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
-  // would report "not executed" for an entry that may still commit.
-  if (wrote) last.read = 0;
-  return last;
+  const Gate gate = StepRunner(call, partition, writer, writes).Run();
+  execution.set_wanted_bytes(0);  // From here on, only an undo of all steps allows another run.
+  return gate;
 }
 
 Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& out,
@@ -167,10 +225,35 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   return {};
 }
 
-// Returns nullopt if the call has to run across partitions, or has missed values.
+// A full store must run such a transaction, and may lack the memory to copy what it removes.
+bool OnlyTrims(const PartitionCall& call) {
+  return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
+    constexpr Flags kMayLack =
+        kGrows | kMayGrow | kReturnsValues | kFast | kBlocking | kMovableKeys;
+    return step.command == nullptr || (step.command->Has(kWrite) && !step.command->Has(kMayLack));
+  });
+}
+
+bool NeedsSavepoint(const PartitionCall& call, const storage::Keyspace& keyspace) {
+  if (!call.transaction) return call.has_script();
+  return EndOfRepeatable(call, 0) == call.steps.size() &&
+         (keyspace.has_cold_values() || !OnlyTrims(call));
+}
+
+// Returns nullopt if the call was undone.
 std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, Outcome& outcome) {
   Savepoint savepoint(partition, call.may_span);
+  const size_t begin = outcome.reply.size();
   const Gate gate = RunDirectly(call, partition, outcome.reply, /*block=*/nullptr);
+  if (savepoint.lacks_memory()) {
+    outcome.reply.resize(begin);
+    outcome.reply.shrink_to_fit();
+    savepoint.Undo();
+    if (call.session) call.session->Rewind();
+    outcome.status = Outcome::Status::kRefused;
+    outcome.reply += resp::LackReply(partition.execution().wanted_bytes());
+    return std::nullopt;
+  }
   if (savepoint.abandoned()) {
     savepoint.Undo();
     outcome = {.status = Outcome::Status::kSpans, .slot = savepoint.wanted_slot()};
@@ -203,8 +286,9 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
     resp::Writer writer(replies, call.caller.resp_version);
     const Gate gate = RunStep(call, step, partition, writer);
     if (savepoint.abandoned()) {
-      savepoint.Undo();
       replies.resize(begin);
+      savepoint.Undo();
+      if (count > 0) partition.execution().set_wanted_bytes(0);  // The earlier scripts stand.
       break;
     }
     savepoint.Keep();
@@ -217,7 +301,7 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
   }
   resp::Writer(outcome.reply, 2).Array(count);
   outcome.reply += replies;
-  if (last.index == partition.entry().index()) last.read = 0;  // See RunTransaction.
+  if (last.index == partition.entry().index()) last.read = 0;  // See StepRunner::Run.
   return last;
 }
 
@@ -225,10 +309,11 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
               BlockRequest* block) {
   if (call.pipeline) return RunPipeline(call, partition, outcome);
   const storage::ValueTier& tier = partition.keyspace().tier();
-  const bool is_undoable =
-      call.may_span || (tier.expects_misses() && (call.transaction || call.has_script()));
+  const bool is_undoable = call.may_span || NeedsSavepoint(call, partition.keyspace());
   const std::optional<Gate> gate = is_undoable ? RunUndoably(call, partition, outcome)
                                                : RunDirectly(call, partition, outcome.reply, block);
+  if (partition.execution().wanted_bytes() != 0 || outcome.status == Outcome::Status::kRefused)
+    return {};
   if (tier.has_missed()) {
     outcome = {.status = Outcome::Status::kSpans};
     return {};
@@ -341,6 +426,7 @@ bool IsScriptCall(const PartitionCall& call) {
 }
 
 Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block) {
+  partition.execution().set_wanted_bytes(0);
   if (!call.origin) return RunCounted(call, partition, outcome, block);
   // The sender repeats the call once its term has ended, or its barrier is logged, without a
   // receipt.
@@ -351,7 +437,7 @@ Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, Bloc
   }
   const Gate gate = RunCounted(call, partition, outcome, block);
   const std::string_view reply = outcome.reply;
-  const bool may_run_again = block != nullptr && resp::WantedMemoryOf(reply) != 0;
+  const bool may_run_again = partition.execution().wanted_bytes() != 0;
   if (term != 0 && partition.serving() && !reply.empty() && !may_run_again) {
     const Command* command = call.strictest();
     if (command == &commands::kBarrier) partition.barriers().Add(term, call.receipt);

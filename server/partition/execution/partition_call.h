@@ -22,6 +22,9 @@ class TransactionSession {
   virtual bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) = 0;
   // Fills in the database, user and tracker, which earlier commands may have changed.
   virtual void Complete(Request& request) const = 0;
+  // Whether the step may run again after an undo. CONFIG SET, for example, cannot be taken back.
+  virtual bool MayRepeat(size_t step) const = 0;
+  virtual void Rewind() = 0;  // After an undo of all steps.
 };
 
 // The data that a node adds to a forwarded call for receipts, tracking and transactions. Needs call

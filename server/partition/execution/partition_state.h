@@ -69,6 +69,9 @@ class PartitionState {
   void set_follows_master(bool follows) { follows_master_ = follows; }
   bool follows_master() const { return follows_master_; }
   bool expires_keys() const { return !paused_ && !follows_master_; }
+  // No command runs until a checkpoint has saved them; see ReplayEviction.
+  bool has_unlogged_evictions() const { return has_unlogged_evictions_; }
+  void set_has_unlogged_evictions(bool has) { has_unlogged_evictions_ = has; }
   // No command runs from this monotonic time on; see cluster/healing/node_lease.h.
   void set_node_lease_end_ms(uint64_t end_ms) { node_lease_end_ms_ = end_ms; }
   uint64_t node_lease_end_ms() const { return node_lease_end_ms_; }
@@ -128,6 +131,7 @@ class PartitionState {
   bool serving_ = false;
   bool in_step_ = true;
   bool paused_ = false;
+  bool has_unlogged_evictions_ = false;
   bool follows_master_ = false;
   KeyCounts key_counts_;
   uint64_t random_state_;

@@ -7,10 +7,9 @@
 namespace server {
 
 // How often its bytes are in memory at once: as the value, in the entry and in the log's buffer,
-// which follows the input's. Another thread needs a call, and a cluster a frame for each follower.
+// which follows the input's. Another thread or node needs a call too.
 constexpr size_t RequestCopies(bool clustered, size_t shards) {
-  if (clustered) return 6;
-  return shards > 1 ? 4 : 3;
+  return clustered || shards > 1 ? 4 : 3;
 }
 
 inline constexpr std::string_view kNoMemoryForRequestError =

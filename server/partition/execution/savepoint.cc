@@ -15,6 +15,7 @@ Savepoint::Savepoint(Partition& partition, bool may_span)
       entry_bytes_(partition.entry().bytes()),
       notifications_(partition.notifier().size()),
       counts_(partition.state().key_counts()),
+      loaded_bytes_(partition.keyspace().tier().loaded_bytes()),
       changed_(std::in_place, partition.keyspace()),
       messages_(partition.services()) {
   partition.execution().set_savepoint(this);
@@ -36,7 +37,11 @@ bool Savepoint::MayRun(const Command& command, std::span<const std::string_view>
 }
 
 bool Savepoint::abandoned() const {
-  return abandoned_ || partition_.keyspace().tier().has_missed();
+  return abandoned_ || partition_.keyspace().tier().has_missed() || lacks_memory();
+}
+
+bool Savepoint::lacks_memory() const {
+  return !abandoned_ && partition_.execution().memory().lacks();
 }
 
 bool Savepoint::IsHere(std::string_view key) {
@@ -63,6 +68,12 @@ void Savepoint::Undo() {
   partition_.entry().Truncate(entry_bytes_);
   // Reads of the restored keys wait for the open entry, so it has to be proposed.
   if (has_changed) Ledger(partition_.state(), partition_.entry()).LogNothing();
+  Execution& execution = partition_.execution();
+  if (!lacks_memory()) return execution.memory().Forget();
+  if (has_changed)
+    partition_.keyspace().TakeGarbage().reset();  // The budget must see what the run has left free.
+  execution.set_wanted_bytes(
+      execution.memory().End(partition_.keyspace().tier().loaded_bytes() - loaded_bytes_));
 }
 
 void Savepoint::End() {

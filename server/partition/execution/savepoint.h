@@ -1,6 +1,6 @@
-// Undoes a script that began in one partition and then needs a key that is elsewhere or locked. The
-// client's node then runs it as a transaction across partitions. It also undoes a script that meets
-// a value on disk, which runs again once that has arrived.
+// Undoes a script or transaction that cannot go on. It runs again once it has the memory or the
+// values on disk that it lacked. If it needs a key that is elsewhere or locked, the client's node
+// runs it as a transaction across partitions.
 #pragma once
 
 #include <cstddef>
@@ -36,7 +36,9 @@ class Savepoint {
   bool may_span() const { return may_span_; }
 
   void Keep();
+  // Free the reply first. After a lack of memory, it sets Execution::wanted_bytes.
   void Undo();
+  bool lacks_memory() const;  // And nothing else. Ask before Undo.
   std::optional<uint16_t> wanted_slot() const { return wanted_slot_; }  // See Outcome::slot.
 
  private:
@@ -48,6 +50,7 @@ class Savepoint {
   const size_t entry_bytes_;
   const size_t notifications_;
   const KeyCounts counts_;
+  const uint64_t loaded_bytes_;
   std::optional<storage::UndoLog> changed_;
   HeldMessages messages_;
   HeldCounts ran_;

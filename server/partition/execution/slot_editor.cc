@@ -38,7 +38,7 @@ storage::Status SlotEditor::Apply(std::span<const std::string_view> marker, raft
   const std::optional<SlotEdit> edit = base::DecodeFields<SlotEdit>(marker.back());
   assert(edit && "a marker of slots does not parse");
   storage::Status loaded = LoadValues(*edit);
-  (void)Run(*edit, index);
+  if (loaded || loaded.error().code != storage::Code::kNoMemory) (void)Run(*edit, index);
   return loaded;
 }
 
@@ -46,7 +46,9 @@ storage::Status SlotEditor::LoadValues(const SlotEdit& edit) {
   storage::Status loaded;
   if (!state_.keyspace().has_cold_values()) return loaded;
   ForEachEffect(edit, [&](const KeyUse& use) {
-    if (loaded) loaded = ValueLoader().Load(state_.keyspace(), use);
+    if (loaded)
+      loaded = LoadValuesOf(use, state_.keyspace(),
+                            {state_.options().memory, base::MemoryUse::kReplica});
   });
   return loaded;
 }
@@ -185,7 +187,8 @@ bool SlotEditor::RunEffect(const KeyChange& change) {
   const Command* row = effect.row();
   if (row == nullptr) return false;
   const std::vector<std::string_view> args = effect.views();
-  if (!ValueLoader().Load(state_.keyspace(), {*row, args, change.database})) return false;
+  if (!LoadValuesOf({*row, args, change.database}, state_.keyspace(), storage::kGrantedLoad))
+    return false;
   const Call::Environment environment{.applying = true, .thresholds = &state_.thresholds()};
   std::string reply;
   resp::Writer writer(reply, 2);

@@ -326,7 +326,7 @@ void CommandBatchRunner::Hold(PartitionHost& host, Gate gate, bool wrote, size_t
   }
   held.wrote = held.wrote || wrote;
   held.gate.index = std::max(held.gate.index, gate.index);
-  // The entry's commit proves leadership; see RunTransaction.
+  // The entry's commit proves leadership; see StepRunner::Run.
   held.gate.read = held.wrote ? 0 : std::max(held.gate.read, gate.read);
   held.results.append(results_, offset);
   results_.resize(offset);

@@ -155,27 +155,38 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
     const ColdValues held = std::exchange(command.cold, {});
     blocked_.Run(std::move(command));
   } else {
-    RunAtOnce(std::move(command), has_waited);
+    RunAtOnce(std::move(command), has_waited, is_nested);
   }
   running_ = is_nested;
   if (!is_nested) ServeBlocked();
 }
 
-void DeferredCommands::RunAtOnce(Deferred command, bool has_waited) {
+void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nested) {
   const bool may_miss = partition_.execution().running() == nullptr && values_.MayMiss(command);
   if (may_miss) partition_.keyspace().tier().ExpectMisses();
   const uint64_t began_us = may_miss ? base::ReadThreadCpuMicros() : 0;
+  // The values stay at hand until the next Flush. Without tickets, each load frees its encoding.
+  if (!may_miss) command.cold.tickets.clear();
+  partition_.execution().set_wanted_bytes(0);
   Outcome outcome;
   const Gate gate = command.run ? command.run(partition_, outcome.reply)
                                 : server::Run(*command.call, partition_, outcome);
+  const size_t wanted_bytes = partition_.execution().wanted_bytes();
   if (may_miss) {
     std::vector<storage::ValueTicket> missed = partition_.keyspace().tier().TakeMissed();
-    if (!missed.empty() && outcome.status == Outcome::Status::kSpans) {
+    if (!missed.empty() && wanted_bytes == 0 && outcome.status == Outcome::Status::kSpans) {
       command.cold.tickets.insert(command.cold.tickets.end(), missed.begin(), missed.end());
       constexpr uint64_t kRoundUs = 500;  // This also bounds the number of runs.
       command.cold.wasted_us += kRoundUs + base::ReadThreadCpuMicros() - began_us;
       return lock_queue_.Repeat(std::move(command), has_waited, partition_.state().slow_ms());
     }
+  }
+  const uint64_t now_ms = partition_.state().slow_ms();
+  const bool has_time = command.cold.give_up_ms == 0 || now_ms < command.cold.give_up_ms;
+  if (wanted_bytes != 0 && has_time && (command.call || !is_nested)) {
+    command.cold.tickets.clear();
+    command.cold.wanted_bytes = wanted_bytes;
+    return lock_queue_.Repeat(std::move(command), has_waited, now_ms);
   }
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
 }

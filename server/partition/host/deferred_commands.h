@@ -75,7 +75,7 @@ class DeferredCommands {
   bool HasLocks() const { return !lock_queue_.empty() || !partition_.locked().empty(); }
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
-  void RunAtOnce(Deferred command, bool has_waited);
+  void RunAtOnce(Deferred command, bool has_waited, bool is_nested);
   void RunStep(Deferred command, bool has_waited);
   void RunChunk(Deferred command);
   discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }

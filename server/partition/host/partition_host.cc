@@ -184,7 +184,8 @@ void ConcludeAlone(PartitionHost& host) {
 
 uint64_t EntriesToApply(const PartitionHost& host) {
   if (host.lost()) return 0;
-  if (!host.partition().started() || host.indexing.pending || host.shortage().active())
+  if (!host.partition().started() || host.indexing.pending || host.shortage().active() ||
+      host.state().has_unlogged_evictions())
     return UINT64_MAX;
   const raft::Index last = host.core().last().index;
   return last - std::min(host.state().executed(), last);

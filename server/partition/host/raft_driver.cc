@@ -105,7 +105,8 @@ void RaftDriver::TrimWindow() {
 
 void RaftDriver::Apply(const raft::Entry& entry) {
   MemoryShortage& shortage = status_.shortage();
-  EntryApplier::Lack lack = partition_.applier().Apply(entry, shortage.memory());
+  EntryApplier::Lack lack =
+      partition_.applier().Apply(entry, shortage.memory(), [&] { tier_.MakeRoomWithin(entry); });
   if (lack.bytes != 0) [[unlikely]]
     shortage.Begin(state_.keyspace().memory_bytes() + lack.bytes, std::move(lack.keys));
 }
@@ -118,6 +119,7 @@ bool RaftDriver::ShouldYield() {
 }
 
 bool RaftDriver::IsPaused() {
+  if (state_.has_unlogged_evictions()) return status_.shortage().IsPaused();  // No checkpoint runs.
   // After a crash, the log may hold more values than memory does. A leader has to wait then too.
   if (tier_.is_behind() && state_.IsLeader() && state_.executed() <= gates_.commit()) return true;
   return status_.shortage().IsPaused() ||

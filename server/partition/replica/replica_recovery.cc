@@ -24,13 +24,20 @@ ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition,
 
 void ReplicaRecovery::Load(const Start& start) {
   if (saver_ == nullptr) return Restore({.last = {}, .configuration = initial_}, start);
-  const auto on_loaded = [this, start](LoadedCheckpoint& loaded) {
+  // These evictions are not logged, so no other replica may depend on the keys.
+  const storage::EvictionPolicy& policy = partition_.eviction().policy();
+  const bool drops_keys = !state_.options().clustered && !policy.only_expiring &&
+                          policy.order != storage::EvictionPolicy::Order::kNone &&
+                          (log_ == nullptr || !state_.follows_master());
+  const auto on_loaded = [this, start, drops_keys](LoadedCheckpoint& loaded) {
     // Starting without the checkpoint would lose acknowledged writes.
     if (!loaded.error.empty()) return status_.Lose("cannot load its checkpoint: " + loaded.error);
     if (loaded.keyspace) partition_.ReplaceKeyspace(std::move(loaded.keyspace));
     if (loaded.snapshot.last.index == 0 || recreated_) loaded.snapshot.configuration = initial_;
     saver_->set_newest(loaded.snapshot.last);
+    if (drops_keys) partition_.applier().replay_eviction().Allow();
     if (loaded.dropped_keys != 0) {
+      state_.set_has_unlogged_evictions(log_ != nullptr);
       saver_->set_full_next(true);  // Dropped rows leave no tombstones.
       status_.Report("has evicted what does not fit into memory keys=" +
                      std::to_string(loaded.dropped_keys));
@@ -39,10 +46,6 @@ void ReplicaRecovery::Load(const Start& start) {
     if (loaded.needed_bytes != 0 && state_.started())
       shortage_.Begin(loaded.needed_bytes, std::move(loaded.largest));
   };
-  // These evictions are not logged, so no entry and no other replica may depend on the keys.
-  const storage::EvictionPolicy& policy = partition_.eviction().policy();
-  const bool drops_keys = log_ == nullptr && !state_.options().clustered && !policy.only_expiring &&
-                          policy.order != storage::EvictionPolicy::Order::kNone;
   loader_.Load(on_loaded, {.memory = shortage_.memory(), .drops_keys = drops_keys});
 }
 
@@ -135,7 +138,16 @@ void ReplicaRecovery::OnReloaded(LoadedCheckpoint& loaded, const Omissions& omis
   status_.RequestFlush();
 }
 
+// A client's DEL of an evicted key logs nothing, so the old checkpoint could bring that key back.
+void ReplicaRecovery::EndReplay() {
+  if (!state_.has_unlogged_evictions() || saver_->newest().index >= state_.core().first_own())
+    return partition_.applier().replay_eviction().End();
+  state_.keyspace().set_master_position({});  // Its stream would continue on keys that are gone.
+  if (!saver_->running()) snapshots_.WantCheckpoint();
+}
+
 void ReplicaRecovery::Tick(bool concludes) {
+  if (state_.serving()) EndReplay();
   if (shortage_.Tick({.loads = loader_.busy() || snapshots_.receiving(), .concludes = concludes}))
     Rebuild();
   if (!state_.replica().rebuilding() && std::exchange(has_omitted_, false))

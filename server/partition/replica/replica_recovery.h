@@ -34,6 +34,7 @@ class ReplicaRecovery {
 
  private:
   void Restore(const raft::SnapshotInfo& snapshot, const Start& start);
+  void EndReplay();
   void OnReloaded(LoadedCheckpoint& loaded, const Omissions& omissions);
   bool LogContinues(const raft::Position& checkpoint) const;
 

@@ -111,7 +111,7 @@ bool PeerCalls::Reserve(Deferred& command) {
       &row == &commands::kSlotChunk)
     return true;
   auto memory = std::make_shared<base::Reservation>(loop_.state().memory, base::MemoryUse::kWrite);
-  const size_t copies = RequestCopies(/*clustered=*/true, loop_.state().shards) - 2;  // Two exist.
+  const size_t copies = RequestCopies(/*clustered=*/true, loop_.state().shards) - 1;  // One exists.
   const base::Grant grant = memory->GrowOrWait(copies * command.bytes);
   const uint64_t now_ms = loop_.monotonic_ms();
   if (grant == base::Grant::kYes) {

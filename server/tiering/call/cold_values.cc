@@ -50,23 +50,12 @@ bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use) {
   return has_cold;
 }
 
-storage::Status ValueLoader::Load(storage::Keyspace& keyspace, int database, storage::Item& item) {
-  constexpr size_t kStepBytes = 2 << 20;
-  if (!item.is_cold()) return {};
-  unasked_bytes_ += item.location().value_bytes();
-  if (unasked_bytes_ > kStepBytes) {
-    if (!base::MayAllocate(memory_, base::MemoryUse::kWork, 2 * kStepBytes))
-      return tl::unexpected(storage::Error{storage::Code::kNoMemory, ""});
-    unasked_bytes_ = 0;
-  }
-  using storage::Urgency;
-  return keyspace.tier().Load(database, item, counts_hits_ ? Urgency::kCommand : Urgency::kScan);
-}
-
-storage::Status ValueLoader::Load(storage::Keyspace& keyspace, const KeyUse& use) {
+storage::Status LoadValuesOf(const KeyUse& effect, storage::Keyspace& keyspace,
+                             const storage::LoadBudget& memory) {
   storage::Status status;
-  ForEachColdValue(keyspace, use, [&](storage::Item& item) {
-    if (status) status = Load(keyspace, use.database, item);
+  ForEachColdValue(keyspace, effect, [&](storage::Item& item) {
+    if (status)
+      status = keyspace.tier().Load(effect.database, item, memory, storage::Urgency::kScan);
   });
   return status;
 }

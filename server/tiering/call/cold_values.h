@@ -13,6 +13,7 @@
 #include "server/call/command.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/result.h"
+#include "storage/tier/keyspace/value_tier.h"
 
 namespace server {
 
@@ -29,22 +30,9 @@ void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
                       base::FunctionRef<void(storage::Item&)> visit);
 bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use);
 
-// Loads the values for one command, transaction or script, as long as the process has room.
-class ValueLoader {
- public:
-  explicit ValueLoader(base::MemoryBudget* memory = nullptr) : memory_(memory) {}
-
-  // Both wait for the disk unless the values are at hand.
-  storage::Status Load(storage::Keyspace& keyspace, int database, storage::Item& item);
-  storage::Status Load(storage::Keyspace& keyspace, const KeyUse& use);
-
-  void set_counts_hits(bool counts) { counts_hits_ = counts; }  // As keyspace_hits: only reads.
-
- private:
-  base::MemoryBudget* memory_;
-  bool counts_hits_ = false;
-  size_t unasked_bytes_ = 0;
-};
+// storage::ValueTier::Load for all keys of an effect.
+storage::Status LoadValuesOf(const KeyUse& effect, storage::Keyspace& keyspace,
+                             const storage::LoadBudget& memory);
 
 // No client sees it: the command runs again; see storage::ValueTier::Misses.
 inline constexpr std::string_view kMissedValuesError = "TRYAGAIN The values are still on disk";

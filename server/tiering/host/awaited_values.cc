@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "resp/memory_errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/partition_call.h"
@@ -15,7 +16,6 @@ namespace {
 
 constexpr size_t kFetchedBytesMax = 4 << 20;  // For each partition.
 constexpr size_t kUnaskedBytesMax = 2 << 20;
-constexpr size_t kCopies = 3;  // As it is read, in the keyspace, and in the reply.
 // A script that finds one cold key after another starts over for each. Soon, blocking is cheaper.
 constexpr uint64_t kWastedUsMax = 32'000;
 
@@ -34,8 +34,10 @@ bool AwaitedValues::MayAwait(KeyUse use) const {
 bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   storage::Keyspace& keyspace = partition_.keyspace();
   ColdValues& cold = command.cold;
-  if (!keyspace.has_cold_values() || !partition_.started()) return true;
+  if (!HasRoom(cold)) return false;
+  if (cold.is_refused || !keyspace.has_cold_values() || !partition_.started()) return true;
   if (status_.lost() || !cold.have_arrived()) return false;
+  cold.arriving.reset();
   if (AwaitsPeers(command)) return false;
   storage::ValueTier& tier = keyspace.tier();
   std::vector<const storage::Item*> missing;
@@ -49,13 +51,34 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   const size_t room = cold.is_postponed ? kFetchedBytesMax : kFetchedBytesMax / 2;
   cold.is_postponed = !missing.empty() && !is_first && tier.fetched_bytes() + bytes > room;
   if (cold.is_postponed) return false;
-  cold.is_refused =
-      bytes > kUnaskedBytesMax && !commands::IsTransactionStep(*command.command) &&
-      !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork, kCopies * bytes);
-  if (cold.is_refused) return true;
+  if (bytes > kUnaskedBytesMax && !ReserveReads(command, bytes)) return cold.wanted_bytes == 0;
   for (const storage::Item* item : missing)
     cold.tickets.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
   return cold.have_arrived();
+}
+
+bool AwaitedValues::HasRoom(ColdValues& cold) {
+  if (cold.wanted_bytes == 0) return true;
+  const base::Grant grant = partition_.options().memory->AwaitRoom(cold.wanted_bytes);
+  if (grant == base::Grant::kLater) return false;
+  cold.wanted_bytes = 0;  // After kNever, the next run shows whether the present room is enough.
+  return true;
+}
+
+// Otherwise the command waits for room, is refused, or runs without fetching.
+bool AwaitedValues::ReserveReads(Deferred& command, size_t bytes) {
+  base::MemoryBudget* const budget = partition_.options().memory;
+  ColdValues& cold = command.cold;
+  base::Reservation reads(budget, base::MemoryUse::kWork);
+  if (reads.Grow(bytes)) {
+    cold.arriving = std::make_shared<base::Reservation>(std::move(reads));
+    return true;
+  }
+  cold.wanted_bytes = budget->PlanRetry(bytes, /*kept_bytes=*/0);
+  // A script may not use all keys that it declares, and a step has its own way to fail.
+  cold.is_refused = cold.wanted_bytes == 0 && !commands::IsTransactionStep(*command.command) &&
+                    !IsScript(*command.command);
+  return false;
 }
 
 // A peer may supply a value that cannot be read, or lead next and have it.
@@ -143,11 +166,16 @@ std::string AwaitedValues::Load(const StepRequest& step) {
   std::vector<std::pair<int, std::string>> keys;  // Loading may delete a key.
   ForEachOf(step,
             [&](int database, storage::Item& item) { keys.emplace_back(database, item.key()); });
-  ValueLoader loader(partition_.options().memory);
-  loader.set_counts_hits(step.kind != StepRequest::Kind::kFinish);
+  base::MemoryBudget* const budget = partition_.options().memory;
+  const storage::ValueTier& tier = partition_.keyspace().tier();
+  const uint64_t loaded_before = tier.loaded_bytes();
   for (const auto& [database, key] : keys) {
-    const storage::Status status = partition_.execution().LoadValue(loader, database, key);
-    if (!status) return LoadError(status.error());
+    const storage::Status status = partition_.execution().LoadValue(
+        database, key, budget, /*is_hit=*/step.kind != StepRequest::Kind::kFinish);
+    if (status) continue;
+    if (status.error().code != storage::Code::kNoMemory) return LoadError(status.error());
+    return resp::LackError(
+        budget->PlanRetry(storage::kHugeValueBytes, tier.loaded_bytes() - loaded_before));
   }
   return {};
 }

@@ -19,8 +19,8 @@ class AwaitedValues {
 
   // Whether the command needs a cold value, or may find one.
   bool MayAwait(KeyUse use) const;
-  // Returns true once the command can run without waiting for the disk. Fetched values take memory,
-  // so only the first command that waits may always fetch.
+  // Returns true once the command can run without waiting for the disk or for room. Fetched values
+  // take memory, so only the first command that waits may always fetch.
   bool AreAtHand(Deferred& command, bool is_first);
   // Loads what a step that locks needs. Returns the error for the client, or an empty string.
   std::string Load(const StepRequest& step);
@@ -30,6 +30,8 @@ class AwaitedValues {
  private:
   using Visit = base::FunctionRef<void(int database, storage::Item&)>;
 
+  bool HasRoom(ColdValues& cold);
+  bool ReserveReads(Deferred& command, size_t bytes);
   bool AwaitsPeers(Deferred& command);
   bool MayComeFromPeers(const storage::ValueRead& failed);
   void ForEachOf(const Deferred& command, Visit visit);

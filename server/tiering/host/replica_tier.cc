@@ -1,12 +1,16 @@
 #include "server/tiering/host/replica_tier.h"
 
 #include <algorithm>
+#include <unordered_set>
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/call/key_positions.h"
 #include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/slot_editor.h"
 #include "server/tiering/call/cold_values.h"
+#include "storage/tier/checkpoint/spill.h"
+#include "storage/tier/keyspace/value_reference.h"
 
 namespace server {
 namespace {
@@ -39,6 +43,7 @@ ReplicaTier::ReplicaTier(HostStatus& status, Partition& partition, Snapshots& sn
       }),
       repair_(status, partition, snapshots, send_),
       readers_(environment.readers),
+      store_(environment.store),
       on_arrived_(std::move(on_arrived)) {
   if (readers_ != nullptr) partition.keyspace().set_value_reader(this);
 }
@@ -64,7 +69,8 @@ void ReplicaTier::StartReads() {
     storage::Item* item = keyspace.database(each.database).Find(keyspace.Hash(each.key));
     // The command that needs the value reports a failure.
     if (item != nullptr && tier.IsAtHand(*item))
-      (void)tier.Load(each.database, *item, each.urgency);
+      (void)tier.Load(each.database, *item, {partition_.options().memory, base::MemoryUse::kWork},
+                      each.urgency);
     return true;
   });
   if (!for_commands_.empty()) {
@@ -86,7 +92,10 @@ void ReplicaTier::StartReads() {
                      OnArrived(reads);
                    }));
   }
-  if (partition_.started() && entry_.index <= partition_.state().executed()) entry_values_.clear();
+  if (partition_.started() && entry_.index <= partition_.state().executed()) {
+    entry_values_.clear();
+    entry_memory_ = {};
+  }
   tier.ForgetReads();
   is_used_ = tier.fetched_bytes() != 0 || !for_scans_.empty() || !anticipated_.empty();
 }
@@ -108,6 +117,8 @@ uint64_t ReplicaTier::waited_ms() const {
 
 void ReplicaTier::Tick() {
   constexpr size_t kRescueBytes = 4 << 20;
+  if (awaits_room_) status_.RequestFlush();
+  awaits_room_ = false;  // That Flush asks again.
   const bool was_repairing = repair_.active();
   repair_.Tick(
       /*may_load=*/was_repairing && !is_behind_ &&
@@ -126,6 +137,71 @@ void ReplicaTier::OnMessage(raft::NodeId node, std::string_view bytes) {
   status_.RequestFlush();
 }
 
+// Returns false while the entry should wait for room.
+bool ReplicaTier::FetchFor(const raft::Entry& entry) {
+  constexpr uint64_t kRoomWaitMs = 2000;
+  storage::ValueTier& tier = partition_.keyspace().tier();
+  std::vector<const storage::Item*> items;
+  std::unordered_set<const storage::Item*> seen;
+  size_t bytes = 0;
+  ForEachEffectOf(entry, [&](const KeyUse& use) {
+    ForEachColdValue(partition_.keyspace(), use, [&](storage::Item& item) {
+      if ((!entry_values_.empty() && tier.IsAtHand(item)) || !seen.insert(&item).second) return;
+      items.push_back(&item);
+      bytes += item.location().value_bytes();
+    });
+  });
+  if (items.empty()) return true;
+
+  // Each value is held as it is read, and in the keyspace.
+  base::Reservation memory(partition_.options().memory, base::MemoryUse::kUpkeep);
+  const base::Grant grant = memory.GrowOrWait(2 * bytes);
+  const uint64_t now_ms = partition_.monotonic_ms();
+  if (grant == base::Grant::kYes) room_due_ms_.reset();
+  if (grant == base::Grant::kLater) {
+    if (!room_due_ms_) room_due_ms_ = now_ms + kRoomWaitMs;
+    if (now_ms < *room_due_ms_) return false;
+  }
+  if (grant != base::Grant::kYes && bytes > EntryApplier::kStepBytes) return true;
+  memory.ShrinkTo(bytes);
+  entry_memory_ = std::move(memory);
+  for (const storage::Item* item : items)
+    entry_values_.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
+  return true;
+}
+
+// The event loop does not run meanwhile, so no reader sees a part of the entry.
+void ReplicaTier::MakeRoomWithin(const raft::Entry& entry) {
+  constexpr size_t kSampleKeys = 256;
+  constexpr size_t kWantedBytes = 2 * EntryApplier::kStepBytes;
+  storage::Keyspace& keyspace = partition_.keyspace();
+  const auto has_room = [this] {
+    return base::MayAllocate(partition_.options().memory, base::MemoryUse::kUpkeep, kWantedBytes);
+  };
+  if (keyspace.tier().files().empty() || has_room()) return;
+  const size_t before = keyspace.memory_bytes();
+  // The first sample may begin at the end of the table.
+  for (int empty = 0; empty < 2 && keyspace.memory_bytes() + kWantedBytes > before;) {
+    std::vector<storage::ValueTier::Candidate> sample;
+    keyspace.tier().Sample(kSampleKeys, storage::EvictionPolicy::Order::kRandom, sample);
+    std::ranges::for_each(sample, storage::ValueTier::Drop);
+    if (sample.empty()) ++empty;
+  }
+  if (has_room()) return;
+
+  storage::SpilledKeys keys;
+  ForEachEffectOf(entry, [&](const KeyUse& use) {
+    (void)ForEachKey(use.command, use.args, [&](std::string_view key) {
+      const storage::Item* item = keyspace.database(use.database).Find(keyspace.Hash(key));
+      if (item != nullptr && !item->is_placed() && storage::IsMovable(*item))
+        keys.emplace(use.database, key);
+    });
+  });
+  const storage::Status spilled =
+      storage::SpillValues(keyspace, keys, *store_->tiered(), partition_.id());
+  if (!spilled) status_.Report("cannot write the values of a large entry: " + spilled.error().what);
+}
+
 bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
   storage::Keyspace& keyspace = partition_.keyspace();
   if (!keyspace.has_cold_values() || entry.kind != raft::EntryKind::kCommands || !entry.payload)
@@ -134,14 +210,9 @@ bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
   if (std::exchange(entry_, position) != position) entry_values_.clear();
   const auto has_arrived = [](const storage::ValueTicket& ticket) { return ticket->has_arrived; };
   if (!std::ranges::all_of(entry_values_, has_arrived)) return false;
-  const size_t known = entry_values_.size();
-  ForEachEffectOf(entry, [&](const KeyUse& use) {
-    ForEachColdValue(keyspace, use, [&](storage::Item& item) {
-      if (known == 0 || !keyspace.tier().IsAtHand(item))
-        entry_values_.push_back(keyspace.tier().Fetch(item, storage::Urgency::kCommand));
-    });
-  });
-  if (!std::ranges::all_of(entry_values_, has_arrived)) return false;
+  entry_memory_ = {};
+  awaits_room_ = !FetchFor(entry);
+  if (awaits_room_ || !std::ranges::all_of(entry_values_, has_arrived)) return false;
   const auto failed =
       std::ranges::find_if(entry_values_, [](const auto& each) { return !each->value; });
   if (failed == entry_values_.end()) return true;

@@ -26,8 +26,12 @@ class ReplicaTier final : private storage::ValueReader {
   ReplicaTier(HostStatus& status, Partition& partition, Snapshots& snapshots,
               const HostEnvironment& environment, std::function<void()> on_arrived);
 
-  // Fetches the cold values that the entry's effects use. Returns true once they are at hand.
+  // Fetches the cold values that the entry's effects use, as far as there is room. Returns true
+  // once
+  // those are at hand. Applying reads the others.
   bool HasValuesFor(const raft::Entry& entry);
+  // Between two effects: if the process is at its limit, moves values out of memory at once.
+  void MakeRoomWithin(const raft::Entry& entry);
   // Loads a cold value that is likely to be needed, unless many others are on their way.
   void Anticipate(int database, const storage::Item& item, storage::Urgency urgency);
   // Starts the reads that were asked for. Call it at the end of the host's Flush.
@@ -58,6 +62,7 @@ class ReplicaTier final : private storage::ValueReader {
 
   void Start(std::shared_ptr<storage::ValueRead> read, storage::Urgency urgency) override;
   void StartReads();
+  bool FetchFor(const raft::Entry& entry);
   void OnArrived(ValueReaders::Reads reads);
 
   HostStatus& status_;
@@ -67,6 +72,7 @@ class ReplicaTier final : private storage::ValueReader {
   ValueWarming warming_{partition_};
   WarmHandover handover_{status_, partition_.state(), send_};
   ValueReaders* const readers_;
+  storage::CheckpointStore* const store_;
   const std::function<void()> on_arrived_;
   bool is_used_ = false;  // Some value was fetched, and may still be held.
   Reads for_commands_;    // They have not been submitted, like the next.
@@ -75,6 +81,9 @@ class ReplicaTier final : private storage::ValueReader {
   std::map<uint64_t, size_t> awaited_;  // Counts the reads of commands by the time of their start.
   raft::Position entry_;                // The one that entry_values_ are for.
   std::vector<storage::ValueTicket> entry_values_;
+  base::Reservation entry_memory_;       // For those that have not arrived.
+  std::optional<uint64_t> room_due_ms_;  // Set while entries find no room for their values.
+  bool awaits_room_ = false;
   std::vector<Anticipated> anticipated_;
   bool is_behind_ = false;
   base::Lifetime lifetime_;

@@ -83,7 +83,7 @@ bool ValueRescue::Settle(Suspect& suspect) {
   }
   const uint64_t now_ms = partition_.state().slow_ms();
   if (suspect.asked_ms == 0) {
-    if (tier.Load(suspect.database, *item, storage::Urgency::kScan)) {
+    if (tier.Load(suspect.database, *item, storage::kGrantedLoad, storage::Urgency::kScan)) {
       tier.Unplace(suspect.database, *item);
       return true;
     }

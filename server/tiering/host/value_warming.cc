@@ -46,7 +46,8 @@ bool ValueWarming::Step(bool unplaces) {
     if (++count > kWarmedKeysPerStep) return true;
     storage::Item* item = keyspace.database(next.database).Find(keyspace.Hash(next.key));
     if (item == nullptr || !tier.IsAtHand(*item)) continue;
-    if (!tier.Load(next.database, *item, storage::Urgency::kScan)) continue;
+    const storage::LoadBudget memory{partition_.options().memory, base::MemoryUse::kWork};
+    if (!tier.Load(next.database, *item, memory, storage::Urgency::kScan)) continue;
     has_loaded_ = true;
     if (unplaces && item->is_placed()) tier.Unplace(next.database, *item);
   }

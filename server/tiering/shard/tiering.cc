@@ -19,8 +19,6 @@ constexpr uint64_t kRestMs = 5000;  // Small amounts wait this long for a checkp
 constexpr uint64_t kCheckpointBytesMin = 64 << 10;
 constexpr size_t kSampleKeys = 512;
 
-uint64_t Excess(uint64_t bytes, uint64_t allowed) { return bytes - std::min(bytes, allowed); }
-
 uint64_t DropsAbove(uint64_t budget) { return budget / 32 * 31; }
 uint64_t WarmsBelow(uint64_t budget) { return budget / 8 * 7; }
 
@@ -104,6 +102,10 @@ void Tiering::Measure() {
            SumOverShards(group, &ShardMemory::unplaced_bytes)};
   budget_ = DataBudget(group, loop_.settings());
   if (budget_ == 0) budget_ = UINT64_MAX / 64;
+  // A follower cannot refuse what its leader sends, so it makes the same room beforehand.
+  if (const uint64_t of_process = loop_.shared().memory.data_budget; of_process != 0)
+    budget_ = std::min(
+        budget_, std::max(of_process / 8, Excess(of_process, gauges_.leader_work_bytes.get())));
 }
 
 // During an election nobody knows who will need the values.

@@ -19,6 +19,7 @@ GroupPlan::GroupPlan(std::vector<SpanningCall> calls, const CoordinatorEnvironme
 
 ByPartition<LockRequest> GroupPlan::Begin() {
   sequence_.unawaited.clear();
+  result_.failed_call.reset();  // It may have lacked memory in the last attempt.
   ByPartition<LockRequest> locks = workspace_->Begin();
   AddProbes(locks);
   return locks;

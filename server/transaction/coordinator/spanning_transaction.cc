@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "resp/memory_errors.h"
 #include "server/call/errors.h"
 #include "server/call/features.h"
 #include "server/call/replies.h"
@@ -20,6 +21,7 @@ using Status = StepReply::Status;
 // For attempts, and for learning the decision and the replies.
 constexpr uint64_t kPersistMs = 5000;
 constexpr int kAttemptsMin = 3;
+constexpr uint64_t kRoomWaitMs = 30'000;
 
 constexpr uint64_t kCarefulMs = 1000;
 // A partition that is silent for this long may be down, or held by a stuck transaction.
@@ -484,6 +486,16 @@ void SpanningTransaction::Retry() {
 
 void SpanningTransaction::Fail(Outcome outcome, std::span<const uint32_t> partitions) {
   Abort();
+  if (const size_t wanted = resp::WantedMemoryOf(outcome.reply);
+      wanted != 0 && now_ms() < cost_.began_ms + kRoomWaitMs) {
+    commit_.clear();
+    shares_.clear();
+    return context_.sender.AfterRoom(wanted, cost_.began_ms + kRoomWaitMs,
+                                     [self = shared_from_this()] {
+                                       self->began_slow_ms_ = self->slow_ms();
+                                       self->Attempt();
+                                     });
+  }
   plan_->OnFailed(partitions);
   Answer(std::move(outcome));
 }

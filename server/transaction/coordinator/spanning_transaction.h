@@ -137,7 +137,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const std::shared_ptr<Plan> plan_;
   const uint64_t map_version_;
   const Rank rank_;
-  const uint64_t began_slow_ms_;
+  uint64_t began_slow_ms_;  // Or when its last wait for memory ended.
   int attempts_ = 0;
   uint64_t rounds_ = 0;
   LockLifetime lifetime_;

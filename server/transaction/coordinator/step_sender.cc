@@ -2,6 +2,8 @@
 
 #include <cassert>
 
+#include "resp/memory_errors.h"
+
 namespace server {
 namespace {
 
@@ -57,6 +59,17 @@ void StepSender::Send(uint32_t partition, const StepRequest& request,
             [done = std::move(done)](const Outcome& outcome) { done(DecodeStepReply(outcome)); });
 }
 
+void StepSender::AfterRoom(size_t bytes, uint64_t until_ms, const std::function<void()>& task) {
+  constexpr uint64_t kPollMs = 50;
+  After(kPollMs, [=, this] {
+    base::MemoryBudget* const budget = env_.workspace.memory;
+    if (budget != nullptr && env_.time.monotonic_ms < until_ms &&
+        budget->AwaitRoom(bytes) == base::Grant::kLater)
+      return AfterRoom(bytes, until_ms, task);
+    task();
+  });
+}
+
 void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t until_ms,
                            const std::shared_ptr<Round>& round) {
   SubmitOwn(partition, step, [=, this, call = step.call](const Outcome& outcome) {
@@ -64,8 +77,12 @@ void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t un
     // A reply waits for the other steps, and many transactions may wait at once. The memory for
     // pieces was reserved before they were requested, unless they are only passed on.
     if (round->may_refuse && reply.pieces.empty() &&
-        !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, outcome.reply.size()))
-      reply = DecodeStepReply(Outcome::Of(Outcome::Status::kRefused, kNoMemoryToReadError));
+        !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, outcome.reply.size())) {
+      // The replies will be freed, so they count as room that was not enough.
+      const size_t wanted = env_.workspace.memory->PlanRetry(
+          outcome.reply.size(), (round->replies.size() + 2) * outcome.reply.size());
+      reply = DecodeStepReply(Outcome::Refused(resp::LackError(wanted)));
+    }
     if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {
       return After(kResendAfterMs, [=, this] {
         SendUntil(partition, DeferredOf(*call, /*slot=*/0), until_ms, round);

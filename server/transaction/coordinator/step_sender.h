@@ -46,6 +46,9 @@ class StepSender {
   // The partitions in `then` forget only after `partition` has.
   void Forget(uint32_t partition, const TransactionId& id, std::span<const uint32_t> then = {});
   void EndWatch(uint32_t partition, uint64_t token);
+  // Runs `task` once this node has that much room, or at `until_ms`. It waits at least a moment,
+  // because another node may be making the room.
+  void AfterRoom(size_t bytes, uint64_t until_ms, const std::function<void()>& task);
 
   void Post(Task task) { tasks_.push_back(std::move(task)); }
   void After(uint64_t delay_ms, Task task);

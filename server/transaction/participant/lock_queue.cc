@@ -5,12 +5,22 @@
 #include <set>
 #include <utility>
 
+#include "resp/memory_errors.h"
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server {
+
+namespace {
+
+// A large request has reserved its memory, and must not fill the queue while it waits for more.
+size_t QueuedBytesOf(const Deferred& command) {
+  return std::min(command.bytes, command.caller.remote ? size_t{1} << 20 : base::kUnreservedBytes);
+}
+
+}  // namespace
 
 Claim ClaimOf(const Deferred& command) {
   Claim claim{.all = !command.call, .writes = MayChangeKeys(*command.command)};
@@ -103,8 +113,12 @@ void LockQueue::Add(const Rank& rank, Waiter waiter) {
 }
 
 void LockQueue::AddAt(const Position& position, Waiter waiter) {
+  if (uint64_t& give_up_ms = waiter.command.cold.give_up_ms; give_up_ms == 0) {
+    const uint64_t now_ms = waiter.deadline_ms - kWaitMsMax;
+    give_up_ms = now_ms + (waiter.command.caller.remote ? kRemoteWaitMsMax : kLongWaitMsMax);
+  }
   lock_waiters_ += waiter.kind == Kind::kLock ? 1 : 0;
-  bytes_ += waiter.command.capped_bytes();
+  bytes_ += QueuedBytesOf(waiter.command);
   claimed_.Add(position.arrival, waiter.claim);
   if (position.is_command) ++clients_[waiter.command.caller.client];
   if (waiter.kind != Kind::kCommand || waiter.command.cold.is_postponed) blocked_at_.reset();
@@ -113,7 +127,7 @@ void LockQueue::AddAt(const Position& position, Waiter waiter) {
 
 Deferred LockQueue::Take(Waiters::iterator entry) {
   Deferred command = std::move(entry->second.command);
-  bytes_ -= command.capped_bytes();
+  bytes_ -= QueuedBytesOf(command);
   lock_waiters_ -= entry->second.kind == Kind::kLock ? 1 : 0;
   claimed_.Remove(entry->first.arrival, entry->second.claim);
   if (entry->first.is_command && --clients_[command.caller.client] == 0)
@@ -157,8 +171,13 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
     }
     if (!may_run(waiter.command)) return blocked_at_.reset();
     served_ = position;
+    has_advanced_ = has_advanced_ || (entry == waiters_.begin() && locks_.claims().empty());
     const size_t locks_before = lock_waiters_ - (waiter.kind == Kind::kLock ? 1 : 0);
     run(Take(entry));
+    // A command that lacks memory again waits for the next tick, or it could loop here.
+    if (const auto back = waiters_.find(position);
+        back != waiters_.end() && back->second.command.cold.wanted_bytes != 0)
+      return;
     // `ahead` is incomplete for a lock that the reply has caused. The next call starts over.
     if (locks_before == 0 && lock_waiters_ != 0) return blocked_at_.reset();
     entry = waiters_.lower_bound(position);  // The reply may have caused new waiters.
@@ -166,15 +185,27 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
 }
 
 void LockQueue::Tick(uint64_t now_ms) {
+  if (has_advanced_) advances_until_ms_ = now_ms + kWaitMsMax;
+  has_advanced_ = false;
+  bool awaits_room = false;  // This waiter or an earlier one.
   std::vector<Deferred> late;
   for (auto next = waiters_.begin(); next != waiters_.end();) {
     const auto entry = next++;
-    if (now_ms >= entry->second.deadline_ms) late.push_back(Take(entry));
+    const ColdValues& cold = entry->second.command.cold;
+    awaits_room = awaits_room || cold.wanted_bytes != 0;
+    const bool advances = entry->first.is_command && (awaits_room || now_ms < advances_until_ms_);
+    if (now_ms >= (advances ? cold.give_up_ms : entry->second.deadline_ms))
+      late.push_back(Take(entry));
   }
-  if (!late.empty()) blocked_at_.reset();
+  if (awaits_room) advances_until_ms_ = now_ms + kWaitMsMax;
+  if (awaits_room || !late.empty()) blocked_at_.reset();
   bool is_disk = false;  // Later commands may have waited only for their client's earlier ones.
   for (const Deferred& command : late) {
     const ColdValues& cold = command.cold;
+    if (cold.wanted_bytes != 0) {
+      command.answer(Outcome::Refused(resp::LackError(cold.wanted_bytes)));
+      continue;
+    }
     is_disk = is_disk || cold.is_postponed || !cold.have_arrived() ||
               (!cold.tickets.empty() && locks_.claims().empty());
     command.answer(Outcome::Of(Outcome::Status::kLocked, is_disk ? kSlowDiskError : kLockedError));

@@ -1,6 +1,6 @@
 // The commands and transactions that wait for locks, served by rank. A command ranks behind all
 // transactions that it has found, and behind the earlier commands of its client.
-// They wait here for values on disk too, because that must keep the same orders.
+// They wait here for values on disk and for memory too, because that must keep the same orders.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +21,12 @@ Claim ClaimOf(const Deferred& command);
 
 class LockQueue {
  public:
-  // Less than Forwarder::kReplyTimeoutMs, so that the client learns that its command did not run.
   static constexpr uint64_t kWaitMsMax = 5000;
+  // A command waits this long while room is being made, or the waiters ahead of it are being
+  // served.
+  static constexpr uint64_t kLongWaitMsMax = 30'000;
+  // Less than Forwarder::kReplyTimeoutMs, so that the client learns that its command did not run.
+  static constexpr uint64_t kRemoteWaitMsMax = 8000;
 
   struct Options {
     uint64_t hash_seed = 0;
@@ -42,7 +46,7 @@ class LockQueue {
   bool Delay(Deferred& command, uint64_t now_ms);
   bool Delay(Deferred& command, const StepRequest& lock, uint64_t now_ms);
   bool DelayForValues(Deferred& step, uint64_t now_ms);  // For a step that has its locks.
-  // Takes back a command that has missed values. If Serve has run it, it keeps its place.
+  // Takes back a command that has missed values or memory. If Serve has run it, it keeps its place.
   void Repeat(Deferred command, bool has_waited, uint64_t now_ms);
   void OnValuesArrived() { blocked_at_.reset(); }
 
@@ -98,6 +102,8 @@ class LockQueue {
   std::map<uint64_t, size_t> clients_;  // Counts the waiting commands of each.
   Rank highest_;                        // Of the holders and waiters.
   uint64_t arrivals_ = 0;
+  bool has_advanced_ = false;  // The first waiter was served since the last Tick.
+  uint64_t advances_until_ms_ = 0;
   size_t bytes_ = 0;
   // LockTable::releases when no waiter could run. Empty: one may be able to.
   std::optional<uint64_t> blocked_at_;

@@ -43,6 +43,7 @@ struct LockHolder {
   Work work = {};           // Once it is prepared: a copy of what the ledger holds.
   uint64_t last_piece = 0;  // See StagedPiece::number.
   std::map<std::pair<int, std::string>, ValueInTransit> in_transit = {};
+  base::Reservation work_memory = {};  // From the last refusable step until its work runs.
 };
 
 class LockTable {

@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <unordered_set>
 #include <utility>
 
+#include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
@@ -31,12 +33,16 @@ constexpr size_t kEagerCopyBytesMax = 32 << 10;
 // A reply is built, encoded, and then sent or decoded.
 constexpr size_t kStepReplyCopies = 3;
 
+// A listed collection that is cold. It has no fields that could expire and change its size.
+constexpr uint64_t kUnknownSize = UINT64_MAX;
+
 class Copier {
  public:
   Copier(Call& call, StepReply& reply, const LockRequest& request)
       : call_(call), reply_(reply), request_(request) {}
 
   bool lacks_memory() const { return lacks_memory_; }
+  size_t needed_bytes() const { return needed_bytes_; }
   bool fits() const {
     return !lacks_memory_ && bytes_ <= (reply_.extended ? kExtendedBytesMax : kTransactionBytesMax);
   }
@@ -64,8 +70,10 @@ class Copier {
                  .type = item.type(),
                  .expire_at_ms = item.expire_at_ms(),
                  .access = item.access(),
-                 .size = item.value_size(),
-                 .memory_bytes = item.memory_bytes(),
+                 .size = item.is_cold() && item.type() != storage::Type::kString
+                             ? kUnknownSize
+                             : item.value_size(),
+                 .memory_bytes = item.full_bytes(),
                  .hash_seed = call_.keyspace().hash_seed()};
     if (item.has_note()) {
       copy.note = item.note().Encode();
@@ -111,15 +119,16 @@ class Copier {
 
  private:
   void Reserve(size_t more) {
-    const size_t total =
-        kStepReplyCopies * (bytes_ + more) + reply_.copies.size() * sizeof(KeyCopy);
-    lacks_memory_ = lacks_memory_ || !memory_.Cover(total);
+    needed_bytes_ = std::max(
+        needed_bytes_, kStepReplyCopies * (bytes_ + more) + reply_.copies.size() * sizeof(KeyCopy));
+    lacks_memory_ = lacks_memory_ || !memory_.Cover(needed_bytes_);
   }
 
   Call& call_;
   StepReply& reply_;
   const LockRequest& request_;
   size_t bytes_ = 0;
+  size_t needed_bytes_ = base::kUnreservedBytes;
   base::Reservation memory_{call_.memory(), base::MemoryUse::kWork};
   bool lacks_memory_ = false;
 };
@@ -150,6 +159,35 @@ class Prober {
   }
   bool lacks_memory() const { return lacks_memory_; }  // A reply is incomplete then.
 
+  // Estimates the memory for the command's cold values and its reply.
+  size_t MemoryFor(const StoredCommand& command, bool has_reply) {
+    const Command& row = *command.row();
+    storage::Keyspace& keyspace = partition_.keyspace();
+    has_reply = has_reply && row.Has(kRead | kReturnsValues);
+    if (!has_reply && !keyspace.has_cold_values()) return 0;
+    args_.assign(command.args.begin(), command.args.end());
+    size_t cold_bytes = 0;
+    bool is_cold = false;
+    ForEachColdValue(keyspace, {row, args_, command.database}, [&](const storage::Item& item) {
+      is_cold = true;
+      if (cold_.insert(&item).second) cold_bytes += item.full_bytes();
+    });
+    if (!has_reply) return cold_bytes;
+    size_t key_bytes = 0;
+    (void)ForEachKey(row, args_, [&](std::string_view key) {
+      const storage::Item* item = keyspace.database(command.database).Find(keyspace.Hash(key));
+      if (item != nullptr) key_bytes += item->full_bytes();
+    });
+    constexpr size_t kSmallKeyBytes = 4 << 10;
+    // Many commands on one cold value probably each read a part of it.
+    if (is_cold && cold_bytes == 0) return 0;
+    if (is_cold || (row.Has(kFast) && key_bytes <= kSmallKeyBytes))
+      return cold_bytes + kStepReplyCopies * key_bytes;
+    wanted_bytes_ = 0;
+    const size_t reply_bytes = ReplyBytes(args_, command.database);
+    return wanted_bytes_ != 0 ? 2 * wanted_bytes_ : kStepReplyCopies * reply_bytes;
+  }
+
  private:
   // Returns false if the reply has outgrown `memory`.
   bool Read(const Command& command, std::span<const std::string_view> args, int database,
@@ -161,6 +199,7 @@ class Prober {
               {.keyspace = partition_.keyspace(), .now_ms = now_ms_, .database = database});
     writer.BeginReply(memory);
     command.handler(call);
+    wanted_bytes_ = writer.wanted_bytes();
     return !writer.overflowed();
   }
 
@@ -183,17 +222,20 @@ class Prober {
       const bool fits = Read(*command, args, database, discarded_, partition_.options().memory);
       return fits ? discarded_.size() : kCombinedReplyBytesMax + 1;
     }
-    // A write cannot be tried out. Without options it returns one element of a collection.
+    // A write cannot be tried out. It returns one element of a collection, or one for each argument
+    // or as many as its last argument says.
     const bool takes_one =
         command->arity > 0 || args.size() == static_cast<size_t>(-command->arity);
+    const size_t taken =
+        takes_one ? 1 : std::max(args.size(), base::ParseNumber<size_t>(args.back()).value_or(0));
     const storage::Keyspace& keyspace = partition_.keyspace();
     size_t bytes = 0;
     (void)ForEachKey(*command, args, [&](std::string_view key) {
       const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
       if (item == nullptr) return;
       const bool is_string = item->type() == storage::Type::kString;
-      bytes += item->memory_bytes() /
-               (takes_one && !is_string ? std::max<size_t>(item->value_size(), 1) : 1);
+      const size_t count = is_string ? 1 : std::max<size_t>(item->value_size(), 1);
+      bytes += item->memory_bytes() / count * std::min(count, taken);
     });
     return bytes;
   }
@@ -209,8 +251,10 @@ class Prober {
   const int64_t now_ms_;
   std::vector<std::string_view> args_;
   std::string discarded_;
+  std::unordered_set<const storage::Item*> cold_;
   size_t reply_bytes_ = 0;
   size_t page_bytes_ = 0;
+  size_t wanted_bytes_ = 0;  // Of the last read, if its reply has overflowed.
   bool lacks_memory_ = false;
 };
 
@@ -236,7 +280,8 @@ Request RequestFor(const LockHolder& holder, const StoredCommand& command,
 // Returns null if the value has changed since the coordinator learned of it.
 const storage::Item* FindUnchanged(const storage::Keyspace& keyspace, const LargeValue& value) {
   const storage::Item* item = keyspace.database(value.database).Find(keyspace.Hash(value.key));
-  return item != nullptr && item->value_size() == value.size ? item : nullptr;
+  if (item == nullptr || value.size == kUnknownSize) return item;
+  return item->value_size() == value.size ? item : nullptr;
 }
 
 void Track(Partition& partition, const LockHolder& holder, const Work& work, bool outdated) {
@@ -297,7 +342,19 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
   }
   if (!prober.lacks_memory() && !copier.lacks_memory() && !runner.lacks_memory()) return reply;
   return {.status = StepReply::Status::kFailed,
-          .error = std::string(commands::kNoMemoryForCommand)};
+          .error = resp::LackError(environment.memory == nullptr
+                                       ? 0
+                                       : environment.memory->PlanRetry(copier.needed_bytes(), 0))};
+}
+
+size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& work) {
+  Prober prober(partition, holder.locked_ms);
+  size_t bytes = 0;
+  for (const StoredCommand& command : work.commands)
+    bytes += prober.MemoryFor(command, /*has_reply=*/true);
+  for (const StoredCommand& effect : work.effects)
+    bytes += prober.MemoryFor(effect, /*has_reply=*/false);
+  return bytes;
 }
 
 // Admission has left room for a whole transaction in the entry, and Participant has checked the
@@ -308,7 +365,8 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
   replies.reserve(work.commands.size());
   std::vector<std::string_view> args;
   size_t reply_bytes = 0;
-  base::Reservation memory(partition.options().memory, base::MemoryUse::kWork);
+  // The work is decided, so only the end of the process is worse than a lost reply.
+  base::Reservation memory(partition.options().memory, base::MemoryUse::kReplica);
   // A key that was live when it was locked stays live for the whole transaction.
   partition.state().RunAsOf(holder.locked_ms, [&] {
     for (const StoredCommand& command : work.commands) {

@@ -16,4 +16,7 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
 // Returns the replies of the commands.
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work);
 
+// Estimates what RunWork takes for cold values and replies.
+size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& work);
+
 }  // namespace server

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "resp/memory_errors.h"
 #include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
@@ -22,15 +23,7 @@ constexpr Command kGrowingWrite = {"set", -3, kWrite | kGrows, {}, nullptr, null
 
 StepReply AbortedStep() { return {.status = StepReply::Status::kAborted}; }
 
-// Work is refused before the decision or never, because the other partitions run their shares.
-bool CannotHold(Partition& partition, const Work& work) {
-  constexpr size_t kUnreservedWorkBytes = 1 << 20;  // A full node must still run deletions.
-  constexpr size_t kCopies = 3;  // The ledger or the keys, the entry, and the log.
-  const size_t work_bytes = work.bytes();
-  if (work_bytes > kUnreservedWorkBytes &&
-      !base::MayAllocate(partition.options().memory, base::MemoryUse::kWrite, kCopies * work_bytes))
-    return true;
-  const Eviction& eviction = partition.eviction();
+bool CannotHold(const Eviction& eviction, const Work& work) {
   const auto is_too_large = [&eviction](const StoredCommand& command) {
     size_t bytes = 0;
     for (const std::string& arg : command.args) bytes += LoggedBytes(arg);
@@ -38,6 +31,32 @@ bool CannotHold(Partition& partition, const Work& work) {
   };
   return std::ranges::any_of(work.commands, is_too_large) ||
          std::ranges::any_of(work.effects, is_too_large);
+}
+
+// Work is refused before the decision or never, because the other partitions run their shares.
+// Returns the error for the coordinator, or an empty string.
+std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& work) {
+  constexpr size_t kUnreservedWorkBytes = 1 << 20;  // A full node must still run deletions.
+  constexpr size_t kCopies = 3;  // The ledger or the keys, the entry, and the log.
+  if (CannotHold(partition.eviction(), work)) return std::string(kOutOfMemoryError);
+  Execution& execution = partition.execution();
+  for (const auto* list : {&work.commands, &work.effects}) {
+    if (!partition.eviction().over_memory()) break;
+    for (const StoredCommand& command : *list) {
+      if (!execution.MayGrow(*command.row()))
+        return resp::LackError(execution.memory().End(/*kept_bytes=*/0));
+    }
+  }
+  base::MemoryBudget* const budget = partition.options().memory;
+  const size_t work_bytes = work.bytes();
+  const size_t run_bytes = MemoryToRun(partition, holder, work);
+  const size_t bytes = run_bytes + (work_bytes > kUnreservedWorkBytes ? kCopies * work_bytes : 0);
+  if (bytes <= base::kUnreservedBytes) return {};
+  holder.work_memory = base::Reservation(budget, base::MemoryUse::kWrite);
+  if (!holder.work_memory.Grow(bytes))
+    return resp::LackError(budget->PlanRetry(bytes, /*kept_bytes=*/0));
+  holder.work_memory.ShrinkTo(run_bytes);
+  return {};
 }
 
 // A move of slots and a stream for Redis replicas read whole effects from the entries.
@@ -160,8 +179,10 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
 }
 
 StepReply Participant::Read(const StepRequest& request, Gate& gate) {
-  const LockHolder* holder = locks_.Find(request.id, request.ticket);
+  LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
+  if (std::string error = ReserveWork(partition_, *holder, request.work); !error.empty())
+    return {.status = StepReply::Status::kFailed, .error = std::move(error)};
   const Claim claim = holder->claim;
   const size_t queued = partition_.notifier().size();
   StepReply reply = RunAndRelease(*holder, request.work);
@@ -177,9 +198,9 @@ StepReply Participant::Read(const StepRequest& request, Gate& gate) {
 StepReply Participant::Prepare(StepRequest request) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
-  if (!holder->decider && CannotHold(partition_, request.work)) {
+  if (std::string error = ReserveWork(partition_, *holder, request.work); !error.empty()) {
     locks_.Release(request.id);
-    return {.status = StepReply::Status::kFailed, .error = std::string(kOutOfMemoryError)};
+    return {.status = StepReply::Status::kFailed, .error = std::move(error)};
   }
   holder->decider = request.decider;
   holder->decider_epoch = request.decider_epoch;
@@ -209,11 +230,11 @@ StepReply Participant::LockAndPrepare(StepRequest request, const PartitionCall& 
 }
 
 StepReply Participant::Commit(const StepRequest& request) {
-  const LockHolder* holder = locks_.Find(request.id, request.ticket);
+  LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return RepeatOutcome(request.id);
-  if (CannotHold(partition_, request.work)) {
+  if (std::string error = ReserveWork(partition_, *holder, request.work); !error.empty()) {
     StepReply refusal = Withdraw(request.id);
-    refusal.error = kOutOfMemoryError;
+    refusal.error = std::move(error);
     return refusal;
   }
   StepReply reply = RunAndRelease(*holder, request.work);
@@ -223,7 +244,7 @@ StepReply Participant::Commit(const StepRequest& request) {
 
 StepReply Participant::Finish(const StepRequest& request) {
   const TransactionId& id = request.id;
-  const LockHolder* holder = locks_.Find(id);
+  LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
   const uint64_t ticket = holder->ticket;
   std::vector<uint32_t> outlasted = request.prepared;
@@ -278,7 +299,8 @@ void Participant::EndWatches(const std::vector<WatchToken>& watches) {
 }
 
 // The locks need not wait for the entry's commit: gates keep later commands from revealing it.
-StepReply Participant::RunAndRelease(const LockHolder& holder, const Work& work) {
+StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
+  holder.work_memory = {};
   // After a read, another partition may still abort, and the next attempt checks the watches again.
   if (work.writes()) EndWatches(holder.watches);
   KeyCounts& counts = partition_.state().key_counts();

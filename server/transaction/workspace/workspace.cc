@@ -36,10 +36,11 @@ bool EffectsMayGrow(base::MemoryBudget* budget, size_t bytes_before, size_t byte
 }  // namespace
 
 Workspace::Workspace(const CallSequence& sequence, const CoordinatorEnvironment& env,
-                     KeyFetcher& fetched, RunConditions& conditions)
+                     KeyFetcher& fetched, RunConditions& conditions, AttemptBudget& memory)
     : sequence_(sequence),
       env_(env),
       conditions_(conditions),
+      memory_(memory),
       operations_(fetched.operations()),
       writes_(sequence.calls.front()->may_write()),
       environment_{.log = this,
@@ -49,7 +50,7 @@ Workspace::Workspace(const CallSequence& sequence, const CoordinatorEnvironment&
                    .runner = this,
                    .thresholds = &env.workspace.thresholds,
                    .databases = env.workspace.databases,
-                   .memory = env.workspace.memory},
+                   .memory = memory.get()},
       keys_(fetched.copies(), env.workspace, conditions.now_ms, *this),
       scan_(keys_, fetched.copies(), env.map, conditions.now_ms),
       splitter_(env, keys_.keyspace()),
@@ -98,7 +99,15 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
 
 void Workspace::RunCommand(const Nested& nested) {
   const KeyCounts before = counts_;
+  const size_t begin = nested.reply.out().size();
   Dispatch(nested);
+  if (memory_.lacks() && error_.empty()) {
+    if (IsScript(nested.command) || !nested.reply.FailureAt(begin).empty()) {
+      error_ = commands::kNoMemoryForCommand;
+    } else {
+      memory_.Forget();
+    }
+  }
   uses_.AddLookups(nested.command, nested.args, counts_.hits - before.hits,
                    counts_.misses - before.misses);
   if (!call_->caller.tracker || !nested.command.Has(kRead) || IsScript(nested.command)) return;
@@ -311,7 +320,7 @@ std::string_view Workspace::WhyTooLarge(std::span<const std::string_view> args) 
 
 bool Workspace::IsAbandoned() {
   const uint64_t earned = kGuessesPerProgress * progress_.work;
-  return !error_.empty() || missing().size() > kMissingKeysMin + earned ||
+  return !error_.empty() || memory_.lacks() || missing().size() > kMissingKeysMin + earned ||
          operations_.pending_count() > kPendingOperationsMin + earned ||
          progress_.commands_after_guess > kCommandsAfterGuessMin + earned ||
          progress_.reports_after_guess >

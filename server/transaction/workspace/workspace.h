@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "server/call/errors.h"
+#include "server/memory/call/attempt_budget.h"
 #include "server/observe/sampling/held_uses.h"
 #include "server/partition/execution/held_counts.h"
 #include "server/partition/execution/held_messages.h"
@@ -57,7 +58,7 @@ class Workspace final : private CommandRunner,
                         private storage::ChangeObserver {
  public:
   Workspace(const CallSequence& sequence, const CoordinatorEnvironment& env, KeyFetcher& fetched,
-            RunConditions& conditions);
+            RunConditions& conditions, AttemptBudget& memory);
 
   struct Ran {
     std::string reply;  // It and the work are valid only if nothing is lacking or in error.
@@ -134,6 +135,7 @@ class Workspace final : private CommandRunner,
   const PartitionCall* call_ = nullptr;  // The one that runs.
   const CoordinatorEnvironment& env_;
   RunConditions& conditions_;
+  AttemptBudget& memory_;
   OperationLog& operations_;
   const bool writes_;
   KeyCounts counts_;

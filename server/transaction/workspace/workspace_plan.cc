@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "resp/memory_errors.h"
 #include "server/call/features.h"
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
@@ -72,6 +73,7 @@ class WorkspacePlan final : public Plan {
     workspace_.reset();
     relay_.reset();
     memory_.ShrinkTo(0);
+    budget_.Forget();
     conditions_ = {};
     conditions_.seed = seed_;
     pace_ = {};
@@ -87,12 +89,13 @@ class WorkspacePlan final : public Plan {
     }
     const size_t more = fetcher_->memory_bytes() - memory_.bytes();
     if (more > base::kUnreservedBytes && !memory_.Grow(more))
-      return {.error = kNoMemoryToReadError};
+      return FailForMemory(kNoMemoryToReadError);
     if (ByPartition<LockRequest> rest = fetcher_->TakeRequests(); !rest.empty())
       return {.locks = std::move(rest)};
 
     memory_.Settle();
     Run();
+    if (budget_.lacks() && !workspace_->error().empty()) return FailForMemory(workspace_->error());
     if (!workspace_->error().empty()) return {.error = workspace_->error()};
     if (ShouldAwaitPieces()) {
       EndWaitingRun();
@@ -119,6 +122,18 @@ class WorkspacePlan final : public Plan {
   }
 
  private:
+  // Frees the attempt's memory. The transaction starts again if room can be made.
+  Next FailForMemory(std::string_view hopeless_error) {
+    EndWaitingRun();
+    workspace_.reset();
+    sequence_.replies.clear();
+    fetcher_.emplace(env_, needs_);
+    memory_.ShrinkTo(0);
+    const size_t wanted = budget_.End(/*kept_bytes=*/0);
+    memory_error_ = wanted != 0 ? resp::LackError(wanted) : std::string(hopeless_error);
+    return {.error = memory_error_};
+  }
+
   // Adoption takes a moment, unless a node is older or down. So values that are easy to copy do not
   // wait for it.
   bool ShouldAwaitPieces() {
@@ -172,7 +187,7 @@ class WorkspacePlan final : public Plan {
     }
     if (!fiber_) {
       if (!workspace_) conditions_.now_ms = env_.time.wall_ms;
-      workspace_.emplace(sequence_, env_, *fetcher_, conditions_);
+      workspace_.emplace(sequence_, env_, *fetcher_, conditions_, budget_);
       if (!StartWaitingRun()) return RunCalls();
     }
     fiber_->Resume();
@@ -234,11 +249,13 @@ class WorkspacePlan final : public Plan {
   const uint64_t seed_;
   CopyNeeds needs_;
   std::optional<uint64_t> pieces_due_ms_;
+  AttemptBudget budget_{env_.workspace.memory};
+  std::string memory_error_;
   // The current attempt.
   std::optional<KeyFetcher> fetcher_;
   RunConditions conditions_;
   Pace pace_;
-  base::Reservation memory_{env_.workspace.memory, base::MemoryUse::kWork};
+  base::Reservation memory_{budget_.get(), base::MemoryUse::kWork};
   std::optional<ValueRelay> relay_;  // Set after the last run.
   // The current run.
   std::optional<Workspace> workspace_;

@@ -205,7 +205,8 @@ std::string AofReplay::Execute(base::MemoryBudget* memory) {
 }
 
 std::string AofReplay::CallHandler(const Command& command, base::MemoryBudget* memory) {
-  const storage::Status loaded = ValueLoader().Load(*data_.keyspace, {command, args_, database_});
+  const storage::Status loaded = LoadValuesOf({command, args_, database_}, *data_.keyspace,
+                                              {memory, base::MemoryUse::kUpkeep});
   if (!loaded) return FailsWith(loaded.error().what);
   const Call::Environment environment{.applying = true,
                                       .random = &random_,

@@ -3,7 +3,9 @@
 #include <memory>
 
 #include "storage/checkpoint/capture.h"
+#include "storage/keyspace/value_codec.h"
 #include "storage/tier/checkpoint/placing_writer.h"
+#include "storage/tier/keyspace/value_reference.h"
 
 namespace storage {
 namespace {
@@ -37,6 +39,30 @@ Status SpillValues(Keyspace& keyspace, TieredStore& store, PartitionId partition
   if (Status status = writer.Finish({}); !status) return status;
   capture->Apply(writer.TakePlacements());
   keyspace.tier().DropAll();
+  return {};
+}
+
+Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& store,
+                   PartitionId partition) {
+  ValueTier& tier = keyspace.tier();
+  PlacingWriter writer(store, partition, std::make_unique<DiscardedRows>(), {.places = true});
+  std::string value;
+  for (const auto& [database, name] : keys) {
+    const HashedKey key = keyspace.Hash(name);
+    Item* item = keyspace.database(database).Find(key);
+    if (item == nullptr || item->is_placed() || !IsMovable(*item)) continue;
+    value.assign(1, kMovableMark);
+    EncodeValue(*item, value);
+    tier.Unplace(database, *item);  // A running capture must not refer to the new file.
+    Status status =
+        writer.Put({.hash = key.hash, .database = database, .key = name, .value = value});
+    if (!status) return status;
+  }
+  if (Status status = writer.Finish({}); !status) return status;
+  for (const Placement& placement : writer.TakePlacements()) {
+    tier.AddFile(placement.file);
+    tier.DropSpilled(placement.database, {placement.key, placement.hash}, placement.to);
+  }
   return {};
 }
 

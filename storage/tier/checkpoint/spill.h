@@ -1,5 +1,9 @@
-// Makes room in a keyspace that is being loaded from a file, and does not fit into memory.
+// Makes room in a keyspace that cannot take a checkpoint: it is being loaded from a file, or is in
+// the middle of an entry.
 #pragma once
+
+#include <set>
+#include <string>
 
 #include "storage/keyspace/keyspace.h"
 #include "storage/tier/checkpoint/tiered_store.h"
@@ -9,5 +13,11 @@ namespace storage {
 // Writes the movable values into value files, and drops them from memory. It blocks, and visits all
 // keys. The files belong to the keyspace until its next checkpoint, which takes every key.
 Status SpillValues(Keyspace& keyspace, TieredStore& store, PartitionId partition);
+
+// The same for these keys, with their databases. A capture may be running, and the next checkpoint
+// takes only these keys for it.
+using SpilledKeys = std::set<std::pair<int, std::string>>;
+Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& store,
+                   PartitionId partition);
 
 }  // namespace storage

@@ -76,11 +76,20 @@ ValueTicket ValueTier::ReadNow(const Item& item) {
   return read;
 }
 
-Status ValueTier::Load(int database, Item& item, Urgency urgency) {
+Status ValueTier::Load(int database, Item& item, const LoadBudget& memory, Urgency urgency) {
   if (!item.is_cold()) return {};
+  const size_t encoded_bytes = item.location().value_bytes();
+  if (memory.budget != nullptr && loaded_bytes_ + encoded_bytes > granted_bytes_) {
+    if (!base::MayAllocate(memory.budget, memory.use, encoded_bytes + kLoadStepBytes))
+      return tl::unexpected(Error{Code::kNoMemory, "there is no memory for a value"});
+    granted_bytes_ = loaded_bytes_ + encoded_bytes + kLoadStepBytes;
+  }
   const ValueTicket read = ReadNow(item);
   const uint64_t hash = keyspace_.Hash(item.key()).hash;
   if (read->value && keyspace_.database(database).FillValue(&item, hash, *read->value)) {
+    loaded_bytes_ += item.value_bytes();
+    // Without a ticket, only `reads_` and `read` hold the encoding.
+    if (read.use_count() == 2 && reads_.erase(ReadIdOf(item)) != 0) fetched_bytes_ -= encoded_bytes;
     if (urgency == Urgency::kScan) return {};
     ++counts_.loads;
     counts_.loaded_bytes += read->location.size;
@@ -184,6 +193,13 @@ void ValueTier::DropAll() {
 void ValueTier::Unplace(int database, Item& item) {
   has_adopted_ = false;  // The log does not show this change.
   keyspace_.database(database).Unplace(&item, keyspace_.Hash(item.key()).hash);
+}
+
+void ValueTier::DropSpilled(int database, const HashedKey& key, const Location& location) {
+  Database& keys = keyspace_.database(database);
+  Item* item = keys.SetLocation(keys.Find(key), key.hash, location);
+  const auto& pins = keyspace_.state_.pins;
+  if (!pins || !pins->Has(*item)) keys.DropValue(item, key.hash);
 }
 
 uint64_t ValueTier::RecordBytesIn(uint32_t file) const {

@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/memory_budget.h"
 #include "storage/keyspace/eviction.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/value_codec.h"
@@ -24,6 +25,14 @@ namespace storage {
 using ValueTicket = std::shared_ptr<const ValueRead>;  // It keeps a fetched value at hand.
 
 enum class Urgency { kCommand, kScan };
+
+struct LoadBudget {
+  base::MemoryBudget* budget;  // Null: the load must not be refused.
+  base::MemoryUse use;
+};
+
+// For a caller that has asked for the memory already.
+inline constexpr LoadBudget kGrantedLoad = {nullptr, base::MemoryUse::kReplica};
 
 class ValueReader {
  public:
@@ -49,8 +58,9 @@ class ValueTier {
   bool IsAtHand(const Item& item) const;
   // Begins to read a cold value, unless that has begun. Without a reader, it waits for the disk.
   ValueTicket Fetch(const Item& item, Urgency urgency);
-  // Both wait for the disk unless the value is at hand. The item does not move.
-  Status Load(int database, Item& item, Urgency urgency = Urgency::kCommand);
+  // Both wait for the disk unless the value is at hand. The item does not move. Loads ask `memory`
+  // by what their values take once decoded, and fail with kNoMemory.
+  Status Load(int database, Item& item, const LoadBudget& memory, Urgency urgency);
   // For a scan, which must not displace hot values. The copy has the key, deadline and note.
   Result<ItemPtr> Copy(const Item& cold);
   // The same for an item that may have left the keyspace.
@@ -60,7 +70,8 @@ class ValueTier {
   bool Restore(int database, Item& item, std::string_view value);
   // The bytes that tickets hold or wait for, as of the last ForgetReads and later fetches.
   size_t fetched_bytes() const { return fetched_bytes_; }
-  void ForgetReads();  // Those without a ticket.
+  uint64_t loaded_bytes() const { return loaded_bytes_; }  // The memory of all loads so far.
+  void ForgetReads();                                      // Those without a ticket.
 
   // For work that finds its keys as it goes. While its caller is ready to run it again, this
   // fetches a value that is not at hand and returns true. The work must then not use the value.
@@ -82,6 +93,8 @@ class ValueTier {
   // The value must not be cold. The next checkpoint writes it again.
   void Unplace(int database, Item& item);
 
+  // Drops a value that is in a file, but in no checkpoint. Call Unplace before it is written.
+  void DropSpilled(int database, const HashedKey& key, const Location& location);
   void AddFile(const std::shared_ptr<ValueFile>& file) { files_.emplace(file->number(), file); }
   // All of them, or only those among `numbers`.
   void ReleaseEmptyFiles(const std::set<uint32_t>* numbers = nullptr);
@@ -105,6 +118,8 @@ class ValueTier {
   Counts TakeCounts() { return std::exchange(counts_, {}); }
 
  private:
+  static constexpr size_t kLoadStepBytes = 256 << 10;
+
   ValueTicket ReadNow(const Item& item);
   std::vector<FileUse> ReadableFiles() const;
   uint64_t RecordBytesIn(uint32_t file) const;
@@ -113,6 +128,8 @@ class ValueTier {
   ValueFiles files_;
   std::unordered_map<uint64_t, std::shared_ptr<ValueRead>> reads_;  // By Location::id.
   size_t fetched_bytes_ = 0;
+  uint64_t loaded_bytes_ = 0;
+  uint64_t granted_bytes_ = kLoadStepBytes;  // Loading asks again when loaded_bytes_ passes this.
   bool expects_misses_ = false;
   std::vector<ValueTicket> missed_;
   size_t sampled_database_ = 0;  // A position in Keyspace::databases_in_use.

@@ -70,27 +70,26 @@ TEST_CASE("scripts: one that would exhaust the memory fails, and the server goes
     return client.Call({"EVAL", WithMegabyte(code), "0"}).substr(0, 200);
   };
   const std::string shared = "local t = {s} for i = 1, 9 do t = {t, t} end ";
-  const std::string no_reply = "-ERR The command was executed, but its reply is too large";
 
   CHECK(eval("while true do redis.call('set', 'key', s) end").starts_with("-OOM "));
-  CHECK(eval(shared + "return t").starts_with(no_reply));
+  CHECK(eval(shared + "redis.call('set', 'key', s) return t").starts_with("-OOM "));
+CHECK(client.Call({"EXISTS", "key"}) == "0");
   for (const std::string& code :
        {shared + "return cmsgpack.pack(t)",
         std::string("local t = {} for i = 1, 100 do t[i] = s end return cjson.encode(t)"),
         std::string("local t = {} for i = 1, 900 do t[i] = s .. i end")}) {
     CAPTURE(code);
-    CHECK(eval(code).find("not enough memory") != std::string::npos);
+    CHECK(eval(code).starts_with("-OOM "));
   }
   CHECK(eval("local t = {} for i = 1, 900 do t[i] = s end redis.log(0, unpack(t))") == "(nil)");
 
-  // Replies that do not fit become errors, and the transaction still runs to its end.
+  // A transaction whose replies do not fit changes nothing.
+REQUIRE(client.Call({"MSET", "key", std::string(1'000'000, 'x'), "count", "1"}) == "OK");
   client.Append({"MULTI"});
   for (int i = 0; i < 500; ++i) client.Append({"GET", "key"});
   client.Append({"INCR", "count"});
   for (int i = 0; i < 502; ++i) client.Receive();
-  const std::string replies = client.Call({"EXEC"});
-  CHECK(replies.find("-OOM The server lacks the memory for this command") != std::string::npos);
-  CHECK(replies.ends_with(", 1]"));
+  CHECK(client.Call({"EXEC"}).starts_with("-EXECABORT Transaction discarded because of: OOM "));
 
   // The first is refused when it would run, and the second while it is queued.
   for (const int megabytes : {100, 400}) {

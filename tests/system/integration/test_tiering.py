@@ -128,13 +128,9 @@ class Capacity(Tiered):
         node = self.single(*SMALL_MEMORY)
         self.write(node, MANY)
         clients = [self.connect(node) for _ in range(8)]
-        for _ in range(4):  # On a busy machine, reads may pass their deadline although none is starved.
-            for number, client in enumerate(clients):
-                client.send_all([("STRLEN", key((each + 1300 * number) % len(MANY))) for each in MANY])
-            replies = {str(client.read_or_error()) for client in clients for _ in MANY}
-            if not any("from the disk in time" in reply for reply in replies):
-                break
-        self.assertEqual(replies, {str(VALUE_BYTES)})
+        for number, client in enumerate(clients):
+            client.send_all([("STRLEN", key((each + 1300 * number) % len(MANY))) for each in MANY])
+        self.assertEqual({client.read_or_error() for client in clients for _ in MANY}, {VALUE_BYTES})
 
     def test_tiering_is_switched_on_and_off_on_existing_data(self) -> None:
         node, numbers = self.single("--tiering", "no"), MANY[:len(MANY) // 2]

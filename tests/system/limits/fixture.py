@@ -16,6 +16,7 @@ from loomtools.server import Server
 from loomtools.wait import wait_until
 
 MB = 1 << 20
+SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 SETTINGS = ("--bind", "127.0.0.1", "--save", "", "--appendfsync", "no", *STEADY)
 FAILURES = (OSError, RuntimeError, WrongExit, resp.ReplyError)
 

@@ -13,7 +13,6 @@ from loomtools.deployment import ELECTING
 from loomtools.server import Server
 from loomtools.wait import wait_until
 
-SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 SMALL_MB = 80  # The size of the small container, and of the list.
 ELEMENTS_PER_MB = 64
 CAUSE = "does not fit into memory"
@@ -92,7 +91,7 @@ def main() -> int:
         try:
             with fixture.contained(options, *ELECTING, **shape) as fleet:
                 if not all(limit_file_of(node).exists() for node in fleet.servers):
-                    return SKIPPED  # Loading may exceed maxmemory-process, so the setting is no substitute.
+                    return fixture.SKIPPED  # Loading may exceed maxmemory-process, so the setting is no substitute.
                 fixture.start(fleet)
                 try_remedy(options, fleet.servers, remedy)
         except fixture.FAILURES as error:

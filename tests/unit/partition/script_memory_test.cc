@@ -43,7 +43,7 @@ TEST_CASE("script memory: growth ends with an error, and the heap shrinks") {
   for (const char* rest :
        {"t[i] = s .. i end", "t[i] = s end cmsgpack.pack(t)", "t[i] = s end cjson.encode(t)"}) {
     CAPTURE(rest);
-    CHECK(leader.Eval(loop + rest).find("not enough memory") != std::string::npos);
+    CHECK(leader.Eval(loop + rest).starts_with("-OOM "));
     CHECK(leader.engine.memory_bytes() < 1 << 20);
   }
   CHECK(leader.Eval(loop + "t = s .. i end return 1") == ":1\r\n");  // Garbage does not count.
@@ -76,6 +76,34 @@ TEST_CASE("script memory: a refused command is not reported as executed") {
   CHECK(leader.Eval("redis.call('setbit', 'k', 0, 1) redis.call('getdel', 'k')")
             .starts_with("-OOM "));
   CHECK(leader.Run({"EXISTS", "k"}) == ":1\r\n");
+}
+
+TEST_CASE("script memory: a script that catches its lack of memory is undone all the same") {
+  ScriptedLeader leader;
+  leader.Run({"SET", "{k}", std::string(500'000, 'x')});
+  leader.budget.bytes_max = 256 << 10;
+  for (const std::string lacking : {"redis.pcall('get', '{k}')", "pcall(string.rep, 'x', 1e6)"}) {
+    CHECK(leader.Eval("redis.call('incr', '{k}n') " + lacking + " return redis.pcall('del', '{k}')").starts_with("-OOM "));
+    CHECK(leader.Run({"EXISTS", "{k}", "{k}", "{k}n"}) == ":2\r\n");
+  }
+}
+
+TEST_CASE("script memory: a script waits for room, takes effect once, and is not overtaken") {
+  ScriptedLeader leader;
+  leader.Run({"SET", "{k}", std::string(500'000, 'x')});
+  leader.budget.held_bytes = leader.budget.bytes_max;
+  const auto script = leader.node.Submit({"EVAL", "redis.call('incr', '{k}n') return #redis.call('get', '{k}')", "0"});
+  const auto later = leader.node.Submit({"INCR", "{k}n"});
+  const auto advance = [&leader] {
+    leader.node.host->deferred().Tick(leader.node.host->partition().monotonic_ms());
+    leader.node.host->Flush();
+    leader.node.Acknowledge();
+  };
+  advance();
+  CHECK(*script + *later == "");
+  leader.budget.held_bytes = 0;
+  advance();
+  CHECK(*script + *later == ":500000\r\n:2\r\n");
 }
 
 TEST_CASE("command memory: an entry that exceeds the memory is not delivered") {

@@ -115,6 +115,25 @@ TEST_CASE("reserved memory: a cache evicts for a large write that waits, and for
   CHECK(data - cache.data < FullProcess::kLimit / 4);
 }
 
+TEST_CASE("reserved memory: each run of refused work gets more room, up to a bound") {
+  FullProcess cache(/*is_cache=*/true);
+  CHECK(cache.memory.PlanRetry(FullProcess::kLimit * 3 / 4, /*kept_bytes=*/0) == 0);
+  size_t room = 0;
+  int runs = 0;
+  while (const size_t wanted = cache.memory.PlanRetry(FullProcess::kUnit, /*kept_bytes=*/0)) {
+    REQUIRE(wanted > room);
+    room = wanted;
+    ++runs;
+    cache.Tick();
+    REQUIRE(cache.memory.AwaitRoom(wanted) == Grant::kYes);
+  }
+  CHECK(room >= FullProcess::kLimit * 7 / 16);
+  CHECK(runs < 8);
+
+  FullProcess store(/*is_cache=*/false);
+  CHECK(store.memory.PlanRetry(FullProcess::kUnit, /*kept_bytes=*/0) == 0);
+}
+
 TEST_CASE("reserved memory: no request waits for keys that cannot be evicted") {
   FullProcess process(/*is_cache=*/false);
   for (int tick = 0; tick < 300; ++tick) process.Tick();

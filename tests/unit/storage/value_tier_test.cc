@@ -120,7 +120,7 @@ void ChangeAKey(Keyspace& keyspace, uint64_t seed) {
   if (kind < 60) return void(database.PutString(key, text, /*keep_expiry=*/kind % 2 == 0));
   if (item == nullptr) item = database.Create(key, kind % 2 == 0 ? Type::kHash : Type::kList);
   if (item->is_empty_collection() || kind < 130) {
-    REQUIRE(keyspace.tier().Load(index, *item));
+    REQUIRE(keyspace.tier().Load(index, *item, storage::kGrantedLoad, storage::Urgency::kCommand));
     if (item->type() == Type::kString) return void(database.WriteString(key, random() % 900, "ab"));
     database.BeginChange(item, key);
     if (item->type() == Type::kList) item->list().PushBack(text, kDefaultThresholds);
@@ -201,7 +201,7 @@ TEST_CASE("value tier: a read that arrives after a write or a deletion does not 
   reader.Deliver();
 
   CHECK(!tier.IsAtHand(tiered.At("key")));
-  REQUIRE(tier.Load(0, tiered.At("key")));
+  REQUIRE(tier.Load(0, tiered.At("key"), storage::kGrantedLoad, storage::Urgency::kCommand));
   CHECK(tiered.At("key").string() == Noise(2, 1000));
 }
 
@@ -258,7 +258,9 @@ TEST_CASE("value tier: a damaged record is an error for its key only") {
 
   ValueTier& tier = tiered.keyspace->tier();
   for (int i = 0; i < 10; ++i)
-    CHECK(tier.Load(0, tiered.At(std::to_string(i))).has_value() == (i != 3));
+    CHECK(tier.Load(0, tiered.At(std::to_string(i)), storage::kGrantedLoad,
+                    storage::Urgency::kCommand)
+              .has_value() == (i != 3));
   CHECK(tiered.At("3").is_cold());
   CHECK(tier.FindDamage().value().code == Code::kCorrupt);
 }
@@ -270,7 +272,7 @@ TEST_CASE("value tier: only the version that was lost restores a value") {
   tiered.Drop();
   tiered.disk.SetBytes(tiered.disk.Paths().at(0), Noise(3, 1002));
   ValueTier& tier = tiered.keyspace->tier();
-  REQUIRE(!tier.Load(0, tiered.At("key")));
+  REQUIRE(!tier.Load(0, tiered.At("key"), storage::kGrantedLoad, storage::Urgency::kCommand));
 
   const std::string type(1, static_cast<char>(Type::kString));
   CHECK(!tier.Restore(0, tiered.At("key"), type + Noise(2, 1000)));

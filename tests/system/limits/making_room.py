@@ -1,0 +1,232 @@
+"""Work on full nodes gets its memory, or changes nothing. The commands go through the last node."""
+
+import argparse
+import pathlib
+import random
+import shutil
+import sys
+import time
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import fixture
+from fixture import MB
+from loomtools import resp
+from loomtools.container import limit_file_of
+from loomtools.server import Server
+from loomtools.wait import wait_until
+from values import Command
+
+CACHE = ("--profile", "cache")
+STORE = ("--rdb-save", "no", "--wal-segment-size", "8mb")
+TIERED = (*STORE, "--tiering", "yes")
+TAKE = "local all = redis.call('lrange', KEYS[1], 0, -1) redis.call('del', KEYS[1]) redis.call('incr', KEYS[2]) " \
+       "return all"
+
+
+class Nodes:
+    def __init__(self, servers: Sequence[Server], options: argparse.Namespace) -> None:
+        self.servers, self.options = servers, options
+        self.bytes: int = options.limit_mb * MB
+
+    def send(self, commands: Sequence[Command]) -> list[Any]:
+        with resp.Connection(self.servers[-1].port, timeout=self.options.timeout) as client:
+            client.send_all(commands)
+            return [client.read_or_error() for _ in commands]
+
+    def run(self, commands: Sequence[Command]) -> list[Any]:
+        replies = self.send(commands)
+        for reply in replies:
+            if isinstance(reply, resp.ReplyError):
+                raise reply
+        return replies
+
+    def call(self, *command: Any) -> Any:
+        return self.run([command])[0]
+
+    def copy(self, source: str, count: int, batch: int = 20) -> list[str]:
+        keys = [f"{{{source}}}:{number}" for number in range(count)]
+        for first in range(0, count, batch):
+            self.run([("COPY", source, key) for key in keys[first:first + batch]])
+        return keys
+
+    def fill(self) -> None:
+        for number in range(8):
+            self.call("SET", f"page{number}", "p" * 8000)
+            self.copy(f"page{number}", self.bytes // 8000 // 8, batch=100)
+
+    def restart(self, limit_mb: int) -> None:
+        for node in self.servers:
+            node.kill()
+        for node in self.servers:
+            limit_file_of(node).write_text(str(limit_mb * MB))
+            node.start()
+        for node in self.servers:
+            wait_until(lambda: node.answers("DBSIZE") is not None, self.options.timeout, f"{node.name} has loaded")
+
+
+def expect(found: object, expected: object, what: str) -> None:
+    if found != expected:
+        raise RuntimeError(f"{what}: {str(found)[:200]} instead of {str(expected)[:80]}")
+
+
+def is_refusal(reply: object) -> bool:
+    return isinstance(reply, resp.ReplyError) and "OOM" in str(reply)
+
+
+def take_a_list(nodes: Nodes) -> None:
+    elements = [b"%01000d" % number for number in range(nodes.bytes // 16 // 1000)]
+    steps: list[Command] = [("LRANGE", "list", 0, -1), ("DEL", "list"), ("INCR", "taken"), ("EXEC",)]
+    forms: dict[str, Callable[[], Any]] = {
+        "a script": lambda: nodes.call("EVAL", TAKE, 2, "list", "taken"),
+        "a transaction": lambda: nodes.run([("MULTI",), *steps])[-1][0],
+        "with WATCH and SELECT": lambda: nodes.run([("WATCH", "absent"), ("MULTI",), ("SELECT", 0), *steps])[-1][1],
+    }
+    for name, take in forms.items():
+        nodes.call("FLUSHALL")
+        nodes.fill()
+        for first in range(0, len(elements), 50):
+            nodes.call("RPUSH", "list", *elements[first:first + 50])
+        expect(take(), elements, name)
+        expect(nodes.run([("EXISTS", "list"), ("GET", "taken")]), [0, b"1"], f"after {name}")
+
+
+def use_cold_values(nodes: Nodes) -> None:
+    value = b"-" * 100_000
+    nodes.call("SET", "value", value)
+    keys = nodes.copy("value", nodes.bytes // 6 // len(value))
+    read, changed = keys[::2], keys[1::2]
+    nodes.fill()
+    expect(nodes.call("MGET", *read), [value] * len(read), "MGET")
+    nodes.call("EVAL", "for _, key in ipairs(ARGV) do redis.call('append', key, '+') end", 0, *changed)
+    expect(set(nodes.run([("STRLEN", key) for key in changed])), {len(value) + 1}, "the script's values")
+
+
+def decode_cold_sets(nodes: Nodes) -> None:
+    nodes.call("SADD", "set", *range(10_000))
+    keys = nodes.copy("set", 2 * nodes.bytes // nodes.call("MEMORY", "USAGE", "set"), batch=2)
+    for command in "SISMEMBER", "SREM":
+        expect(set(nodes.run([(command, key, 5) for key in keys])), {1}, command)
+
+
+def replay_an_entry_larger_than_memory(nodes: Nodes) -> None:
+    nodes.restart(4 * nodes.options.limit_mb)
+    nodes.call("SET", "bits", bytes(500_000))
+    keys = nodes.copy("bits", nodes.bytes // 500_000, batch=4)
+    for node in nodes.servers:
+        fixture.save(node, nodes.options.timeout)
+    nodes.run([("MULTI",), *(("APPEND", key, "+") for key in keys), ("EXEC",)])
+    for _ in range(2):
+        nodes.restart(nodes.options.limit_mb)
+        expect(set(nodes.run([("STRLEN", key) for key in keys])), {500_001}, "the lengths")
+        fixture.save(nodes.servers[-1], nodes.options.timeout)
+
+
+def list_cold_hashes(nodes: Nodes) -> None:
+    nodes.run([("HSET", f"cart:{number}", "total", 1, "items", "i" * 4000) for number in range(200)])
+    nodes.fill()
+    script = "local n = 0 for _, key in ipairs(redis.call('keys', 'cart:*')) do " \
+             "n = n + redis.call('hget', key, 'total') end return n"
+    expect(nodes.call("EVAL", script, 0), 200, "the sum")
+
+
+def grow_in_small_steps(nodes: Nodes) -> None:
+    """A full store refuses pending entries in time, and still acknowledges them."""
+    nodes.call("EVAL", "for i = 1, 10000 do redis.call('xadd', KEYS[1], i .. '-0', 'n', 1) end", 1, "events")
+    groups = range(nodes.options.limit_mb)
+    nodes.run([("SET", "{events}page", "p" * 8000), *(("XGROUP", "CREATE", "events", group, 0) for group in groups)])
+    for first in range(0, nodes.bytes // 8000, 100):
+        nodes.send([("COPY", "{events}page", f"{{events}}{first + number}") for number in range(100)])
+    for group in groups:
+        read = ("XREADGROUP", "GROUP", group, "worker", "COUNT", 100, "STREAMS", "events", ">")
+        if any(is_refusal(nodes.send([read])[0]) for _ in range(100)):
+            return expect(nodes.call("XACK", "events", 0, "1-0"), 1, "XACK")
+    raise RuntimeError("no read was refused")
+
+
+def refuse_whole_units(nodes: Nodes) -> None:
+    nodes.run([("SET", "value", "v" * MB), ("SET", "kept", 1)])
+    reads = [("GET", "value")] * nodes.options.limit_mb
+    script = "redis.call('del', 'kept') pcall(string.rep, 'x', ARGV[1]) return redis.call('del', 'value')"
+    for unit in [("MULTI",), ("DEL", "kept"), *reads, ("DEL", "value"), ("EXEC",)], [("EVAL", script, 0, nodes.bytes)]:
+        expect(is_refusal(nodes.send(unit)[-1]), True, "a refusal")
+        expect(nodes.call("EXISTS", "kept", "value"), 2, "the keys that are left")
+    # CLIENT SETNAME cannot be undone, but no deletion may follow a failed read.
+    nodes.send([("MULTI",), ("CLIENT", "SETNAME", "a"), *reads, ("CLIENT", "GETNAME"), ("DEL", "value"), ("EXEC",)])
+    expect(nodes.call("EXISTS", "value"), 1, "the value whose reads have failed")
+
+
+def start_in_less_memory(nodes: Nodes) -> None:
+    """Each list is whole or evicted, and an evicted one never returns."""
+    nodes.restart(4 * nodes.options.limit_mb)
+    nodes.call("RPUSH", "list", *["e" * 1000] * 20)
+    keys = nodes.copy("list", nodes.bytes // 16_000, batch=100)
+    fixture.save(nodes.servers[0], nodes.options.timeout)
+    chance = random.Random(1)
+    for key in keys:
+        other = chance.choice(keys)
+        nodes.run([("RPUSH", key, "n" * 8000), *[("LMOVE", key, other, "LEFT", "LEFT")] * (chance.random() < 0.2)])
+    lengths = dict(zip(keys, nodes.run([("LLEN", key) for key in keys])))
+    for limit_mb in nodes.options.limit_mb, 4 * nodes.options.limit_mb:
+        nodes.restart(limit_mb)
+        found = dict(zip(keys, nodes.run([("LLEN", key) for key in keys])))
+        expect([key for key in keys if found[key] not in (0, lengths[key])], [], "the wrong lists")
+        expect(sum(map(bool, found.values())) > len(keys) // 10, True, "a tenth of the lists are left")
+        lengths = found
+
+
+def load_a_larger_file(nodes: Nodes) -> None:
+    node = nodes.servers[0]
+    nodes.restart(4 * nodes.options.limit_mb)
+    nodes.call("SET", "page", random.Random(1).randbytes(8000))
+    count = len(nodes.copy("page", nodes.bytes // 6000, batch=100))
+    nodes.call("SAVE")
+    node.kill()
+    for path in pathlib.Path(node.directory).iterdir():
+        if path.name != "dump.rdb":
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+    nodes.restart(nodes.options.limit_mb)
+    expect(count // 5 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
+
+
+CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
+    "take_from_cache": (take_a_list, CACHE),
+    "take_from_tier": (take_a_list, TIERED),
+    "cold_values": (use_cold_values, TIERED),
+    "cold_sets": (decode_cold_sets, TIERED),
+    "cold_hashes": (list_cold_hashes, TIERED),
+    "large_entry": (replay_an_entry_larger_than_memory, TIERED),
+    "small_growth": (grow_in_small_steps, STORE),
+    "whole_units": (refuse_whole_units, STORE),
+    "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
+    "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
+}
+
+
+def main() -> int:
+    parser = fixture.parser_of(__doc__)
+    parser.add_argument("--partitions", type=int, help="use three nodes with that many partitions")
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
+    options = parser.parse_args()
+    fixture.enter()
+    findings = fixture.Findings()
+    shape = {"view": "one-redis", "partitions": options.partitions} if options.partitions else {}
+    for name in options.cases:
+        case, settings = CASES[name]
+        began = time.monotonic()
+        try:
+            with fixture.contained(options, *settings, **shape) as fleet:
+                if not all(limit_file_of(node).exists() for node in fleet.servers):
+                    return fixture.SKIPPED
+                fixture.start(fleet)
+                case(Nodes(fleet.servers, options))
+                for node in fleet.servers:
+                    expect(node.is_running() and "does not fit into memory," not in node.log(), True, "a node serves")
+        except fixture.FAILURES as error:
+            findings.add(name, error)
+        print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)
+    return findings.exit_code()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
