@@ -99,9 +99,14 @@ size_t WrittenBytesMax(const PartitionCall& call) {
 
 std::string_view WhyTooLarge(const PartitionCall& call, const OpenEntry& entry,
                              WriteMeter& writes) {
-  const size_t bytes = WrittenBytesMax(call);
+  size_t bytes = WrittenBytesMax(call);
   if (bytes > entry.BytesLeft()) return kTransactionTooLargeError;
-  return writes.Admit(bytes, call.strictest() != nullptr && call.strictest()->Has(kGrows))
+  // That bound allows for lengths of 20 digits, which would triple many short arguments.
+constexpr size_t kUnusedDigits = 16;
+for (const PartitionCall::Step& step : call.steps) {
+  if (step.command != nullptr && step.command->Has(kWrite)) bytes -= kUnusedDigits * step.args.size();
+}
+return writes.Admit(bytes, call.strictest() != nullptr && call.strictest()->Has(kGrows))
              ? ""
              : kNoMemoryForTransactionError;
 }

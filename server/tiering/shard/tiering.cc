@@ -103,7 +103,7 @@ void Tiering::Measure() {
   budget_ = DataBudget(group, loop_.settings());
   if (budget_ == 0) budget_ = UINT64_MAX / 64;
   // A follower cannot refuse what its leader sends, so it makes the same room beforehand.
-  if (const uint64_t of_process = loop_.shared().memory.data_budget; of_process != 0)
+  if (const uint64_t of_process = loop_.shared().memory.resident_budget; of_process != 0)
     budget_ = std::min(
         budget_, std::max(of_process / 8, Excess(of_process, gauges_.leader_work_bytes.get())));
 }
