@@ -85,7 +85,7 @@ class Campaign:
         with (resp.Connection(port, timeout=timeout) as ours,
               resp.Connection(self.redis.ports[0], timeout=timeout) as theirs):
             try:
-                work.run(Scene(fleet, self.redis, port, ours, theirs, timeout, fleet.total("evicted_keys")))
+                work.run(Scene(fleet, self.redis, port, ours, theirs, timeout, fleet.total("evicted_keys"), self.report))
             except (Finding, resp.ReplyError) as finding:
                 self.report(finding)
             except Inconclusive as reason:

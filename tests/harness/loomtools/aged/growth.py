@@ -60,7 +60,8 @@ class Growth:
     def __init__(self, chance: random.Random, memory: int, _: Role) -> None:
         self.name = chance.choice(list(PATTERNS))
         self.pattern = PATTERNS[self.name]
-        self.steps = often_large(chance, 1, 3 * memory // 2 // self.pattern.step_bytes)
+        steps_max = 3 * memory // 2 // self.pattern.step_bytes
+        self.steps = chance.choice([any_magnitude(chance, 1, steps_max), steps_max])
         self.compared_steps = min(self.steps, memory // 10 // self.pattern.step_bytes)
         self.depth = max(1, any_magnitude(chance, MB // 32, MB // 2) // self.pattern.step_bytes)
 

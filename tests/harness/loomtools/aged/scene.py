@@ -2,7 +2,7 @@
 
 import dataclasses
 import reprlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from .. import resp
@@ -31,6 +31,7 @@ class Scene:
     theirs: resp.Connection
     timeout: int
     evicted_before: int
+    report: Callable[[str], None]  # For a finding after which the case goes on.
 
     def excuse_by_eviction(self, keys: int, what: str) -> None:
         """Raises a Finding unless the server may evict, and has counted that many evictions during this case."""

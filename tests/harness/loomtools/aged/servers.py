@@ -17,8 +17,8 @@ from .values import KEY_BYTES, MB, Command, Value, any_magnitude
 
 LIMIT_MB = 128
 FILLER_DATABASE = 11
-BATCH_BYTES = 256 << 10
-BATCH_KEYS = 100
+BATCH_BYTES = 512 << 10
+BATCH_KEYS = 16  # The time that ageing takes depends mostly on the number of keys.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -29,8 +29,8 @@ class Role:
 
 
 # A store without tiering refuses writes when it is full, as Redis does. Its filler leaves memory for the test.
-ROLES = {"cache": Role(True, False, 1.5), "tiered-cache": Role(True, True, 1.5),
-         "tiered-store": Role(False, True, 1.5), "store": Role(False, False, 0.35)}
+ROLES = {"cache": Role(True, False, 1.25), "tiered-cache": Role(True, True, 1.25),
+         "tiered-store": Role(False, True, 1.25), "store": Role(False, False, 0.35)}
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -44,20 +44,19 @@ class Filled(Deployment):
     def __init__(self, program: str, arguments: Sequence[str], filler_bytes: int, **shape: Any) -> None:
         super().__init__(program, arguments, **shape)
         self.filler_bytes = filler_bytes
-        self.filler_database = FILLER_DATABASE
         self.refusals: list[str] = []  # The errors that writes of the filler have got.
         self.chance = random.Random(0)
         self.batches: list[tuple[int, int]] = []  # The number of keys, and the mean size of their values.
         self.next_batch = 0
         self.full_bytes = 0
         while filler_bytes > 0:
-            size = any_magnitude(self.chance, 16, BATCH_BYTES)
+            size = any_magnitude(self.chance, 16, BATCH_BYTES // 2)
             count = min(BATCH_KEYS, BATCH_BYTES // size)
             self.batches.append((count, size))
             filler_bytes -= count * (size + KEY_BYTES)
 
     def copies(self, keys: list[str]) -> list[Command]:
-        return [("COPY", keys[0], key, "REPLACE") for key in keys[1:]]
+        return [("COPY", keys[0], key) for key in keys[1:]]
 
     def _batch(self) -> tuple[list[Command], int]:
         """The next commands, and the bytes that they store. Their keys share a slot, so no value travels."""
@@ -65,19 +64,23 @@ class Filled(Deployment):
         keys = [f"filler:{{{self.next_batch}}}:{number}" for number in range(count)]
         self.next_batch = (self.next_batch + 1) % len(self.batches)
         kind = self.chance.choice(["string"] * 6 + ["list", "hash", "set", "zset"])
-        elements = 1 if kind == "string" else any_magnitude(self.chance, 1, min(200, size // 256))
+        elements = 1 if kind == "string" else any_magnitude(self.chance, 1, min(50, size // 256))
         value = Value(kind, elements, int(size * self.chance.uniform(0.5, 1.5)) // elements)
-        return [("DEL", keys[0]), *value.writes(keys[0], elements), *self.copies(keys)], count * (size + KEY_BYTES)
+        return [("DEL", *keys), *value.writes(keys[0], elements), *self.copies(keys)], count * (size + KEY_BYTES)
 
     def overwrite(self, size: int) -> None:
         with resp.Connection(self.ports[0], timeout=START_SECONDS) as client:
-            client.call("SELECT", self.filler_database)
+            client.call("SELECT", FILLER_DATABASE)
             while size > 0:
                 commands, stored = self._batch()
                 client.send_all(commands)
                 replies = [client.read_or_error() for _ in commands]
                 self.refusals += [str(reply) for reply in replies if isinstance(reply, resp.ReplyError)]
                 size -= stored
+
+    def filler_keys(self) -> int:
+        with resp.Connection(self.ports[0], timeout=START_SECONDS) as client:
+            return int(client.call_all([("SELECT", FILLER_DATABASE), ("DBSIZE",)])[1])
 
     def fill(self) -> None:
         self.overwrite(self.filler_bytes)
@@ -139,11 +142,12 @@ class Aged(Filled):
             limited = container(node, self.limit_bytes, 85 if self.may_evict else 90)
             self.is_enforced &= self.containers.enter_context(limited)
         super().start()
-        self.overwrite(2 * self.filler_bytes)
+        restarts_empty = self.may_evict and not self.role.is_tiered
+        self.overwrite((1 if restarts_empty else 2) * self.filler_bytes)
         for node in self.servers:
             node.call("SAVE", timeout=START_SECONDS)
         self.restart()
-        if self.total("used_memory") < self.limit_bytes // 4:  # A cache may have restarted empty.
+        if restarts_empty:
             self.overwrite(self.filler_bytes)
         self.fill()
 
@@ -154,7 +158,7 @@ class Aged(Filled):
 
     def displace(self) -> None:
         """Writes as much filler as the memory holds, so that earlier values go to disk."""
-        self.overwrite(self.limit_bytes * 3 // 4)
+        self.overwrite(self.full_bytes // len(self.servers))
 
     def deaths(self) -> list[str]:
         """Describes the nodes that have ended, or that a container would have ended. Reports an end only once."""
@@ -176,3 +180,18 @@ class Aged(Filled):
             super().__exit__(kind)
         if self.refusals and kind is None:
             raise AssertionError(f"{len(self.refusals)} writes of the filler failed: {self.refusals[0]}")
+
+
+def deployment_class(options: argparse.Namespace) -> type[Deployment]:
+    """Deployment, or a class with the same constructors whose servers are aged as `add_options` asks."""
+    class Chosen(Aged):
+        def __init__(self, program: str, arguments: Sequence[str] = (), **shape: Any) -> None:
+            super().__init__(program, arguments, role=options.aged, limit_mb=options.limit_mb, **shape)
+    return Chosen if options.aged else Deployment
+
+
+def redis_beside(fleet: Deployment, program: str) -> Deployment:
+    """A Redis that is full if `fleet` is."""
+    if isinstance(fleet, Aged):
+        return FullRedis(program, fleet.limit_bytes // MB)
+    return real_redis.single(program=program)

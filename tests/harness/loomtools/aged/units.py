@@ -28,8 +28,8 @@ LONG_REPLIES = (("read",), ("read", "delete"), ("read", "delete"), ("grow", "rea
 STATE = ("size", "peek", "deadline")
 KEYS_OF_SCRIPTS = {
     "script": "local keys = KEYS",
-    "script with undeclared keys": "local keys = {} for i = 1, ARGV[2] do keys[i] = ARGV[1] .. i end",
-    "script that lists keys": "local keys = redis.call('KEYS', ARGV[1] .. '*')",
+    "script with undeclared keys": "local keys = ARGV",
+    "script that lists keys": "local keys = redis.call('KEYS', '*')",
 }
 FORMS = ("pipeline", "pipeline", "MULTI", "MULTI", *KEYS_OF_SCRIPTS)
 WRITE_FORMS = ("COPY", "COPY", "COPY", "COPY", "pipeline", "MULTI")
@@ -64,7 +64,6 @@ class Unit:
             self.form, self.steps = "MGET", ("read",)
         self.elements_each = often_large(chance, 1, self.value.count)
         self.write_form = chance.choice(["COPY"] if self.is_wide else WRITE_FORMS)
-        self.keys_lost_early = 0
 
     def __str__(self) -> str:
         names = "+".join(self.commands[step].split()[0] for step in self.steps)
@@ -101,8 +100,7 @@ class Unit:
         body = " ".join(f"out[#out + 1] = redis.call({', '.join([repr(name), 'key', *map(repr, rest)])})"
                         for name, _, *rest in calls[:len(self.steps)])
         script = f"{KEYS_OF_SCRIPTS[self.form]} local out = {{}} for _, key in ipairs(keys) do {body} end return out"
-        declared = keys if self.form == "script" else []
-        return exchange(client, [("EVAL", script, len(declared), *declared, self.prefix, len(keys))])[0]
+        return exchange(client, [("EVAL", script, len(keys) if self.form == "script" else 0, *keys)])[0]
 
     def _look(self, client: resp.Connection, keys: list[str], steps: Sequence[str] = STATE) -> list[list[Any]]:
         replies = exchange(client, self._calls(keys, steps), max(1, MB // self.value.size()))
@@ -120,17 +118,23 @@ class Unit:
         return outcome
 
     def _prepare(self, scene: Scene, whole: list[Any]) -> None:
-        """Afterwards each key is whole or missing. A value that was evicted between its writes is neither."""
+        """Writes the keys. The unit leaves out those that were refused, or evicted between their writes."""
         if error := self._create(scene.ours, self.keys):
-            raise Finding(f"error in writing the keys by {self.write_form}: {error}")
-        if scene.fleet.may_evict:
-            sizes = self._look(scene.ours, self.keys, STATE[:1])
-            short = [key for key, size in zip(self.keys, sizes) if size != whole[:1]]
-            scene.excuse_by_eviction(min(1, len(short)), f"{len(short)} keys are incomplete")
-            self.keys_lost_early = len(short)
-            exchange(scene.ours, [("DEL", key) for key in short])
+            scene.report(f"error in writing the keys by {self.write_form}: {error}")
+        if error or scene.fleet.may_evict:
+            self._delete_incomplete(scene, whole, was_refused=bool(error))
         if self.is_cold:
             scene.fleet.displace()
+
+    def _delete_incomplete(self, scene: Scene, whole: list[Any], was_refused: bool) -> None:
+        sizes = self._look(scene.ours, self.keys, STATE[:1])
+        short = [key for key, size in zip(self.keys, sizes) if size != whole[:1]]
+        if not was_refused:
+            scene.excuse_by_eviction(min(1, len(short)), f"{len(short)} keys are incomplete")
+        if len(short) == len(self.keys):
+            raise Inconclusive("no key is complete")
+        scene.ours.call_all([("DEL", key) for key in short])
+        self.keys = sorted(set(self.keys) - set(short))
 
     def run(self, scene: Scene) -> None:
         missing = self._outcome_in_redis(scene.theirs, self.keys[:1])
@@ -149,9 +153,10 @@ class Unit:
         if self.form == "pipeline":
             raise Finding(f"error for {sum(1 for each in replies if first_error(each))} commands: {error}")
         states = self._look(scene.ours, self.keys)
-        if present["after"] != present["before"] and (changed := states.count(present["after"])):
+        changed = states.count(present["after"])
+        if changed and present["after"] != present["before"]:
             raise Finding(f"error, yet {changed} keys are changed or gone: {error}")
-        if not (self.is_wide and replies is error and str(error).startswith("OOM")):
+        if not (self.is_wide and replies is error and "OOM" in str(error).split()):
             raise Finding(f"error: {error}")
         self._check_lost(scene, len(states) - states.count(present["before"]))
 
@@ -180,4 +185,4 @@ class Unit:
             raise Inconclusive("all keys were evicted")
 
     def _check_lost(self, scene: Scene, count: int) -> None:
-        scene.excuse_by_eviction(max(0, count - self.keys_lost_early), f"{count} keys are lost")
+        scene.excuse_by_eviction(count, f"{count} keys are lost")
