@@ -84,8 +84,9 @@ class Campaign:
         fleet.top_up()
         with (resp.Connection(port, timeout=timeout) as ours,
               resp.Connection(self.redis.ports[0], timeout=timeout) as theirs):
+            scene = Scene(fleet, self.redis, port, ours, theirs, timeout, fleet.total("evicted_keys"), self.report)
             try:
-                work.run(Scene(fleet, self.redis, port, ours, theirs, timeout, fleet.total("evicted_keys"), self.report))
+                work.run(scene)
             except (Finding, resp.ReplyError) as finding:
                 self.report(finding)
             except Inconclusive as reason:

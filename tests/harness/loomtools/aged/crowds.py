@@ -29,7 +29,7 @@ class Crowd:
     def __init__(self, chance: random.Random, memory: int, _: Role) -> None:
         self.writes = chance.random() < 0.35
         self.clients = 1 if chance.random() < 0.3 else often_large(chance, 2, CLIENTS_PER_MB * memory // MB)
-        each = often_large(chance, 16, min(memory // 10, (2 * memory if self.writes else memory // 2) // self.clients))
+        each = often_large(chance, 16, min(memory // 10, (4 * memory if self.writes else memory // 2) // self.clients))
         # A single client tends to a long pipeline, and a crowd to large values.
         size = each // often_large(chance, 1, each) if self.clients == 1 else often_large(chance, 1, each)
         self.key, self.value = "k" * any_magnitude(chance, 8, 256), chance.randbytes(size)

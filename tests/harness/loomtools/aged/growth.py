@@ -10,7 +10,7 @@ import re
 from .. import resp
 from .scene import DEADLINE_MS, END, END_REPLY, Finding, Inconclusive, Scene
 from .servers import Role
-from .values import MB, any_magnitude, often_large
+from .values import MB, any_magnitude
 
 NUMBER = "########"  # Stands for the number of the step.
 PAGE = f"XREADGROUP GROUP {NUMBER} worker COUNT 100 STREAMS key >"
@@ -64,13 +64,14 @@ class Growth:
         self.steps = chance.choice([any_magnitude(chance, 1, steps_max), steps_max])
         self.compared_steps = min(self.steps, memory // 10 // self.pattern.step_bytes)
         self.depth = max(1, any_magnitude(chance, MB // 32, MB // 2) // self.pattern.step_bytes)
+        self.text = TEXT[:chance.randint(60, len(TEXT))]  # A few more bytes cost memory only at some lengths.
 
     def __str__(self) -> str:
         return (f"{self.name} grow in {self.steps} steps, {self.depth} in a pipeline"
                 f" ({self.steps * self.pattern.step_bytes / MB:.2f} MB in all)")
 
     def _request(self, phase: tuple[str, ...], first: int, end: int) -> bytes:
-        parts = encoded(phase).split(NUMBER.encode())
+        parts = encoded(tuple(line.replace(TEXT, self.text) for line in phase)).split(NUMBER.encode())
         return b"".join([(b"%08d" % step).join(parts) for step in range(first, min(end, first + self.depth))])
 
     def run(self, scene: Scene) -> None:

@@ -17,6 +17,7 @@ from .values import KEY_BYTES, MB, Command, Value, any_magnitude
 
 LIMIT_MB = 128
 FILLER_DATABASE = 11
+FILLER_PREFIX = "filler:"
 BATCH_BYTES = 512 << 10
 BATCH_KEYS = 16  # The time that ageing takes depends mostly on the number of keys.
 
@@ -61,7 +62,7 @@ class Filled(Deployment):
     def _batch(self) -> tuple[list[Command], int]:
         """The next commands, and the bytes that they store. Their keys share a slot, so no value travels."""
         count, size = self.batches[self.next_batch]
-        keys = [f"filler:{{{self.next_batch}}}:{number}" for number in range(count)]
+        keys = [f"{FILLER_PREFIX}{{{self.next_batch}}}:{number}" for number in range(count)]
         self.next_batch = (self.next_batch + 1) % len(self.batches)
         kind = self.chance.choice(["string"] * 6 + ["list", "hash", "set", "zset"])
         elements = 1 if kind == "string" else any_magnitude(self.chance, 1, min(50, size // 256))
@@ -77,10 +78,6 @@ class Filled(Deployment):
                 replies = [client.read_or_error() for _ in commands]
                 self.refusals += [str(reply) for reply in replies if isinstance(reply, resp.ReplyError)]
                 size -= stored
-
-    def filler_keys(self) -> int:
-        with resp.Connection(self.ports[0], timeout=START_SECONDS) as client:
-            return int(client.call_all([("SELECT", FILLER_DATABASE), ("DBSIZE",)])[1])
 
     def fill(self) -> None:
         self.overwrite(self.filler_bytes)

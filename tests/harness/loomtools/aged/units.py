@@ -49,7 +49,7 @@ class Unit:
         self.is_cold = chance.random() < 0.5 and role.is_tiered
         self.is_wide = chance.random() < 0.3 and self.is_cold and kind != "stream"
         if self.is_wide:  # These values must be able to leave memory.
-            total, size = often_large(chance, memory // 8, 2 * memory), any_magnitude(chance, MB // 32, MB // 3)
+            total, size = often_large(chance, memory // 8, 2 * memory), any_magnitude(chance, MB // 16, MB * 5 // 8)
         else:
             total = often_large(chance, 2 * KEY_BYTES, memory // 10)
             size = total // any_magnitude(chance, 1, min(KEYS_MAX, total // (2 * KEY_BYTES))) - KEY_BYTES

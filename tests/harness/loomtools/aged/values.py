@@ -45,6 +45,8 @@ class Value:
         padding = random.Random(self.element_bytes).randbytes(self.element_bytes)
         numbers = [b"%d" % number for number in range(1, self.count + 1)]
         pairs = [(number, number + padding[len(number):]) for number in numbers]
+        if self.kind == "set" and self.count > 1:
+            pairs[0] = (b"1", b"1")  # A short command can name this member.
         if self.kind == "stream":
             return [("XADD", key, number, "field", element) for number, element in pairs]
         name = {"string": "SET", "list": "RPUSH", "hash": "HSET", "set": "SADD", "zset": "ZADD"}[self.kind]
