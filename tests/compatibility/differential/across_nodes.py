@@ -14,6 +14,7 @@ from typing import Any
 from calls import Calls, Step
 from findings import Difference, Findings
 from loomtools.wait import poll
+from messages import FILLER
 from replies import same
 from servers import Pair, Server
 from wire import FLUSHERS, Connection, parse_all
@@ -34,7 +35,8 @@ def eventually(wanted: Any, observe: Callable[[], Any], is_futile: Callable[[], 
 
 
 class Listener:
-    """A RESP3 client that keeps pushed messages apart from replies."""
+    """A RESP3 client that keeps pushed messages apart from messages import FILLER
+from replies."""
 
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
@@ -152,7 +154,8 @@ class Tracking(AcrossNodes):
         """The keys that each client was told to forget, and how often. Partitions do not join their keys."""
         for client in clients:
             client.call()
-        return [sorted(key for push in client.heard for _, key in push[1][1][1]) for client in clients]
+        return [sorted(key for push in client.heard for _, key in push[1][1][1] if not key.startswith(FILLER))
+                for client in clients]
 
 
 class PubSub(AcrossNodes):
@@ -173,15 +176,21 @@ class PubSub(AcrossNodes):
 class Settings(AcrossNodes):
     DEFAULTS = {"maxmemory-policy": "noeviction", "notify-keyspace-events": "", "hash-max-listpack-entries": "512",
                 "slowlog-max-len": "128", "timeout": "0"}
-    patterns = ("config set maxmemory-policy allkeys-lru|volatile-ttl|noeviction",
-                "config set notify-keyspace-events KEA|Ex|Kg", "config set hash-max-listpack-entries 0|1|512",
-                "config set slowlog-max-len 5|128|x timeout 0|1000", f"hset {KEYS} a 1 b 2", f"del {KEYS}",
-                f"object encoding {KEYS}")
-    cleanup = [["CONFIG", "SET", *(word for pair in DEFAULTS.items() for word in pair)]]
+    patterns: tuple[str, ...] = (
+        "config set maxmemory-policy allkeys-lru|volatile-ttl|noeviction",
+        "config set notify-keyspace-events KEA|Ex|Kg", "config set hash-max-listpack-entries 0|1|512",
+        "config set slowlog-max-len 5|128|x timeout 0|1000", f"hset {KEYS} a 1 b 2", f"del {KEYS}",
+        f"object encoding {KEYS}")
     plays = 1
 
+    def __init__(self, pair: Pair, calls: Calls, findings: Findings) -> None:
+        super().__init__(pair, calls, findings)
+        self.patterns = tuple(filter(pair.allows, self.patterns))
+        self.cleanup = [pair.restoring(self.DEFAULTS)]
+
     def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
-        return [client.call(*(["CONFIG", "GET", name] for name in self.DEFAULTS)) for client in clients[:3]]
+        names = list(filter(self.pair.allows, self.DEFAULTS))
+        return [client.call(*(["CONFIG", "GET", name] for name in names)) for client in clients[:3]]
 
 
 class Statistics(AcrossNodes):
@@ -212,6 +221,7 @@ class Statistics(AcrossNodes):
         views = []
         for client in clients[:3] if self.pair.servers[1].is_one_redis else []:
             (_, keys), (_, listed) = client.call(["INFO", "keyspace"], ["CLIENT", "LIST"])
-            views.append((re.findall(rb"db\d+:keys=\d+,expires=\d+", keys),
+            counts = re.findall(rb"db(\d+):(keys=\d+,expires=\d+)", keys)
+            views.append(([each for each in counts if not self.pair.is_filler(int(each[0]))],
                           sorted(re.findall(rb" name=(worker\d)", listed))))
         return sorted((+sums).items()), views

@@ -14,6 +14,7 @@ from databases import Databases
 from findings import Findings
 from forwarded import MessagesByKey, SessionsWithoutPushes, SpanningCalls, WaitingOnAnyNode
 from loomtools import forwarding, resp
+from loomtools.aged.servers import ROLES, FullRedis, deployment_class
 from loomtools.deployment import STEADY, Deployment
 from messages import Messages
 from moving import Moving
@@ -24,7 +25,7 @@ from sessions import Sessions
 from syntax import read_commands
 from waiting import Waiting
 from watching import Watching
-from wire import Connection
+from wire import RENAMED, Connection
 
 # Rounds cycle through these kinds.
 KINDS = (Data, Data, Messages, Data, Sessions, Data, Waiting, Watching,
@@ -47,6 +48,9 @@ class Campaign:
     def round(self, number):
         if len(self.pair.servers[1].ports) > 1:
             self.pair.reset()  # Changes to another node.
+        if self.pair.is_aged:
+            for server in self.pair.servers:
+                server.fleet.top_up()
         generator = SpanningCalls if self.forwarded else Calls
         calls = generator(f"{self.seed}/{number}", self.commands, self.missing, self.only)
         for command, _ in self.findings.all:
@@ -58,9 +62,14 @@ class Campaign:
             self.used[name] = self.used.get(name, 0) + count
 
     def run(self, seconds: float, first: int = 0, rounds: int | None = None,
-            before_round: Callable[[], None] = lambda: None) -> None:
+            before_round: Callable[[], None] = lambda: None, comparisons: int | None = None) -> None:
         deadline = time.monotonic() + seconds
-        while (self.rounds < rounds if rounds else time.monotonic() < deadline):
+
+        def goes_on() -> bool:
+            if comparisons:
+                return self.compared.total() < comparisons
+            return self.rounds < rounds if rounds else time.monotonic() < deadline
+        while goes_on():
             before_round()
             self.round(first + self.rounds)
             self.rounds += 1
@@ -85,12 +94,12 @@ class Campaign:
 
 
 def three_nodes(options: argparse.Namespace, *arguments: str) -> Deployment | None:
-    common = [*STEADY, *arguments]
+    kind, common = deployment_class(options), [*STEADY, *arguments]
     if options.one_redis:
-        return Deployment.with_sentinel(options.binary, ["--save", "", "--threads", "2", *common], options.one_redis)
+        return kind.with_sentinel(options.binary, ["--save", "", "--threads", "2", *common], options.one_redis)
     if options.standalone:
-        return Deployment.with_sentinel(options.binary, ["--cluster-standalone", "yes", "--save", "", *common])
-    return Deployment.partitioned(options.binary, [*forwarding.FOR_TESTS, *common]) if options.forward else None
+        return kind.with_sentinel(options.binary, ["--cluster-standalone", "yes", "--save", "", *common])
+    return kind.partitioned(options.binary, [*forwarding.FOR_TESTS, *common]) if options.forward else None
 
 
 def compare(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:
@@ -101,7 +110,7 @@ def compare(servers: list[Server], options: argparse.Namespace, spanning: bool =
     print(f"Redis {info['redis_version']}, seed {options.seed}", flush=True)
     moving = Moving(servers[1].port, options.seed) if getattr(options, "moves", False) else None
     campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None),
-                 moving.keep_going if moving else lambda: None)
+                 moving.keep_going if moving else lambda: None, getattr(options, "comparisons", None))
     print(campaign.summary())
     if moving:
         print(moving.summary())
@@ -122,7 +131,33 @@ def between(options):
     return compare([Server(options.port_a), Server(options.port_b)], options)
 
 
+def compare_aged(options: argparse.Namespace) -> int:
+    RENAMED["flushall"] = "flushdb"  # The filler must stay.
+    with (three_nodes(options) or deployment_class(options)(options.binary) as fleet,
+          FullRedis(options.reference, options.limit_mb, "--enable-debug-command", "yes") as redis):
+        for name in "appendonly", "save":
+            redis.servers[0].call("CONFIG", "SET", *fleet.servers[0].call("CONFIG", "GET", name))
+        if ROLES[options.aged].may_evict:
+            accepted.include("cache")
+        spanning = len(fleet.servers) > 1 and accept_cluster(options)
+        try:
+            return compare([Server(*each.ports, fleet=each) for each in (redis, fleet)], options, spanning)
+        finally:
+            redis.servers[0].kill()  # It would save first.
+
+
+def accept_cluster(options: argparse.Namespace) -> bool:
+    """Accepts the intended differences of this cluster. Returns whether it has several partitions."""
+    spanning = options.forward or options.one_redis == forwarding.PARTITIONS
+    for section, applies in (("cluster", True), ("partitions", spanning), ("forward", options.forward)):
+        if applies:
+            accepted.include(section)
+    return spanning
+
+
 def main(options: argparse.Namespace) -> int:
+    if options.aged:
+        return compare_aged(options)
     run, arguments = (compare_tiered, TIERING) if options.tiering else (compare, ())
     # Ours needs no permission for DEBUG.
     with running(options.reference, "--enable-debug-command", "yes", port=options.port) as theirs:
@@ -130,10 +165,7 @@ def main(options: argparse.Namespace) -> int:
         if fleet is None:
             with running(options.binary, *arguments, port=options.port and options.port + 1) as ours:
                 return run([theirs, ours], options)
-        spanning = options.forward or options.one_redis == forwarding.PARTITIONS
-        for section, applies in (("cluster", True), ("partitions", spanning), ("forward", options.forward)):
-            if applies:
-                accepted.include(section)
+        spanning = accept_cluster(options)
         Connection(theirs.port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
         with fleet:
             return run([theirs, Server(*fleet.ports, fleet=fleet)], options, spanning)

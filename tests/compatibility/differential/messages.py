@@ -4,6 +4,7 @@ import itertools
 
 from calls import Step
 from findings import Difference
+from loomtools.aged.servers import FILLER_PREFIX
 from replies import name_of
 from wire import Lost, parse_all
 
@@ -13,6 +14,7 @@ CLASSES = ("KEA", "KEAmn", "EA", "K$gl", "Elshzt", "AKx")
 MARK = "=mark="
 # The servers detect expired keys at different times.
 UNTIMELY = (b"expired",)
+FILLER = FILLER_PREFIX.encode()  # Aged servers evict these keys at different times.
 
 
 class Messages:
@@ -37,7 +39,7 @@ class Messages:
 
     def difference(self, steps):
         """Finds the first call after which the subscribers receive different messages."""
-        self.pair.exchange([["FLUSHALL"], ["CONFIG", "SET", "notify-keyspace-events", self.classes]])
+        self.pair.exchange([*self.pair.emptying(), ["CONFIG", "SET", "notify-keyspace-events", self.classes]])
         self.compared += len(steps)
         subscribers = self.pair.connect(self.protocol)
         try:
@@ -95,4 +97,4 @@ def without_kind(reply):
 def is_untimely(reply):
     """Also matches the first part of a mark that was split."""
     return isinstance(reply[1], list) and any(
-        isinstance(item[1], bytes) and item[1].endswith(UNTIMELY) for item in reply[1])
+        isinstance(item[1], bytes) and (item[1].endswith(UNTIMELY) or FILLER in item[1]) for item in reply[1])

@@ -2,10 +2,12 @@
 
 import contextlib
 import itertools
+import re
 import time
 from collections.abc import Iterator, Sequence
 
 from loomtools import tiering
+from loomtools.aged.servers import FILLER_DATABASE, Filled
 from loomtools.deployment import Deployment
 from wire import FLUSHERS, Connection, Lost, parse_all
 
@@ -62,6 +64,24 @@ class Pair:
     def __init__(self, *servers):
         self.servers, self.connections = servers, {}
         self.slowest_ms = 0.0  # The longest exchange since the last flush.
+        self.is_aged = isinstance(servers[-1].fleet, Filled)
+
+    def allows(self, text: str) -> bool:
+        """Whether a round may use this pattern or setting. Aged servers keep their limits and policies."""
+        return not (self.is_aged and "maxmemory" in text)
+
+    def is_filler(self, database: int) -> bool:
+        return self.is_aged and database == FILLER_DATABASE
+
+    def restoring(self, settings: dict[str, str]) -> list[str]:
+        return ["CONFIG", "SET", *(word for each in settings.items() if self.allows(each[0]) for word in each)]
+
+    def emptying(self) -> list[list[str]]:
+        """The calls that delete all keys but the filler."""
+        if not self.is_aged:
+            return [["FLUSHALL"]]
+        used = {0, *map(int, re.findall(rb"db(\d+):", b"".join(self.keyspace_info())))} - {FILLER_DATABASE}
+        return [call for database in sorted(used, reverse=True) for call in (["SELECT", str(database)], ["FLUSHDB"])]
 
     def connect(self, protocol):
         return [Connection(server.next_port(), protocol) for server in self.servers]
@@ -133,7 +153,7 @@ class Pair:
         return [sorted(item[1].decode("latin-1") for item in replies[0][1]) for replies in self.ask([["KEYS", "*"]])]
 
     def flush(self):
-        self.exchange([["FLUSHALL"]])
+        self.exchange(self.emptying())
         self.slowest_ms = 0.0
 
     def reset(self):

@@ -17,10 +17,9 @@ NEVER = {"shutdown", "debug", "monitor", "sync", "psync", "replconf", "replicaof
          "config|set", "config|rewrite", "save", "bgsave", "bgrewriteaof", "restore-asking", "acl|setuser",
          "acl|save", "acl|load", "command", "command|info", "command|docs", "swapdb", "hotkeys|start"}
 # Restores the state for the next round. A user that passes AUTH has all permissions, or the connection is dropped.
-CLEAN = [["FLUSHALL"], ["FUNCTION", "FLUSH"], ["SCRIPT", "FLUSH"], ["ACL", "DELUSER", "u1", "u2"],
-         ["ACL", "LOG", "RESET"], ["SLOWLOG", "RESET"],
-         ["CONFIG", "SET", "hz", "10", "maxmemory", "0", "maxmemory-policy", "noeviction",
-          "notify-keyspace-events", ""]]
+CLEAN = [["FUNCTION", "FLUSH"], ["SCRIPT", "FLUSH"], ["ACL", "DELUSER", "u1", "u2"],
+         ["ACL", "LOG", "RESET"], ["SLOWLOG", "RESET"]]
+SETTINGS = {"hz": "10", "maxmemory": "0", "maxmemory-policy": "noeviction", "notify-keyspace-events": ""}
 # No other command changes what these restore. They are slow in a cluster, so they only follow a session that used them.
 CLEANED_AFTER_USE = {"CONFIG", "FUNCTION"}
 SESSIONS = 40
@@ -33,7 +32,7 @@ class Sessions:
         self.random, self.compared = calls.random, 0
         self.unused: set[str] = set()
         known = [name for name in calls.commands if name not in calls.missing]
-        self.patterns = [line for line in PATTERNS if calls.command_of(line) in known]
+        self.patterns = [line for line in PATTERNS if calls.command_of(line) in known and pair.allows(line)]
         self.names = [name for name in known if calls.commands[name].group in GROUPS and name not in NEVER]
         if calls.only:
             self.patterns = [line for line in self.patterns if calls.only(calls.command_of(line))]
@@ -66,7 +65,8 @@ class Sessions:
 
     def difference(self, steps):
         """Finds the first call whose replies differ."""
-        self.pair.on_all_nodes([call for call in CLEAN if call[0] not in self.unused])
+        clean = [*self.pair.emptying(), *CLEAN, self.pair.restoring(SETTINGS)]
+        self.pair.on_all_nodes([call for call in clean if call[0] not in self.unused])
         self.unused = CLEANED_AFTER_USE - {step.words[0].upper() for step in steps}
         self.compared += len(steps)
         theirs, ours = (self.converse(server.next_port(), steps) for server in self.pair.servers)

@@ -13,6 +13,8 @@ from loomtools import resp
 
 # For each port of a tiered server, what moves all its values to disk. It runs before each write to that port.
 FLUSHERS: dict[int, Callable[[], None]] = {}
+# Commands that all servers get under another name, by their name in lower case.
+RENAMED: dict[str, str] = {}
 
 
 def parse_all(data: bytes) -> list[Any]:
@@ -45,6 +47,8 @@ class Connection(resp.Connection):
             self.exchange([["HELLO", "3"]], "hello")
 
     def send_all(self, calls):
+        if RENAMED:
+            calls = [[RENAMED.get(call[0].lower(), call[0]), *call[1:]] for call in calls]
         try:
             self.flush()
             super().send_all(calls)

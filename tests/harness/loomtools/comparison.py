@@ -20,7 +20,8 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from . import applications, forwarding, real_redis, server
+from . import applications, forwarding, server
+from .aged.servers import redis_beside
 from .deployment import Deployment
 from .wait import wait_until
 
@@ -116,9 +117,9 @@ def drive(run: Run, fleet: Deployment, nodes: list[server.Server], scenario: Sce
     run.finish()
 
 
-def results_on_redis(name: str, program: str, rounds: int, keys: int) -> list[str]:
+def results_on_redis(name: str, redis: Deployment, rounds: int, keys: int) -> list[str]:
     with contextlib.ExitStack() as stack:
-        redis = stack.enter_context(real_redis.single(program=program))
+        stack.enter_context(redis)
         port = redis.servers[0].port
         run = Run(stack, name, environment_for([port] * 3, [port], [], keys), rounds)
         with contextlib.suppress(TimeoutError):
@@ -144,7 +145,7 @@ def compare(name: str, fleet: Deployment, scenario: Scenario, redis: str, keys: 
             return "", f"FAILED after {len(run.results())} rounds: {error}"
         results, errors = run.results(), run.lines("error ")
 
-    expected = results_on_redis(name, redis, len(results), keys)
+    expected = results_on_redis(name, redis_beside(fleet, redis), len(results), keys)
     differences = [f"round {number}: {ours}; on Redis: {theirs}"
                    for number, (ours, theirs) in enumerate(zip(results, expected)) if ours != theirs]
     outcome = f"{len(results)} rounds, {len(differences)} differ, {len(errors)} errors"

@@ -1,5 +1,9 @@
-"""loomcache-admin against real servers. Takes the server, loomcache-admin, then unittest's arguments."""
+"""loomcache-admin against real servers. Takes the server, loomcache-admin, then unittest's arguments.
 
+With `--aged ROLE`, the clusters are full of other keys.
+"""
+
+import argparse
 import json
 import os
 import pathlib
@@ -11,13 +15,19 @@ import unittest
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from loomtools import own_network, server
+from loomtools import own_network, resp, server
+from loomtools.aged import servers as aged
 from loomtools.deployment import ELECTING, Deployment
 from loomtools.wait import wait_until
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SERVER, ADMIN = (os.path.abspath(path) for path in sys.argv[1:3])
 WAIT_SECONDS = 180
+OPTIONS = argparse.Namespace()
+
+
+def may_evict() -> bool:
+    return bool(OPTIONS.aged) and aged.ROLES[OPTIONS.aged].may_evict
 
 
 class Screen:
@@ -145,8 +155,9 @@ class OneServer(AdminCase):
 
 class Cluster(AdminCase):
     def form(self, count: int) -> list[server.Server]:
-        nodes = self.enterContext(Deployment(SERVER, ELECTING, view="one-redis", nodes=count, partitions=4, threads=1,
-                                             serves=["cluster"], until="answering", port=self.base)).servers
+        nodes = self.enterContext(aged.deployment_class(OPTIONS)(
+            SERVER, ELECTING, view="one-redis", nodes=count, partitions=4, threads=1, serves=["cluster"],
+            until="complete" if OPTIONS.aged else "answering", port=self.base)).servers
         for node in nodes:
             self.addCleanup(node.kill)
         self.settle(count)
@@ -161,8 +172,25 @@ class Cluster(AdminCase):
     def row(self, node: server.Server) -> Any:
         return next(each for each in self.status()["nodes"] if each["port"] == node.port)
 
+    def lasting_keys(self, node: server.Server) -> set[bytes]:
+        """The filler, unless the cluster may evict it."""
+        if may_evict():
+            return set()
+        with resp.Connection(node.port, timeout=WAIT_SECONDS) as client:
+            return set(client.call_all([("SELECT", aged.FILLER_DATABASE), ("KEYS", "*")])[1])
+
+    def test_a_cluster_takes_its_own_backup(self) -> None:
+        node, file = self.form(3)[0], f"{self.folder}/backup.rdb"
+        keys = self.lasting_keys(node)
+        self.admin("backup", file)
+        # A full cache evicts during a restore, which the verification reports.
+        self.admin("restore", file, *(["--check"] if may_evict() else ["--overwrite", "--yes"]))
+        self.assertEqual(node.call("GET", "kept"), b"1")
+        self.assertEqual(self.lasting_keys(node), keys)
+
     def test_planned_changes(self) -> None:
         nodes = self.form(4)
+        keys = self.lasting_keys(nodes[1])
         last = self.row(nodes[3])
         self.admin("drain", "nobody", code=1, says="No node is called nobody")
         self.admin("drain", "nobody", "--if-member", says="None of these")
@@ -190,6 +218,7 @@ class Cluster(AdminCase):
         self.admin("replicas", "2", "--yes")
         self.assertEqual(self.status()["cluster"]["replication-factor"], 2)
         self.assertEqual(nodes[1].call("GET", "kept", timeout=WAIT_SECONDS), b"1")
+        self.assertEqual(self.lasting_keys(nodes[1]), keys)
 
     def test_failover(self) -> None:
         self.form(3)
@@ -224,4 +253,7 @@ class Cluster(AdminCase):
 
 if __name__ == "__main__":
     own_network.enter()
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+    parser = argparse.ArgumentParser(add_help=False)
+    aged.add_options(parser)
+    _, others = parser.parse_known_args(sys.argv[3:], OPTIONS)
+    unittest.main(argv=[sys.argv[0], *others])
