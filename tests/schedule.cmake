@@ -10,7 +10,7 @@ function(loom_schedule property value)
 endfunction()
 
 # These keep a core busy. They start first: later, tests that need one slot would take each slot that becomes free.
-set(busy simulation healing "integration.(random_clients|memory|process_memory)" replicated.busy limits.walk)
+set(busy simulation healing "integration.(random_clients|memory|process_memory)" replicated.busy limits.walk aged)
 set(crashing "(integration|replicated).crash")
 loom_schedule(PROCESSORS 3 ${busy})
 loom_schedule(COST 4000 ${busy})

@@ -32,3 +32,24 @@ loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list
 loom_test(nightly.long_elements 3600 ${long} --nodes 3)
 loom_test(nightly.small_containers 1800 ${small} --nodes 3)
 loom_test(nightly.full_store 3600 ${python} tests/system/limits/fill_store.py ${server} --limit-mb 1024)
+
+# Aged servers: see docs/development/aged-servers.md.
+set(aged tests/drivers/aged-test --binary ${server})
+set(aged_diff tests/drivers/diff-test --binary ${server} --aged)
+loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --cases 9)
+# A large MULTI, scripts and an MGET over cold values, and lists that are read and deleted.
+loom_test(aged.tiered_store 900 ${aged} --roles tiered-store --seed 1 --case 1 8 20 88 608)
+loom_test(aged.differential 900 ${aged_diff} cache --rounds 15 --seed 2)
+
+foreach(role cache tiered-cache tiered-store store)
+  string(REPLACE - _ name nightly.aged_${role})
+  loom_test(${name}_1 7200 ${aged} --roles ${role} --cases 300)
+  loom_test(${name}_3 7200 ${aged} --roles ${role} --cases 100 --nodes 3)
+  # The four roles together compare a million commands in each shape.
+  loom_test(${name}_diff_1 7200 ${aged_diff} ${role} --comparisons 250000)
+  loom_test(${name}_diff_3 14400 ${aged_diff} ${role} --comparisons 250000 --one-redis 16)
+  loom_test(${name}_admin 7200 ${python} tests/system/admin/test_commands.py ${server} $<TARGET_FILE:loomcache_admin>
+            --aged ${role} Cluster)
+endforeach()
+loom_test(nightly.aged_cgroup_v2 14400 tests/drivers/cgroup-v2 --cpus 2 ${aged} --roles cache tiered-store --cases 20
+          --timeout 600)
