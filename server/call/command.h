@@ -88,6 +88,7 @@ enum Flag : Flags {
 enum class Verb : uint8_t {
   kPlain,
   kSetString,    // SET, whose options decide whether its reply is known in advance.
+  kTrim,         // It removes any number of elements, and returns none.
   kSparesValue,  // It replaces the values of its keys, or uses only their notes.
   kScanMembers,  // Its cursor is valid only on the replica that has returned it.
 

@@ -276,18 +276,20 @@ bool Dispatcher::BypassesSequencer(const Command& command, Args args) const {
 }
 
 // For example, SCRIPT FLUSH must not overtake the EVALSHA before it, and neither WAIT nor PUBLISH a
-// write that waits for a lock or for another thread.
+// write that waits for a lock, memory or another thread.
 bool Dispatcher::MustDrainBefore(const Command& command) const {
   // After a move of slots, Scatter would repeat its steps before the sequencer repeats its calls.
   if (command.session == nullptr)
     return command.Has(kAllKeys) && !session_.multi.open && state_.features.Has(Feature::kSlots);
   const bool spans = MaySpan(state_, ScopeOf(state_, session_));
   const auto may_overtake = [&](const Command& each) {
-    return each.handler != nullptr && (each.flags & kPubSub) != 0 && (spans || state_.shards > 1);
+    return each.handler != nullptr && each.Has(kPubSub) &&
+           (spans || state_.shards > 1 || !PublishesOnPartition());
   };
   const auto needs_order = [&](const Command* each) {
-    return each->session != nullptr && (SeesOneRedis(state_, session_) || each->Has(kScripting) ||
-                                        may_overtake(*each) || (spans && MayAskAllShards(*each)));
+    return each->session != nullptr &&
+           (SeesOneRedis(state_, session_) || each->Has(kScripting) || may_overtake(*each) ||
+            ((spans || !state_.clustered()) && MayAskAllShards(*each)));
   };
   const MultiState& multi = session_.multi;
   if (!multi.open && may_overtake(command)) return true;

@@ -47,7 +47,7 @@ class Transaction final : public TransactionSession,
   void Complete(Request& request) const override;
   bool MayRepeat(size_t step) const override;
   void Rewind() override {
-    if (alive_ && holds_) session_.database = database_before_;
+    if (alive_) session_.database = database_before_;
   }
 
  private:
@@ -222,8 +222,8 @@ void Transaction::RunQuery(size_t step, Replies::Answer done) {
 PartitionCall Transaction::MakeCall() {
   PartitionCall call;
   call.transaction = true;
-  if (plan_.interleaved() && (plan_.uses_session() || session_.login.rights))
-    call.session = shared_from_this();
+  // Only a held session stays as it is while the call waits.
+  if (plan_.interleaved() && plan_.uses_session()) call.session = shared_from_this();
   call.steps.resize(plan_.size());
   const int database = session_.database;
   for (size_t i = 0; i < plan_.size(); ++i) {
@@ -239,7 +239,7 @@ PartitionCall Transaction::MakeCall() {
       continue;
     }
     const std::string error =
-        plan_.interleaved() ? "" : RefusalInExec(context_, session_, *queued.command, queued.args);
+        call.session ? "" : RefusalInExec(context_, session_, *queued.command, queued.args);
     if (error.empty()) {
       call.steps[i] = {queued.command, std::move(queued.args), session_.database, {}};
     } else {

@@ -73,9 +73,13 @@ class Removal {
   // Returns false after an error reply. A list needs no `collection`: its readers keep whole
   // blocks.
   bool Check(Call& call, const void* collection = nullptr) const {
-    const size_t kept = 2 * bytes_ + count_ * kElementOverheadBytes;
-    return call.MayUse(longest_ + (call.keyspace().has_undo_log() ? kept : 0) +
-                       BytesToPreserve(call.keyspace(), collection, count_));
+    size_t kept = call.keyspace().has_undo_log() ? bytes_ + count_ * kElementOverheadBytes : 0;
+    // The removal frees as much, and a full store must run it. So the copy may pass the limit.
+    if (base::MemoryBudget* memory = call.memory();
+        kept > base::kUnreservedBytes && memory != nullptr && kept <= memory->limit_bytes() / 6 &&
+        base::MayAllocate(memory, base::MemoryUse::kReplica, kept))
+      kept = 0;
+    return call.MayUse(longest_ + kept + BytesToPreserve(call.keyspace(), collection, count_));
   }
 
  private:

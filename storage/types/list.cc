@@ -143,6 +143,13 @@ void List::Erase(size_t first, size_t count) {
 void List::RecordErase(size_t first, size_t count) {
   const bool at_front = first == 0;
   std::string erased;
+  if (count > 1) {  // A string that doubles would hold the elements twice.
+    constexpr size_t kSizeBytesMax = 5;
+    size_t bytes = 0;
+    ForRange(first, first + count - 1,
+             [&](std::string_view element) { bytes += kSizeBytesMax + element.size(); });
+    erased.reserve(bytes);
+  }
   ForRangeWhile(first, first + count - 1, /*reverse=*/at_front, [&](std::string_view element) {
     AppendString(erased, element);
     return true;

@@ -8,6 +8,8 @@ bool GrowthMeter::Allows(const Command& command) {
   constexpr size_t kStepBytes = 16 << 10;
   // An item that grows by a few bytes moves, and leaves a hole of its whole size.
   constexpr size_t kAskedBytes = 16 * kStepBytes;
+  if (command.Has(kGrows))
+    return base::MayAllocate(memory_.get(), base::MemoryUse::kUpkeep, kAskedBytes);
   size_t& unasked = unasked_bytes_[&command];
   if (unasked < kStepBytes) return true;
   excess_bytes_ =

@@ -1,6 +1,7 @@
 // Measures what writes add to a full partition although maxmemory does not refuse them, such as
 // deadlines and pending entries. A kind of command that keeps growing has to ask the budget. Kinds
-// that shrink the data never do, so a full store can always be emptied.
+// that shrink the data never do, so a full store can always be emptied. In an exhausted process,
+// each growing write asks.
 #pragma once
 
 #include <unordered_map>
@@ -17,7 +18,8 @@ class GrowthMeter {
       : state_(state), eviction_(eviction), memory_(memory) {}
 
   bool Watches(Flags flags) const {
-    return (flags & (kWrite | kGrows)) == kWrite && eviction_.over_memory();
+    if ((flags & kWrite) == 0) return false;
+    return (flags & kGrows) != 0 ? eviction_.exhausted() : eviction_.over_memory();
   }
   // For a watched command. If it returns false, the budget has noted the lack.
   bool Allows(const Command& command);

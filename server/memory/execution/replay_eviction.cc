@@ -29,7 +29,6 @@ bool ReplayEviction::MakeRoom(size_t bytes) {
   storage::Keyspace& keyspace = state_.keyspace();
   // A Redis master would continue its stream on keys that are gone.
   if (!is_allowed_ || state_.follows_master()) return false;
-  state_.set_has_unlogged_evictions(true);
   const size_t before = keyspace.memory_bytes();
   const size_t bytes_max =
       std::min(before - std::min(before, bytes), eviction_.allowance().bytes_max);
@@ -37,6 +36,7 @@ bool ReplayEviction::MakeRoom(size_t bytes) {
   while (keyspace.memory_bytes() - keyspace.tally().placed_bytes > bytes_max) {
     const auto victim = evictor_.Next(keyspace, eviction_.policy(), state_.random_state());
     if (!victim) return false;
+    state_.set_has_unlogged_evictions(true);
     Evict(victim->database, victim->key);
   }
   return true;

@@ -19,7 +19,8 @@ class ReplayEviction {
   // The keyspace has a checkpoint with the whole log, or was replaced.
   void End();
 
-  // Evicts at least that much, and down to the partition's limit. Returns false if it may not.
+  // Evicts until dropping values can free that much, and reach the partition's limit. Returns false
+  // if it may not.
   bool MakeRoom(size_t bytes);
   // For each effect, while the state has unlogged evictions.
   bool Omits(const KeyUse& effect);

@@ -45,7 +45,7 @@ void MemoryWatch::Tick(uint64_t now_ms) {
     shards_.shared().memory.reserved.Update(
         {.now_ms = now_ms, .limit = ReservationLimit(settings)});
     shards_.shared().memory.data_budget = 0;
-shards_.shared().memory.resident_budget = 0;
+    shards_.shared().memory.resident_budget = 0;
     shards_.shared().memory.work_bytes = 0;
     shards_.shared().memory.pressure = MemoryPressure::kNone;
     if (settings.activedefrag || settings.tiering == TieringMode::kFollowers)
@@ -104,11 +104,13 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   const bool may_evict =
       settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof;
   const uint64_t movable = MovableBytes(shards_, settings.tiering);
-  const uint64_t kept = std::max(ProcessBudget::FloorOf(limit), may_evict ? 0 : Excess(data, movable));
-// With tiering, keys leave a quarter of their budget to values. Passing work takes that first.
-const uint64_t lasting = std::min(budget_.lasting_bytes(), may_evict ? budget / 3 * 4 : UINT64_MAX);
-shared.memory.data_budget = settings.tiering == TieringMode::kYes ? lasting : budget;
-shared.memory.resident_budget = budget;
+  const uint64_t kept =
+      std::max(ProcessBudget::FloorOf(limit), may_evict ? 0 : Excess(data, movable));
+  // With tiering, keys leave a quarter of their budget to values. Passing work takes that first.
+  const uint64_t lasting =
+      std::min(budget_.lasting_bytes(), may_evict ? budget / 3 * 4 : UINT64_MAX);
+  shared.memory.data_budget = settings.tiering == TieringMode::kYes ? lasting : budget;
+  shared.memory.resident_budget = budget;
   shared.memory.reserved.Update(
       {.now_ms = now_ms,
        .limit = limit,

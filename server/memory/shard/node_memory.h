@@ -18,7 +18,7 @@ struct NodeMemory {
   ReservedMemory reserved{SpareBytesBelow};
   std::atomic<uint64_t> data_budget = 0;  // What maxmemory-process leaves for keys. 0: no limit.
   std::atomic<uint64_t> resident_budget = 0;  // Values are dropped above it. It may be lower.
-std::atomic<uint64_t> work_bytes = 0;   // See MemoryShares::work_bytes.
+  std::atomic<uint64_t> work_bytes = 0;       // See MemoryShares::work_bytes.
   std::atomic<MemoryPressure> pressure = MemoryPressure::kNone;
   std::atomic<uint64_t> defrag_pass = 0;  // See DefragSchedule, also for the next.
   std::atomic<uint32_t> defrag_effort = 0;

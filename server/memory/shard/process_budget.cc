@@ -51,11 +51,12 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
   constexpr int64_t kProgramBytes = 16 << 20;
   bytes_ = std::min(bytes_, target - std::min(kProgramBytes, target / 16));
   constexpr uint64_t kLastingMs = 100'000;  // It falls by a hundredth in each second.
-if (sample.limit != limit_) lasting_bytes_ = 0;
-limit_ = sample.limit;
-if (sample.awaited == 0) lasting_bytes_ -= lasting_bytes_ * static_cast<uint64_t>(elapsed_ms) / kLastingMs;
-lasting_bytes_ = std::max(lasting_bytes_, static_cast<uint64_t>(bytes_));
-WatchEviction(sample);
+  if (sample.limit != limit_) lasting_bytes_ = 0;
+  limit_ = sample.limit;
+  if (sample.awaited == 0)
+    lasting_bytes_ -= lasting_bytes_ * static_cast<uint64_t>(elapsed_ms) / kLastingMs;
+  lasting_bytes_ = std::max(lasting_bytes_, static_cast<uint64_t>(bytes_));
+  WatchEviction(sample);
   return static_cast<uint64_t>(bytes_);
 }
 

@@ -53,8 +53,8 @@ class ProcessBudget {
   // Returns the bytes that the keys may take, at least 1.
   uint64_t Update(const Sample& sample);
   // The same without its passing dips: it rises at once, and falls slowly.
-uint64_t lasting_bytes() const { return lasting_bytes_; }
-// Whether the keys have lately stayed above their budget, as when none of them may be evicted.
+  uint64_t lasting_bytes() const { return lasting_bytes_; }
+  // Whether the keys have lately stayed above their budget, as when none of them may be evicted.
   bool is_eviction_stuck() const { return updated_ms_ < stuck_until_ms_; }
 
  private:
@@ -62,8 +62,8 @@ uint64_t lasting_bytes() const { return lasting_bytes_; }
 
   int64_t bytes_ = 0;
   uint64_t lasting_bytes_ = 0;
-uint64_t limit_ = 0;
-uint64_t updated_ms_ = 0;
+  uint64_t limit_ = 0;
+  uint64_t updated_ms_ = 0;
   uint64_t data_ = 0;
   uint64_t awaited_ = 0;
   uint64_t progressed_ms_ = 0;  // When the keys last shrank, or were within the budget.

@@ -157,13 +157,16 @@ uint64_t ReservedMemory::ShareOf(base::MemoryUse use) const {
 // All temporary memory has the share of work. One write and one retry at a time may take more.
 bool ReservedMemory::IsWithinShare(const Request& request) const {
   if (!IsTemporary(request.use)) return request.bytes <= ShareOf(request.use);
-  // A client's queued commands and slow replies count as work, and must not starve its large request.
-const uint64_t work = totals_.temporary - totals_.writes;
-uint64_t rivals = Excess(totals_.temporary, request.held_bytes);
-if (request.use == base::MemoryUse::kWrite) rivals = totals_.writes - request.held_bytes;
-if (request.use == base::MemoryUse::kRetry) rivals = Excess(work, request.held_bytes + conditions_.limit / 16);
-return rivals <= conditions_.limit / 32 ? request.held_bytes + request.bytes <= ShareOf(request.use)
- : totals_.temporary + request.bytes <= ShareOf(base::MemoryUse::kWork);
+  // A client's queued commands and slow replies count as work, and must not starve its large
+  // request.
+  const uint64_t work = totals_.temporary - totals_.writes;
+  uint64_t rivals = Excess(totals_.temporary, request.held_bytes);
+  if (request.use == base::MemoryUse::kWrite) rivals = totals_.writes - request.held_bytes;
+  if (request.use == base::MemoryUse::kRetry)
+    rivals = Excess(work, request.held_bytes + conditions_.limit / 16);
+  return rivals <= conditions_.limit / 32
+             ? request.held_bytes + request.bytes <= ShareOf(request.use)
+             : totals_.temporary + request.bytes <= ShareOf(base::MemoryUse::kWork);
 }
 
 bool ReservedMemory::MayFitLater(const Request& request) const {

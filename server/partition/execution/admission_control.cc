@@ -56,7 +56,10 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   // Evict only before a script starts, so that no key disappears between its reads and writes.
   if ((command.flags & (kGrows | kMayGrow | kMayWrite)) != 0 &&
       (eviction_.over_memory() || eviction_.exhausted())) [[unlikely]] {
-    if (!nested) could_evict_ = eviction_.EvictSome() && !eviction_.exhausted();
+    // An exhausted node that can free memory lets the command wait; see GrowthMeter.
+    const bool can_free = eviction_.policy().order != storage::EvictionPolicy::Order::kNone ||
+                          state_.keyspace().tally().record_bytes != 0;
+    if (!nested) could_evict_ = eviction_.EvictSome() && (can_free || !eviction_.exhausted());
     if ((command.flags & kGrows) != 0 && !could_evict_) return Admission::kOutOfMemory;
   }
   return Admission::kYes;

@@ -31,7 +31,7 @@ struct ColdValues {
   uint64_t wasted_us = 0;                       // By the runs that have missed values.
   std::shared_ptr<base::Reservation> arriving;  // For large reads, until they have arrived.
   size_t wanted_bytes = 0;                      // The room that it waits for.
-  uint64_t give_up_ms = 0;                      // Slow clock. 0 until it has waited.
+  uint64_t last_deadline_ms = 0;                // Slow clock. 0 until it has waited.
 };
 
 struct Deferred {

@@ -120,6 +120,7 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBud
     if (database == kMarkerDatabase && args[0] == kSlotsMarker) {
       if (const storage::Status applied = slots_.Apply(args, uncommitted_index_); !applied)
         OnValueUnreadable(applied.error(), /*affects_one_key=*/true);
+      if (lack_.bytes != 0) break;
       continue;
     }
     if (database == kMarkerDatabase) {

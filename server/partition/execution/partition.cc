@@ -128,7 +128,12 @@ void Partition::OnClear(int database) {
   if (ChangeListener* listener = entry_.listener()) listener->OnClear(database);
   key_waits_.DatabaseChanged(database, exists);
   if (notifier_.tracking()) notifier_.InvalidateAll(changing_index(), database);
-  if (!watches_.list().empty()) watches_.list().DatabaseCleared(database, exists);
+  watches_.list().DatabaseCleared(database, [&](std::string_view key) {
+    Savepoint* const savepoint = execution_.savepoint();
+    if (savepoint == nullptr) return exists(key);
+    if (exists(key)) savepoint->OnWatchedChange(database, key);
+    return false;
+  });
   execution_.OnClear(database);
 }
 

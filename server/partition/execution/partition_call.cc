@@ -102,11 +102,12 @@ std::string_view WhyTooLarge(const PartitionCall& call, const OpenEntry& entry,
   size_t bytes = WrittenBytesMax(call);
   if (bytes > entry.BytesLeft()) return kTransactionTooLargeError;
   // That bound allows for lengths of 20 digits, which would triple many short arguments.
-constexpr size_t kUnusedDigits = 16;
-for (const PartitionCall::Step& step : call.steps) {
-  if (step.command != nullptr && step.command->Has(kWrite)) bytes -= kUnusedDigits * step.args.size();
-}
-return writes.Admit(bytes, call.strictest() != nullptr && call.strictest()->Has(kGrows))
+  constexpr size_t kUnusedDigits = 16;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command != nullptr && step.command->Has(kWrite))
+      bytes -= kUnusedDigits * step.args.size();
+  }
+  return writes.Admit(bytes, call.strictest() != nullptr && call.strictest()->Has(kGrows))
              ? ""
              : kNoMemoryForTransactionError;
 }
@@ -233,9 +234,8 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
 // A full store must run such a transaction, and may lack the memory to copy what it removes.
 bool OnlyTrims(const PartitionCall& call) {
   return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
-    constexpr Flags kMayLack =
-        kGrows | kMayGrow | kReturnsValues | kFast | kBlocking | kMovableKeys;
-    return step.command == nullptr || (step.command->Has(kWrite) && !step.command->Has(kMayLack));
+    return step.command == nullptr || step.command->verb() == Verb::kTrim ||
+           DeletesKeys(*step.command);
   });
 }
 
@@ -410,7 +410,7 @@ std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {
   return WatchTokenIn(step.reply);
 }
 
-// The goal follows the index after a space, where version 0.2.0 stops reading.
+// The goal follows the index after a space.
 PartitionCall ReplicasCall(raft::Index index, int64_t goal) {
   const std::string digits = std::to_string(index) + (goal > 0 ? " " + std::to_string(goal) : "");
   PartitionCall call;

@@ -12,7 +12,7 @@ namespace server {
 namespace {
 
 constexpr uint64_t kChunksInFlight = 8;
-// A follower of 0.2.0 writes a complete value in one step, and acknowledges no chunk meanwhile.
+// A follower that may not store a value in chunks writes it in one step, and is silent meanwhile.
 constexpr uint64_t kValueBytesPerMs = 8 << 10;
 
 }  // namespace

@@ -27,8 +27,7 @@ class ReplicaTier final : private storage::ValueReader {
               const HostEnvironment& environment, std::function<void()> on_arrived);
 
   // Fetches the cold values that the entry's effects use, as far as there is room. Returns true
-  // once
-  // those are at hand. Applying reads the others.
+  // once those are at hand. Applying reads the others.
   bool HasValuesFor(const raft::Entry& entry);
   // Between two effects: if the process is at its limit, moves values out of memory at once.
   void MakeRoomWithin(const raft::Entry& entry);

@@ -113,9 +113,9 @@ void LockQueue::Add(const Rank& rank, Waiter waiter) {
 }
 
 void LockQueue::AddAt(const Position& position, Waiter waiter) {
-  if (uint64_t& give_up_ms = waiter.command.cold.give_up_ms; give_up_ms == 0) {
+  if (uint64_t& last_deadline_ms = waiter.command.cold.last_deadline_ms; last_deadline_ms == 0) {
     const uint64_t now_ms = waiter.deadline_ms - kWaitMsMax;
-    give_up_ms = now_ms + (waiter.command.caller.remote ? kRemoteWaitMsMax : kLongWaitMsMax);
+    last_deadline_ms = now_ms + (waiter.command.caller.remote ? kRemoteWaitMsMax : kLongWaitMsMax);
   }
   lock_waiters_ += waiter.kind == Kind::kLock ? 1 : 0;
   bytes_ += QueuedBytesOf(waiter.command);
@@ -194,7 +194,7 @@ void LockQueue::Tick(uint64_t now_ms) {
     const ColdValues& cold = entry->second.command.cold;
     awaits_room = awaits_room || cold.wanted_bytes != 0;
     const bool advances = entry->first.is_command && (awaits_room || now_ms < advances_until_ms_);
-    if (now_ms >= (advances ? cold.give_up_ms : entry->second.deadline_ms))
+    if (now_ms >= (advances ? cold.last_deadline_ms : entry->second.deadline_ms))
       late.push_back(Take(entry));
   }
   if (awaits_room) advances_until_ms_ = now_ms + kWaitMsMax;

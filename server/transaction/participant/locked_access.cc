@@ -20,6 +20,7 @@
 #include "server/partition/execution/command_batch.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/key_prefetcher.h"
+#include "server/partition/execution/split_move.h"
 #include "server/transaction/participant/trial_runner.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/value_codec.h"
@@ -164,7 +165,9 @@ class Prober {
     const Command& row = *command.row();
     storage::Keyspace& keyspace = partition_.keyspace();
     has_reply = has_reply && row.Has(kRead | kReturnsValues);
-    if (!has_reply && !keyspace.has_cold_values()) return 0;
+    const bool may_copy =
+        row.Has(kWrite) && !row.Has(kEachKey) && !HasOneKey(row) && !MovesElement(row);
+    if (!has_reply && !may_copy && !keyspace.has_cold_values()) return 0;
     args_.assign(command.args.begin(), command.args.end());
     size_t cold_bytes = 0;
     bool is_cold = false;
@@ -172,12 +175,23 @@ class Prober {
       is_cold = true;
       if (cold_.insert(&item).second) cold_bytes += item.full_bytes();
     });
-    if (!has_reply) return cold_bytes;
     size_t key_bytes = 0;
+    size_t copied_bytes = 0;
     (void)ForEachKey(row, args_, [&](std::string_view key) {
       const storage::Item* item = keyspace.database(command.database).Find(keyspace.Hash(key));
       if (item != nullptr) key_bytes += item->full_bytes();
+      if (const auto copied = copied_.find(key); copied != copied_.end())
+        copied_bytes = std::max(copied_bytes, copied->second);
     });
+    key_bytes = std::max(key_bytes, copied_bytes);
+    if (may_copy)
+      (void)ForEachKey(row, args_, [&](std::string_view key) { copied_[key] = key_bytes; });
+    if (!has_reply) return cold_bytes;
+    // This read cannot be tried out. A guess must not refuse what may be a short range of a huge
+    // key.
+    if (const base::MemoryBudget* budget = partition_.options().memory;
+        copied_bytes != 0 && budget != nullptr && !row.Has(kFast))
+      return cold_bytes + kStepReplyCopies * std::min(key_bytes, budget->limit_bytes() / 10);
     constexpr size_t kSmallKeyBytes = 4 << 10;
     // Many commands on one cold value probably each read a part of it.
     if (is_cold && cold_bytes == 0) return 0;
@@ -251,6 +265,8 @@ class Prober {
   const int64_t now_ms_;
   std::vector<std::string_view> args_;
   std::string discarded_;
+  std::map<std::string_view, size_t>
+      copied_;  // What earlier commands such as RENAME may put there.
   std::unordered_set<const storage::Item*> cold_;
   size_t reply_bytes_ = 0;
   size_t page_bytes_ = 0;

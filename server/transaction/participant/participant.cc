@@ -41,7 +41,7 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
   if (CannotHold(partition.eviction(), work)) return std::string(kOutOfMemoryError);
   Execution& execution = partition.execution();
   for (const auto* list : {&work.commands, &work.effects}) {
-    if (!partition.eviction().over_memory()) break;
+    if (!partition.eviction().over_memory() && !partition.eviction().exhausted()) break;
     for (const StoredCommand& command : *list) {
       if (!execution.MayGrow(*command.row()))
         return resp::LackError(execution.memory().End(/*kept_bytes=*/0));

@@ -13,7 +13,7 @@ namespace {
 // Listing so few names costs less than a page from each partition.
 constexpr uint64_t kFewKeys = 128;
 
-// The other cursors are positions in the list of all names. A coordinator of 0.2.0 has no others.
+// The other cursors are positions in the list of all names.
 bool NamesSlot(uint64_t cursor) { return (cursor & commands::RangeScan::CursorOf(0, 0)) != 0; }
 
 // The partition judges by its own clock, at the time of its lock.

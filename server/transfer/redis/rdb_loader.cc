@@ -41,7 +41,7 @@ storage::Status RdbLoader::ReadRecords() {
       return status;
     }
     if (options_.evict) data_.evicted_keys += options_.evict(*data_.keyspace);
-if (!options_.spill) continue;
+    if (!options_.spill) continue;
     if (storage::Status status = options_.spill(*data_.keyspace); !status) return status;
   }
 }

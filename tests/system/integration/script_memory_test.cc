@@ -73,7 +73,7 @@ TEST_CASE("scripts: one that would exhaust the memory fails, and the server goes
 
   CHECK(eval("while true do redis.call('set', 'key', s) end").starts_with("-OOM "));
   CHECK(eval(shared + "redis.call('set', 'key', s) return t").starts_with("-OOM "));
-CHECK(client.Call({"EXISTS", "key"}) == "0");
+  CHECK(client.Call({"EXISTS", "key"}) == "0");
   for (const std::string& code :
        {shared + "return cmsgpack.pack(t)",
         std::string("local t = {} for i = 1, 100 do t[i] = s end return cjson.encode(t)"),
@@ -84,7 +84,7 @@ CHECK(client.Call({"EXISTS", "key"}) == "0");
   CHECK(eval("local t = {} for i = 1, 900 do t[i] = s end redis.log(0, unpack(t))") == "(nil)");
 
   // A transaction whose replies do not fit changes nothing.
-REQUIRE(client.Call({"MSET", "key", std::string(1'000'000, 'x'), "count", "1"}) == "OK");
+  REQUIRE(client.Call({"MSET", "key", std::string(1'000'000, 'x'), "count", "1"}) == "OK");
   client.Append({"MULTI"});
   for (int i = 0; i < 500; ++i) client.Append({"GET", "key"});
   client.Append({"INCR", "count"});

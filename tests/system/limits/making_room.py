@@ -55,6 +55,11 @@ class Nodes:
             self.call("SET", f"page{number}", "p" * 8000)
             self.copy(f"page{number}", self.bytes // 8000 // 8, batch=100)
 
+    def fill_store(self, tag: str) -> None:
+        self.call("SET", f"{{{tag}}}page", "p" * 8000)
+        for first in range(0, self.bytes // 8000, 100):
+            self.send([("COPY", f"{{{tag}}}page", f"{{{tag}}}{first + number}") for number in range(100)])
+
     def restart(self, limit_mb: int) -> None:
         for node in self.servers:
             node.kill()
@@ -104,7 +109,7 @@ def use_cold_values(nodes: Nodes) -> None:
 
 def decode_cold_sets(nodes: Nodes) -> None:
     nodes.call("SADD", "set", *range(10_000))
-    keys = nodes.copy("set", 2 * nodes.bytes // nodes.call("MEMORY", "USAGE", "set"), batch=2)
+    keys = nodes.copy("set", nodes.bytes * 3 // 2 // nodes.call("MEMORY", "USAGE", "set"), batch=2)
     for command in "SISMEMBER", "SREM":
         expect(set(nodes.run([(command, key, 5) for key in keys])), {1}, command)
 
@@ -134,9 +139,8 @@ def grow_in_small_steps(nodes: Nodes) -> None:
     """A full store refuses pending entries in time, and still acknowledges them."""
     nodes.call("EVAL", "for i = 1, 10000 do redis.call('xadd', KEYS[1], i .. '-0', 'n', 1) end", 1, "events")
     groups = range(nodes.options.limit_mb)
-    nodes.run([("SET", "{events}page", "p" * 8000), *(("XGROUP", "CREATE", "events", group, 0) for group in groups)])
-    for first in range(0, nodes.bytes // 8000, 100):
-        nodes.send([("COPY", "{events}page", f"{{events}}{first + number}") for number in range(100)])
+    nodes.run([("XGROUP", "CREATE", "events", group, 0) for group in groups])
+    nodes.fill_store("events")
     for group in groups:
         read = ("XREADGROUP", "GROUP", group, "worker", "COUNT", 100, "STREAMS", "events", ">")
         if any(is_refusal(nodes.send([read])[0]) for _ in range(100)):
@@ -154,6 +158,30 @@ def refuse_whole_units(nodes: Nodes) -> None:
     # CLIENT SETNAME cannot be undone, but no deletion may follow a failed read.
     nodes.send([("MULTI",), ("CLIENT", "SETNAME", "a"), *reads, ("CLIENT", "GETNAME"), ("DEL", "value"), ("EXEC",)])
     expect(nodes.call("EXISTS", "value"), 1, "the value whose reads have failed")
+
+
+def keep_order_while_waiting(nodes: Nodes) -> None:
+    large = ("SETRANGE", "large", nodes.bytes // 12, "x")
+    nodes.fill()
+    nodes.run([("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all", "-keys"), ("AUTH", "app", ""),
+               ("MULTI",), ("SET", "mark", 1), large, ("EXEC",), ("SELECT", 1)])
+    expect(nodes.call("DEL", "mark", "large"), 2, "the keys in the transaction's database")
+    nodes.fill()
+    with resp.Connection(nodes.servers[0].port, timeout=60) as reader, resp.Connection(nodes.servers[0].port) as writer:
+        reader.call("SUBSCRIBE", "done")
+        writer.send_all([("EVAL", "redis.call(unpack(ARGV))", 0, *large), ("PUBLISH", "done", "")])
+        reader.read()
+        expect(nodes.call("DEL", "large"), 1, "the key that was written before the message")
+    nodes.fill()
+    flush: list[Command] = [("SET", "mark", 1), ("WATCH", "mark"), ("MULTI",), ("FLUSHDB",), large, ("EXEC",)]
+    expect(nodes.run(flush)[-1] is not None, True, "a transaction runs whose own flush was undone")
+
+
+def trim_a_full_store(nodes: Nodes) -> None:
+    for _ in range(nodes.bytes // 14 // 50_000):
+        nodes.call("RPUSH", "list", *["e" * 1000] * 50)
+    nodes.fill_store("list")
+    expect(nodes.run([("MULTI",), ("LTRIM", "list", 0, 9), ("LLEN", "list"), ("EXEC",)])[-1][1], 10, "the length")
 
 
 def start_in_less_memory(nodes: Nodes) -> None:
@@ -196,6 +224,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "cold_sets": (decode_cold_sets, TIERED),
     "cold_hashes": (list_cold_hashes, TIERED),
     "large_entry": (replay_an_entry_larger_than_memory, TIERED),
+    "order": (keep_order_while_waiting, CACHE),
+    "trim": (trim_a_full_store, STORE),
     "small_growth": (grow_in_small_steps, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),

@@ -4,6 +4,7 @@ if(LOOM_SANITIZE)  # A sanitizer's own memory would count.
 endif()
 set(walk ${python} tests/system/limits/walk_commands.py ${server})
 set(carry ${python} tests/system/limits/carry_values.py ${server} $<TARGET_FILE:loomcache_admin>)
+set(room ${python} tests/system/limits/making_room.py ${server} --limit-mb 128)
 set(small ${python} tests/system/limits/small_container.py ${server})
 set(long ${python} tests/system/limits/long_elements.py ${server})
 
@@ -18,6 +19,8 @@ loom_test(limits.each_type 900 ${carry} --value-mb 3 --steps save restart backup
 loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types list)
 # This one is small in the file.
 loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 56 --types bloom --steps restore)
+loom_test(limits.making_room 900 ${room})
+loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from_cache cold_hashes whole_units)
 loom_test(limits.small_container 900 ${small})
 loom_test(limits.later_effects 900 ${python} tests/system/limits/later_effects.py ${server} --limit-mb 128)
 loom_test(limits.long_elements 900 ${long} --limit-mb 128)
@@ -26,6 +29,10 @@ foreach(profile cache store)
   foreach(nodes 1 3)
     loom_test(nightly.walk_${profile}_${nodes} 7200 ${walk} --profile ${profile} --nodes ${nodes})
   endforeach()
+endforeach()
+foreach(partitions 1 4)
+  loom_test(nightly.making_room_${partitions} 1800 ${room} --partitions ${partitions}
+            --cases take_from_cache take_from_tier cold_values cold_sets large_entry small_growth whole_units)
 endforeach()
 loom_test(nightly.large_values 7200 ${carry} --pauses)
 loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list --timeout 900)

@@ -83,7 +83,8 @@ TEST_CASE("script memory: a script that catches its lack of memory is undone all
   leader.Run({"SET", "{k}", std::string(500'000, 'x')});
   leader.budget.bytes_max = 256 << 10;
   for (const std::string lacking : {"redis.pcall('get', '{k}')", "pcall(string.rep, 'x', 1e6)"}) {
-    CHECK(leader.Eval("redis.call('incr', '{k}n') " + lacking + " return redis.pcall('del', '{k}')").starts_with("-OOM "));
+    CHECK(leader.Eval("redis.call('incr', '{k}n') " + lacking + " return redis.pcall('del', '{k}')")
+              .starts_with("-OOM "));
     CHECK(leader.Run({"EXISTS", "{k}", "{k}", "{k}n"}) == ":2\r\n");
   }
 }
@@ -92,7 +93,8 @@ TEST_CASE("script memory: a script waits for room, takes effect once, and is not
   ScriptedLeader leader;
   leader.Run({"SET", "{k}", std::string(500'000, 'x')});
   leader.budget.held_bytes = leader.budget.bytes_max;
-  const auto script = leader.node.Submit({"EVAL", "redis.call('incr', '{k}n') return #redis.call('get', '{k}')", "0"});
+  const auto script = leader.node.Submit(
+      {"EVAL", "redis.call('incr', '{k}n') return #redis.call('get', '{k}')", "0"});
   const auto later = leader.node.Submit({"INCR", "{k}n"});
   const auto advance = [&leader] {
     leader.node.host->deferred().Tick(leader.node.host->partition().monotonic_ms());

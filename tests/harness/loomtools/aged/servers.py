@@ -142,7 +142,12 @@ class Aged(Filled):
         restarts_empty = self.may_evict and not self.role.is_tiered
         self.overwrite((1 if restarts_empty else 2) * self.filler_bytes)
         for node in self.servers:
-            node.call("SAVE", timeout=START_SECONDS)
+            try:
+                node.call("SAVE", timeout=START_SECONDS)
+            except resp.ReplyError as error:  # A save point has come first.
+                if "already in progress" not in str(error):
+                    raise
+                wait_until(lambda: node.info("persistence")["rdb_bgsave_in_progress"] == "0", START_SECONDS, "a save")
         self.restart()
         if restarts_empty:
             self.overwrite(self.filler_bytes)
