@@ -92,10 +92,11 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
                std::bind_front(&ChangeStream::OnFeedEnded, this)}) {
   if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
   ++loop_.shared().memory.change_streams;
-  // Leaders borrow arguments until they hear of this stream.
-  constexpr uint64_t kAnnouncementMs = 500;
-  if (loop_.state().features.Has(Feature::kCommits) && loop_.state().partitions() > 1)
-    takes_readers_ms_ = loop_.monotonic_ms() + kAnnouncementMs;
+  if (loop_.state().features.Has(Feature::kCommits) && loop_.state().partitions() > 1) {
+    constexpr uint64_t kSkipsForMs = 60'000;  // A leader may never hear of this node.
+    skips_until_ms_ = loop_.monotonic_ms() + kSkipsForMs;
+    AwaitQuiet();
+  }
   FollowPartitions();
 }
 
@@ -167,8 +168,13 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
   const EntryScope scope = merged.counts
                                ? backlog_.AddEntry(feeds_.at(merged.partition), merged.entry)
                                : EntryScope::kKeys;
-  if (scope == EntryScope::kStaged && TakesReaders())
-    return Break("a value has arrived in several entries of the log");
+  if (scope == EntryScope::kStaged) {
+    if (loop_.monotonic_ms() >= skips_until_ms_)
+      return Break("a value has arrived in several entries of the log");
+    ++skipped_entries_;
+    resumable_offset_ = backlog_.end();
+    AwaitQuiet();
+  }
   // Redis has no command that flushes only the keys of one partition.
   if (scope == EntryScope::kDatabases && !merged.has_all_slots)
     return Break("a database was flushed or swapped");
@@ -177,6 +183,22 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
   // A replica drops its indexes at each flush. Here they outlive a flush in a script, and a newer
   // index may have overtaken the flush.
   if (scope == EntryScope::kDatabases) RepeatIndexes();
+}
+
+// The wait counts steps instead of time, because a stalled node announces nothing.
+void ChangeStream::AwaitQuiet() {
+  constexpr int kQuietSteps = 10;
+  const bool is_counting = quiet_steps_left_ > 0;
+  quiet_steps_left_ = kQuietSteps;
+  if (!is_counting) CountQuietStep();
+}
+
+void ChangeStream::CountQuietStep() {
+  constexpr int64_t kStepMs = 50;
+  loop_.After(kStepMs, lifetime_.Guard([this] {
+    --quiet_steps_left_;
+    if (quiet_steps_left_ > 0) CountQuietStep();
+  }));
 }
 
 void ChangeStream::AddMessages() {

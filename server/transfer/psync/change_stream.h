@@ -64,8 +64,12 @@ class ChangeStream final : private RetainedLogs {
   // Whether a single server's keyspace equals the end of the stream.
   bool IsComplete();
 
-  // Until then it may lack writes, so no replica may join it.
-  bool TakesReaders() const { return loop_.monotonic_ms() >= takes_readers_ms_; }
+  // Leaders borrow arguments until they hear of a new stream, which skips such entries. It takes
+  // readers once none has come for a while. A cut is valid only if none is skipped after its start.
+  bool TakesReaders() const { return quiet_steps_left_ == 0; }
+  uint64_t skipped_entries() const { return skipped_entries_; }
+  void OnReaderJoined() { skips_until_ms_ = 0; }  // From now on, such an entry breaks the stream.
+
   bool HasStarted() const;  // It reads the logs of all its partitions.
   bool HasReached(const PartitionIndexes& indexes) const;
   // For a full synchronisation: call BeginCut before the checkpoints begin.
@@ -86,6 +90,8 @@ class ChangeStream final : private RetainedLogs {
   void OnFeedEnded(uint32_t partition);
   void OnEntries(uint32_t partition, std::vector<raft::Entry> entries);
   void AddEntry(const EntryMerger::Merged& merged);
+  void AwaitQuiet();
+  void CountQuietStep();
   void AddMessages();
   bool WithholdsIndexes();
   void AddIndexCommands(const DefiningCommands& commands);
@@ -113,7 +119,9 @@ class ChangeStream final : private RetainedLogs {
   std::map<uint32_t, uint32_t> feeds_;  // The running ones, by partition.
   discovery::SlotEpoch awaited_ = 0;
   int awaited_seconds_ = 0;
-  uint64_t takes_readers_ms_ = 0;
+  uint64_t skips_until_ms_ = 0;
+  uint64_t skipped_entries_ = 0;
+  int quiet_steps_left_ = 0;
   PartitionIndexes streamed_;
   std::optional<CutFinder> cut_;
   int64_t resumable_offset_ = 0;  // Below it, some replica has received other bytes.

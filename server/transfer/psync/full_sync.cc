@@ -22,7 +22,10 @@ FullSync::FullSync(RdbWorker& worker, ExportCalls& calls, ChangeStream* stream,
 }
 
 void FullSync::Begin() {
-  if (!options_.rdb_only && !stream_->TakesReaders()) return Soon([this] { Begin(); });
+  if (!options_.rdb_only) {
+    if (!stream_->TakesReaders()) return Soon([this] { Begin(); });
+    skipped_entries_ = stream_->skipped_entries();
+  }
   if (!options_.wants_keys) {
     result_.cut.offset = stream_->backlog().end();
     Export(std::make_shared<CheckpointReaders>());
@@ -111,10 +114,22 @@ void FullSync::Export(const RdbWorker::ReadersPtr& readers) {
         if (!size && size.error().code == storage::Code::kNotFound)
           return RetryOrFail(size.error().what);
         if (!size) return Fail(size.error().what);
-        snapshot_.reset();
-        result_.size = *size;
-        std::exchange(done_, nullptr)(std::move(result_));
+        OnExported(*size);
       }));
+}
+
+void FullSync::OnExported(uint64_t size) {
+  snapshot_.reset();
+  if (!options_.rdb_only) {
+    if (stream_->skipped_entries() != skipped_entries_) {
+      logging::Info("a replica's file is written again: the stream has skipped an entry");
+      result_.file = nullptr;
+      return Begin();
+    }
+    stream_->OnReaderJoined();
+  }
+  result_.size = size;
+  std::exchange(done_, nullptr)(std::move(result_));
 }
 
 // An election or a move of slots spoils an attempt, and is over in moments.

@@ -44,6 +44,7 @@ class FullSync {
   void AskLeaders();
   void OnOpened(const tl::expected<CheckpointSet, std::string>& set);
   void Export(const RdbWorker::ReadersPtr& readers);
+  void OnExported(uint64_t size);
   void RetryOrFail(const std::string& error);
   void Fail(const std::string& error) { std::exchange(done_, nullptr)(tl::unexpected(error)); }
   void Soon(std::function<void()> task);
@@ -56,6 +57,7 @@ class FullSync {
   Done done_;
   SyncFile result_;
   std::unique_ptr<ClusterSnapshot> snapshot_;
+  uint64_t skipped_entries_ = 0;  // The stream's, when this attempt began.
   int failures_ = 0;
   const uint64_t began_ms_;
   const std::shared_ptr<ExportProgress> progress_ = std::make_shared<ExportProgress>();

@@ -43,7 +43,10 @@ void SyncServer::Add(SyncRequest request) {
   if (!request.options.rdb_only) followed_ms_ = loop_.monotonic_ms();
 
   ReplicaLink& link = replicas_.Add(std::move(request));
-  if (resumes) link.Resume(stream_->id());
+  if (resumes) {
+    stream_->OnReaderJoined();
+    link.Resume(stream_->id());
+  }
   if (loop_.state().loading()) link.Close("this server is loading its data");
   Schedule();
 }

@@ -2,6 +2,8 @@
 
 import pathlib
 import random
+import signal
+import time
 from typing import Any
 
 import samples
@@ -102,30 +104,28 @@ class WholeCluster(Case):
             client.socket.sendall(b"SYNC\r\n")
             self.assertRegex(client.socket.makefile("rb").read().strip(), rb"^-NOMASTERLINK no RDB file can be made")
 
-    def join_during_transactions(self, nodes: list[Node]) -> None:
+    def test_a_replica_joins_while_transactions_log_their_values_once(self) -> None:
+        nodes = self.start("one-redis", "cluster-features all")
         chance = random.Random(3)
 
         def write() -> None:
             nodes[1].call("MSET", *(x for key in chance.sample(ACCOUNTS, 8) for x in (key, chance.randbytes(1000))))
         with samples.repeating(write):
             self.eventually(lambda: int(nodes[1].info()["transactions_one_round_commits"]) > 10)
+            # This client starts the stream, whose node then stalls before the leaders have heard of it.
+            first = self.enterContext(resp.Connection(nodes[0].port))
+            first.send("PSYNC", "?", -1)
+            nodes[0].call("PING")
+            nodes[0].signal(signal.SIGSTOP)
+            time.sleep(0.7)
+            nodes[0].signal(signal.SIGCONT)
             replica = self.redis(replicaof(nodes[0]))
             self.wait_info(replica, master_link_status="up")
             before = int(nodes[1].info()["transactions_one_round_commits"])
             self.eventually(lambda: int(nodes[1].info()["transactions_one_round_commits"]) > before + 10)
         self.wait_same_keys(nodes[0], replica)
-
-    def test_a_replica_joins_while_transactions_log_their_values_once(self) -> None:
-        # The leaders have 0.5 s to hear of a new stream. A longer stall costs a second synchronisation.
-        for _ in range(4):
-            nodes = self.start("one-redis", "cluster-features all")
-            self.join_during_transactions(nodes)
-            counts, log = nodes[0].synchronisations(), nodes[0].log()
-            if "a value has arrived in several entries" not in log.partition("was sent its RDB file")[0]:
-                break
-            for node in nodes:
-                node.kill()
-        self.assertEqual(counts, (1, 0), log)
+        self.assertEqual(nodes[0].synchronisations(), (2, 0))
+        self.assertNotIn("has arrived in several entries", nodes[0].log())
 
     def test_a_replica_gets_all_keys_across_a_failover_and_a_split(self) -> None:
         nodes = self.start("one-redis", "threads 2")
