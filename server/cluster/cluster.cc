@@ -171,8 +171,7 @@ void Cluster::OnRegistryChanged() {
   }
   const bool map_changed = published_formed_ && slots_.map() != before;
   // A cluster that meets its first transactions gets the newest protocol.
-  if (map_changed && before.groups() == 1 && adopted.map.groups() > 1 &&
-      !nodes_.AnyMemberLacks(Feature::kCommits))
+  if (map_changed && before.groups() == 1 && adopted.map.groups() > 1)
     WantFeature(Feature::kCommits);
   // A move may be decided within milliseconds, and only a node that knows of it can complete it.
   if (map_changed && !adopted.map.moves().empty() && events_.control_leader())

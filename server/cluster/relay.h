@@ -24,7 +24,6 @@ struct RelayMessage {
     kInvalidate = 3,     // The receiver's client `number` must drop its copy of the key `name`.
     kInvalidateAll = 4,  // All its clients must drop all copies.
     kClientGone = 5,     // The sender's tracking client `number` has disconnected.
-    // 6 is reserved: 0.2.0 takes it for CONFIG SET.
     kHandOver = 7,       // The receiver is to hand over the leadership of term `number`.
     kPrefixes = 8,       // The sender's client `number` has BCAST on for the prefixes in `value`.
     kRedirected = 9,     // The receiver's client `number` gets the invalidation of client `name`.

@@ -20,7 +20,7 @@ struct JoinTerms {
   SettingValues settings;  // Of kAgreedSettings.
   std::string key;  // The secret that links prove. Empty while the cluster requires no proof.
   // Only a cluster that has grown from a single server has this. While it requires no proof, its
-  // nodes show this key to each other, as version 0.2.0 does.
+  // nodes show this key to each other.
   std::string plain_key;
   std::string profile;        // It sets defaults, so a node must be given the same one.
   bool has_password = false;  // The default user is not open to everybody.

@@ -162,8 +162,10 @@ void PeerAccess::OnUnproven(Unproven what, const std::string& host) {
   const uint64_t now_ms = shards_[0].monotonic_ms();
   if (what == Unproven::kThisNodeToMember) shut_out_until_ms_ = now_ms + kShutOutMs;
   std::string text = "a node at " + host;
-  if (what == Unproven::kOldPeer) {
-    text += " is refused: it gives no proof; version 0.2.0 needs 'cluster-require-proof no' here";
+  if (what == Unproven::kPeerWithoutProofs) {
+    text +=
+        " is refused: it gives no proof: it runs version 0.2.0 or older, or has "
+        "'cluster-require-proof no'";
   } else if (what != Unproven::kPeer) {
     text += " refuses this node: set the cluster's 'requirepass' here, or use 'cluster-join'";
   } else if (plain_key_.empty()) {

@@ -70,12 +70,10 @@ bool ShardExchange::Send(ShardAddress to, BatchPart part, std::string& bytes) {
 }
 
 ReplicaUse ShardExchange::ReplicaUseFor(raft::NodeId leader) const {
-  constexpr uint32_t kProofsCallFormat = 4;
   const Topology& topology = *loop_.state().topology;
   const ClusterNode* self = topology.Find(topology.self);
   const ClusterNode* node = topology.Find(leader);
-  if (self == nullptr || node == nullptr || peers_.CallFormatOf(leader) < kProofsCallFormat)
-    return ReplicaUse::kNever;
+  if (self == nullptr || node == nullptr || !peers_.connected(leader)) return ReplicaUse::kNever;
   // A follower's values are mostly on disk.
   if (loop_.settings().tiering != TieringMode::kNo) return ReplicaUse::kNever;
   ReplicaUse use = node->zone == self->zone ? ReplicaUse::kIfCheaper : ReplicaUse::kAcrossZones;

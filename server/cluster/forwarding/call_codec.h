@@ -1,5 +1,4 @@
-// A forwarded call and its outcome as bytes. This is the only code that knows that encoding, which
-// nodes of 0.2.0 share.
+// A forwarded call and its outcome as bytes. This is the only code that knows that encoding.
 #pragma once
 
 #include <optional>

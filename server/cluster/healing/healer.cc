@@ -120,9 +120,6 @@ void Healer::UpdateStatus() {
 
 std::optional<std::string> Healer::RequestMaintenance(uint64_t seconds) {
   if (!registry_) return "The cluster is not formed";
-  // Such a node would drop the request from the registry.
-  if (nodes_.AnyMemberLacks(Feature::kHealing))
-    return "This command can be used once all nodes run a version that knows it";
   const uint64_t last = std::max(requested_.stamp, registry_->healing.maintenance.stamp);
   requested_ = {.stamp = std::max(wall_ms_, last + 1),
                 .until_ms = seconds == 0 ? 0 : wall_ms_ + seconds * 1000};

@@ -402,8 +402,8 @@ std::optional<std::string> WhyIncompatible(const Announcement& peer, FeatureSet 
            " to " + std::to_string(kPeerProtocol);
   }
   if (peer.call_format < kCallFormatMin) {
-    return "it runs version 0.1.0 or older: upgrade all such nodes to 0.2.0 first, and then to "
-           "this version";
+    return "it runs version 0.2.0 or older: upgrade all such nodes to 0.3.0 first, one release at "
+           "a time";
   }
   if (const FeatureSet missing = adopted.Without(peer.features); !missing.empty()) {
     return "it lacks features that the cluster uses (" + missing.Names() +

@@ -39,11 +39,10 @@ namespace server {
 // that both support. An addition that older versions can safely skip needs no new version.
 inline constexpr int kPeerProtocol = 3;
 inline constexpr int kPeerProtocolMin = 3;
-// The format of forwarded calls. Releases before 0.2.0 announce the same protocol as later ones, so
-// only their lower format identifies them. Format 4 adds the stamps of Pub/Sub messages.
+// The format of forwarded calls. Releases before 0.3.0 announce the same protocol as later ones, so
+// only their lower format identifies them.
 inline constexpr uint32_t kCallFormat = 4;
-inline constexpr uint32_t kCallFormatMin = 3;
-inline constexpr uint32_t kWarmCallFormat = 4;  // Nodes with an earlier one know no warm replicas.
+inline constexpr uint32_t kCallFormatMin = 4;
 
 // A group that a node leads. Its committed members match the placement of registry revision
 // `settled`.
@@ -83,7 +82,7 @@ struct PeerAddress {
 
 // Whether a node authenticates its links.
 enum class PeerProofs : uint8_t {
-  kNone,     // Version 0.2.0 or older, or cluster-require-proof is off.
+  kNone,     // cluster-require-proof is off.
   kOffered,  // It also accepts links without a proof.
   kRequired,
 };

@@ -69,12 +69,6 @@ void NodeTable::SetHealing(HealingReport report, HealingPolicy policy) {
   ++version_;
 }
 
-bool NodeTable::AnyMemberLacks(Feature feature) const {
-  return registry_ && std::ranges::any_of(entries_, [&](const auto& named) {
-           return named.second.node.lacks.Has(feature) && registry_->IsMember(named.first);
-         });
-}
-
 std::vector<std::string> NodeTable::AbsentMembers() const {
   std::vector<std::string> absent;
   for (const auto& [name, entry] : entries_) {

@@ -35,7 +35,6 @@ class NodeTable {
   const ClusterNode* Find(raft::NodeId id) const;  // Null if the node is unknown.
   // The names of the members that have been disconnected for kGoneAfterMs, sorted.
   std::vector<std::string> AbsentMembers() const;
-  bool AnyMemberLacks(Feature feature) const;  // Of those that have been heard.
   // This node's own; see Healer.
   const HealingReport& healing_report() const { return healing_report_; }
   const HealingPolicy& healing_policy() const { return healing_policy_; }

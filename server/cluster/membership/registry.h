@@ -29,7 +29,7 @@ constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
                                     : kDefaultFeatures;
 }
 
-// Those of a cluster that forms without data. Nodes of 0.2.0 can still join it.
+// Those of a cluster that forms without data. It adopts the others on demand.
 constexpr FeatureSet FirstFeatures(bool forwards, size_t partitions) {
   return WantedFeatures(forwards, partitions).Without({Feature::kPieces, Feature::kCommits});
 }

@@ -11,8 +11,6 @@
 namespace server {
 namespace {
 
-constexpr uint32_t kCallFormatOfReplicated = 4;  // Older versions refuse that field.
-
 bool IsWritable(const PeerLink* link) { return link != nullptr && link->writable(); }
 bool TakesBulk(const PeerLink* link) { return link != nullptr && link->takes_bulk(); }
 
@@ -146,12 +144,10 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
   }
   if (const std::optional<HeartbeatRow> row = HeartbeatRowOf(partition, from, to, message))
     return link->AddHeartbeat(*row, raft::IsReply(message));
-  auto* const append = std::get_if<raft::Append>(&message);
-  if (append != nullptr && (!link->takes_appends() || !MayQueueMore(state_, link->queued_bytes())))
-    return;
+  const bool is_append = std::holds_alternative<raft::Append>(message);
+  if (is_append && (!link->takes_appends() || !MayQueueMore(state_, link->queued_bytes()))) return;
   if (is_chunk) link->carries_ordered = true;
-  if (append != nullptr && link->call_format < kCallFormatOfReplicated) append->replicated = 0;
-  if (is_chunk || append != nullptr) return QueueShared(*link, header, message);
+  if (is_chunk || is_append) return QueueShared(*link, header, message);
   std::string& out = link->Queue().urgent();
   const size_t begin = raft::BeginFrame(header, out);
   raft::Encode(message, out);

@@ -59,10 +59,10 @@ class PeerInbox {
 };
 
 // Which end of a link has failed to prove a secret.
-enum class Unproven { kPeer, kOldPeer, kThisNode, kThisNodeToMember };
+enum class Unproven { kPeer, kPeerWithoutProofs, kThisNode, kThisNodeToMember };
 
 inline Unproven UnprovenPeer(const Announcement& peer) {
-  return peer.proofs == PeerProofs::kNone ? Unproven::kOldPeer : Unproven::kPeer;
+  return peer.proofs == PeerProofs::kNone ? Unproven::kPeerWithoutProofs : Unproven::kPeer;
 }
 
 // Receives information about other nodes. The node implements it, and every shard calls it.

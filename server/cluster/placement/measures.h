@@ -26,9 +26,9 @@ struct PartitionMeasure {
   // Without staged values. A split would discard them, and staging again would cause another.
   uint64_t bytes = 0;
   uint64_t load = 0;          // Keys read or changed per second.
-  bool lacks_census = false;  // `heavy` is not known yet. Version 0.2.0 reports neither.
+  bool lacks_census = false;  // `heavy` is not known yet.
   std::vector<HeavySlot> heavy = {};
-  bool overloaded = false;  // See OverloadWatch. Version 0.2.0 does not report it.
+  bool overloaded = false;  // See OverloadWatch.
   bool operator==(const PartitionMeasure&) const = default;
 };
 

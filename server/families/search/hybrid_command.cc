@@ -13,7 +13,6 @@
 #include "server/families/search/family.h"
 #include "server/families/search/hybrid_options.h"
 #include "server/families/search/query_commands.h"
-#include "server/platform/acl/user.h"
 
 namespace server::search {
 namespace {
@@ -165,14 +164,6 @@ class FusingReceiver final : public RankingReceiver {
 }  // namespace
 
 void Hybrid(SessionCall& call) {
-  // A leader of 0.2.0 checks no key patterns for a command that it does not know. So the steps run
-  // under the name of FT.SEARCH.
-  const acl::User* const user = call.session.login.rights.get();
-  const Command& search = *FindCommand("ft.search");
-  if (user != nullptr && !user->all_keys() &&
-      CheckAccess(*user, search, call.args).denied != acl::Denied::kNo)
-    return call.reply.Error(
-        "NOPERM With key patterns, FT.HYBRID also needs the right to FT.SEARCH");
   const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
   if (!index) return call.reply.Error(NoSuchIndex(call.args[1]));
   base::MemoryBudget* const budget = call.node.state.memory;
@@ -201,10 +192,8 @@ void Hybrid(SessionCall& call) {
       std::make_shared<Gathering>(GatheringOf(*index, vector, std::move(*for_vector)));
   second->receiver = std::make_shared<FusingReceiver>(call, *schema, std::move(*options),
                                                       std::move(pipeline), ranking);
-  for (Gathering* each : {&first, second.get()}) {
-    SetClient(call, *each);
-    each->request.command = search.name;
-  }
+  SetClient(call, first);
+  SetClient(call, *second);
   Gather(call.node, std::move(first),
          [&node = call.node, second, answer = call.session.DeferOutcome()](Outcome outcome) {
            outcome.is_error() ? answer(std::move(outcome))

@@ -23,8 +23,6 @@ constexpr std::string_view kIndexExists = "Index already exists";
 constexpr std::string_view kNameTooLong = "ERR The name of an index is limited to 1024 bytes";
 constexpr std::string_view kDefinitionTooLong =
     "ERR The definition of an index is limited to 256 KiB";
-constexpr std::string_view kNeedsNewerNodes =
-    "ERR Synonyms, FILTER and vectors of integers need all nodes to be newer than 0.2.0";
 constexpr std::string_view kForeignIndex =
     "NOPERM The prefixes of the index cover keys for which this user lacks permissions";
 
@@ -90,30 +88,6 @@ bool MayDefine(SessionCall& call) {
     call.reply.Error("ERR Cannot create index on db != 0");
   }
   return fits && call.session.database == 0;
-}
-
-bool IsTooNewFor020(std::string_view definition) {
-  const queries::Result<SchemaPtr> schema = SchemaOf(definition);
-  const auto has_integers = [](const queries::Field& field) {
-    return field.vector.component == queries::Component::kInt8 ||
-           field.vector.component == queries::Component::kUint8;
-  };
-  return schema && ((*schema)->filter || !(*schema)->synonyms.empty() ||
-                    std::ranges::any_of((*schema)->fields, has_integers));
-}
-
-// Runs an edit that writes the definition of one index, unless a member could not read the result.
-// It adopts no feature, so dropping the index opens the way back to 0.2.0 again.
-void ChangeIndex(SessionCall& call, DefinitionEdit edit) {
-  const auto checked = [has_old_node = call.node.topology()->AnyNodeLacks(kFamily.feature),
-                        edit = std::move(edit)](const DefinitionSet& present) -> DefinitionChanges {
-    DefinitionChanges changes = edit(present);
-    if (has_old_node && changes && !changes->empty() &&
-        IsTooNewFor020(changes->front().bytes.value_or("")))
-      return tl::unexpected(std::string(kNeedsNewerNodes));
-    return changes;
-  };
-  ChangeCatalog(call.node, checked, call.session.Defer());
 }
 
 bool IsTemporary(std::string_view definition) {
@@ -270,7 +244,7 @@ void Create(SessionCall& call) {
     if (FindIndex(present, name)) return tl::unexpected(std::string(kIndexExists));
     return PutNew(present, IndexEntry(name), bytes);
   };
-  ChangeIndex(call, edit);
+  ChangeCatalog(call.node, edit, call.session.Defer());
 }
 
 void Alter(SessionCall& call) {
@@ -296,7 +270,7 @@ void Alter(SessionCall& call) {
     if (!bytes) return tl::unexpected(bytes.error());
     return Put(IndexEntry(index->name), std::move(*bytes));
   };
-  ChangeIndex(call, edit);
+  ChangeCatalog(call.node, edit, call.session.Defer());
 }
 
 void DropIndex(SessionCall& call) {
@@ -326,7 +300,7 @@ void UpdateSynonyms(SessionCall& call) {
       return tl::unexpected(std::string(kForeignIndex));
     return AddSynonyms(present, command);
   };
-  ChangeIndex(call, edit);
+  ChangeCatalog(call.node, edit, call.session.Defer());
 }
 
 void DumpSynonyms(SessionCall& call) {

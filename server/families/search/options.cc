@@ -317,14 +317,6 @@ queries::Result<QueryOptions> OptionReader::Finish() {
   ChooseScorer();
   options_.query.extras = extras_;
   options_.selection.query.Attach(extras_);
-  // While a leader runs 0.2.0, all leaders give a query without text the same constant score.
-  const bool is_known =
-      extras_.scoring == queries::Scoring::kBm25 || extras_.scoring == queries::Scoring::kOldBm25;
-  const bool changes_scores =
-      extras_.scoring == queries::Scoring::kBm25Tanh || (!is_known && options_.query.HasText());
-  if (changes_scores || !extras_.ranges.empty() || extras_.proximity.is_set() ||
-      extras_.highlight || extras_.summary)
-    options_.selection.query.RequireUpgrade();
   CheckPaths();
   if (!error_.empty()) return tl::unexpected(error_);
   return std::move(options_);

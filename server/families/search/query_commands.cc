@@ -39,7 +39,7 @@ void WriteItemName(resp::Writer& reply, std::string_view name) {
 }
 
 // A page that skips many hits takes two rounds. The first finds its keys, and the second loads
-// their values. Both are ordinary queries, which 0.2.0 answers too. If the page keeps changing
+// their values. Both are ordinary queries. If the page keeps changing
 // between them, one round does both.
 class SearchReceiver final : public Receiver {
  public:

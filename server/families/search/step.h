@@ -44,8 +44,7 @@ struct StepRequest {
   }
 };
 
-// It is also a stopped index's `last_failure`, because 0.2.0 refuses a reply with further fields.
-// Nodes compare the text, so it must not change.
+// It is also a stopped index's `last_failure`. Nodes compare the text, so it must not change.
 inline constexpr std::string_view kIndexStopped =
     "OOM The index has stopped, because it does not fit into memory: drop it, delete keys or add "
     "memory";

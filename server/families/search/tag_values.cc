@@ -66,7 +66,6 @@ void TagValues(SessionCall& call) {
   queries::QueryText& query = gathering.request.selection.query;
   query = {.text = "*"};
   query.Attach({.lists_tags = (*schema)->IndexOf(*field)});
-  query.RequireUpgrade();
   gathering.receiver = std::make_shared<TagReceiver>(call.reply.version());
   Gather(call, std::move(gathering));
 }

@@ -29,7 +29,7 @@ std::vector<Setting> ClusterRows() {
        "into a cluster for good."},
       {"cluster-require-proof", When::kShared, "yes", BoolKind{&Settings::cluster_require_proof},
        "In a cluster with a password or key, peers must prove that they know it. `no` on any "
-       "member turns that off for all, so that version 0.2.0 can connect."},
+       "member turns that off for all."},
       {"cluster-features", When::kShared, "on-demand",
        Enum<&Settings::cluster_features>(kClusterFeatures),
        "`all` adopts every feature that all members support, such as the commit in one round. The "

@@ -16,7 +16,7 @@
 
 namespace server {
 
-// The call id of a source that the peer may evict. Nodes of 0.2.0 ignore it, and keep all sources.
+// The call id of a source that the peer may evict.
 inline constexpr uint64_t kEvictableScriptId = UINT64_MAX;
 
 class SentScripts {

@@ -32,7 +32,7 @@ struct ExportedPart {
   uint32_t partition = 0;
   discovery::SlotEpoch epoch = 0;
   raft::Index index = 0;  // Of the checkpoint, or of the entry before `entries`.
-  // A checkpoint's hash seed. For kEntries, the term of the last entry, which is 0 from 0.2.0.
+  // A checkpoint's hash seed. For kEntries, the term of the last entry, or 0 if it is unknown.
   uint64_t seed_or_term = 0;
   // For kEntries. A new feed has no index yet, and begins in `epoch`.
   Feed feed = Feed::kNew;

@@ -121,14 +121,7 @@ void RdbWorker::MarkDisposable() {
 
 bool RdbWorker::MayStopWarm() const {
   const Settings& settings = loop_.settings();
-  // A controller of 0.2.0 would neither use nor replace a warm replica.
-  const auto is_older = [this](const ClusterNode& node) {
-    const uint32_t format = home_.peers().CallFormatOf(node.id);
-    return format != 0 && format < kWarmCallFormat;
-  };
-  return settings.tiering != TieringMode::kNo &&
-         std::ranges::none_of(loop_.state().topology->nodes, is_older) && !settings.appendonly &&
-         settings.save.empty();
+  return settings.tiering != TieringMode::kNo && !settings.appendonly && settings.save.empty();
 }
 
 void RdbWorker::CheckpointToStopWarm(const std::function<void()>& done) {

@@ -17,5 +17,8 @@ loom_test(upgrade.standalone 300 ${upgrade} --standalone)
 loom_test(upgrade.transactions 300 ${upgrade} --transactions)
 
 list(JOIN chain " " chain_line)
-loom_test(nightly.upgrade_from_0_1_0 7200 sh -c "old=$(tests/drivers/build-released d67bffc) && last=$(tests/drivers/build-released) && \
+loom_test(nightly.upgrade_from_0_2_0 7200 sh -c "old=$(tests/drivers/build-released 85347d2) && last=$(tests/drivers/build-released) && \
           OLDEST_SERVER=$old RELEASED_SERVER=$last ${chain_line} FromProcesses")
+loom_test(nightly.log_of_0_2_0 7200 sh -c "old=$(tests/drivers/build-released 85347d2) && \
+          OLDEST_SERVER=$old ${python} tests/system/replicated/test_answers.py ${server} \
+          BesideReleases.test_the_log_and_checkpoint_keep_their_meaning")

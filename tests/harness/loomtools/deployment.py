@@ -17,7 +17,6 @@ START_SECONDS = 240
 STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
 # These outlast most stalls, and still replace a killed leader soon.
 ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
-# Upgrade tests also start release 0.1.0, which knows only the older name of the forwarding view.
 VIEWS = {"redis-cluster": (), "forwarding": ("--cluster-forward", "yes"), "one-redis": ("--cluster-view", "one-redis")}
 Stage = Literal["created", "started", "answering", "healed", "settled", "complete"]
 Self = TypeVar("Self", bound="Deployment")

@@ -45,8 +45,8 @@ def _has_preferred_leaders(port: int) -> bool:
     """Whether the balancer has nothing to return to a first replica. Shares can be even before its last transfer."""
     try:
         status = resp.call_once(port, "OVERVIEW", "STATUS")
-    except resp.ReplyError as error:
-        return "unknown command" in str(error)  # Release 0.1.0 cannot tell.
+    except resp.ReplyError:
+        return False
     first = 1 if _field(_field(status, b"cluster"), b"view") == b"one-redis" else 0
     return all(_field(each, b"leader") == _field(_field(each, b"replicas")[0], b"node")
                for each in _field(status, b"partitions")[first:] if _field(each, b"slots"))

@@ -6,7 +6,7 @@ from typing import Any
 from loomtools import server
 
 RELEASED = os.environ.get("RELEASED_SERVER", "")  # The last release.
-OLDEST = os.environ.get("OLDEST_SERVER", "")  # 0.1.0
+OLDEST = os.environ.get("OLDEST_SERVER", "")  # 0.2.0, whose running nodes are refused.
 
 
 def restart_as(node: server.Server, program: str) -> None:

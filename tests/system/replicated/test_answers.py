@@ -2,7 +2,6 @@
 
 import json
 import math
-import os
 import pathlib
 import random
 import re
@@ -15,11 +14,11 @@ from loomtools import resp
 from loomtools.case import main
 from loomtools.crash.campaign import why_replicas_differ
 from loomtools.deployment import STEADY, Deployment
+from released import OLDEST, RELEASED
 from search_model import blob, pairs
 from test_search import Searching, run_all
 from test_search_commands import described, keys_of, run
 
-RELEASED = os.environ.get("RELEASED_SERVER", "")
 MARK = b"\xef\xbb\xbf"
 WORD = r"[?(@.name =~ '^\w+$')]"
 PEOPLE = json.dumps([{"name": name, "n": 1, "list": [1, {"name": name, "list": [1, 2, 3]}, 3]}
@@ -211,20 +210,22 @@ class Json(Searching):
         self.assertEqual(node.call("JSON.NUMINCRBY", "copy", "[0]" * 128, 1), b"1")
 
 
-@unittest.skipUnless(RELEASED, "export RELEASED_SERVER=$(tests/drivers/build-released)")
-class BesideTheRelease(Searching):
-    def test_its_log_and_checkpoint_keep_their_meaning(self) -> None:
+@unittest.skipUnless(OLDEST or RELEASED, "export RELEASED_SERVER=$(tests/drivers/build-released)")
+class BesideReleases(Searching):
+    def test_the_log_and_checkpoint_keep_their_meaning(self) -> None:
+        deepest = nested(128 if OLDEST else 127)
         node = self.new_server("--appendonly", "yes")
-        node.command[0] = RELEASED
+        node.command[0] = OLDEST or RELEASED
         client = self.connect(node.start().wait_ready())
-        run(client, f"JSON.SET saved $ {nested(128)}", "SAVE", f"JSON.SET logged $ {nested(128)}")
+        run(client, f"JSON.SET saved $ {deepest}", "SAVE", f"JSON.SET logged $ {deepest}")
         write_people(client)
         before = read_people(client)
         node.kill()
         node.command[0] = sys.argv[1]
         self.assertEqual(read_people(self.connect(node.start().wait_ready())), before)
-        self.assertEqual(node.call("JSON.MGET", "saved", "logged", "."), [nested(128).encode()] * 2)
+        self.assertEqual(node.call("JSON.MGET", "saved", "logged", "."), [deepest.encode()] * 2)
 
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_replicas_and_scores_agree_in_a_mixed_cluster(self) -> None:
         cluster = Deployment.partitioned(RELEASED, [*STEADY, "--partitions", "4"])
         cluster.servers[0].command[0] = sys.argv[1]

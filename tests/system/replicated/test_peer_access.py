@@ -109,15 +109,18 @@ class PeerAccess(unittest.TestCase):
         self.wait_protected()
         self.assert_refused()
 
-    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
-    def test_a_node_without_a_majority_can_admit_an_old_node(self) -> None:
+    def test_proofs_can_be_turned_off_and_on(self) -> None:
         first, _ = [self.seeded(number, *LOCKED) for number in range(2)]
         self.settle()
         self.wait_protected()
-        self.seeded(1, *LOCKED, program=RELEASED)
-        wait_for_log(first, "cluster-require-proof no")
-        call(first, "CONFIG", "SETLOCAL", "cluster-require-proof", "no")
-        self.settle()
+        for setting in "no", "yes":
+            call(first, "CONFIG", "SET", "cluster-require-proof", setting)
+            wait_until(lambda: ("peers-unprotected" in str(call(first, "OVERVIEW", "STATUS"))) == (setting == "no"),
+                       WAIT_SECONDS, "the finding follows the setting")
+            self.seeded(1, *LOCKED)
+            self.settle()
+        self.wait_protected()
+        self.assert_refused()
 
     def test_the_key_stays_on_the_members(self) -> None:
         first = self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes").start()
@@ -157,14 +160,11 @@ class PeerAccess(unittest.TestCase):
         new = self.seeded(2, *LOCKED)
         for number in range(2):
             self.settle()
-            self.assertIn("peers-unprotected", str(call(new, "OVERVIEW", "STATUS")))
             self.seeded(number, *LOCKED)
         self.wait_protected()
         self.assert_refused()
         self.assertNotIn("peers-unprotected", str(call(new, "OVERVIEW", "STATUS")))
         self.seeded(0, *LOCKED, program=RELEASED)
-        wait_for_log(new, "cluster-require-proof no")
-        call(new, "CONFIG", "SET", "cluster-require-proof", "no")
         self.settle()
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")

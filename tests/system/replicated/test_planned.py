@@ -192,7 +192,7 @@ class Planned(ThreeNodes):
         self.assertEqual(self.exec_all(changed_after), {False})
 
     @unittest.skipUnless(RELEASED, "RELEASED_SERVER names the last release")
-    def test_the_last_release_skips_the_watches_that_it_is_handed(self) -> None:
+    def test_the_last_release_notices_changes_of_the_watches_that_it_is_handed(self) -> None:
         first, second, _ = self.start_cluster(*ELECTING, program=RELEASED)
         second.stop()
         second.command[0] = sys.argv[1]

@@ -43,7 +43,6 @@ class Upgrade(ThreeNodes):
         self.assertIsNone(why_replicas_differ(fleet, partitions))
 
     def search_through_all(self, fleet: Deployment, new: server.Server) -> None:
-        """A newer query works, or an old leader refuses it. A newer definition is refused."""
         client, keys = self.connect(new), [f"doc:{number}" for number in range(20)]
         pipeline(client, "FT.CREATE index PREFIX 1 doc: SCHEMA title TEXT n NUMERIC",
                  *(f"HSET {key} title chair n {number}" for number, key in enumerate(keys)))
@@ -53,18 +52,15 @@ class Upgrade(ThreeNodes):
             page, cursor = paged.call(*"FT.AGGREGATE index * LOAD 1 @n SORTBY 1 @n MAX 20 WITHCURSOR COUNT 12".split())
             rows = page[1:] + paged.call("FT.CURSOR", "READ", "index", cursor)[0][1:]
             self.assertEqual([int(row[1]) for row in rows], list(range(20)))
-        client.send(*"FT.SEARCH index * FILTER n 0 4 LIMIT 0 0".split())
-        if (reply := client.read_or_error()) != [5]:
-            self.assertIn("newer than 0.2.0", str(reply))
-        integers = "v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2"
-        for command in ("FT.SYNUPDATE index seats chair stool", f"FT.ALTER index SCHEMA ADD {integers}",
-                        f"FT.CREATE other SCHEMA {integers}", "FT.CREATE other FILTER @n>1 SCHEMA n NUMERIC"):
-            self.refused("newer than 0.2.0", new, *command.split())
+            self.assertEqual(paged.call(*"FT.SEARCH index * FILTER n 0 4 LIMIT 0 0".split()), [5])
+        client.call("FT.SYNUPDATE", "index", "seats", "chair", "stool")
+        for node in fleet.servers:
+            self.eventually(lambda: node.answers("FT.SEARCH", "index", "stool", "LIMIT", 0, 0), [20])
         client.call("FT.DROP", "index")
         self.assertEqual(client.call("EXISTS", *keys), 0)
 
     def scan_and_report_through_all(self, fleet: Deployment) -> None:
-        """Each page of a script goes through another node, whose cursors may be of another kind."""
+        """Each page of a script goes through another node."""
         clients = [self.connect(node) for node in fleet.servers]
         keys = {f"scanned:{number}".encode() for number in range(400)}
         clients[0].call("MSET", *(word for key in keys for word in (key, 1)))
@@ -78,8 +74,8 @@ class Upgrade(ThreeNodes):
                     break
             self.assertEqual((cursor, seen), (b"0", keys))
         for client in clients:
-            self.eventually(lambda: resp.fields(client.call("CACHE.REPORT", "HOT"))["missing-nodes"], [])
-        self.assertEqual(len(resp.fields(clients[0].call("CACHE.REPORT", "SPANNING"))["missing-nodes"]), 2)
+            for report in "HOT", "SPANNING":
+                self.eventually(lambda: resp.fields(client.call("CACHE.REPORT", report))["missing-nodes"], [])
 
     def upgrade(self, fleet: Deployment, partitions: int) -> None:
         first, second, third = fleet.servers
@@ -94,7 +90,7 @@ class Upgrade(ThreeNodes):
         self.scan_and_report_through_all(fleet)
         self.search_through_all(fleet, new=first)
         # An old follower would stop at the effect of such a command.
-        known = {*write_commands(second), b"ft.drop", b"ft.synupdate"}  # These two log no effects of their own.
+        known = write_commands(second)
         for name, arity in write_commands(first).items():
             if name not in known:
                 self.refused("once all nodes run a version that knows it", first, name, *["1"] * (arity - 1))
@@ -144,6 +140,10 @@ class Upgrade(ThreeNodes):
     def test_forwarding(self) -> None:
         cluster = self.enterContext(Deployment.partitioned(RELEASED, [*forwarding.FOR_TESTS, *TIMEOUTS]))
         self.upgrade(cluster, forwarding.PARTITIONS)
+
+    def test_forwarding_with_all_features(self) -> None:
+        settings = [*forwarding.FOR_TESTS, *TIMEOUTS, "--cluster-features", "all"]
+        self.upgrade(self.enterContext(Deployment.partitioned(RELEASED, settings)), forwarding.PARTITIONS)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Clusters from before 0.2.0 reach this version through 0.2.0, without adopting a feature on the way."""
+"""Clusters from before 0.3.0 reach this version through 0.3.0, without adopting a feature on the way."""
 
 import importlib
 import json
@@ -18,7 +18,7 @@ from released import OLDEST, RELEASED, replace, restart_as
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 TIMEOUTS = (*ELECTING, *AWAITING_LEADERS)
 DATA = pathlib.Path(os.environ.get("LOOMCACHE_RELEASED", f"{server.ROOT}/../shared/released"))
-REFUSAL = "is refused: it runs version 0.1.0 or older: upgrade all such nodes to 0.2.0 first"
+REFUSAL = "is refused: it runs version 0.2.0 or older: upgrade all such nodes to 0.3.0 first"
 A, B = forwarding.key_in(0, "chain"), forwarding.key_in(forwarding.PARTITIONS - 1, "chain")
 
 
@@ -62,9 +62,9 @@ class FromData(Chain):
         self.adopt_features(cluster)
 
 
-@unittest.skipUnless(OLDEST, "export OLDEST_SERVER=$(tests/drivers/build-released d67bffc)")
+@unittest.skipUnless(OLDEST, "export OLDEST_SERVER=$(tests/drivers/build-released 85347d2)")
 class FromProcesses(Chain):
-    def test_0_1_0_is_refused_until_it_runs_the_last_release(self) -> None:
+    def test_0_2_0_is_refused_until_it_runs_the_last_release(self) -> None:
         cluster = self.enterContext(Deployment.partitioned(OLDEST, [*forwarding.FOR_TESTS, *TIMEOUTS]))
         early, between, old = cluster.servers
         keys = [forwarding.key_in(partition) for partition in range(forwarding.PARTITIONS)]
@@ -83,7 +83,7 @@ class FromProcesses(Chain):
         self.assertEqual([refusals(node) for node in cluster.servers], [1, 0, 0])
         self.assertEqual(early.call("MGET", *keys), [b"kept"] * len(keys))
 
-        # The way back is still open, also with a value that would otherwise be stored in chunks.
+        # The way back is still open, also with a value that is stored in chunks.
         large = os.urandom(2 << 20)
         client = self.connect(early)
         client.call("SET", "large", large)
@@ -97,7 +97,7 @@ class FromProcesses(Chain):
                 node.start()
             cluster.wait_for("complete")
             self.assertTrue(early.call("GET", "large") == large)
-        self.adopt_features(cluster)
+        self.assertIsNone(why_replicas_differ(cluster, forwarding.PARTITIONS))
 
 
 if __name__ == "__main__":

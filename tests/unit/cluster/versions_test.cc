@@ -29,20 +29,21 @@ TEST_CASE("versions: two nodes speak if their ranges of protocols meet") {
   CHECK_FALSE(speaks(kPeerProtocolMin - 1, kPeerProtocolMin - 1));
 }
 
-TEST_CASE("versions: a node from before 0.2.0 is refused, and the reason names the way") {
-  for (const char* lines : {"", "protocol-min=3\nfeatures=1\n", "calls=2\nfeatures=2\n"}) {
+TEST_CASE("versions: a node from before 0.3.0 is refused, and the reason names the way") {
+  for (const char* lines :
+       {"", "protocol-min=3\nfeatures=1\n", "calls=2\nfeatures=2\n", "calls=3\nfeatures=2\n"}) {
     const auto old = DecodeAnnouncement(std::string(kFirstAnnouncement) + lines);
     REQUIRE(old.has_value());
     for (const FeatureSet adopted : {FeatureSet(), FeatureSet::All()})
-      CHECK(WhyIncompatible(*old, adopted).value_or("").find("to 0.2.0 first") !=
+      CHECK(WhyIncompatible(*old, adopted).value_or("").find("to 0.3.0 first") !=
             std::string::npos);
   }
 }
 
-TEST_CASE("versions: a node of 0.2.0 is accepted, unless it lacks an adopted feature") {
+TEST_CASE("versions: a node of 0.3.0 is accepted, unless it lacks an adopted feature") {
   const auto peer =
       DecodeAnnouncement(std::string(kFirstAnnouncement) +
-                         "protocol-min=3\ncalls=3\nfeatures=3\nfeature-names=calls\n");
+                         "protocol-min=3\ncalls=4\nfeatures=3\nfeature-names=calls\n");
   REQUIRE(peer.has_value());
   CHECK(peer->leads == std::vector<Leadership>{{3, 2, 1}});
   CHECK_FALSE(WhyIncompatible(*peer, {}).has_value());
@@ -51,7 +52,7 @@ TEST_CASE("versions: a node of 0.2.0 is accepted, unless it lacks an adopted fea
         std::string::npos);
 }
 
-TEST_CASE("versions: an announcement has the lines by which 0.2.0 knows a current peer") {
+TEST_CASE("versions: an announcement has the lines by which 0.3.0 knows a current peer") {
   const std::string text = Encode(Announcement());
   CHECK(text.starts_with("protocol=3\n"));
   for (const char* line : {"\nprotocol-min=3\n", "\ncalls=4\n", "\nabsent=\n"})

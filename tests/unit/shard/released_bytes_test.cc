@@ -1,4 +1,4 @@
-// The bytes that nodes of 0.2.0 send and expect.
+// The bytes that nodes of 0.3.0 send and expect.
 #include <doctest/doctest.h>
 
 #include <cmath>

@@ -67,9 +67,7 @@ Matcher::Matcher(Contents& contents, const queries::Query& query, const queries:
   if (scorer_.counts_distances())
     score_work_ +=
         4 * score_work_ + kNormWork * counts_.words / std::max<uint64_t>(counts_.documents, 1);
-  has_exact_sums_ = sums_.matches.size() == counts_.matches.size() + exact_counts_.size() + 1 &&
-                    sums_.matches.back() == sums_.documents;
-  if (!has_exact_sums_) scorer_.AgreeWithOldLeader();
+  has_exact_sums_ = sums_.matches.size() == counts_.matches.size() + exact_counts_.size() + 1;
   for (std::vector<const Node*> pending = {&root_}; !pending.empty();) {
     const Node* node = pending.back();
     pending.pop_back();

@@ -18,10 +18,6 @@ class Scorer {
     return is(queries::Scoring::kTfIdf) || is(queries::Scoring::kTfIdfByLength);
   }
   bool counts_distances() const { return is_tf_idf() || is(queries::Scoring::kOldBm25); }
-  // Version 0.2.0 takes BM25 for BM25STD, and the scores of all leaders must be comparable.
-  void AgreeWithOldLeader() {
-    if (is(queries::Scoring::kOldBm25)) scoring_ = queries::Scoring::kBm25;
-  }
 
   // The inverse document frequency of an element of TextCounts::matches. Beyond them it is 1.
   double Rarity(size_t count_index) const;

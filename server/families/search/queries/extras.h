@@ -1,7 +1,7 @@
-// The options of a query for which the steps of version 0.2.0 have no fields.
+// The options of a query for which a step has no fields.
 //
-// That version refuses further fields, so the extras travel as the last parameter. Its name is
-// empty, and no query can refer to it.
+// They travel as the last parameter, where version 0.3.0 expects them. Its name is empty, and no
+// query can refer to it.
 #pragma once
 
 #include <cstdint>
@@ -78,8 +78,7 @@ struct Extras {
   }
 };
 
-// Among QueryText::in_fields, it makes version 0.2.0 refuse the query, and show this text as an
-// unknown field. Without it, that version ignores the extras. The text must not change.
+// Version 0.3.0 adds it to QueryText::in_fields of some queries. It names no field.
 inline constexpr std::string_view kNeedsUpgrade = "(this needs all nodes to be newer than 0.2.0)";
 
 }  // namespace server::queries

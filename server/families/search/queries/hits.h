@@ -91,8 +91,7 @@ struct TextCounts {
   uint64_t documents = 0;
   uint64_t words = 0;
   // The documents with each word's stem | those with each exact word and tag | `documents` again.
-  // Version 0.2.0 sends and reads only the first part. So the last sum equals `documents` only if
-  // all partitions can score exact words and tags. Otherwise none does, and scores stay comparable.
+  // Without the last sum, version 0.3.0 would score no exact words or tags.
   std::vector<uint64_t> matches = {};
 
   static auto Fields(auto& self) { return std::tie(self.documents, self.words, self.matches); }

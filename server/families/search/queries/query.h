@@ -28,7 +28,6 @@ struct QueryText {
   std::vector<std::string> in_fields = {};  // The text fields for words that name none. Empty: all.
 
   void Attach(const Extras& extras);  // Once, after the last parameter.
-  void RequireUpgrade() { in_fields.emplace_back(kNeedsUpgrade); }
 
   static auto Fields(auto& self) {
     return std::tie(self.text, self.parameters, self.dialect, self.verbatim, self.in_fields);

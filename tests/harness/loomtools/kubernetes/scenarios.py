@@ -52,9 +52,6 @@ def upgrade(profile: str, site: Site) -> None:
     with site.step("upgrade from the last release", 3, Allow.RECONNECTS):
         site.upgrade("replicas=3")
     with site.step("roll back to it", 3, Allow.RECONNECTS):
-        with site.service().connect(site.host) as connection:
-            if connection.call("CONFIG", "GET", "cluster-require-proof"):
-                connection.call("CONFIG", "SET", "cluster-require-proof", "no")
         site.helm("rollback")
 
 
