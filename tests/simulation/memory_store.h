@@ -12,6 +12,7 @@
 
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/keyspace/database_numbers.h"
+#include "tests/simulation/uncounted.h"
 
 namespace sim {
 
@@ -50,6 +51,7 @@ class MemoryStore final : public storage::CheckpointStore {
 
   storage::Result<std::unique_ptr<storage::CheckpointWriter>> NewWriter(
       storage::PartitionId partition, Kind kind) override {
+    const Uncounted uncounted;
     if (auto status = Check("open"); !status) return tl::unexpected(status.error());
     Image start;
     if (const Image* image = Find(partition); image != nullptr && kind == Kind::kIncremental) {
@@ -60,6 +62,7 @@ class MemoryStore final : public storage::CheckpointStore {
 
   storage::Result<std::unique_ptr<storage::CheckpointReader>> NewReader(
       storage::PartitionId partition) override {
+    const Uncounted uncounted;
     const Image* image = Find(partition);
     if (image == nullptr) {
       return tl::unexpected(storage::Error{storage::Code::kNotFound, "no checkpoint"});
@@ -86,6 +89,7 @@ class MemoryStore final : public storage::CheckpointStore {
         : store_(store), partition_(partition), image_(std::move(start)) {}
 
     storage::Status Put(const storage::CheckpointRow& row) override {
+      const Uncounted uncounted;
       if (auto status = store_.Check("put"); !status) return status;
       std::string& value = image_.rows[{row.database, row.hash, std::string(row.key)}];
       if (row.offset == 0) value.clear();

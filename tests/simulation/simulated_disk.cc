@@ -5,6 +5,8 @@
 #include <cerrno>
 #include <optional>
 
+#include "tests/simulation/uncounted.h"
+
 namespace sim {
 namespace {
 
@@ -74,6 +76,7 @@ bool SimulatedDisk::Happens(uint64_t& next, uint32_t ppm) {
 }
 
 void SimulatedDisk::Store(Content& content, uint64_t offset, std::string_view bytes) {
+  const Uncounted uncounted;
   content.live.Write(offset, bytes);
   content.modified = ++changes_;
   counts_.bytes_written += bytes.size();
@@ -110,6 +113,7 @@ Status SimulatedDisk::Write(Content& content, const std::string& path, uint64_t 
 
 // Makes all or some unsynced writes durable and forgets the rest.
 void SimulatedDisk::Settle(Content& content, bool all) {
+  const Uncounted uncounted;
   bool dropped = false;
   std::vector<Extent> newest;
   for (const auto& [offset, bytes] : content.unsynced) {
@@ -166,6 +170,7 @@ Result<size_t> SimulatedDisk::Read(const Content& content, const std::string& pa
 
 Result<std::unique_ptr<storage::File>> SimulatedDisk::CreatePreallocated(const std::string& path,
                                                                          uint64_t size) {
+  const Uncounted uncounted;
   const Result<Fate> fate = Begin("create", path);
   if (!fate) return tl::unexpected(fate.error());
   if (faults_.no_space_to_create) {
@@ -294,6 +299,7 @@ Status SimulatedDisk::Link(const std::string& from, const std::string& to) {
 }
 
 Status SimulatedDisk::Truncate(const std::string& path, uint64_t size) {
+  const Uncounted uncounted;
   if (Status status = Check("truncate", path); !status) return status;
   if (!files_.contains(path)) return NoSuchPath(path);
   Content& content = *files_.at(path);

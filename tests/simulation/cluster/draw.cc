@@ -179,6 +179,8 @@ std::string TextOf(const Plan& plan) {
                      std::to_string(plan.replicas) + ", election timeout " +
                      std::to_string(plan.election_timeout_ms) + " ms, " +
                      std::to_string(plan.duration / kSecond) + " s";
+  if (plan.hardware.container_bytes != 0)
+    text += ", containers of " + std::to_string(plan.hardware.container_bytes >> 20) + " MiB";
   if (!plan.logged) text += ", no log";
   if (!plan.synced) text += ", late syncs";
   if (!plan.keeps_data) text += ", may lose data";

@@ -7,6 +7,7 @@
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 #include "tests/simulation/simulated_disk.h"
+#include "tests/simulation/uncounted.h"
 
 namespace sim {
 namespace {
@@ -111,15 +112,6 @@ void NodeMachine::OnEnded(std::optional<int> exit_code) {
   for (NodeObserver* observer : observers_) observer->OnEnded(*this);
 }
 
-// The gauge counts the keys, and a fixed amount for everything else.
-uint64_t NodeMachine::HeapBytes() const {
-  uint64_t bytes = 8 << 20;
-  for (server::Shard* shard : shards_) bytes += shard->maintenance().gauges().data_bytes.get();
-  // Otherwise the budget would never refuse memory that grows in steps.
-  if (!shards_.empty() && stage_.plan.Has("greed")) bytes += BudgetOf(*shards_[0]).written_bytes();
-  return bytes;
-}
-
 uint64_t NodeMachine::ReservedBytes() const {
   return shards_.empty() ? 0 : BudgetOf(*shards_[0]).totals().held;
 }
@@ -206,6 +198,7 @@ void NodeMachine::Adjust(server::ReplicaUse& use) {
 }
 
 void NodeMachine::OnRegistry(const server::Registry& registry) {
+  const Uncounted uncounted;
   registry_ = registry;
   has_joined_ = has_joined_ || registry.Find(self_) != nullptr;
   for (NodeObserver* observer : observers_) observer->OnRegistry(*this);
@@ -231,6 +224,7 @@ void NodeMachine::OnOpened(server::Shard& shard, server::PartitionHost& host,
 }
 
 void NodeMachine::OnFlushed(server::PartitionHost& host) {
+  const Uncounted uncounted;
   const auto found = replicas_.find(host.id());
   if (found == replicas_.end() || !host.partition().started() || disk().power_is_off()) return;
   for (NodeObserver* observer : observers_) observer->OnFlushed(*this, found->second);
@@ -243,10 +237,12 @@ void NodeMachine::OnLost(server::PartitionHost& host, const std::string& reason)
 }
 
 void NodeMachine::OnSlotsMoved(server::PartitionHost& host, discovery::SlotEpoch epoch) {
+  const Uncounted uncounted;
   for (NodeObserver* observer : observers_) observer->OnSlotsMoved(*this, host, epoch);
 }
 
 bool NodeMachine::OnStep(server::Shard& shard, uint32_t partition, server::Deferred& step) {
+  const Uncounted uncounted;
   return std::ranges::all_of(observers_, [&](NodeObserver* observer) {
     return observer->OnStep({*this, shard.index(), partition, step});
   });

@@ -81,7 +81,6 @@ class NodeMachine final : public Machine, private server::Instruments {
   // Machine
   int Main() override;
   void OnEnded(std::optional<int> exit_code) override;
-  uint64_t HeapBytes() const override;
   void OnLogged(bool is_error, const std::string& line) override;
 
   // server::Instruments

@@ -113,6 +113,9 @@ void Run(SimCluster& cluster) {
   for (const auto& node : cluster.nodes()) {
     for (const auto& [name, count] : node->disk().counts().ByName())
       cluster.Count("disks: " + std::string(name), count);
+    if (node->incarnation() == 0) continue;
+    cluster.Peak("processes: kB", node->peak_bytes() / 1000);
+    cluster.Peak("processes: kB in the end", node->used_bytes() / 1000);
   }
   cluster.Count("simulated: seconds", static_cast<uint64_t>(cluster.now() / kSecond));
   cluster.Count("simulated: events", cluster.queue.done());

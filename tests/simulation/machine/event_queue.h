@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tests/simulation/machine/work.h"
+#include "tests/simulation/uncounted.h"
 
 namespace sim {
 
@@ -34,6 +35,7 @@ class EventQueue {
   uint64_t done() const { return done_; }         // Counts the events that have run.
 
   void At(Time at, Work work) {
+    const Uncounted uncounted;
     uint32_t index = static_cast<uint32_t>(works_.size());
     if (free_.empty()) {
       works_.push_back(std::move(work));

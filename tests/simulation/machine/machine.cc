@@ -9,6 +9,7 @@
 
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
+#include "tests/simulation/uncounted.h"
 
 // Killed processes leak by design.
 // NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming)
@@ -19,6 +20,7 @@ namespace {
 
 class MachineSink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   void sink_it_(const spdlog::details::log_msg& message) override {
+    const Uncounted uncounted;
     if (Process::current() == nullptr || Machine::current().disk().power_is_off()) return;
     Machine::current().OnLogged(message.level >= spdlog::level::err,
                                 {message.payload.data(), message.payload.size()});
@@ -152,6 +154,14 @@ void Machine::OnClockRead() {
 // Whatever the thread has sent since a power failure is still in its sockets, and is lost.
 void Machine::AfterRunning() {
   if (disk_->power_is_off()) return LosePower();
+  const uint64_t limit =
+      hardware.container_bytes != 0 ? hardware.container_bytes : hardware.memory_bytes;
+  if (peak_bytes() > limit) {
+    world_.Violation("out of memory: the process takes " + std::to_string(peak_bytes()) + " of " +
+                         std::to_string(limit) + " bytes",
+                     seat_);
+    return Kill();
+  }
   if (const std::optional<int>& code = processes_.back().exit_code())
     End("exits with " + std::to_string(*code));
 }

@@ -24,7 +24,9 @@ class Machine {
     Time sync_min = 100;
     Time sync_max = 3000;
     uint64_t memory_bytes = uint64_t{1} << 30;
-    bool changes_address = false;  // At each start, as a pod does.
+    uint64_t container_bytes = 0;      // 0: the process may take all memory.
+    uint64_t program_bytes = 8 << 20;  // Stands for code, stacks and RocksDB.
+    bool changes_address = false;      // At each start, as a pod does.
   };
   // SimulatedDisk has further ones.
   struct Faults {
@@ -62,6 +64,11 @@ class Machine {
   const SimClock& clock() const { return clock_; }
   SimulatedDisk& disk() const { return *disk_; }
   MemoryStore& store() const { return *store_; }
+  // The memory of the last process. One that exceeds its container is killed, which is a violation.
+  uint64_t used_bytes() const { return hardware.program_bytes + processes_.back().heap.bytes(); }
+  uint64_t peak_bytes() const {
+    return hardware.program_bytes + processes_.back().heap.peak_bytes();
+  }
   bool has_disk_fault() const;  // It is slow, full, or about to fail.
   void Note(std::string event) const { world_.journal.Note(seat_, std::move(event)); }
 
@@ -69,13 +76,11 @@ class Machine {
   Time SchedulingDelay();
   void OnClockRead();
   void AfterRunning();
-  virtual uint64_t HeapBytes() const = 0;
   virtual void OnLogged(bool is_error, const std::string& line) = 0;
 
   Hardware hardware;
   Faults faults;
   bool disk_damaged = false;  // The disk may have lost data.
-  uint64_t largest_allocation_bytes = 0;
 
  private:
   virtual int Main() = 0;

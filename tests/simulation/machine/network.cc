@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tests/simulation/machine/tcp_socket.h"
+#include "tests/simulation/uncounted.h"
 
 namespace sim {
 namespace {
@@ -28,6 +29,7 @@ void Network::PowerOff(Seat seat) {
 }
 
 std::shared_ptr<TcpSocket> Network::NewSocket(Seat seat) {
+  const Uncounted uncounted;
   constexpr uint16_t kEphemeral = 1 << 15;
   Host& host = hosts_[seat];
   const auto port = static_cast<uint16_t>(kEphemeral | host.ports_used++);

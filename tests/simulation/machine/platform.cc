@@ -42,14 +42,14 @@ uint64_t ReadTicks() {
 }
 
 AllocatorMemory ReadAllocatorMemory() {
-  const uint64_t allocated = Machine::current().HeapBytes();
+  const uint64_t allocated = Machine::current().used_bytes();
   const uint64_t active = allocated + Machine::current().faults.fragmented_bytes;
   return {.allocated = allocated, .active = active, .resident = active};
 }
 
 uint64_t ResidentBytes() { return ReadAllocatorMemory().resident; }
 uint64_t MachineMemoryBytes() { return Machine::current().hardware.memory_bytes; }
-uint64_t ContainerMemoryBytes() { return 0; }
+uint64_t ContainerMemoryBytes() { return Machine::current().hardware.container_bytes; }
 uint64_t SpareBytesBelow(uint64_t limit, bool /*purges*/) {
   return limit - std::min(limit, ResidentBytes());
 }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tests/simulation/machine/descriptor.h"
+#include "tests/simulation/machine/heap.h"
 #include "tests/simulation/machine/threads.h"
 
 namespace sim {
@@ -50,6 +51,7 @@ class Process {
   void End();  // Closes the descriptors.
   bool ended() const { return ended_; }
 
+  Heap heap;
   Time paused_until = 0;
   std::map<int, std::function<void()>> signal_handlers;
 

@@ -12,6 +12,7 @@
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/machine/tcp_socket.h"
 #include "tests/simulation/machine/wrap.h"
+#include "tests/simulation/uncounted.h"
 
 namespace sim {
 namespace {
@@ -59,6 +60,7 @@ WRAP(send, ssize_t, (int file, const char* bytes, size_t size, int flags),
 }
 
 WRAP(sendmsg, ssize_t, (int file, const msghdr* message, int flags), (file, message, flags)) {
+  const Uncounted uncounted;
   std::string bytes;
   for (const iovec& part : std::span(message->msg_iov, message->msg_iovlen))
     bytes.append(static_cast<const char*>(part.iov_base), part.iov_len);

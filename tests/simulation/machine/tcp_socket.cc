@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "tests/simulation/uncounted.h"
+
 namespace sim {
 
 std::shared_ptr<TcpSocket> TcpSocket::Accept() {
@@ -96,6 +98,7 @@ void TcpSocket::Vanish() {
 }
 
 void TcpSocket::Queue(Kind kind, std::string_view bytes) {
+  const Uncounted uncounted;
   output_.push_back({kind, network_.ArrivalOf(local_, remote_), std::string(bytes)});
   if (!awaits_window_) TransmitAt(output_.front().arrival);
 }

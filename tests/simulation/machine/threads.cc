@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include "tests/simulation/machine/machine.h"
+#include "tests/simulation/uncounted.h"
 
 namespace sim {
 
@@ -25,7 +26,9 @@ void Thread::Park(Time until) {
   SetAlarm();
   if (!computing_) clock_reads = 0;
   const int own_errno = errno;
+  const int own_depth = std::exchange(Uncounted::depth, 0);
   Suspend();
+  Uncounted::depth = own_depth;
   errno = own_errno;
 }
 

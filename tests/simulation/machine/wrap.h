@@ -16,4 +16,10 @@
     return sim::Process::current() ? Simulated##symbol arguments : Real##symbol arguments; \
   }                                                                                        \
   static Result Simulated##symbol parameters
+
+// The same for all callers.
+#define ALWAYS_WRAP(symbol, Result, parameters)              \
+  Result Real##symbol parameters __asm__("__real_" #symbol); \
+  Result Wrap##symbol parameters __asm__("__wrap_" #symbol); \
+  Result Wrap##symbol parameters
 // NOLINTEND(bugprone-macro-parentheses)

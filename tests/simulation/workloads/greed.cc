@@ -1,5 +1,4 @@
-// Clients ask for far more than a small process limit allows. A refusal changes nothing, and no
-// node makes an allocation that is larger than its limit.
+// Clients ask for far more than a small container allows. A refusal changes nothing.
 #include <deque>
 #include <string>
 #include <vector>
@@ -14,7 +13,7 @@ namespace {
 bool PrepareGreed(Plan& plan, Random& random) {
   if (!NeedsDataAndForwarding(plan, random)) return false;
   AllowForBulk(plan);
-  plan.settings["maxmemory-process"] = "1%";  // About 2 MB more than an empty node takes.
+  UseTinyContainer(plan);
   // No key expires, so the second policy loses none either. Requests then wait for eviction.
   plan.settings["maxmemory-policy"] = random.Percent(50) ? "noeviction" : "volatile-lru";
   return true;
@@ -94,12 +93,6 @@ class GreedyClients {
   }
 
   void CheckAfter(const std::string& what) {
-    for (Seat seat = 1; seat <= stage_.plan.nodes; ++seat) {
-      const Machine& machine = stage_.machine(seat);
-      if (machine.largest_allocation_bytes <= machine.hardware.memory_bytes / 100) continue;
-      const std::string bytes = std::to_string(machine.largest_allocation_bytes);
-      stage_.Violation(TextOf(Words{"greed: an allocation of", bytes, "bytes after", what}), seat);
-    }
     if (client_.Insist({"STRLEN", kString}).text != std::to_string(value_.size()) ||
         client_.Insist({"GETRANGE", kString, "0", "7"}).text != value_.substr(0, 8) ||
         client_.Insist({"EXISTS", kAbsent}).text != "0")

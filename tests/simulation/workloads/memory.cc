@@ -11,9 +11,11 @@ constexpr uint64_t kTinyMaxMemory = 400'000;
 // Leaves space for nine partitions beside the heavy slot. A table takes at least 4 KiB, and a
 // partition may have several.
 constexpr uint64_t kHeavySlotMaxMemory = 800'000;
-// Only a percentage can be this low. The simulated gauge adds 8 MiB to the keys.
-constexpr uint64_t kTinyProcessLimit = Machine::Hardware().memory_bytes / 100;
-constexpr uint64_t kTinyProcessBudget = kTinyProcessLimit / 16 * 15 - (8 << 20);
+
+// What the process's target leaves of the container. The buffers of a node take a part of it.
+uint64_t HeapBytesMax(const Machine::Hardware& hardware) {
+  return hardware.container_bytes / 100 * kTinyContainerPercent / 16 * 15 - hardware.program_bytes;
+}
 
 // Returns 0 if the node does not answer.
 uint64_t ReadMemoryFigure(Stage& stage, Seat seat, const std::string& name) {
@@ -32,7 +34,7 @@ bool PrepareMemory(Plan& plan, Random& random) {
   if (!plan.keeps_data) return false;
   AllowForBulk(plan);
   if (random.Percent(25)) {
-    plan.settings["maxmemory-process"] = "1%";
+    UseTinyContainer(plan);
   } else {
     plan.settings["maxmemory"] = std::to_string(kTinyMaxMemory);
   }
@@ -93,7 +95,7 @@ class MemoryFiller {
   const Plan& plan_ = stage_.plan;
   const bool evicts_ = !plan_.keeps_data;
   const uint64_t budget_ =
-      plan_.settings.contains("maxmemory") ? kTinyMaxMemory : kTinyProcessBudget;
+      plan_.settings.contains("maxmemory") ? kTinyMaxMemory : HeapBytesMax(plan_.hardware);
   Client client_{stage_};
   Words large_keys_;
 };

@@ -75,4 +75,13 @@ inline void AllowForBulk(Plan& plan) {
     *limit = std::max<uint64_t>(*limit, 64 << 10);
 }
 
+// A few megabytes reach the process's limit. The server's fixed buffers do not shrink with that
+// limit, so the container is as far above it as one of 200 MB is by default.
+inline constexpr uint64_t kTinyContainerPercent = 55;
+inline void UseTinyContainer(Plan& plan) {
+  plan.hardware.container_bytes = 44 << 20;
+  plan.hardware.program_bytes = 14 << 20;
+  plan.settings["maxmemory-process"] = std::to_string(kTinyContainerPercent) + "%";
+}
+
 }  // namespace sim

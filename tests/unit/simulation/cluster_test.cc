@@ -3,6 +3,7 @@
 
 #include "tests/simulation/cluster/draw.h"
 #include "tests/simulation/cluster/run.h"
+#include "tests/simulation/workloads/client.h"
 #include "tests/simulation/workloads/workloads.h"
 
 namespace {
@@ -45,6 +46,32 @@ TEST_CASE("simulation: a seed reproduces its trace, and another seed has another
     CHECK(trace_of(seed) == trace);
     CHECK(std::exchange(previous, trace) != trace);
   }
+}
+
+TEST_CASE("simulation: a node's memory is what it has allocated, without its disk") {
+  sim::SimCluster cluster(
+      {.traits = {"single"}, .nodes = 1, .settings = {{"wal-memory-size", "1"}}});
+  cluster.Start();
+  sim::Client client(cluster);
+  client.Insist({"SET", "key", "value"});
+  const uint64_t empty_bytes = cluster.node(1).used_bytes();
+  for (int number = 0; number < 200; ++number)
+    client.Insist({"SET", std::to_string(number), std::string(50'000, '.')});
+  client.Insist({"SAVE"});
+  CHECK(cluster.node(1).used_bytes() > empty_bytes + 10'000'000);
+  for (int number = 0; number < 200; ++number) client.Insist({"DEL", std::to_string(number)});
+  cluster.Sleep(5 * sim::kSecond);
+  CHECK(cluster.node(1).used_bytes() < empty_bytes + 2'000'000);
+}
+
+TEST_CASE("simulation: a node that exceeds its container is killed") {
+  sim::SimCluster cluster({.traits = {"single"}, .nodes = 1});
+  cluster.Start();
+  sim::Client(cluster).Insist({"SETRANGE", "key", "20000000", "x"});
+  cluster.node(1).hardware.container_bytes = 20'000'000;
+  cluster.Sleep(sim::kSecond);
+  CHECK_FALSE(cluster.node(1).running());
+  CHECK(cluster.violation().find("out of memory") != std::string::npos);
 }
 
 TEST_CASE("simulation: traits that exclude each other are refused") {
