@@ -29,6 +29,8 @@ struct WatchedReplica {
   std::vector<raft::Term> terms;  // The log's terms at the last check.
   std::pair<raft::Term, discovery::SlotEpoch> checked_slots;
   std::pair<uint64_t, uint64_t> checked_chunk;  // With its attempt.
+  raft::Index read_for_evictions = 0;
+  uint64_t needed_bytes = 0;  // See EvictionWatch.
 };
 
 class NodeMachine;

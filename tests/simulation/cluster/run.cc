@@ -48,7 +48,8 @@ void AwaitService(SimCluster& cluster) {
   client.timeout = 3 * kSecond;
   for (const auto& [partition, key] : keys) {
     client.Insist({"SET", key, "written"});
-    if (client.Insist({"GET", key}).text != "written" && cluster.plan.keeps_data)
+    if (client.Insist({"GET", key}).text != "written" && cluster.plan.keeps_data &&
+        !cluster.evictions.MayInclude(key))
       cluster.Violation("a write of " + key + " that was just acknowledged is not read");
   }
 }

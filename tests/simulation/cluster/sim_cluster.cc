@@ -26,7 +26,8 @@ SimCluster::SimCluster(Plan given) : Stage(std::move(given)) {
   network.set_quality(plan.network);
   for (Seat seat = 1; seat <= plan.nodes; ++seat)
     nodes_.push_back(std::make_unique<NodeMachine>(*this, seat, observers_));
-  Every(250 * kMillisecond, [this] { Audit(); });
+  // Digests of much data take too long to repeat them.
+  Every(250 * kMillisecond, [this] { Audit(/*node_bytes_max=*/4 << 20); });
   Every(LockWatch::kSampleEvery, [this] { locks_.Sample(); });
   if (!plan.checks_leaders) return;
   Every(Liveness::kCheckEvery, [this] {
@@ -130,11 +131,15 @@ void SimCluster::OnSlotsMoved(NodeMachine& node, const server::PartitionHost& so
   if (restarted_.empty()) Report(node, slots_.OnDecided(source, epoch));
 }
 
-void SimCluster::Audit() {
+void SimCluster::Audit(uint64_t node_bytes_max) {
   for (const auto& each : nodes_) {
     if (!each->at_rest()) continue;
+    uint64_t bytes = 0;
+    for (const auto& [id, replica] : each->replicas())
+      bytes += replica.host->keyspace().full_bytes();
     for (const auto& [id, replica] : each->replicas()) {
-      if (HasOneHistory(replica)) Report(*each, invariants_.CheckState(*each, replica));
+      if (HasOneHistory(replica) && bytes <= node_bytes_max)
+        Report(*each, invariants_.CheckState(*each, replica));
       Report(*each, SlotWatch::CheckKeys(replica));
     }
   }
@@ -148,7 +153,7 @@ bool SimCluster::Settle() {
   Await(kSettlesWithin + 2 * kKept, "left behind", [this] { return locks_.AnyRecord(); });
   Await(kSettlesWithin, "the slots do not come to rest", [this] { return WhatMoves(); });
   Await(kSettlesWithin, "does not converge", [this] { return WhatDiffers(/*under_load=*/false); });
-  Audit();
+  Audit(/*node_bytes_max=*/UINT64_MAX);
   return violation().empty();
 }
 

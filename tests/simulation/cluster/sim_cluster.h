@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/simulation/cluster/eviction_watch.h"
 #include "tests/simulation/cluster/invariants.h"
 #include "tests/simulation/cluster/liveness.h"
 #include "tests/simulation/cluster/lock_watch.h"
@@ -61,7 +62,7 @@ class SimCluster final : public Stage, private NodeObserver {
 
   void Report(const NodeMachine& node, const std::string& fault);
   void Every(Time interval, const std::function<void()>& check);
-  void Audit();
+  void Audit(uint64_t node_bytes_max);
   bool HasSoundMajority(uint32_t partition);
   bool HasOneHistory(const WatchedReplica& replica) const;
   std::string WhatMoves() const;
@@ -77,7 +78,8 @@ class SimCluster final : public Stage, private NodeObserver {
   Liveness liveness_{plan, network, nodes_};
   LockWatch locks_{*this, nodes_};
   SlotWatch slots_{*this, nodes_};
-  std::vector<NodeObserver*> observers_ = {this, &locks_};
+  EvictionWatch eviction_watch_{*this};
+  std::vector<NodeObserver*> observers_ = {this, &locks_, &eviction_watch_};
   std::set<GroupId> restarted_;      // Groups that have continued without a majority.
   std::set<raft::NodeId> informed_;  // Nodes that have had a registry.
   std::set<raft::NodeId> with_replaced_disks_;

@@ -240,15 +240,34 @@ void Clients::ReadAll(std::function<void()> done) {
 
 namespace {
 
+// An eviction is a DEL at an unknown time. The model of a bank cannot lose a single account.
+linearizability::History WithEvictions(linearizability::History history,
+                                       const Evictions& evictions) {
+  std::set<std::string> objects;
+  for (const linearizability::Operation& each : history) objects.insert(each.object);
+  for (const auto& [key, count] : evictions.by_key) {
+    if (objects.contains(key)) {
+      history.insert(history.end(), count, {.object = key, .command = {"DEL"}, .reply = {}});
+    } else if (const std::string bank = key.substr(0, key.rfind(':')); objects.contains(bank)) {
+      std::erase_if(history, [&](const auto& each) { return each.object == bank; });
+    }
+  }
+  return history;
+}
+
 void RunRegisters(Stage& stage) {
   auto& clients = stage.Keep<Clients>();
   clients.Start();
   stage.AwaitSilence();
   stage.AwaitCall("the last read of the registers",
                   [&](const auto& done) { clients.ReadAll(done); });
-  if (!stage.plan.keeps_data) return;
+  if (!stage.plan.keeps_data && !stage.plan.only_evicts) return;
+  const bool may_evict = stage.plan.only_evicts || stage.evictions.are_justified;
+  if (may_evict && !stage.evictions.are_all_known)
+    return stage.Count("registers: runs with unknown evictions");
   const linearizability::Verdict verdict = linearizability::Check(
-      clients.history(), {.steps_max = 2'000'000, .memory_bytes_max = 256 << 20});
+      may_evict ? WithEvictions(clients.history(), stage.evictions) : clients.history(),
+      {.steps_max = 2'000'000, .memory_bytes_max = 256 << 20});
   stage.Count("registers: histories checked", verdict.objects);
   for (const linearizability::Problem& problem : verdict.problems) {
     if (problem.answer == linearizability::Answer::kUndecided) {

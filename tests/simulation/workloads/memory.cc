@@ -8,9 +8,6 @@ namespace sim {
 namespace {
 
 constexpr uint64_t kTinyMaxMemory = 400'000;
-// Leaves space for nine partitions beside the heavy slot. A table takes at least 4 KiB, and a
-// partition may have several.
-constexpr uint64_t kHeavySlotMaxMemory = 800'000;
 
 // What the process's target leaves of the container. The buffers of a node take a part of it.
 uint64_t HeapBytesMax(const Machine::Hardware& hardware) {
@@ -40,6 +37,7 @@ bool PrepareMemory(Plan& plan, Random& random) {
   }
   plan.settings["maxmemory-policy"] = DrawMemoryPolicy(random);
   plan.keeps_data = plan.settings["maxmemory-policy"] == "noeviction";
+  plan.only_evicts = !plan.keeps_data;
   return true;
 }
 
@@ -77,7 +75,8 @@ class MemoryFiller {
     if (OutcomeOf(reply) == linearizability::Outcome::kUnknown) return;
     for (const std::string& key : keys) {
       const std::string value = client_.Insist({"GETRANGE", key, "0", "2"}).text;
-      if (value != (IsError(reply) ? "old" : "new") && !(evicts_ && value.empty()))
+      if (value != (IsError(reply) ? "old" : "new") &&
+          !(value.empty() && stage_.evictions.MayInclude(key)))
         stage_.Violation(TextOf(Words{"MSET gets", TextOf(reply), "but", key, "holds:", value}));
     }
     stage_.Count(IsError(reply) ? "memory: MSET refused" : "memory: MSET stored");
@@ -104,35 +103,41 @@ bool PrepareHeavySlot(Plan& plan, Random& random) {
   if (!plan.keeps_data || plan.Has("single") || plan.Has("growth") || plan.partitions > 3)
     return false;
   AllowForBulk(plan);
-  plan.settings["maxmemory"] = std::to_string(kHeavySlotMaxMemory);
+  // At the lower limit, the tables and indexes of nine partitions may fill the node.
+  plan.settings["maxmemory"] = std::to_string(kTinyMaxMemory * random.Between(1, 2));
   plan.settings["maxmemory-policy"] = DrawMemoryPolicy(random);
   return true;
 }
 
 // One hash tag takes 60 % of the limit, so it does not fit twice. A split neither evicts a key nor
-// refuses a write.
+// refuses a write, unless a node is full even with one copy.
 void RunHeavySlot(Stage& stage) {
   constexpr uint64_t kKeys = 60;
   const std::string tag = "{heavy:" + std::to_string(stage.random.Below(1000)) + "}";
   Client client(stage);
-  Words exists = {"EXISTS"};
+  const std::string value(std::stoull(stage.plan.settings.at("maxmemory")) / 100, '.');
+  Words keys;
   for (uint64_t number = 0; number < kKeys; ++number) {
-    exists.push_back(tag + std::to_string(number));
-    client.Insist({"SET", exists.back(), std::string(kHeavySlotMaxMemory / 100, '.')});
+    keys.push_back(tag + std::to_string(number));
+    client.Insist({"SET", keys.back(), value});
   }
   stage.Sleep(3 * kSecond);  // The nodes announce their sizes.
   const uint64_t partitions = stage.plan.partitions * stage.random.Between(2, 3);
   if (!IsError(client.Insist({"CLUSTER", "PARTITIONS", std::to_string(partitions)})))
     stage.Count("heavy-slot: splits");
-  // With tiering the slot fits twice, and may move. It may not fit in the next mode.
-  const auto may_be_full = [&] { return stage.tally.sums.contains("tiering: reduced"); };
-  for (; !stage.calm(); stage.Think(100 * kMillisecond)) {
+  const bool& is_full = stage.evictions.are_justified;
+  while (is_full ? stage.phase == Stage::Phase::kFaults : !stage.calm()) {
     const std::string key = "light:" + std::to_string(stage.random.Below(20));
-    if (client.Call({"SET", key, "written"}).text.starts_with("OOM") && !may_be_full())
+    if (client.Call({"SET", key, "written"}).text.starts_with("OOM") && !is_full)
       stage.Violation("a split below the memory limit refuses a write");
+    stage.Think(100 * kMillisecond);
   }
-  if (const Reply left = client.Insist(exists); left.text != std::to_string(kKeys))
-    stage.Violation("a split below the memory limit evicts: " + left.text + " keys are left");
+  for (const std::string& key : keys) {
+    if (client.Insist({"EXISTS", key}).text != "1" && !(is_full && stage.evictions.MayInclude(key)))
+      stage.Violation("a split below the memory limit evicts or loses " + key);
+    if (is_full) client.Insist({"DEL", key});  // The last checks of the run need room.
+  }
+  if (is_full) stage.Count("heavy-slot: runs with a full node");
 }
 
 bool PrepareDefragmentation(Plan& plan, Random& /*random*/) {

@@ -67,6 +67,7 @@ struct Plan {
   std::vector<Seat> damaged = {};  // Nodes whose disks may lose or change what they hold.
   bool keeps_data = true;          // No acknowledged write may be lost or evicted.
   bool checks_leaders = false;
+  bool only_evicts = false;  // Eviction is the only reason why `keeps_data` is false.
 };
 
 }  // namespace sim

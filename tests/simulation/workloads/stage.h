@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 
 #include "tests/simulation/workloads/plan.h"
@@ -11,6 +12,15 @@ namespace sim {
 inline constexpr uint16_t kPortBase = 7000;  // A node's client port is this plus its seat.
 inline constexpr uint16_t kPeerPort = 17000;
 inline constexpr uint16_t kHttpPort = 8080;
+
+// What a check must know to tell an evicted key from a lost write.
+struct Evictions {
+  bool MayInclude(const std::string& key) const { return !are_all_known || by_key.contains(key); }
+
+  std::map<std::string, uint64_t> by_key;  // How often a leader has logged one, or an expiry.
+  bool are_all_known = true;               // An only voter may release an entry before it is seen.
+  bool are_justified = false;  // A node's data has come near maxmemory. That justifies OOM too.
+};
 
 class Stage : public World {
  public:
@@ -58,6 +68,7 @@ class Stage : public World {
 
   const Plan plan;
   Phase phase = Phase::kFaults;
+  Evictions evictions;
 
  private:
   std::vector<std::shared_ptr<void>> kept_;

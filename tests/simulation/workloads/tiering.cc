@@ -22,20 +22,16 @@ void RunTiering(Stage& stage) {
   constexpr std::array kModes = {"no", "followers", "yes", "yes"};
   // At a memory limit, the data would not fit without the disk.
   const bool changes_mode = !stage.plan.Has("memory") && stage.random.Percent(30);
-  // In the next mode, a heavy slot may not fit beside its moving copy, or beside the tables that
-  // tiering has added. The other workloads allow for refused writes, but not for evicted keys.
-  const Plan& plan = stage.plan;
-  const bool may_reduce =
-      !plan.Has("heavy-slot") ||
-      (plan.settings.at("maxmemory-policy") == "noeviction" && !plan.Has("unnoticed"));
-  bool has_been_yes = plan.settings.at("tiering") == "yes";
+  bool has_been_yes = stage.plan.settings.at("tiering") == "yes";
   for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
     Client client(stage, stage.AnySeat());
     client.timeout = 300 * kMillisecond;
     if (changes_mode && stage.random.Percent(10)) {
-      const std::string mode = may_reduce ? kModes[stage.random.Below(kModes.size())] : "yes";
+      const std::string mode = kModes[stage.random.Below(kModes.size())];
       has_been_yes = has_been_yes || mode == "yes";
-      if (mode == "no" || (mode == "followers" && has_been_yes)) stage.Count("tiering: reduced");
+      // With tiering a heavy slot fits twice, and may move. It may not fit in the next mode.
+      if (mode == "no" || (mode == "followers" && has_been_yes))
+        stage.evictions.are_justified = stage.plan.Has("heavy-slot");
       client.Call({"CONFIG", "SET", "tiering", mode});
     }
     client.Call({"DEBUG", "TIERING", stage.random.Percent(80) ? "FORCE" : "AUTO"});

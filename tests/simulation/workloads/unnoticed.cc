@@ -8,6 +8,10 @@ namespace {
 
 constexpr uint64_t kUnnoticedDocuments = 8;
 
+std::string UnnoticedDocument(uint64_t number) {
+  return "unnoticed:text:" + std::to_string(number);
+}
+
 class DemandingClient {
  public:
   DemandingClient(Stage& stage, Seat seat, bool searches)
@@ -46,10 +50,13 @@ class DemandingClient {
     if (link_ && !link_->usable()) Complain("the connection is closed");
     if (client_.link() != nullptr) link_ = client_.link()->shared_from_this();
     const Time began = stage_.now();
-    const std::string reply = TextOf(client_.Pipeline(commands).back());
+    const std::vector<Reply> replies = client_.Pipeline(commands);
+    std::string reply = TextOf(replies.back());
+    if (reply.starts_with("-EXECABORT")) reply += " after " + TextOf(replies[1]);
     if (!IsServed() || (reply.starts_with("-MOVED") && !stage_.plan.forwards())) return false;
     if (reply != expected) {
       const Words& keyed = commands[commands.size() / 2];
+      if (IsDueToMemory(keyed, reply)) return false;
       Complain(commands.back()[0] + " gets " + reply + " instead of " + expected +
                ", in partition " + std::to_string(stage_.PartitionOf(keyed[1])));
     }
@@ -57,6 +64,18 @@ class DemandingClient {
     stage_.Peak("unnoticed: ms of waiting",
                 static_cast<uint64_t>((stage_.now() - began) / kMillisecond));
     return true;
+  }
+
+  bool IsDueToMemory(const Words& command, const std::string& reply) const {
+    const Evictions& evictions = stage_.evictions;
+    if (!evictions.are_justified) return false;
+    if (reply.starts_with('-')) return reply.find("OOM") != std::string::npos;
+    if (command[0] != "FT.SEARCH") return evictions.MayInclude(command[1]);
+    uint64_t kept = 0;
+    for (uint64_t number = 0; number < kUnnoticedDocuments; ++number)
+      kept += evictions.MayInclude(UnnoticedDocument(number)) ? 0U : 1U;
+    const uint64_t found = std::stoull(reply.substr(1));
+    return found >= kept && found < kUnnoticedDocuments;
   }
 
   void Complain(const std::string& what) {
@@ -76,15 +95,13 @@ bool PrepareUnnoticed(Plan& plan, Random& /*random*/) {
 }
 
 void RunUnnoticed(Stage& stage) {
-  // Under a tiny limit, the indexes of a few partitions would evict the documents.
-  const bool searches = stage.plan.forwards() && stage.random.Percent(40) &&
-                        !stage.plan.settings.contains("maxmemory");
+  const bool searches = stage.plan.forwards() && stage.random.Percent(40);
   if (searches) {
     Client client(stage);
     client.Insist(
         {"FT.CREATE", "unnoticed", "PREFIX", "1", "unnoticed:text:", "SCHEMA", "text", "TEXT"});
     for (uint64_t number = 0; number < kUnnoticedDocuments; ++number)
-      client.Insist({"HSET", "unnoticed:text:" + std::to_string(number), "text", "word"});
+      client.Insist({"HSET", UnnoticedDocument(number), "text", "word"});
   }
   // It connects only to a node that is ready.
   const auto visit_nodes = [&] {
