@@ -28,6 +28,7 @@ extern const Workload kMemory;
 extern const Workload kHeavySlot;
 extern const Workload kBusyQueue;
 extern const Workload kGreed;
+extern const Workload kFullNodes;
 extern const Workload kUnnoticed;
 extern const Workload kJobs;
 extern const Workload kLimiter;
@@ -54,12 +55,12 @@ extern const Workload kTiering;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
-    &kSaves,           &kShutdowns, &kConversions, &kReindexing, &kMemory,       &kHeavySlot,
-    &kBusyQueue,       &kGreed,     &kMoves,       &kRegisters,  &kTransactions, &kChains,
-    &kQueues,          &kTags,      &kSessions,    &kUnnoticed,  &kJobs,         &kLimiter,
-    &kDefragmentation, &kMirror,    &kSearch,      &kTracking,   &kChannels,     &kDefinitions,
-    &kBackups,         &kReplica,   &kObservers,   &kHealth,     &kMisses,       &kThreadCounts,
-    &kTiering,
+    &kSaves,        &kShutdowns,       &kConversions, &kReindexing, &kMemory,    &kHeavySlot,
+    &kBusyQueue,    &kGreed,           &kFullNodes,   &kMoves,      &kRegisters, &kTransactions,
+    &kChains,       &kQueues,          &kTags,        &kSessions,   &kUnnoticed, &kJobs,
+    &kLimiter,      &kDefragmentation, &kMirror,      &kSearch,     &kTracking,  &kChannels,
+    &kDefinitions,  &kBackups,         &kReplica,     &kObservers,  &kHealth,    &kMisses,
+    &kThreadCounts, &kTiering,
 };
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
