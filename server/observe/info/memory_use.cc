@@ -5,6 +5,7 @@
 
 #include "server/memory/shard/data_budget.h"
 #include "server/observe/info/info_tiering.h"
+#include "server/platform/io/container_account.h"
 #include "server/platform/io/process_memory.h"
 #include "server/shard/shard.h"
 
@@ -56,6 +57,12 @@ void AddProcessMemory(const InfoParts& parts, InfoSection& section) {
                              .peers = parts.Sum(&ShardInfo::peer_queued_bytes)};
   for (const MemoryUse& use : MemoryUses(group, counted))
     section.Add("process_memory_" + std::string(use.name), use.bytes);
+  const ContainerAccount container = RecentContainerAccount();
+  section.Add("container_memory_sockets", container.socket_bytes);
+  section.Add("container_memory_files", container.file_bytes);
+  section.Add("container_memory_kernel", container.kernel_bytes);
+  section.Add("container_memory_other_processes", container.other_process_bytes);
+  section.Add("container_memory_charged", container.ChargeAgainst(settings.process_bytes_max()));
 }
 
 void AddDefragStats(const InfoParts& parts, InfoSection& section) {

@@ -8,18 +8,14 @@
 
 #include <algorithm>
 #include <fstream>
+#include <mutex>
 
-#include "server/platform/io/control_group.h"
+#include "base/clock.h"
+#include "server/platform/io/container_account.h"
 #include "server/platform/io/process_memory.h"
 
 namespace server {
 namespace {
-
-// Without a limit the file says "max", or does not exist.
-uint64_t LimitIn(const std::filesystem::path& path) {
-  uint64_t bytes = 0;
-  return std::ifstream(path) >> bytes ? bytes : UINT64_MAX;
-}
 
 uint64_t ResourceLimit(decltype(RLIMIT_AS) resource) {
   rlimit limit{};
@@ -29,6 +25,29 @@ uint64_t ResourceLimit(decltype(RLIMIT_AS) resource) {
 uint64_t Remainder(uint64_t whole, uint64_t part) { return whole - std::min(whole, part); }
 
 uint64_t MappedBytesMax() { return std::min(ResourceLimit(RLIMIT_AS), ResourceLimit(RLIMIT_DATA)); }
+
+ContainerAccount AccountYoungerThan(uint64_t age_ms) {
+  constexpr uint64_t kFindEveryMs = 2000;  // A container can be resized.
+  struct Recent {
+    std::mutex mutex;
+    uint64_t read_ms = 0;
+    MemoryGroup group;
+    bool is_container = false;
+    ContainerAccount account;
+  };
+  static Recent& recent = *new Recent;  // A thread may still ask while the process exits.
+  const std::lock_guard lock(recent.mutex);
+  const uint64_t now_ms = base::ReadAwakeMs();
+  if (now_ms - recent.read_ms < age_ms) return recent.account;
+  if (now_ms / kFindEveryMs != recent.read_ms / kFindEveryMs) {
+    recent.group = FindMemoryGroup("/");
+    recent.is_container = recent.group.limit_bytes < MachineMemoryBytes();
+  }
+  recent.read_ms = now_ms;
+  recent.account =
+      recent.is_container ? ReadContainerAccount("/", recent.group) : ContainerAccount();
+  return recent.account;
+}
 
 #ifdef LOOM_JEMALLOC
 // jemalloc normally reserves ever larger ranges of addresses and never returns one, which exhausts
@@ -45,7 +64,8 @@ uint64_t SpareBytesBelow(uint64_t limit, bool purges) {
   constexpr uint64_t kMappedMarginBytes = 32
                                           << 20;  // The allocator maps more than it is asked for.
   if (purges) PurgeAllocator();
-  const uint64_t spare_bytes = Remainder(limit, ResidentBytes());
+  const uint64_t spare_bytes =
+      Remainder(limit, ResidentBytes() + RecentContainerAccount().ChargeAgainst(limit));
   const uint64_t mapped_bytes_max = MappedBytesMax();
   if (mapped_bytes_max == RLIM_INFINITY) return spare_bytes;
   uint64_t pages = 0;
@@ -59,17 +79,16 @@ uint64_t MachineMemoryBytes() {
 }
 
 uint64_t ContainerMemoryBytes() {
-  const uint64_t bytes = ControlGroupBytesMax("/");
+  const uint64_t bytes = FindMemoryGroup("/").limit_bytes;
   return bytes < MachineMemoryBytes() ? bytes : 0;
 }
 
-uint64_t ControlGroupBytesMax(const std::filesystem::path& root) {
-  uint64_t lowest = UINT64_MAX;
-  for (const std::filesystem::path& folder : ControlGroupFolders(root, "memory")) {
-    for (const char* file : {"memory.max", "memory.high", "memory.limit_in_bytes"})
-      lowest = std::min(lowest, LimitIn(folder / file));
-  }
-  return lowest;
+ContainerAccount RecentContainerAccount() { return AccountYoungerThan(/*age_ms=*/20); }
+
+uint64_t ContainerBytesForFiles() {
+  const ContainerAccount account = AccountYoungerThan(/*age_ms=*/1);
+  if (account.limit_bytes == 0) return UINT64_MAX;
+  return Remainder(account.limit_bytes / 32 * 31, ResidentBytes() + account.sum());
 }
 
 }  // namespace server
