@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server/call/ticks.h"
+#include "server/platform/io/container_account.h"
 #include "server/platform/io/dns_resolver.h"
 #include "server/platform/io/process_memory.h"
 #include "server/platform/io/spare_memory.h"
@@ -50,6 +51,7 @@ AllocatorMemory ReadAllocatorMemory() {
 uint64_t ResidentBytes() { return ReadAllocatorMemory().resident; }
 uint64_t MachineMemoryBytes() { return Machine::current().hardware.memory_bytes; }
 uint64_t ContainerMemoryBytes() { return Machine::current().hardware.container_bytes; }
+ContainerAccount RecentContainerAccount() { return {}; }
 uint64_t SpareBytesBelow(uint64_t limit, bool /*purges*/) {
   return limit - std::min(limit, ResidentBytes());
 }
