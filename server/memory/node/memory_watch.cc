@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "server/memory/shard/data_budget.h"
+#include "server/platform/io/container_account.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -69,12 +70,14 @@ void MemoryWatch::ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint6
 void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   constexpr uint64_t kWarnEveryMs = 60'000;
   const uint64_t data = SumOverShards(shards_, &ShardMemory::data_bytes);
-  uint64_t resident = ResidentBytes();
+  ContainerAccount container = RecentContainerAccount();
+  const uint64_t charge = container.ChargeAgainst(limit);
+  uint64_t resident = ResidentBytes() + charge;
   ReadAllocatorIfStale(now_ms, resident, data);
   if (resident > ProcessBudget::TargetOf(limit) && allocator_.dirty > limit / 128) {
     PurgeAllocator();
     allocator_.dirty = 0;
-    resident = ResidentBytes();
+    resident = ResidentBytes() + charge;
   }
   SharedState& shared = shards_.shared();
   const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
@@ -96,10 +99,13 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   demand_ =
       ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample) +
                                            SumOverShards(shards_, &ShardMemory::leader_work_bytes));
+  // Pressure slows reading, which would keep the sockets full.
+  container.socket_bytes = 0;
+  const uint64_t pressing = resident - charge + container.ChargeAgainst(limit);
   // Granted work may come close to the limit, and must not be slowed for that.
   const uint64_t granted =
-      resident > limit ? 0 : std::min({reserved.temporary, limit / 32, resident});
-  shared.memory.pressure = ProcessBudget::PressureOf(limit, resident - granted);
+      pressing > limit ? 0 : std::min({reserved.temporary, limit / 32, pressing});
+  shared.memory.pressure = ProcessBudget::PressureOf(limit, pressing - granted);
   const Settings& settings = config_.settings();
   const bool may_evict =
       settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof;
