@@ -18,6 +18,7 @@
 #include "server/node/start_check.h"
 #include "server/platform/config/config.h"
 #include "server/platform/config/information.h"
+#include "server/platform/io/container_account.h"
 #include "server/platform/io/control_group.h"
 #include "server/platform/io/process_memory.h"
 #include "server/platform/io/process_signals.h"
@@ -25,6 +26,7 @@
 #include "server/platform/logging/destinations.h"
 #include "server/platform/logging/logging.h"
 #include "storage/disk/failpoint.h"
+#include "storage/disk/memory_disk.h"
 
 namespace {
 
@@ -111,6 +113,7 @@ int main(int argc, char** argv) {
   if (!Daemonize(config->settings())) return 1;
   for (const std::string& warning : config->TakeWarnings()) server::logging::Warn("{}", warning);
   server::PurgeInBackground();  // Its threads would not survive Daemonize.
+  storage::LimitMemoryDisks(server::ContainerBytesForFiles);
   const std::string logfile = config->settings().logfile;
   const int exit_code = Run(std::move(*config), growth);
   if (exit_code != 0 && !logfile.empty()) {

@@ -6,6 +6,7 @@
 
 #include "storage/checkpoint/checkpoint_store_codec.h"
 #include "storage/checkpoint/checkpoint_store_database.h"
+#include "storage/disk/file.h"
 
 namespace storage {
 
@@ -18,7 +19,14 @@ SstFiles::~SstFiles() {
 
 Status SstFiles::Put(std::string_view key, std::string_view value) {
   if (Status status = MoveTo(key); !status) return status;
-  return Check(file_->Put(key, value));
+  constexpr uint64_t kStepBytes = 1 << 20;
+  const uint64_t steps = bytes() / kStepBytes;
+  if (Status status = Check(file_->Put(key, value)); !status) return status;
+  if (bytes() / kStepBytes == steps) return {};
+  // RocksDB's own writes would not fail on a tmpfs; see LimitMemoryDisks.
+  const Result<DiskSpace> space = SystemDisk().Space(paths_.back());
+  const bool is_full = space && space->capacity_bytes != 0 && space->free_bytes < kStepBytes;
+  return is_full ? Check(rocksdb::Status::NoSpace()) : Status();
 }
 
 Status SstFiles::Delete(std::string_view key) {

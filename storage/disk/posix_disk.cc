@@ -1,9 +1,11 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -15,6 +17,7 @@
 #include <memory>
 
 #include "storage/disk/file.h"
+#include "storage/disk/memory_disk.h"
 
 namespace storage {
 namespace {
@@ -232,10 +235,12 @@ class PosixDisk : public Disk {
  public:
   Result<std::unique_ptr<File>> CreatePreallocated(const std::string& path,
                                                    uint64_t size) override {
+    if (size > MemoryLeftFor(ParentOf(path))) return Failed("allocate", path, ENOSPC);
     return CreateAllocated(path, size, /*writes_zeros=*/true);
   }
 
   Result<std::unique_ptr<File>> CreateUnwritten(const std::string& path, uint64_t size) override {
+    if (size > MemoryLeftFor(ParentOf(path))) return Failed("allocate", path, ENOSPC);
     return CreateAllocated(path, size, /*writes_zeros=*/false);
   }
 
@@ -323,9 +328,11 @@ class PosixDisk : public Disk {
   Result<DiskSpace> Space(const std::string& path) const override {
     struct statvfs status;
     if (statvfs(path.c_str(), &status) < 0) return Failed("statvfs", path, errno);
-    return DiskSpace{.capacity_bytes = status.f_blocks * status.f_frsize,
-                     .free_bytes = status.f_bfree * status.f_frsize,
-                     .available_bytes = status.f_bavail * status.f_frsize};
+    const uint64_t available = status.f_bavail * status.f_frsize;
+    const uint64_t unusable = available - std::min(available, MemoryLeftFor(path));
+    return DiskSpace{.capacity_bytes = status.f_blocks * status.f_frsize - unusable,
+                     .free_bytes = status.f_bfree * status.f_frsize - unusable,
+                     .available_bytes = available - unusable};
   }
 
   Result<std::unique_ptr<File>> Lock(const std::string& path) override {
@@ -358,6 +365,20 @@ class PosixDisk : public Disk {
     struct stat status;
     if (stat(path.c_str(), &status) == 0) (void)chmod(path.c_str(), status.st_mode & 07700U);
   }
+
+  void set_spare_memory(uint64_t (*spare_bytes)()) { spare_memory_ = spare_bytes; }
+
+ private:
+  // Small files, such as the node's identity, always fit.
+  uint64_t MemoryLeftFor(const std::string& path) const {
+    constexpr uint64_t kSmallFileBytes = 256 << 10;
+    struct statfs status;
+    const bool is_memory = spare_memory_ != nullptr && statfs(path.c_str(), &status) == 0 &&
+                           status.f_type == TMPFS_MAGIC;
+    return is_memory ? std::max(spare_memory_(), kSmallFileBytes) : UINT64_MAX;
+  }
+
+  uint64_t (*spare_memory_)() = nullptr;
 };
 
 }  // namespace
@@ -366,6 +387,10 @@ class PosixDisk : public Disk {
 Disk& SystemDisk() {
   static Disk& disk = *new PosixDisk;
   return disk;
+}
+
+void LimitMemoryDisks(uint64_t (*spare_bytes)()) {
+  static_cast<PosixDisk&>(SystemDisk()).set_spare_memory(spare_bytes);
 }
 
 std::string CurrentBootId() {
