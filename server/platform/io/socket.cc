@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cassert>
+#include <cstddef>
 #include <utility>
 
 #include "server/platform/io/socket_batch.h"
@@ -20,7 +21,31 @@ namespace {
 constexpr size_t kRecordBytes = 16 << 10;         // The most that one TLS record holds.
 constexpr size_t kEncryptAtOnceBytes = 64 << 10;  // Encrypted per write attempt.
 constexpr size_t kEncryptInOneGoBytes = 1 << 20;
-constexpr int kReadsInOneGo = 32;  // As in libuv.
+constexpr int kReadsInOneGo = 32;             // As in libuv.
+constexpr size_t kPacketBytesMax = 64 << 10;  // Before the network card cuts it into segments.
+constexpr int kSocketBufferLock = 72;         // SO_BUF_LOCK of Linux 5.14.
+
+// The C library's tcp_info may end before the window, which Linux reports from 5.4 on.
+struct TcpFacts {
+  std::array<char, offsetof(tcp_info, tcpi_advmss)> before;
+  uint32_t segment_bytes_max;  // That the other side may send.
+  std::array<char, 140> between;
+  uint32_t window_bytes;  // Of the other side.
+};
+static_assert(offsetof(TcpFacts, window_bytes) == 228);
+
+TcpFacts ReadTcpFacts(int descriptor) {
+  TcpFacts facts{};
+  socklen_t size = sizeof facts;
+  (void)getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &facts, &size);
+  return facts;
+}
+
+std::optional<size_t> SentBytesOf(ssize_t result) {
+  if (result >= 0) return static_cast<size_t>(result);
+  if (errno == EAGAIN || errno == ENOBUFS || errno == EINTR) return 0;
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -191,7 +216,8 @@ std::optional<size_t> Socket::TryWriteEncrypted(std::string_view bytes) {
   bytes = bytes.substr(0, kEncryptInOneGoBytes);
   size_t taken = 0;
   while (ready_ && encrypted_bytes_ == 0 && taken < bytes.size()) {
-    const std::string_view some = bytes.substr(taken, kEncryptAtOnceBytes);
+    std::string_view some = bytes.substr(taken, kEncryptAtOnceBytes);
+    if (some.size() > piece_bytes_) some = some.substr(0, NextPieceBytes());
     if (!session_->Encrypt(some) || !SendOutput()) return std::nullopt;
     taken += some.size();
   }
@@ -207,10 +233,29 @@ std::string Socket::EncryptForBatch(std::string_view bytes) {
 // uv_try_write would use write(), which takes a detour through the kernel's file layer.
 std::optional<size_t> Socket::TryWriteRaw(std::string_view bytes) {
   if (stream_->write_queue_size != 0) return 0;
-  const ssize_t sent = send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-  if (sent >= 0) return static_cast<size_t>(sent);
-  if (errno == EAGAIN || errno == ENOBUFS || errno == EINTR) return 0;
-  return std::nullopt;
+  if (bytes.size() > piece_bytes_) [[unlikely]]
+    return TryWriteInPieces(bytes);
+  return SentBytesOf(send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL));
+}
+
+// The kernel checks TCP_NOTSENT_LOWAT only when it begins a packet. MSG_EOR ends the packet.
+std::optional<size_t> Socket::TryWriteInPieces(std::string_view bytes) {
+  size_t taken = 0;
+  while (taken < bytes.size()) {
+    const std::string_view piece = bytes.substr(taken, NextPieceBytes());
+    const std::optional<size_t> sent =
+        SentBytesOf(send(descriptor_, piece.data(), piece.size(), MSG_NOSIGNAL | MSG_EOR));
+    if (!sent) return std::nullopt;
+    taken += *sent;
+    if (*sent < piece.size()) break;
+  }
+  return taken;
+}
+
+// What fits the other side's window leaves at once, so a fast reader gets large pieces.
+size_t Socket::NextPieceBytes() const {
+  const size_t window = ReadTcpFacts(descriptor_).window_bytes;
+  return piece_bytes_ + window - std::min(window, unsent_bytes());
 }
 
 std::optional<size_t> Socket::TryWrite(base::Rope& bytes) {
@@ -223,9 +268,22 @@ size_t Socket::TryWriteParts(std::span<const std::string_view> parts) {
   std::array<iovec, 64> vectors;
   msghdr message{};
   message.msg_iov = vectors.data();
-  for (const std::string_view part : parts.first(std::min(parts.size(), vectors.size())))
-    vectors[message.msg_iovlen++] = {const_cast<char*>(part.data()), part.size()};
-  return static_cast<size_t>(std::max<ssize_t>(sendmsg(descriptor_, &message, MSG_NOSIGNAL), 0));
+  const bool is_piece = piece_bytes_ != kPieceBytesMax;
+  size_t left = is_piece ? NextPieceBytes() : SIZE_MAX;
+  for (const std::string_view part : parts.first(std::min(parts.size(), vectors.size()))) {
+    const size_t size = std::min(part.size(), left);
+    vectors[message.msg_iovlen++] = {const_cast<char*>(part.data()), size};
+    left -= size;
+  }
+  const int flags = MSG_NOSIGNAL | (is_piece ? MSG_EOR : 0);
+  return SentBytesOf(sendmsg(descriptor_, &message, flags)).value_or(0);
+}
+
+bool Socket::WriteAndWait(std::string_view bytes, OnWritten done) {
+  if (!session_ || !ready_) return Write(std::string(bytes), 0, std::move(done));
+  if (!session_->Encrypt(bytes) || !SendOutput(/*later=*/true)) return false;
+  waiting_done_ = std::move(done);
+  return true;
 }
 
 bool Socket::Write(std::string bytes, size_t begin, OnWritten done) {
@@ -296,9 +354,21 @@ size_t Socket::unsent_bytes() const {
          static_cast<size_t>(in_kernel);
 }
 
-void Socket::LimitUnsent(size_t bytes) const {
+void Socket::LimitUnsent(size_t bytes) {
+  piece_bytes_ = bytes != 0 && bytes < kPacketBytesMax ? bytes : kPieceBytesMax;
   const auto value = static_cast<int>(bytes);
   (void)setsockopt(descriptor_, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &value, sizeof value);
+}
+
+void Socket::LimitUnread(size_t bytes) const {
+  // The handshake has offered a window of one packet. With less than two segments, as of loopback,
+  // a sender would wait for its timer.
+  const size_t least =
+      std::max(kPacketBytesMax, 2 * size_t{ReadTcpFacts(descriptor_).segment_bytes_max});
+  const int value =
+      bytes == 0 ? 0 : static_cast<int>(std::max(bytes, least) / 2);  // Linux doubles it.
+  (void)setsockopt(descriptor_, SOL_SOCKET, bytes == 0 ? kSocketBufferLock : SO_RCVBUF, &value,
+                   sizeof value);
 }
 
 bool Socket::Shutdown() {

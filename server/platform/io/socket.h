@@ -65,10 +65,15 @@ class Socket {
   // Sends the bytes from `begin` on, without a timeout. `done` is not called after the socket is
   // destroyed. Returns false if the write cannot start.
   bool Write(std::string bytes, size_t begin, OnWritten done);
+  // The same for a few bytes, to wait until the socket takes more. It never calls `done` at once.
+  bool WriteAndWait(std::string_view bytes, OnWritten done);
   // Counts the unacknowledged bytes. The result changes as long as the other side reads.
   size_t unsent_bytes() const;
-  // Bounds what the kernel holds beyond the bytes in flight. 0 restores the default. For TCP only.
-  void LimitUnsent(size_t bytes) const;
+  // Bounds what the kernel holds beyond the bytes in flight. 0 restores the default. For TCP only,
+  // like the next. Write may exceed the bound by 64 KiB.
+  void LimitUnsent(size_t bytes);
+  // Bounds what the kernel holds until it is read, as far as TCP still works well.
+  void LimitUnread(size_t bytes) const;
   // Closes the sending direction after the pending writes.
   bool Shutdown();
 
@@ -83,6 +88,8 @@ class Socket {
   void ReceiveAvailable();
   void OnResult(ssize_t result, const char* bytes);
   std::optional<size_t> TryWriteRaw(std::string_view bytes);
+  std::optional<size_t> TryWriteInPieces(std::string_view bytes);
+  size_t NextPieceBytes() const;
   std::optional<size_t> TryWriteEncrypted(std::string_view bytes);
   std::string EncryptForBatch(std::string_view bytes);
   void Deliver(std::string_view bytes);
@@ -100,6 +107,9 @@ class Socket {
   User& user_;
   uv_buf_t buffer_{};
   SocketBatch* batch_ = nullptr;
+  // A longer write is cut into pieces; see LimitUnsent. A result of io_uring has 32 bits.
+  static constexpr size_t kPieceBytesMax = size_t{1} << 30;
+  size_t piece_bytes_ = kPieceBytesMax;
   bool reading_ = false;
   bool receives_much_ = false;     // The last input would have filled a buffer of the batch.
   std::shared_ptr<Socket*> self_;  // Holds null after destruction, for late callbacks.

@@ -13,12 +13,6 @@
 #include "server/platform/logging/logging.h"
 
 namespace server {
-namespace {
-
-// A result has 32 bits, and no socket takes more than this at once.
-constexpr size_t kBatchSendBytesMax = size_t{1} << 30;
-
-}  // namespace
 
 void SocketBatch::RingCloser::operator()(io_uring* ring) const {
   io_uring_queue_exit(ring);
@@ -94,11 +88,11 @@ void SocketBatch::Receive() {
 }
 
 void SocketBatch::Send(Socket& socket, std::string_view bytes) {
-  if (!ring_ || socket.stream_->write_queue_size != 0) return;
+  if (!ring_ || socket.stream_->write_queue_size != 0 || bytes.size() > socket.piece_bytes_) return;
   if (std::ranges::find(sending_, &socket, &Sending::socket) != sending_.end()) return;
   std::string encrypted = socket.encrypted() ? socket.EncryptForBatch(bytes) : std::string();
   if (socket.encrypted() && encrypted.empty()) return;
-  sending_.push_back({&socket, bytes.substr(0, kBatchSendBytesMax), std::move(encrypted)});
+  sending_.push_back({&socket, bytes, std::move(encrypted)});
   if (sending_.size() == kSocketsMax) FinishSending();
 }
 
