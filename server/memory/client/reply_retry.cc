@@ -5,13 +5,35 @@
 
 namespace server {
 
-bool ReplyRetry::Wait(size_t wanted_bytes, std::function<void()> again) {
-  if (wanted_bytes == 0 || waits_) return false;
+bool ReplyRetry::BeginWait() {
+  if (waits_) return false;
   Release();
   const uint64_t now_ms = context_.state.time.monotonic_ms;
   if (attempts_++ == 0) deadline_ms_ = now_ms + kMemoryWaitMs;
   if (now_ms >= deadline_ms_) return false;
   waits_ = true;
+  return true;
+}
+
+bool ReplyRetry::WaitUntil(std::function<bool()> is_ready, std::function<void()> again) {
+  if (!BeginWait()) return false;
+  Poll(std::move(is_ready), std::move(again));
+  return true;
+}
+
+void ReplyRetry::Poll(std::function<bool()> is_ready, std::function<void()> again) {
+  const auto check = [this, is_ready = std::move(is_ready), again = std::move(again)] {
+    if (context_.state.time.monotonic_ms < deadline_ms_ && !is_ready())
+      return Poll(is_ready, again);
+    waits_ = false;
+    again();
+    status_.Activate();
+  };
+  context_.services.scheduler.After(kMemoryPollMs, status_.lifetime().Guard(check));
+}
+
+bool ReplyRetry::Wait(size_t wanted_bytes, std::function<void()> again) {
+  if (wanted_bytes == 0 || !BeginWait()) return false;
   // Only an attempt shows whether another node has memory, so attempts become rarer.
   AskAfter(kMemoryPollMs * std::min(attempts_, 10), wanted_bytes, std::move(again));
   return true;

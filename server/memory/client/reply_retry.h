@@ -19,6 +19,8 @@ class ReplyRetry {
 
   // Calls `again` later, unless the session closes. Returns false if the client must get the error.
   [[nodiscard]] bool Wait(size_t wanted_bytes, std::function<void()> again);
+  // The same, but it polls `is_ready` instead of the budget.
+  [[nodiscard]] bool WaitUntil(std::function<bool()> is_ready, std::function<void()> again);
   bool waits() const { return waits_; }
   // Call it when a command that may have waited has its reply.
   void End() {
@@ -29,6 +31,8 @@ class ReplyRetry {
   void Release() { memory_.ShrinkTo(0); }  // For an attempt that takes long.
 
  private:
+  bool BeginWait();
+  void Poll(std::function<bool()> is_ready, std::function<void()> again);
   void AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<void()> again);
 
   const SessionContext& context_;
