@@ -14,6 +14,9 @@ namespace server {
 namespace {
 
 constexpr int64_t kIdleMs = 2000;  // Then a client gives its buffers back.
+constexpr size_t kKeptOutputBytesMin = 4 << 10;
+// Replies behind a full socket are set aside in parts, because one buffer would grow by doubling.
+constexpr size_t kStalledPartBytes = 256 << 10;
 
 }  // namespace
 
@@ -112,7 +115,7 @@ void ClientSession::ContinueSequencer() {
 }
 
 void ClientSession::OnInputEnded() {
-  const bool owed = backlog_ || flow_.sending_bytes() > 0 || !replies_.queue().empty();
+  const bool owed = backlog_ || sending() || !replies_.queue().empty();
   const bool has_more = pipeline_.bytes() > 0 || pipeline_.has_postponed();
   if (!owed || (key_wait && !(has_more && status_.Has(Hold::kBlocked)))) return Close();
   // The later commands run if this one does not have to wait; see Replies::OnUnblocked.
@@ -123,7 +126,7 @@ void ClientSession::OnInputEnded() {
 
 void ClientSession::OnOutputFailed() {
   output_failed_ = true;
-  flow_.set_sending_bytes(0);
+  flow_.stalled() = {};
   status_.Activate();
 }
 
@@ -146,29 +149,33 @@ ClientSession::Output ClientSession::Take() {
   if (output_failed_) replies_.queue().Consume(replies_.queue().Ready().size());
   const bool dropped =
       status_.closed() && status_.reason().kind != CloseReason::Kind::kOutcomeUnknown;
-  if (dropped || replies_.has_lost_push() || flow_.sending_bytes() > 0)
+  if (dropped || replies_.has_lost_push()) return {{}, status_.closed()};
+  if (sending()) [[unlikely]] {
+    if (!running_ && replies_.queue().Ready().size() >= kStalledPartBytes) OnSocketFull();
     return {{}, status_.closed()};
+  }
   return {replies_.queue().Ready(), status_.closed(), produces};
 }
 
 void ClientSession::OnSent(size_t size) {
   CountSent(size);
   replies_.queue().Consume(size);
-  // After a burst, thousands of subscribers must not each keep a large buffer.
-  if (subscriptions.any() &&
-      replies_.queue().buffer().capacity() > context_.owner.write_bytes() / 2)
+  // After a burst, thousands of clients must not each keep a large buffer.
+  const size_t capacity = replies_.queue().buffer().capacity();
+  if (capacity > kKeptOutputBytesMin && capacity > context_.owner.write_bytes() / 2)
     replies_.queue().Trim();
 }
 
-std::string ClientSession::TakeRest(size_t& begin) {
+void ClientSession::OnSocketFull() {
+  size_t begin = 0;
   std::string bytes = replies_.queue().TakeReady(begin);
-  flow_.set_sending_bytes(bytes.size() - begin);
-  return bytes;
+  flow_.AddStalled(context_.owner.shared_texts().Share(std::move(bytes), begin));
 }
 
-void ClientSession::OnRestSent() {
-  CountSent(flow_.sending_bytes());
-  flow_.set_sending_bytes(0);
+void ClientSession::OnRestSent(size_t size) {
+  if (!sending() || size == 0) return;  // The output may have failed meanwhile.
+  CountSent(size);
+  flow_.stalled().Consume(size);
   status_.Activate();
 }
 
@@ -185,7 +192,7 @@ void ClientSession::Continue() {
   ContinueSequencer();
   if (status_.ended()) {
     pipeline_.DropInput();
-    if (flow_.sending_bytes() == 0 && replies_.queue().empty()) Close();
+    if (!sending() && replies_.queue().empty()) Close();
   }
   flow_.CheckOutput();
   if (status_.closed()) return;
@@ -224,7 +231,8 @@ void ClientSession::OnSecond(size_t unacknowledged) {
   replies_.retry().Release();
   if (is_idle) replies_.queue().Trim();
   const std::string_view broken = BrokenInvariant();
-  if (status_.Require(broken.empty(), broken)) flow_.OnSecond(unacknowledged, backlog_);
+  const size_t acknowledged = sending() ? static_cast<size_t>(info.sent_bytes) - unacknowledged : 0;
+  if (status_.Require(broken.empty(), broken)) flow_.OnSecond(acknowledged, backlog_);
 }
 
 // The last command is still answered, because it may have made this very change.
@@ -247,8 +255,10 @@ bool ClientSession::owes_replies() const {
 
 size_t ClientSession::memory_bytes(bool unsent_values) const {
   const OutputQueue& queue = replies_.queue();
-  return sizeof *this + pipeline_.bytes() + multi.queued_bytes + flow_.output_bytes() -
-         queue.source_bytes() + (unsent_values ? queue.ShareOfSources() : queue.PinnedBytes());
+  const size_t outside = unsent_values ? flow_.stalled().size() + queue.ShareOfSources()
+                                       : flow_.stalled().memory_bytes() + queue.PinnedBytes();
+  return sizeof *this + pipeline_.bytes() + multi.queued_bytes + queue.size() -
+         queue.source_bytes() + outside;
 }
 
 std::string_view ClientSession::BrokenInvariant() const {

@@ -44,10 +44,10 @@ class ClientSession final : public Session {
 
   Output Take();
   void OnSent(size_t size);
-  // For a full socket: hands over the rest of the output, which starts at `begin`. Take returns no
-  // bytes until OnRestSent.
-  std::string TakeRest(size_t& begin);
-  void OnRestSent();
+  // The socket has not taken all output. Take returns no bytes until the rest has been sent.
+  void OnSocketFull();
+  std::string_view rest() const { return flow_.stalled().front(); }  // Its next part.
+  void OnRestSent(size_t size);
   void CountSent(size_t size);  // For SessionOwner::SendNow. OnSent and OnRestSent call it too.
   // Runs the commands that can stop waiting. If has_backlog(), read the clock first.
   void Continue();
@@ -55,7 +55,7 @@ class ClientSession final : public Session {
   void RunSlice();                       // After RunQueue::Pop. Read the clock first.
   bool wants_input();
 
-  // Checks timeouts and invariants. `unacknowledged` is the output that the client has yet to read.
+  // Checks timeouts and invariants. `unacknowledged` is the output that the socket still holds.
   void OnSecond(size_t unacknowledged);
   void OnUsersChanged(const acl::Users& before, bool reloaded);  // See ApplyUsers.
   void OnPauseEnded();
@@ -64,11 +64,11 @@ class ClientSession final : public Session {
 
   const SessionStatus& status() const { return status_; }
   bool running() const { return running_; }
-  bool sending() const { return flow_.sending_bytes() > 0; }  // Between TakeRest and OnRestSent.
+  bool sending() const { return !flow_.stalled().empty(); }  // There is a rest().
   bool has_backlog() const { return backlog_; }
   bool owes_replies() const;
   // With `unsent_values`, a value that is sent from its key counts as if it were copied. Otherwise
-  // only what it has preserved counts.
+  // only what it has preserved counts, and only a share of the output that others hold too.
   size_t memory_bytes(bool unsent_values = true) const;
   // Describes a broken invariant; empty if all hold. No command may be running.
   std::string_view BrokenInvariant() const;

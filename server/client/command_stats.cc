@@ -40,6 +40,7 @@ void CommandStats::OnSettings() {
   key_sampler_->SetSettings(*state_.settings);
   large_request_bytes_ = static_cast<size_t>(state_.settings->commandlog_request_larger_than);
   large_reply_bytes_ = static_cast<size_t>(state_.settings->commandlog_reply_larger_than);
+  notable_reply_bytes_ = std::min(large_reply_bytes_, kNotableReplyBytes);
 }
 
 void CommandStats::Reset() {

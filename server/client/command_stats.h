@@ -31,6 +31,9 @@ class CommandStats {
                      const Session* session);
   bool IsLargeRequest(size_t bytes) const { return bytes >= large_request_bytes_; }
   bool IsLargeReply(size_t bytes) const { return bytes >= large_reply_bytes_; }
+  // One comparison for the fast path: the reply is large, or it may have to wait for memory.
+  static constexpr size_t kNotableReplyBytes = 8 << 10;
+  bool IsNotableReply(size_t bytes) const { return bytes >= notable_reply_bytes_; }
   // Without `args`, the entry has only the command's name.
   void OnLarge(LogKind kind, const Command& command, Args args, size_t bytes,
                const Session& session);
@@ -70,6 +73,7 @@ class CommandStats {
   CommandTimer timer_;
   size_t large_request_bytes_ = SIZE_MAX;
   size_t large_reply_bytes_ = SIZE_MAX;
+  size_t notable_reply_bytes_ = kNotableReplyBytes;
   std::unique_ptr<KeySampler> key_sampler_;
   Observations observations_;
   Histogram gate_times_;

@@ -307,6 +307,27 @@ bool Dispatcher::PublishesOnPartition() const {
          (replies_.forwarded_bytes() != 0 || !context_.services.channels.IsMaster());
 }
 
+// Takes back the reply at `begin`, and holds the session until the command may run again. A
+// listener may have got a message behind that reply.
+bool Dispatcher::RetractIfNoMemory(const Command& command, size_t begin) {
+  OutputQueue& queue = replies_.queue();
+  if (queue.waits() || session_.subscriptions.any() || session_.tracking.tracker ||
+      session_.modes.monitors)
+    return false;
+  const size_t bytes = queue.buffer().size() - begin;
+  if (!IsRepeatableRead(command) || replies_.MayKeep(bytes)) return false;
+  if (!replies_.AwaitTurn(bytes, [this] { status_.Release(Hold::kReplyMemory); })) return false;
+  queue.Retract(begin);
+  status_.Add(Hold::kReplyMemory);
+  return true;
+}
+
+DispatchOutcome Dispatcher::Postpone() {
+  auto& count = context_.stats.counters().commands;
+  count.Set(count.get() - 1);  // It will run again.
+  return DispatchOutcome::kPostponed;
+}
+
 inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   const Command& command = *prepared.command;
   context_.stats.counters().commands.Add();
@@ -320,15 +341,16 @@ inline DispatchOutcome Dispatcher::Run(const PreparedCommand& prepared) {
   if (on_partition) {
     const size_t queued_before = replies_.queue().size();
     outcome = keys_.Run(prepared);
-    if (outcome == DispatchOutcome::kPostponed) [[unlikely]] {
-      auto& count = context_.stats.counters().commands;
-      count.Set(count.get() - 1);  // It will run again.
-      return outcome;
-    }
+    if (outcome == DispatchOutcome::kPostponed) [[unlikely]]
+      return Postpone();
     const size_t bytes = replies_.queue().size() - queued_before +
                          static_cast<size_t>(session_.info.sent_bytes - sent_before);
-    if (context_.stats.IsLargeReply(bytes) && outcome == DispatchOutcome::kRan) [[unlikely]]
-      context_.stats.OnLarge(kLargeReplyLog, command, prepared.parsed.args, bytes, session_);
+    if (context_.stats.IsNotableReply(bytes) && outcome == DispatchOutcome::kRan) [[unlikely]] {
+      if (session_.info.sent_bytes == sent_before && RetractIfNoMemory(command, begin))
+        return Postpone();
+      if (context_.stats.IsLargeReply(bytes))
+        context_.stats.OnLarge(kLargeReplyLog, command, prepared.parsed.args, bytes, session_);
+    }
   } else {
     if (command.Has(kAllKeys)) keys_.NoteSubmittedToAll(command);
     session_commands_.Run(command, prepared.parsed.args);

@@ -42,6 +42,8 @@ class Dispatcher {
   bool BypassesSequencer(const Command& command, Args args) const;
   bool MustDrainBefore(const Command& command) const;
   DispatchOutcome Run(const PreparedCommand& prepared);
+  [[gnu::cold]] bool RetractIfNoMemory(const Command& command, size_t begin);
+  [[gnu::cold]] DispatchOutcome Postpone();
   DispatchOutcome Enqueue(const Command& command, Args args);
   base::Grant AskToQueue(Args args) const;
   std::string_view RefusalToQueue(const Command& command, Args args);

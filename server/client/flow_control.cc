@@ -47,15 +47,34 @@ bool FlowControl::MayRunMore() {
 }
 
 bool FlowControl::IsTooMuchOutput(size_t queued_bytes) {
-  const size_t bytes = queued_bytes + sending_bytes_;
+  const size_t bytes = queued_bytes + stalled_.size();
   if (bytes < kSmallBytes) return false;
   if (!IsTrusted(state_, session_)) return true;  // CVE-2025-21605
-  if (bytes >= OutputPauseBytes(*state_.settings)) return true;
+  if (bytes >= OutputPauseBytes(*state_.settings) + ReplacedInputBytes()) return true;
   // Each piece of a source moves the replies behind it.
   if (replies_.queue().source_bytes() != 0 && !session_.subscriptions.any() &&
-      BufferedBytes() - sending_bytes_ > 4 * base::kUnreservedBytes)
+      QueuedBytes() > 4 * base::kUnreservedBytes)
     return true;
-  return !session_.is_replica() && !CoverBuffers();
+  if (session_.is_replica() || CoverBuffers()) return false;
+  // If waiting commands hold most of the reservation, only running them can free it.
+  return memory_.bytes() < BufferedBytes() + 2 * base::kUnreservedBytes;
+}
+
+void FlowControl::AddStalled(TextRest part) {
+  if (stalled_.empty())
+    parsed_before_stall_ = session_.info.received_bytes - static_cast<int64_t>(backlog_bytes_);
+  stalled_.Add(std::move(part));
+}
+
+// Behind a full socket, replies may take the memory that their commands would take otherwise. A
+// quarter of the waiting input is added, so that a few large replies do not stop many small ones.
+size_t FlowControl::ReplacedInputBytes() const {
+  if (stalled_.empty()) return 0;
+  const auto waiting = static_cast<int64_t>(backlog_bytes_ + replies_.forwarded_bytes());
+  const int64_t answered = session_.info.received_bytes - parsed_before_stall_ - waiting;
+  return static_cast<size_t>(
+             std::clamp<int64_t>(answered, 0, state_.settings->client_query_buffer_limit)) +
+         backlog_bytes_ / 4;
 }
 
 // Adjusts the reservation to the buffers. They exist already, so a refusal only stops their growth.
@@ -69,7 +88,8 @@ bool FlowControl::CoverBuffers() {
   }
   memory_.ShrinkTo(bytes + base::kUnreservedBytes);
   while (memory_.bytes() < bytes) {
-    const size_t step = std::clamp(bytes - memory_.bytes(), base::kUnreservedBytes, kStepBytesMax);
+    const size_t step =
+        std::clamp(bytes - memory_.bytes(), std::min(bytes, base::kUnreservedBytes), kStepBytesMax);
     if (memory_.GrowOrWait(step) != base::Grant::kYes) return false;
     memory_.Settle();
   }
@@ -84,7 +104,7 @@ bool FlowControl::TakesInput(size_t input_bytes) {
 size_t FlowControl::InputMax() {
   if (!IsTrusted(state_, session_)) return kInputUnauthenticatedMax;
   const auto limit = static_cast<size_t>(state_.settings->client_query_buffer_limit);
-  if (stalled_) return limit + 1;  // CheckInput then closes the session.
+  if (sends_first_) return limit + 1;  // CheckInput then closes the session.
   // Half of the limit leaves space for one more read.
   if (status_.held()) return std::min(kInputWhileHeldMax, limit / 2);
   if (!IsTooMuchOutput(replies_.queue().size())) return 0;
@@ -129,11 +149,14 @@ void FlowControl::CloseIfHoarding(bool progressed) {
   constexpr size_t kPinnedBytesMax = 1 << 20;
   const bool pins = replies_.queue().PinnedBytes() > kPinnedBytesMax;
   const size_t pieces = replies_.queue().source_bytes() != 0 ? OutputSource::kWriteBytesMax : 0;
-  const bool holds = pins || BufferedBytes() + backlog_bytes_ > base::kUnreservedBytes + pieces;
-  unread_seconds_ = holds && !progressed && sending_bytes_ > 0 ? unread_seconds_ + 1 : 0;
+  const size_t held_bytes = BufferedBytes() + backlog_bytes_;
+  const bool holds = pins || held_bytes > kSmallBytes / 4 + pieces;
+  unread_seconds_ = holds && !progressed && !stalled_.empty() ? unread_seconds_ + 1 : 0;
   pinned_seconds_ = pins ? pinned_seconds_ + 1 : 0;
   if (unread_seconds_ < kUnreadSecondsMax && pinned_seconds_ < kPinnedSecondsMax) return;
-  const size_t spare = std::max<size_t>(state_.settings->process_bytes_max() / 8, 16 << 20);
+  // A full node always has little to spare, so the shortage is measured against the client's size.
+  size_t spare = std::max<size_t>(state_.settings->process_bytes_max() / 8, 16 << 20);
+  if (!pins) spare = std::min(spare, 16 * held_bytes);
   if (status_.closed() || session_.is_replica() || session_.modes.no_evict ||
       base::MayAllocate(state_.memory, base::MemoryUse::kWork, spare))
     return;
@@ -141,19 +164,22 @@ void FlowControl::CloseIfHoarding(bool progressed) {
   status_.Close({CloseReason::Kind::kLimit, "it reads too slowly while memory is short"});
 }
 
-void FlowControl::OnSecond(size_t unacknowledged, bool backlog) {
+void FlowControl::OnSecond(size_t acknowledged, bool backlog) {
   // A soft limit expires without any event, and a client with little output may have lost a push.
   CheckLimitedOutput();
 
   const IterationTime& now = state_.time;
-  const bool progressed = unacknowledged != std::exchange(unacknowledged_, unacknowledged);
+  const bool progressed = acknowledged != std::exchange(acknowledged_, acknowledged);
   if (progressed) session_.info.last_active_ms = now.wall_ms;
   if (!session_.is_replica()) (void)CoverBuffers();
-  CloseIfHoarding(progressed);
-  const bool stuck = backlog && (sending_bytes_ > 0 || session_.key_wait);
+  // A client that is still sending its pipeline cannot read yet.
+  const int64_t received = session_.info.received_bytes;
+  const int64_t arrived = received - std::exchange(received_a_second_ago_, received);
+  CloseIfHoarding(progressed || std::cmp_greater_equal(arrived, kSmallBytes));
+  const bool stuck = backlog && (!stalled_.empty() || session_.key_wait);
   if (progressed || !stuck) progressed_at_ms_ = now.monotonic_ms;
-  stalled_ = now.monotonic_ms - progressed_at_ms_ >= kStalledMs;
-  if (stalled_ && !IsTrusted(state_, session_))
+  sends_first_ = now.monotonic_ms - progressed_at_ms_ >= kStalledMs;
+  if (sends_first_ && !IsTrusted(state_, session_))
     return status_.Close({CloseReason::Kind::kLimit, "it does not read its replies"});
 
   // As in Redis, the idle timeout applies only to a client that could send commands.

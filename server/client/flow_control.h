@@ -1,12 +1,14 @@
 // Limits the input and output that a session buffers, and closes clients that exceed a limit.
 //
-// A client may send all its commands before it reads a reply. Once many replies wait, no more of
-// its commands run, but its input is still read. Otherwise each side would wait for the other.
+// A client may send all its commands before it reads a reply, so its input is read even while many
+// replies wait. Otherwise each side would wait for the other. The session then keeps whichever is
+// smaller: the commands or their replies.
 #pragma once
 
 #include <cstdint>
 
 #include "server/client/replies.h"
+#include "server/client/stalled_output.h"
 
 namespace server {
 
@@ -36,17 +38,19 @@ class FlowControl {
         (limit.hard_bytes | limit.soft_bytes | over_soft_limit_since_ms_) != 0)
       CheckLimitedOutput();
   }
-  // `unacknowledged` changes as long as the client reads. With `backlog`, commands wait to run.
-  void OnSecond(size_t unacknowledged, bool backlog);
+  // `acknowledged` changes as long as the client reads. With `backlog`, commands wait to run.
+  void OnSecond(size_t acknowledged, bool backlog);
 
-  // Output that has left the queue and waits for the socket.
-  size_t sending_bytes() const { return sending_bytes_; }
-  void set_sending_bytes(size_t bytes) { sending_bytes_ = bytes; }
-  size_t output_bytes() const { return replies_.queue().size() + sending_bytes_; }
+  void AddStalled(TextRest part);
+  StalledOutput& stalled() { return stalled_; }
+  const StalledOutput& stalled() const { return stalled_; }
+  size_t output_bytes() const { return replies_.queue().size() + stalled_.size(); }
 
  private:
   size_t InputMax();
-  size_t BufferedBytes() const { return output_bytes() - replies_.queue().source_bytes(); }
+  size_t ReplacedInputBytes() const;
+  size_t QueuedBytes() const { return replies_.queue().size() - replies_.queue().source_bytes(); }
+  size_t BufferedBytes() const { return QueuedBytes() + stalled_.memory_bytes(); }
   void CheckLimitedOutput();
   bool CoverBuffers();
   void CloseIfHoarding(bool progressed);
@@ -56,11 +60,13 @@ class FlowControl {
   Session& session_;
   SessionStatus& status_;
   const Replies& replies_;
-  size_t sending_bytes_ = 0;
+  StalledOutput stalled_;
+  int64_t parsed_before_stall_ = 0;  // In bytes, like the next.
+  int64_t received_a_second_ago_ = 0;
   int64_t over_soft_limit_since_ms_ = 0;
-  size_t unacknowledged_ = 0;
+  size_t acknowledged_ = 0;
   uint64_t progressed_at_ms_ = state_.time.monotonic_ms;
-  bool stalled_ = false;
+  bool sends_first_ = false;
   base::Reservation memory_{state_.memory, base::MemoryUse::kWork};
   size_t backlog_bytes_ = 0;
   int unread_seconds_ = 0;

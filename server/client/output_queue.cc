@@ -39,6 +39,12 @@ void OutputQueue::Close(Partition* partition, const Gate& gate) {
       {.size = size, .blocked = {gated ? partition : nullptr, gate}, .order = last_reservation_});
 }
 
+void OutputQueue::Retract(size_t begin) {
+  bytes_.resize(begin);
+  ready_ = closed_ = begin;
+  Trim();
+}
+
 size_t OutputQueue::EndBulk(std::string_view value, const Gate& gate, Send send,
                             base::MemoryBudget* memory) {
   constexpr size_t kCopiedBytesMax = 1 << 20;

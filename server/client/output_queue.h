@@ -38,6 +38,8 @@ class OutputQueue {
   // `partition` may be null if the gate is open.
   void Close(Partition* partition, const Gate& gate);
   void Discard() { bytes_.resize(closed_); }
+  // Takes back the closed replies from `begin` in the buffer. None may wait or have been sent.
+  void Retract(size_t begin);
   // Completes a reply from Writer::StoredBulk, before Close or Discard. Unless this reply or an
   // earlier one waits, `send` may write all unsent output to the socket. It returns how many bytes
   // it took, which must be 0 before Discard. Only the rest of the value is copied. If that is

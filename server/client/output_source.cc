@@ -14,7 +14,8 @@ namespace {
 
 class TextSource final : public OutputSource {
  public:
-  explicit TextSource(std::shared_ptr<const std::string> text) : text_(std::move(text)) {}
+  TextSource(std::shared_ptr<const std::string> text, size_t begin)
+      : text_(std::move(text)), offset_(begin) {}
 
   bool Read(std::string& out) override {
     const size_t size = std::min(bytes_left(), kPieceBytes);
@@ -27,7 +28,7 @@ class TextSource final : public OutputSource {
 
  private:
   const std::shared_ptr<const std::string> text_;
-  size_t offset_ = 0;
+  size_t offset_;
 };
 
 class ValueSource final : public OutputSource, private storage::ValueVisitor {
@@ -104,8 +105,9 @@ class ValueSource final : public OutputSource, private storage::ValueVisitor {
 
 }  // namespace
 
-std::unique_ptr<OutputSource> OutputSource::OfText(std::shared_ptr<const std::string> text) {
-  return std::make_unique<TextSource>(std::move(text));
+std::unique_ptr<OutputSource> OutputSource::OfText(std::shared_ptr<const std::string> text,
+                                                   size_t begin) {
+  return std::make_unique<TextSource>(std::move(text), begin);
 }
 
 std::unique_ptr<OutputSource> OutputSource::OfValue(storage::Keyspace& keyspace,

@@ -20,7 +20,8 @@ class OutputSource {
   static constexpr size_t kPieceBytes = 16 << 10;
   static constexpr size_t kWriteBytesMax = 8 * kPieceBytes;
 
-  static std::unique_ptr<OutputSource> OfText(std::shared_ptr<const std::string> text);
+  static std::unique_ptr<OutputSource> OfText(std::shared_ptr<const std::string> text,
+                                              size_t begin = 0);
 
   struct ValueOptions {
     resp::Writer::Rest rest;

@@ -34,6 +34,31 @@ size_t Replies::EndBulk(std::string_view value, const Gate& gate) {
   return queue_.EndBulk(value, gate, send, context_.state.memory);
 }
 
+// Some replies may always be under way, so a crowd advances even if the budget refuses everything.
+bool Replies::MayKeep(size_t bytes) {
+  const ShardState& state = context_.state;
+  const uint64_t limit = state.settings->process_bytes_max();
+  if (limit == 0 || bytes < CommandStats::kNotableReplyBytes || bytes > base::kUnreservedBytes)
+    return true;
+  SessionOwner& owner = context_.owner;
+  const size_t unsent = owner.shared_texts().bytes() + owner.unflushed_bytes();
+  if (unsent * state.shards > limit / 128 &&
+      base::Reservation(state.memory, base::MemoryUse::kWork).GrowOrWait(bytes) !=
+          base::Grant::kYes)
+    return false;
+  owner.unflushed_bytes() += bytes;
+  return true;
+}
+
+bool Replies::AwaitTurn(size_t bytes, std::function<void()> again) {
+  // The budget cannot see the replies of those that have just woken, so few wake at a time.
+  constexpr size_t kWokenBytesMax = 1 << 20;
+  const auto has_turn = [this, bytes] {
+    return context_.owner.unflushed_bytes() < kWokenBytesMax && MayKeep(bytes);
+  };
+  return retry_.WaitUntil(has_turn, std::move(again));
+}
+
 void Replies::Reject(std::string_view error) {
   const size_t begin = queue_.buffer().size();
   writer().Error(error);
@@ -165,11 +190,14 @@ void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
   LogLarge(command, &call, outcome.reply.size());
   if (outcome.reply.size() > OutputSource::kPieceBytes && session_.modes.reply == ReplyMode::kOn) {
     // The waiters of a lease or a stream get equal replies.
-    auto reply = context_.owner.Share(std::move(outcome.reply));
+    const TextRest reply = context_.owner.shared_texts().Share(std::move(outcome.reply));
     const std::string_view error =
-        reply.use_count() == 1 ? RefusalToRelay(command, reply->size()) : "";
-    error.empty() ? queue_.Push(OutputSource::OfText(std::move(reply)), /*continues=*/false)
-                  : queue_.Push(error);
+        reply.text.use_count() == 1 ? RefusalToRelay(command, reply.text->size()) : "";
+    if (error.empty()) {
+      queue_.Push(OutputSource::OfText(reply.text, reply.begin), /*continues=*/false);
+    } else {
+      queue_.Push(error);
+    }
   } else {
     queue_.buffer() += outcome.reply;
     Finish();

@@ -10,6 +10,7 @@
 
 #include "server/client/session_status.h"
 #include "server/memory/client/reply_retry.h"
+#include "server/partition/execution/command_batch.h"
 
 namespace server {
 
@@ -23,6 +24,11 @@ inline const OutputBufferLimit& OutputLimitOf(const ShardState& state, const Ses
   // Redis has no default limit for MONITOR, so one that is not read would take all memory.
   const bool listens = session.subscriptions.any() || session.modes.monitors;
   return state.settings->client_output_buffer_limit[listens ? kPubSubClient : kNormalClient];
+}
+
+// Whether the command may run again if its reply is thrown away.
+inline bool IsRepeatableRead(const Command& command) {
+  return command.Has(kRead) && MayBatch(command) && !MayChangeKeys(command);
 }
 
 class CommandRun;
@@ -56,6 +62,11 @@ class Replies {
   // Before Finish, for a value that the writer has borrowed. Sends it without a copy where it can.
   // See OutputQueue::EndBulk for the result.
   size_t EndBulk(std::string_view value, const Gate& gate);
+  // For the reply of a read that was too small to ask for memory. Returns false while memory is
+  // short and slow clients hold much of it.
+  bool MayKeep(size_t bytes);
+  // After that: calls `again` when the read may run again. Returns false if the reply must stay.
+  bool AwaitTurn(size_t bytes, std::function<void()> again);
   // The whole reply to a command that did not run.
   void Reject(std::string_view error);
   void Push(std::string_view message, bool during_command = false);

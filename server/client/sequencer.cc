@@ -27,6 +27,18 @@ bool IsUndoableScript(const Deferred& command) {
   return command.call && command.call->may_span && !command.call->transaction;
 }
 
+// Lets a round of reads run again later, if their replies may not be kept.
+[[gnu::cold]] void ReopenIfNoMemory(CommandRun& run, Replies& replies, size_t bytes) {
+  if (run.writes() || replies.MayKeep(bytes)) return;
+  for (const CommandRun::Piece& piece : run.pieces()) {
+    if (piece.state != CommandRun::Piece::State::kRan) return;
+  }
+  for (size_t i = 0; i < run.commands().size(); ++i) {
+    if (!IsRepeatableRead(*run.commands()[i].command)) return;
+  }
+  if (replies.AwaitTurn(bytes, [] {})) run.Reopen(0);
+}
+
 Outcome CrossSlotOutcome() { return Outcome::Of(Outcome::Status::kRefused, kCrossSlotError); }
 
 }  // namespace
@@ -222,6 +234,10 @@ void Sequencer::OnRoundEnded() {
   const auto [unit, wanted_bytes] = run.FindPostponed();
   if (unit != 0) replies_.retry().End();  // The run has advanced.
   if (wanted_bytes != 0 && replies_.retry().Wait(wanted_bytes, [] {})) run.Reopen(unit);
+  if (wanted_bytes == 0 && !run.pieces().empty()) {
+    const size_t bytes = run.pieces().back().reply_begin + run.pieces().back().reply_size;
+    if (bytes >= CommandStats::kNotableReplyBytes) ReopenIfNoMemory(run, replies_, bytes);
+  }
   replies_.retry().End();
   reserved_ -= replies_.TakeFrom(run);
   if (!run.complete()) return status_.Activate();

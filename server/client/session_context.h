@@ -2,16 +2,14 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <span>
-#include <string>
 #include <string_view>
-#include <utility>
 
 #include "server/api/services.h"
 #include "server/client/command_stats.h"
 #include "server/client/output_queue.h"
 #include "server/client/run_queue.h"
+#include "server/client/shared_texts.h"
 #include "server/partition/host/host_table.h"
 
 namespace server {
@@ -33,10 +31,6 @@ class SessionOwner {
   // Updates the time in ShardState after a slow command. Otherwise the next command would compute
   // deadlines from the past. Virtual time needs nothing.
   virtual void RefreshTime() {}
-  // May return an equal text that other clients hold already.
-  virtual std::shared_ptr<const std::string> Share(std::string text) {
-    return std::make_shared<const std::string>(std::move(text));
-  }
   // Sends output ahead of Take, and returns how many bytes the socket took at once.
   virtual size_t SendNow(uint64_t /*connection*/, std::span<const std::string_view> /*parts*/) {
     return 0;
@@ -49,9 +43,14 @@ class SessionOwner {
   virtual uint64_t ReadNs() = 0;
   // The owner calls RunSlice for each session that it takes from the queue.
   RunQueue& run_queue() { return run_queue_; }
+  SharedTexts& shared_texts() { return shared_texts_; }
+  // The replies that may join those texts in the next flush, which resets it; see Replies::MayKeep.
+  size_t& unflushed_bytes() { return unflushed_bytes_; }
 
  private:
   RunQueue run_queue_;
+  SharedTexts shared_texts_;
+  size_t unflushed_bytes_ = 0;
 };
 
 struct SessionContext {

@@ -61,8 +61,8 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
                                         std::move(stream), std::move(tls), throttled_);
   });
   loop_.stats().connections.Add();
+  if (socket_share_bytes_ != 0) connection.LimitBuffers(socket_share_bytes_);
   connection.Start();
-  if (unsent_bytes_max_ != 0) connection.LimitUnsent(unsent_bytes_max_);
   LimitSockets();
   if (loop_.group().Sum(&ShardStats::connections) > kUnaskedClientsMax &&
       !base::Reservation(loop_.state().memory, base::MemoryUse::kUpkeep).Grow(kSmallClientBytes)) {
@@ -72,28 +72,21 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
   return !connection.session().status().closed();
 }
 
-// A container pays for the kernel's buffers, which the budget does not see.
+// A container pays for the kernel's buffers, and they fill faster than a cache can evict.
 void Clients::LimitSockets() {
   const uint64_t limit = loop_.settings().process_bytes_max();
   const uint64_t share = limit / 32 / (loop_.group().Sum(&ShardStats::connections) + 1);
-  const size_t bytes =
-      limit == 0 ? 0 : std::bit_floor(std::clamp<size_t>(share, 16 << 10, 4 << 20));
+  const size_t bytes = limit == 0 ? 0 : std::bit_floor(std::clamp<size_t>(share, 4 << 10, 4 << 20));
   // A number of clients that wavers must not cause a system call for each of them.
-  if (bytes == unsent_bytes_max_ || bytes == 2 * unsent_bytes_max_) return;
-  unsent_bytes_max_ = bytes;
-  connections_.ForEach([bytes](Connection& connection) { connection.LimitUnsent(bytes); });
+  if (bytes == socket_share_bytes_ || bytes == 2 * socket_share_bytes_) return;
+  socket_share_bytes_ = bytes;
+  connections_.ForEach([bytes](Connection& connection) { connection.LimitBuffers(bytes); });
 }
 
 size_t Clients::write_bytes() const {
   constexpr size_t kMost = OutputSource::kWriteBytesMax;
-  if (unsent_bytes_max_ == 0) return kMost;
-  return std::clamp(unsent_bytes_max_ / 2, OutputSource::kPieceBytes, kMost);
-}
-
-std::shared_ptr<const std::string> Clients::Share(std::string text) {
-  std::shared_ptr<const std::string> shared = last_shared_.lock();
-  if (!shared || *shared != text) last_shared_ = shared = SessionOwner::Share(std::move(text));
-  return shared;
+  if (socket_share_bytes_ == 0) return kMost;
+  return std::clamp(socket_share_bytes_ / 2, OutputSource::kPieceBytes, kMost);
 }
 
 ClientSession* Clients::Find(uint64_t connection) const {
@@ -132,6 +125,7 @@ void Clients::RunSlices() {
 }
 
 void Clients::Flush() {
+  unflushed_bytes() = 0;
   if (!yielded_.empty()) {
     for (const uint64_t connection : std::exchange(yielded_, {})) {
       if (ClientSession* session = Find(connection)) session->Resume();
@@ -171,7 +165,10 @@ void Clients::LimitMemory() {
       if (!is_explicit && !(may_grow && session.activity().output_bytes != 0)) return;
       const size_t size = session.memory_bytes(/*unsent_values=*/is_explicit || listens);
       bytes += size;
-      const bool is_harmless = !is_explicit && size < kSmallClientBytes && !session.sending();
+      const size_t harmless_bytes = !session.sending() ? kSmallClientBytes
+                                    : listens          ? 0
+                                                       : FlowControl::kSmallBytes;
+      const bool is_harmless = !is_explicit && size < harmless_bytes;
       if (!session.modes.no_evict && !is_harmless) candidates.emplace_back(size, &session);
     });
   }
@@ -199,13 +196,15 @@ void Clients::LimitMemory() {
 }
 
 void Clients::ReleaseThrottled() {
-  const bool one_only = loop_.shared().memory.pressure >= MemoryPressure::kCritical;
+  size_t released_bytes = 0;
+  const bool is_critical = loop_.shared().memory.pressure >= MemoryPressure::kCritical;
   while (!throttled_.empty()) {
     Connection* connection = connections_.Find(throttled_.front());
     throttled_.pop_front();
     if (connection == nullptr) continue;
     connection->EndThrottle();
-    if (one_only) return;
+    released_bytes += connection->read_bytes();
+    if (is_critical && released_bytes >= loop_.events().read_buffer().size()) return;
   }
 }
 

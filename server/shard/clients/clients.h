@@ -47,7 +47,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   // it goes first.
   void LimitMemory();
   MessageBacklog& backlog() { return backlog_; }
-  // Lets throttled connections read again: one in each tick while memory is critical, else all.
+  // Lets throttled connections read again: 64 KiB a tick while memory is critical, else all.
   void ReleaseThrottled();
   bool has_throttled() const { return !throttled_.empty(); }
   // While a script blocks the event loop.
@@ -83,7 +83,6 @@ class Clients final : public SessionOwner, public ClientsApi {
   void OnYielded(uint64_t connection) override { yielded_.push_back(connection); }
   void OnClosed(uint64_t connection) override;
   void OnProgress() override { events_.on_progress(); }
-  std::shared_ptr<const std::string> Share(std::string text) override;
   bool AdmitPush(uint64_t connection, size_t bytes) override {
     return backlog_.Admit(connection, bytes);
   }
@@ -105,8 +104,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   std::vector<uint64_t> yielded_;
   std::deque<uint64_t> throttled_;  // See Connection::OnReceived.
   std::vector<char> busy_buffer_;   // The loop's read buffer holds the script's arguments.
-  std::weak_ptr<const std::string> last_shared_;
-  size_t unsent_bytes_max_ = 0;  // Of each socket; 0: no limit.
+  size_t socket_share_bytes_ = 0;   // See Connection::LimitBuffers.
 };
 
 }  // namespace server

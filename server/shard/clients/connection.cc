@@ -1,7 +1,7 @@
 #include "server/shard/clients/connection.h"
 
+#include <algorithm>
 #include <optional>
-#include <string>
 
 namespace server {
 
@@ -79,17 +79,49 @@ bool Connection::Send() {
   }
   if (*sent == output.bytes.size()) return output.continues;
 
-  size_t begin = 0;
-  std::string rest = session_.TakeRest(begin);
-  const auto on_written = [this](bool ok) {
-    ok ? session_.OnRestSent() : session_.OnOutputFailed();
-  };
-  if (!socket_->Write(std::move(rest), begin, on_written)) session_.OnOutputFailed();
+  session_.OnSocketFull();
+  AwaitSocket();
   return false;
 }
 
-void Connection::LimitUnsent(size_t bytes) {
-  if (socket_ && !session_.origin.unix_socket && !session_.origin.http) socket_->LimitUnsent(bytes);
+// The socket gets a copy of a few bytes only, because other clients may share the rest.
+void Connection::AwaitSocket() {
+  constexpr size_t kCopiedBytes = 512;
+  const std::string_view next = session_.rest().substr(0, kCopiedBytes);
+  const auto on_written = [this, size = next.size()](bool ok) {
+    if (!ok) return session_.OnOutputFailed();
+    session_.OnRestSent(size);
+    if (session_.sending()) SendRest();
+  };
+  if (!socket_->WriteAndWait(next, on_written)) session_.OnOutputFailed();
+}
+
+void Connection::SendRest() {
+  const std::optional<size_t> sent = socket_->TryWrite(session_.rest());
+  if (!sent) return session_.OnOutputFailed();
+  session_.OnRestSent(*sent);
+  if (session_.sending()) AwaitSocket();
+}
+
+void Connection::LimitBuffers(size_t share_bytes) {
+  // With a larger share the kernel tunes the buffer, which a distant sender needs.
+  constexpr size_t kTunedShareBytes = 2 << 20;
+  share_bytes_ = share_bytes;
+  if (!socket_ || session_.origin.http) return;
+  if (reading_) {
+    socket_->StopReading();
+    reading_ = false;
+    UpdateReading();
+  }
+  if (session_.origin.unix_socket) return;
+  socket_->LimitUnsent(share_bytes);
+  socket_->LimitUnread(share_bytes < kTunedShareBytes ? 2 * share_bytes : 0);
+}
+
+// A request that has to wait for memory keeps its first read.
+size_t Connection::read_bytes() const {
+  const size_t most = loop_.events().read_buffer().size();
+  return share_bytes_ == 0 ? most : std::clamp(share_bytes_, RequestMemory::kUnaskedBytes, most);
 }
 
 size_t Connection::SendNow(std::span<const std::string_view> parts) {
@@ -104,7 +136,7 @@ void Connection::UpdateReading() {
     socket_->StopReading();
     reading_ = false;
   } else {
-    reading_ = socket_->Read(loop_.events().read_buffer(), batch_);
+    reading_ = socket_->Read(loop_.events().read_buffer().first(read_bytes()), batch_);
   }
 }
 

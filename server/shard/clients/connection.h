@@ -40,7 +40,9 @@ class Connection final : public Socket::User {
   void ServeNow(std::span<char> buffer);
   void OnSecond();
   void EndThrottle();
-  void LimitUnsent(size_t bytes);  // In the kernel.
+  // Sizes the kernel's buffers and each read by the connection's share of memory. 0: no limit.
+  void LimitBuffers(size_t share_bytes);
+  size_t read_bytes() const;
   // For a shutdown. The outcome of a command that meets a closed connection is unknown, so a client
   // is closed only when it is unlikely to be sending.
   void CloseIfSilent(int64_t silent_ms);
@@ -50,6 +52,8 @@ class Connection final : public Socket::User {
   void OnEnded(Socket::End end) override;
   void OnBatchSent(size_t size) override { session_.OnSent(size); }
   bool Send();
+  void AwaitSocket();
+  void SendRest();
   void UpdateReading();
 
   ShardLoop& loop_;
@@ -57,6 +61,7 @@ class Connection final : public Socket::User {
   std::unique_ptr<Socket> socket_;  // Null once closed.
   std::deque<uint64_t>& all_throttled_;
   int64_t received_ms_;
+  size_t share_bytes_ = 0;
   bool throttled_ = false;
   bool reading_ = false;
   bool flush_scheduled_ = false;

@@ -6,6 +6,7 @@ set(walk ${python} tests/system/limits/walk_commands.py ${server})
 set(carry ${python} tests/system/limits/carry_values.py ${server} $<TARGET_FILE:loomcache_admin>)
 set(room ${python} tests/system/limits/making_room.py ${server} --limit-mb 128)
 set(small ${python} tests/system/limits/small_container.py ${server})
+set(buffers ${python} tests/system/limits/client_buffers.py ${server})
 set(long ${python} tests/system/limits/long_elements.py ${server})
 
 loom_test(limits.walk_cache 900 ${walk} --limit-mb 128 --clients 100 --every 11)
@@ -24,10 +25,14 @@ loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from
 loom_test(limits.small_container 900 ${small})
 loom_test(limits.later_effects 900 ${python} tests/system/limits/later_effects.py ${server} --limit-mb 128)
 loom_test(limits.long_elements 900 ${long} --limit-mb 128)
+loom_test(limits.client_buffers 900 ${buffers} --limit-mb 128)
+loom_test(limits.forwarded_buffers 900 ${buffers} --limit-mb 192 --profile store --nodes 3 --page-bytes 60000
+          --cases one_page different_pages long_pipeline --settings --io-uring no)
 
 foreach(profile cache store)
   foreach(nodes 1 3)
     loom_test(nightly.walk_${profile}_${nodes} 7200 ${walk} --profile ${profile} --nodes ${nodes})
+    loom_test(nightly.buffers_${profile}_${nodes} 1800 ${buffers} --limit-mb 256 --profile ${profile} --nodes ${nodes})
   endforeach()
 endforeach()
 foreach(partitions 1 4)
