@@ -21,7 +21,7 @@ loom_schedule(RUN_SERIAL ON nightly)
 # These mostly wait, so they take the slots beside the busy ones.
 loom_schedule(COST 3000 overview.servers k8s.scale "integration.(pods|repair)")
 # These take long, so they must not start last. A cost is higher than the seconds that ctest remembers of other tests.
-loom_schedule(COST 1000 upgrade.released_check libraries package console.browser "k8s.(server|chart|alerts)"
+loom_schedule(COST 1000 limits.making_room upgrade.released_check libraries package console.browser "k8s.(server|chart|alerts)"
               "integration.(cluster|without_log|helpers)" "interop.((whole_)?cluster|takeover|master|newer_masters)")
 
 # Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.

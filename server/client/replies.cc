@@ -120,8 +120,9 @@ std::string_view Replies::RefusalToRelay(const Command& command, size_t bytes) c
     return {};
   if (command.handler == nullptr && command.verb() != Verb::kExec) return {};
   const bool only_reads = command.Has(kRead) && !MayChangeKeys(command);
+  // A write has taken effect, so only the end of the process is worse than losing its reply.
   base::Reservation spare(context_.state.memory,
-                          only_reads ? base::MemoryUse::kWork : base::MemoryUse::kUpkeep);
+                          only_reads ? base::MemoryUse::kWork : base::MemoryUse::kReplica);
   if (spare.Grow(1)) return {};  // The reply itself is measured already.
   return only_reads ? resp::kRefusedReply : resp::kLostReply;
 }

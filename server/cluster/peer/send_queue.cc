@@ -104,10 +104,11 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   const auto is = [kind](PeerFrame other) { return kind == static_cast<uint8_t>(other); };
   const bool is_call = is(PeerFrame::kCall) || is(PeerFrame::kCallReply);
   const bool may_drop = is_call || is(PeerFrame::kBatchResults) || is(PeerFrame::kPublish);
+  const bool is_reply = is(PeerFrame::kCallReply) || is(PeerFrame::kBatchResults);  // It has run.
   // The frame is copied when it grows, and when it is decoded.
   if (may_drop && payload_.size() > kUnaskedBytes &&
-      base::Reservation(memory, base::MemoryUse::kWrite).GrowOrWait(payload_.size()) !=
-          base::Grant::kYes) {
+      base::Reservation(memory, is_reply ? base::MemoryUse::kReplica : base::MemoryUse::kWrite)
+              .GrowOrWait(payload_.size()) != base::Grant::kYes) {
     std::string_view rest = payload_;
     if (CallHeader header; is_call) (void)TakeCallHeader(rest, header);
     payload_.substr(0, payload_.size() - rest.size()).swap(payload_);

@@ -60,7 +60,6 @@ void ReservedMemory::Settle(size_t bytes) {
   const std::lock_guard lock(mutex_);
   assert(bytes <= totals_.unwritten);
   totals_.unwritten -= bytes;
-  written_bytes_ += bytes;
   settled_bytes_ += bytes;
   is_exact_ = false;
 }
@@ -69,7 +68,6 @@ void ReservedMemory::Return(base::MemoryUse use, size_t bytes) {
   const std::lock_guard lock(mutex_);
   assert(bytes <= totals_.held);
   totals_.held -= bytes;
-  written_bytes_ -= bytes;
   if (IsTemporary(use)) totals_.temporary -= bytes;
   if (use == base::MemoryUse::kWrite) totals_.writes -= bytes;
   is_exact_ = false;

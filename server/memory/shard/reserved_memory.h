@@ -3,7 +3,6 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <mutex>
@@ -40,8 +39,6 @@ class ReservedMemory : public base::MemoryBudget {
 
   void Update(const Conditions& conditions);  // Call it in every tick.
   Totals totals() const;
-  // The held bytes that are settled. It takes no lock, so a simulated Measure can call it.
-  uint64_t written_bytes() const { return written_bytes_; }
 
   base::Grant Take(const Request& request) override;
   void Settle(size_t bytes) override;
@@ -63,7 +60,6 @@ class ReservedMemory : public base::MemoryBudget {
   mutable std::mutex mutex_;
   Conditions conditions_;
   Totals totals_;
-  std::atomic<uint64_t> written_bytes_ = 0;
   uint64_t spare_bytes_ = 0;    // At the last measurement.
   uint64_t settled_bytes_ = 0;  // Since then.
   bool is_exact_ = false;       // That measurement has purged, and nothing was freed since.

@@ -184,7 +184,7 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nest
   const uint64_t now_ms = partition_.state().slow_ms();
   const bool has_time =
       command.cold.last_deadline_ms == 0 || now_ms < command.cold.last_deadline_ms;
-  if (wanted_bytes != 0 && has_time && (command.call || !is_nested)) {
+  if (wanted_bytes != 0 && has_time && (command.call || (command.local_call && !is_nested))) {
     command.cold.tickets.clear();
     command.cold.wanted_bytes = wanted_bytes;
     return lock_queue_.Repeat(std::move(command), has_waited, now_ms);

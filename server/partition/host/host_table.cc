@@ -34,7 +34,8 @@ void HostTable::ServeWaiters() {
 bool HostTable::OutOfMemory() {
   return std::ranges::any_of(hosts_, [this](const auto& host) {
     Partition& partition = host->partition();
-    if (!partition.serving() || !partition.eviction().over_memory()) return false;
+    // A leader that cannot evict now, because its log is full, decides at EXEC.
+    if (!partition.CanPropose() || !partition.eviction().over_memory()) return false;
     Activate(*host);
     return !partition.eviction().EvictSome();
   });

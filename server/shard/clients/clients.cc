@@ -64,8 +64,13 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
   if (socket_share_bytes_ != 0) connection.LimitBuffers(socket_share_bytes_);
   connection.Start();
   LimitSockets();
+  // A connection cannot wait, so it may pass the limit while room is being made.
+  const auto ask = [this](base::MemoryUse use) {
+    return base::Reservation(loop_.state().memory, use).GrowOrWait(kSmallClientBytes);
+  };
   if (loop_.group().Sum(&ShardStats::connections) > kUnaskedClientsMax &&
-      !base::Reservation(loop_.state().memory, base::MemoryUse::kUpkeep).Grow(kSmallClientBytes)) {
+      (ask(base::MemoryUse::kUpkeep) == base::Grant::kNever ||
+       ask(base::MemoryUse::kReplica) != base::Grant::kYes)) {
     connection.session().Push("-OOM The server lacks the memory for another client\r\n");
     connection.session().CloseAfterReply();
   }

@@ -83,21 +83,40 @@ void ReplicaTier::StartReads() {
                    }));
     for_commands_.clear();
   }
-  // One job at a time leaves the disk to the commands, and lets neighbours share a read.
-  if (!is_scanning_ && !for_scans_.empty()) {
-    is_scanning_ = true;
-    readers_->Read(std::exchange(for_scans_, {}), storage::Urgency::kScan,
-                   lifetime_.Guard([this](ValueReaders::Reads reads) {
-                     is_scanning_ = false;
-                     OnArrived(reads);
-                   }));
-  }
+  StartScanReads();
   if (partition_.started() && entry_.index <= partition_.state().executed()) {
     entry_values_.clear();
     entry_memory_ = {};
   }
   tier.ForgetReads();
   is_used_ = tier.fetched_bytes() != 0 || !for_scans_.empty() || !anticipated_.empty();
+}
+
+// One job at a time leaves the disk to the commands, and lets neighbours share a read. A scan asks
+// for a number of keys, whatever their sizes, so its reads slow down while memory is short.
+void ReplicaTier::StartScanReads() {
+  constexpr size_t kJobBytes = 1 << 20;
+  constexpr size_t kBytesPerMsWhileShort = 8 << 10;
+  if (is_scanning_ || for_scans_.empty()) return;
+  size_t bytes = 0;
+  auto end = for_scans_.begin();
+  for (; end != for_scans_.end() && bytes < kJobBytes; ++end)
+    bytes += (*end)->location.value_bytes();
+  scan_memory_ = base::Reservation(partition_.options().memory, base::MemoryUse::kUpkeep);
+  const uint64_t now_ms = partition_.monotonic_ms();
+  if (scan_memory_.GrowOrWait(2 * bytes) != base::Grant::kYes) {
+    if (next_scan_ms_ == 0) next_scan_ms_ = now_ms + bytes / kBytesPerMsWhileShort;
+    if (now_ms < next_scan_ms_) return;
+  }
+  next_scan_ms_ = 0;
+  is_scanning_ = true;
+  const Reads job(for_scans_.begin(), end);
+  for_scans_.erase(for_scans_.begin(), end);
+  readers_->Read(job, storage::Urgency::kScan, lifetime_.Guard([this](ValueReaders::Reads reads) {
+    is_scanning_ = false;
+    scan_memory_ = {};
+    OnArrived(reads);
+  }));
 }
 
 void ReplicaTier::OnArrived(ValueReaders::Reads reads) {
@@ -117,7 +136,7 @@ uint64_t ReplicaTier::waited_ms() const {
 
 void ReplicaTier::Tick() {
   constexpr size_t kRescueBytes = 4 << 20;
-  if (awaits_room_) status_.RequestFlush();
+  if (awaits_room_ || next_scan_ms_ != 0) status_.RequestFlush();
   awaits_room_ = false;  // That Flush asks again.
   const bool was_repairing = repair_.active();
   repair_.Tick(

@@ -61,6 +61,7 @@ class ReplicaTier final : private storage::ValueReader {
 
   void Start(std::shared_ptr<storage::ValueRead> read, storage::Urgency urgency) override;
   void StartReads();
+  void StartScanReads();
   bool FetchFor(const raft::Entry& entry);
   void OnArrived(ValueReaders::Reads reads);
 
@@ -77,6 +78,8 @@ class ReplicaTier final : private storage::ValueReader {
   Reads for_commands_;    // They have not been submitted, like the next.
   Reads for_scans_;
   bool is_scanning_ = false;
+  base::Reservation scan_memory_;
+  uint64_t next_scan_ms_ = 0;           // While memory is short.
   std::map<uint64_t, size_t> awaited_;  // Counts the reads of commands by the time of their start.
   raft::Position entry_;                // The one that entry_values_ are for.
   std::vector<storage::ValueTicket> entry_values_;

@@ -314,7 +314,7 @@ void CommandRun::SetReply(Piece& piece, std::string_view reply, Outcome::Status 
 // The earlier replies count, because they are copied when the buffer grows and when they are taken.
 void CommandRun::AppendIfMemory(const Command& command, std::string_view reply) {
   const bool writes = writes_ && command.Has(kWrite);
-  base::Reservation reserved(memory, writes ? base::MemoryUse::kUpkeep : base::MemoryUse::kWork);
+  base::Reservation reserved(memory, writes ? base::MemoryUse::kReplica : base::MemoryUse::kWork);
   if (reserved.Grow(reply_bytes_.size() + reply.size())) {
     reply_bytes_ += reply;
   } else if (writes) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "server/partition/execution/partition_call.h"
 #include "server/scripting/engine.h"
 #include "tests/unit/fixed_budget.h"
 #include "tests/unit/partition/host_fixture.h"
@@ -16,8 +17,17 @@ struct ScriptedLeader {
     node.Lead();
     node.owner.engine = &engine;
   }
-  std::string Run(std::vector<std::string> args) {
-    const auto reply = node.Submit(std::move(args));
+  // As a call, which is how a client's script arrives.
+  std::shared_ptr<std::string> Submit(const std::vector<std::string>& args) {
+    const std::vector<std::string_view> views(args.begin(), args.end());
+    auto reply = std::make_shared<std::string>();
+    Deferred command = DeferredOf(CallOf(*CommandOf(views), views, 0, 2), /*slot=*/0);
+    command.answer = [reply](Outcome outcome) { *reply = std::move(outcome.reply); };
+    node.host->Submit(std::move(command));
+    return reply;
+  }
+  std::string Run(const std::vector<std::string>& args) {
+    const auto reply = Submit(args);
     node.host->Flush();
     node.Acknowledge();
     return *reply;
@@ -93,9 +103,9 @@ TEST_CASE("script memory: a script waits for room, takes effect once, and is not
   ScriptedLeader leader;
   leader.Run({"SET", "{k}", std::string(500'000, 'x')});
   leader.budget.held_bytes = leader.budget.bytes_max;
-  const auto script = leader.node.Submit(
-      {"EVAL", "redis.call('incr', '{k}n') return #redis.call('get', '{k}')", "0"});
-  const auto later = leader.node.Submit({"INCR", "{k}n"});
+  const auto script =
+      leader.Submit({"EVAL", "redis.call('incr', '{k}n') return #redis.call('get', '{k}')", "0"});
+  const auto later = leader.Submit({"INCR", "{k}n"});
   const auto advance = [&leader] {
     leader.node.host->deferred().Tick(leader.node.host->partition().monotonic_ms());
     leader.node.host->Flush();
