@@ -150,7 +150,9 @@ void FlowControl::CloseIfHoarding(bool progressed) {
   const bool pins = replies_.queue().PinnedBytes() > kPinnedBytesMax;
   const size_t pieces = replies_.queue().source_bytes() != 0 ? OutputSource::kWriteBytesMax : 0;
   const size_t held_bytes = BufferedBytes() + backlog_bytes_;
-  const bool holds = pins || held_bytes > kSmallBytes / 4 + pieces;
+  // MessageBacklog bounds what subscribers hold together.
+  const size_t free_bytes = session_.subscriptions.any() ? base::kUnreservedBytes : kSmallBytes / 4;
+  const bool holds = pins || held_bytes > free_bytes + pieces;
   unread_seconds_ = holds && !progressed && !stalled_.empty() ? unread_seconds_ + 1 : 0;
   pinned_seconds_ = pins ? pinned_seconds_ + 1 : 0;
   if (unread_seconds_ < kUnreadSecondsMax && pinned_seconds_ < kPinnedSecondsMax) return;

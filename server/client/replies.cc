@@ -42,9 +42,13 @@ bool Replies::MayKeep(size_t bytes) {
     return true;
   SessionOwner& owner = context_.owner;
   const size_t unsent = owner.shared_texts().bytes() + owner.unflushed_bytes();
-  if (unsent * state.shards > limit / 128 &&
-      base::Reservation(state.memory, base::MemoryUse::kWork).GrowOrWait(bytes) !=
-          base::Grant::kYes)
+  // A reply that will probably leave at once must not wait behind those of stalled clients.
+  constexpr int64_t kMoreThanSocketsHold = 256 << 10;
+  const bool leaves = bytes <= 2 * CommandStats::kNotableReplyBytes ||
+                      session_.info.sent_bytes > kMoreThanSocketsHold;
+  base::Reservation work(state.memory, base::MemoryUse::kWork);
+  if (unsent * state.shards > limit / 128 && work.GrowOrWait(bytes) != base::Grant::kYes &&
+      !(leaves && base::Reservation(state.memory, base::MemoryUse::kUpkeep).Grow(bytes)))
     return false;
   owner.unflushed_bytes() += bytes;
   return true;

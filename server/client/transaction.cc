@@ -325,11 +325,13 @@ bool Transaction::Take(size_t step, const std::vector<std::string>& args, resp::
   return true;
 }
 
-// SELECT, PING, ECHO, TIME, UNWATCH and the like.
+// Such as SELECT, PING, UNWATCH, INFO and CLIENT SETNAME. A command that runs while the node loads
+// asks no partition.
 bool Transaction::MayRepeat(size_t step) const {
   if (!plan_.IsInSession(step)) return true;
   const Command& command = *plan_[step].command;
-  return command.Has(kTransaction) || (command.Has(kFast) && !command.Has(kNoScript | kPubSub));
+  if (command.Has(kAdmin | kNoAuth | kOwnConnection | kPubSub | kWrite)) return false;
+  return command.Has(kFast) || (command.Has(kLoading) && command.Has(kRevealsNoData | kConnection));
 }
 
 void Transaction::Complete(Request& request) const {

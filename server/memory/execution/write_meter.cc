@@ -40,14 +40,15 @@ bool WriteMeter::Allows(size_t bytes) {
 bool WriteMeter::Ask(size_t bytes, bool grows) const {
   base::MemoryBudget* const budget = memory_.get();
   const size_t step_bytes = bytes + base::kUnreservedBytes;
-  base::Reservation step(budget, grows ? base::MemoryUse::kData : base::MemoryUse::kWrite);
+  base::Reservation step(budget, grows ? base::MemoryUse::kData : base::MemoryUse::kRetry);
   const size_t growth = key_bytes_ - std::min(key_bytes_, first_key_bytes_) + bytes;
   if (grows && growth > eviction_.allowance().growth_max) {
     memory_.NoteLack(AttemptBudget::kHopeless);
     return false;
   }
   const size_t logged = entry_.MemoryFor(bytes);
-  if (step.Grow(step_bytes) && base::MayAllocate(budget, base::MemoryUse::kWrite, logged))
+  if (step.Grow(step_bytes) &&
+      base::MayAllocate(budget, grows ? base::MemoryUse::kWrite : base::MemoryUse::kRetry, logged))
     return true;
   memory_.NoteLack(step_bytes + logged);
   return false;

@@ -10,6 +10,15 @@ namespace {
 
 uint64_t StepOf(uint64_t limit) { return std::min<uint64_t>(limit / 64, 16 << 20); }
 
+// A full store cannot make room for a script's heap and undo log. They are freed when the script
+// ends, so they may take a part of the margin that the limit leaves in a container.
+uint64_t OverdraftFor(const base::MemoryBudget::Request& request,
+                      const ReservedMemory::Conditions& now) {
+  if (request.use != base::MemoryUse::kRetry || request.waits || now.evicts) return 0;
+  const uint64_t margin = Excess(static_cast<uint64_t>(now.available_bytes), now.limit);
+  return margin <= now.limit / 4 ? margin / 2 : 0;
+}
+
 bool IsTemporary(base::MemoryUse use) {
   return use == base::MemoryUse::kWork || use == base::MemoryUse::kRetry ||
          use == base::MemoryUse::kWrite;
@@ -121,7 +130,8 @@ bool ReservedMemory::Fits(const Request& request) {
   // Callers estimate their sizes, so a measurement is trusted for a quarter of what it has found.
   const uint64_t needed = MarginFor(request) + totals_.unwritten + request.bytes;
   if (needed + 4 * settled_bytes_ <= spare_bytes_) return true;
-  if (const uint64_t limit = LimitFor(request.use); limit != conditions_.limit) {
+  if (const uint64_t limit = LimitFor(request.use) + OverdraftFor(request, conditions_);
+      limit != conditions_.limit) {
     return needed <= measure_(limit, /*purges=*/false) ||
            needed <= measure_(limit, /*purges=*/true);
   }
@@ -139,6 +149,7 @@ uint64_t ReservedMemory::MarginFor(const Request& request) const {
   const uint64_t step = StepOf(conditions_.limit);
   if (request.use == base::MemoryUse::kUpkeep || request.use == base::MemoryUse::kReplica) return 0;
   if (!conditions_.evicts) {
+    if (request.use == base::MemoryUse::kRetry && !request.waits) return 0;
     // A full store must read the request that deletes many keys.
     if (request.use == base::MemoryUse::kWrite && totals_.temporary - request.held_bytes < step / 4)
       return 0;

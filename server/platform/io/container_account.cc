@@ -48,7 +48,7 @@ uint64_t OwnAnonymousBytes(const std::filesystem::path& root) {
 // A small server in a large, shared group is charged nothing until that group is nearly full.
 uint64_t ContainerAccount::ChargeAgainst(uint64_t process_limit) const {
   const uint64_t margin = BytesBeyond(limit_bytes, process_limit);
-  const uint64_t kept_free = std::min(margin / 2, limit_bytes / 16);  // For bursts.
+  const uint64_t kept_free = std::min(margin / 2, process_limit / 12);  // For bursts.
   return BytesBeyond(sum(), margin - kept_free);
 }
 

@@ -105,13 +105,13 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
 // Reserves the copies of a client's large write until it is answered, or answers it. Its sender
 // repeats a throttled call, but holds back the partition's other calls, so the wait is short.
 bool PeerCalls::Reserve(Deferred& command) {
-  constexpr uint64_t kWaitMs = 3000;
+  constexpr uint64_t kWaitMs = 5000;
   const Command& row = *command.command;
   if (!MayChangeKeys(row) || row.Has(kBlocking) || commands::IsTransactionStep(row) ||
       &row == &commands::kSlotChunk)
     return true;
   auto memory = std::make_shared<base::Reservation>(loop_.state().memory, base::MemoryUse::kWrite);
-  const size_t copies = RequestCopies(/*clustered=*/true, loop_.state().shards) - 1;  // One exists.
+  const size_t copies = RequestCopies(/*clustered=*/true, loop_.state().shards) - 2;  // Two exist.
   const base::Grant grant = memory->GrowOrWait(copies * command.bytes);
   const uint64_t now_ms = loop_.monotonic_ms();
   if (grant == base::Grant::kYes) {
@@ -125,6 +125,10 @@ bool PeerCalls::Reserve(Deferred& command) {
   if (throttle_until_ms_ == 0 || now_ms > throttle_until_ms_ + kWaitMs)
     throttle_until_ms_ = now_ms + kWaitMs;
   const bool waits = grant == base::Grant::kLater && now_ms < throttle_until_ms_;
+  if (waits) {  // The call and its frame are freed now, and need room again when they return.
+    base::MemoryBudget& budget = *loop_.state().memory;
+    budget.AwaitRoom(std::min((copies + 2) * command.bytes, budget.limit_bytes() / 2));
+  }
   command.answer(waits ? Outcome::Of(Outcome::Status::kThrottled)
                        : Outcome::Refused(kNoMemoryForRequestError));
   return false;

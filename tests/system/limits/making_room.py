@@ -85,7 +85,7 @@ def take_a_list(nodes: Nodes) -> None:
     forms: dict[str, Callable[[], Any]] = {
         "a script": lambda: nodes.call("EVAL", TAKE, 2, "list", "taken"),
         "a transaction": lambda: nodes.run([("MULTI",), *steps])[-1][0],
-        "with WATCH and SELECT": lambda: nodes.run([("WATCH", "absent"), ("MULTI",), ("SELECT", 0), *steps])[-1][1],
+        "with WATCH and INFO": lambda: nodes.run([("WATCH", "absent"), ("MULTI",), ("INFO",), *steps])[-1][1],
     }
     for name, take in forms.items():
         nodes.call("FLUSHALL")
@@ -94,6 +94,13 @@ def take_a_list(nodes: Nodes) -> None:
             nodes.call("RPUSH", "list", *elements[first:first + 50])
         expect(take(), elements, name)
         expect(nodes.run([("EXISTS", "list"), ("GET", "taken")]), [0, b"1"], f"after {name}")
+
+
+def store_a_large_value(nodes: Nodes) -> None:
+    for node in nodes.servers:
+        nodes.fill()
+        node.call("SET", "large", bytes(nodes.bytes // 16))
+        node.call("DEL", "large")
 
 
 def use_cold_values(nodes: Nodes) -> None:
@@ -155,8 +162,9 @@ def refuse_whole_units(nodes: Nodes) -> None:
     for unit in [("MULTI",), ("DEL", "kept"), *reads, ("DEL", "value"), ("EXEC",)], [("EVAL", script, 0, nodes.bytes)]:
         expect(is_refusal(nodes.send(unit)[-1]), True, "a refusal")
         expect(nodes.call("EXISTS", "kept", "value"), 2, "the keys that are left")
-    # CLIENT SETNAME cannot be undone, but no deletion may follow a failed read.
-    nodes.send([("MULTI",), ("CLIENT", "SETNAME", "a"), *reads, ("CLIENT", "GETNAME"), ("DEL", "value"), ("EXEC",)])
+    # CONFIG SET cannot be undone, but no deletion may follow a failed read.
+    change = ("CONFIG", "SET", "hz", 10)
+    nodes.send([("MULTI",), change, *reads, change, ("DEL", "value"), ("EXEC",)])
     expect(nodes.call("EXISTS", "value"), 1, "the value whose reads have failed")
 
 
@@ -181,6 +189,7 @@ def trim_a_full_store(nodes: Nodes) -> None:
     for _ in range(nodes.bytes // 14 // 50_000):
         nodes.call("RPUSH", "list", *["e" * 1000] * 50)
     nodes.fill_store("list")
+    expect(nodes.call("EVAL", "return #cjson.encode(string.rep('x', 3e5))", 0), 300_002, "a script's own memory")
     expect(nodes.run([("MULTI",), ("LTRIM", "list", 0, 9), ("LLEN", "list"), ("EXEC",)])[-1][1], 10, "the length")
 
 
@@ -220,6 +229,7 @@ def load_a_larger_file(nodes: Nodes) -> None:
 CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "take_from_cache": (take_a_list, CACHE),
     "take_from_tier": (take_a_list, TIERED),
+    "large_value": (store_a_large_value, CACHE),
     "cold_values": (use_cold_values, TIERED),
     "cold_sets": (decode_cold_sets, TIERED),
     "cold_hashes": (list_cold_hashes, TIERED),

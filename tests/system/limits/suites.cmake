@@ -37,7 +37,7 @@ foreach(profile cache store)
 endforeach()
 foreach(partitions 1 4)
   loom_test(nightly.making_room_${partitions} 1800 ${room} --partitions ${partitions}
-            --cases take_from_cache take_from_tier cold_values cold_sets large_entry small_growth whole_units)
+            --cases take_from_cache take_from_tier large_value cold_values cold_sets large_entry small_growth whole_units)
 endforeach()
 loom_test(nightly.large_values 7200 ${carry} --pauses)
 loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list --timeout 900)
@@ -48,7 +48,9 @@ loom_test(nightly.full_store 3600 ${python} tests/system/limits/fill_store.py ${
 # Aged servers: see docs/development/aged-servers.md.
 set(aged tests/drivers/aged-test --binary ${server})
 set(aged_diff tests/drivers/diff-test --binary ${server} --aged)
-loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --cases 9)
+loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --case 0 1 3 4 5 6 7 8)
+# TODO: Join it to the cases above once the smallest receive buffers of 548 busy senders fit beside a full cache.
+loom_test(nightly.aged_senders 900 ${aged} --roles cache --seed 1 --case 2)
 # A large MULTI, scripts and an MGET over cold values, and lists that are read and deleted.
 loom_test(aged.tiered_store 900 ${aged} --roles tiered-store --seed 1 --case 1 8 20 88 608)
 loom_test(aged.differential 900 ${aged_diff} cache --rounds 15 --seed 2)

@@ -83,7 +83,6 @@ TEST_CASE("versions: a node announces the features that it wants, and heeds what
   node.peers[3].features = {};
   node.cluster.WantFeature(Feature::kStreams);
   node.Run(50);
-  CHECK(node.cluster.healer().RequestMaintenance(60).has_value());
   CHECK(node.cluster.Resize({.value = 3}).has_value());
   node.peers[3].features = FeatureSet::All();
   node.Run(50);

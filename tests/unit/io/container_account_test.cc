@@ -87,6 +87,7 @@ TEST_CASE_FIXTURE(GroupFiles, "container: the slab caches of version 1 cannot di
 TEST_CASE("container: the process is charged only what does not fit beside its limit") {
   const ContainerAccount account{.limit_bytes = 1600, .other_process_bytes = 500};
   CHECK(account.ChargeAgainst(1000) == 0);
+  CHECK(ContainerAccount{.limit_bytes = 1600, .other_process_bytes = 1500}.ChargeAgainst(80) == 0);
   CHECK(account.ChargeAgainst(1200) == 200);
   CHECK(account.ChargeAgainst(1560) == 480);
   CHECK(account.ChargeAgainst(2000) == 500);
