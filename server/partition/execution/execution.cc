@@ -218,7 +218,7 @@ storage::Status Execution::LoadValue(int database, std::string_view key, base::M
   const bool has_failed = IsScript(command) || !reply.failure().empty();
   if (has_failed && savepoint_ != nullptr) return;  // The savepoint is abandoned.
   if (!has_failed || has_effects) return memory_.Forget();
-  wanted_bytes_ = memory_.End(loaded_bytes_);
+  wanted_bytes_ = memory_.End(loaded_bytes_ + state_.keyspace().tier().fetched_bytes());
   if (wanted_bytes_ != 0) reply.Postpone(wanted_bytes_);
 }
 

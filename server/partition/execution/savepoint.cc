@@ -72,8 +72,9 @@ void Savepoint::Undo() {
   if (!lacks_memory()) return execution.memory().Forget();
   if (has_changed)
     partition_.keyspace().TakeGarbage().reset();  // The budget must see what the run has left free.
+  const storage::ValueTier& tier = partition_.keyspace().tier();
   execution.set_wanted_bytes(
-      execution.memory().End(partition_.keyspace().tier().loaded_bytes() - loaded_bytes_));
+      execution.memory().End(tier.loaded_bytes() - loaded_bytes_ + tier.fetched_bytes()));
 }
 
 void Savepoint::End() {

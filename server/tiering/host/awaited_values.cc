@@ -74,10 +74,11 @@ bool AwaitedValues::ReserveReads(Deferred& command, size_t bytes) {
     cold.arriving = std::make_shared<base::Reservation>(std::move(reads));
     return true;
   }
+  // A step may hold locks, and the very memory that it would wait for. It reads as it runs.
+  if (commands::IsTransactionStep(*command.command)) return false;
   cold.wanted_bytes = budget->PlanRetry(bytes, /*kept_bytes=*/0);
-  // A script may not use all keys that it declares, and a step has its own way to fail.
-  cold.is_refused = cold.wanted_bytes == 0 && !commands::IsTransactionStep(*command.command) &&
-                    !IsScript(*command.command);
+  // A script may not use all keys that it declares.
+  cold.is_refused = cold.wanted_bytes == 0 && !IsScript(*command.command);
   return false;
 }
 

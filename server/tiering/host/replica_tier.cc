@@ -136,6 +136,7 @@ uint64_t ReplicaTier::waited_ms() const {
 
 void ReplicaTier::Tick() {
   constexpr size_t kRescueBytes = 4 << 20;
+  if (awaited_.empty() && for_commands_.empty()) entry_memory_ = {};  // Its values have arrived.
   if (awaits_room_ || next_scan_ms_ != 0) status_.RequestFlush();
   awaits_room_ = false;  // That Flush asks again.
   const bool was_repairing = repair_.active();
