@@ -35,4 +35,16 @@ bool MayCommitInOneRound(const ByPartition<Work>& work, uint32_t decider,
   return writers > 1;
 }
 
+bool IsWorthRetrying(Outcome::Status failure) {
+  return failure == Outcome::Status::kNotExecuted || failure == Outcome::Status::kUnknown ||
+         failure == Outcome::Status::kNotLeader;
+}
+
+// The larger of both clocks counts, because the monotonic one may stop while a machine is
+// suspended.
+bool MayBeForgotten(const IterationTime& sent, const IterationTime& now) {
+  constexpr int64_t kSafeMs = kOutcomeKeptMs / 3;
+  return now.monotonic_ms - sent.monotonic_ms > kSafeMs || now.wall_ms - sent.wall_ms > kSafeMs;
+}
+
 }  // namespace server

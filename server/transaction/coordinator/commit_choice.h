@@ -16,4 +16,9 @@ std::optional<uint32_t> ChooseDecider(const ByPartition<Work>& work,
 bool MayCommitInOneRound(const ByPartition<Work>& work, uint32_t decider,
                          const CoordinatorEnvironment& env);
 
+// Whether another attempt may commit after a step has failed in this way.
+bool IsWorthRetrying(Outcome::Status failure);
+// Whether the participants may have forgotten the outcome of a commit that was sent then.
+bool MayBeForgotten(const IterationTime& sent, const IterationTime& now);
+
 }  // namespace server

@@ -27,19 +27,7 @@ constexpr uint64_t kCarefulMs = 1000;
 // A partition that is silent for this long may be down, or held by a stuck transaction.
 constexpr uint64_t kRegroupAfterMs = 100;
 
-bool IsWorthRetrying(Outcome::Status failure) {
-  return failure == Outcome::Status::kNotExecuted || failure == Outcome::Status::kUnknown ||
-         failure == Outcome::Status::kNotLeader;
-}
-
 Outcome Refusal(std::string_view error) { return Outcome::Of(Outcome::Status::kRefused, error); }
-
-// The larger of both clocks counts, because the monotonic one may stop while a machine is
-// suspended.
-bool MayBeForgotten(const IterationTime& sent, const IterationTime& now) {
-  constexpr int64_t kSafeMs = kOutcomeKeptMs / 3;
-  return now.monotonic_ms - sent.monotonic_ms > kSafeMs || now.wall_ms - sent.wall_ms > kSafeMs;
-}
 
 }  // namespace
 

@@ -159,7 +159,9 @@ def refuse_whole_units(nodes: Nodes) -> None:
     nodes.run([("SET", "value", "v" * MB), ("SET", "kept", 1)])
     reads = [("GET", "value")] * nodes.options.limit_mb
     script = "redis.call('del', 'kept') pcall(string.rep, 'x', ARGV[1]) return redis.call('del', 'value')"
-    for unit in [("MULTI",), ("DEL", "kept"), *reads, ("DEL", "value"), ("EXEC",)], [("EVAL", script, 0, nodes.bytes)]:
+    units: list[list[Command]] = [[("MULTI",), ("DEL", "kept"), *reads, ("DEL", "value"), ("EXEC",)],
+                                  [("EVAL", script, 0, nodes.bytes)]]
+    for unit in units:
         expect(is_refusal(nodes.send(unit)[-1]), True, "a refusal")
         expect(nodes.call("EXISTS", "kept", "value"), 2, "the keys that are left")
     # CONFIG SET cannot be undone, but no deletion may follow a failed read.
