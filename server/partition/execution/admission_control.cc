@@ -12,6 +12,15 @@ int64_t ActiveReplicas(const raft::Core& core) {
   });
 }
 
+// Keys keep an eighth of the limit, whatever else takes the memory.
+bool CanFreeMemory(const PartitionState& state, const Eviction& eviction) {
+  const storage::Keyspace& keyspace = state.keyspace();
+  const bool may_free = eviction.policy().order != storage::EvictionPolicy::Order::kNone ||
+                        keyspace.tally().record_bytes != 0;
+  const base::MemoryBudget* const budget = state.options().memory;
+  return may_free && budget != nullptr && keyspace.memory_bytes() > budget->limit_bytes() / 6;
+}
+
 // Whether a follower may serve reads. A cache's partition may continue without this replica.
 bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
   if (!state.needs_node_lease()) return state.in_step();
@@ -57,9 +66,9 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   if ((command.flags & (kGrows | kMayGrow | kMayWrite)) != 0 &&
       (eviction_.over_memory() || eviction_.exhausted())) [[unlikely]] {
     // An exhausted node that can free memory lets the command wait; see GrowthMeter.
-    const bool can_free = eviction_.policy().order != storage::EvictionPolicy::Order::kNone ||
-                          state_.keyspace().tally().record_bytes != 0;
-    if (!nested) could_evict_ = eviction_.EvictSome() && (can_free || !eviction_.exhausted());
+    if (!nested)
+      could_evict_ =
+          eviction_.EvictSome() && (!eviction_.exhausted() || CanFreeMemory(state_, eviction_));
     if ((command.flags & kGrows) != 0 && !could_evict_) return Admission::kOutOfMemory;
   }
   return Admission::kYes;
