@@ -32,39 +32,6 @@ std::function<storage::Status(storage::Keyspace&)> SpillFor(const Settings& sett
   };
 }
 
-// Once the process is full, the keyspace stays at its size. No key has been used yet, so any may
-// go.
-std::function<uint64_t(storage::Keyspace&)> EvictFor(Partition& partition,
-                                                     const storage::AccessClock& clock) {
-  constexpr size_t kStepBytes = 1 << 20;
-  constexpr size_t kBatchesBytes = 6 << 20;  // See KeyInserter.
-  storage::EvictionPolicy policy = partition.eviction().policy();
-  if (policy.order == storage::EvictionPolicy::Order::kNone || partition.state().follows_master())
-    return nullptr;
-  policy.order = storage::EvictionPolicy::Order::kRandom;
-  return [policy, clock, memory = partition.options().memory, random = base::RandomBits(),
-          evictor = storage::Evictor(),
-          granted_bytes = kStepBytes](storage::Keyspace& keyspace) mutable {
-    uint64_t count = 0;
-    if (keyspace.memory_bytes() <= granted_bytes) return count;
-    if (base::MayAllocate(memory, base::MemoryUse::kUpkeep, kBatchesBytes)) {
-      granted_bytes = keyspace.memory_bytes() + kStepBytes;
-      return count;
-    }
-    const storage::AccessClock* const own_clock = keyspace.access_clock();
-    keyspace.set_access_clock(&clock);
-    for (; keyspace.memory_bytes() + kStepBytes > granted_bytes; ++count) {
-      const auto victim = evictor.Next(keyspace, policy, random);
-      if (!victim) break;
-      keyspace.database(victim->database).Delete(victim->key);
-    }
-    keyspace.set_access_clock(own_clock);
-    keyspace.TakeGarbage().reset();
-    granted_bytes = std::max(granted_bytes, keyspace.memory_bytes() + kStepBytes);
-    return count;
-  };
-}
-
 }  // namespace
 
 void DataLoader::Start(Job job) {
@@ -107,8 +74,7 @@ void DataLoader::Load() {
                             .checks_checksum = loop_.settings().rdbchecksum,
                             .names = loop_.state().command_names,
                             .memory = loop_.state().memory,
-                            .spill = SpillFor(loop_.settings(), worker_.store().tiered()),
-                            .evict = EvictFor(partition(), loop_.access_clock())};
+                            .spill = SpillFor(loop_.settings(), worker_.store().tiered())};
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
   RunOn(
@@ -126,9 +92,6 @@ void DataLoader::OnLoaded(storage::Result<RedisData> data) {
   if (!data) return RestoreOldData(data.error().what);
   data_ = std::make_shared<RedisData>(std::move(*data));
   for (const std::string& warning : data_->warnings) logging::Warn("{}: {}", job_.name, warning);
-  if (data_->evicted_keys != 0)
-    logging::Warn("{}: has evicted what does not fit into memory keys={}", job_.name,
-                  data_->evicted_keys);
   for (const std::string& script : data_->scripts) (void)services_.scripts.engine().Load(script);
   if (data_->position && host().state().follows_master())
     data_->keyspace->set_master_position(data_->position->Encode());

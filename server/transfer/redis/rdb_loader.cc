@@ -40,7 +40,6 @@ storage::Status RdbLoader::ReadRecords() {
                !status) {
       return status;
     }
-    if (options_.evict) data_.evicted_keys += options_.evict(*data_.keyspace);
     if (!options_.spill) continue;
     if (storage::Status status = options_.spill(*data_.keyspace); !status) return status;
   }

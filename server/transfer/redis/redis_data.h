@@ -46,9 +46,6 @@ struct LoadOptions {
   base::MemoryBudget* memory = nullptr;
   // If set, it is called between keys and between commands, and may move values to disk.
   std::function<storage::Status(storage::Keyspace&)> spill = nullptr;
-  // If set, it is called between the keys of an RDB file that no commands follow. Returns how many
-  // keys it has evicted.
-  std::function<uint64_t(storage::Keyspace&)> evict = nullptr;
 };
 
 struct RedisData {
@@ -58,9 +55,8 @@ struct RedisData {
   std::vector<std::string> scripts;        // Masters before Redis 7 send their script cache.
   std::optional<MasterPosition> position;  // Only a plain RDB file can have one.
   int stream_database = 0;                 // repl-stream-db, even without a position.
-  uint64_t evicted_keys = 0;
-  uint64_t expired_keys = 0;          // Keys that were left out.
-  std::vector<std::string> warnings;  // For the log.
+  uint64_t expired_keys = 0;               // Keys that were left out.
+  std::vector<std::string> warnings;       // For the log.
 };
 
 // An error names the offset, the key and the way out.

@@ -1,9 +1,7 @@
 """Work on full nodes gets its memory, or changes nothing. The commands go through the last node."""
 
 import argparse
-import pathlib
 import random
-import shutil
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -214,20 +212,6 @@ def start_in_less_memory(nodes: Nodes) -> None:
         lengths = found
 
 
-def load_a_larger_file(nodes: Nodes) -> None:
-    node = nodes.servers[0]
-    nodes.restart(4 * nodes.options.limit_mb)
-    nodes.call("SET", "page", random.Random(1).randbytes(8000))
-    count = len(nodes.copy("page", nodes.bytes // 6000, batch=100))
-    nodes.call("SAVE")
-    node.kill()
-    for path in pathlib.Path(node.directory).iterdir():
-        if path.name != "dump.rdb":
-            shutil.rmtree(path) if path.is_dir() else path.unlink()
-    nodes.restart(nodes.options.limit_mb)
-    expect(count // 5 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
-
-
 CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "take_from_cache": (take_a_list, CACHE),
     "take_from_tier": (take_a_list, TIERED),
@@ -241,7 +225,6 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "small_growth": (grow_in_small_steps, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
-    "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
 }
 
 
