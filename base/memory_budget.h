@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <cassert>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -29,7 +30,9 @@ enum class Grant : uint8_t {
   kNever,
 };
 
-// Use it through a Reservation.
+class BudgetRef;
+
+// Use it through a BudgetRef and a Reservation.
 class MemoryBudget {
  public:
   struct Request {
@@ -46,7 +49,7 @@ class MemoryBudget {
   virtual size_t SpareForReplicas() = 0;                   // The most that kReplica would get now.
   virtual size_t limit_bytes() const { return SIZE_MAX; }  // Of the whole process.
   // The budget that this one asks in turn. Work that outlasts its command must use that.
-  virtual MemoryBudget* lasting() { return this; }
+  inline virtual BudgetRef lasting();
   // For work that was refused `needed_bytes` and has been undone, except for `kept_bytes` of loaded
   // values. Begins to make room. Returns the argument for AwaitRoom, or 0 if waiting cannot help.
   virtual size_t PlanRetry(size_t needed_bytes, size_t /*kept_bytes*/) {
@@ -63,18 +66,59 @@ class MemoryBudget {
   }
 };
 
+// The budget that some work asks. It has no default and takes no pointer, so each caller has to
+// name a budget or kUnlimitedMemory. The budget must outlive it.
+class BudgetRef {
+ public:
+  constexpr BudgetRef(MemoryBudget& budget) : budget_(&budget) {}  // NOLINT(*-explicit-*)
+  static constexpr BudgetRef Unlimited() { return BudgetRef(nullptr); }
+
+  // If it is false, a caller may skip the work of estimating its need.
+  bool may_refuse() const { return budget_ != nullptr; }
+
+  // See MemoryBudget.
+  Grant Take(const MemoryBudget::Request& request) const {
+    return may_refuse() ? budget_->Take(request) : Grant::kYes;
+  }
+  void Settle(size_t bytes) const {
+    if (may_refuse()) budget_->Settle(bytes);
+  }
+  void Return(MemoryUse use, size_t bytes) const {
+    if (may_refuse()) budget_->Return(use, bytes);
+  }
+  size_t SpareForReplicas() const { return may_refuse() ? budget_->SpareForReplicas() : SIZE_MAX; }
+  size_t limit_bytes() const { return may_refuse() ? budget_->limit_bytes() : SIZE_MAX; }
+  BudgetRef lasting() const { return may_refuse() ? budget_->lasting() : *this; }
+  size_t PlanRetry(size_t needed_bytes, size_t kept_bytes) const {
+    return may_refuse() ? budget_->PlanRetry(needed_bytes, kept_bytes) : 0;
+  }
+  Grant AwaitRoom(size_t bytes, size_t held_bytes = 0) const {
+    return may_refuse() ? budget_->AwaitRoom(bytes, held_bytes) : Grant::kYes;
+  }
+
+ private:
+  explicit constexpr BudgetRef(std::nullptr_t) : budget_(nullptr) {}
+
+  MemoryBudget* budget_;
+};
+
+// For work that has its memory already or must not be refused, and for programs without a limit.
+inline constexpr BudgetRef kUnlimitedMemory = BudgetRef::Unlimited();
+
+inline BudgetRef MemoryBudget::lasting() { return *this; }
+
 // Reserved memory. Keep it as long as the memory, or until the memory has become part of the keys.
 class Reservation {
  public:
-  Reservation() = default;
-  // A null budget grants everything. The budget must outlive the reservation.
-  Reservation(MemoryBudget* budget, MemoryUse use) : budget_(budget), use_(use) {}
+  Reservation() = default;  // It cannot grow.
+  Reservation(BudgetRef budget, MemoryUse use) : budget_(budget), use_(use), may_grow_(true) {}
   ~Reservation() { ShrinkTo(0); }
   Reservation(Reservation&& other) noexcept { *this = std::move(other); }
   Reservation& operator=(Reservation&& other) noexcept {
     ShrinkTo(0);
     budget_ = other.budget_;
     use_ = other.use_;
+    may_grow_ = other.may_grow_;
     bytes_ = std::exchange(other.bytes_, 0);
     unwritten_bytes_ = std::exchange(other.unwritten_bytes_, 0);
     return *this;
@@ -96,13 +140,13 @@ class Reservation {
   // Call it once reserved memory has been written. Until then that memory counts twice.
   void Settle(size_t written_bytes = SIZE_MAX) {
     written_bytes = std::min(written_bytes, unwritten_bytes_);
-    if (written_bytes != 0 && budget_ != nullptr) budget_->Settle(written_bytes);
+    if (written_bytes != 0) budget_.Settle(written_bytes);
     unwritten_bytes_ -= written_bytes;
   }
   void ShrinkTo(size_t total_bytes) {
     if (total_bytes >= bytes_) return;
     Settle(bytes_ - total_bytes);
-    if (budget_ != nullptr) budget_->Return(use_, bytes_ - total_bytes);
+    budget_.Return(use_, bytes_ - total_bytes);
     bytes_ = total_bytes;
   }
 
@@ -110,22 +154,23 @@ class Reservation {
 
  private:
   Grant Ask(size_t more, bool waits) {
-    const Grant grant =
-        budget_ != nullptr ? budget_->Take({use_, more, bytes_, waits}) : Grant::kYes;
+    assert(may_grow_);  // Otherwise no budget would be asked.
+    const Grant grant = budget_.Take({use_, more, bytes_, waits});
     if (grant != Grant::kYes) return grant;
     bytes_ += more;
     unwritten_bytes_ += more;
     return grant;
   }
 
-  MemoryBudget* budget_ = nullptr;
+  BudgetRef budget_ = kUnlimitedMemory;
   size_t bytes_ = 0;
   size_t unwritten_bytes_ = 0;
   MemoryUse use_ = MemoryUse::kWork;
+  bool may_grow_ = false;
 };
 
 // For memory that the caller allocates and writes at once, and then frees or stores as keys.
-[[nodiscard]] inline bool MayAllocate(MemoryBudget* budget, MemoryUse use, size_t bytes) {
+[[nodiscard]] inline bool MayAllocate(BudgetRef budget, MemoryUse use, size_t bytes) {
   return bytes <= kUnreservedBytes || Reservation(budget, use).Grow(bytes);
 }
 

@@ -35,7 +35,7 @@ inline size_t FormatInteger(int64_t value, char* out) {
 }  // namespace
 
 bool Writer::Grow(size_t bytes) {
-  if (memory_ == nullptr) return true;
+  if (!memory_.may_refuse()) return true;
   if (overflowed()) {
     wanted_bytes_ += bytes;
     return false;
@@ -82,7 +82,7 @@ void Writer::Replace(bool has_effects) {
     return;
   }
   // This also makes a cache evict for a client that waits on another node.
-  out_->append(LackReply(memory_->PlanRetry(wanted_bytes_, /*kept_bytes=*/0)));
+  out_->append(LackReply(memory_.PlanRetry(wanted_bytes_, /*kept_bytes=*/0)));
 }
 
 void Writer::Postpone(size_t wanted_bytes) {

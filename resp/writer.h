@@ -74,9 +74,9 @@ class Writer {
   bool LeavesElements(size_t count, size_t memory_bytes, bool with_scores = false);
   Rest rest() const { return rest_; }
 
-  // These two surround a handler. Its reply asks `memory`, which may be null, as it grows. EndReply
+  // These two surround a handler. Its reply asks `memory` as it grows. EndReply
   // replaces a reply that has overflowed. `has_effects` means that it must not run again.
-  void BeginReply(base::MemoryBudget* memory) {
+  void BeginReply(base::BudgetRef memory) {
     memory_ = memory;
     begin_ = out_->size();
   }
@@ -117,7 +117,7 @@ class Writer {
   int version_;
   Rest rest_ = Rest::kNone;
   bool is_copied_ = false;
-  base::MemoryBudget* memory_ = nullptr;
+  base::BudgetRef memory_ = base::kUnlimitedMemory;
   size_t begin_ = 0;
   size_t wanted_bytes_ = 0;  // After an overflow: estimates the memory for the whole reply.
   std::string_view* borrowed_ = nullptr;

@@ -75,7 +75,7 @@ struct ShardState {
   FeatureSet features = kDefaultFeatures;  // Those that the cluster has adopted.
   // Set while a script has occupied this thread for longer than busy-reply-threshold.
   std::optional<scripting::Kind> busy_with = {};
-  base::MemoryBudget* memory = nullptr;  // The process's. Null: there is no limit.
+  base::BudgetRef memory;  // The process's.
 
   bool loading() const { return counters.partitions_loading.load(std::memory_order_relaxed) != 0; }
   bool monitored() const { return counters.monitors.load(std::memory_order_relaxed) != 0; }

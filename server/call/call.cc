@@ -74,7 +74,7 @@ uint64_t Call::Random() {
   return base::NextRandom(*environment_.random);
 }
 
-bool Call::IsExpired(const storage::Item& item) const {
+bool Call::IsExpired(const storage::ItemHead& item) const {
   if (environment_.applying) return item.hidden();  // A key lives until the log says otherwise.
   if (context_.keyspace.IsForeign(item.key())) return true;
   const int64_t deadline_ms = item.expire_at_ms();
@@ -111,7 +111,7 @@ storage::Item* Call::FindEvenHidden(const storage::HashedKey& key) {
   storage::Item* item = Find(key);
   context_.reads = reads;
   if (item != nullptr) return item;
-  item = db().Find(key);
+  item = db().LookUp(key).item;
   if (item == nullptr || !item->hidden()) return nullptr;
   // A lease without a value is no hit. Otherwise storing the value would count as a second use.
   if (context_.touches && item->value_size() != 0)
@@ -132,7 +132,7 @@ Call::FoundString Call::FindString(const storage::HashedKey& key) {
 Call::Found<storage::Hash> Call::FindHash(const storage::HashedKey& key) {
   const auto found =
       FindCollection<storage::Hash>(*this, key, storage::Type::kHash, &storage::Item::hash);
-  if (found.item == nullptr || !HasFieldsToExpire(*this, *found.item) || memory() == nullptr)
+  if (found.item == nullptr || !HasFieldsToExpire(*this, *found.item) || !memory().may_refuse())
     return found;
   reply.Error("OOM The server is still deleting the expired fields of this hash: try again");
   return {.ok = false};
@@ -166,10 +166,10 @@ void Call::LogEffectIn(int database, std::span<const std::string_view> command) 
   environment_.log->Log(database, command);
 }
 
-base::MemoryBudget* Call::memory() const {
+base::BudgetRef Call::memory() const {
   const bool is_decided = environment_.log != nullptr && environment_.log->IsDecided();
   const bool is_from_own_log = applying() && !may_tidy();
-  return is_from_own_log || is_decided ? nullptr : environment_.memory;
+  return is_from_own_log || is_decided ? base::kUnlimitedMemory : environment_.memory;
 }
 
 bool Call::MayUse(size_t bytes) { return CommandMemory(*this).Check({.used = bytes}); }

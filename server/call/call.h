@@ -121,9 +121,9 @@ class Call {
     // Thresholds are local to a node and select encodings. Commands whose result depends on the
     // encoding (XTRIM ~) must log that result.
     const storage::Thresholds* thresholds = &storage::kDefaultThresholds;
-    int databases = storage::kDatabases;   // The number of databases that commands may name.
-    KeyTap* tap = nullptr;                 // Null: nothing is sampled.
-    base::MemoryBudget* memory = nullptr;  // See memory().
+    int databases = storage::kDatabases;  // The number of databases that commands may name.
+    KeyTap* tap = nullptr;                // Null: nothing is sampled.
+    base::BudgetRef memory;               // See memory().
     // Set while applying the log. If an effect would kill the process, it fails and leaves its need
     // here. The keyspace is useless after that.
     size_t* lacking_bytes = nullptr;
@@ -186,13 +186,15 @@ class Call {
   void set_first_key(const storage::HashedKey& key) { first_key_ = key; }
 
   // Returns the key's item, or null if it is absent or expired. With Context::may_expire, an
-  // expired item is deleted and the deletion is logged.
+  // expired item is deleted and the deletion is logged. The handler's caller has loaded the values
+  // of its
+  // keys; see ForEachColdValue.
   storage::Item* Find(std::string_view key) { return Find(Hash(key)); }
   storage::Item* Find(const storage::HashedKey& key) { return FindIn(context_.database, key); }
   // The same in another database (COPY).
   storage::Item* FindIn(int database, const storage::HashedKey& key) {
     if (environment_.gate != nullptr) environment_.gate->OnRead(database, key);
-    storage::Item* item = db(database).Find(key);
+    storage::Item* item = db(database).LookUp(key).item;
     if (item != nullptr && item->may_expire()) item = ExpireIfDue(database, item, key);
     if (item != nullptr && context_.touches) context_.keyspace.Touch(*item, database);
     if (environment_.tap != nullptr)
@@ -209,7 +211,7 @@ class Call {
   // on for read-only commands.
   void set_reads(bool reads) { reads_ = reads && environment_.counts != nullptr; }
   // Scans use this to skip expired and foreign items. While applying, only hidden ones count.
-  bool IsExpired(const storage::Item& item) const;
+  bool IsExpired(const storage::ItemHead& item) const;
 
   // The result of a lookup for one type. If the key holds another type, the lookup replies
   // WRONGTYPE and clears `ok`, and the handler must return.
@@ -248,8 +250,8 @@ class Call {
   void LogEffect(std::span<const std::string_view> command) { LogEffectIn(database(), command); }
   void LogEffectIn(int database, std::span<const std::string_view> command);
 
-  // For a base::Reservation. Null if there is no limit, or if the command must not be refused.
-  base::MemoryBudget* memory() const;
+  // For a base::Reservation. It is unlimited if the command must not be refused.
+  base::BudgetRef memory() const;
   // A handler calls these before it replies or changes data, if it needs much more memory than its
   // arguments have. MayUse is for memory that the handler frees, and MayStore for memory that the
   // keys keep, on all replicas. If they return false, they have replied with an OOM error.

@@ -17,8 +17,8 @@ inline constexpr std::string_view kKeyTooLongError =
 
 // A longer key that exists can still be read, shrunk, renamed and deleted. `memory` may be null.
 inline bool MayCreateTooLongKey(const Command& command, std::span<const std::string_view> args,
-                                const base::MemoryBudget* memory) {
-  if (memory == nullptr || !command.Has(kWrite)) return false;
+                                const base::BudgetRef memory) {
+  if (!memory.may_refuse() || !command.Has(kWrite)) return false;
   size_t longest = 0;
   if (command.Has(kGrows | kMayGrow)) {
     (void)ForEachKey(command, args,
@@ -26,7 +26,7 @@ inline bool MayCreateTooLongKey(const Command& command, std::span<const std::str
   } else if (command.keys.first == 1 && command.keys.last == 2) {  // A source and a destination.
     longest = args[2].size();
   }
-  return longest > kAlwaysAllowedKeyBytes && longest > memory->limit_bytes() / 1024;
+  return longest > kAlwaysAllowedKeyBytes && longest > memory.limit_bytes() / 1024;
 }
 
 }  // namespace server

@@ -38,8 +38,8 @@ class KeyTap {
   }
 
   // `counted`: it is a hit or a miss for INFO. `leads`: this replica decides which keys stay.
-  void OnFind(int database, const storage::HashedKey& key, const storage::Item* item, bool counted,
-              bool leads) {
+  void OnFind(int database, const storage::HashedKey& key, const storage::ItemHead* item,
+              bool counted, bool leads) {
     if (counted) ++(item != nullptr ? hits_ : misses_);
     if (Wants(key)) [[unlikely]]
       NoteLookup(database, key, item, counted, leads);
@@ -58,8 +58,8 @@ class KeyTap {
   }
 
  protected:
-  virtual void NoteLookup(int database, const storage::HashedKey& key, const storage::Item* item,
-                          bool counted, bool leads) = 0;
+  virtual void NoteLookup(int database, const storage::HashedKey& key,
+                          const storage::ItemHead* item, bool counted, bool leads) = 0;
   virtual void SettleNotes(const storage::Keyspace& keyspace, bool writes) = 0;
 
   uint32_t countdown_ = 1;

@@ -26,7 +26,7 @@ inline bool MayBlock(const Command& command, std::span<const std::string_view> a
 }
 
 // Whether a kReadsIfFresh command will neither write nor block. `item` is that of its key, or null.
-inline bool IsFreshRead(std::span<const std::string_view> args, const storage::Item* item,
+inline bool IsFreshRead(std::span<const std::string_view> args, const storage::ItemHead* item,
                         int64_t now_ms) {
   if (item == nullptr || item->type() != storage::Type::kString) return false;
   if (!item->expires()) return true;

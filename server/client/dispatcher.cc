@@ -401,7 +401,7 @@ base::Grant Dispatcher::AskToQueue(Args args) const {
       base::MayAllocate(state_.memory, base::MemoryUse::kWrite, queued_bytes))
     return base::Grant::kYes;
   // The surplus saves the next commands a wait.
-  return state_.memory->AwaitRoom(queued_bytes + queued_bytes / 4, /*held_bytes=*/queued_bytes);
+  return state_.memory.AwaitRoom(queued_bytes + queued_bytes / 4, /*held_bytes=*/queued_bytes);
 }
 
 std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {

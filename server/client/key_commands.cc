@@ -262,7 +262,7 @@ DispatchOutcome KeyCommands::FinishLarge(const PreparedCommand& prepared, Partit
   }
   storage::Keyspace& keyspace = host.keyspace();
   const storage::Item& item =
-      *keyspace.database(session_.database).Find(keyspace.Hash(prepared.parsed.args[1]));
+      *keyspace.database(session_.database).FindLoaded(keyspace.Hash(prepared.parsed.args[1]));
   // An estimate must not close a client.
   const OutputBufferLimit& limit = OutputLimitOf(state_, session_);
   size_t exceeded_bytes = 0;

@@ -46,7 +46,7 @@ void OutputQueue::Retract(size_t begin) {
 }
 
 size_t OutputQueue::EndBulk(std::string_view value, const Gate& gate, Send send,
-                            base::MemoryBudget* memory) {
+                            base::BudgetRef memory) {
   constexpr size_t kCopiedBytesMax = 1 << 20;
   const std::string_view buffered = std::string_view(bytes_).substr(head_);
   std::array<std::string_view, 3> parts = {buffered, value, "\r\n"};

@@ -45,8 +45,7 @@ class OutputQueue {
   // it took, which must be 0 before Discard. Only the rest of the value is copied. If that is
   // large, or `memory` refuses it, its size is returned instead, and a source must supply it.
   using Send = base::FunctionRef<size_t(std::span<const std::string_view> parts)>;
-  size_t EndBulk(std::string_view value, const Gate& gate, Send send,
-                 base::MemoryBudget* memory = nullptr);
+  size_t EndBulk(std::string_view value, const Gate& gate, Send send, base::BudgetRef memory);
   bool has_partial_reply() const { return bytes_.size() != closed_; }
 
   // With `apart`, the buffer stays as it is, because a running command may yet truncate it.

@@ -28,7 +28,7 @@ class OutputSource {
     int resp_version;
     size_t bytes;           // Of a string's value, or an estimate for the elements.
     size_t sent_bytes = 0;  // The part of a string that has left already.
-    base::MemoryBudget* memory = nullptr;
+    base::BudgetRef memory;
     size_t measured_bytes_max = 0;  // If not 0, the elements are measured until they exceed it.
   };
   // The rest of a reply, from the value as it is now. Only the keyspace's thread may use it.

@@ -75,8 +75,8 @@ class Removal {
   bool Check(Call& call, const void* collection = nullptr) const {
     size_t kept = call.keyspace().has_undo_log() ? bytes_ + count_ * kElementOverheadBytes : 0;
     // The removal frees as much, and a full store must run it. So the copy may pass the limit.
-    if (base::MemoryBudget* memory = call.memory();
-        kept > base::kUnreservedBytes && memory != nullptr && kept <= memory->limit_bytes() / 6 &&
+    if (base::BudgetRef memory = call.memory();
+        kept > base::kUnreservedBytes && memory.may_refuse() && kept <= memory.limit_bytes() / 6 &&
         base::MayAllocate(memory, base::MemoryUse::kReplica, kept))
       kept = 0;
     return call.MayUse(longest_ + kept + BytesToPreserve(call.keyspace(), collection, count_));

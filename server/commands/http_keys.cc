@@ -217,7 +217,7 @@ void InvalidateContentType(Call& call, std::string_view key) {
   const storage::HashedKey note = call.Hash(name);
   storage::Item* item = call.Find(note);
   if (item == nullptr) return;
-  const storage::Item* stale = call.db().Find(call.Hash(key));
+  const storage::ItemHead* stale = call.db().Find(call.Hash(key));
   if (stale == nullptr) return DropNote(call, note);
   const int64_t until_ms = stale->stale_until_ms();
   if (item->expires() && item->expire_at_ms() <= until_ms) return;

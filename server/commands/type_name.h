@@ -8,7 +8,7 @@
 
 namespace server::commands {
 
-inline std::string_view TypeName(const storage::Item& item) {
+inline std::string_view TypeName(const storage::ItemHead& item) {
   switch (item.type()) {
     case storage::Type::kString:
       return "string";

@@ -94,9 +94,8 @@ storage::Status SyncAndTrim(storage::Disk& disk, storage::SharedLog& log) {
 storage::Status ConvertLog(const Settings& settings, raft::NodeId self, storage::Disk& disk,
                            storage::SharedLog& log, storage::CheckpointStore& store,
                            base::MemoryBudget& memory) {
-  HostOptions options;
+  HostOptions options{.partition = {.memory = memory}};
   options.partition.raft.id = self;
-  options.partition.memory = &memory;
   options.partition.thresholds = LiveOptionsOf(settings, 1).thresholds;
   options.initial.voters = {self};  // In a cluster, a lost replica's configuration is never used.
   for (const auto& [partition, recovered] : log.TakeRecovered()) {

@@ -130,8 +130,8 @@ void NodeDefinitions::LoadFunctions(const DefinitionsPtr& all) {
       functions->libraries.emplace(name, same->second);
       continue;
     }
-    auto library =
-        shards_[0].scripts().engine().functions().Read(code, scripting::kStoredLoadingMax);
+    auto library = shards_[0].scripts().engine().functions().Read(
+        code, scripting::kStoredLoadingMax, base::kUnlimitedMemory);
     if (library) {
       functions->libraries.emplace(name, std::move(*library));
     } else {

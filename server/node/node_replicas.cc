@@ -116,7 +116,10 @@ void NodeReplicas::Wipe(uint32_t partition, std::function<void(bool ok)> done) {
 PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::NodeId replica,
                                                std::vector<raft::NodeId> founders) const {
   const auto partitions = static_cast<uint64_t>(partitions_);
-  PartitionHost::Options options;
+  // The control group is exempt, because CONFIG SET needs it.
+  PartitionHost::Options options{.partition = {.memory = id == kControlGroup
+                                                             ? base::kUnlimitedMemory
+                                                             : shards_.shared().memory.reserved}};
   options.partition.id = id;
   options.partition.raft.id = replica;
   options.partition.raft.seed = random_seed_ ^ (uint64_t{id} * 0x9e3779b97f4a7c15);

@@ -124,7 +124,7 @@ bool NodeStorage::OpenStore() {
       if (!store) return tl::unexpected(store.error());
       return storage::CheckpointStore::Opened{.store = std::move(*store), .replaced = {}};
     }
-    const storage::CheckpointStore::Options options{.memory = &shards_.shared().memory.reserved};
+    const storage::CheckpointStore::Options options{.memory = shards_.shared().memory.reserved};
     if (has_peers) return storage::CheckpointStore::OpenOrReplace(directory, options);
     auto store = storage::CheckpointStore::Open(directory, options);
     if (!store) return tl::unexpected(store.error());

@@ -56,7 +56,7 @@ void Engine::Eval(Call& call, Given given, bool may_write) {
 }
 
 tl::expected<std::string, std::string> Engine::Load(std::string_view source,
-                                                    base::MemoryBudget* budget) {
+                                                    base::BudgetRef budget) {
   FollowLibrary();
   const Found found = FindBySource(source, Library::Origin::kLoad, budget);
   if (!found) return tl::unexpected(found.error());
@@ -66,7 +66,7 @@ tl::expected<std::string, std::string> Engine::Load(std::string_view source,
 }
 
 Engine::Found Engine::FindBySource(std::string_view source, Library::Origin origin,
-                                   base::MemoryBudget* budget) {
+                                   base::BudgetRef budget) {
   if (const auto known = by_source_.find(source); known != by_source_.end()) {
     if (library_.Use(*known->second->entry)) return known->second;
     DropEvicted();
@@ -76,7 +76,7 @@ Engine::Found Engine::FindBySource(std::string_view source, Library::Origin orig
   return Add(std::make_shared<const std::string>(source), origin, budget);
 }
 
-Engine::Found Engine::FindByDigest(std::string_view digest, base::MemoryBudget* budget) {
+Engine::Found Engine::FindByDigest(std::string_view digest, base::BudgetRef budget) {
   const std::string name = base::ToLower(digest);
   if (const auto known = by_digest_.find(name); known != by_digest_.end()) {
     if (library_.Use(*known->second->entry)) return known->second.get();
@@ -90,8 +90,7 @@ Engine::Found Engine::FindByDigest(std::string_view digest, base::MemoryBudget* 
   return tl::unexpected(std::string(kNoScript));
 }
 
-Engine::Found Engine::Add(Library::Source source, Library::Origin origin,
-                          base::MemoryBudget* budget) {
+Engine::Found Engine::Add(Library::Source source, Library::Origin origin, base::BudgetRef budget) {
   const tl::expected<Shebang, std::string> shebang = ReadShebang(*source);
   if (!shebang) return tl::unexpected("ERR " + shebang.error());
   const tl::expected<int, std::string> function =

@@ -35,8 +35,7 @@ class Engine {
   void Eval(Call& call, Given given, bool may_write);
 
   // SCRIPT LOAD. Returns the digest, or the compilation error.
-  tl::expected<std::string, std::string> Load(std::string_view source,
-                                              base::MemoryBudget* budget = nullptr);
+  tl::expected<std::string, std::string> Load(std::string_view source, base::BudgetRef budget);
 
   // An engine runs one script at a time, so a script that waits for other nodes needs its own.
   std::unique_ptr<Engine> NewSibling();
@@ -57,9 +56,9 @@ class Engine {
 
   using Found = tl::expected<const Script*, std::string>;
 
-  Found FindBySource(std::string_view source, Library::Origin origin, base::MemoryBudget* budget);
-  Found FindByDigest(std::string_view digest, base::MemoryBudget* budget);
-  Found Add(Library::Source source, Library::Origin origin, base::MemoryBudget* budget);
+  Found FindBySource(std::string_view source, Library::Origin origin, base::BudgetRef budget);
+  Found FindByDigest(std::string_view digest, base::BudgetRef budget);
+  Found Add(Library::Source source, Library::Origin origin, base::BudgetRef budget);
   void DropEvicted();
   void FollowLibrary();
 

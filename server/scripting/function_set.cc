@@ -98,7 +98,7 @@ std::string EncodeFunctions(const FunctionSet& functions) {
 }
 
 tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload,
-                                                                    base::MemoryBudget* budget) {
+                                                                    base::BudgetRef budget) {
   const auto opened = storage::rdb::OpenPayload(payload);
   if (!opened) {
     return tl::unexpected(std::string("ERR DUMP payload version or checksum are wrong"));

@@ -64,8 +64,8 @@ inline constexpr std::string_view kBadFunctionName =
 //   then the footer of storage/rdb/payload.h
 std::string EncodeFunctions(const FunctionSet& functions);
 // Returns the sources, or an error reply's text. `payload` is untrusted.
-tl::expected<std::vector<std::string>, std::string> DecodeFunctions(
-    std::string_view payload, base::MemoryBudget* budget = nullptr);
+tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload,
+                                                                    base::BudgetRef budget);
 
 // This node's current functions, shared by all its threads.
 class FunctionStore {

@@ -31,7 +31,7 @@ void Functions::Call(server::Call& call, bool may_write) {
 
 tl::expected<FunctionLibraryPtr, std::string> Functions::Read(std::string_view code,
                                                               std::chrono::milliseconds limit,
-                                                              base::MemoryBudget* budget) {
+                                                              base::BudgetRef budget) {
   const tl::expected<LibraryHeader, std::string> header = ReadLibraryHeader(code);
   if (!header) return tl::unexpected(header.error());
   auto registered = interpreter_.Load(code.substr(header->size), limit, budget);
@@ -81,7 +81,7 @@ void Functions::Load(const FunctionLibraryPtr& library) {
   if (!header) return;
   // The library has loaded before. Allow more time, because this thread may be busier.
   auto registered = interpreter_.Load(std::string_view(library->code).substr(header->size),
-                                      kStoredLoadingMax, /*budget=*/nullptr);
+                                      kStoredLoadingMax, base::kUnlimitedMemory);
   if (!registered) return;
   for (Interpreter::Registered& one : *registered) {
     std::string name = base::ToLower(one.function.name);

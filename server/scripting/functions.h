@@ -27,7 +27,7 @@ class Functions {
   // Returns the library that the code registers, or an error reply's text. See Interpreter::Load.
   tl::expected<FunctionLibraryPtr, std::string> Read(std::string_view code,
                                                      std::chrono::milliseconds limit,
-                                                     base::MemoryBudget* budget = nullptr);
+                                                     base::BudgetRef budget);
 
   void OnSuspended() { interpreter_.OnSuspended(); }
   const FunctionStore& store() const { return store_; }

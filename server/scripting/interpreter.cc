@@ -103,11 +103,11 @@ void Interpreter::Collect() {
 void Interpreter::EndWork(size_t bytes_before) {
   const bool has_grown = memory_bytes() > bytes_before + bytes_before / 4 + (1 << 20);
   if (state_->memory.TakeNeedsCollection() || has_grown) Collect();
-  state_->memory.SetBudget(nullptr, 0);
+  state_->memory.SetBudget(base::kUnlimitedMemory, 0);
 }
 
 tl::expected<int, std::string> Interpreter::Compile(std::string_view text, const char* name,
-                                                    base::MemoryBudget* budget) {
+                                                    base::BudgetRef budget) {
   lua_State* lua = state_->lua.get();
   const size_t bytes_before = memory_bytes();
   tl::expected<int, std::string> function;
@@ -205,7 +205,7 @@ void Interpreter::ReplyFailure(const scripting::Run& run) {
 }
 
 tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Load(
-    std::string_view text, std::chrono::milliseconds limit, base::MemoryBudget* budget) {
+    std::string_view text, std::chrono::milliseconds limit, base::BudgetRef budget) {
   assert(kind_ == Kind::kFunction && run_ == nullptr);
   lua_State* lua = state_->lua.get();
   std::vector<Registered> registered;

@@ -34,7 +34,7 @@ class Interpreter {
 
   // Returns a reference to the compiled function, or the error.
   tl::expected<int, std::string> Compile(std::string_view text, const char* name,
-                                         base::MemoryBudget* budget);
+                                         base::BudgetRef budget);
   void Release(int function);
   void Collect();  // Frees all garbage.
   void Forget();   // Releases all functions.
@@ -47,7 +47,7 @@ class Interpreter {
   };
   tl::expected<std::vector<Registered>, std::string> Load(std::string_view text,
                                                           std::chrono::milliseconds limit,
-                                                          base::MemoryBudget* budget);
+                                                          base::BudgetRef budget);
 
   // Calls the function and replies with its result. A script gets `keys` and `args` as the globals
   // KEYS and ARGV. A library function gets them as arguments.

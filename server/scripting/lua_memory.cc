@@ -32,7 +32,7 @@ LuaMemory& LuaMemory::Of(lua_State* lua) {
   return *static_cast<LuaMemory*>(self);
 }
 
-void LuaMemory::SetBudget(base::MemoryBudget* budget, size_t free_bytes) {
+void LuaMemory::SetBudget(base::BudgetRef budget, size_t free_bytes) {
   budget_ = budget;
   reservation_ = base::Reservation(budget, base::MemoryUse::kRetry);
   free_bytes_ = free_bytes;

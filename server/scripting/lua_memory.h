@@ -22,8 +22,8 @@ class LuaMemory {
   bool limited() const { return limited_; }
   void set_limited(bool limited) { limited_ = limited; }
   // Until the next call, the heap reserves what it takes beyond `free_bytes`. `budget` may be null.
-  void SetBudget(base::MemoryBudget* budget, size_t free_bytes);
-  base::MemoryBudget* budget() const { return budget_; }
+  void SetBudget(base::BudgetRef budget, size_t free_bytes);
+  base::BudgetRef budget() const { return budget_; }
   size_t used() const { return used_; }
   // Whether the last script has left so much garbage that the next one could fail.
   bool TakeNeedsCollection();
@@ -31,8 +31,8 @@ class LuaMemory {
  private:
   bool MayGrow(size_t old_size, size_t size);
 
-  base::MemoryBudget* budget_ = nullptr;
-  base::Reservation reservation_;
+  base::BudgetRef budget_ = base::kUnlimitedMemory;
+  base::Reservation reservation_{budget_, base::MemoryUse::kRetry};
   size_t free_bytes_ = 0;
   size_t used_ = 0;
   bool limited_ = false;

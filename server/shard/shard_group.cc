@@ -34,7 +34,7 @@ void ShardGroup::Create(const Options& options, const NodeEvents& node) {
                    .topology = options.topology,
                    .users = options.users,
                    .shards = threads + first_with_tcp_clients(),
-                   .memory = &shared_.memory.reserved};
+                   .memory = shared_.memory.reserved};
   if (settings.cluster_enabled) {
     const auto kill = [this](scripting::Kind kind) {
       shared_.scripts.long_scripts.Kill(kind, [](std::string_view) {});

@@ -62,8 +62,8 @@ void CaptureWalk::BeginEpoch() {
   const uint8_t last = state_.epoch;
   state_.epoch = static_cast<uint8_t>(last % UINT8_MAX + 1);
   if (!state_.checkpoint_lost || (last != UINT8_MAX / 2 && last != UINT8_MAX)) return;
-  const auto renew = [last](const Item& item) {
-    if (item.epoch_ != 0) const_cast<Item&>(item).epoch_ = last;
+  const auto renew = [last](const ItemHead& item) {
+    if (item.epoch_ != 0) const_cast<ItemHead&>(item).epoch_ = last;
   };
   for (const int index : state_.databases_in_use)
     keyspace_.database(index).Scan(0, SIZE_MAX, renew);
@@ -356,7 +356,7 @@ void CaptureWalk::Apply(std::span<const Placement> placements) {
   for (const Placement& placement : placements) {
     const Part& its = *std::ranges::find(parts_, placement.database, &Part::database);
     Database& database = keyspace_.database(its.now);
-    Item* item = database.Find({placement.key, placement.hash});
+    Item* item = database.LookUp({placement.key, placement.hash}).item;
     if (item == nullptr || item->location().id() != placement.from.id()) continue;
     if (placement.from.file == 0 && item->epoch_ != 0) continue;
     keyspace_.tier().AddFile(placement.file);

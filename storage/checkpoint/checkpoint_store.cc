@@ -206,7 +206,8 @@ Result<std::unique_ptr<CheckpointStore>> CheckpointStore::OpenReadOnly(
   Result<std::unique_ptr<CheckpointDatabase>> database =
       CheckpointDatabase::OpenReadOnly(directory);
   if (!database) return tl::unexpected(database.error());
-  return std::make_unique<RocksCheckpointStore>(std::move(*database), "", Options());
+  return std::make_unique<RocksCheckpointStore>(std::move(*database), "",
+                                                Options{.memory = base::kUnlimitedMemory});
 }
 
 Result<CheckpointStore::Opened> CheckpointStore::OpenOrReplace(const std::string& directory,

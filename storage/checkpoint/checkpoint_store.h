@@ -100,15 +100,15 @@ class CheckpointStore {
   };
 
   struct Options {
-    uint64_t file_bytes = 64 << 20;        // The approximate size of a checkpoint file.
-    base::MemoryBudget* memory = nullptr;  // For a large value that cannot be stored as chunks.
+    uint64_t file_bytes = 64 << 20;  // The approximate size of a checkpoint file.
+    base::BudgetRef memory;          // For a large value that cannot be stored as chunks.
   };
 
   // Opens or creates `<directory>`; removes files of checkpoints that were never ingested.
   static Result<std::unique_ptr<CheckpointStore>> Open(const std::string& directory,
                                                        const Options& options);
   static Result<std::unique_ptr<CheckpointStore>> Open(const std::string& directory) {
-    return Open(directory, Options());
+    return Open(directory, {.memory = base::kUnlimitedMemory});
   }
   // Like Open, but a database that is damaged as a whole (kCorrupt) is renamed to
   // `<directory>.damaged`, replacing any earlier one, and a new database is created. No partition

@@ -21,7 +21,7 @@ Status MissingPiece() {
 }
 
 // Clients cannot create a key that fails this, but it may stem from a larger node or from Redis.
-bool MayWriteKey(std::string_view key, base::MemoryBudget* memory) {
+bool MayWriteKey(std::string_view key, base::BudgetRef memory) {
   constexpr size_t kCopies = 45;  // The most that was measured, with a compaction.
   return key.size() <= base::kUnreservedBytes ||
          base::MayAllocate(memory, base::MemoryUse::kReplica, kCopies * key.size());

@@ -48,7 +48,7 @@ Status StreamPart(Capture& capture, CheckpointWriter& writer, std::deque<Capture
 
 // Other threads compress and write the parts while this one captures the next.
 Status WriteAllSlices(Capture& capture, CheckpointWriter& writer,
-                      const std::atomic<bool>& cancelled, base::MemoryBudget* memory) {
+                      const std::atomic<bool>& cancelled, base::BudgetRef memory) {
   std::deque<std::future<Status>> parts;
   while (!capture.done()) {
     if (Status status = CheckCancelled(cancelled); !status) return status;
@@ -83,7 +83,7 @@ Result<std::unique_ptr<CheckpointWriter>> NewWriterFor(Keyspace& keyspace, Check
 
 Status WriteFullCheckpoint(Keyspace& keyspace, CheckpointStore& store, PartitionId partition,
                            const CheckpointInfo& info, const std::atomic<bool>& cancelled,
-                           base::MemoryBudget* memory) {
+                           base::BudgetRef memory) {
   const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/true);
   const auto writer = NewWriterFor(keyspace, store, partition);
   if (!writer) return tl::unexpected(writer.error());

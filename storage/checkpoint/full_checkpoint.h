@@ -13,6 +13,6 @@ namespace storage {
 // `memory` is short.
 Status WriteFullCheckpoint(Keyspace& keyspace, CheckpointStore& store, PartitionId partition,
                            const CheckpointInfo& info, const std::atomic<bool>& cancelled,
-                           base::MemoryBudget* memory = nullptr);
+                           base::BudgetRef memory);
 
 }  // namespace storage

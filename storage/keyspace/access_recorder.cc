@@ -16,7 +16,7 @@ std::string AccessRecorder::TakeHints(size_t bytes_max) {
 
 // A hint, little-endian:
 //   database u16 | AccessClock::HistoryOf u8 | key size u16 | key
-void AccessRecorder::AddHint(const Item& item, int database, uint32_t before) {
+void AccessRecorder::AddHint(const ItemHead& item, int database, uint32_t before) {
   constexpr int kFineTimeBits = 6;  // Under LHD, a hot key's bits change with every tick.
   const bool is_minor =
       clock_->kind == AccessClock::Kind::kDensity && (before ^ item.access()) >> kFineTimeBits == 0;
@@ -30,7 +30,7 @@ void AccessRecorder::AddHint(const Item& item, int database, uint32_t before) {
 void ApplyAccessHints(std::string_view hints, Keyspace& keyspace) {
   const AccessClock* clock = keyspace.access_clock();
   if (clock == nullptr || clock->kind == AccessClock::Kind::kModification) return;
-  ForEachHinted(hints, keyspace, [clock](int, Item& item, uint8_t history) {
+  ForEachHinted(hints, keyspace, [clock](int, ItemHead& item, uint8_t history) {
     item.set_access(clock->WithHistory(history));
   });
 }

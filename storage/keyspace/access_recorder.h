@@ -26,18 +26,18 @@ class AccessRecorder {
   const AccessClock* clock() const { return clock_; }
   HitDensity* density() const { return density_; }
 
-  void OnAdded(Item& item, uint64_t hash) {
+  void OnAdded(ItemHead& item, uint64_t hash) {
     if (learns()) {
       item.set_access(density_->OnGrown(density_->OnAdded(hash), item.memory_bytes()).bits);
     } else {
       OnLoaded(item);
     }
   }
-  void OnLoaded(Item& item) const {
+  void OnLoaded(ItemHead& item) const {
     if (clock_ != nullptr) item.set_access(clock_->OfNew());
   }
   // A command has looked the item up.
-  void OnFound(Item& item, int database) {
+  void OnFound(ItemHead& item, int database) {
     if (clock_ == nullptr || clock_->kind == AccessClock::Kind::kModification) return;
     const uint32_t before = item.access();
     const uint32_t after = Used(item);
@@ -45,11 +45,11 @@ class AccessRecorder {
     item.set_access(after);
     if (hints_.size() < hint_bytes_max_) AddHint(item, database, before);
   }
-  void OnOverwritten(Item& item) {
+  void OnOverwritten(ItemHead& item) {
     if (clock_ != nullptr) item.set_access(Used(item));
   }
   // The item changes in place, after a lookup.
-  void OnModified(Item& item) const {
+  void OnModified(ItemHead& item) const {
     if (clock_ != nullptr && clock_->kind == AccessClock::Kind::kModification)
       item.set_access(clock_->OfNew());
   }
@@ -57,7 +57,7 @@ class AccessRecorder {
   void BeforeResize(size_t bytes) {
     if (learns()) growth_bytes_ -= static_cast<int64_t>(bytes);
   }
-  void AfterResize(Item& item, size_t bytes) {
+  void AfterResize(ItemHead& item, size_t bytes) {
     if (!learns()) return;
     growth_bytes_ += static_cast<int64_t>(bytes);
     if (growth_bytes_ <= 0) return;
@@ -65,7 +65,7 @@ class AccessRecorder {
     growth_bytes_ = 0;
   }
   // Gives a key that has just been added the history of the hidden item that it replaces.
-  void Inherit(Item& item, uint32_t access) const {
+  void Inherit(ItemHead& item, uint32_t access) const {
     if (learns()) {
       item.set_access(UseMark::Of(UseMark{access}.key_class(), density_->now()).bits);
     } else if (clock_ != nullptr && clock_->counts()) {
@@ -87,12 +87,12 @@ class AccessRecorder {
   bool learns() const {
     return clock_ != nullptr && clock_->kind == AccessClock::Kind::kDensity && density_ != nullptr;
   }
-  uint32_t Used(const Item& item) {
+  uint32_t Used(const ItemHead& item) {
     if (!learns()) return clock_->Used(item.access(), random_);
     const bool observed = observation_.active(density_->now()) && (observes_all_ || item.expires());
     return density_->OnHit({item.access()}, observed).bits;
   }
-  void AddHint(const Item& item, int database, uint32_t before);
+  void AddHint(const ItemHead& item, int database, uint32_t before);
 
   const AccessClock* clock_ = nullptr;
   HitDensity* density_ = nullptr;

@@ -393,7 +393,7 @@ int64_t Database::average_expiry_ms(int64_t now_ms) const {
   constexpr int64_t kFarMs = int64_t{1} << 55;  // A million years; the sum of all must fit.
   int64_t count = 0;
   int64_t sum_ms = 0;
-  ScanExpiring(0, kSample, [&](const Item& item) {
+  ScanExpiring(0, kSample, [&](const ItemHead& item) {
     if (item.hidden()) return;
     ++count;
     sum_ms += std::clamp<int64_t>(item.expire_at_ms() - now_ms, 0, kFarMs);
@@ -432,6 +432,6 @@ void Database::SwapWith(Database& other) {
   other.NoteUse();
 }
 
-const Item* Database::Random(uint64_t random) const { return table_.Random(random); }
+const ItemHead* Database::Random(uint64_t random) const { return table_.Random(random); }
 
 }  // namespace storage

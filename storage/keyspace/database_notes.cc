@@ -33,7 +33,7 @@ Item* Database::Annotate(Item* item, const HashedKey& key, const Note& note) {
 }
 
 Item* Database::Hide(const HashedKey& key, const Note& note) {
-  Item* item = Find(key);
+  Item* item = LookUp(key).item;
   const std::string packed = PackFor(item, note);
   assert(!packed.empty());
   if (item != nullptr && item->hidden() && (note.stale_ms != 0 || item->value_size() == 0)) {
@@ -47,7 +47,7 @@ Item* Database::Hide(const HashedKey& key, const Note& note) {
 }
 
 uint64_t Database::ScanTagged(std::string_view tag, uint64_t cursor,
-                              base::FunctionRef<bool(const Item&)> visit) const {
+                              base::FunctionRef<bool(const ItemHead&)> visit) const {
   uint64_t next = 0;
   bool wants_more = true;
   const auto visit_hash = [&](uint64_t hash) {
@@ -102,7 +102,7 @@ void Database::EndLease(Item* item, const HashedKey& key) {
 // The key is about to get another name or database.
 void Database::BeforeLeaving(const HashedKey& key) {
   if (!notes_) return;
-  Item* item = Find(key);
+  Item* item = LookUp(key).item;
   EndLease(item, key);
   notes_->CountMove(item->note().tags);
 }

@@ -20,7 +20,7 @@ bool Defragmenter::Step(Keyspace& keyspace, Mover& mover) {
   if (keyspace.state_.undo != nullptr) return false;  // An undo log points to items and values.
   if (!unfinished_.empty()) {
     Unfinished& value = unfinished_.back();
-    Item* item = keyspace.database(database_).Find(keyspace.Hash(value.key));
+    Item* item = keyspace.database(database_).LookUp(keyspace.Hash(value.key)).item;
     value.cursor = item == nullptr ? 0 : MoveValue(keyspace.state_, *item, value.cursor, mover);
     if (value.cursor == 0) unfinished_.pop_back();
     return true;

@@ -384,11 +384,10 @@ KeyspaceDigest Digest(const Keyspace& keyspace,
                       base::FunctionRef<bool(std::string_view key)> is_counted) {
   KeyspaceDigest digest;
   const auto add = [&](int database) {
-    keyspace.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
+    keyspace.database(database).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
       if (!is_counted(item.key())) return;
-      if (!item.is_cold()) return digest.Add(Digest(database, item));
-      if (const Result<ItemPtr> copy = keyspace.tier().Copy(item))
-        digest.Add(Digest(database, **copy));
+      if (const Result<ReadItem> read = keyspace.tier().Read(item, kGrantedLoad))
+        digest.Add(Digest(database, *read->item));
     });
   };
   for (const int database : keyspace.databases_in_use()) add(database);

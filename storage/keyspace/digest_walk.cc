@@ -27,7 +27,7 @@ constexpr size_t kFrozenValuesMax = 4;
 constexpr size_t kReadAheadBytes = 256 << 10;
 constexpr size_t kColdBytesMax = 16 << 20;
 
-size_t CostOf(const Item& item) {
+size_t CostOf(const ItemHead& item) {
   if (item.type() == Type::kString) return kKeyCost + item.value_size();
   return kKeyCost + std::max(item.value_size() * kElementCost, item.memory_bytes());
 }
@@ -35,15 +35,16 @@ size_t CostOf(const Item& item) {
 }  // namespace
 
 DigestWalk::DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of,
-                       base::MemoryBudget* memory)
+                       base::BudgetRef memory)
     : keyspace_(keyspace),
       databases_(keyspace.databases_in_use().begin(), keyspace.databases_in_use().end()),
       range_of_(std::move(range_of)),
       digests_(ranges),
+      budget_(memory),
       memory_(memory, base::MemoryUse::kUpkeep) {
   // The ledger has few keys, and its changes are not reported.
   size_t cost = 0;
-  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const Item& item) {
+  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
     Add(kLedgerDatabase, item, cost);
   });
 }
@@ -59,7 +60,7 @@ bool DigestWalk::IsPassed(int database, uint64_t hash) const {
   return hash < Database::HashAt(cursor_);
 }
 
-void DigestWalk::Add(int database, const Item& item, size_t& cost) {
+void DigestWalk::Add(int database, const ItemHead& item, size_t& cost) {
   if (item.is_cold()) {
     cold_bytes_ += item.full_bytes();
     cost += kKeyCost;
@@ -70,11 +71,11 @@ void DigestWalk::Add(int database, const Item& item, size_t& cost) {
   const size_t range = range_of_(item.key());
   const size_t own_cost = CostOf(item);
   if (own_cost > kFreezeCost && cost + own_cost >= kLargeValueBytes) {
-    frozen_.push_back({range, FrozenDigest::Freeze(keyspace_, database, item)});
-    wanted_bytes_ = std::max(wanted_bytes_, RecordMemoryOf(item).to_read);
+    frozen_.push_back({range, FrozenDigest::Freeze(keyspace_, database, item.loaded())});
+    wanted_bytes_ = std::max(wanted_bytes_, RecordMemoryOf(item.loaded()).to_read);
     return;
   }
-  digests_[range].Add(Digest(database, item));
+  digests_[range].Add(Digest(database, item.loaded()));
   cost += own_cost;
 }
 
@@ -102,12 +103,13 @@ size_t DigestWalk::ReadCold() {
   const Cold cold = std::move(cold_.front());
   cold_.pop_front();
   cold_bytes_ -= cold.item->full_bytes();
-  const Result<ItemPtr> copy = keyspace_.tier().Copy(*cold.item, *cold.ticket);
+  const Result<ReadItem> copy =
+      keyspace_.tier().Read(*cold.item, *cold.ticket, {budget_, base::MemoryUse::kReplica});
   if (!copy) {
     Abandon();
     return kKeyCost;
   }
-  digests_[range_of_(cold.item->key())].Add(Digest(cold.database, **copy));
+  digests_[range_of_(cold.item->key())].Add(Digest(cold.database, *copy->item));
   return kKeyCost + cold.item->full_bytes() / 8;  // Data on disk is large, and must take no days.
 }
 
@@ -117,7 +119,7 @@ void DigestWalk::BeforeChange(int database, const HashedKey& key) {
       known_.insert(IdOf(database, key.key)).second) {
     size_t cost = 0;
     const size_t frozen_max = std::max(frozen_.size(), kFrozenValuesMax);
-    if (const Item* item = keyspace_.database(database).Find(key)) Add(database, *item, cost);
+    if (const ItemHead* item = keyspace_.database(database).Find(key)) Add(database, *item, cost);
     while (frozen_.size() > frozen_max && cost < kLargeValueBytes / 2) cost += ReadFrozen();
     for (int i = 0; i < 2 && cold_bytes_ > 2 * kReadAheadBytes; ++i) ReadCold();
   }
@@ -131,7 +133,7 @@ void DigestWalk::BeforeClear(int database) {
   cleared_[at] = true;
   if (keyspace_.database(database).size() > kKeysReadBeforeClear) return Abandon();
   size_t cost = 0;
-  keyspace_.database(database).Scan(0, SIZE_MAX, [&](const Item& item) {
+  keyspace_.database(database).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
     const HashedKey key = keyspace_.Hash(item.key());
     if (!IsPassed(database, key.hash) && !known_.contains(IdOf(database, key.key))) {
       Add(database, item, cost);
@@ -162,7 +164,7 @@ size_t DigestWalk::ReadSome(size_t keys) {
   size_t cost = kKeyCost;  // Empty buckets cost time too.
   if (!cleared_[static_cast<size_t>(database_)]) {
     const int database = database_;
-    cursor_ = keyspace_.database(database).Scan(cursor_, keys, [&](const Item& item) {
+    cursor_ = keyspace_.database(database).Scan(cursor_, keys, [&](const ItemHead& item) {
       // After segments have merged, a bucket may begin before the cursor.
       if (IsPassed(database, keyspace_.Hash(item.key()).hash)) return;
       if (!known_.empty() && known_.contains(IdOf(database, item.key()))) return;

@@ -28,8 +28,7 @@ class DigestWalk {
   using RangeOf = std::function<size_t(std::string_view key)>;  // Below `ranges`.
 
   // `keyspace` and `memory` outlive the walk.
-  DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of,
-             base::MemoryBudget* memory = nullptr);
+  DigestWalk(const Keyspace& keyspace, size_t ranges, RangeOf range_of, base::BudgetRef memory);
 
   // Call these before each change until the walk has ended.
   void BeforeChange(int database, const HashedKey& key);
@@ -75,7 +74,7 @@ class DigestWalk {
   size_t ReadFrozen();
   size_t ReadCold();
   // Reads or freezes the item. `cost` is the work of the caller so far, and grows.
-  void Add(int database, const Item& item, size_t& cost);
+  void Add(int database, const ItemHead& item, size_t& cost);
 
   const Keyspace& keyspace_;
   const std::vector<int> databases_;  // The others were unused when the walk began.
@@ -93,6 +92,7 @@ class DigestWalk {
   std::deque<Cold> cold_;
   size_t cold_bytes_ = 0;
   size_t wanted_bytes_ = 0;  // For the longest record among them.
+  const base::BudgetRef budget_;
   base::Reservation memory_;
 };
 

@@ -22,20 +22,20 @@ size_t PoolSizeOf(const Keyspace& keyspace) {
 }
 
 // Every other key of a sample is enough to learn from.
-void Observe(std::span<const Item* const> sample, float key_ticks, HitDensity& density) {
+void Observe(std::span<const ItemHead* const> sample, float key_ticks, HitDensity& density) {
   if (key_ticks == 0) return;
   const size_t count = (sample.size() + 1) / 2;
   for (size_t i = 0; i < count; ++i)
     density.OnSampled({sample[2 * i]->access()}, key_ticks / static_cast<float>(count));
 }
 
-using Rated = std::pair<const Item*, float>;
+using Rated = std::pair<const ItemHead*, float>;
 
-std::array<Rated, 2> LowestTwo(std::span<const Item* const> sample, const HitDensity& density) {
+std::array<Rated, 2> LowestTwo(std::span<const ItemHead* const> sample, const HitDensity& density) {
   constexpr size_t kTableBytes = 16;
   Rated first = {nullptr, HUGE_VALF};
   Rated second = first;
-  for (const Item* item : sample) {
+  for (const ItemHead* item : sample) {
     const float worth = density.Worth({item->access()}, item->full_bytes() + kTableBytes);
     if (worth >= second.second) continue;
     second = {item, worth};
@@ -49,11 +49,11 @@ uint64_t NextRandom(uint64_t& state) {
   return state ^ state >> 32;
 }
 
-int64_t MarkOf(Order order, const Item& item) {
+int64_t MarkOf(Order order, const ItemHead& item) {
   return order == Order::kExpiry ? item.expire_at_ms() : int64_t{item.access()};
 }
 
-bool IsUseless(const Item& item, int64_t now_ms) {
+bool IsUseless(const ItemHead& item, int64_t now_ms) {
   return item.expires() && item.discard_at_ms() <= now_ms;
 }
 
@@ -64,7 +64,7 @@ void VisitSome(const Database& database, bool only_expiring, size_t count, uint6
   constexpr int kCursorBits = 53;
   uint64_t cursor = NextRandom(random) >> (64 - kCursorBits);
   size_t seen = 0;
-  const auto counted = [&](const Item& item) {
+  const auto counted = [&](const ItemHead& item) {
     ++seen;
     visit(item);
   };
@@ -110,9 +110,9 @@ class Evictor::Scale {
     if (order_ == Order::kFrequency) return clock_.Frequency(access);
     return order_ == Order::kExpiry ? static_cast<double>(mark) : 0;
   }
-  double WorthOf(const Item& item) const { return WorthOfMark(MarkOf(order_, item)); }
+  double WorthOf(const ItemHead& item) const { return WorthOfMark(MarkOf(order_, item)); }
   // Unlike the worth, it does not depend on the thread that computes it.
-  int64_t WarmthOf(const Item& item) const {
+  int64_t WarmthOf(const ItemHead& item) const {
     if (IsUseless(item, clock_.wall_ms())) return INT64_MIN;
     if (order_ == Order::kExpiry) return item.expire_at_ms();
     if (order_ == Order::kIdle) return clock_.wall_ms() / 1000 - clock_.IdleSeconds(item.access());
@@ -133,7 +133,7 @@ class Evictor::Scale {
   const Order order_;
 };
 
-double Evictor::WorthOf(const Keyspace& keyspace, Order order, const Item& item) {
+double Evictor::WorthOf(const Keyspace& keyspace, Order order, const ItemHead& item) {
   if (keyspace.access_clock() == nullptr || order == Order::kRandom) return 0;
   const HitDensity* density = keyspace.access().density();
   if (order == Order::kDensity && density != nullptr)
@@ -152,7 +152,7 @@ std::optional<Evictor::Victim> Evictor::Next(Keyspace& keyspace, const EvictionP
       taken_ = std::move(pool_.back());
       pool_.pop_back();
       const HashedKey key{.key = taken_.key, .hash = taken_.hash};
-      const Item* item = keyspace.database(taken_.database).Find(key);
+      const ItemHead* item = keyspace.database(taken_.database).Find(key);
       // Skip a key that was deleted or accessed since it was sampled.
       if (item == nullptr || MarkOf(policy.order, *item) != taken_.mark) continue;
       if (policy.only_expiring && !item->expires()) continue;
@@ -183,7 +183,7 @@ std::optional<Evictor::Victim> Evictor::NextExpired(const Keyspace& keyspace) {
     taken_ = std::move(expired_.back());
     expired_.pop_back();
     const HashedKey key = keyspace.Hash(taken_.key);
-    const Item* item = keyspace.database(taken_.database).Find(key);
+    const ItemHead* item = keyspace.database(taken_.database).Find(key);
     if (item != nullptr && IsUseless(*item, keyspace.access_clock()->wall_ms()))
       return Victim{taken_.database, key, true, item->hidden()};
   }
@@ -197,7 +197,7 @@ void Evictor::FindExpired(const Keyspace& keyspace) {
     if (database.expiring_size() == 0) continue;
     const int64_t now_ms = keyspace.access_clock()->wall_ms();
     uint64_t& cursor = CursorsOf(index).expired;
-    cursor = database.ScanExpiring(cursor, count, [&](const Item& item) {
+    cursor = database.ScanExpiring(cursor, count, [&](const ItemHead& item) {
       if (IsUseless(item, now_ms))
         expired_.push_back({.key = std::string(item.key()), .database = index});
     });
@@ -212,7 +212,7 @@ void Evictor::Draw(const Database& database, bool only_expiring, size_t count, u
   do {
     drawn_.clear();
     VisitSome(database, only_expiring, count, random,
-              [this](const Item& item) { drawn_.push_back(&item); });
+              [this](const ItemHead& item) { drawn_.push_back(&item); });
   } while (drawn_.size() < SizeOf(database, only_expiring) &&
            NextRandom(random) % (count + kBucketMax) >= drawn_.size());
   const auto first = static_cast<ptrdiff_t>(NextRandom(random) % drawn_.size());
@@ -222,7 +222,7 @@ void Evictor::Draw(const Database& database, bool only_expiring, size_t count, u
 // Continues where the last sample ended. Every key is then examined at regular intervals, which
 // finds the coldest ones sooner than random samples do.
 void Evictor::Sweep(const Database& database, bool only_expiring, size_t count, uint64_t& cursor) {
-  const auto take = [this](const Item& item) { drawn_.push_back(&item); };
+  const auto take = [this](const ItemHead& item) { drawn_.push_back(&item); };
   drawn_.clear();
   while (drawn_.size() < std::min(count, SizeOf(database, only_expiring))) {
     cursor = only_expiring ? database.ScanExpiring(cursor, count, take)
@@ -242,7 +242,7 @@ std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, b
     empty = SizeOf(database, only_expiring) == 0 ? empty + 1 : 0;
     if (empty != 0) continue;
     Draw(database, only_expiring, 1, random);
-    const Item& item = *drawn_.front();
+    const ItemHead& item = *drawn_.front();
     if (item.is_leased(now_ms) && ++leased <= kLeasedSamplesMax) continue;
     taken_.key = item.key();
     return Victim{index, keyspace.Hash(taken_.key), IsUseless(item, now_ms), item.hidden()};
@@ -271,11 +271,11 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
     const size_t keys = SizeOf(database, policy.only_expiring);
     if (keys == 0) continue;
     any = true;
-    const auto offer = [&](const Item& item, double worth) {
+    const auto offer = [&](const ItemHead& item, double worth) {
       if (pool_.size() < PoolSizeOf(keyspace) || worth < pool_.front().worth)
         Offer(keyspace, index, item, MarkOf(policy.order, item), worth);
     };
-    const auto spared = [&](const Item* item) {
+    const auto spared = [&](const ItemHead* item) {
       return (item->has_note() && item->is_leased(now_ms)) ||
              (policy.spares_placed && item->is_placed());
     };
@@ -291,14 +291,14 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
         if (item != nullptr) offer(*item, worth);
       }
     } else {
-      for (const Item* item : drawn_) offer(*item, scale.WorthOf(*item));
+      for (const ItemHead* item : drawn_) offer(*item, scale.WorthOf(*item));
     }
   }
   return any;
 }
 
 // If the pool is full, the item must be worth less than its first candidate.
-void Evictor::Offer(const Keyspace& keyspace, int database, const Item& item, int64_t mark,
+void Evictor::Offer(const Keyspace& keyspace, int database, const ItemHead& item, int64_t mark,
                     double worth) {
   const uint64_t hash = keyspace.Hash(item.key()).hash;
   const auto is_same = [&](const Candidate& candidate) {
@@ -350,7 +350,7 @@ MemoryLayers Evictor::Survey(const Keyspace& keyspace, const EvictionPolicy& pol
     const size_t count = (kSampleKeys * size + keys - 1) / keys;
     // A visit ends at the end of the table. In a small table, a key may be sampled twice.
     while (sample.size() - first < std::min(count, size)) {
-      VisitSome(database, policy.only_expiring, count, random, [&](const Item& item) {
+      VisitSome(database, policy.only_expiring, count, random, [&](const ItemHead& item) {
         sample.push_back({scale.WarmthOf(item), item.full_bytes() + table_bytes});
       });
     }

@@ -41,7 +41,8 @@ class Evictor {
   // Returns the next key to evict, if any.
   std::optional<Victim> Next(Keyspace& keyspace, const EvictionPolicy& policy, uint64_t& random);
   // The lowest goes first. For an order that says nothing about use, it is that of kIdle.
-  static double WorthOf(const Keyspace& keyspace, EvictionPolicy::Order order, const Item& item);
+  static double WorthOf(const Keyspace& keyspace, EvictionPolicy::Order order,
+                        const ItemHead& item);
   // Estimates from a sample what eviction would free, in its order.
   static MemoryLayers Survey(const Keyspace& keyspace, const EvictionPolicy& policy,
                              uint64_t& random);
@@ -68,12 +69,13 @@ class Evictor {
   void Sweep(const Database& database, bool only_expiring, size_t count, uint64_t& cursor);
   bool Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spares_leased,
               uint64_t& random);
-  void Offer(const Keyspace& keyspace, int database, const Item& item, int64_t mark, double worth);
+  void Offer(const Keyspace& keyspace, int database, const ItemHead& item, int64_t mark,
+             double worth);
   Cursors& CursorsOf(int database);
 
   std::vector<Candidate> pool_;  // The best one last.
   std::vector<Candidate> expired_;
-  std::vector<const Item*> drawn_;
+  std::vector<const ItemHead*> drawn_;
   std::vector<Cursors> cursors_;  // By database.
   Candidate taken_;
   size_t next_database_ = 0;    // Random eviction cycles through the databases.

@@ -19,7 +19,7 @@ void ForEachHinted(std::string_view hints, Keyspace& keyspace, const auto& visit
     const std::string_view key = in.TakeBytes(in.Take<uint16_t>());
     if (!in.ok()) return;
     if (!std::ranges::binary_search(keyspace.databases_in_use(), database)) continue;
-    if (Item* item = keyspace.database(database).Find(keyspace.Hash(key)))
+    if (ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key)))
       visit(database, *item, history);
   }
 }

@@ -65,24 +65,24 @@ size_t MeasureValue(const Item& item, const auto& visit) {
 
 }  // namespace
 
-std::string_view Item::packed_note() const {
+std::string_view ItemHead::packed_note() const {
   if (!has_note()) return {};
   NoteSize size = 0;
   std::memcpy(&size, note_pointer(), sizeof size);
   return {note_pointer() + sizeof size, size};
 }
 
-Note Item::note() const { return Note::Unpack(packed_note()); }
+Note ItemHead::note() const { return Note::Unpack(packed_note()); }
 
-bool Item::is_leased(int64_t now_ms) const { return has_note() && note().lease.IsLive(now_ms); }
+bool ItemHead::is_leased(int64_t now_ms) const { return has_note() && note().lease.IsLive(now_ms); }
 
-int64_t Item::stale_until_ms() const {
+int64_t ItemHead::stale_until_ms() const {
   const int64_t deadline_ms = std::max<int64_t>(expire_at_ms(), 0);
   return deadline_ms +
          std::min(type_ == Type::kString ? note().stale_ms : 0, INT64_MAX - deadline_ms);
 }
 
-int64_t Item::NoteEndMs() const {
+int64_t ItemHead::NoteEndMs() const {
   return expires() ? std::max(stale_until_ms(), note().lease.until_ms) : kNoExpiry;
 }
 
@@ -112,9 +112,9 @@ FamilyValue& Item::family() {
   return *static_cast<FamilyValue*>(pointer());
 }
 // A cold item keeps the type in place of the value.
-const FamilyType& Item::family_type() const {
+const FamilyType& ItemHead::family_type() const {
   assert(type_ == Type::kFamily);
-  return is_cold() ? *static_cast<const FamilyType*>(pointer()) : family().type();
+  return is_cold() ? *static_cast<const FamilyType*>(pointer()) : loaded().family().type();
 }
 const FamilyValue& Item::family() const { return const_cast<Item*>(this)->family(); }
 const Hash& Item::hash() const { return const_cast<Item*>(this)->hash(); }
@@ -145,18 +145,18 @@ const char* Item::encoding() const {
   return "unknown";
 }
 
-bool Item::is_packed() const {
+bool ItemHead::is_packed() const {
   switch (type_) {
     case Type::kList:
-      return list().packed();
+      return loaded().list().packed();
     case Type::kSet:
-      return set().packed();
+      return loaded().set().packed();
     case Type::kSortedSet:
-      return sorted_set().packed();
+      return loaded().sorted_set().packed();
     case Type::kHash:
-      return hash().packed();
+      return loaded().hash().packed();
     case Type::kFamily:
-      return !family().uses_journal();
+      return !loaded().family().uses_journal();
     case Type::kString:
     case Type::kStream:
       break;
@@ -164,36 +164,36 @@ bool Item::is_packed() const {
   return false;
 }
 
-const void* Item::value_address() const {
+const void* ItemHead::value_address() const {
   if (is_cold()) return nullptr;
   return type_ != Type::kFamily && (is_inline() || is_packed()) ? nullptr : pointer();
 }
 
-size_t Item::allocated_bytes() const {
+size_t ItemHead::allocated_bytes() const {
   if (allocated_units_ != 0) return size_t{allocated_units_} * 16;
   return AllocationBytes(size_t{key_offset_} + key_size_);  // Such a long key has no inline value.
 }
 
-size_t Item::memory_bytes() const {
+size_t ItemHead::memory_bytes() const {
   const size_t bytes = allocated_bytes() + value_bytes();
   if (has_note()) [[unlikely]]
     return bytes + AllocationBytes(sizeof(NoteSize) + packed_note().size());
   return bytes;
 }
 
-size_t Item::value_bytes() const {
+size_t ItemHead::value_bytes() const {
   if (type_ == Type::kString) return has_flag(kExternal) ? external_capacity() : 0;
   if (is_cold()) return 0;
-  return MeasureValue(*this, [](const auto& value) { return value.memory_bytes(); });
+  return MeasureValue(loaded(), [](const auto& value) { return value.memory_bytes(); });
 }
 
-size_t Item::value_size() const {
+size_t ItemHead::value_size() const {
   if (type_ == Type::kString) return value_size_;
   if (is_cold()) return location().value_bytes();
-  return MeasureValue(*this, [](const auto& value) { return value.size(); });
+  return MeasureValue(loaded(), [](const auto& value) { return value.size(); });
 }
 
-bool Item::is_empty_collection() const {
+bool ItemHead::is_empty_collection() const {
   return type_ != Type::kString && type_ < Type::kFamily && value_size() == 0;
 }
 

@@ -17,6 +17,7 @@ namespace storage {
 
 class FamilyValue;
 class Hash;
+class Item;
 class List;
 class Set;
 class SortedSet;
@@ -37,10 +38,12 @@ enum class Type : uint8_t {
 
 inline constexpr int64_t kNoExpiry = -1;
 
-class Item {
+// The part of an item that is always in memory. It gives no access to the value, which may be on
+// disk.
+class ItemHead {
  public:
-  Item(const Item&) = delete;
-  Item& operator=(const Item&) = delete;
+  ItemHead(const ItemHead&) = delete;
+  ItemHead& operator=(const ItemHead&) = delete;
 
   Type type() const { return type_; }
   std::string_view key() const { return {bytes() + key_offset_, key_size_}; }
@@ -72,27 +75,9 @@ class Item {
   bool is_droppable() const { return is_placed() && !is_cold(); }
   const FamilyType& family_type() const;  // Requires Type::kFamily.
 
-  // Each requires the type it names, and a value that is not cold.
-  std::string_view string() const {
-    assert(type_ == Type::kString);
-    if (!has_flag(kExternal)) return {bytes() + key_offset_ + key_size_, value_size_};
-    assert(external_bytes() != nullptr);
-    return {external_bytes(), value_size_};
-  }
-  Hash& hash();
-  List& list();
-  Set& set();
-  SortedSet& sorted_set();
-  Stream& stream();
-  FamilyValue& family();
-  const Hash& hash() const;
-  const List& list() const;
-  const Set& set() const;
-  const SortedSet& sorted_set() const;
-  const Stream& stream() const;
-  const FamilyValue& family() const;
-
-  const char* encoding() const;  // As OBJECT ENCODING names it.
+  // For a caller that knows the value to be in memory. Others use ValueTier.
+  inline Item& loaded();
+  inline const Item& loaded() const;
 
   // 24 bits for eviction: an access clock or counter. The keyspace carries them and never reads
   // them.
@@ -119,6 +104,7 @@ class Item {
 
  private:
   friend class Database;
+  friend class Item;
   friend class ItemFactory;
   friend class CaptureWalk;
   friend class Defragmenter;
@@ -142,7 +128,7 @@ class Item {
   // The capture epoch of the last change, or 0 if the item is clean. See KeyspaceState::epoch.
   uint8_t epoch() const { return epoch_; }
 
-  Item() = default;
+  ItemHead() = default;
 
   bool is_inline() const { return type_ == Type::kString && !has_flag(kExternal); }
   bool is_packed() const;  // A collection in a compact encoding, or a small value of a family.
@@ -202,7 +188,45 @@ class Item {
   uint32_t value_size_ = 0;  // Strings only.
 };
 
+// An item with its value. Only the keyspace's own code and commands that need no value meet a cold
+// one.
+class Item : public ItemHead {
+ public:
+  // Each requires the type it names.
+  std::string_view string() const {
+    assert(type_ == Type::kString);
+    if (!has_flag(kExternal)) return {bytes() + key_offset_ + key_size_, value_size_};
+    assert(external_bytes() != nullptr);
+    return {external_bytes(), value_size_};
+  }
+  Hash& hash();
+  List& list();
+  Set& set();
+  SortedSet& sorted_set();
+  Stream& stream();
+  FamilyValue& family();
+  const Hash& hash() const;
+  const List& list() const;
+  const Set& set() const;
+  const SortedSet& sorted_set() const;
+  const Stream& stream() const;
+  const FamilyValue& family() const;
+
+  const char* encoding() const;  // As OBJECT ENCODING names it.
+
+ private:
+  friend class ItemFactory;
+
+  Item() = default;
+};
+
 static_assert(sizeof(Item) == 16);
+
+inline Item& ItemHead::loaded() {
+  assert(!is_cold());
+  return static_cast<Item&>(*this);
+}
+inline const Item& ItemHead::loaded() const { return const_cast<ItemHead*>(this)->loaded(); }
 
 // Creates, resizes and frees items. It is a separate class to keep Item's interface small.
 class ItemFactory {
@@ -250,7 +274,9 @@ class ItemFactory {
     Location location;
   };
   static Item* NewCold(std::string_view key, const Cold& cold);
-  static Item* CloneCold(const Item& item) { return CloneShell(item); }
+  static Item* CloneCold(const ItemHead& item) {
+    return CloneShell(static_cast<const Item&>(item));
+  }
   // These make a placed item cold, and warm again. FillValue takes a ValueRead's value, and returns
   // false if it is not that of the item.
   static void DropValue(Item* item);

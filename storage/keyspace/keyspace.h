@@ -66,8 +66,18 @@ class Database {
 
   // Null if the key is not there. The pointer lives until the next change to this database. The
   // value may be cold; see ValueTier.
-  Item* Find(const HashedKey& key) { return LookUp(key).item; }
-  const Item* Find(const HashedKey& key) const { return const_cast<Database*>(this)->Find(key); }
+  ItemHead* Find(const HashedKey& key) { return LookUp(key).item; }
+  const ItemHead* Find(const HashedKey& key) const {
+    return const_cast<Database*>(this)->Find(key);
+  }
+  // For a value that is known to be in memory: a running command's, or one in the ledger.
+  Item* FindLoaded(const HashedKey& key) {
+    ItemHead* const item = Find(key);
+    return item != nullptr ? &item->loaded() : nullptr;
+  }
+  const Item* FindLoaded(const HashedKey& key) const {
+    return const_cast<Database*>(this)->FindLoaded(key);
+  }
 
   // The result of a key lookup, for reuse by a write. Valid until the next change to this database.
   struct Lookup {
@@ -127,7 +137,7 @@ class Database {
   // Visits the keys with this tag in hash order, from `cursor` (0: the start), until `visit`
   // returns false. Returns the next cursor, or 0 at the end. `visit` must not change the database.
   uint64_t ScanTagged(std::string_view tag, uint64_t cursor,
-                      base::FunctionRef<bool(const Item&)> visit) const;
+                      base::FunctionRef<bool(const ItemHead&)> visit) const;
   bool has_notes() const { return notes_ != nullptr; }  // False: no item has had one.
   NoteIndex& notes();
   KeyIndex* key_index() { return key_index_.get(); }  // Null: there is none.
@@ -153,12 +163,12 @@ class Database {
   // Visits about `count` keys or more from `cursor` (0: the start). Returns the next cursor, or 0
   // at the end. Every key present from the first call to the last is visited at least once. A
   // cursor has at most 53 bits. `visit` must not change the database.
-  using Visitor = base::FunctionRef<void(const Item&)>;
+  using Visitor = base::FunctionRef<void(const ItemHead&)>;
   uint64_t Scan(uint64_t cursor, size_t count, Visitor visit) const;
   // Keys with a lower hash were visited before a scan came to `cursor`.
   static uint64_t HashAt(uint64_t cursor) { return cursor << kCursorShift; }
   // A key chosen at random; null when empty. `random` is any 64 random bits.
-  const Item* Random(uint64_t random) const;
+  const ItemHead* Random(uint64_t random) const;
   // Visits up to about `count` keys that have an expiry, from `cursor` on; for active expiry. Same
   // cursor rules.
   uint64_t ScanExpiring(uint64_t cursor, size_t count, Visitor visit) const;
@@ -343,7 +353,7 @@ class Keyspace {
   const AccessClock* access_clock() const { return state_.access.clock(); }
   AccessRecorder& access() { return state_.access; }
   const AccessRecorder& access() const { return state_.access; }
-  void Touch(Item& item, int database = 0) { state_.access.OnFound(item, database); }
+  void Touch(ItemHead& item, int database = 0) { state_.access.OnFound(item, database); }
 
  private:
   friend class CaptureWalk;

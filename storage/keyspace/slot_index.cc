@@ -27,7 +27,7 @@ uint32_t SlotIndex::Scan(Database& database, const Query& query, uint32_t cursor
 
   const bool extends = index != nullptr && cursor == index->end_;
   const uint64_t from = uint64_t{cursor} << (32 - Database::kCursorShift);
-  const uint64_t to = database.Scan(from, kStepKeys, [&](const Item& item) {
+  const uint64_t to = database.Scan(from, kStepKeys, [&](const ItemHead& item) {
     const uint16_t slot = query.slot_of(item.key());
     if (slot != query.slot && !extends) return;
     const uint32_t prefix = HashPrefixOf(table.HashOf(&item));
@@ -49,7 +49,7 @@ uint32_t SlotIndex::LookUp(const Table& table, uint16_t slot, uint32_t cursor,
     Bucket* const bucket = table.BucketAt(uint64_t{*next} << 32).bucket;
     Table::PrefetchItemsOf(bucket);
     Table::ForEachIn(bucket, [&](const Table::SlotRef& ref) {
-      const Item& item = *ref.item();
+      const ItemHead& item = *ref.item();
       if (HashPrefixOf(table.HashOf(&item)) == *next && slot_of_(item.key()) == slot) visit(item);
     });
   }

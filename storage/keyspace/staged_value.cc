@@ -33,7 +33,7 @@ class StagedKey {
       : keyspace_(keyspace), key_(std::string(kStagedPrefix).append(1, part).append(name)) {}
 
   std::string_view string() const {
-    const Item* item = ledger().Find(hashed());
+    const Item* item = ledger().FindLoaded(hashed());
     return item != nullptr ? item->string() : std::string_view();
   }
   void PutString(std::string_view bytes) {
@@ -87,7 +87,7 @@ bool StagedValue::OwnsKey(std::string_view key) {
 
 std::vector<std::string> StagedValue::Names(const Keyspace& keyspace) {
   std::vector<std::string> names;
-  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&names](const Item& item) {
+  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&names](const ItemHead& item) {
     if (OwnsKey(item.key()) && item.key()[kStagedPrefix.size()] == StagedKey::kState)
       names.emplace_back(item.key().substr(kStagedPrefix.size() + 1));
   });

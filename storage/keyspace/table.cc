@@ -31,7 +31,7 @@ HashRange RangeOf(uint64_t position, int depth) {
 
 }  // namespace
 
-uint64_t Table::HashOf(const Item* item) const { return KeyHash(item->key(), hash_seed_); }
+uint64_t Table::HashOf(const ItemHead* item) const { return KeyHash(item->key(), hash_seed_); }
 
 Table::SlotRef Table::FindItem(uint64_t hash, const Item* item) const {
   assert(size_ != 0);

@@ -164,7 +164,7 @@ class Table {
     }
   }
 
-  uint64_t HashOf(const Item* item) const;
+  uint64_t HashOf(const ItemHead* item) const;
   // Picks an item almost uniformly. Returns null if the table is empty.
   const Item* Random(uint64_t random) const;
   // Offers the chain of the bucket at `position`, and the segment if the bucket is its first. The

@@ -52,7 +52,8 @@ UndoLog::Key UndoLog::Copy(const Key& key) {
 void UndoLog::Cover(const Key& key, Item& item) {
   item.set_flag(Item::kCovered, true);
   marks_.Add([key](Keyspace&) {
-    if (Item* covered = key.database->Find(key.name)) covered->set_flag(Item::kCovered, false);
+    if (Item* covered = key.database->LookUp(key.name).item)
+      covered->set_flag(Item::kCovered, false);
   });
 }
 
@@ -129,7 +130,7 @@ void UndoLog::BeforeNote(const Key& key, Item& item) {
   if (item.is_inline()) return CoverBy(ItemFactory::CloneSmall(item), key, item);
   steps_.Add([at = Copy(key), packed = steps_.Copy(item.packed_note()),
               had_slot = item.has_flag(Item::kNoteSlot)](Keyspace&) {
-    at.database->PutNote(at.database->Find(at.name), at.name, packed);
+    at.database->PutNote(at.database->LookUp(at.name).item, at.name, packed);
     if (had_slot) return;
     Item* plain = at.database->Extract(at.name);
     plain->set_flag(Item::kNoteSlot, false);
@@ -144,7 +145,7 @@ void UndoLog::Attach(const Key& key, Item& item, Value& (Item::*value_of)()) {
       std::pmr::polymorphic_allocator<>(&arena_).new_object<Journal<Value>>(arena_));
   (item.*value_of)().set_journal(journal.get());
   steps_.Add([at = Copy(key), value_of, journal = std::move(journal)](Keyspace&) {
-    Item* changed = at.database->Find(at.name);
+    Item* changed = at.database->LookUp(at.name).item;
     at.database->BeginChange(changed, at.name);
     journal->Undo((changed->*value_of)());
     at.database->EndChange(changed, at.name);

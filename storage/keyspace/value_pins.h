@@ -28,7 +28,7 @@ class ValuePins {
   static void OnMoved(Keyspace& keyspace, const void* before, const Item& item);
   void OnMoved(const void* before, const Item& item);
 
-  bool Has(const Item& item) const { return pins_.contains(item.value_address()); }
+  bool Has(const ItemHead& item) const { return pins_.contains(item.value_address()); }
   size_t CountReaders(const void* address) const;
   void BeforeWrite(const Item& string, size_t offset, size_t size);
   // These take the frozen ones of items that are about to be freed.

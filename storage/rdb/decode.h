@@ -22,7 +22,7 @@ struct DecodeOptions {
   int64_t expire_at_ms = kNoExpiry;
   uint16_t version = kVersion;  // The payload's version. Some types differ in Valkey.
   // It is asked as the value grows. After a refusal the result is null; see Reader::lacks_memory.
-  base::MemoryBudget* memory = nullptr;
+  base::BudgetRef memory;
   base::MemoryUse memory_use = base::MemoryUse::kUpkeep;
 };
 

@@ -39,7 +39,7 @@ class Reader {
   bool Expect(uint64_t size);  // Fails unless that many bytes follow.
   uint64_t longest_string() const { return longest_string_; }  // Of those above kPieceBytes.
 
-  void set_budget(base::MemoryBudget* budget, base::MemoryUse use) { budget_ = budget, use_ = use; }
+  void set_budget(base::BudgetRef budget, base::MemoryUse use) { budget_ = budget, use_ = use; }
   // Announces an allocation of about that size, which the caller writes before the next call. The
   // budget is asked in steps, and a refusal makes the reader fail. Returns ok().
   bool Reserve(uint64_t bytes) {
@@ -105,7 +105,7 @@ class Reader {
   std::string window_;             // The last decompressed bytes.
   std::string joined_;
 
-  base::MemoryBudget* budget_ = nullptr;
+  base::BudgetRef budget_ = base::kUnlimitedMemory;
   base::MemoryUse use_ = base::MemoryUse::kUpkeep;
   base::Reservation reservation_;
   uint64_t granted_bytes_ = base::kUnreservedBytes;

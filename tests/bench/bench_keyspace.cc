@@ -134,9 +134,9 @@ void MeasureLoading(Keyspace& from, size_t keys) {
     std::string value;
   };
   std::vector<Row> rows;
-  from.database(0).Scan(0, SIZE_MAX, [&](const Item& item) {
+  from.database(0).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
     rows.push_back({from.Hash(item.key()).hash, std::string(item.key()), {}});
-    EncodeValue(item, rows.back().value);
+    EncodeValue(item.loaded(), rows.back().value);
   });
   std::sort(rows.begin(), rows.end(), [](const Row& a, const Row& b) { return a.hash < b.hash; });
   Keyspace loaded(from.hash_seed());
@@ -189,7 +189,7 @@ void Run(size_t keys) {
 
   size_t found = 0;
   const auto find = [&](Database& in, const HashedKey& key) {
-    const Item* item = in.Find(key);
+    const Item* item = in.FindLoaded(key);
     found += item != nullptr ? static_cast<size_t>(item->string()[0]) : 0;
   };
   const auto put = [&](Database& in, const HashedKey& key) { in.PutString(key, value); };

@@ -27,7 +27,8 @@ bool MayCreateHugeString(const std::string& bytes) {
 
 void Replay(const std::string& bytes, server::RedisData& loaded) {
   if (MayCreateHugeString(bytes)) return;
-  const server::LoadOptions options{.databases = 16, .now_ms = 1000};
+  const server::LoadOptions options{
+      .databases = 16, .now_ms = 1000, .memory = base::kUnlimitedMemory};
   const server::MemoryFile file(bytes);
   server::LoadProgress progress;
   server::FileInput input(file, progress);

@@ -60,7 +60,7 @@ void Exercise(const Path& path, Node flat) {
   Require(again.error.empty() && ToText(again.node()) == text);
   if (!path.error.empty()) return;
 
-  Budget budget(200'000);
+  Budget budget(200'000, server::json::Allowance(base::kUnlimitedMemory));
   Selection selection = Select(path.segments, document.root(), budget);
   const Selection expected = Select(path.segments, flat, budget);
   if (budget.exhausted()) return;

@@ -130,7 +130,8 @@ class Rows : public storage::CheckpointReader {
  public:
   explicit Rows(const std::string& rdb) {
     storage::rdb::Reader in(rdb);
-    const auto item = storage::rdb::DecodeItem("key", in, {.hash_seed = 1, .thresholds = {}});
+    const auto item = storage::rdb::DecodeItem(
+        "key", in, {.hash_seed = 1, .thresholds = {}, .memory = base::kUnlimitedMemory});
     if (item) storage::EncodeValue(*item, value_);
   }
   const storage::CheckpointInfo& info() const override { return info_; }

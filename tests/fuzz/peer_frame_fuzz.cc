@@ -88,7 +88,7 @@ class Receiver {
       case PeerFrame::kHeartbeatReplies:
         return replies_.Take(frame.payload);
       case PeerFrame::kPart:
-        if (const auto whole = parts_.Add(frame)) TakeWhole(*whole);
+        if (const auto whole = parts_.Add(frame, base::kUnlimitedMemory)) TakeWhole(*whole);
         return !parts_.bad();
       default:
         TakeWhole(frame);

@@ -13,7 +13,8 @@ namespace {
 
 storage::ItemPtr Decode(std::string_view value) {
   storage::rdb::Reader in(value);
-  return storage::rdb::DecodeItem("key", in, {.hash_seed = 1, .thresholds = {}});
+  return storage::rdb::DecodeItem(
+      "key", in, {.hash_seed = 1, .thresholds = {}, .memory = base::kUnlimitedMemory});
 }
 
 std::string Encode(const storage::Item& item) {

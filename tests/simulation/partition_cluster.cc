@@ -38,7 +38,7 @@ void PartitionNode::Start(bool recreate) {
   log_ = std::move(*opened);
   executor_ = std::make_unique<QueuedExecutor>();
 
-  server::PartitionHost::Options options;
+  server::PartitionHost::Options options{.partition = {.memory = base::kUnlimitedMemory}};
   options.partition.id = kPartition;
   options.partition.raft = {.id = id_,
                             .seed = cluster_.random().Next(),

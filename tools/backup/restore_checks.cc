@@ -103,7 +103,8 @@ Status CheckLibraries(const std::vector<std::string>& libraries) {
   const server::scripting::FunctionStore store;
   server::scripting::Functions functions(store, /*host=*/nullptr);
   for (const std::string& code : libraries) {
-    const auto read = functions.Read(code, server::scripting::kStoredLoadingMax);
+    const auto read =
+        functions.Read(code, server::scripting::kStoredLoadingMax, base::kUnlimitedMemory);
     if (!read) {
       return Refuse("a function library cannot be loaded: " + read.error(),
                     "loomcache-copy-from-redis loads the keys without it");

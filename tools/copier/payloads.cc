@@ -31,7 +31,8 @@ storage::ItemPtr DecodePayload(std::string_view payload, int64_t deadline_ms) {
       "", in,
       {.thresholds = {},
        .expire_at_ms = deadline_ms == 0 ? storage::kNoExpiry : deadline_ms,
-       .version = opened->version});
+       .version = opened->version,
+       .memory = base::kUnlimitedMemory});
 }
 
 bool HoldsStream(std::string_view payload) {

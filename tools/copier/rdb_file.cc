@@ -94,7 +94,7 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, const RdbVisitor&
 storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput& input,
                                     const RdbVisitor& visitor) {
   RdbSummary summary;
-  const server::LoadOptions options;
+  const server::LoadOptions options{.memory = base::kUnlimitedMemory};
   RdbWalker walker(input, options, summary.warnings, visitor.indexes);
   storage::Status status = walker.ReadHeader();
   while (status) {

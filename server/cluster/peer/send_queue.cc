@@ -91,7 +91,7 @@ size_t SendQueue::memory() const {
 }
 
 std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part,
-                                                        base::MemoryBudget* memory) {
+                                                        base::BudgetRef memory) {
   constexpr size_t kUnaskedBytes = 16 << 20;
   constexpr size_t kHeadBytes = 2;
   if (bad_ || part.payload.size() < kHeadBytes ||

@@ -75,7 +75,7 @@ class PartJoiner {
   // A malformed part sets bad(). If `memory` refuses a huge frame of a client, only the header of a
   // call or of its reply is returned, and other frames are lost.
   std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part,
-                                              base::MemoryBudget* memory = nullptr);
+                                              base::BudgetRef memory);
   // Frees the frame that Add has returned.
   void Release() { std::string().swap(joined_); }
   bool bad() const { return bad_; }

@@ -11,7 +11,7 @@ namespace server::commands {
 void ApplyNote(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   const std::optional<storage::Note> note = storage::Note::Decode(call.args[2]);
-  storage::Item* item = call.db().Find(key);
+  storage::Item* item = call.db().LookUp(key).item;
   if (!note || item == nullptr || item->hidden()) return call.reply.Error(kSyntaxError);
   call.db().Annotate(item, key, *note);
 }

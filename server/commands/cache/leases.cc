@@ -168,7 +168,7 @@ bool StoreValue(Call& call, const storage::HashedKey& key, std::string_view valu
       return false;
     }
   }
-  const storage::Item* hidden = call.db().Find(key);
+  const storage::ItemHead* hidden = call.db().Find(key);
   const std::optional<uint32_t> history =
       hidden != nullptr && hidden->hidden() ? std::optional(hidden->access()) : std::nullopt;
   (void)call.Find(key);  // Deletes a hidden item.

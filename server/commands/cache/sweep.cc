@@ -26,7 +26,7 @@ bool MayInvalidate(const acl::User* user, std::string_view tag, std::string_view
 }
 
 // Returns until when the value stays on offer, which is never longer than it would have anyway.
-int64_t StaleUntilMs(const Call& call, const storage::Item& item, int64_t stale_ms) {
+int64_t StaleUntilMs(const Call& call, const storage::ItemHead& item, int64_t stale_ms) {
   if (item.type() != storage::Type::kString) return 0;
   return std::min(call.now_ms + stale_ms, item.expires() ? item.stale_until_ms() : INT64_MAX);
 }
@@ -37,7 +37,7 @@ uint64_t InvalidateKeys(Call& call, const std::vector<std::string>& keys, int64_
   std::vector<std::string_view> deletion = {"del"};
   for (const std::string& name : keys) {
     const storage::HashedKey key = call.Hash(name);
-    const storage::Item& item = *call.db().Find(key);
+    const storage::ItemHead& item = *call.db().Find(key);
     const bool was_hidden = item.hidden();
     if (!call.IsExpired(item)) ++fresh;
     if (const int64_t until_ms = StaleUntilMs(call, item, stale_ms); until_ms > call.now_ms) {
@@ -78,7 +78,7 @@ void SweepTag(Call& call) {
   size_t seen = 0;
   size_t bytes = 0;
   reply.next.position =
-      call.db().ScanTagged(request->tag, position, [&](const storage::Item& item) {
+      call.db().ScanTagged(request->tag, position, [&](const storage::ItemHead& item) {
         if (!call.keyspace().IsForeign(item.key()) &&
             MayInvalidate(call.user(), request->tag, item.key()))
           keys.emplace_back(item.key());

@@ -24,7 +24,7 @@ namespace {
 constexpr std::string_view kNoMemoryForSlotError =
     "OOM The server lacks the memory to list the keys of this slot";
 
-uint32_t ScanSlot(storage::Database& database, uint16_t slot, base::MemoryBudget* memory,
+uint32_t ScanSlot(storage::Database& database, uint16_t slot, base::BudgetRef memory,
                   uint32_t cursor, storage::Database::Visitor visit) {
   const auto may_allocate = [memory](size_t bytes) {
     return base::MayAllocate(memory, base::MemoryUse::kWork, bytes);
@@ -59,11 +59,12 @@ struct SlotKeysQuery {
 // Only the partition's thread uses it during a step.
 struct SlotKeysProgress {
   void Advance(storage::Keyspace& keyspace, int64_t now_ms) {
-    cursor = ScanSlot(
-        keyspace.database(database), query.slot, budget, cursor, [&](const storage::Item& item) {
-          const bool is_expired = item.expires() && item.expire_at_ms() <= now_ms;  // Or hidden.
-          if (!is_expired && !keyspace.IsForeign(item.key())) Add(item.key());
-        });
+    cursor = ScanSlot(keyspace.database(database), query.slot, budget, cursor,
+                      [&](const storage::ItemHead& item) {
+                        const bool is_expired =
+                            item.expires() && item.expire_at_ms() <= now_ms;  // Or hidden.
+                        if (!is_expired && !keyspace.IsForeign(item.key())) Add(item.key());
+                      });
     done = lacks_memory || count == query.names_max;
     if (done || cursor != 0) return;
     const auto used = keyspace.databases_in_use();
@@ -81,7 +82,7 @@ struct SlotKeysProgress {
   }
 
   SlotKeysQuery query;
-  base::MemoryBudget* budget;
+  base::BudgetRef budget;
   base::Reservation memory{budget, base::MemoryUse::kWork};
   int database = query.database.value_or(0);
   uint32_t cursor = 0;
@@ -171,7 +172,7 @@ void FlushSlot(Call& call) {
   size_t bytes = 0;
   base::Reservation memory(call.memory(), base::MemoryUse::kWork);
   for (const int index : call.keyspace().databases_in_use()) {
-    const auto collect = [&](const storage::Item& item) {
+    const auto collect = [&](const storage::ItemHead& item) {
       if (call.keyspace().IsForeign(item.key())) return;
       keys.emplace_back(index, item.key());
       const std::string_view effect[] = {"del", item.key()};

@@ -92,7 +92,7 @@ struct SlotStatsWalk {
   void Advance(const storage::Keyspace& keyspace, std::vector<int64_t>& counts) {
     const uint64_t first_hash = storage::Database::HashAt(cursor);  // A scan may repeat keys.
     cursor = keyspace.database(database).Scan(
-        cursor, storage::SlotIndex::kStepKeys, [&](const storage::Item& item) {
+        cursor, storage::SlotIndex::kStepKeys, [&](const storage::ItemHead& item) {
           if (!item.hidden() && !keyspace.IsForeign(item.key()) &&
               keyspace.Hash(item.key()).hash >= first_hash)
             ++counts[discovery::SlotOf(item.key())];

@@ -11,11 +11,11 @@
 namespace server::commands {
 namespace {
 
-bool WouldEndWait(const Call& call, std::string_view kind, storage::Item* item,
+bool WouldEndWait(const Call& call, std::string_view kind, storage::ItemHead* item,
                   std::string_view detail) {
   if (kind == "group" || kind == "reader") {  // XREADGROUP fails once its stream or group is gone.
     if (item == nullptr || item->type() != storage::Type::kStream) return true;
-    storage::Stream& stream = item->stream();
+    storage::Stream& stream = item->loaded().stream();
     const GroupReader reader = kind == "reader" ? GroupReader::Decode(detail) : GroupReader{detail};
     storage::StreamGroup* group = stream.FindGroup(reader.group);
     if (group == nullptr || HasEntriesAfter(stream, group->last_id())) return true;
@@ -24,8 +24,8 @@ bool WouldEndWait(const Call& call, std::string_view kind, storage::Item* item,
            !FindClaimable(call, stream, *group, reader, /*count=*/1).empty();
   }
   if (item == nullptr || TypeName(*item) != kind) return false;
-  return kind != "stream" ||
-         HasEntriesAfter(item->stream(), ParseStreamId(detail).value_or(storage::kStreamIdMax));
+  return kind != "stream" || HasEntriesAfter(item->loaded().stream(),
+                                             ParseStreamId(detail).value_or(storage::kStreamIdMax));
 }
 
 }  // namespace
@@ -36,7 +36,7 @@ void AwaitKeys(Call& call) {
     const std::string_view key = keys.emplace_back(call.args[i]);
     if (call.changed_key() != nullptr && *call.changed_key() != key) continue;
     // This may run while the key is locked, so it must not delete an expired one.
-    storage::Item* item = call.db().Find(call.Hash(key));
+    storage::ItemHead* item = call.db().Find(call.Hash(key));
     if (item != nullptr && call.IsExpired(*item)) item = nullptr;
     if (WouldEndWait(call, call.args[1], item, call.args[i + 1])) return call.reply.Integer(1);
   }

@@ -109,14 +109,13 @@ void DigestKeys(Call& call) {
   for (const int index : call.keyspace().databases_in_use()) {
     if (call.db(index).Visible().keys == 0) continue;
     Sha1Digest sum = {};
-    call.db(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    call.db(index).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       if (item.hidden() || call.keyspace().IsForeign(item.key())) return;
       Sha1Digest digest = {};
       MixIn(digest, item.key());
-      storage::Result<storage::ItemPtr> copy;
-      if (item.is_cold()) copy = call.keyspace().tier().Copy(item);
-      if (copy) AddValue(digest, *copy ? **copy : item);
-      if (!copy) status = tl::unexpected(copy.error());
+      const auto read = call.keyspace().tier().Read(item, {call.memory(), base::MemoryUse::kWork});
+      if (read) AddValue(digest, *read->item);
+      if (!read) status = tl::unexpected(read.error());
       Xor(sum, Sha1(BytesOf(digest)));
     });
     base::PutInteger(static_cast<uint16_t>(index), all);
@@ -208,7 +207,7 @@ class DigestOfAllKeys final : public Scatter<> {
 void DigestValue(Call& call) {
   call.ReadsWholeKeyspace();
   Sha1Digest digest = {};
-  const storage::Item* item = call.db().Find(call.Hash(call.args[1]));
+  const storage::Item* item = call.db().FindLoaded(call.Hash(call.args[1]));
   if (item != nullptr && !call.MayUse(storage::RecordMemoryOf(*item).to_encode)) return;
   if (item != nullptr && !item->hidden()) AddValue(digest, *item);
   call.reply.Simple(base::ToHex(digest));

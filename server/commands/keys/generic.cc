@@ -109,7 +109,7 @@ void Copy(Call& call) {
   const bool exists = call.FindIn(target, to) != nullptr;
   if (exists && !replace) return call.reply.Integer(0);
   // The second lookup may have deleted an expired key, which invalidates pointers.
-  const storage::Item& source = *call.db().Find(from);
+  const storage::Item& source = *call.db().FindLoaded(from);
   if (!CommandMemory(call).Check(
           {.used = storage::RecordMemoryOf(source).to_read, .stored = source.memory_bytes()}))
     return;

@@ -198,7 +198,7 @@ bool LoadNamed(Call& call, std::span<const std::string_view> patterns,
   for (const std::string_view pattern : patterns) {
     for (const Entry& entry : entries) {
       const std::optional<Named> named = NameOf(pattern, entry.element);
-      storage::Item* item = named ? call.db().Find(call.Hash(named->key)) : nullptr;
+      storage::ItemHead* item = named ? call.db().Find(call.Hash(named->key)) : nullptr;
       if (item != nullptr && status && !keyspace.tier().Misses(*item))
         status = keyspace.tier().Load(call.database(), *item, memory, storage::Urgency::kScan);
     }

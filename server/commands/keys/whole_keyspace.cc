@@ -38,7 +38,7 @@ void Keys(Call& call) {
   CountedBulks found(call);
   uint64_t cursor = 0;
   do {
-    cursor = call.db().Scan(cursor, call.db().size(), [&](const storage::Item& item) {
+    cursor = call.db().Scan(cursor, call.db().size(), [&](const storage::ItemHead& item) {
       if (options.Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
     });
   } while (cursor != 0);
@@ -54,7 +54,7 @@ void Scan(Call& call) {
 
   CountedBulks found(call);
   const std::string type = base::ToLower(options->type);
-  const auto visit = [&](const storage::Item& item) {
+  const auto visit = [&](const storage::ItemHead& item) {
     if (!type.empty() && !EqualsIgnoreCase(TypeName(item), type)) return;
     if (options->Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
   };
@@ -67,18 +67,18 @@ void RandomKey(Call& call) {
   call.ReadsWholeKeyspace();
   // If nearly all keys are expired, return an expired one, as Redis does.
   constexpr int kTries = 100;
-  const auto is_visible = [&call](const storage::Item& item) {
+  const auto is_visible = [&call](const storage::ItemHead& item) {
     return !item.hidden() && !call.keyspace().IsForeign(item.key());
   };
   for (int i = 0; i < kTries; ++i) {
-    const storage::Item* item = call.db().Random(call.Random());
+    const storage::ItemHead* item = call.db().Random(call.Random());
     if (item == nullptr) break;
     if (!call.IsExpired(*item) || (i + 1 == kTries && is_visible(*item)))
       return call.reply.Bulk(item->key());
   }
-  const storage::Item* any = nullptr;
+  const storage::ItemHead* any = nullptr;
   for (uint64_t cursor = 0; any == nullptr && call.db().Visible().keys > 0;) {
-    cursor = call.db().Scan(cursor, kTries, [&](const storage::Item& item) {
+    cursor = call.db().Scan(cursor, kTries, [&](const storage::ItemHead& item) {
       if (is_visible(item)) any = &item;
     });
     if (cursor == 0) break;

@@ -38,7 +38,7 @@ bool MoveElement(Call& call, const Ends& ends) {
   // A lookup may delete an expired key, which invalidates pointers. Find the source again
   // afterwards.
   if (from.key != to.key && !call.FindList(to).ok) return false;
-  source.item = call.db().Find(from);
+  source.item = call.db().FindLoaded(from);
   if (!MayPop(call, source.item->list(), ends.from, 1)) return false;
 
   std::string element;
@@ -56,7 +56,7 @@ bool MoveElement(Call& call, const Ends& ends) {
       source.item->list().PackIfSmall(call.thresholds());
       emptied = source.item->list().size() == 0;
     }
-    storage::Item* target = call.db().Find(to);
+    storage::Item* target = call.db().FindLoaded(to);
     if (target == nullptr) target = call.db().Create(to, storage::Type::kList);
     const Change change(call, target, to);
     PushOne(call, target->list(), ends.to, element);

@@ -29,7 +29,7 @@ std::optional<std::vector<const storage::Set*>> FindSets(Call& call,
   std::vector<const storage::Set*> sets;
   std::unordered_set<const storage::Set*> later;
   for (const std::string_view name : names) {
-    storage::Item* item = call.db().Find(call.Hash(name));
+    storage::Item* item = call.db().FindLoaded(call.Hash(name));
     const storage::Set* set = item != nullptr && !call.IsExpired(*item) ? &item->set() : nullptr;
     // Repeating a set after the first two changes no result, but would multiply the work.
     if (sets.size() < 2 || later.insert(set).second) sets.push_back(set);
@@ -194,7 +194,7 @@ void SMove(Call& call) {
   if (source.item == nullptr) return call.reply.Integer(0);
   if (!call.FindSet(to).ok) return;
   // The second lookup may have deleted an expired key, which invalidates pointers.
-  storage::Item* item = call.db().Find(from);
+  storage::Item* item = call.db().FindLoaded(from);
   const bool is_member = item->set().Contains(member);
   if (from.key == to.key || !is_member) return call.reply.Integer(is_member ? 1 : 0);
 
@@ -205,7 +205,7 @@ void SMove(Call& call) {
   }
   NotifyRemoved(call, KeyEvent::kSet, "srem", from.key, emptied);
   call.LogAsIs();
-  storage::Item* target = call.db().Find(to);
+  storage::Item* target = call.db().FindLoaded(to);
   // WATCH must see no change if the target already has the member.
   if (target == nullptr || !target->set().Contains(member)) {
     if (target == nullptr) target = call.db().Create(to, storage::Type::kSet);

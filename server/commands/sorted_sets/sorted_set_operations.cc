@@ -108,7 +108,7 @@ std::optional<std::vector<Source>> FindSources(Call& call,
   }
   std::vector<Source> sources;
   for (const std::string_view name : names) {
-    storage::Item* item = call.db().Find(call.Hash(name));
+    storage::Item* item = call.db().FindLoaded(call.Hash(name));
     const bool live = item != nullptr && !call.IsExpired(*item);
     sources.push_back(live ? Source(*item) : Source());
   }

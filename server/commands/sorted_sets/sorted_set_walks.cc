@@ -60,7 +60,7 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   const RankRange ranks = ranks_in(*found.value);
   if (ranks.size() == 0) return call.reply.Integer(0);
 
-  if (found.value->memory_bytes() > base::kUnreservedBytes && call.memory() != nullptr) {
+  if (found.value->memory_bytes() > base::kUnreservedBytes && call.memory().may_refuse()) {
     Removal removal;
     found.value->ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
                           [&](std::string_view member, double) { return removal.Add(member); });

@@ -291,7 +291,7 @@ class Reader {
     const bool alike = after == kUndelivered && !reader.claim_ms;
     const size_t fit = DeliveriesMax(call_, {key, reader.group}, reader.consumer, alike);
     const size_t wanted = std::min(request_.count, std::max<size_t>(fit, 1));
-    if (call_.memory() == nullptr) return wanted;
+    if (!call_.memory().may_refuse()) return wanted;
     DeliveryMemory memory(call_, {key, reader.group}, reader.consumer, alike);
     memory.AddReply(replied_bytes);
     size_t count = 0;

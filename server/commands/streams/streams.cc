@@ -122,7 +122,7 @@ size_t AppendEntry(Call& call, storage::Stream& stream, StreamId id, storage::St
 // Returns false after an error reply.
 bool AdmitTrim(Call& call, storage::Item& item, const storage::HashedKey& key,
                const StreamOptions& options) {
-  if (!options.trim_involves_groups() || options.trim->whole_blocks || call.memory() == nullptr)
+  if (!options.trim_involves_groups() || options.trim->whole_blocks || !call.memory().may_refuse())
     return true;
   return StreamRemoval(call, item, key, *options.references).Trim(*options.trim);
 }

@@ -107,7 +107,7 @@ void SetWithOptions(Call& call, const storage::HashedKey& key) {
   KeyLookup lookup;
   if (options->get || options->condition.given()) {
     // As in Redis, a condition counts a hit, but no miss.
-    const storage::Item* present = call.db().Find(key);
+    const storage::ItemHead* present = call.db().Find(key);
     call.set_reads(options->get || (present != nullptr && !call.IsExpired(*present)));
     const Call::FoundString found = call.FindString(key);
     if (!found.ok) return;

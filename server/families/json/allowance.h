@@ -10,8 +10,8 @@ namespace server::json {
 
 class Allowance {
  public:
-  // It asks only beyond `granted_bytes`. A null budget grants everything.
-  explicit Allowance(base::MemoryBudget* memory = nullptr, size_t granted_bytes = 0)
+  // It asks only beyond `granted_bytes`.
+  explicit Allowance(base::BudgetRef memory, size_t granted_bytes = 0)
       : memory_(memory), granted_bytes_(granted_bytes + base::kUnreservedBytes) {}
 
   // A refusal is final.
@@ -26,7 +26,7 @@ class Allowance {
   bool refused() const { return refused_; }
 
  private:
-  base::MemoryBudget* memory_;
+  base::BudgetRef memory_;
   size_t granted_bytes_;
   bool refused_ = false;
 };

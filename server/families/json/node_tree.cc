@@ -93,7 +93,7 @@ class TreeText {
   bool in_string_ = false;
   bool ok_ = true;
   std::string text_;
-  Printer printer_{text_};
+  Printer printer_{text_, {}, SIZE_MAX, base::kUnlimitedMemory};
 };
 
 }  // namespace

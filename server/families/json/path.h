@@ -2,7 +2,7 @@
 // on any number of documents:
 //
 //   const Path path = ParsePath("$.tags[*]");
-//   Budget budget(Budget::StepsFor(document.memory_bytes()));
+//   Budget budget(Budget::StepsFor(document.memory_bytes()), Allowance(call.memory()));
 //   for (const Match& match : Select(path.segments, document.root(), budget).matches) ...
 #pragma once
 
@@ -90,7 +90,7 @@ class Budget {
   static constexpr size_t kStepsPerByte = 8;
   static constexpr size_t StepsFor(size_t bytes) { return 4'000'000 + kStepsPerByte * bytes; }
 
-  explicit Budget(size_t steps, Allowance memory = Allowance()) : steps_(steps), memory_(memory) {}
+  Budget(size_t steps, Allowance memory) : steps_(steps), memory_(memory) {}
 
   bool exhausted() const { return steps_ == 0; }
   bool Spend(size_t steps) {

@@ -176,7 +176,7 @@ void Target::Add(Edit edit, std::string_view bytes, size_t depth) {
   if (failed()) return;
   const size_t edit_bytes = sizeof(Edit) + sizeof(uint32_t) * edit.address.size();
   budget_.Use(2 * edit_bytes);  // Sorting takes a second copy.
-  if (call_.memory() != nullptr && call_.keyspace().has_undo_log())
+  if (call_.memory().may_refuse() && call_.keyspace().has_undo_log())
     budget_.Use(2 * (edit_bytes + document_->BytesRemovedBy(edit)));
   if (failed()) return;
   edit.bytes = bytes;

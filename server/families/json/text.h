@@ -39,8 +39,7 @@ struct Format {
 // Appends text to a string. It stops soon after the string has outgrown `max_bytes` or `memory`.
 class Printer {
  public:
-  explicit Printer(std::string& out, const Format& format = {}, size_t max_bytes = SIZE_MAX,
-                   base::MemoryBudget* memory = nullptr)
+  Printer(std::string& out, const Format& format, size_t max_bytes, base::BudgetRef memory)
       : out_(out), format_(format), max_bytes_(max_bytes), memory_(memory) {}
 
   bool overflowed() const { return out_.size() > max_bytes_ || lacks_memory(); }

@@ -127,7 +127,7 @@ void Printer::BreakLine() {
 
 std::string ToText(Node node) {
   std::string text;
-  Printer(text).Print(node);
+  Printer(text, {}, SIZE_MAX, base::kUnlimitedMemory).Print(node);
   return text;
 }
 

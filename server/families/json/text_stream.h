@@ -47,7 +47,7 @@ class TextWalk {
   size_t name_bytes_printed_ = 0;  // Of the current entry, with the closing quote.
   size_t string_bytes_printed_ = 0;
   std::string text_;
-  Printer printer_{text_};
+  Printer printer_{text_, {}, SIZE_MAX, base::kUnlimitedMemory};
 };
 
 // Accepts what ParseText accepts, and otherwise returns null. An empty piece ends the text.

@@ -39,7 +39,8 @@ class Receiver {
   virtual Sequel EndRound() { return {}; }
   virtual std::string Finish() = 0;  // Returns the reply for the client.
 
-  queries::QueryMemory memory;  // A refusal overrides the results of these functions.
+  // The gathering sets its budget. A refusal overrides the results of these functions.
+  queries::QueryMemory memory{base::kUnlimitedMemory};
 };
 
 struct Gathering {

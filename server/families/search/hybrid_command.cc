@@ -166,7 +166,7 @@ class FusingReceiver final : public RankingReceiver {
 void Hybrid(SessionCall& call) {
   const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
   if (!index) return call.reply.Error(NoSuchIndex(call.args[1]));
-  base::MemoryBudget* const budget = call.node.state.memory;
+  const base::BudgetRef budget = call.node.state.memory;
   const queries::Words args = call.args.subspan(2);
   // The vector search has the filter as its query.
   const auto filter = std::find_if(args.begin() + 2, args.end() - 1, [](std::string_view word) {

@@ -94,7 +94,7 @@ void LiveIndex::FreeUnused() {
 }
 
 size_t LiveIndex::BytesOfKey(std::string_view key) const {
-  const storage::Item* item = keyspace_.database(0).Find(keyspace_.Hash(key));
+  const storage::ItemHead* item = keyspace_.database(0).Find(keyspace_.Hash(key));
   return item != nullptr ? item->full_bytes() : 0;
 }
 
@@ -183,25 +183,28 @@ bool LiveIndex::Run(int64_t now_ms, int64_t& work, Operation operation) {
 }
 
 bool LiveIndex::Begin(std::string_view key, int64_t now_ms, int64_t& work) {
-  const storage::Item* item = keyspace_.database(0).Find(keyspace_.Hash(key));
+  const storage::ItemHead* item = keyspace_.database(0).Find(keyspace_.Hash(key));
   bool fits = item != nullptr && indexes::Source::Fits(schema(), *item, now_ms);
-  storage::Result<storage::ItemPtr> copy;
-  if (fits && item->is_cold()) {
+  storage::Result<storage::ReadItem> document;
+  if (fits) {
     storage::ValueTier& tier = keyspace_.tier();
-    awaited_ = tier.Fetch(*item, storage::Urgency::kScan);
-    if (awaited_->has_arrived) copy = tier.Copy(*item, *std::exchange(awaited_, nullptr));
-    if (awaited_ || (!copy && !storage::IsDamage(copy.error()))) {
+    awaited_ = item->is_cold() ? tier.Fetch(*item, storage::Urgency::kScan) : nullptr;
+    if (tier.IsAtHand(*item)) {
+      const storage::LoadBudget memory{memory_.budget, base::MemoryUse::kReplica};
+      document = awaited_ ? tier.Read(*item, *awaited_, memory) : tier.Read(*item, memory);
+      awaited_.reset();
+    }
+    if (awaited_ || (!document && !storage::IsDamage(document.error()))) {
       work = 0;
       return false;
     }
-    fits = copy.has_value();
-    if (fits) item = copy->get();
+    fits = document.has_value();
   }
-  if (fits && item->memory_bytes() >= kLargeDocumentBytes) large_key_ = key;
+  if (fits && document->item->memory_bytes() >= kLargeDocumentBytes) large_key_ = key;
   work -= kLookupWork;
   return Run(now_ms, work, [&](indexes::MayAllocate may_allocate) -> std::optional<uint64_t> {
     if (!fits) return table_ ? table_->Remove(key) : 0;
-    return may_allocate(0) ? table().Put(*item, now_ms, may_allocate) : std::nullopt;
+    return may_allocate(0) ? table().Put(*document->item, now_ms, may_allocate) : std::nullopt;
   });
 }
 
@@ -254,7 +257,7 @@ int64_t LiveIndex::ApplyChanges(int64_t now_ms, int64_t work, Pace pace) {
 }
 
 int64_t LiveIndex::Build(int64_t now_ms, int64_t work) {
-  const auto visit = [&](const storage::Item& item) {
+  const auto visit = [&](const storage::ItemHead& item) {
     ++scanned_;
     work -= kLookupWork / 3;
     if (schema().Covers(item.key()) && indexes::Source::Fits(schema(), item, now_ms)) {

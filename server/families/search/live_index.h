@@ -27,7 +27,7 @@ struct IndexMemory {
   // Asks the budget once the small allocations add up.
   base::Grant Ask(base::MemoryUse use, size_t bytes);
 
-  base::MemoryBudget* budget = nullptr;
+  base::BudgetRef budget = base::kUnlimitedMemory;
   // See StoppedIndexes::displaced_bytes. Null unless the node is a full cache.
   std::shared_ptr<std::atomic<int64_t>> displaced_bytes;
   int64_t displaced_bytes_max = 0;

@@ -67,7 +67,7 @@ struct OpenCursor {
   uint64_t total = 0;
   uint64_t page_rows = 0;
   uint64_t idle_ms = 0;
-  base::MemoryBudget* budget = nullptr;
+  base::BudgetRef budget = base::kUnlimitedMemory;
   base::Reservation memory = {};
 };
 

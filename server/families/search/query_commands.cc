@@ -218,7 +218,7 @@ void WriteCells(const aggregation::Row& row, resp::Writer& reply) {
   }
 }
 
-queries::Result<base::Reservation> ReserveToParse(base::MemoryBudget* budget, queries::Words args,
+queries::Result<base::Reservation> ReserveToParse(base::BudgetRef budget, queries::Words args,
                                                   const IndexDefinition& index) {
   constexpr size_t kTreeBytesMax = 4 << 20;
   size_t argument_bytes = 0;

@@ -11,7 +11,7 @@ namespace server::search {
 inline constexpr size_t kFrameBytes = 256;  // Of a reply without results.
 
 // Reserves for the parsed schema and the copies of `args`, which begin with the query.
-queries::Result<base::Reservation> ReserveToParse(base::MemoryBudget* budget, queries::Words args,
+queries::Result<base::Reservation> ReserveToParse(base::BudgetRef budget, queries::Words args,
                                                   const IndexDefinition& index);
 Gathering GatheringOf(IndexDefinition index, const QueryOptions& options, base::Reservation parsed);
 

@@ -152,7 +152,7 @@ void ReplicaIndexes::ForEachCovering(std::string_view key,
 }
 
 bool ReplicaIndexes::MayBeDocument(std::string_view key) const {
-  const storage::Item* item = keyspace_.database(0).Find(keyspace_.Hash(key));
+  const storage::ItemHead* item = keyspace_.database(0).Find(keyspace_.Hash(key));
   return item != nullptr &&
          (item->type() == storage::Type::kHash || item->type() == storage::Type::kFamily);
 }

@@ -21,9 +21,7 @@ namespace server::search {
 namespace {
 
 // Indexes outlast the step, and a query repeats a refused step itself.
-base::MemoryBudget* BudgetOfQueries(const Call& call) {
-  return call.memory() != nullptr ? call.memory()->lasting() : nullptr;
-}
+base::BudgetRef BudgetOfQueries(const Call& call) { return call.memory().lasting(); }
 
 constexpr uint32_t kStepWorkMax = 10'000'000;
 
@@ -43,7 +41,7 @@ class StepRun {
   bool Admits(std::string_view key) const;
   int64_t CatchUp();
   void Describe();
-  const storage::Item& CopyOf(const storage::Item& cold);
+  const storage::Item& DocumentOf(const storage::ItemHead& item);
   queries::Result<void> Find(const queries::Query& query, int64_t work);
   queries::Result<bool> IsDocument(const storage::Item& item, indexes::KeyFilter& filter) const;
   queries::Result<void> FindWithoutIndex(int64_t work);
@@ -109,22 +107,24 @@ void StepRun::Describe() {
 
 // A query must not displace hot values, so it reads copies. An empty document stands in for one
 // that is not at hand, and the result is discarded then. The last few copies stay valid.
-const storage::Item& StepRun::CopyOf(const storage::Item& cold) {
+const storage::Item& StepRun::DocumentOf(const storage::ItemHead& item) {
   constexpr size_t kCopiesMax = 4;
+  if (!item.is_cold()) return item.loaded();
   storage::ValueTier& tier = call_.keyspace().tier();
-  storage::Result<storage::ItemPtr> copy;
-  if (cold_error_.empty() && !tier.Misses(cold)) copy = tier.Copy(cold);
-  if (!copy) cold_error_ = LoadError(copy.error());
-  if (!copy || !*copy) copy = indexes::EmptyDocument(cold);
+  storage::Result<storage::ReadItem> read;
+  if (cold_error_.empty() && !tier.Misses(item))
+    read = tier.Read(item, {BudgetOfQueries(call_), base::MemoryUse::kReplica});
+  if (!read) cold_error_ = LoadError(read.error());
   if (copies_.size() == kCopiesMax) copies_.pop_front();
-  return *copies_.emplace_back(std::move(*copy));
+  return *copies_.emplace_back(read && read->copy ? std::move(read->copy)
+                                                  : indexes::EmptyDocument(item));
 }
 
 queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
   const auto find = [this](std::string_view key) -> const storage::Item& {
-    const storage::Item* item = call_.db().Find(call_.Hash(key));
+    const storage::ItemHead* item = call_.db().Find(call_.Hash(key));
     assert(item != nullptr);  // The index is current.
-    return item->is_cold() ? CopyOf(*item) : *item;
+    return DocumentOf(*item);
   };
   const auto admits_key = [this](std::string_view key) { return Admits(key); };
   const base::FunctionRef<bool(std::string_view)> admits = admits_key;
@@ -176,8 +176,8 @@ queries::Result<bool> StepRun::IsDocument(const storage::Item& item,
 queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
   constexpr int64_t kScannedKeyWork = 1000;
   const queries::Schema& schema = index_.schema();
-  std::vector<const storage::Item*> items;
-  const auto visit = [&](const storage::Item& item) {
+  std::vector<const storage::ItemHead*> items;
+  const auto visit = [&](const storage::ItemHead& item) {
     work -= kScannedKeyWork;
     if (!schema.Covers(item.key()) || !indexes::Source::Fits(schema, item, call_.now_ms)) return;
     work -= static_cast<int64_t>(item.full_bytes() / 4);
@@ -188,9 +188,8 @@ queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
     cursor = call_.db().Scan(cursor, 1, visit);
   } while (cursor != 0 && --work > 0);
   indexes::KeyFilter filter = indexes::KeyFilter::Compile(schema).value();
-  for (const storage::Item* item : items) {
-    const queries::Result<bool> is_document =
-        IsDocument(item->is_cold() ? CopyOf(*item) : *item, filter);
+  for (const storage::ItemHead* item : items) {
+    const queries::Result<bool> is_document = IsDocument(DocumentOf(*item), filter);
     if (!is_document) return tl::unexpected(is_document.error());
     if (*is_document) reply_.hits.emplace_back().key = item->key();
   }

@@ -11,8 +11,8 @@ class AttemptBudget final : private base::MemoryBudget {
  public:
   static constexpr size_t kHopeless = SIZE_MAX / 4;
 
-  explicit AttemptBudget(base::MemoryBudget* process) : process_(process) {}
-  base::MemoryBudget* get() { return process_ != nullptr ? this : nullptr; }
+  explicit AttemptBudget(base::BudgetRef process) : process_(process) {}
+  base::BudgetRef get() { return process_.may_refuse() ? base::BudgetRef(*this) : process_; }
 
   bool lacks() const { return needed_bytes_ != 0; }
   void NoteLack(size_t bytes) { needed_bytes_ = std::max(needed_bytes_, bytes); }
@@ -21,28 +21,28 @@ class AttemptBudget final : private base::MemoryBudget {
   // Ends a run that lacks memory, once it is undone. See base::MemoryBudget::PlanRetry.
   size_t End(size_t kept_bytes) {
     const size_t needed = std::exchange(needed_bytes_, 0);
-    return needed >= kHopeless ? 0 : process_->PlanRetry(needed, kept_bytes);
+    return needed >= kHopeless ? 0 : process_.PlanRetry(needed, kept_bytes);
   }
 
  private:
   base::Grant Take(const Request& request) override {
-    const base::Grant grant = process_->Take(request);
+    const base::Grant grant = process_.Take(request);
     if (grant != base::Grant::kYes)
       NoteLack(request.held_bytes + std::min(request.bytes, kHopeless));
     return grant;
   }
-  void Settle(size_t bytes) override { process_->Settle(bytes); }
-  void Return(base::MemoryUse use, size_t bytes) override { process_->Return(use, bytes); }
-  size_t SpareForReplicas() override { return process_->SpareForReplicas(); }
-  size_t limit_bytes() const override { return process_->limit_bytes(); }
-  base::MemoryBudget* lasting() override { return process_; }
+  void Settle(size_t bytes) override { process_.Settle(bytes); }
+  void Return(base::MemoryUse use, size_t bytes) override { process_.Return(use, bytes); }
+  size_t SpareForReplicas() override { return process_.SpareForReplicas(); }
+  size_t limit_bytes() const override { return process_.limit_bytes(); }
+  base::BudgetRef lasting() override { return process_; }
   // The run still holds its memory, so only End can plan.
   size_t PlanRetry(size_t needed_bytes, size_t /*kept_bytes*/) override {
     NoteLack(needed_bytes);
     return 0;
   }
 
-  base::MemoryBudget* const process_;
+  const base::BudgetRef process_;
   size_t needed_bytes_ = 0;
 };
 

@@ -16,8 +16,8 @@ void CommandMemory::Ask(const MemoryNeed& need) {
   asked_bytes_ = need.sum();
   AskAsReplica(need.used + need.stored);
   if (call_.environment_.asked_bytes != nullptr) *call_.environment_.asked_bytes += need.built;
-  base::MemoryBudget* const budget = call_.memory();
-  if (refused_ || budget == nullptr) return;
+  const base::BudgetRef budget = call_.memory();
+  if (refused_ || !budget.may_refuse()) return;
   held_.Settle();
   EffectLog* const log = call_.environment_.log;
   base::Reservation stored(budget, base::MemoryUse::kData);

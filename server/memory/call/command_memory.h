@@ -78,7 +78,7 @@ class CommandMemory {
 
 // Writer::Expect, unless the reply is small or the command cannot be refused.
 inline bool MayReply(Call& call, size_t bytes) {
-  if (bytes <= base::kUnreservedBytes || call.memory() == nullptr || call.reply.Expect(bytes))
+  if (bytes <= base::kUnreservedBytes || !call.memory().may_refuse() || call.reply.Expect(bytes))
     return true;
   call.reply.EndReply(/*has_effects=*/false);  // Even if a lookup has logged an expiry.
   return false;

@@ -38,7 +38,7 @@ bool WriteMeter::Allows(size_t bytes) {
 }
 
 bool WriteMeter::Ask(size_t bytes, bool grows) const {
-  base::MemoryBudget* const budget = memory_.get();
+  const base::BudgetRef budget = memory_.get();
   const size_t step_bytes = bytes + base::kUnreservedBytes;
   base::Reservation step(budget, grows ? base::MemoryUse::kData : base::MemoryUse::kRetry);
   const size_t growth = key_bytes_ - std::min(key_bytes_, first_key_bytes_) + bytes;

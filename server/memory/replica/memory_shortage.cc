@@ -53,7 +53,7 @@ MemoryShortage::MemoryShortage(HostStatus& status, Partition& partition, Checkpo
       partition_(partition),
       saver_(saver),
       environment_(environment),
-      memory_(saver == nullptr || partition.id() == kControlGroup ? nullptr
+      memory_(saver == nullptr || partition.id() == kControlGroup ? base::kUnlimitedMemory
                                                                   : partition.options().memory) {
   status.set_shortage(*this);
 }
@@ -66,7 +66,7 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   constexpr size_t kRereadBytesPerMs = 128 << 10;  // Each attempt may read the entry from disk.
   constexpr uint64_t kShortPauseMs = 2000;
   constexpr uint64_t kLongPauseMs = 35'000;  // Longer than a client may hold memory.
-  if (memory_ == nullptr || !entry.payload) return true;
+  if (!memory_.may_refuse() || !entry.payload) return true;
   ReplayEviction& eviction = partition_.applier().replay_eviction();
   if (state_.has_unlogged_evictions()) eviction.MakeRoom(0);
   const std::optional<Refusal> earlier = std::exchange(refusal_, std::nullopt);
@@ -131,7 +131,7 @@ void MemoryShortage::Begin(uint64_t needed_bytes, std::vector<LargeKey> largest)
   environment_.executor.Run(
       [old] {
         for (const int index : old->keyspace->databases_in_use()) {
-          old->keyspace->database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+          old->keyspace->database(index).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
             NoteLargeKey(old->largest, index, item.key(), item.memory_bytes());
           });
         }
@@ -148,7 +148,7 @@ void MemoryShortage::OnFreed(std::vector<LargeKey> largest) {
   omissions_.ForgetUpTo(saver_->newest().index);
   std::string event =
       "does not fit into memory, and stays on disk needed_bytes=" + std::to_string(needed_bytes_) +
-      " free_bytes=" + std::to_string(memory_->SpareForReplicas());
+      " free_bytes=" + std::to_string(memory_.SpareForReplicas());
   for (const LargeKey& key : largest_) {
     event += " key=";
     resp::AppendQuoted(key.name.substr(0, kNameBytesShown), event);
@@ -180,7 +180,7 @@ bool MemoryShortage::Tick(Activity activity) {
   checked_ms_ = now_ms;
 
   // needed_bytes_ is a lower bound, so an attempt may fail again. The next one needs a new reason.
-  const uint64_t free_bytes = activity.loads ? 0 : memory_->SpareForReplicas();
+  const uint64_t free_bytes = activity.loads ? 0 : memory_.SpareForReplicas();
   const bool has_more_memory =
       free_bytes >= needed_bytes_ + needed_bytes_ / 32 &&
       (free_bytes > tried_free_bytes_ + tried_free_bytes_ / 16 || now_ms - tried_ms_ > kRetryMs);

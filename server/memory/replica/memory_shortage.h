@@ -30,8 +30,8 @@ class MemoryShortage {
                  const HostEnvironment& environment);
 
   bool active() const { return !cause_.empty(); }
-  const std::string& cause() const { return cause_; }     // It names no key.
-  base::MemoryBudget* memory() const { return memory_; }  // For loading and applying.
+  const std::string& cause() const { return cause_; }  // It names no key.
+  base::BudgetRef memory() const { return memory_; }   // For loading and applying.
   const Omissions& omissions() const { return omissions_; }
 
   // See raft::StateMachine. `is_urgent` means that waiting entries use too much memory too.
@@ -78,7 +78,7 @@ class MemoryShortage {
   PartitionState& state_ = partition_.state();
   CheckpointSaver* const saver_;
   const HostEnvironment environment_;
-  base::MemoryBudget* const memory_;
+  const base::BudgetRef memory_;
   size_t granted_bytes_ = 0;  // Applying asks again when the keyspace grows beyond this.
   std::optional<Refusal> refusal_;
   std::string cause_;

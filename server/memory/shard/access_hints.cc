@@ -23,10 +23,11 @@ bool EvictsByUse(const Settings& settings) {
 void WarmSome(PartitionHost& host, std::string_view hints) {
   constexpr size_t kKeysBetweenReads = 64;
   size_t count = 0;
-  storage::ForEachHinted(hints, host.keyspace(), [&](int database, storage::Item& item, uint8_t) {
-    if (item.is_cold() && count++ % kKeysBetweenReads == 0)
-      host.tier().Anticipate(database, item, storage::Urgency::kScan);
-  });
+  storage::ForEachHinted(hints, host.keyspace(),
+                         [&](int database, storage::ItemHead& item, uint8_t) {
+                           if (item.is_cold() && count++ % kKeysBetweenReads == 0)
+                             host.tier().Anticipate(database, item, storage::Urgency::kScan);
+                         });
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ namespace {
 constexpr size_t kSampledKeysOfNode = 16'384;  // About a millisecond of work.
 constexpr size_t kSampledKeysMin = 2048;
 
-MissCurve::Value CurveValueOf(const storage::Item& item) {
+MissCurve::Value CurveValueOf(const storage::ItemHead& item) {
   return {.bytes = item.full_bytes(), .deadline_ms = item.expire_at_ms()};
 }
 
@@ -122,8 +122,8 @@ void KeySampler::CountCommand(const FinishedCommand& finished, uint64_t ticks, s
   gap_left_ -= countdown_;
 }
 
-void KeySampler::NoteLookup(int database, const storage::HashedKey& key, const storage::Item* item,
-                            bool counted, bool leads) {
+void KeySampler::NoteLookup(int database, const storage::HashedKey& key,
+                            const storage::ItemHead* item, bool counted, bool leads) {
   if (!counted) {
     // DEL finds no evicted key, but a larger cache would have lost it.
     if (item == nullptr && leads) NoteChange(database, key);
@@ -159,7 +159,7 @@ void KeySampler::SettleNotes(const storage::Keyspace& keyspace, bool writes) {
   for (const Note& note : notes_) {
     const storage::HashedKey key{keys.substr(0, note.key_bytes), note.hash};
     keys.remove_prefix(note.key_bytes);
-    const storage::Item* item = keyspace.database(note.database).Find(key);
+    const storage::ItemHead* item = keyspace.database(note.database).Find(key);
     if (item != nullptr && IsVisible(*item, wall_ms_)) {
       if (events_until_measuring_-- == 0) UpdateHeldBytes();
       curve_.OnWrite({note.database, note.hash}, CurveValueOf(*item), wall_ms_);
@@ -238,8 +238,8 @@ void KeySampler::StopTracking() {
 
 void KeySampler::AddRecentPrefixes(KeyReport& report) {
   TopNames stored(2 * KeyReport::kRowsMax);
-  const size_t taken =
-      survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::Item& item, double weight) {
+  const size_t taken = survey_.Sample(
+      sampled_keys_max_, wall_ms_, [&](const storage::ItemHead& item, double weight) {
         const double bytes = weight * static_cast<double>(item.full_bytes());
         Tally& tally = stored.Add(0, prefixes_.PrefixOf(item.key()), bytes);
         tally.keys += weight;
@@ -257,7 +257,7 @@ void KeySampler::AddConfiguredPrefixes(KeyReport& report, const KeySurvey::Total
     report.prefixes.front().bytes = static_cast<double>(totals.item_bytes);
     return;
   }
-  survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::Item& item, double weight) {
+  survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::ItemHead& item, double weight) {
     Tally& tally = report.prefixes[prefixes_.TotalOf(item.key())];
     tally.keys += weight;
     tally.bytes += weight * static_cast<double>(item.full_bytes());
@@ -293,7 +293,7 @@ KeyReport KeySampler::Report(Topic topic) {
   } else if (topic == Topic::kLarge) {
     (void)survey_.Largest(wall_ms_);
     report.sampled_keys = static_cast<double>(
-        survey_.Sample(sampled_keys_max_, wall_ms_, [](const storage::Item&, double) {}));
+        survey_.Sample(sampled_keys_max_, wall_ms_, [](const storage::ItemHead&, double) {}));
     report.large = survey_.Largest(wall_ms_);
   } else if (topic == Topic::kTracking && tracker_) {
     report.tracking = tracker_->Result(wall_ms_);

@@ -76,7 +76,7 @@ class KeySampler final : public KeyTap {
     size_t key_bytes;  // The keys follow each other in noted_keys_.
   };
 
-  void NoteLookup(int database, const storage::HashedKey& key, const storage::Item* item,
+  void NoteLookup(int database, const storage::HashedKey& key, const storage::ItemHead* item,
                   bool counted, bool leads) override;
   void SettleNotes(const storage::Keyspace& keyspace, bool writes) override;
 

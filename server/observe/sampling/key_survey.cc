@@ -9,12 +9,12 @@ namespace server {
 namespace {
 
 // A candidate keeps only the beginning of a long name, so it is found by its hash.
-const storage::Item* FindByHash(const storage::Keyspace& keyspace, const Tally& tally,
-                                uint64_t hash) {
+const storage::ItemHead* FindByHash(const storage::Keyspace& keyspace, const Tally& tally,
+                                    uint64_t hash) {
   const storage::Database& database = keyspace.database(tally.database);
   if (!tally.is_cut) return database.Find({tally.name, hash});
-  const storage::Item* found = nullptr;
-  database.Scan(hash / storage::Database::HashAt(1), 1, [&](const storage::Item& item) {
+  const storage::ItemHead* found = nullptr;
+  database.Scan(hash / storage::Database::HashAt(1), 1, [&](const storage::ItemHead& item) {
     if (item.key().starts_with(tally.name) && keyspace.Hash(item.key()).hash == hash) found = &item;
   });
   return found;
@@ -61,7 +61,7 @@ size_t KeySurvey::SampleDatabase(const storage::Keyspace& keyspace, int database
   uint64_t cursor = base::NextRandom(random_) / storage::Database::HashAt(1);
   size_t hidden = 0;
   for (size_t left = count; left > 0;) {
-    cursor = table.Scan(cursor, left, [&](const storage::Item& item) {
+    cursor = table.Scan(cursor, left, [&](const storage::ItemHead& item) {
       if (left == 0) return;
       --left;
       const bool is_foreign = keyspace.IsForeign(item.key());
@@ -82,14 +82,16 @@ void KeySurvey::Walk(size_t count) {
       if (position++ != walked_databases_) continue;
       has_walked = true;
       walk_cursor_ = keyspace.database(index).Scan(
-          walk_cursor_, count, [&](const storage::Item& item) { Offer(keyspace, index, item); });
+          walk_cursor_, count,
+          [&](const storage::ItemHead& item) { Offer(keyspace, index, item); });
     }
   });
   if (!has_walked) walk_cursor_ = 0;
   if (walk_cursor_ == 0 && ++walked_databases_ >= position) walked_databases_ = 0;
 }
 
-void KeySurvey::Offer(const storage::Keyspace& keyspace, int database, const storage::Item& item) {
+void KeySurvey::Offer(const storage::Keyspace& keyspace, int database,
+                      const storage::ItemHead& item) {
   const size_t bytes = item.full_bytes();
   if (bytes <= candidate_bytes_min_) return;
   const uint64_t hash = keyspace.Hash(item.key()).hash;
@@ -113,7 +115,7 @@ std::vector<Tally> KeySurvey::Largest(int64_t now_ms) {
   keyspaces_([&](const storage::Keyspace& keyspace) {
     for (Candidate& candidate : candidates_) {
       if (candidate.hash_seed != keyspace.hash_seed()) continue;
-      const storage::Item* item = FindByHash(keyspace, candidate.tally, candidate.hash);
+      const storage::ItemHead* item = FindByHash(keyspace, candidate.tally, candidate.hash);
       if (item != nullptr && IsVisible(*item, now_ms) && !keyspace.IsForeign(item->key()))
         candidate.tally.rank = static_cast<double>(item->full_bytes());
     }

@@ -28,7 +28,7 @@ class KeySurvey {
     size_t cold_bytes = 0;
   };
   // `weight` is the number of keys that the item stands for.
-  using ItemVisitor = base::FunctionRef<void(const storage::Item& item, double weight)>;
+  using ItemVisitor = base::FunctionRef<void(const storage::ItemHead& item, double weight)>;
 
   void set_keyspaces(LedKeyspaces keyspaces) { keyspaces_ = std::move(keyspaces); }
 
@@ -40,7 +40,7 @@ class KeySurvey {
   void Walk(size_t count);
 
   // Remembers the key if it is among the largest.
-  void Offer(const storage::Keyspace& keyspace, int database, const storage::Item& item);
+  void Offer(const storage::Keyspace& keyspace, int database, const storage::ItemHead& item);
   // Looks up the remembered keys again, and returns those that still exist.
   std::vector<Tally> Largest(int64_t now_ms);
 
@@ -63,7 +63,7 @@ class KeySurvey {
 };
 
 // False for an expired key, and so for the hidden items of leases and stale values.
-inline bool IsVisible(const storage::Item& item, int64_t now_ms) {
+inline bool IsVisible(const storage::ItemHead& item, int64_t now_ms) {
   return !item.expires() || item.expire_at_ms() > now_ms;
 }
 

@@ -8,7 +8,7 @@ namespace server {
 
 namespace {
 
-bool MustStay(PartitionState& state, const storage::Item& item) {
+bool MustStay(PartitionState& state, const storage::ItemHead& item) {
   return state.locked().Covers(item.key()) || state.keyspace().IsForeign(item.key());
 }
 
@@ -34,7 +34,7 @@ bool ActiveExpiry::ExpireSome(size_t sample_keys) {
     size_t due = 0;
     std::vector<std::string> noted;
     uint64_t& cursor = key_cursors_[index];
-    cursor = database.ScanExpiring(cursor, sample_keys, [&](const storage::Item& item) {
+    cursor = database.ScanExpiring(cursor, sample_keys, [&](const storage::ItemHead& item) {
       ++seen;
       if (item.expire_at_ms() > state_.wall_ms() || MustStay(state_, item)) return;
       if (item.has_note()) {
@@ -57,9 +57,11 @@ bool ActiveExpiry::ExpireSomeFields(int index, size_t sample_keys) {
   size_t seen = 0;
   size_t due = 0;
   uint64_t& cursor = field_cursors_[index];
-  const auto visit = [&](const storage::Item& item) {
+  const auto visit = [&](const storage::ItemHead& item) {
     ++seen;
-    if (item.hash().deadlines()->first() > state_.wall_ms() || MustStay(state_, item)) return;
+    // A hash whose fields expire never leaves memory.
+    if (item.loaded().hash().deadlines()->first() > state_.wall_ms() || MustStay(state_, item))
+      return;
     if (due == due_.size()) due_.emplace_back();
     due_[due++].assign(item.key());
   };

@@ -17,8 +17,7 @@ bool CanFreeMemory(const PartitionState& state, const Eviction& eviction) {
   const storage::Keyspace& keyspace = state.keyspace();
   const bool may_free = eviction.policy().order != storage::EvictionPolicy::Order::kNone ||
                         keyspace.tally().record_bytes != 0;
-  const base::MemoryBudget* const budget = state.options().memory;
-  return may_free && budget != nullptr && keyspace.memory_bytes() > budget->limit_bytes() / 6;
+  return may_free && keyspace.memory_bytes() > state.options().memory.limit_bytes() / 6;
 }
 
 // Whether a follower may serve reads. A cache's partition may continue without this replica.

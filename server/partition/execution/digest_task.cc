@@ -78,7 +78,7 @@ std::optional<DigestReport> DigestReport::Decode(std::string_view bytes) {
 }
 
 DigestTask::DigestTask(const storage::Keyspace& keyspace, const DigestMarker& marker,
-                       const raft::Position& at, base::MemoryBudget* memory)
+                       const raft::Position& at, base::BudgetRef memory)
     : marker_(marker),
       at_(at),
       walk_(

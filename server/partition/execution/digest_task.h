@@ -65,7 +65,7 @@ struct DigestReport {
 class DigestTask {
  public:
   DigestTask(const storage::Keyspace& keyspace, const DigestMarker& marker,
-             const raft::Position& at, base::MemoryBudget* memory);
+             const raft::Position& at, base::BudgetRef memory);
 
   void Step(size_t cost_max, uint64_t now_ms);
   const DigestMarker& marker() const { return marker_; }

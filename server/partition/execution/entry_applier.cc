@@ -80,9 +80,10 @@ EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, const Evic
       watches_(watches),
       owner_(owner),
       replay_eviction_(state, eviction),
-      environment_{.applying = true, .thresholds = &state.thresholds()} {}
+      environment_{
+          .applying = true, .thresholds = &state.thresholds(), .memory = state.options().memory} {}
 
-EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::MemoryBudget* memory,
+EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef memory,
                                        base::FunctionRef<void()> make_room) {
   if (entry.kind != raft::EntryKind::kCommands || !entry.payload) return {};
   environment_.memory = memory;

@@ -33,8 +33,7 @@ class EntryApplier {
   // It calls `make_room` between effects, for each kStepBytes by which the entry grows the
   // keyspace.
   static constexpr size_t kStepBytes = 2 << 20;
-  Lack Apply(const raft::Entry& entry, base::MemoryBudget* memory,
-             base::FunctionRef<void()> make_room);
+  Lack Apply(const raft::Entry& entry, base::BudgetRef memory, base::FunctionRef<void()> make_room);
   ReplayEviction& replay_eviction() { return replay_eviction_; }
   // The memory that effects such as COPY have asked for since the last call.
   size_t TakeAskedBytes() { return std::exchange(asked_bytes_, 0); }

@@ -33,7 +33,7 @@ KeyScope KeyScopeOf(const PartitionState& state, bool any_slot) {
   storage::IntegerBuffer digits;
   std::string_view element;
   if (row->verb() == Verb::kListMove) {
-    storage::Item* target = keyspace.database(database).Find(keyspace.Hash(effect[2]));
+    storage::Item* target = keyspace.database(database).FindLoaded(keyspace.Hash(effect[2]));
     if (target == nullptr || target->type() != storage::Type::kList) return false;
     element = *target->list().At(MovesToFront(effect) ? 0 : target->list().size() - 1, digits);
   }
@@ -114,10 +114,10 @@ namespace {
 
 // Each argument may change one element of a frozen value.
 bool MayPreserve(const Request& request, const storage::Keyspace& keyspace,
-                 base::MemoryBudget* memory) {
+                 base::BudgetRef memory) {
   if (!HasOneKey(*request.command)) return true;
   const std::string_view key = request.args[static_cast<size_t>(request.command->keys.first)];
-  const storage::Item* item = keyspace.database(request.database).Find(keyspace.Hash(key));
+  const storage::ItemHead* item = keyspace.database(request.database).Find(keyspace.Hash(key));
   return item == nullptr || item->type() == storage::Type::kList ||
          base::MayAllocate(memory, base::MemoryUse::kWork,
                            BytesToPreserve(keyspace, item->value_address(), request.args.size()));
@@ -143,11 +143,11 @@ bool MayPreserve(const Request& request, const storage::Keyspace& keyspace,
   return fits ? "" : commands::kNoMemoryForCommand;
 }
 
-storage::Status Execution::LoadValue(int database, std::string_view key, base::MemoryBudget* memory,
+storage::Status Execution::LoadValue(int database, std::string_view key, base::BudgetRef memory,
                                      bool is_hit) {
   storage::Keyspace& keyspace = state_.keyspace();
   const storage::HashedKey hashed = keyspace.Hash(key);
-  storage::Item* item = keyspace.database(database).Find(hashed);
+  storage::ItemHead* item = keyspace.database(database).Find(hashed);
   if (item == nullptr) return {};
   storage::Status status =
       keyspace.tier().Load(database, *item, {memory, base::MemoryUse::kWork},
@@ -168,12 +168,12 @@ storage::Status Execution::LoadValue(int database, std::string_view key, base::M
 [[gnu::noinline]] std::string Execution::LoadValues(const Request& request) {
   if (IsScript(*request.command)) return {};  // Its commands load what they need.
   storage::ValueTier& tier = state_.keyspace().tier();
-  base::MemoryBudget* const memory = request.is_decided ? nullptr : environment_.memory;
+  const base::BudgetRef memory = request.is_decided ? base::kUnlimitedMemory : environment_.memory;
   const uint64_t loaded_before = tier.loaded_bytes();
   base::Reservation fetched(memory, base::MemoryUse::kWork);
   size_t fetched_bytes = 0;
   storage::Status status;
-  const auto load = [&](storage::Item& item) {
+  const auto load = [&](storage::ItemHead& item) {
     if (!tier.IsAtHand(item) && tier.expects_misses())
       fetched_bytes += item.location().value_bytes();
     const size_t unasked = fetched_bytes - fetched.bytes();
@@ -194,7 +194,7 @@ storage::Status Execution::LoadValue(int database, std::string_view key, base::M
 // For a command whose handler does not run.
 [[gnu::cold]] Gate Execution::Refuse(const Request& request, std::string_view error,
                                      resp::Writer& reply) {
-  reply.BeginReply(nullptr);
+  reply.BeginReply(base::kUnlimitedMemory);
   reply.Error(error);
   if (memory_.lacks()) OnRefusal(request, reply, /*has_written=*/false);
   return {};
@@ -270,7 +270,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
 }
 
 void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply,
-                                 base::MemoryBudget* memory) {
+                                 base::BudgetRef memory) {
   reply.NeverOverflow();
   environment_.applying = true;
   std::swap(environment_.memory, memory);
@@ -284,7 +284,8 @@ void Execution::ApplyEffect(const Request& effect) {
   if (!LoadValuesOf({*effect.command, effect.args, effect.database}, state_.keyspace(),
                     storage::kGrantedLoad))
     return;
-  const Call::Environment applying{.applying = true, .thresholds = &state_.thresholds()};
+  const Call::Environment applying{
+      .applying = true, .thresholds = &state_.thresholds(), .memory = base::kUnlimitedMemory};
   const uint16_t event_classes = notifier_.event_classes();
   notifier_.set_event_classes(0);
   running_ = &effect;
@@ -309,7 +310,7 @@ void Execution::set_savepoint(Savepoint* savepoint) {
 
 bool Execution::ExpireIfDue(int database, std::string_view key) {
   if (!state_.serving() || state_.keyspace().IsForeign(key)) return false;
-  const storage::Item* item =
+  const storage::ItemHead* item =
       state_.keyspace().database(database).Find(state_.keyspace().Hash(key));
   if (item == nullptr) return false;
   const bool was_hidden = item->hidden();

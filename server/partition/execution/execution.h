@@ -32,13 +32,13 @@ class Execution final : private CommandRunner, private EffectLog {
   Gate Execute(const Request& request, resp::Writer& reply);
   // Runs a command of a Redis master. It needs no admission, and sees expired keys as the master
   // did. Only `memory` can refuse it.
-  void ExecuteForMaster(const Request& request, resp::Writer& reply, base::MemoryBudget* memory);
+  void ExecuteForMaster(const Request& request, resp::Writer& reply, base::BudgetRef memory);
   // Applies and logs an effect that a coordinator has computed. It emits no keyspace events.
   void ApplyEffect(const Request& effect);
   // Deletes the key if it has expired. Returns false if it is live or was already absent.
   bool ExpireIfDue(int database, std::string_view key);
   // In a cache, a damaged value is deleted instead, and that counts as a success.
-  storage::Status LoadValue(int database, std::string_view key, base::MemoryBudget* memory,
+  storage::Status LoadValue(int database, std::string_view key, base::BudgetRef memory,
                             bool is_hit);
 
   // For work that cannot be refused once it runs; see GrowthMeter::Allows.

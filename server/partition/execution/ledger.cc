@@ -39,7 +39,8 @@ LedgerRecord DecodeRecord(std::string_view bytes) {
 }  // namespace
 
 std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& keyspace) {
-  const storage::Item* item = keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(key));
+  const storage::Item* item =
+      keyspace.database(storage::kLedgerDatabase).FindLoaded(keyspace.Hash(key));
   return item == nullptr ? std::string_view() : item->string();
 }
 
@@ -51,10 +52,10 @@ std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
 
 void Ledger::ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)> visit) const {
   const storage::Database& records = state_.keyspace().database(storage::kLedgerDatabase);
-  records.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+  records.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
     if (item.key() == kSlotRecordKey || item.key() == kSlotPiecesKey) return;
     if (storage::StagedValue::OwnsKey(item.key())) return;
-    visit(DecodeStored<TransactionId>(item.key()), DecodeRecord(item.string()));
+    visit(DecodeStored<TransactionId>(item.key()), DecodeRecord(item.loaded().string()));
   });
 }
 

@@ -65,7 +65,8 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const bool runs_again =
       partition.keyspace().has_cold_values() && partition.keyspace().tier().has_missed();
   if (!waits && !runs_again) services.OnRan(request, ticks, is_nested);
-  writer.BeginReply(nullptr);  // The session may write the next reply of a transaction.
+  writer.BeginReply(
+      base::kUnlimitedMemory);  // The session may write the next reply of a transaction.
   if (is_nested) partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
   return gate;
 }

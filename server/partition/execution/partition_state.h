@@ -29,19 +29,19 @@ struct IterationTime {
 
 struct PartitionOptions {
   storage::PartitionId id = 0;
-  raft::Core::Options raft;
+  raft::Core::Options raft = {};
   uint64_t hash_seed = 0;
   uint64_t random_seed = 0;
   size_t entry_bytes_max = 0;           // 0: the largest possible size.
   size_t full_entry_bytes = 48 << 10;   // An entry that fits one frame is copied less often.
   bool log_effects = true;              // False for a single server without files.
   bool reads_by_round = false;          // read-consistency readindex; see set_reads_by_round.
-  storage::Thresholds thresholds;       // See set_thresholds.
+  storage::Thresholds thresholds = {};  // See set_thresholds.
   int databases = storage::kDatabases;  // See Call::Environment.
   bool clustered = false;
   // Without a leader, a gated reply fails with GateFailure::kUnknown after this time.
   int64_t unknown_after_ms = 1500;
-  base::MemoryBudget* memory = nullptr;  // The process's. Null: there is no limit.
+  base::BudgetRef memory;  // The process's.
 };
 
 class PartitionState {

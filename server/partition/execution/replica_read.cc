@@ -14,7 +14,7 @@ storage::HashedKey HashedKeyAt(const Partition& partition, const Request& reques
                                          : partition.keyspace().Hash(request.args[index]);
 }
 
-const storage::Item* ItemAt(const Partition& partition, const Request& request, size_t index) {
+const storage::ItemHead* ItemAt(const Partition& partition, const Request& request, size_t index) {
   return partition.keyspace()
       .database(request.database)
       .Find(HashedKeyAt(partition, request, index));
@@ -22,10 +22,10 @@ const storage::Item* ItemAt(const Partition& partition, const Request& request, 
 
 // Each replica has its own hash seed, but clients expect HKEYS and HVALS to agree in their order.
 // Only the leader knows when a stream's consumers have last polled.
-bool DiffersOnReplicas(const storage::Item& item) {
+bool DiffersOnReplicas(const storage::ItemHead& item) {
   if (item.is_cold()) return true;  // Its encoding is unknown.
-  if (item.type() == storage::Type::kHash) return !item.hash().packed();
-  if (item.type() == storage::Type::kSet) return !item.set().packed();
+  if (item.type() == storage::Type::kHash) return !item.loaded().hash().packed();
+  if (item.type() == storage::Type::kSet) return !item.loaded().set().packed();
   return item.type() == storage::Type::kStream;
 }
 
@@ -37,7 +37,8 @@ bool IsAlikeOnReplicas(const Partition& partition, const Request& request) {
   bool differs = false;
   const bool is_valid = ForEachKeyIndex(command, request.args, [&](size_t index) {
     ++keys;
-    const storage::Item* item = command.Has(kFast) ? nullptr : ItemAt(partition, request, index);
+    const storage::ItemHead* item =
+        command.Has(kFast) ? nullptr : ItemAt(partition, request, index);
     differs = differs || (item != nullptr && DiffersOnReplicas(*item));
   });
   return is_valid && keys > 0 && !differs;

@@ -12,7 +12,7 @@
 namespace server {
 namespace {
 
-storage::KeyTally TallyOf(const storage::Item* item) {
+storage::KeyTally TallyOf(const storage::ItemHead* item) {
   if (item == nullptr || item->hidden()) return {};
   return {.keys = 1, .expiring = item->expires() ? 1U : 0U};
 }
@@ -117,7 +117,7 @@ void SlotEditor::CountForeign() {
     storage::KeyTally foreign;
     uint64_t cursor = 0;
     do {
-      cursor = database.Scan(cursor, database.size(), [&](const storage::Item& item) {
+      cursor = database.Scan(cursor, database.size(), [&](const storage::ItemHead& item) {
         if (keyspace.IsForeign(item.key())) foreign.Add(TallyOf(&item));
       });
     } while (cursor != 0);
@@ -150,7 +150,7 @@ bool SlotEditor::Put(const KeyChange& change, const storage::HashedKey& key) {
   storage::Keyspace& keyspace = state_.keyspace();
   storage::Database& ledger = keyspace.database(storage::kLedgerDatabase);
   const storage::HashedKey pieces_key = keyspace.Hash(kSlotPiecesKey);
-  const storage::Item* pieces = ledger.Find(pieces_key);
+  const storage::Item* pieces = ledger.FindLoaded(pieces_key);
   std::string_view value = change.data[0];
   if (pieces != nullptr || change.kind == KeyChange::Kind::kPiece) {
     pieces = ledger.WriteString(pieces_key, pieces != nullptr ? pieces->string().size() : 0, value);
@@ -189,7 +189,8 @@ bool SlotEditor::RunEffect(const KeyChange& change) {
   const std::vector<std::string_view> args = effect.views();
   if (!LoadValuesOf({*row, args, change.database}, state_.keyspace(), storage::kGrantedLoad))
     return false;
-  const Call::Environment environment{.applying = true, .thresholds = &state_.thresholds()};
+  const Call::Environment environment{
+      .applying = true, .thresholds = &state_.thresholds(), .memory = base::kUnlimitedMemory};
   std::string reply;
   resp::Writer writer(reply, 2);
   Call call(args, writer, environment,

@@ -25,7 +25,7 @@ discovery::SlotSet SlotRecord::foreign_slots() const {
 
 SlotRecord SlotRecord::Of(const storage::Keyspace& keyspace) {
   const storage::Item* item =
-      keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotRecordKey));
+      keyspace.database(storage::kLedgerDatabase).FindLoaded(keyspace.Hash(kSlotRecordKey));
   if (item == nullptr) return {};
   std::optional<SlotRecord> record = base::DecodeFields<SlotRecord>(item->string());
   assert(record && "the record of slots does not parse");

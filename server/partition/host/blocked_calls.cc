@@ -37,7 +37,7 @@ bool WakesOnDeletion(const Command& command) {
          command.verb() == Verb::kLeaseKey;
 }
 
-bool Concerns(const Command& command, const storage::Item* item) {
+bool Concerns(const Command& command, const storage::ItemHead* item) {
   if (WakesOnDeletion(command)) return true;
   if (item == nullptr) return false;
   const Verb verb = command.verb();
@@ -54,7 +54,7 @@ bool Concerns(const Command& command, const storage::Item* item) {
 }
 
 // Whether the command, or the coordinator for which it waits, would take an element of the item.
-bool TakesElement(const Deferred& command, const storage::Item* item) {
+bool TakesElement(const Deferred& command, const storage::ItemHead* item) {
   if (item == nullptr) return false;
   const bool is_list = item->type() == storage::Type::kList;
   if (!is_list && item->type() != storage::Type::kSortedSet) return false;
@@ -201,7 +201,7 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     const KeyWaits::Key other{key.database, name};
     if (offered_.contains(other)) return true;
     if (!locked_out_.contains(other)) return false;
-    const storage::Item* item = keyspace.database(key.database).Find(keyspace.Hash(name));
+    const storage::ItemHead* item = keyspace.database(key.database).Find(keyspace.Hash(name));
     if (item == nullptr ||
         (item->expires() && item->expire_at_ms() <= partition_.state().wall_ms()))
       return false;
@@ -214,7 +214,7 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
   size_t remote_bytes = 0;
   for (const uint64_t id : partition_.key_waits().On(key)) {
     // Once the key is drained, the remaining clients stay blocked without being checked.
-    const storage::Item* item = keyspace.database(key.database).Find(hashed);
+    const storage::ItemHead* item = keyspace.database(key.database).Find(hashed);
     if (item == nullptr && waking_on_deletion_ == 0) return;
     const auto entry = blocked_.find(id);
     if (entry == blocked_.end()) continue;

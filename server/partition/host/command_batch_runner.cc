@@ -233,7 +233,7 @@ void CommandBatchRunner::Anticipate(const Parsed& next) {
   ForEachColdValue(
       next.host->keyspace(),
       {*next.command, next.parsed.args, database, nullptr, ExpiryMs(next.host->state())},
-      [&](const storage::Item& item) {
+      [&](const storage::ItemHead& item) {
         next.host->tier().Anticipate(database, item, storage::Urgency::kCommand);
       });
 }

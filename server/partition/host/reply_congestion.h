@@ -9,7 +9,7 @@
 namespace server {
 
 // Whether a peer's commands must wait until these bytes have left.
-inline bool AreRepliesCongested(size_t waiting_bytes, base::MemoryBudget* memory) {
+inline bool AreRepliesCongested(size_t waiting_bytes, base::BudgetRef memory) {
   constexpr size_t kUnaskedBytes = 1 << 20;
   if (waiting_bytes <= kUnaskedBytes) return false;
   return waiting_bytes > kReplyBytesWaitingMax ||

@@ -26,7 +26,7 @@ struct LoadedCheckpoint {
 };
 
 struct LoadTerms {
-  base::MemoryBudget* memory = nullptr;  // Null: there is no limit.
+  base::BudgetRef memory;
   Omissions omissions = {};
   bool drops_keys = false;  // Those that do not fit, instead of failing.
 };
@@ -38,7 +38,7 @@ class CheckpointLoader {
   ~CheckpointLoader() { shared_->alive = false; }
 
   // Requires a store. Calls `done` on this thread, unless the loader is destroyed first.
-  void Load(std::function<void(LoadedCheckpoint&)> done, LoadTerms terms = {});
+  void Load(std::function<void(LoadedCheckpoint&)> done, LoadTerms terms);
   bool busy() const { return shared_->loads != 0; }
   uint64_t loaded_keys() const { return shared_->loaded_keys.load(std::memory_order_relaxed); }
   uint64_t keys_to_load() const { return shared_->keys_to_load.load(std::memory_order_relaxed); }

@@ -30,8 +30,8 @@ struct HostEnvironment {
 
 struct HostOptions {
   PartitionOptions partition;
-  raft::Configuration initial;  // Members of a group that has no history yet.
-  storage::SharedLog::Recovered recovered;
+  raft::Configuration initial = {};  // Members of a group that has no history yet.
+  storage::SharedLog::Recovered recovered = {};
   // Treats the whole checkpoint and log as committed, and replaces their configuration with
   // `initial`. A restart before OnRecreated must set it again.
   bool recreated = false;

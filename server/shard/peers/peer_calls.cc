@@ -126,7 +126,7 @@ bool PeerCalls::Reserve(Deferred& command) {
     throttle_until_ms_ = now_ms + kWaitMs;
   const bool waits = grant == base::Grant::kLater && now_ms < throttle_until_ms_;
   if (waits) {  // The call and its frame are freed now, and need room again when they return.
-    base::MemoryBudget& budget = *loop_.state().memory;
+    const base::BudgetRef budget = loop_.state().memory;
     budget.AwaitRoom(std::min((copies + 2) * command.bytes, budget.limit_bytes() / 2));
   }
   command.answer(waits ? Outcome::Of(Outcome::Status::kThrottled)

@@ -110,9 +110,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .send_to_tier = [this, id](raft::NodeId to, const std::string& message) {
         peers_.Send(NodeOf(to), PeerFrame::kTier, base::EncodeFields(uint32_t{id}) + message);
       }};
-  PartitionHost::Options budgeted = options;
-  if (id != kControlGroup) budgeted.partition.memory = loop_.state().memory;
-  PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(budgeted, environment));
+  PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.state().FollowTime(loop_.state().time);
   if (HasSlots(host)) host.SetMap(loop_.state().partition_map);
   if (HasSlots(host)) host.membership().SetDepartures(departures_);

@@ -84,7 +84,7 @@ void SlotCensus::Advance() {
   }
   PartitionHost* host = hosts_.Find(walk_->partition);
   if (host == nullptr || !host->partition().serving()) return walk_.reset();
-  walk_->keys.Next(host->keyspace(), kSliceKeys, [this](int, const storage::Item& item) {
+  walk_->keys.Next(host->keyspace(), kSliceKeys, [this](int, const storage::ItemHead& item) {
     walk_->bytes[discovery::SlotOf(item.key())] += item.full_bytes();
   });
   if (!walk_->keys.done()) return;

@@ -31,13 +31,13 @@ bool UsesValues(const Command& command, std::span<const std::string_view> args) 
 }  // namespace
 
 void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
-                      base::FunctionRef<void(storage::Item&)> visit) {
+                      base::FunctionRef<void(storage::ItemHead&)> visit) {
   if (!keyspace.has_cold_values() || !UsesValues(use.command, use.args)) return;
   const bool skips_expired = use.command.Has(kFast) && use.command.Has(kRead);
   storage::Database& database = keyspace.database(use.database);
   (void)ForEachKey(use.command, use.args, [&](std::string_view key) {
     const bool is_hashed = use.first_key != nullptr && use.first_key->key.data() == key.data();
-    storage::Item* item = database.Find(is_hashed ? *use.first_key : keyspace.Hash(key));
+    storage::ItemHead* item = database.Find(is_hashed ? *use.first_key : keyspace.Hash(key));
     if (item == nullptr || !item->is_cold()) return;
     const bool has_expired = item->expires() && item->discard_at_ms() < use.expiry_ms;
     if (!skips_expired || !has_expired) visit(*item);
@@ -46,14 +46,14 @@ void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
 
 bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use) {
   bool has_cold = false;
-  ForEachColdValue(keyspace, use, [&has_cold](storage::Item&) { has_cold = true; });
+  ForEachColdValue(keyspace, use, [&has_cold](storage::ItemHead&) { has_cold = true; });
   return has_cold;
 }
 
 storage::Status LoadValuesOf(const KeyUse& effect, storage::Keyspace& keyspace,
                              const storage::LoadBudget& memory) {
   storage::Status status;
-  ForEachColdValue(keyspace, effect, [&](storage::Item& item) {
+  ForEachColdValue(keyspace, effect, [&](storage::ItemHead& item) {
     if (status)
       status = keyspace.tier().Load(effect.database, item, memory, storage::Urgency::kScan);
   });

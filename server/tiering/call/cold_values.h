@@ -27,7 +27,7 @@ struct KeyUse {
 
 // A script counts as using the keys that it declares.
 void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
-                      base::FunctionRef<void(storage::Item&)> visit);
+                      base::FunctionRef<void(storage::ItemHead&)> visit);
 bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use);
 
 // storage::ValueTier::Load for all keys of an effect.

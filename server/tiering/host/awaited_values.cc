@@ -40,9 +40,9 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   cold.arriving.reset();
   if (AwaitsPeers(command)) return false;
   storage::ValueTier& tier = keyspace.tier();
-  std::vector<const storage::Item*> missing;
+  std::vector<const storage::ItemHead*> missing;
   size_t bytes = 0;
-  ForEachOf(command, [&](int, const storage::Item& item) {
+  ForEachOf(command, [&](int, const storage::ItemHead& item) {
     if (tier.IsAtHand(item)) return;
     missing.push_back(&item);
     bytes += item.location().value_bytes();
@@ -52,14 +52,14 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   cold.is_postponed = !missing.empty() && !is_first && tier.fetched_bytes() + bytes > room;
   if (cold.is_postponed) return false;
   if (bytes > kUnaskedBytesMax && !ReserveReads(command, bytes)) return cold.wanted_bytes == 0;
-  for (const storage::Item* item : missing)
+  for (const storage::ItemHead* item : missing)
     cold.tickets.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
   return cold.have_arrived();
 }
 
 bool AwaitedValues::HasRoom(ColdValues& cold) {
   if (cold.wanted_bytes == 0) return true;
-  const base::Grant grant = partition_.options().memory->AwaitRoom(cold.wanted_bytes);
+  const base::Grant grant = partition_.options().memory.AwaitRoom(cold.wanted_bytes);
   if (grant == base::Grant::kLater) return false;
   cold.wanted_bytes = 0;  // After kNever, the next run shows whether the present room is enough.
   return true;
@@ -67,7 +67,7 @@ bool AwaitedValues::HasRoom(ColdValues& cold) {
 
 // Otherwise the command waits for room, is refused, or runs without fetching.
 bool AwaitedValues::ReserveReads(Deferred& command, size_t bytes) {
-  base::MemoryBudget* const budget = partition_.options().memory;
+  const base::BudgetRef budget = partition_.options().memory;
   ColdValues& cold = command.cold;
   base::Reservation reads(budget, base::MemoryUse::kWork);
   if (reads.Grow(bytes)) {
@@ -76,7 +76,7 @@ bool AwaitedValues::ReserveReads(Deferred& command, size_t bytes) {
   }
   // A step may hold locks, and the very memory that it would wait for. It reads as it runs.
   if (commands::IsTransactionStep(*command.command)) return false;
-  cold.wanted_bytes = budget->PlanRetry(bytes, /*kept_bytes=*/0);
+  cold.wanted_bytes = budget.PlanRetry(bytes, /*kept_bytes=*/0);
   // A script may not use all keys that it declares.
   cold.is_refused = cold.wanted_bytes == 0 && !IsScript(*command.command);
   return false;
@@ -92,7 +92,7 @@ bool AwaitedValues::AwaitsPeers(Deferred& command) {
   std::vector<storage::ValueTicket> failed;
   if (MayMiss(command)) std::ranges::copy_if(tickets, std::back_inserter(failed), has_failed);
   storage::ValueTier& tier = partition_.keyspace().tier();
-  ForEachOf(command, [&](int, const storage::Item& item) {
+  ForEachOf(command, [&](int, const storage::ItemHead& item) {
     if (!tier.IsAtHand(item)) return;
     storage::ValueTicket ticket = tier.Fetch(item, storage::Urgency::kCommand);
     if (has_failed(ticket)) failed.push_back(std::move(ticket));
@@ -128,14 +128,14 @@ void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {
     if (step.command == nullptr || step.command == &commands::kWatchKey) continue;
     ForEachColdValue(partition_.keyspace(),
                      {*step.command, step.views(), step.database, nullptr, expiry_ms},
-                     [&](storage::Item& item) { visit(step.database, item); });
+                     [&](storage::ItemHead& item) { visit(step.database, item); });
   }
 }
 
 void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
   storage::Keyspace& keyspace = partition_.keyspace();
   const auto of_key = [&](int database, std::string_view key) {
-    storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
+    storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key));
     if (item != nullptr && item->is_cold()) visit(database, *item);
   };
   const auto of_commands = [&](std::span<const StoredCommand> commands) {
@@ -147,7 +147,7 @@ void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
       if (row == nullptr || row == &commands::kAwaitedKeys || !ArityFits(*row, args.size()))
         continue;
       ForEachColdValue(keyspace, {*row, args, each.database},
-                       [&](storage::Item& item) { visit(each.database, item); });
+                       [&](storage::ItemHead& item) { visit(each.database, item); });
     }
   };
   of_commands(step.lock.probes);
@@ -165,9 +165,10 @@ void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
 std::string AwaitedValues::Load(const StepRequest& step) {
   if (!partition_.keyspace().has_cold_values()) return {};
   std::vector<std::pair<int, std::string>> keys;  // Loading may delete a key.
-  ForEachOf(step,
-            [&](int database, storage::Item& item) { keys.emplace_back(database, item.key()); });
-  base::MemoryBudget* const budget = partition_.options().memory;
+  ForEachOf(step, [&](int database, storage::ItemHead& item) {
+    keys.emplace_back(database, item.key());
+  });
+  const base::BudgetRef budget = partition_.options().memory;
   const storage::ValueTier& tier = partition_.keyspace().tier();
   const uint64_t loaded_before = tier.loaded_bytes();
   for (const auto& [database, key] : keys) {
@@ -176,7 +177,7 @@ std::string AwaitedValues::Load(const StepRequest& step) {
     if (status) continue;
     if (status.error().code != storage::Code::kNoMemory) return LoadError(status.error());
     return resp::LackError(
-        budget->PlanRetry(storage::kHugeValueBytes, tier.loaded_bytes() - loaded_before));
+        budget.PlanRetry(storage::kHugeValueBytes, tier.loaded_bytes() - loaded_before));
   }
   return {};
 }

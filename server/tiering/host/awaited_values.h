@@ -28,7 +28,7 @@ class AwaitedValues {
   bool MayMiss(const Deferred& command) const;
 
  private:
-  using Visit = base::FunctionRef<void(int database, storage::Item&)>;
+  using Visit = base::FunctionRef<void(int database, storage::ItemHead&)>;
 
   bool HasRoom(ColdValues& cold);
   bool ReserveReads(Deferred& command, size_t bytes);

@@ -54,7 +54,8 @@ void ReplicaTier::Start(std::shared_ptr<storage::ValueRead> read, storage::Urgen
   status_.RequestFlush();
 }
 
-void ReplicaTier::Anticipate(int database, const storage::Item& item, storage::Urgency urgency) {
+void ReplicaTier::Anticipate(int database, const storage::ItemHead& item,
+                             storage::Urgency urgency) {
   storage::ValueTier& tier = partition_.keyspace().tier();
   if (tier.fetched_bytes() + item.location().value_bytes() > kAnticipatedBytesMax) return;
   anticipated_.push_back({database, std::string(item.key()), tier.Fetch(item, urgency), urgency});
@@ -66,7 +67,7 @@ void ReplicaTier::StartReads() {
   storage::ValueTier& tier = keyspace.tier();
   std::erase_if(anticipated_, [&](const Anticipated& each) {
     if (!each.ticket->has_arrived) return false;
-    storage::Item* item = keyspace.database(each.database).Find(keyspace.Hash(each.key));
+    storage::ItemHead* item = keyspace.database(each.database).Find(keyspace.Hash(each.key));
     // The command that needs the value reports a failure.
     if (item != nullptr && tier.IsAtHand(*item))
       (void)tier.Load(each.database, *item, {partition_.options().memory, base::MemoryUse::kWork},
@@ -161,11 +162,11 @@ void ReplicaTier::OnMessage(raft::NodeId node, std::string_view bytes) {
 bool ReplicaTier::FetchFor(const raft::Entry& entry) {
   constexpr uint64_t kRoomWaitMs = 2000;
   storage::ValueTier& tier = partition_.keyspace().tier();
-  std::vector<const storage::Item*> items;
-  std::unordered_set<const storage::Item*> seen;
+  std::vector<const storage::ItemHead*> items;
+  std::unordered_set<const storage::ItemHead*> seen;
   size_t bytes = 0;
   ForEachEffectOf(entry, [&](const KeyUse& use) {
-    ForEachColdValue(partition_.keyspace(), use, [&](storage::Item& item) {
+    ForEachColdValue(partition_.keyspace(), use, [&](storage::ItemHead& item) {
       if ((!entry_values_.empty() && tier.IsAtHand(item)) || !seen.insert(&item).second) return;
       items.push_back(&item);
       bytes += item.location().value_bytes();
@@ -185,7 +186,7 @@ bool ReplicaTier::FetchFor(const raft::Entry& entry) {
   if (grant != base::Grant::kYes && bytes > EntryApplier::kStepBytes) return true;
   memory.ShrinkTo(bytes);
   entry_memory_ = std::move(memory);
-  for (const storage::Item* item : items)
+  for (const storage::ItemHead* item : items)
     entry_values_.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
   return true;
 }
@@ -212,7 +213,7 @@ void ReplicaTier::MakeRoomWithin(const raft::Entry& entry) {
   storage::SpilledKeys keys;
   ForEachEffectOf(entry, [&](const KeyUse& use) {
     (void)ForEachKey(use.command, use.args, [&](std::string_view key) {
-      const storage::Item* item = keyspace.database(use.database).Find(keyspace.Hash(key));
+      const storage::ItemHead* item = keyspace.database(use.database).Find(keyspace.Hash(key));
       if (item != nullptr && !item->is_placed() && storage::IsMovable(*item))
         keys.emplace(use.database, key);
     });

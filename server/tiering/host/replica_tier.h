@@ -32,7 +32,7 @@ class ReplicaTier final : private storage::ValueReader {
   // Between two effects: if the process is at its limit, moves values out of memory at once.
   void MakeRoomWithin(const raft::Entry& entry);
   // Loads a cold value that is likely to be needed, unless many others are on their way.
-  void Anticipate(int database, const storage::Item& item, storage::Urgency urgency);
+  void Anticipate(int database, const storage::ItemHead& item, storage::Urgency urgency);
   // Starts the reads that were asked for. Call it at the end of the host's Flush.
   void Flush() {
     if (is_used_) [[unlikely]]

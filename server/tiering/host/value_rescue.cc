@@ -34,13 +34,13 @@ void ValueRescue::Stop() {
   suspects_.clear();
 }
 
-storage::Item* ValueRescue::Find(int database, std::string_view key) const {
+storage::ItemHead* ValueRescue::Find(int database, std::string_view key) const {
   storage::Keyspace& keyspace = partition_.keyspace();
   if (!std::ranges::binary_search(keyspace.databases_in_use(), database)) return nullptr;
   return keyspace.database(database).Find(keyspace.Hash(key));
 }
 
-bool ValueRescue::IsInDamagedFile(const storage::Item& item) const {
+bool ValueRescue::IsInDamagedFile(const storage::ItemHead& item) const {
   return item.is_placed() &&
          partition_.keyspace().tier().files().at(item.location().file)->is_damaged();
 }
@@ -62,7 +62,7 @@ void ValueRescue::FindSuspects() {
   size_t bytes = 0;
   for (size_t scans = 0; scans < kScansMax && !walk_.done(); ++scans) {
     if (bytes >= kBytesAtOnce || suspects_.size() >= kValuesAtOnce) return;
-    walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::Item& item) {
+    walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::ItemHead& item) {
       if (!IsInDamagedFile(item)) return;
       bytes += item.full_bytes();
       suspects_.push_back(
@@ -75,7 +75,7 @@ void ValueRescue::FindSuspects() {
 // Returns false while it waits for the disk or for the peers.
 bool ValueRescue::Settle(Suspect& suspect) {
   storage::ValueTier& tier = partition_.keyspace().tier();
-  storage::Item* item = Find(suspect.database, suspect.key);
+  storage::ItemHead* item = Find(suspect.database, suspect.key);
   if (item == nullptr || !IsInDamagedFile(*item)) return true;
   if (!tier.IsAtHand(*item)) {
     suspect.ticket = tier.Fetch(*item, storage::Urgency::kScan);
@@ -112,7 +112,7 @@ bool ValueRescue::AskPeers(const Suspect& suspect) {
 
 bool ValueRescue::OnValue(const TierMessage& answer) {
   storage::Keyspace& keyspace = partition_.keyspace();
-  storage::Item* item = Find(answer.database, answer.key);
+  storage::ItemHead* item = Find(answer.database, answer.key);
   return item != nullptr && !keyspace.has_undo_log() && IsInDamagedFile(*item) &&
          keyspace.tier().Restore(answer.database, *item, answer.value);
 }
@@ -127,7 +127,7 @@ void ValueRescue::OnWanted(raft::NodeId node, const TierMessage& request) {
 bool ValueRescue::Answer(Request& request) {
   storage::ValueTier& tier = partition_.keyspace().tier();
   TierMessage& message = request.message;
-  const storage::Item* item = Find(message.database, message.key);
+  const storage::ItemHead* item = Find(message.database, message.key);
   if (item == nullptr || !storage::IsMovable(*item, /*even_small=*/true)) return true;
   if (item->is_cold()) {
     if (!tier.IsAtHand(*item) && tier.fetched_bytes() > 4 * kBytesAtOnce) return false;
@@ -136,7 +136,7 @@ bool ValueRescue::Answer(Request& request) {
     if (!request.ticket->value) return true;
   }
   message.kind = TierMessage::kValue;
-  message.value = item->is_cold() ? *request.ticket->value : BareValueOf(*item);
+  message.value = item->is_cold() ? *request.ticket->value : BareValueOf(item->loaded());
   send_(request.node, message);
   return true;
 }

@@ -45,8 +45,8 @@ class ValueRescue {
     storage::ValueTicket ticket;
   };
 
-  storage::Item* Find(int database, std::string_view key) const;
-  bool IsInDamagedFile(const storage::Item& item) const;
+  storage::ItemHead* Find(int database, std::string_view key) const;
+  bool IsInDamagedFile(const storage::ItemHead& item) const;
   void FindSuspects();
   bool Settle(Suspect& suspect);
   bool AskPeers(const Suspect& suspect);

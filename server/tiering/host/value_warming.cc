@@ -19,11 +19,11 @@ constexpr uint64_t kFutileMs = 60'000;
 void ValueWarming::BeginHottest(storage::EvictionPolicy::Order order, uint64_t bytes) {
   constexpr size_t kSampleKeys = 512;
   const storage::Keyspace& keyspace = partition_.keyspace();
-  std::vector<std::pair<double, const storage::Item*>> sample;
+  std::vector<std::pair<double, const storage::ItemHead*>> sample;
   KeyWalk walk;
   for (size_t scans = 0; scans < 4 * kScansPerStep && sample.size() < kSampleKeys && !walk.done();
        ++scans) {
-    walk.Next(keyspace, kKeysPerScan, [&](int, const storage::Item& item) {
+    walk.Next(keyspace, kKeysPerScan, [&](int, const storage::ItemHead& item) {
       if (item.is_cold())
         sample.emplace_back(storage::Evictor::WorthOf(keyspace, order, item), &item);
     });
@@ -31,7 +31,7 @@ void ValueWarming::BeginHottest(storage::EvictionPolicy::Order order, uint64_t b
   if (sample.empty()) return;
   std::ranges::stable_sort(sample, std::greater(), [](const auto& each) { return each.first; });
   const size_t rank = sample.size() * bytes / (keyspace.tally().cold_bytes + 1);
-  const storage::Item& bar = *sample[std::min(rank, sample.size() - 1)].second;
+  const storage::ItemHead& bar = *sample[std::min(rank, sample.size() - 1)].second;
   hottest_ = {storage::ItemPtr(storage::ItemFactory::CloneCold(bar)), order, bytes};
   walk_ = {};
 }
@@ -44,7 +44,7 @@ bool ValueWarming::Step(bool unplaces) {
     const Fetched& next = fetched_.front();
     if (!next.has_arrived()) return false;
     if (++count > kWarmedKeysPerStep) return true;
-    storage::Item* item = keyspace.database(next.database).Find(keyspace.Hash(next.key));
+    storage::ItemHead* item = keyspace.database(next.database).Find(keyspace.Hash(next.key));
     if (item == nullptr || !tier.IsAtHand(*item)) continue;
     const storage::LoadBudget memory{partition_.options().memory, base::MemoryUse::kWork};
     if (!tier.Load(next.database, *item, memory, storage::Urgency::kScan)) continue;
@@ -76,7 +76,7 @@ void ValueWarming::FetchNext(bool unplaces) {
   storage::Keyspace& keyspace = partition_.keyspace();
   size_t bytes = 0;
   for (size_t scans = 0; scans < kScansPerStep && bytes < kWarmingBytes && !walk_.done(); ++scans) {
-    walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::Item& item) {
+    walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::ItemHead& item) {
       if (!item.is_cold() && !(unplaces && item.is_placed())) return;
       bytes += item.full_bytes();
       fetched_.push_back(
@@ -89,14 +89,14 @@ void ValueWarming::FetchNext(bool unplaces) {
 // These values lie far apart, and a handover waits for them. So they are read side by side.
 void ValueWarming::FetchHottest() {
   storage::Keyspace& keyspace = partition_.keyspace();
-  const auto worth_of = [&](const storage::Item& item) {
+  const auto worth_of = [&](const storage::ItemHead& item) {
     return storage::Evictor::WorthOf(keyspace, hottest_.order, item);
   };
   const double bar = worth_of(*hottest_.bar);
   const uint64_t bytes_max = std::min<uint64_t>(kWarmingBytes, hottest_.bytes_left);
   uint64_t bytes = 0;
   for (size_t scans = 0; scans < kScansPerStep && bytes < bytes_max && !walk_.done(); ++scans) {
-    walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::Item& item) {
+    walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::ItemHead& item) {
       if (!item.is_cold()) return;
       if (const double worth = worth_of(item); hottest_.takes_equal ? worth < bar : worth <= bar)
         return;

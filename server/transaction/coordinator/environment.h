@@ -25,7 +25,7 @@ struct WorkspaceOptions {
   int databases = storage::kDatabases;
   uint64_t hash_seed = 0;  // Equal on all nodes, so that a script's SCAN can continue on any.
   const storage::AccessClock* access_clock = nullptr;
-  base::MemoryBudget* memory = nullptr;
+  base::BudgetRef memory;
   // A value up to this size travels with its lock, because that costs less than another round trip.
   size_t small_bytes_max = 2 << 10;
   // A participant serves no other client while it encodes a piece of a value.
@@ -42,7 +42,7 @@ struct CoordinatorEnvironment {
   std::function<void(uint32_t partition, Deferred command)> submit;
   CommandBatchTransport& batches;
   uint32_t shard = 0;
-  WorkspaceOptions workspace = {};
+  WorkspaceOptions workspace;
   // Optional. Whether this node leads the partition, so that a step there needs no message.
   std::function<bool(uint32_t partition)> leads = nullptr;
   // Optional. Calls Coordinator::Tick after a time that may be shorter than its usual interval.

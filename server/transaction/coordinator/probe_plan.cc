@@ -25,7 +25,7 @@ struct EmptyRun {
 
 EmptyRun RunOnEmptyKeys(const Original& command, const CoordinatorEnvironment& env) {
   storage::Keyspace keyspace(env.workspace.hash_seed);
-  const Call::Environment environment;
+  const Call::Environment environment{.memory = base::kUnlimitedMemory};
   const auto run = [&](const StoredCommand& each) {
     EmptyRun result;
     const std::vector<std::string_view> args = each.views();

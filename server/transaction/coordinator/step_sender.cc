@@ -62,9 +62,8 @@ void StepSender::Send(uint32_t partition, const StepRequest& request,
 void StepSender::AfterRoom(size_t bytes, uint64_t until_ms, const std::function<void()>& task) {
   constexpr uint64_t kPollMs = 50;
   After(kPollMs, [=, this] {
-    base::MemoryBudget* const budget = env_.workspace.memory;
-    if (budget != nullptr && env_.time.monotonic_ms < until_ms &&
-        budget->AwaitRoom(bytes) == base::Grant::kLater)
+    const base::BudgetRef budget = env_.workspace.memory;
+    if (env_.time.monotonic_ms < until_ms && budget.AwaitRoom(bytes) == base::Grant::kLater)
       return AfterRoom(bytes, until_ms, task);
     task();
   });
@@ -79,7 +78,7 @@ void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t un
     if (round->may_refuse && reply.pieces.empty() &&
         !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, outcome.reply.size())) {
       // The replies will be freed, so they count as room that was not enough.
-      const size_t wanted = env_.workspace.memory->PlanRetry(
+      const size_t wanted = env_.workspace.memory.PlanRetry(
           outcome.reply.size(), (round->replies.size() + 2) * outcome.reply.size());
       reply = DecodeStepReply(Outcome::Refused(resp::LackError(wanted)));
     }

@@ -51,7 +51,7 @@ class Copier {
     return request_.reply_bytes_max - std::min<size_t>(bytes_, request_.reply_bytes_max);
   }
 
-  bool SendsValue(const storage::Item& item, bool whole) const {
+  bool SendsValue(const storage::ItemHead& item, bool whole) const {
     if (!reply_.extended) return whole || item.memory_bytes() <= kEagerCopyBytesMax;
     return item.memory_bytes() <=
                std::min<size_t>(bytes_left(), whole ? SIZE_MAX : request_.small_bytes_max) &&
@@ -59,7 +59,7 @@ class Copier {
                              kStepReplyCopies * item.memory_bytes());
   }
 
-  void Add(int database, const storage::Item& item, bool with_value) {
+  void Add(int database, const storage::ItemHead& item, bool with_value) {
     // No value takes this many times more space in memory than encoded, but for tiny elements.
     constexpr size_t kMemoryRatioMax = 8;
     if (with_value && item.memory_bytes() / kMemoryRatioMax > kTransactionBytesMax)
@@ -80,7 +80,7 @@ class Copier {
       copy.note = item.note().Encode();
       copy.is_fenced = call_.db(database).notes().IsOvertakenByAnyTag(item.note().lease);
     }
-    if (with_value) storage::EncodeValue(item, copy.value);
+    if (with_value) storage::EncodeValue(item.loaded(), copy.value);
     bytes_ += LoggedBytes(copy.key) + copy.value.size() + copy.note.size();
     reply_.copies.push_back(std::move(copy));
   }
@@ -112,7 +112,7 @@ class Copier {
     constexpr size_t kKeysAtOnce = 1024;
     uint64_t cursor = 0;
     do {
-      cursor = call_.db(database).Scan(cursor, kKeysAtOnce, [&](const storage::Item& item) {
+      cursor = call_.db(database).Scan(cursor, kKeysAtOnce, [&](const storage::ItemHead& item) {
         if (!call_.IsExpired(item)) Add(database, item, /*with_value=*/false);
       });
     } while (cursor != 0 && fits());
@@ -154,7 +154,7 @@ class Prober {
     } else if (row->verb() == Verb::kScanKeys) {
       lacks_memory_ = lacks_memory_ || !ReadPage(*row, probe.database, reply);
     } else {
-      Read(*row, args_, probe.database, reply);
+      Read(*row, args_, probe.database, reply, base::kUnlimitedMemory);
     }
     return reply;
   }
@@ -171,14 +171,14 @@ class Prober {
     args_.assign(command.args.begin(), command.args.end());
     size_t cold_bytes = 0;
     bool is_cold = false;
-    ForEachColdValue(keyspace, {row, args_, command.database}, [&](const storage::Item& item) {
+    ForEachColdValue(keyspace, {row, args_, command.database}, [&](const storage::ItemHead& item) {
       is_cold = true;
       if (cold_.insert(&item).second) cold_bytes += item.full_bytes();
     });
     size_t key_bytes = 0;
     size_t copied_bytes = 0;
     (void)ForEachKey(row, args_, [&](std::string_view key) {
-      const storage::Item* item = keyspace.database(command.database).Find(keyspace.Hash(key));
+      const storage::ItemHead* item = keyspace.database(command.database).Find(keyspace.Hash(key));
       if (item != nullptr) key_bytes += item->full_bytes();
       if (const auto copied = copied_.find(key); copied != copied_.end())
         copied_bytes = std::max(copied_bytes, copied->second);
@@ -189,9 +189,9 @@ class Prober {
     if (!has_reply) return cold_bytes;
     // This read cannot be tried out. A guess must not refuse what may be a short range of a huge
     // key.
-    if (const base::MemoryBudget* budget = partition_.options().memory;
-        copied_bytes != 0 && budget != nullptr && !row.Has(kFast))
-      return cold_bytes + kStepReplyCopies * std::min(key_bytes, budget->limit_bytes() / 10);
+    if (const base::BudgetRef budget = partition_.options().memory;
+        copied_bytes != 0 && budget.may_refuse() && !row.Has(kFast))
+      return cold_bytes + kStepReplyCopies * std::min(key_bytes, budget.limit_bytes() / 10);
     constexpr size_t kSmallKeyBytes = 4 << 10;
     // Many commands on one cold value probably each read a part of it.
     if (is_cold && cold_bytes == 0) return 0;
@@ -205,7 +205,7 @@ class Prober {
  private:
   // Returns false if the reply has outgrown `memory`.
   bool Read(const Command& command, std::span<const std::string_view> args, int database,
-            std::string& reply, base::MemoryBudget* memory = nullptr) {
+            std::string& reply, base::BudgetRef memory) {
     const Call::Environment environment{.random = &partition_.state().random_state(),
                                         .memory = memory};
     resp::Writer writer(reply, 2);
@@ -219,7 +219,7 @@ class Prober {
 
   // The client chooses the size of a page. The coordinator has checked the arguments.
   bool ReadPage(const Command& scan, int database, std::string& reply) {
-    base::MemoryBudget* memory = partition_.options().memory;
+    base::BudgetRef memory = partition_.options().memory;
     const bool is_whole = Read(scan, args_, database, reply, memory) && !resp::IsError(reply);
     page_bytes_ += reply.size();
     return is_whole && page_bytes_ <= kExtendedBytesMax &&
@@ -245,7 +245,7 @@ class Prober {
     const storage::Keyspace& keyspace = partition_.keyspace();
     size_t bytes = 0;
     (void)ForEachKey(*command, args, [&](std::string_view key) {
-      const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(key));
+      const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key));
       if (item == nullptr) return;
       const bool is_string = item->type() == storage::Type::kString;
       const size_t count = is_string ? 1 : std::max<size_t>(item->value_size(), 1);
@@ -267,7 +267,7 @@ class Prober {
   std::string discarded_;
   std::map<std::string_view, size_t>
       copied_;  // What earlier commands such as RENAME may put there.
-  std::unordered_set<const storage::Item*> cold_;
+  std::unordered_set<const storage::ItemHead*> cold_;
   size_t reply_bytes_ = 0;
   size_t page_bytes_ = 0;
   size_t wanted_bytes_ = 0;  // Of the last read, if its reply has overflowed.
@@ -294,8 +294,8 @@ Request RequestFor(const LockHolder& holder, const StoredCommand& command,
 }
 
 // Returns null if the value has changed since the coordinator learned of it.
-const storage::Item* FindUnchanged(const storage::Keyspace& keyspace, const LargeValue& value) {
-  const storage::Item* item = keyspace.database(value.database).Find(keyspace.Hash(value.key));
+const storage::ItemHead* FindUnchanged(const storage::Keyspace& keyspace, const LargeValue& value) {
+  const storage::ItemHead* item = keyspace.database(value.database).Find(keyspace.Hash(value.key));
   if (item == nullptr || value.size == kUnknownSize) return item;
   return item->value_size() == value.size ? item : nullptr;
 }
@@ -334,7 +334,7 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
     partition.execution().ExpireIfDue(wanted.database, wanted.key);
     if (holder.caller.tracker && !holder.extended)
       partition.notifier().Track(wanted.key, holder.caller.tracker);
-    storage::Item* item = call.db(wanted.database).Find(call.Hash(wanted.key));
+    storage::ItemHead* item = call.db(wanted.database).Find(call.Hash(wanted.key));
     if (item == nullptr) continue;
     copier.Add(wanted.database, *item, copier.SendsValue(*item, wanted.whole));
     if (holder.caller.touches) partition.keyspace().Touch(*item, wanted.database);
@@ -344,9 +344,9 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
             .error = std::string(reply.extended ? kTooManyKeysError : kTooLargeToSpanError)};
   }
   for (const ValuePiece& piece : request.pieces) {
-    const storage::Item* item = FindUnchanged(partition.keyspace(), piece.of);
+    const storage::ItemHead* item = FindUnchanged(partition.keyspace(), piece.of);
     ValueInTransit& transit = holder.in_transit[{piece.of.database, piece.of.key}];
-    if (item == nullptr || !copier.AddPiece(piece, *item, transit))
+    if (item == nullptr || !copier.AddPiece(piece, item->loaded(), transit))
       return {.status = StepReply::Status::kAborted};
   }
   TrialRunner runner(partition, holder, request.now_ms, copier.bytes_left());
@@ -358,9 +358,7 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
   }
   if (!prober.lacks_memory() && !copier.lacks_memory() && !runner.lacks_memory()) return reply;
   return {.status = StepReply::Status::kFailed,
-          .error = resp::LackError(environment.memory == nullptr
-                                       ? 0
-                                       : environment.memory->PlanRetry(copier.needed_bytes(), 0))};
+          .error = resp::LackError(environment.memory.PlanRetry(copier.needed_bytes(), 0))};
 }
 
 size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& work) {

@@ -47,14 +47,14 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
         return resp::LackError(execution.memory().End(/*kept_bytes=*/0));
     }
   }
-  base::MemoryBudget* const budget = partition.options().memory;
+  const base::BudgetRef budget = partition.options().memory;
   const size_t work_bytes = work.bytes();
   const size_t run_bytes = MemoryToRun(partition, holder, work);
   const size_t bytes = run_bytes + (work_bytes > kUnreservedWorkBytes ? kCopies * work_bytes : 0);
   if (bytes <= base::kUnreservedBytes) return {};
   holder.work_memory = base::Reservation(budget, base::MemoryUse::kWrite);
   if (!holder.work_memory.Grow(bytes))
-    return resp::LackError(budget->PlanRetry(bytes, /*kept_bytes=*/0));
+    return resp::LackError(budget.PlanRetry(bytes, /*kept_bytes=*/0));
   holder.work_memory.ShrinkTo(run_bytes);
   return {};
 }

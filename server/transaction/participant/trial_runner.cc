@@ -24,7 +24,8 @@ TrialResult TrialRunner::Run(const Trial& trial) {
 
 void TrialRunner::Apply(const StoredCommand& effect) {
   const Call::Environment applying{.applying = true,
-                                   .thresholds = &partition_.state().thresholds()};
+                                   .thresholds = &partition_.state().thresholds(),
+                                   .memory = base::kUnlimitedMemory};
   const std::vector<std::string_view> args = effect.views();
   std::string unused;
   resp::Writer nowhere(unused, 2);
@@ -88,7 +89,7 @@ void TrialRunner::Operate(const Operation& operation) {
 }
 
 storage::Item* TrialRunner::FindItem() {
-  return partition_.keyspace().database(trial_->of.database).Find(key_);
+  return partition_.keyspace().database(trial_->of.database).FindLoaded(key_);
 }
 
 void TrialRunner::Log(int database, std::span<const std::string_view> command) {

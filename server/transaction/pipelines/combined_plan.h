@@ -19,7 +19,7 @@ class CombinedPlan final : public Plan {
     // Partitions that last had no leader. They are locked first, so that the keys of the others
     // stay free during the wait.
     std::set<uint32_t>& down;
-    base::MemoryBudget* memory;
+    base::BudgetRef memory;
     std::function<void(std::vector<RunPtr> runs)> restart;  // Starts another transaction.
   };
 

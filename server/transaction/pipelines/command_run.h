@@ -160,8 +160,8 @@ class CommandRun {
     size_t wanted_bytes = 0;  // 0 if there is none.
   };
   Postponed FindPostponed() const;
-  void Reopen(size_t first);             // That unit and the later ones run again.
-  base::MemoryBudget* memory = nullptr;  // For the replies.
+  void Reopen(size_t first);                        // That unit and the later ones run again.
+  base::BudgetRef memory = base::kUnlimitedMemory;  // For the replies.
 
  private:
   bool Writes(const Command& command) const;

@@ -90,8 +90,10 @@ void EffectSplitter::AddMove(const StoredCommand& effect, std::string_view reply
 
 void EffectSplitter::AddValue(const KeyName& name, const Carry* carry) {
   const auto& [database, key] = name;
-  const Call::Environment environment{
-      .applying = true, .log = this, .thresholds = &env_.workspace.thresholds};
+  const Call::Environment environment{.applying = true,
+                                      .log = this,
+                                      .thresholds = &env_.workspace.thresholds,
+                                      .memory = base::kUnlimitedMemory};
   const Call::Context context{
       .keyspace = keyspace_, .now_ms = env_.time.wall_ms, .database = database};
   std::string unused;
@@ -142,7 +144,7 @@ void EffectSplitter::AddNotes(const std::set<KeyName>& changed,
                               const std::vector<StoredCommand>& effects) {
   using Words = std::vector<std::string_view>;
   for (const auto& [database, key] : changed) {
-    const storage::Item* item = keyspace_.database(database).Find(keyspace_.Hash(key));
+    const storage::Item* item = keyspace_.database(database).FindLoaded(keyspace_.Hash(key));
     if (item == nullptr || !item->has_note()) continue;
     const std::string note = item->note().Encode();
     Log(database, Words{"cache.note", key, note});

@@ -32,7 +32,7 @@ std::optional<std::string> PagedScan::Reply(const Command& command,
   if (origin == PartialKeyspace::kFlushed) return std::nullopt;
   std::string error;
   resp::Writer writer(error, 2);
-  const Call::Environment environment;
+  const Call::Environment environment{.memory = base::kUnlimitedMemory};
   Call call(args, writer, environment,
             {.keyspace = keys_.keyspace(), .now_ms = now_ms_, .database = database});
   const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
@@ -88,7 +88,7 @@ void PagedScan::FindOwnKeys(const Query& query) {
   constexpr size_t kKeysAtOnce = 1024;
   std::multimap<uint16_t, OwnKey>& own = own_keys_[query.page.database];
   own.clear();
-  const auto visit = [&](const storage::Item& item) {
+  const auto visit = [&](const storage::ItemHead& item) {
     const KeyName name(query.page.database, item.key());
     const auto known = copies_.keys.find(name);
     const KeyCopy* copy = known != copies_.keys.end() && known->second ? &*known->second : nullptr;
@@ -123,7 +123,7 @@ std::set<std::string_view> PagedScan::OwnKeysOf(const Query& query) {
 bool PagedScan::Shows(const Query& query, std::string_view key) {
   const auto find = [&](bool needs_value) {
     keys_.Provide(query.call.database(), key, needs_value);
-    return query.call.db().Find(query.call.Hash(key));
+    return query.call.db().FindLoaded(query.call.Hash(key));
   };
   const storage::Item* item = find(/*needs_value=*/false);
   if (item != nullptr && query.wants_family && item->type() == storage::Type::kFamily)

@@ -96,7 +96,7 @@ Way PartialKeyspace::Provide(const Command& command, std::span<const std::string
   });
   if (!has_stub && !lacks_key) return Way::kHere;
   if (has_stub && command.handler == commands::Type &&
-      keyspace_.database(database).Find(keyspace_.Hash(args[1]))->type() ==
+      keyspace_.database(database).FindLoaded(keyspace_.Hash(args[1]))->type() ==
           storage::Type::kFamily) {
     return Way::kOperation;
   }
@@ -154,7 +154,7 @@ std::optional<Carry> PartialKeyspace::FindCarry(const Command& command,
   Load(database, args[2]);
   const KeyName from(database, args[1]);
   const KeyName& origin = HolderOf(from);
-  const storage::Item& stub = *keyspace_.database(database).Find(keyspace_.Hash(args[1]));
+  const storage::Item& stub = *keyspace_.database(database).FindLoaded(keyspace_.Hash(args[1]));
   const bool is_stale = stub.hidden() || (stub.expires() && stub.expire_at_ms() <= now_ms_);
   if (is_stale || !copies_.huge.contains(origin) || operated_.contains(origin)) return std::nullopt;
   return Carry{from, origin, stub.type()};
@@ -171,7 +171,8 @@ void PartialKeyspace::EndCarry(const Carry& carry, const std::set<KeyName>& chan
 
 // Returns false if the key is absent.
 bool PartialKeyspace::SetStubType(const KeyName& name, storage::Type type) {
-  const storage::Item* stub = keyspace_.database(name.first).Find(keyspace_.Hash(name.second));
+  const storage::Item* stub =
+      keyspace_.database(name.first).FindLoaded(keyspace_.Hash(name.second));
   if (stub == nullptr) return false;
   Insert(name.first, {.database = name.first,
                       .key = name.second,
@@ -197,7 +198,7 @@ PartialKeyspace::State PartialKeyspace::Load(int database, std::string_view key)
   }
   if (state != State::kStub) return state;
   // Commands take an expired stub for absent, and a deleted one has no value elsewhere.
-  const storage::Item* stub = keyspace_.database(database).Find(keyspace_.Hash(key));
+  const storage::Item* stub = keyspace_.database(database).FindLoaded(keyspace_.Hash(key));
   if (stub == nullptr || (stub->expires() && stub->discard_at_ms() <= now_ms_))
     state = State::kHere;
   return state;
@@ -246,7 +247,7 @@ void PartialKeyspace::OnOperated(int database, std::string_view key,
                                  const OperationResult& result) {
   storage::Database& in = keyspace_.database(database);
   const storage::HashedKey hashed = keyspace_.Hash(key);
-  const storage::Item* stub = in.Find(hashed);
+  const storage::Item* stub = in.FindLoaded(hashed);
   if (!result.effects.empty()) operated_.insert(OriginalName(database, key));
   if (!result.exists) {
     keyspace_.set_observer(nullptr);

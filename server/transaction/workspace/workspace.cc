@@ -26,7 +26,7 @@ constexpr size_t kEffectBytesMax = 960 << 20;  // As for one partition.
 
 // Effects are copied into a step and its frame, and from there into the log. None of these copies
 // exists before the run ends, so each question is about all effects.
-bool EffectsMayGrow(base::MemoryBudget* budget, size_t bytes_before, size_t bytes) {
+bool EffectsMayGrow(base::BudgetRef budget, size_t bytes_before, size_t bytes) {
   constexpr size_t kStepBytes = 256 << 10;
   constexpr size_t kCopies = 4;
   return bytes / kStepBytes == bytes_before / kStepBytes ||
@@ -130,7 +130,7 @@ void Workspace::Dispatch(const Nested& nested) {
     page = scan_.Reply(nested.command, nested.args, nested.database);
     way = carry || page ? Way::kHere : keys_.Provide(nested.command, nested.args, nested.database);
   } while (Await());
-  nested.reply.BeginReply(nested.is_probe ? nullptr : environment_.memory);
+  nested.reply.BeginReply(nested.is_probe ? base::kUnlimitedMemory : environment_.memory);
   if (way == Way::kRewritten && !RunRewritten(nested)) {
     keys_.ProvideValues(nested.command, nested.args, nested.database);
     way = Way::kHere;
@@ -170,11 +170,12 @@ void Workspace::RunHere(const Nested& nested, const Carry* carry) {
              .events = this,
              .user = call_->caller.rights.get()});
   // Effects and plans are derived from the replies of writes and probes.
-  nested.reply.BeginReply(command.Has(kWrite) || nested.is_probe ? nullptr : environment_.memory);
+  nested.reply.BeginReply(command.Has(kWrite) || nested.is_probe ? base::kUnlimitedMemory
+                                                                 : environment_.memory);
   if (carry != nullptr) keys_.BeginCarry(*carry);
   command.handler(call);
   nested.reply.EndReply(IsScript(command));
-  nested.reply.BeginReply(nullptr);
+  nested.reply.BeginReply(base::kUnlimitedMemory);
   if (!command.Has(kNeedsNoValue)) {
     for (const KeyName& name : changed_) keys_.OnOverwritten(name);
   }
@@ -193,7 +194,7 @@ void Workspace::Operate(const Nested& nested) {
   (void)ForEachKey(nested.command, nested.args, [&key](std::string_view each) { key = each; });
   const KeyName name = keys_.OriginalName(nested.database, key);
   storage::Keyspace& keyspace = keys_.keyspace();
-  const storage::Item& stub = *keyspace.database(nested.database).Find(keyspace.Hash(key));
+  const storage::Item& stub = *keyspace.database(nested.database).FindLoaded(keyspace.Hash(key));
   const OperationResult* result = nullptr;
   do {
     result = operations_.Add(name,
@@ -223,7 +224,7 @@ void Workspace::Guess(const Nested& nested, const KeyName& name) {
     nested.reply.BeginReply(environment_.memory);
     nested.reply.Raw(*similar);
     nested.reply.EndReply(/*has_effects=*/true);
-    nested.reply.BeginReply(nullptr);
+    nested.reply.BeginReply(base::kUnlimitedMemory);
     return;
   }
   if (!guessed_) guessed_.emplace(env_.workspace.hash_seed);

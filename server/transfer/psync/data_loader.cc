@@ -92,7 +92,8 @@ void DataLoader::OnLoaded(storage::Result<RedisData> data) {
   if (!data) return RestoreOldData(data.error().what);
   data_ = std::make_shared<RedisData>(std::move(*data));
   for (const std::string& warning : data_->warnings) logging::Warn("{}: {}", job_.name, warning);
-  for (const std::string& script : data_->scripts) (void)services_.scripts.engine().Load(script);
+  for (const std::string& script : data_->scripts)
+    (void)services_.scripts.engine().Load(script, base::kUnlimitedMemory);
   if (data_->position && host().state().follows_master())
     data_->keyspace->set_master_position(data_->position->Encode());
 

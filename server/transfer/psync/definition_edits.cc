@@ -30,8 +30,8 @@ DefinitionEdit LibraryEdit(Services& services, std::function<std::string(Library
         }
         for (const auto& [name, code] : after) {
           if (before[name] == code) continue;
-          const auto library =
-              services.scripts.engine().functions().Read(code, scripting::kStoredLoadingMax);
+          const auto library = services.scripts.engine().functions().Read(
+              code, scripting::kStoredLoadingMax, base::kUnlimitedMemory);
           if (!library) {
             std::string error = "function library " + name + " cannot be used here: ";
             resp::AppendQuoted(library.error(), error);

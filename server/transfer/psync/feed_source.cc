@@ -56,7 +56,7 @@ class FeedSource::Buffer final : public FeedSink {
   int64_t ReplicasWith(raft::Index) override { return 0; }
 
   // Drops what the reader has, and returns the next entries while `room` lasts.
-  ExportedPart Read(const ExportedPart& wanted, int64_t& room, base::MemoryBudget* memory) {
+  ExportedPart Read(const ExportedPart& wanted, int64_t& room, base::BudgetRef memory) {
     constexpr size_t kCopies = 3;  // The reply, its encoding and its frame.
     const std::lock_guard lock(mutex_);
     const raft::Index has = wanted.feed == ExportedPart::Feed::kNew ? dropped_ : wanted.index;

@@ -123,7 +123,7 @@ std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partit
     if (command.verb() == Verb::kConfigureReplica) {
       ack_requested_ = true;  // GETACK is the only form that masters send.
     } else if (command.verb() == Verb::kLoadScript) {
-      (void)services_.scripts.engine().Load(step.args[2]);
+      (void)services_.scripts.engine().Load(step.args[2], base::kUnlimitedMemory);
     } else if (command.verb() == Verb::kFlushScripts) {
       loop_.shared().scripts.library.Forget();
     } else if (command.verb() != Verb::kPing && !ChangesLibraries(step)) {
@@ -136,7 +136,7 @@ std::string StreamApplier::Run(const MasterStream::Step& step, Partition& partit
   resp::Writer writer(reply_, 2);
   const bool is_script = (command.flags & kMayWrite) != 0;
   // The interpreter keeps its budget beyond the command.
-  ReplayBudget memory(is_script ? nullptr : loop_.state().memory);
+  ReplayBudget memory(is_script ? base::kUnlimitedMemory : loop_.state().memory);
   const uint64_t began = ReadTicks();
   partition.execution().ExecuteForMaster({.command = &command,
                                           .args = step.args,

@@ -178,7 +178,7 @@ storage::Status AofReplay::Select(uint64_t offset) {
   return {};
 }
 
-std::string AofReplay::Execute(base::MemoryBudget* memory) {
+std::string AofReplay::Execute(base::BudgetRef memory) {
   if (ChangesIndexes(args_[0])) {
     data_.indexes.Apply({args_.begin(), args_.end()});
     return "";
@@ -204,7 +204,7 @@ std::string AofReplay::Execute(base::MemoryBudget* memory) {
   return changes_no_key ? "" : "cannot be replayed";
 }
 
-std::string AofReplay::CallHandler(const Command& command, base::MemoryBudget* memory) {
+std::string AofReplay::CallHandler(const Command& command, base::BudgetRef memory) {
   const storage::Status loaded = LoadValuesOf({command, args_, database_}, *data_.keyspace,
                                               {memory, base::MemoryUse::kUpkeep});
   if (!loaded) return FailsWith(loaded.error().what);

@@ -46,8 +46,8 @@ class AofReplay {
   storage::Status Run(const AofCommand& command, storage::rdb::Reader& in);
   storage::Status Select(uint64_t offset);
   // These two return why the command in args_ has failed, or an empty string.
-  std::string Execute(base::MemoryBudget* memory);
-  std::string CallHandler(const Command& command, base::MemoryBudget* memory);
+  std::string Execute(base::BudgetRef memory);
+  std::string CallHandler(const Command& command, base::BudgetRef memory);
 
   const LoadOptions& options_;
   LoadProgress& progress_;

@@ -45,8 +45,7 @@ class RetainedLogs {
 
 class Backlog {
  public:
-  Backlog(int64_t offset, const RetainedLogs& logs, CommandNames names = {},
-          base::MemoryBudget* memory = nullptr)
+  Backlog(int64_t offset, const RetainedLogs& logs, CommandNames names, base::BudgetRef memory)
       : logs_(logs), names_(std::move(names)), memory_(memory), end_(offset) {}
 
   // Whether there is memory for an entry or a text of that size. A block is copied as it grows.
@@ -95,7 +94,7 @@ class Backlog {
 
   const RetainedLogs& logs_;
   const CommandNames names_;
-  base::MemoryBudget* const memory_;
+  const base::BudgetRef memory_;
   std::deque<Block> blocks_;
   size_t released_ = 0;  // This many blocks at the front have no bytes.
   int64_t end_;

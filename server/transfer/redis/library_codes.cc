@@ -14,7 +14,7 @@ std::string AddLibraryCode(std::string_view code, LibraryCodes& libraries) {
 }
 
 std::string RestoreLibraryCodes(std::string_view payload, bool flushes, LibraryCodes& libraries) {
-  const auto codes = scripting::DecodeFunctions(payload);
+  const auto codes = scripting::DecodeFunctions(payload, base::kUnlimitedMemory);
   if (!codes) return codes.error();
   LibraryCodes restored;
   for (const std::string& code : *codes) {

@@ -35,7 +35,7 @@ namespace server {
 namespace {
 
 // Blocks the export's thread, for longer than a client may hold memory without progress.
-bool AwaitExportMemory(base::MemoryBudget* memory, const storage::rdb::Output& out, size_t bytes) {
+bool AwaitExportMemory(base::BudgetRef memory, const storage::rdb::Output& out, size_t bytes) {
   constexpr std::chrono::milliseconds kPause(20);
   for (auto tries = std::chrono::seconds(40) / kPause; tries > 0 && out.ok(); --tries) {
     const base::Grant grant = base::Reservation(memory, base::MemoryUse::kUpkeep).GrowOrWait(bytes);

@@ -32,7 +32,7 @@ void DeleteExpiredKeys(const LoadOptions& options, RedisData& data) {
     uint64_t cursor = 0;
     do {
       std::vector<std::string> expired;
-      cursor = database.ScanExpiring(cursor, kKeysPerScan, [&](const storage::Item& item) {
+      cursor = database.ScanExpiring(cursor, kKeysPerScan, [&](const storage::ItemHead& item) {
         if (item.expire_at_ms() < options.now_ms) expired.emplace_back(item.key());
       });
       for (const std::string& key : expired) database.Delete(keyspace.Hash(key));

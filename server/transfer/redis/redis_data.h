@@ -43,7 +43,7 @@ struct LoadOptions {
   uint64_t corrupt_tail_bytes_max = 0;  // aof-load-corrupt-tail-max-size
   bool checks_checksum = true;          // rdbchecksum
   CommandNames names = {};
-  base::MemoryBudget* memory = nullptr;
+  base::BudgetRef memory;
   // If set, it is called between keys and between commands, and may move values to disk.
   std::function<storage::Status(storage::Keyspace&)> spill = nullptr;
 };

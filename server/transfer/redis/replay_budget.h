@@ -9,25 +9,25 @@ namespace server {
 
 class ReplayBudget final : private base::MemoryBudget {
  public:
-  explicit ReplayBudget(base::MemoryBudget* process) : process_(process) {}
+  explicit ReplayBudget(base::BudgetRef process) : process_(process) {}
 
-  base::MemoryBudget* get() { return process_ != nullptr ? this : nullptr; }
+  base::BudgetRef get() { return process_.may_refuse() ? base::BudgetRef(*this) : process_; }
   bool refused() const { return refused_; }
 
  private:
   base::Grant Take(const Request& request) override {
-    const base::Grant grant = process_->Take(
+    const base::Grant grant = process_.Take(
         {base::MemoryUse::kUpkeep, request.bytes, request.held_bytes, /*waits=*/false});
     refused_ = refused_ || grant != base::Grant::kYes;
     return grant;
   }
-  size_t SpareForReplicas() override { return process_->SpareForReplicas(); }
-  void Settle(size_t bytes) override { process_->Settle(bytes); }
+  size_t SpareForReplicas() override { return process_.SpareForReplicas(); }
+  void Settle(size_t bytes) override { process_.Settle(bytes); }
   void Return(base::MemoryUse /*use*/, size_t bytes) override {
-    process_->Return(base::MemoryUse::kUpkeep, bytes);
+    process_.Return(base::MemoryUse::kUpkeep, bytes);
   }
 
-  base::MemoryBudget* const process_;
+  const base::BudgetRef process_;
   bool refused_ = false;
 };
 

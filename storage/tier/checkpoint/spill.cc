@@ -49,7 +49,7 @@ Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& sto
   std::string value;
   for (const auto& [database, name] : keys) {
     const HashedKey key = keyspace.Hash(name);
-    Item* item = keyspace.database(database).Find(key);
+    Item* item = keyspace.database(database).LookUp(key).item;
     if (item == nullptr || item->is_placed() || !IsMovable(*item)) continue;
     value.assign(1, kMovableMark);
     EncodeValue(*item, value);

@@ -72,12 +72,12 @@ Result<ItemPtr> DecodeReference(std::string_view key, std::string_view row) {
 }
 
 // Reading a stream changes when its consumers were seen, and expiry must find the fields of a hash.
-bool IsMovable(const Item& item, bool even_small) {
+bool IsMovable(const ItemHead& item, bool even_small) {
   if (item.is_placed()) return true;
   const size_t bytes = item.value_bytes();
   if ((bytes <= kResidentValueBytes && !even_small) || bytes >= kHugeValueBytes) return false;
   return item.type() != Type::kStream &&
-         (item.type() != Type::kHash || item.hash().deadlines() == nullptr);
+         (item.type() != Type::kHash || item.loaded().hash().deadlines() == nullptr);
 }
 
 bool MayBeMovable(Type type, std::string_view payload) {

@@ -32,7 +32,7 @@ void EncodeRow(const Item& item, std::string& out);
 Result<ItemPtr> DecodeReference(std::string_view key, std::string_view row);
 
 // Whether the item's value may leave memory, once it has a location.
-bool IsMovable(const Item& item, bool even_small = false);
+bool IsMovable(const ItemHead& item, bool even_small = false);
 // The same as far as an encoded value tells.
 bool MayBeMovable(Type type, std::string_view payload);
 

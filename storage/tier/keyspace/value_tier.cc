@@ -9,7 +9,14 @@
 namespace storage {
 namespace {
 
-uint64_t ReadIdOf(const Item& item) { return item.location().id(); }
+uint64_t ReadIdOf(const ItemHead& item) { return item.location().id(); }
+
+// Every head is that of an Item, whose value only this class fills and drops.
+Item* WholeItem(const ItemHead& head) { return static_cast<Item*>(const_cast<ItemHead*>(&head)); }
+
+tl::unexpected<Error> NoMemoryForValue() {
+  return tl::unexpected(Error{Code::kNoMemory, "there is no memory for a value"});
+}
 
 // Half of the memory stays for the values on disk that are read.
 size_t UnplacedCharge(const Keyspace& keyspace) {
@@ -45,13 +52,13 @@ bool Keyspace::is_charged_for_unplaced() const {
   return !rates_.may_write && charged_bytes() == UnplacedCharge(*this);
 }
 
-bool ValueTier::IsAtHand(const Item& item) const {
+bool ValueTier::IsAtHand(const ItemHead& item) const {
   if (!item.is_cold()) return true;
   const auto found = reads_.find(ReadIdOf(item));
   return found != reads_.end() && found->second->has_arrived;
 }
 
-ValueTicket ValueTier::Fetch(const Item& item, Urgency urgency) {
+ValueTicket ValueTier::Fetch(const ItemHead& item, Urgency urgency) {
   const Location location = item.location();
   std::shared_ptr<ValueRead>& read = reads_[ReadIdOf(item)];
   if (read) return read;
@@ -66,7 +73,7 @@ ValueTicket ValueTier::Fetch(const Item& item, Urgency urgency) {
   return read;
 }
 
-ValueTicket ValueTier::ReadNow(const Item& item) {
+ValueTicket ValueTier::ReadNow(const ItemHead& item) {
   const Location location = item.location();
   const auto found = reads_.find(ReadIdOf(item));
   if (found != reads_.end() && found->second->has_arrived) return found->second;
@@ -76,17 +83,17 @@ ValueTicket ValueTier::ReadNow(const Item& item) {
   return read;
 }
 
-Status ValueTier::Load(int database, Item& item, const LoadBudget& memory, Urgency urgency) {
+Status ValueTier::Load(int database, ItemHead& item, const LoadBudget& memory, Urgency urgency) {
   if (!item.is_cold()) return {};
   const size_t encoded_bytes = item.location().value_bytes();
-  if (memory.budget != nullptr && loaded_bytes_ + encoded_bytes > granted_bytes_) {
+  if (loaded_bytes_ + encoded_bytes > granted_bytes_) {
     if (!base::MayAllocate(memory.budget, memory.use, encoded_bytes + kLoadStepBytes))
-      return tl::unexpected(Error{Code::kNoMemory, "there is no memory for a value"});
+      return NoMemoryForValue();
     granted_bytes_ = loaded_bytes_ + encoded_bytes + kLoadStepBytes;
   }
   const ValueTicket read = ReadNow(item);
   const uint64_t hash = keyspace_.Hash(item.key()).hash;
-  if (read->value && keyspace_.database(database).FillValue(&item, hash, *read->value)) {
+  if (read->value && keyspace_.database(database).FillValue(WholeItem(item), hash, *read->value)) {
     loaded_bytes_ += item.value_bytes();
     // Without a ticket, only `reads_` and `read` hold the encoding.
     if (read.use_count() == 2 && reads_.erase(ReadIdOf(item)) != 0) fetched_bytes_ -= encoded_bytes;
@@ -101,27 +108,32 @@ Status ValueTier::Load(int database, Item& item, const LoadBudget& memory, Urgen
   return tl::unexpected(error);
 }
 
-Result<ItemPtr> ValueTier::Copy(const Item& cold) {
-  Result<ItemPtr> copy = Copy(cold, *ReadNow(cold));
+Result<ReadItem> ValueTier::Read(const ItemHead& item, const LoadBudget& memory) {
+  if (!item.is_cold()) return ReadItem{&item.loaded()};
+  Result<ReadItem> copy = Read(item, *ReadNow(item), memory);
   has_failed_ = has_failed_ || (!copy && IsDamage(copy.error()));
   return copy;
 }
 
-Result<ItemPtr> ValueTier::Copy(const Item& cold, const ValueRead& read) const {
+Result<ReadItem> ValueTier::Read(const ItemHead& cold, const ValueRead& read,
+                                 const LoadBudget& memory) const {
   if (!read.value) return tl::unexpected(read.value.error());
+  if (!base::MayAllocate(memory.budget, memory.use, cold.full_bytes())) return NoMemoryForValue();
   ItemPtr copy(ItemFactory::CloneCold(cold));
   if (!ItemFactory::FillValue(copy.get(), *read.value, keyspace_.hash_seed()))
     return read.file->Fail(MalformedValue());
-  return copy;
+  const Item* const item = copy.get();
+  return ReadItem{item, std::move(copy)};
 }
 
-bool ValueTier::Restore(int database, Item& item, std::string_view value) {
+bool ValueTier::Restore(int database, ItemHead& item, std::string_view value) {
   if (!item.is_cold() || value.empty() || value.size() > Location::kBytesMax) return false;
   std::string record;
   const Location packed = PackValue(value.front(), value.substr(1), record);
   if (packed.checksum != item.location().checksum || packed.size != item.location().size)
     return false;
-  if (!keyspace_.database(database).FillValue(&item, keyspace_.Hash(item.key()).hash, value))
+  if (!keyspace_.database(database).FillValue(WholeItem(item), keyspace_.Hash(item.key()).hash,
+                                              value))
     return false;
   failure_times_.OnRepaired(item.location());
   Unplace(database, item);
@@ -140,7 +152,7 @@ void ValueTier::ForgetReads() {
   });
 }
 
-bool ValueTier::Misses(const Item& item, Urgency urgency) {
+bool ValueTier::Misses(const ItemHead& item, Urgency urgency) {
   // Work that needs more goes on with what it has got, and misses the rest in its next run.
   constexpr size_t kMissedBytesMax = 16 << 20;
   if (!expects_misses_ || IsAtHand(item)) return false;
@@ -165,10 +177,9 @@ void ValueTier::Sample(size_t count, EvictionPolicy::Order order, std::vector<Ca
   for (size_t ended = 0; sample.size() < end && ended < databases.size();) {
     sampled_database_ %= databases.size();
     Database& database = keyspace_.database(databases[sampled_database_]);
-    sample_cursor_ = database.ScanDroppable(sample_cursor_, count, [&](const Item& item) {
+    sample_cursor_ = database.ScanDroppable(sample_cursor_, count, [&](const ItemHead& item) {
       if (state.pins && state.pins->Has(item)) return;
-      sample.push_back(
-          {Evictor::WorthOf(keyspace_, order, item), &database, const_cast<Item*>(&item)});
+      sample.push_back({Evictor::WorthOf(keyspace_, order, item), &database, WholeItem(item)});
     });
     if (sample_cursor_ != 0) continue;
     ++sampled_database_;
@@ -190,14 +201,14 @@ void ValueTier::DropAll() {
   }
 }
 
-void ValueTier::Unplace(int database, Item& item) {
+void ValueTier::Unplace(int database, ItemHead& item) {
   has_adopted_ = false;  // The log does not show this change.
-  keyspace_.database(database).Unplace(&item, keyspace_.Hash(item.key()).hash);
+  keyspace_.database(database).Unplace(WholeItem(item), keyspace_.Hash(item.key()).hash);
 }
 
 void ValueTier::DropSpilled(int database, const HashedKey& key, const Location& location) {
   Database& keys = keyspace_.database(database);
-  Item* item = keys.SetLocation(keys.Find(key), key.hash, location);
+  Item* item = keys.SetLocation(keys.LookUp(key).item, key.hash, location);
   const auto& pins = keyspace_.state_.pins;
   if (!pins || !pins->Has(*item)) keys.DropValue(item, key.hash);
 }

@@ -27,12 +27,18 @@ using ValueTicket = std::shared_ptr<const ValueRead>;  // It keeps a fetched val
 enum class Urgency { kCommand, kScan };
 
 struct LoadBudget {
-  base::MemoryBudget* budget;  // Null: the load must not be refused.
+  base::BudgetRef budget;
   base::MemoryUse use;
 };
 
 // For a caller that has asked for the memory already.
-inline constexpr LoadBudget kGrantedLoad = {nullptr, base::MemoryUse::kReplica};
+inline constexpr LoadBudget kGrantedLoad = {base::kUnlimitedMemory, base::MemoryUse::kReplica};
+
+// A value for reading: the item itself, or a copy of a cold one with its key, deadline and note.
+struct ReadItem {
+  const Item* item = nullptr;  // Valid until the keyspace changes, unless it is the copy.
+  ItemPtr copy = nullptr;
+};
 
 class ValueReader {
  public:
@@ -54,20 +60,21 @@ class ValueTier {
  public:
   explicit ValueTier(Keyspace& keyspace) : keyspace_(keyspace) {}
 
-  // Whether Load and Copy need not wait for the disk.
-  bool IsAtHand(const Item& item) const;
+  // Whether Load and Read need not wait for the disk.
+  bool IsAtHand(const ItemHead& item) const;
   // Begins to read a cold value, unless that has begun. Without a reader, it waits for the disk.
-  ValueTicket Fetch(const Item& item, Urgency urgency);
+  ValueTicket Fetch(const ItemHead& item, Urgency urgency);
   // Both wait for the disk unless the value is at hand. The item does not move. Loads ask `memory`
   // by what their values take once decoded, and fail with kNoMemory.
-  Status Load(int database, Item& item, const LoadBudget& memory, Urgency urgency);
-  // For a scan, which must not displace hot values. The copy has the key, deadline and note.
-  Result<ItemPtr> Copy(const Item& cold);
-  // The same for an item that may have left the keyspace.
-  Result<ItemPtr> Copy(const Item& cold, const ValueRead& read) const;
+  Status Load(int database, ItemHead& item, const LoadBudget& memory, Urgency urgency);
+  // For a scan, which must not displace hot values.
+  Result<ReadItem> Read(const ItemHead& item, const LoadBudget& memory);
+  // The same for a cold item that may have left the keyspace.
+  Result<ReadItem> Read(const ItemHead& cold, const ValueRead& read,
+                        const LoadBudget& memory) const;
   // Takes a cold item's value from elsewhere, in the form of ValueRead::value. Returns false unless
   // it has the checksum of the item's record. The next checkpoint writes it again.
-  bool Restore(int database, Item& item, std::string_view value);
+  bool Restore(int database, ItemHead& item, std::string_view value);
   // The bytes that tickets hold or wait for, as of the last ForgetReads and later fetches.
   size_t fetched_bytes() const { return fetched_bytes_; }
   uint64_t loaded_bytes() const { return loaded_bytes_; }  // The memory of all loads so far.
@@ -75,7 +82,7 @@ class ValueTier {
 
   // For work that finds its keys as it goes. While its caller is ready to run it again, this
   // fetches a value that is not at hand and returns true. The work must then not use the value.
-  bool Misses(const Item& item, Urgency urgency = Urgency::kCommand);
+  bool Misses(const ItemHead& item, Urgency urgency = Urgency::kCommand);
   void ExpectMisses() { expects_misses_ = true; }
   bool expects_misses() const { return expects_misses_; }
   bool has_missed() const { return !missed_.empty(); }
@@ -91,7 +98,7 @@ class ValueTier {
   static void Drop(const Candidate& candidate);
   void DropAll();  // Every value that has a location.
   // The value must not be cold. The next checkpoint writes it again.
-  void Unplace(int database, Item& item);
+  void Unplace(int database, ItemHead& item);
 
   // Drops a value that is in a file, but in no checkpoint. Call Unplace before it is written.
   void DropSpilled(int database, const HashedKey& key, const Location& location);
@@ -101,7 +108,7 @@ class ValueTier {
   const ValueFiles& files() const { return files_; }
   // The first damage in a file that items use, also if a checkpoint or a snapshot has found it.
   std::optional<Error> FindDamage() const;
-  bool has_failed() const { return has_failed_; }  // A Load or a Copy has met damage.
+  bool has_failed() const { return has_failed_; }  // A Load or a Read has met damage.
   void ForgetFailure() { has_failed_ = false; }
   FailureTimes& failure_times() { return failure_times_; }
   // Whether a checkpoint would remove enough files. Without `places` any file is enough.
@@ -120,7 +127,7 @@ class ValueTier {
  private:
   static constexpr size_t kLoadStepBytes = 256 << 10;
 
-  ValueTicket ReadNow(const Item& item);
+  ValueTicket ReadNow(const ItemHead& item);
   std::vector<FileUse> ReadableFiles() const;
   uint64_t RecordBytesIn(uint32_t file) const;
 

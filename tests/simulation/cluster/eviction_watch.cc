@@ -15,7 +15,7 @@ uint64_t NeededBytes(const storage::Keyspace& keyspace) {
   if (!keyspace.may_have_foreign()) return keyspace.charged_bytes();
   std::map<uint16_t, uint64_t> by_slot;
   uint64_t heaviest = 0;
-  keyspace.database(0).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+  keyspace.database(0).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
     if (!keyspace.IsForeign(item.key())) return;
     uint64_t& bytes = by_slot[discovery::SlotOf(item.key())];
     bytes += item.memory_bytes();

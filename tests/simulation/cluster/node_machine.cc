@@ -6,6 +6,7 @@
 #include "server/node/node.h"
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
+#include "server/shard/shard_group.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/simulation/uncounted.h"
 
@@ -16,7 +17,7 @@ std::string PodOf(Seat seat) { return "node-" + std::to_string(seat - 1); }
 constexpr const char* kService = "nodes.test";
 
 const server::ReservedMemory& BudgetOf(server::Shard& shard) {
-  return static_cast<const server::ReservedMemory&>(*shard.state().memory);
+  return shard.group().shared().memory.reserved;
 }
 
 SettingTexts ClusterSettingsOf(const Plan& plan, Seat seat) {

@@ -27,16 +27,16 @@ std::optional<storage::KeyspaceDigest> PeekDigest(
                              keyspace.databases_in_use().end());
   if (!is_counted) databases.push_back(storage::kLedgerDatabase);
   for (const int index : databases) {
-    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       if (is_counted && !(*is_counted)(item.key())) return;
-      if (!item.is_cold()) return digest.Add(storage::Digest(index, item));
+      if (!item.is_cold()) return digest.Add(storage::Digest(index, item.loaded()));
       const storage::Location location = item.location();
       std::string_view bytes = files[location.file];
       bytes = bytes.substr(std::min<size_t>(location.offset, bytes.size()), location.size);
-      const auto copy =
-          keyspace.tier().Copy(item, {nullptr, location, checker.Unpack(bytes, location)});
+      const auto copy = keyspace.tier().Read(
+          item, {nullptr, location, checker.Unpack(bytes, location)}, storage::kGrantedLoad);
       is_whole = is_whole && copy;
-      if (copy) digest.Add(storage::Digest(index, **copy));
+      if (copy) digest.Add(storage::Digest(index, *copy->item));
     });
   }
   return is_whole ? std::optional(digest) : std::nullopt;

@@ -123,7 +123,7 @@ std::string SlotWatch::CheckKeys(const WatchedReplica& replica) {
     const storage::Database& database = keyspace.database(index);
     storage::KeyTally foreign;
     std::string stray;
-    database.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    database.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       if (!keyspace.IsForeign(item.key())) {
         if (state.in_step() && state.map().PartitionOf(discovery::SlotOf(item.key())) != state.id())
           stray = item.key();

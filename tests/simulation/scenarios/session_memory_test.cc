@@ -10,7 +10,7 @@ namespace sim {
 TEST_CASE("session: large requests take turns, and one that never fits is skipped") {
   FixedBudget budget(3 << 20);
   SessionRig rig;
-  rig.shard(0).state().memory = &budget;
+  rig.shard(0).state().memory = budget;
   std::vector<std::string> push(50, std::string(10'000, 'x'));
   push[0] = "RPUSH";
   push[1] = "list";
@@ -31,9 +31,9 @@ TEST_CASE("session: a read from another thread waits for the memory of its reply
   FixedBudget budget(8 << 20);
   SessionRig rig({.threads = 2});
   REQUIRE(rig.Ask("SETRANGE k 199999 x") == ":200000|");
-  rig.shard(1).state().memory = &budget;
+  rig.shard(1).state().memory = budget;
   auto& client = rig.Connect();
-  base::Reservation all(&budget, base::MemoryUse::kWork);
+  base::Reservation all(budget, base::MemoryUse::kWork);
   REQUIRE(all.Grow(budget.bytes_max));
   CHECK(rig.Ask(client, "GET k;STRLEN k") == "");
   all.ShrinkTo(0);
@@ -58,7 +58,7 @@ TEST_CASE("session: a slow reader gets a large value as it was, without a copy")
 TEST_CASE("session: a skipped request aborts its transaction") {
   FixedBudget budget(1 << 20);
   SessionRig rig;
-  rig.shard(0).state().memory = &budget;
+  rig.shard(0).state().memory = budget;
   auto& client = rig.Connect();
   REQUIRE(rig.Ask(client, "MULTI;SET a 1") == "+OK|+QUEUED|");
   client.Write(ToResp({"SET", "k", std::string(2 << 20, 'x')}));

@@ -21,7 +21,7 @@ tl::expected<BackedUpKeys, std::string> ReadBackup(const std::string& bytes) {
   (void)(*file)->WriteAt(0, bytes);
   server::LoadProgress progress;
   server::FileInput input(**file, progress);
-  const server::LoadOptions options;
+  const server::LoadOptions options{.memory = base::kUnlimitedMemory};
   std::vector<std::string> warnings;
   server::RdbWalker walker(input, options, warnings);
   if (const auto header = walker.ReadHeader(); !header) return tl::unexpected(header.error().what);

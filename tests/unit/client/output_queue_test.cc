@@ -33,7 +33,7 @@ struct QueueFixture {
   OutputQueue queue;
 
   static Partition::Options Options() {
-    Partition::Options options;
+    Partition::Options options{.memory = base::kUnlimitedMemory};
     options.raft.id = 1;
     return options;
   }
@@ -54,10 +54,13 @@ TEST_CASE_FIXTURE(QueueFixture, "output: of a stored value, what the socket leav
     std::string value = "value";
     std::string offered;
     queue.buffer() += "$5\r\n";
-    queue.EndBulk(value, {}, [&](std::span<const std::string_view> parts) {
-      for (const std::string_view part : parts) offered += part;
-      return taken;
-    });
+    queue.EndBulk(
+        value, {},
+        [&](std::span<const std::string_view> parts) {
+          for (const std::string_view part : parts) offered += part;
+          return taken;
+        },
+        base::kUnlimitedMemory);
     queue.Close(nullptr, {});
     value.assign("other");
 
@@ -117,7 +120,9 @@ TEST_CASE_FIXTURE(QueueFixture, "output: dropped sources hold back nothing") {
 TEST_CASE_FIXTURE(QueueFixture, "output: a stored value does not pass a closed gate") {
   const Gate gate = {.index = 5, .read = 0};
   queue.buffer() += "$5\r\n";
-  queue.EndBulk("value", gate, [](std::span<const std::string_view>) { return size_t{11}; });
+  queue.EndBulk(
+      "value", gate, [](std::span<const std::string_view>) { return size_t{11}; },
+      base::kUnlimitedMemory);
   queue.Close(&partition, gate);
   CHECK(queue.Ready().empty());
   CHECK(queue.size() == 11);
@@ -126,7 +131,9 @@ TEST_CASE_FIXTURE(QueueFixture, "output: a stored value does not pass a closed g
 TEST_CASE_FIXTURE(QueueFixture, "output: a stored value does not overtake a reply that waits") {
   const uint64_t earlier = queue.Reserve();
   queue.buffer() += "$5\r\n";
-  queue.EndBulk("value", {}, [](std::span<const std::string_view>) { return size_t{11}; });
+  queue.EndBulk(
+      "value", {}, [](std::span<const std::string_view>) { return size_t{11}; },
+      base::kUnlimitedMemory);
   queue.Close(nullptr, {});
   CHECK(queue.Ready().empty());
   CHECK(queue.Fill(earlier, "+OK\r\n"));

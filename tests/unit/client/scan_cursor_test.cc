@@ -65,7 +65,7 @@ class ScannedCluster {
   uint64_t ScanPartition(uint32_t partition, uint64_t from, CountedBulks& keys) {
     const storage::Keyspace& keyspace = *keyspaces_.at(partition);
     return ScanChecked(keyspace.database(0), keyspace.hash_seed(), from, 30,
-                       [&keys](const storage::Item& item) { keys.Add(item.key()); });
+                       [&keys](const storage::ItemHead& item) { keys.Add(item.key()); });
   }
 
   std::map<uint32_t, std::unique_ptr<storage::Keyspace>> keyspaces_;

@@ -23,7 +23,7 @@ struct ShortOfMemory : Replica {
       Lead({"xadd", "stream", std::to_string(i), "field", member});
     }
     log.Take();
-    memory = &budget;
+    memory = budget;
   }
 
   FixedBudget budget{256 << 10};

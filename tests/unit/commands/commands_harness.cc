@@ -64,10 +64,10 @@ std::vector<std::string> Dump(storage::Keyspace& keyspace) {
   for (const int database : keyspace.databases_in_use()) {
     uint64_t cursor = 0;
     do {
-      cursor = keyspace.database(database).Scan(cursor, 1000, [&](const storage::Item& item) {
+      cursor = keyspace.database(database).Scan(cursor, 1000, [&](const storage::ItemHead& item) {
         lines.push_back(std::to_string(database) + "/" + std::string(item.key()) + " type " +
                         std::to_string(static_cast<int>(item.type())) + " until " +
-                        std::to_string(item.expire_at_ms()) + ": " + Contents(item) +
+                        std::to_string(item.expire_at_ms()) + ": " + Contents(item.loaded()) +
                         item.note().Encode());
       });
     } while (cursor != 0);

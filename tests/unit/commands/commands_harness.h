@@ -105,7 +105,7 @@ class Replica {
   int64_t now_ms = 1'700'000'000'000;
   RecordedEffects log;
   RecordedReads gate;
-  base::MemoryBudget* memory = nullptr;
+  base::BudgetRef memory = base::kUnlimitedMemory;
 
  private:
   std::string Run(const Words& words, int version, int database, bool applying, bool may_expire) {

@@ -22,12 +22,12 @@ namespace {
 std::map<std::string, std::string> FormsOf(const storage::Keyspace& keyspace) {
   std::map<std::string, std::string> forms;
   for (const int index : keyspace.databases_in_use()) {
-    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       std::string& form = forms[std::to_string(index) + "/" + std::string(item.key())];
-      form = item.encoding();
+      form = item.loaded().encoding();
       if (item.type() != storage::Type::kString && form != "listpack" && form != "intset") return;
       form += " " + std::to_string(item.memory_bytes()) + " ";
-      storage::EncodeValue(item, form);
+      storage::EncodeValue(item.loaded(), form);
     });
   }
   return forms;
@@ -41,17 +41,18 @@ void CheckAccounts(const storage::Keyspace& keyspace) {
     size_t hashes = 0;
     size_t hidden = 0;
     size_t tagged = 0;
-    database.Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    database.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       bytes += item.memory_bytes();
       if (item.expires()) ++expiring;
       if (item.hidden()) ++hidden;
       if (item.note().tags.Has("a")) ++tagged;
-      if (item.type() == storage::Type::kHash && item.hash().deadlines() != nullptr) ++hashes;
+      if (item.type() == storage::Type::kHash && item.loaded().hash().deadlines() != nullptr)
+        ++hashes;
     });
     REQUIRE(database.expiring_size() == expiring);
     REQUIRE(database.hashes_expiring_size() == hashes);
     REQUIRE(database.hidden_size() == hidden);
-    database.ScanTagged("a", 0, [&tagged](const storage::Item&) {
+    database.ScanTagged("a", 0, [&tagged](const storage::ItemHead&) {
       --tagged;
       return true;
     });
@@ -75,8 +76,8 @@ class Readers : public storage::ChangeObserver, public storage::CheckpointWriter
       writing_ = stored_;
     }
     if (!walk_) {
-      walk_ = std::make_unique<storage::DigestWalk>(keyspace_, 1,
-                                                    [](std::string_view) { return size_t{0}; });
+      walk_ = std::make_unique<storage::DigestWalk>(
+          keyspace_, 1, [](std::string_view) { return size_t{0}; }, base::kUnlimitedMemory);
       walked_ = storage::Digest(keyspace_);
     }
   }
@@ -271,7 +272,9 @@ TEST_CASE("undo: a large value is never copied, and takes about as much memory a
     CAPTURE(commands[0][0]);
     Replica replica(1);
     replica.Lead(commands[0]);
-    const auto item = [&] { return replica.keyspace.database(0).Find(replica.keyspace.Hash("k")); };
+    const auto item = [&] {
+      return replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash("k"));
+    };
     const void* address = ValueAddress(*item());
     const size_t bytes = item()->memory_bytes();
     const storage::KeyspaceDigest digest = storage::Digest(replica.keyspace);

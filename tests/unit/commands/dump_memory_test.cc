@@ -15,18 +15,18 @@ TEST_CASE("dump: without memory, DUMP and the RESTORE of a small payload change 
   const auto run = [&](void (*handler)(Call&), const std::vector<std::string_view>& args) {
     std::string reply;
     resp::Writer writer(reply, 2);
-    const Call::Environment environment{.memory = &budget};
+    const Call::Environment environment{.memory = budget};
     Call call(args, writer, environment, {.keyspace = keyspace, .now_ms = 1, .database = 0});
     handler(call);
     return reply.substr(0, 4);
   };
   database.PutString(key, std::string(2 << 20, 'x'));
   CHECK(run(commands::Dump, {"dump", "k"}) == "-OOM");
-  const std::string payload = commands::PayloadOf(*database.Find(key));
+  const std::string payload = commands::PayloadOf(*database.FindLoaded(key));
   REQUIRE(payload.size() < base::kUnreservedBytes);
   database.PutString(key, "old");
   CHECK(run(commands::Restore, {"restore", "k", "0", payload, "replace"}) == "-OOM");
-  CHECK(database.Find(key)->string() == "old");
+  CHECK(database.FindLoaded(key)->string() == "old");
   CHECK(budget.held_bytes == 0);
 }
 

@@ -126,7 +126,8 @@ class WatchedKeys : private ReadGate, private storage::ChangeObserver {
     std::string out;
     resp::Writer writer(out, 2);
     log_.Begin(words);
-    const Call::Environment environment = {.log = &log_, .gate = this, .random = &random_};
+    const Call::Environment environment = {
+        .log = &log_, .gate = this, .random = &random_, .memory = base::kUnlimitedMemory};
     Call call(
         args, writer, environment,
         {.keyspace = keyspace_, .now_ms = 1, .database = 0, .may_expire = true, .user = user});

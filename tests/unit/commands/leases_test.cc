@@ -80,7 +80,10 @@ TEST_CASE("leases: one caller gets the token, and the key does not exist until i
   CHECK(cache.Store());
   CHECK(cache.Get() == "fresh new -");
   CHECK(!cache.Store());
-  CHECK(!cache.leader().keyspace.database(0).Find(cache.leader().keyspace.Hash("k"))->has_note());
+  CHECK(!cache.leader()
+             .keyspace.database(0)
+             .FindLoaded(cache.leader().keyspace.Hash("k"))
+             ->has_note());
 }
 
 TEST_CASE("leases: RANDOMKEY finds the one key among many leases") {
@@ -184,7 +187,7 @@ TEST_CASE("tags: a lease whose fences are unknown stores no tag") {
   }
   SUBCASE("after a checkpoint") {
     std::string row;
-    storage::EncodeValue(*database.Find(keyspace.Hash("k")), row);
+    storage::EncodeValue(*database.FindLoaded(keyspace.Hash("k")), row);
     Replica loaded(3);
     loaded.keyspace.database(0).Insert(loaded.keyspace.Hash("k"),
                                        storage::DecodeValue("k", row, 3)->release());

@@ -37,9 +37,9 @@ TEST_CASE("scripting: a payload of functions comes back, and a damaged one does 
   FunctionSet functions;
   REQUIRE(functions.Add({MakeLibrary("a", "f")}, false).empty());
   std::string payload = EncodeFunctions(functions);
-  CHECK(DecodeFunctions(payload)->front() == "#!lua name=a\n");
+  CHECK(DecodeFunctions(payload, base::kUnlimitedMemory)->front() == "#!lua name=a\n");
   payload[2] = static_cast<char>(payload[2] + 1);
-  CHECK_FALSE(DecodeFunctions(payload));
+  CHECK_FALSE(DecodeFunctions(payload, base::kUnlimitedMemory));
 }
 
 }  // namespace server::scripting

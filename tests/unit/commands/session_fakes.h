@@ -265,7 +265,8 @@ class FakeNode final : ConfigApi,
                     .settings = {&values, [](const Settings*) {}},
                     .topology = map,
                     .users = std::make_shared<const acl::Users>(MakeCatalogue(), false),
-                    .time = {.wall_ms = 1'010'000}};
+                    .time = {.wall_ms = 1'010'000},
+                    .memory = base::kUnlimitedMemory};
   FakeUsers users_{state_.users};
   Services services_{{*this, *this, *this, *this, *this, users_, *this},
                      state_,

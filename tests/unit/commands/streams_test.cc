@@ -92,7 +92,7 @@ std::string Run(Replica& leader, const Words& words, BlockRequest& request) {
   std::string out;
   resp::Writer writer(out, 2);
   leader.log.Begin(words);
-  const Call::Environment environment = {.log = &leader.log};
+  const Call::Environment environment = {.log = &leader.log, .memory = base::kUnlimitedMemory};
   Call call(args, writer, environment,
             {.keyspace = leader.keyspace,
              .now_ms = leader.now_ms,

@@ -63,7 +63,7 @@ std::string Play(Replica& replica, const Sample& sample, int round) {
 }
 
 const storage::Item& ItemOf(Replica& replica) {
-  const storage::Item* item = replica.keyspace.database(0).Find(replica.keyspace.Hash("k"));
+  const storage::Item* item = replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash("k"));
   REQUIRE(item != nullptr);
   return *item;
 }
@@ -335,7 +335,7 @@ TEST_CASE("families: a command that lacks memory is refused without a change") {
   Succeed(leader, {"vadd", "set", "values", "1", "1", "a", "setattr", many});
   const std::string before = DigestOf(leader);
   FixedBudget budget(100'000);
-  leader.memory = &budget;
+  leader.memory = budget;
   const Words refused[] = {{"bf.reserve", "k", "0.01", "1000000"},
                            {"bf.madd", "bloom", "a", "b", "c"},
                            {"cf.reserve", "k", "1000000"},
@@ -376,7 +376,7 @@ TEST_CASE("families: CF.INSERT builds the same filter as one CF.ADD for each ite
 TEST_CASE("families: a cuckoo filter that may not grow takes no item of the command") {
   Replica leader(1);
   FixedBudget budget(100'000);
-  leader.memory = &budget;
+  leader.memory = budget;
   Succeed(leader, {"cf.reserve", "k", "64", "bucketsize", "1", "expansion", "32768"});
   const std::string before = DigestOf(leader);
   CHECK(leader.Lead({"cf.insert", "k", "items", "a", "a", "a", "b"}).starts_with("-OOM"));
@@ -399,8 +399,9 @@ TEST_CASE("every family: a checkpoint reads a staged value to its end, finished 
     if (is_cut) parts.pop_back();
     for (const std::string& part : parts) REQUIRE(staged.Add(part));
 
-    const storage::Item* unfinished = target.keyspace.database(storage::kLedgerDatabase)
-                                          .Find(target.keyspace.Hash("staged-value-part.vname"));
+    const storage::Item* unfinished =
+        target.keyspace.database(storage::kLedgerDatabase)
+            .FindLoaded(target.keyspace.Hash("staged-value-part.vname"));
     REQUIRE(unfinished != nullptr);
     std::string expected;
     storage::EncodeValue(*unfinished, expected);

@@ -31,7 +31,7 @@ std::string Digits(const std::string& reply) {
 }
 
 storage::FamilyValue& ValueOf(Replica& replica, std::string_view key) {
-  return replica.keyspace.database(0).Find(replica.keyspace.Hash(key))->family();
+  return replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash(key))->family();
 }
 
 std::string Contents(const storage::FamilyValue& value) {

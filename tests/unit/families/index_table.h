@@ -44,7 +44,7 @@ class Table {
     const auto query = ParseQuery(index.schema(), selection.query);
     REQUIRE_MESSAGE(query.has_value(), selection.query.text);
     const auto find = [&](std::string_view key) -> const storage::Item& {
-      return *replica.keyspace.database(0).Find(replica.keyspace.Hash(key));
+      return *replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash(key));
     };
     return index.table().Find({.selection = selection,
                                .query = *query,

@@ -406,7 +406,7 @@ TEST_CASE("indexes: a large document changes in steps, beside eviction and defra
 TEST_CASE("indexes: an index without memory waits, then stops and holds nothing, and resumes") {
   FixedBudget budget(0);
   Table table("SCHEMA x TEXT");
-  table.all().memory.budget = &budget;
+  table.all().memory.budget = budget;
   SUBCASE("one document") { table.replica.Lead({"hset", "7", "x", ManyWords(0, 9000)}); }
   SUBCASE("many documents") {
     for (int i = 0; i < 2000; ++i)
@@ -439,7 +439,7 @@ TEST_CASE("indexes: an index outlasts clients that hold all memory") {
   FixedBudget budget(64 << 20);
   Table table("SCHEMA x TEXT");
   table.Idle();
-  table.all().memory.budget = &budget;
+  table.all().memory.budget = budget;
   budget.held_bytes = budget.bytes_max;
   table.replica.Lead({"hset", "k", "x", ManyWords(0, 9000)});
   table.Idle();
@@ -452,7 +452,7 @@ TEST_CASE("indexes: an index outlasts clients that hold all memory") {
 TEST_CASE("indexes: the matches of a JSON path need memory") {
   FixedBudget budget(0);
   Table table("ON JSON SCHEMA $[*] AS n NUMERIC");
-  table.all().memory.budget = &budget;
+  table.all().memory.budget = budget;
   std::string nulls = "[null";
   for (int i = 0; i < 50'000; ++i) nulls += ",null";
   table.replica.Lead({"json.set", "k", "$", nulls + "]"});
@@ -465,7 +465,7 @@ TEST_CASE("indexes: a step tells whether waiting for memory can help") {
   FixedBudget budget(1 << 20);
   Table table("SCHEMA n NUMERIC");
   table.replica.Lead({"hset", "k", "x", std::string(200'000, 'x')});
-  table.all().memory.budget = &budget;
+  table.all().memory.budget = budget;
   const queries::Selection one = {.query = {"*"}, .count = 1, .loads_all = true};
   CHECK(table.Step(one, {}, 1).has_value());
   budget.held_bytes = budget.bytes_max;

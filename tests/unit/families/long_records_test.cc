@@ -54,7 +54,8 @@ TEST_CASE("long records: a keyspace knows what its parsers hold, until the eleme
     CHECK(ReviewedBytes(replica) == bytes);
     CHECK(bytes < 16 * kLongBytes);
 
-    const storage::Item& item = *replica.keyspace.database(0).Find(replica.keyspace.Hash("k"));
+    const storage::Item& item =
+        *replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash("k"));
     const auto frozen = storage::FrozenValue::Freeze(replica.keyspace, item);
     storage::PartialValue value;
     storage::ValueFiller filler(value, /*hash_seed=*/2);
@@ -118,9 +119,9 @@ TEST_CASE("long records: a digest waits for their memory, and is lost if that ca
     for (const Words& words : way.add) Succeed(replica, words);
     const auto range_of = [](std::string_view) { return 0; };
     FixedBudget budget(replica.keyspace.record_memory().to_read);
-    base::Reservation other(&budget, base::MemoryUse::kWork);
+    base::Reservation other(budget, base::MemoryUse::kWork);
     REQUIRE(other.Grow(1));
-    storage::DigestWalk walk(replica.keyspace, 1, range_of, &budget);
+    storage::DigestWalk walk(replica.keyspace, 1, range_of, budget);
     walk.Step(100 * kLongBytes);
     CHECK(walk.awaits_memory());
     other.ShrinkTo(0);
@@ -130,7 +131,7 @@ TEST_CASE("long records: a digest waits for their memory, and is lost if that ca
     CHECK(budget.held_bytes == 0);
 
     --budget.bytes_max;
-    storage::DigestWalk hopeless(replica.keyspace, 1, range_of, &budget);
+    storage::DigestWalk hopeless(replica.keyspace, 1, range_of, budget);
     hopeless.Step(100 * kLongBytes);
     CHECK(hopeless.lost());
   }

@@ -139,8 +139,8 @@ std::string Described(std::string_view definition, const IndexFigures& figures, 
 
 TEST_CASE("queries: a query that is refused memory waits without holding any") {
   FixedBudget budget(12 << 20);
-  QueryMemory first(&budget);
-  QueryMemory second(&budget);
+  QueryMemory first(budget);
+  QueryMemory second(budget);
   CHECK(first.Hold(QueryMemory::kHits, 8 << 20).has_value());
   CHECK(second.Hold(QueryMemory::kHits, 1 << 20).has_value());
   CHECK_FALSE(second.Hold(QueryMemory::kReply, 2 << 20).has_value());

@@ -24,8 +24,10 @@ TEST_CASE("aof: a file cut at any byte loads its complete commands and transacti
 
 TEST_CASE("aof: a damaged end is dropped up to a size, with the transaction that it interrupts") {
   const std::string bytes = Aof({"incr a", "multi", "incr a"}) + "garbage";
-  CheckRefused(LoadAof(bytes, {.corrupt_tail_bytes_max = 6}), "aof-load-corrupt-tail-max-size");
-  const RedisData data = Loaded(LoadAof(bytes, {.corrupt_tail_bytes_max = 7}));
+  CheckRefused(LoadAof(bytes, {.corrupt_tail_bytes_max = 6, .memory = base::kUnlimitedMemory}),
+               "aof-load-corrupt-tail-max-size");
+  const RedisData data =
+      Loaded(LoadAof(bytes, {.corrupt_tail_bytes_max = 7, .memory = base::kUnlimitedMemory}));
   CHECK(ItemOf(data, "a").string() == "1");
   CHECK(data.warnings.size() == 1);
 }
@@ -36,7 +38,7 @@ TEST_CASE("aof: keys expire only after the last command") {
        {Aof({"set a x", "pexpireat a 5"}), Rdb(key), Rdb("\372\14aof-preamble\300\1" + key)}) {
     const RedisData data = Loaded(
         LoadAof(base + Aof({"append a y", "persist a", "pfadd p a", "pexpireat p 5", "pfadd p b"}),
-                {.now_ms = 9}));
+                {.now_ms = 9, .memory = base::kUnlimitedMemory}));
     CHECK(DigestOf(data) == DigestAfter({"set a xy"}));
     CHECK(data.expired_keys == 1);
     CHECK(data.keyspace->access_clock() == nullptr);
@@ -45,7 +47,8 @@ TEST_CASE("aof: keys expire only after the last command") {
 
 TEST_CASE("aof: a HyperLogLog becomes dense as in Redis") {
   const RedisData data =
-      Loaded(LoadAof(Aof({"pfadd p a b c d"}), {.thresholds = {.hll_sparse_bytes = 20}}));
+      Loaded(LoadAof(Aof({"pfadd p a b c d"}),
+                     {.thresholds = {.hll_sparse_bytes = 20}, .memory = base::kUnlimitedMemory}));
   CHECK(ItemOf(data, "p").string().size() == 12304);
 }
 
@@ -56,7 +59,8 @@ TEST_CASE("aof: what cannot be replayed is refused") {
   CheckRefused(LoadAof(Aof({"set a"})), "number of arguments");
   CheckRefused(LoadAof(Aof({"eval return 0"})), "Redis 4");
   CheckRefused(LoadAof(Aof({"shutdown"})), "cannot be replayed");
-  CheckRefused(LoadAof(Aof({"select 16"}), {.databases = 16}), "at least 17");
+  CheckRefused(LoadAof(Aof({"select 16"}), {.databases = 16, .memory = base::kUnlimitedMemory}),
+               "at least 17");
   CheckRefused(LoadAof("\xef\xbb\xbf" + Aof({"ping"})), "byte order mark");
   for (const char* bytes :
        {"*0\r\n", "*1\n$4\nping\n", "*1\r\n$3\r\nping\r\n", "*1\r\n$-1\r\n", "*99999999999\r\n"}) {
@@ -87,7 +91,7 @@ TEST_CASE("aof: no write command with odd arguments leaves data that cannot be s
                                           "-9223372036854775808"};
   const std::string setup = Aof({"set a 1", "hset h a 1", "rpush l 1 a", "sadd s 1 a", "zadd z 1 a",
                                  "xadd x 1 a 1", "xgroup create x a 0"});
-  const LoadOptions options{.now_ms = 1000};
+  const LoadOptions options{.now_ms = 1000, .memory = base::kUnlimitedMemory};
   for (const Command* command : AllCommands()) {
     if ((command->flags & kWrite) == 0) continue;
     const std::string name(command->name);
@@ -119,7 +123,7 @@ TEST_CASE("aof: a manifest gives the files and their order") {
   };
   const auto load = [&](const std::string& manifest) {
     write("a.manifest", manifest);
-    return LoadPath(directory.path(), {.now_ms = 9});
+    return LoadPath(directory.path(), {.now_ms = 9, .memory = base::kUnlimitedMemory});
   };
   CheckRefused(LoadPath(directory.path()), "0 manifests");
   write("the base", Rdb("\374\5\0\0\0\0\0\0\0\0\1a\1x"s));

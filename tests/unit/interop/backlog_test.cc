@@ -68,7 +68,7 @@ TEST_CASE("backlog: bytes that are rebuilt from the log equal the original ones"
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     FakeLogs logs;
-    Backlog backlog(0, logs);
+    Backlog backlog(0, logs, {}, base::kUnlimitedMemory);
     std::string all;
     for (int i = 0; i < 600; ++i) {
       const auto partition = static_cast<uint32_t>(random() % (1 + seed % 3));
@@ -107,7 +107,7 @@ TEST_CASE("cut: checkpoints and stream together hold each entry once") {
     std::mt19937_64 random(seed);
     const auto partitions = static_cast<uint32_t>(1 + seed % 3);
     FakeLogs logs;
-    Backlog backlog(0, logs);
+    Backlog backlog(0, logs, {}, base::kUnlimitedMemory);
     PartitionIndexes streamed;
     for (uint32_t partition = 0; partition < partitions; ++partition) {
       backlog.AddEntry(partition, logs.Add(partition, EncodeCommand({"incr", "old"})));

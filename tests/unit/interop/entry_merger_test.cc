@@ -43,7 +43,7 @@ struct MergedLogs final : RetainedLogs {
   std::vector<raft::Entry> Read(uint32_t, raft::Index, size_t) const override { return {}; }
 
   EntryMerger merger{discovery::PartitionMap(1), discovery::SlotSet::All()};
-  Backlog backlog{0, *this};
+  Backlog backlog{0, *this, {}, base::kUnlimitedMemory};
   CutFinder cut{0};
   PartitionIndexes last;
 };

@@ -28,7 +28,8 @@ inline std::string Rdb(const std::string& records, const std::string& header = "
 }
 
 inline storage::Result<RedisData> LoadPath(const std::string& path,
-                                           const LoadOptions& options = {}) {
+                                           const LoadOptions& options = {
+                                               .memory = base::kUnlimitedMemory}) {
   LoadProgress progress;
   auto data = LoadRedisData(path, options, progress);
   if (data) CHECK(progress.keys == data->keyspace->size());
@@ -36,7 +37,8 @@ inline storage::Result<RedisData> LoadPath(const std::string& path,
 }
 
 inline storage::Result<RedisData> LoadAof(const std::string& bytes,
-                                          const LoadOptions& options = {}) {
+                                          const LoadOptions& options = {
+                                              .memory = base::kUnlimitedMemory}) {
   const TemporaryDirectory directory;
   std::ofstream(directory.path() + "/a.aof") << bytes;
   return LoadPath(directory.path() + "/a.aof", options);
@@ -61,7 +63,8 @@ inline std::string DigestAfter(std::initializer_list<std::string_view> commands)
 }
 
 inline const storage::Item& ItemOf(const RedisData& data, std::string_view key, int database = 0) {
-  const storage::Item* item = data.keyspace->database(database).Find(data.keyspace->Hash(key));
+  const storage::Item* item =
+      data.keyspace->database(database).FindLoaded(data.keyspace->Hash(key));
   REQUIRE(item != nullptr);
   return *item;
 }

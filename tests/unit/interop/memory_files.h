@@ -53,8 +53,8 @@ class KeyspaceRows : public storage::CheckpointReader {
                size_t piece_bytes = SIZE_MAX)
       : piece_bytes_(piece_bytes) {
     for (const int i : keyspace.databases_in_use()) {
-      keyspace.database(i).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-        if (keyspace.Hash(item.key()).hash % parts == part) items_.emplace_back(i, &item);
+      keyspace.database(i).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
+        if (keyspace.Hash(item.key()).hash % parts == part) items_.emplace_back(i, &item.loaded());
       });
     }
   }
@@ -82,9 +82,10 @@ class KeyspaceRows : public storage::CheckpointReader {
   std::string value_;
 };
 
-inline storage::Result<uint64_t> ExportKeyspace(const storage::Keyspace& keyspace, MemoryFile& file,
-                                                const ExportOptions& options = {}, size_t parts = 1,
-                                                size_t piece_bytes = SIZE_MAX) {
+inline storage::Result<uint64_t> ExportKeyspace(
+    const storage::Keyspace& keyspace, MemoryFile& file,
+    const ExportOptions& options = {.memory = base::kUnlimitedMemory}, size_t parts = 1,
+    size_t piece_bytes = SIZE_MAX) {
   CheckpointReaders readers;
   for (size_t i = 0; i < parts; ++i)
     readers.push_back(std::make_unique<KeyspaceRows>(keyspace, i, parts, piece_bytes));
@@ -93,7 +94,8 @@ inline storage::Result<uint64_t> ExportKeyspace(const storage::Keyspace& keyspac
 }
 
 inline storage::Result<RedisData> LoadBytes(std::string_view bytes,
-                                            const LoadOptions& options = {}) {
+                                            const LoadOptions& options = {
+                                                .memory = base::kUnlimitedMemory}) {
   LoadProgress progress;
   return LoadRdb(MemoryFile(bytes), options, progress);
 }
@@ -102,7 +104,9 @@ inline storage::Result<RedisData> LoadBytes(std::string_view bytes,
 inline bool SurvivesExport(const RedisData& data) {
   return std::ranges::all_of(std::array<size_t, 2>{SIZE_MAX, 13}, [&](size_t piece_bytes) {
     MemoryFile file;
-    if (!ExportKeyspace(*data.keyspace, file, {.libraries = data.libraries}, 1, piece_bytes))
+    if (!ExportKeyspace(*data.keyspace, file,
+                        {.libraries = data.libraries, .memory = base::kUnlimitedMemory}, 1,
+                        piece_bytes))
       return false;
     const auto again = LoadBytes(file.bytes);
     return again && again->keyspace->size() == data.keyspace->size() &&

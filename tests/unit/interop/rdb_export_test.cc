@@ -27,8 +27,10 @@ TEST_CASE("export: 1,024 checkpoints make one file, of version 12 only for field
     const RedisData data = Loaded(LoadPath(LOOM_CORPUS "/rdb_file/" + peer + ".rdb"));
     const MasterPosition position{std::string(40, 'a'), 1LL << 40, 3};
     MemoryFile file;
-    const auto size = ExportKeyspace(*data.keyspace, file,
-                                     {.libraries = data.libraries, .position = position}, 1024);
+    const auto size = ExportKeyspace(
+        *data.keyspace, file,
+        {.libraries = data.libraries, .position = position, .memory = base::kUnlimitedMemory},
+        1024);
     CHECK(size.value() == file.bytes.size());
     CHECK(file.bytes.starts_with(peer == "redis-7.0" ? "REDIS0010" : "REDIS0012"));
     CHECK(IsOwnRdb(file));
@@ -48,7 +50,8 @@ TEST_CASE("export: values are compressed on request, and keys never") {
       Loaded(LoadAof(AsResp({"set", key, value}) + AsResp({"rpush", "l", value})));
   for (const bool compresses : {false, true}) {
     MemoryFile file;
-    REQUIRE(ExportKeyspace(*data.keyspace, file, {.compresses = compresses}));
+    REQUIRE(ExportKeyspace(*data.keyspace, file,
+                           {.compresses = compresses, .memory = base::kUnlimitedMemory}));
     CHECK(file.bytes.find(key) != std::string::npos);
     CHECK((file.bytes.find(value) == file.bytes.rfind(value)) == compresses);
   }
@@ -57,19 +60,22 @@ TEST_CASE("export: values are compressed on request, and keys never") {
 TEST_CASE("export: a large file is written and read in small steps, each of which may fail") {
   const RedisData data = LargeData();
   MemoryFile file;
-  REQUIRE(ExportKeyspace(*data.keyspace, file, {.compresses = false}));
+  REQUIRE(ExportKeyspace(*data.keyspace, file,
+                         {.compresses = false, .memory = base::kUnlimitedMemory}));
   CHECK(file.unsynced == 0);
   CHECK(file.unsynced_max < 3 << 20);
   LoadProgress progress;
-  CHECK(DigestOf(Loaded(LoadRdb(file, {}, progress))) == DigestOf(data));
+  CHECK(DigestOf(Loaded(LoadRdb(file, {.memory = base::kUnlimitedMemory}, progress))) ==
+        DigestOf(data));
   CHECK(progress.bytes == file.bytes.size());
   CHECK(file.read_max < 1 << 20);
   CheckRefused(LoadBytes("REDIS0010\20\1k\1x" + file.bytes.substr(9)), "offset 9: the value");
   file.fails_beyond = 6 << 20;
-  CheckRefused(LoadRdb(file, {}, progress), "unreadable");
+  CheckRefused(LoadRdb(file, {.memory = base::kUnlimitedMemory}, progress), "unreadable");
   progress.cancelled = true;
-  CheckRefused(LoadRdb(file, {}, progress), "cancelled");
-  CHECK_FALSE(ExportKeyspace(*data.keyspace, file, {.compresses = false}));
+  CheckRefused(LoadRdb(file, {.memory = base::kUnlimitedMemory}, progress), "cancelled");
+  CHECK_FALSE(ExportKeyspace(*data.keyspace, file,
+                             {.compresses = false, .memory = base::kUnlimitedMemory}));
 }
 
 TEST_CASE("full checkpoint: it replaces the old one and cleans all keys, unless it is cancelled") {
@@ -80,7 +86,8 @@ TEST_CASE("full checkpoint: it replaces the old one and cleans all keys, unless 
     readers.push_back(store->NewReader(0).value());
     MemoryFile file;
     ExportProgress progress{.cancelled = cancelled};
-    const auto size = ExportRdb(std::move(readers), {}, file, progress);
+    const auto size =
+        ExportRdb(std::move(readers), {.memory = base::kUnlimitedMemory}, file, progress);
     return size ? DigestOf(Loaded(LoadBytes(file.bytes))) : "failed";
   };
   const RedisData old = Loaded(LoadAof(Aof({"set old 1"})));
@@ -91,11 +98,14 @@ TEST_CASE("full checkpoint: it replaces the old one and cleans all keys, unless 
     while (!capture->done()) rows += capture->Next(SIZE_MAX).rows();
     return rows;
   };
-  REQUIRE(storage::WriteFullCheckpoint(*old.keyspace, *store, 0, {}, false));
-  CHECK_FALSE(storage::WriteFullCheckpoint(*data.keyspace, *store, 0, {}, true));
+  REQUIRE(
+      storage::WriteFullCheckpoint(*old.keyspace, *store, 0, {}, false, base::kUnlimitedMemory));
+  CHECK_FALSE(
+      storage::WriteFullCheckpoint(*data.keyspace, *store, 0, {}, true, base::kUnlimitedMemory));
   CHECK(dirty_keys() == data.keyspace->size());
   CHECK(stored_digest() == DigestOf(old));
-  REQUIRE(storage::WriteFullCheckpoint(*data.keyspace, *store, 0, {}, false));
+  REQUIRE(
+      storage::WriteFullCheckpoint(*data.keyspace, *store, 0, {}, false, base::kUnlimitedMemory));
   CHECK(dirty_keys() == 0);
   CHECK(stored_digest() == DigestOf(data));
   CHECK(stored_digest(/*cancelled=*/true) == "failed");

@@ -61,10 +61,12 @@ TEST_CASE("rdb file: every truncation and every changed byte is refused") {
 
 TEST_CASE("rdb file: only a replica keeps expired keys") {
   const std::string file = Rdb("\374\5\0\0\0\0\0\0\0\0\1a\1x\0\1b\1y"s);
-  const RedisData data = Loaded(LoadBytes(file, {.now_ms = 6}));
+  const RedisData data = Loaded(LoadBytes(file, {.now_ms = 6, .memory = base::kUnlimitedMemory}));
   CHECK(DigestOf(data) == DigestAfter({"set b y"}));
   CHECK(data.expired_keys == 1);
-  CHECK(Loaded(LoadBytes(file, {.now_ms = 6, .keeps_expired = true})).keyspace->size() == 2);
+  CHECK(Loaded(
+            LoadBytes(file, {.now_ms = 6, .keeps_expired = true, .memory = base::kUnlimitedMemory}))
+            .keyspace->size() == 2);
 }
 
 TEST_CASE("rdb file: tags belong to the next key only") {
@@ -74,7 +76,8 @@ TEST_CASE("rdb file: tags belong to the next key only") {
   CHECK(ItemOf(data, "a").expire_at_ms() == 5);
   CHECK_FALSE(ItemOf(data, "b").has_note());
   int found = 0;
-  data.keyspace->database(0).ScanTagged("7", 0, [&](const storage::Item&) { return ++found > 0; });
+  data.keyspace->database(0).ScanTagged("7", 0,
+                                        [&](const storage::ItemHead&) { return ++found > 0; });
   CHECK(found == 1);
 }
 
@@ -132,11 +135,12 @@ TEST_CASE("rdb file: idle time and frequency apply to the next key only") {
   const std::string file = Rdb("\370\50\371\77\0\1a\1x\0\1b\1y"s);
   storage::AccessClock clock;
   clock.SetTime(1'700'000'000'000);
-  RedisData data = Loaded(LoadBytes(file, {.access_clock = clock}));
+  RedisData data =
+      Loaded(LoadBytes(file, {.access_clock = clock, .memory = base::kUnlimitedMemory}));
   CHECK(clock.IdleSeconds(ItemOf(data, "a").access()) == 40);
   CHECK(clock.IdleSeconds(ItemOf(data, "b").access()) == 0);
   clock.kind = storage::AccessClock::Kind::kFrequency;
-  data = Loaded(LoadBytes(file, {.access_clock = clock}));
+  data = Loaded(LoadBytes(file, {.access_clock = clock, .memory = base::kUnlimitedMemory}));
   CHECK(clock.Frequency(ItemOf(data, "a").access()) == 63);
   CHECK(clock.Frequency(ItemOf(data, "b").access()) == 5);
 }
@@ -174,8 +178,9 @@ TEST_CASE("rdb file: hashes with a template become ordinary hashes") {
 
 TEST_CASE("rdb file: listpacks are sorted, checked for duplicates and held to the thresholds") {
   const std::string pairs = ListpackString({"a", "2", "b", "1"});
-  const RedisData data = Loaded(
-      LoadBytes(Rdb("\21\1z" + pairs + "\20\1h" + pairs), {.thresholds = {.hash_entries_max = 1}}));
+  const RedisData data =
+      Loaded(LoadBytes(Rdb("\21\1z" + pairs + "\20\1h" + pairs),
+                       {.thresholds = {.hash_entries_max = 1}, .memory = base::kUnlimitedMemory}));
   CHECK(DigestOf(data) == DigestAfter({"zadd z 2 a 1 b", "hset h a 2 b 1"}));
   CHECK_FALSE(ItemOf(data, "h").hash().packed());
   for (const char* key : {"\20\1k", "\21\1k"}) {
@@ -200,7 +205,8 @@ TEST_CASE("rdb file: an error names the offset, the key and the way out") {
                R"(offset 14: key "\n" in database 0 occurs twice; restore)");
   CheckRefused(LoadBytes(Rdb("\7\1j\201\x4d\x20\xc1\xf9\x36\x0f\x10\x08")), "TSDB-TYPE; delete");
   CheckRefused(LoadBytes(Rdb("\143\101\1" + std::string(257, 'k'))), "k\"... (257 bytes)");
-  CheckRefused(LoadBytes(Rdb("\376\20"), {.databases = 16}), "raise it to at least 17");
+  CheckRefused(LoadBytes(Rdb("\376\20"), {.databases = 16, .memory = base::kUnlimitedMemory}),
+               "raise it to at least 17");
   CheckRefused(LoadBytes(Rdb("\376\104\1")), "SWAPDB");
   CheckRefused(LoadBytes(Rdb("\366")), "unknown opcode 246");
   CheckRefused(LoadBytes(Rdb("\365\1x")), "function library");
@@ -211,7 +217,8 @@ TEST_CASE("rdb file: an error names the offset, the key and the way out") {
 TEST_CASE("rdb file: a forged length reads nothing more") {
   const MemoryFile file(Rdb("\0\1a\200\20\0\0\0"s + std::string(2 << 20, 'x')));
   LoadProgress progress;
-  CheckRefused(LoadRdb(file, {}, progress), "in the value of key \"a\"");
+  CheckRefused(LoadRdb(file, {.memory = base::kUnlimitedMemory}, progress),
+               "in the value of key \"a\"");
   CHECK(progress.bytes < 1 << 20);
 }
 

@@ -49,10 +49,10 @@ void CheckExportInPieces(const storage::Keyspace& keyspace, const ExportOptions&
     CHECK(file.bytes.substr(0, 9) == whole.bytes.substr(0, 9));
     const RedisData loaded = Loaded(LoadBytes(file.bytes));
     CHECK(DigestOf(loaded) == DigestOf(expected));
-    expected.keyspace->database(0).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
+    expected.keyspace->database(0).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       if (item.type() != storage::Type::kStream && !item.has_note()) return;
       std::string bytes[2];
-      storage::EncodeValue(item, bytes[0]);
+      storage::EncodeValue(item.loaded(), bytes[0]);
       storage::EncodeValue(ItemOf(loaded, item.key()), bytes[1]);
       CHECK((bytes[0] == bytes[1]));
     });
@@ -85,15 +85,15 @@ TEST_CASE("rdb pieces: values that are cut anywhere export like whole ones") {
   const std::string note = storage::Note{.tags = storage::Tags("\3tag")}.Encode();
   insert(ItemFactory::WithNote(ItemFactory::NewString("tagged", "value", 5), note));
   insert(ItemFactory::WithNote(ItemFactory::NewString("hidden", "value", 0), note));
-  CheckExportInPieces(keyspace, {});
-  CheckExportInPieces(keyspace, {.now_s = 1'000'000});
-  CheckExportInPieces(keyspace, {.for_valkey = true});
+  CheckExportInPieces(keyspace, {.memory = base::kUnlimitedMemory});
+  CheckExportInPieces(keyspace, {.now_s = 1'000'000, .memory = base::kUnlimitedMemory});
+  CheckExportInPieces(keyspace, {.for_valkey = true, .memory = base::kUnlimitedMemory});
 }
 
 TEST_CASE("rdb pieces: families export like whole ones") {
   const RedisData data = Loaded(LoadAof(
       Aof({"json.set j $ [1,[2]]", "bf.reserve b 0.01 50000", "bf.add b x", "tdigest.create t"})));
-  CheckExportInPieces(*data.keyspace, {});
+  CheckExportInPieces(*data.keyspace, {.memory = base::kUnlimitedMemory});
 }
 
 TEST_CASE("rdb pieces: records are sorted through a file, which may fail") {
@@ -155,16 +155,18 @@ TEST_CASE("rdb pieces: a load asks for memory within a value, and names the key"
         item->list().PushBack(text.substr(0, text.size() / elements));
       keyspace.database(0).Insert(keyspace.Hash("k"), item);
       MemoryFile file;
-      REQUIRE(ExportKeyspace(keyspace, file, {.compresses = compresses, .new_file = NewSpoolFile}));
+      REQUIRE(ExportKeyspace(
+          keyspace, file,
+          {.compresses = compresses, .memory = base::kUnlimitedMemory, .new_file = NewSpoolFile}));
       FillingBudget enough(elements == 0 ? 4 << 20 : 12 << 20);
       LoadProgress progress;
-      CHECK(DigestOf(Loaded(LoadRdb(file, {.memory = &enough}, progress))) ==
+      CHECK(DigestOf(Loaded(LoadRdb(file, {.memory = enough}, progress))) ==
             storage::Digest(keyspace).ToHex());
       CHECK(file.read_max < 1 << 20);
       FillingBudget little(2 << 20);
-      CheckRefused(LoadBytes(file.bytes, {.memory = &little}),
+      CheckRefused(LoadBytes(file.bytes, {.memory = little}),
                    "memory, which ran out at the value of key \"k\"");
-      CHECK(ExportKeyspace(keyspace, file, {.memory = &little}).has_value() == (elements != 1));
+      CHECK(ExportKeyspace(keyspace, file, {.memory = little}).has_value() == (elements != 1));
     }
   }
 }
@@ -173,16 +175,16 @@ TEST_CASE("rdb pieces: a command of an append-only file that does not fit is no 
   for (const size_t bytes : {size_t{500'000}, size_t{1'500'000}}) {
     FillingBudget budget(bytes);
     CheckRefused(LoadAof(AsResp({"set", "k", std::string(1'000'000, 'x')}),
-                         {.corrupt_tail_bytes_max = UINT64_MAX, .memory = &budget}),
+                         {.corrupt_tail_bytes_max = UINT64_MAX, .memory = budget}),
                  "does not fit into memory");
   }
 }
 
 TEST_CASE("rdb pieces: a short command that expands beyond the memory ends the load") {
   FillingBudget budget(3 << 20);
-  CheckRefused(LoadAof(Aof({"setrange k 9000000 x"}), {.memory = &budget}),
+  CheckRefused(LoadAof(Aof({"setrange k 9000000 x"}), {.memory = budget}),
                "ran out at the command \"setrange\"");
-  CheckRefused(LoadAof(Aof({"setrange k 1700000 x", "copy k other"}), {.memory = &budget}),
+  CheckRefused(LoadAof(Aof({"setrange k 1700000 x", "copy k other"}), {.memory = budget}),
                "does not fit into memory");
 }
 
@@ -200,7 +202,7 @@ TEST_CASE("rdb pieces: a save waits for memory that clients hold") {
   keyspace.database(0).Insert(keyspace.Hash("k"), item);
   MemoryFile file;
   BusyBudget budget(8 << 20);
-  CHECK(ExportKeyspace(keyspace, file, {.memory = &budget}).has_value());
+  CHECK(ExportKeyspace(keyspace, file, {.memory = budget}).has_value());
   CHECK(budget.requests >= 3);
 }
 

@@ -84,8 +84,8 @@ class HostFixture {
  public:
   explicit HostFixture(std::vector<raft::NodeId> voters = {1, 2, 3}, bool reads_by_round = false,
                        storage::CheckpointStore* store = nullptr, size_t entry_bytes_max = 0,
-                       uint32_t partitions = 1, base::MemoryBudget* memory = nullptr) {
-    PartitionHost::Options options;
+                       uint32_t partitions = 1, base::BudgetRef memory = base::kUnlimitedMemory) {
+    PartitionHost::Options options{.partition = {.memory = base::kUnlimitedMemory}};
     options.partition.memory = memory;
     options.partition.entry_bytes_max = entry_bytes_max;
     options.partition.raft.id = 1;

@@ -41,7 +41,7 @@ struct Group {
       member.host.reset();
       member.log.reset();
       member.budget.bytes_max = budget_bytes;
-      HostOptions options;
+      HostOptions options{.partition = {.memory = base::kUnlimitedMemory}};
       if (logged) {
         member.log =
             storage::SharedLog::Open(
@@ -52,7 +52,7 @@ struct Group {
         options.recovered = member.log->TakeRecovered()[0];
       }
       options.partition.raft.id = options.partition.raft.seed = i + 1;
-      options.partition.memory = &member.budget;
+      options.partition.memory = member.budget;
       for (size_t id = 1; id <= members.size(); ++id) options.initial.voters.push_back(id);
       member.host = std::make_unique<PartitionHost>(
           options, HostEnvironment{member.owner, member.executor, &member.store, member.log.get(),
@@ -211,7 +211,7 @@ TEST_CASE("shortage: a small follower continues once its leader's data has shrun
 TEST_CASE("shortage: a follower keeps its keyspace while clients hold the memory") {
   Group group(3);
   Group::Member& follower = group.Find(false);
-  base::Reservation work(&follower.budget, base::MemoryUse::kWork);
+  base::Reservation work(follower.budget, base::MemoryUse::kWork);
   REQUIRE(work.Grow(kAmple));
   group.Ask({"set", "key", std::string(300'000, 'x')});
   group.Run(30'000);
@@ -295,7 +295,7 @@ TEST_CASE("host: a checkpoint waits for the memory to encode a long element, but
   };
   REQUIRE(group.Ask({"json.set", "k", "$", "[\"" + std::string(2 << 20, 'x') + "\"]"}) ==
           "+OK\r\n");
-  base::Reservation other(&member.budget, base::MemoryUse::kWork);
+  base::Reservation other(member.budget, base::MemoryUse::kWork);
   REQUIRE(other.Grow(kAmple - kScarce));
   save();
   CHECK(member.host->checkpoints().running());

@@ -19,7 +19,7 @@ constexpr size_t kLimitedValueBytes = 10'000;
 // A member without a log on disk that shares `limits`.
 struct LimitedHost : HostFixture {
   explicit LimitedHost(NodeLimits& limits) {
-    PartitionHost::Options options;
+    PartitionHost::Options options{.partition = {.memory = base::kUnlimitedMemory}};
     options.partition.raft.id = 1;
     options.initial.voters = {1, 2, 3};
     host = std::make_unique<PartitionHost>(

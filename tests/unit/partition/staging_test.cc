@@ -23,8 +23,9 @@ TEST_CASE("staging: a frozen value outlives a RESTORE.FINISH that finds it expir
   leader.Acknowledge();
   const storage::Keyspace& keyspace = leader.host->keyspace();
   std::unique_ptr<storage::FrozenValue> frozen;
-  keyspace.database(storage::kLedgerDatabase).Scan(0, SIZE_MAX, [&](const storage::Item& item) {
-    if (item.value_size() == text.size()) frozen = storage::FrozenValue::Freeze(keyspace, item);
+  keyspace.database(storage::kLedgerDatabase).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
+    if (item.value_size() == text.size())
+      frozen = storage::FrozenValue::Freeze(keyspace, item.loaded());
   });
   REQUIRE(static_cast<bool>(frozen));
   leader.Submit({"restore.finish", "a", "1", size});

@@ -49,7 +49,7 @@ struct Receiver {
     FrameReader::Frame frame;
     while (reader.Next(frame) == FrameReader::Outcome::kFrame) {
       std::optional<FrameReader::Frame> whole = frame;
-      if (frame.header.kind == kPart) whole = parts.Add(frame);
+      if (frame.header.kind == kPart) whole = parts.Add(frame, base::kUnlimitedMemory);
       if (!whole) continue;
       payloads.emplace_back(whole->payload);
       partitions.push_back(whole->header.partition);
@@ -150,13 +150,13 @@ TEST_CASE("send queue: a queue that never runs empty frees the sent bytes") {
 
 TEST_CASE("send queue: parts that are malformed or make too much are noticed") {
   PartJoiner parts(100);
-  CHECK_FALSE(parts.Add({.header = {.kind = kPart}, .payload = "x"}));
+  CHECK_FALSE(parts.Add({.header = {.kind = kPart}, .payload = "x"}, base::kUnlimitedMemory));
   CHECK(parts.bad());
 
   PartJoiner small(100);
   const std::string part = std::string("\x02\x00", 2) + std::string(60, 'x');
-  CHECK_FALSE(small.Add({.header = {.kind = kPart}, .payload = part}));
+  CHECK_FALSE(small.Add({.header = {.kind = kPart}, .payload = part}, base::kUnlimitedMemory));
   CHECK_FALSE(small.bad());
-  CHECK_FALSE(small.Add({.header = {.kind = kPart}, .payload = part}));
+  CHECK_FALSE(small.Add({.header = {.kind = kPart}, .payload = part}, base::kUnlimitedMemory));
   CHECK(small.bad());
 }

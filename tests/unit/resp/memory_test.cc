@@ -13,7 +13,7 @@ TEST_CASE("writer: an endless reply becomes an error, and its neighbours stay") 
     FixedBudget budget(1 << 20);
     std::string out = "+before\r\n";
     resp::Writer writer(out, 3);
-    writer.BeginReply(&budget);
+    writer.BeginReply(budget);
     while (!writer.overflowed()) {
       writer.Bulk(std::string(200, 'x'));
       writer.Double(1.5);
@@ -24,7 +24,7 @@ TEST_CASE("writer: an endless reply becomes an error, and its neighbours stay") 
     CHECK(writer.failure() == error);
 
     budget.bytes_max = 0;
-    writer.BeginReply(&budget);
+    writer.BeginReply(budget);
     writer.Ok();
     writer.EndReply(/*has_effects=*/true);
     CHECK(out == "+before\r\n" + error + "+OK\r\n");
@@ -38,13 +38,13 @@ TEST_CASE("writer: a postponed reply names enough memory, and an expected one ca
   budget.held_bytes = budget.bytes_max;
   std::string out;
   resp::Writer writer(out, 2);
-  writer.BeginReply(&budget);
+  writer.BeginReply(budget);
   CHECK_FALSE(writer.Expect(value.size() + 11));
   writer.EndReply(/*has_effects=*/false);
 
   FixedBudget enough(resp::WantedMemoryOf(out));
   out.clear();
-  writer.BeginReply(&enough);
+  writer.BeginReply(enough);
   REQUIRE(writer.Expect(value.size() + 11));
   enough.bytes_max = 0;
   writer.Bulk(value);
@@ -56,7 +56,7 @@ TEST_CASE("writer: a reply whose rest can never fit is not postponed") {
   budget.held_bytes = budget.bytes_max;
   std::string out;
   resp::Writer writer(out, 2);
-  writer.BeginReply(&budget);
+  writer.BeginReply(budget);
   while (!writer.overflowed()) writer.Bulk("member");
   CHECK_FALSE(writer.Expect(budget.bytes_max));
   writer.EndReply(/*has_effects=*/false);

@@ -56,7 +56,8 @@ class SampledShard final : storage::ChangeObserver {
   void OnClear(int database) override { sampler.OnClear(database); }
 
   KeyCounts counts_;
-  const Call::Environment environment_{.counts = &counts_, .tap = &sampler};
+  const Call::Environment environment_{
+      .counts = &counts_, .tap = &sampler, .memory = base::kUnlimitedMemory};
 };
 
 std::vector<std::string> NamesOf(const std::vector<Tally>& rows) {

@@ -50,8 +50,8 @@ TEST_CASE("reserved memory: bytes count once, before and after they are written"
   constexpr uint64_t kUnit = FullProcess::kUnit;
   FullProcess store(/*is_cache=*/false);
   store.unpurged = 30 * kUnit;
-  Reservation first(&store.memory, MemoryUse::kWork);
-  Reservation second(&store.memory, MemoryUse::kWork);
+  Reservation first(store.memory, MemoryUse::kWork);
+  Reservation second(store.memory, MemoryUse::kWork);
   REQUIRE(first.Grow(20 * kUnit));
   CHECK(second.GrowOrWait(11 * kUnit) == Grant::kLater);
   CHECK(second.GrowOrWait(31 * kUnit) == Grant::kNever);
@@ -61,14 +61,14 @@ TEST_CASE("reserved memory: bytes count once, before and after they are written"
   first.Settle();
   CHECK_FALSE(second.Grow(11 * kUnit));
   CHECK(second.Grow(10 * kUnit));
-  CHECK(base::MayAllocate(&store.memory, MemoryUse::kUpkeep, 10 * kUnit));
+  CHECK(base::MayAllocate(store.memory, MemoryUse::kUpkeep, 10 * kUnit));
 
   store.other -= 20 * kUnit;
   first = {};
   second = {};
   CHECK(store.memory.totals().held == 0);
   CHECK(store.memory.totals().unwritten == 0);
-  CHECK_FALSE(base::MayAllocate(&store.memory, MemoryUse::kData, 11 * kUnit));
+  CHECK_FALSE(base::MayAllocate(store.memory, MemoryUse::kData, 11 * kUnit));
 }
 
 TEST_CASE("reserved memory: a replica may pass the limit, but not the container's") {
@@ -77,10 +77,10 @@ TEST_CASE("reserved memory: a replica may pass the limit, but not the container'
   store.other += 50 * kUnit;
   store.memory.Update({.limit = FullProcess::kLimit, .available_bytes = 704 * kUnit});
   CHECK(store.memory.SpareForReplicas() == 32 * kUnit);
-  CHECK(base::MayAllocate(&store.memory, MemoryUse::kReplica, 32 * kUnit));
-  CHECK_FALSE(base::MayAllocate(&store.memory, MemoryUse::kReplica, 33 * kUnit));
+  CHECK(base::MayAllocate(store.memory, MemoryUse::kReplica, 32 * kUnit));
+  CHECK_FALSE(base::MayAllocate(store.memory, MemoryUse::kReplica, 33 * kUnit));
   CHECK(store.memory.totals().refusals == 0);
-  CHECK_FALSE(base::MayAllocate(&store.memory, MemoryUse::kUpkeep, kUnit));
+  CHECK_FALSE(base::MayAllocate(store.memory, MemoryUse::kUpkeep, kUnit));
 }
 
 TEST_CASE("reserved memory: endless work evicts a tenth of the limit at most") {
@@ -88,7 +88,7 @@ TEST_CASE("reserved memory: endless work evicts a tenth of the limit at most") {
   const uint64_t data = cache.data;
   std::deque<Reservation> replies;
   for (int tick = 0; tick < 500; ++tick, cache.Tick()) {
-    Reservation& reply = replies.emplace_back(&cache.memory, MemoryUse::kWork);
+    Reservation& reply = replies.emplace_back(cache.memory, MemoryUse::kWork);
     if (reply.GrowOrWait(FullProcess::kUnit) != Grant::kYes) continue;
     cache.other += FullProcess::kUnit;
     reply.Settle();
@@ -102,7 +102,7 @@ TEST_CASE("reserved memory: endless work evicts a tenth of the limit at most") {
 TEST_CASE("reserved memory: a cache evicts for a large write that waits, and for no hopeless one") {
   FullProcess cache(/*is_cache=*/true);
   const uint64_t data = cache.data;
-  Reservation write(&cache.memory, MemoryUse::kWrite);
+  Reservation write(cache.memory, MemoryUse::kWrite);
   CHECK(write.GrowOrWait(FullProcess::kLimit / 2 + 1) == Grant::kNever);
   CHECK_FALSE(write.Grow(FullProcess::kLimit / 4));
   cache.Tick();

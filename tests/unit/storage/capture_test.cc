@@ -71,9 +71,9 @@ class ShadowWriter : public CheckpointWriter {
 Rows Dump(Keyspace& keyspace) {
   Rows rows;
   for (const int i : keyspace.databases_in_use()) {
-    keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {
+    keyspace.database(i).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
       const HashedKey key = keyspace.Hash(item.key());
-      EncodeValue(item, rows[{i, key.hash, std::string(item.key())}]);
+      EncodeValue(item.loaded(), rows[{i, key.hash, std::string(item.key())}]);
     });
   }
   return rows;
@@ -84,9 +84,10 @@ void CheckAccounts(Keyspace& keyspace) {
   for (const int i : keyspace.databases_in_use()) {
     size_t items_bytes = 0;
     size_t expiring_hashes = 0;
-    keyspace.database(i).Scan(0, SIZE_MAX, [&](const Item& item) {
+    keyspace.database(i).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
       items_bytes += item.memory_bytes();
-      if (item.type() == Type::kHash && item.hash().deadlines() != nullptr) ++expiring_hashes;
+      if (item.type() == Type::kHash && item.loaded().hash().deadlines() != nullptr)
+        ++expiring_hashes;
     });
     REQUIRE(keyspace.database(i).hashes_expiring_size() == expiring_hashes);
     REQUIRE(keyspace.database(i).item_bytes() == items_bytes);
@@ -101,7 +102,7 @@ void ChangeSomething(Keyspace& keyspace, std::mt19937_64& random, uint64_t keys)
   Database& database = keyspace.database(index);
   const std::string name = "key" + std::to_string(random() % keys);
   const HashedKey key = keyspace.Hash(name);
-  Item* item = database.Find(key);
+  Item* item = database.FindLoaded(key);
   const uint64_t kind = random() % 1000;
   if (kind < 1) {
     keyspace.Clear(index);
@@ -112,8 +113,8 @@ void ChangeSomething(Keyspace& keyspace, std::mt19937_64& random, uint64_t keys)
     if (item != nullptr && other.Find(key) == nullptr) database.MoveTo(other, key);
   } else if (kind < 20) {
     database.BeginChange(database.Replace(key, Type::kSet), key);
-    database.Find(key)->set().Add("member");
-    database.EndChange(database.Find(key), key);
+    database.FindLoaded(key)->set().Add("member");
+    database.EndChange(database.FindLoaded(key), key);
   } else if (kind < 400) {
     database.PutString(key, std::string(random() % 600, 'v'), random() % 2 == 0);
   } else if (kind < 650) {
@@ -182,7 +183,7 @@ TEST_CASE("capture: a large value takes many slices, and survives a change betwe
       for (int i = 0; i < 10; ++i) REQUIRE(capture->Next(16 << 10).WriteTo(writer));
       REQUIRE_FALSE(stored.contains(row));
 
-      if (meanwhile == Meanwhile::kExpire) database.SetExpiry(database.Find(key), key, 5);
+      if (meanwhile == Meanwhile::kExpire) database.SetExpiry(database.FindLoaded(key), key, 5);
       if (meanwhile == Meanwhile::kRename) database.Rename(key, keyspace.Hash("other"));
       if (meanwhile == Meanwhile::kDelete) database.Delete(key);
       if (meanwhile == Meanwhile::kClear) keyspace.Clear(0);
@@ -200,7 +201,7 @@ TEST_CASE("capture: a large value that changes before the walk reaches it is not
     Database& database = keyspace.database(index);
     const HashedKey key = keyspace.Hash("large");
     PutLargeValue(database, key, Type::kList);
-    Item* item = database.Find(key);
+    Item* item = database.FindLoaded(key);
     Rows expected;
     EncodeValue(*item, expected[{index, key.hash, "large"}]);
     const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/false);

@@ -116,7 +116,8 @@ TEST_CASE("checkpoint store: a file that is missing or cut costs its partition a
       std::filesystem::resize_file(path, std::filesystem::file_size(path) / 2);
     }
     {
-      auto store = CheckpointStore::OpenOrReplace(directory.path(), {});
+      auto store =
+          CheckpointStore::OpenOrReplace(directory.path(), {.memory = base::kUnlimitedMemory});
       REQUIRE(store);
       CHECK_FALSE(store->replaced);
       CheckpointStore& found = *store->store;
@@ -201,7 +202,8 @@ TEST_CASE("checkpoint store: a database that is damaged as a whole is moved asid
           }
         }
       }
-      auto opened = CheckpointStore::OpenOrReplace(directory.path(), {});
+      auto opened =
+          CheckpointStore::OpenOrReplace(directory.path(), {.memory = base::kUnlimitedMemory});
       if (!opened) FAIL(opened.error().what);
       REQUIRE(opened->replaced);
       CHECK(opened->replaced->code == Code::kCorrupt);

@@ -25,7 +25,8 @@ using Kind = storage::CheckpointStore::Kind;
 using RowKey = std::tuple<int, uint64_t, std::string>;
 using StoreModel = std::map<RowKey, std::string>;
 
-constexpr CheckpointStore::Options kSmallFiles = {.file_bytes = 4096};
+constexpr CheckpointStore::Options kSmallFiles = {.file_bytes = 4096,
+                                                  .memory = base::kUnlimitedMemory};
 
 std::unique_ptr<CheckpointStore> Open(const std::string& path) {
   auto store = CheckpointStore::Open(path, kSmallFiles);

@@ -116,7 +116,8 @@ TEST_CASE("chunks: random checkpoints, failures and restarts match a model, and 
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   const TemporaryDirectory directory;
-  const CheckpointStore::Options options = {.file_bytes = 300'000};
+  const CheckpointStore::Options options = {.file_bytes = 300'000,
+                                            .memory = base::kUnlimitedMemory};
   auto store = CheckpointStore::Open(directory.path(), options).value();
   REQUIRE(Prepare(*store, Kind::kIncremental, {})->Ingest());
   const std::vector<RowId> ids = {{0, 0, ""},  {0, 7, "a"},          {0, 7, "ab"},

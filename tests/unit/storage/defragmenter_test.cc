@@ -48,7 +48,7 @@ void ChangeSomeKey(Keyspace& keyspace, uint64_t seed) {
   const std::string name = "key" + std::to_string(number);
   const HashedKey key = keyspace.Hash(name);
   Database& database = keyspace.database(number % 9 == 8 ? 3 : 0);
-  Item* item = database.Find(key);
+  Item* item = database.FindLoaded(key);
   if (item != nullptr && random() % 200 < (number < 5 ? 1 : 40)) {
     database.Delete(key);
     return;
@@ -75,10 +75,10 @@ void WalkAll(Keyspace& keyspace, Mover& mover) {
 // The keys that the tables of deadlines and the index of tags lead to.
 std::multiset<std::string> IndexedKeys(const Database& database) {
   std::multiset<std::string> keys;
-  const auto add = [&keys](const Item& item) { keys.emplace(item.key()); };
+  const auto add = [&keys](const ItemHead& item) { keys.emplace(item.key()); };
   database.ScanExpiring(0, SIZE_MAX / 16, add);
   database.ScanExpiringHashes(0, SIZE_MAX / 16, add);
-  database.ScanTagged("tag", 0, [&](const Item& item) {
+  database.ScanTagged("tag", 0, [&](const ItemHead& item) {
     add(item);
     return true;
   });

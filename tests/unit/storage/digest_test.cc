@@ -143,9 +143,9 @@ void Write(Keyspace& keyspace, int at, const std::string& name, const Value& val
     }
     database.EndChange(item, key);
   }
-  if (chance.OneIn(4)) database.SetExpiry(database.Find(key), key, 5);
-  database.SetExpiry(database.Find(key), key, value.expire_at_ms);
-  database.Find(key)->set_access(static_cast<uint32_t>(chance.Below(1 << 24)));
+  if (chance.OneIn(4)) database.SetExpiry(database.FindLoaded(key), key, 5);
+  database.SetExpiry(database.FindLoaded(key), key, value.expire_at_ms);
+  database.FindLoaded(key)->set_access(static_cast<uint32_t>(chance.Below(1 << 24)));
 }
 
 void Build(Keyspace& keyspace, const DigestModel& model, Chance& chance) {

@@ -49,7 +49,7 @@ void ChangeSomething(Keyspace& keyspace, Chance& chance, uint64_t variety, bool 
   Database& database = keyspace.database(index);
   const std::string name = "key:" + std::to_string(chance.Below(variety));
   const HashedKey key = keyspace.Hash(name);
-  Item* item = database.Find(key);
+  Item* item = database.FindLoaded(key);
   if (may_clear && chance.OneIn(3000)) return keyspace.Clear(index);
   switch (chance.Below(8)) {
     case 0:
@@ -106,7 +106,7 @@ TEST_CASE("digest walk: gives the state when it began, whatever changes meanwhil
       ChangeSomething(keyspace, chance, variety, false);
     }
     const std::vector<KeyspaceDigest> expected = AtOnce(keyspace);
-    feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf);
+    feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf, base::kUnlimitedMemory);
     variety = chance.OneIn(2) ? variety : 5000;
     const uint64_t changes_a_step = chance.Below(60);
     while (!feeder.walk->done()) {
@@ -131,7 +131,7 @@ TEST_CASE("digest walk: a database of few keys may be cleared under it, and fill
     }
   }
   const std::vector<KeyspaceDigest> expected = AtOnce(keyspace);
-  feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf);
+  feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf, base::kUnlimitedMemory);
   feeder.walk->Step(20'000);  // Stops within the first database.
   keyspace.database(0).PutString(keyspace.Hash("1"), "w");
   for (int round = 0; round < 2; ++round) {
@@ -153,7 +153,7 @@ TEST_CASE("digest walk: is lost when a large database is cleared that it has not
   for (int i = 0; i < 10'000; ++i) {
     keyspace.database(0).PutString(keyspace.Hash(std::to_string(i)), "v");
   }
-  feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf);
+  feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf, base::kUnlimitedMemory);
   keyspace.Clear(0);
   feeder.walk->Step(SIZE_MAX);
   CHECK(feeder.walk->lost());
@@ -170,7 +170,7 @@ TEST_CASE("digest walk: hurries when very many keys change ahead of it") {
     keyspace.database(0).PutString(keyspace.Hash(std::to_string(i)), "v");
   }
   const std::vector<KeyspaceDigest> expected = AtOnce(keyspace);
-  feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf);
+  feeder.walk = std::make_unique<DigestWalk>(keyspace, kRanges, RangeOf, base::kUnlimitedMemory);
   for (int i = 0; i < 4 * kKeys && !feeder.walk->done(); ++i) {
     keyspace.database(0).PutString(keyspace.Hash("new:" + std::to_string(i)), "v");
   }

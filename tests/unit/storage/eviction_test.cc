@@ -61,7 +61,7 @@ TEST_CASE("eviction: a key that was used after it had been chosen stays") {
     store.Put(std::to_string(i));
   }
   CHECK(store.Evict({.order = Order::kIdle, .samples = 100}) == "0");
-  store.keyspace.Touch(*store.keyspace.database(0).Find(store.keyspace.Hash("1")));
+  store.keyspace.Touch(*store.keyspace.database(0).FindLoaded(store.keyspace.Hash("1")));
   CHECK(store.Evict({.order = Order::kIdle, .samples = 100}) == "2");
 }
 
@@ -71,7 +71,7 @@ TEST_CASE("eviction: the least used keys go first, and use is forgotten with tim
   for (int use = 0; use < 200; ++use) {
     for (int i = 0; i < 10; ++i) {
       store.keyspace.Touch(
-          *store.keyspace.database(0).Find(store.keyspace.Hash(std::to_string(i))));
+          *store.keyspace.database(0).FindLoaded(store.keyspace.Hash(std::to_string(i))));
     }
   }
   const EvictionPolicy policy{.order = Order::kFrequency, .samples = 100};
@@ -164,9 +164,9 @@ TEST_CASE("eviction: under LRM only a change keeps a key") {
   store.Put("set");
   database.WriteString(store.keyspace.Hash("appended"), 1, "w");
   const HashedKey expiring = store.keyspace.Hash("expiring");
-  database.SetExpiry(database.Find(expiring), expiring, store.now_ms + 9000);
+  database.SetExpiry(database.FindLoaded(expiring), expiring, store.now_ms + 9000);
   store.Pass(5000);
-  store.keyspace.Touch(*database.Find(store.keyspace.Hash("read")));
+  store.keyspace.Touch(*database.FindLoaded(store.keyspace.Hash("read")));
   CHECK(store.Evict({.order = Order::kIdle, .samples = 100}) == "read");
 }
 
@@ -180,7 +180,7 @@ TEST_CASE("eviction: a follower learns of reads from hints, and survives broken 
     store->Put("unread", 3);
     store->Pass(5000);
   }
-  leader.keyspace.Touch(*leader.keyspace.database(3).Find(leader.keyspace.Hash("read")), 3);
+  leader.keyspace.Touch(*leader.keyspace.database(3).FindLoaded(leader.keyspace.Hash("read")), 3);
   const std::string hints = leader.keyspace.access().TakeHints(100);
   for (size_t size = 0; size <= hints.size(); ++size)
     ApplyAccessHints(hints.substr(0, size), follower.keyspace);

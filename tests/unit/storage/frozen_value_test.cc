@@ -76,7 +76,7 @@ void ChangeValue(Keyspace& keyspace, std::string_view name, Type type, Chance& c
   Database& database = keyspace.database(0);
   const HashedKey key = keyspace.Hash(name);
   for (; count > 0; --count) {
-    Item* item = database.Find(key);
+    Item* item = database.FindLoaded(key);
     if (type == Type::kString) {
       const size_t size = item != nullptr ? item->value_size() : 0;
       database.WriteString(key, chance.OneIn(3) ? size + 9 : chance.Below(size + 1),
@@ -174,7 +174,7 @@ TEST_CASE("frozen value: reads the value as it was, whatever happens to it") {
     for (int round = 0; round < 600; ++round) {
       const uint64_t count = chance.Below(chance.OneIn(12) ? 700 : 8);
       ChangeValue(keyspace, "key", type, chance, count, !chance.OneIn(3));
-      if (Item* item = keyspace.database(0).Find(keyspace.Hash("key"))) {
+      if (Item* item = keyspace.database(0).FindLoaded(keyspace.Hash("key"))) {
         if (chance.OneIn(10)) readings.emplace_back(keyspace, *item);
         if (chance.OneIn(20)) ChangeKey(keyspace, item, chance);
       }
@@ -187,7 +187,8 @@ TEST_CASE("frozen value: reads the value as it was, whatever happens to it") {
     }
     for (Reading& reading : readings) reading.Finish();
     size_t bytes = 0;
-    keyspace.database(0).Scan(0, SIZE_MAX, [&](const Item& item) { bytes += item.memory_bytes(); });
+    keyspace.database(0).Scan(0, SIZE_MAX,
+                              [&](const ItemHead& item) { bytes += item.memory_bytes(); });
     CHECK(bytes == keyspace.database(0).item_bytes());
   }
 }
@@ -242,14 +243,15 @@ TEST_CASE("frozen value: a huge string grows by little, also under a reader and 
   const size_t bytes = database.WriteString(key, kSize - 1, "a")->memory_bytes();
   CHECK(bytes < kSize + kSize / 16);
   const KeyspaceDigest digest = Digest(keyspace);
-  DigestWalk walk(keyspace, 1, [](std::string_view) { return 0; });
+  DigestWalk walk(
+      keyspace, 1, [](std::string_view) { return 0; }, base::kUnlimitedMemory);
   walk.Step(kLargeValueBytes);
   CHECK_FALSE(walk.done());
-  Reading reading(keyspace, *database.Find(key));
+  Reading reading(keyspace, *database.FindLoaded(key));
   database.WriteString(key, kSize / 2, "b");
   CHECK(reading.preserved_bytes() < 128);
   UndoLog undo(keyspace);
-  const size_t growth = ItemFactory::GrowthBytes(database.Find(key), kSize + 900'000);
+  const size_t growth = ItemFactory::GrowthBytes(database.FindLoaded(key), kSize + 900'000);
   CHECK(database.WriteString(key, kSize - 100'000, std::string(1'000'000, 'c'))->memory_bytes() ==
         bytes + growth);
   undo.Undo();
@@ -262,12 +264,12 @@ TEST_CASE("frozen value: a huge string grows by little, also under a reader and 
 
 std::unique_ptr<Keyspace> ReloadLedger(const Keyspace& keyspace, uint64_t seed) {
   auto loaded = std::make_unique<Keyspace>(seed);
-  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const Item& item) {
+  keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
     REQUIRE(StagedValue::OwnsKey(item.key()));
     REQUIRE_FALSE(item.expires());
     loaded->database(kLedgerDatabase)
         .Insert(loaded->Hash(item.key()),
-                DecodeValue(item.key(), BytesOf(item), seed).value().release());
+                DecodeValue(item.key(), BytesOf(item.loaded()), seed).value().release());
   });
   return loaded;
 }
@@ -287,8 +289,8 @@ void CheckStaging(const Item& item, Chance& chance) {
     REQUIRE(StagedValue(*restarted, "name").Add(piece));
     restarted = ReloadLedger(*restarted, chance.Bits());
     REQUIRE(Digest(keyspace) == Digest(*restarted));
-    keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const Item& part) {
-      readings.emplace_back(keyspace, part);
+    keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&](const ItemHead& part) {
+      readings.emplace_back(keyspace, part.loaded());
     });
     readings.remove_if([&](Reading& reading) { return reading.Step(1 + bytes.size() / 20); });
   }
@@ -314,7 +316,7 @@ TEST_CASE("staged value: survives a restart after any piece, and can be taken wh
       Keyspace source(3);
       const HashedKey key = source.Hash("key");
       while (source.size() == 0) ChangeValue(source, "key", type, chance, count, true);
-      const Item& item = *source.database(0).SetExpiry(source.database(0).Find(key), key, 7);
+      const Item& item = *source.database(0).SetExpiry(source.database(0).FindLoaded(key), key, 7);
       CheckStaging(item, chance);
       const ItemPtr clone = CloneItem(item, "key", 4);
       CHECK(Digest(0, *clone) == Digest(0, item));
@@ -331,14 +333,15 @@ TEST_CASE("staged value: accepts exactly what DecodeValue does, and leaves nothi
     Keyspace keyspace(1);
     while (keyspace.size() == 0) ChangeValue(keyspace, "key", type, chance, 40, true);
     StagedValue staged(keyspace, "name");
-    MutateAndDecode(BytesOf(*keyspace.database(0).Random(0)), seed, [&](std::string_view bytes) {
-      staged.Begin(0);
-      const size_t cut = chance.Below(bytes.size() + 1);
-      const bool is_taken =
-          staged.Add(bytes.substr(0, cut)) && staged.Add(bytes.substr(cut)) && staged.Take("key");
-      REQUIRE(is_taken == DecodeValue("key", bytes, 1).has_value());
-      REQUIRE(keyspace.database(kLedgerDatabase).size() == 0);
-    });
+    MutateAndDecode(BytesOf(keyspace.database(0).Random(0)->loaded()), seed,
+                    [&](std::string_view bytes) {
+                      staged.Begin(0);
+                      const size_t cut = chance.Below(bytes.size() + 1);
+                      const bool is_taken = staged.Add(bytes.substr(0, cut)) &&
+                                            staged.Add(bytes.substr(cut)) && staged.Take("key");
+                      REQUIRE(is_taken == DecodeValue("key", bytes, 1).has_value());
+                      REQUIRE(keyspace.database(kLedgerDatabase).size() == 0);
+                    });
   }
 }
 
@@ -350,7 +353,8 @@ TEST_CASE("staged value: a digest reads it in slices, also after it is discarded
   staged.Begin(0);
   REQUIRE(staged.Add(BytesOf(*source.database(0).PutStringUntil(source.Hash("key"), text, 7))));
   const KeyspaceDigest digest = Digest(keyspace);
-  DigestWalk walk(keyspace, 1, [](std::string_view) { return 0; });
+  DigestWalk walk(
+      keyspace, 1, [](std::string_view) { return 0; }, base::kUnlimitedMemory);
   walk.Step(kLargeValueBytes);
   CHECK_FALSE(walk.done());
   staged.Discard(staged.Take("key").value());

@@ -22,7 +22,7 @@ struct FillingCache {
     clock.SetTime(clock.wall_ms() + 1000, density.now());
     const std::string name = std::to_string(number);
     const HashedKey key = keyspace.Hash(name);
-    if (Item* item = keyspace.database(0).Find(key)) {
+    if (Item* item = keyspace.database(0).FindLoaded(key)) {
       keyspace.Touch(*item);
       return true;
     }

@@ -21,7 +21,7 @@ using KeyspaceModel = std::map<std::string, Expected>;
 
 size_t CountBytes(const Database& database) {
   size_t bytes = 0;
-  database.Scan(0, SIZE_MAX, [&](const Item& item) { bytes += item.memory_bytes(); });
+  database.Scan(0, SIZE_MAX, [&](const ItemHead& item) { bytes += item.memory_bytes(); });
   return bytes;
 }
 
@@ -30,7 +30,7 @@ void CheckEqual(Keyspace& keyspace, const KeyspaceModel& model) {
   REQUIRE(database.size() == model.size());
   size_t expiring = 0;
   for (const auto& [key, expected] : model) {
-    const Item* item = database.Find(keyspace.Hash(key));
+    const Item* item = database.FindLoaded(keyspace.Hash(key));
     REQUIRE(item != nullptr);
     REQUIRE(item->key() == key);
     REQUIRE(item->string() == expected.value);
@@ -39,7 +39,7 @@ void CheckEqual(Keyspace& keyspace, const KeyspaceModel& model) {
   }
   REQUIRE(database.expiring_size() == expiring);
   size_t seen = 0;
-  database.ScanExpiring(0, SIZE_MAX, [&](const Item& item) {
+  database.ScanExpiring(0, SIZE_MAX, [&](const ItemHead& item) {
     ++seen;
     REQUIRE(model.at(std::string(item.key())).expire_at_ms == item.expire_at_ms());
   });
@@ -68,7 +68,7 @@ TEST_CASE("keyspace: behaves as a map of strings with expiries while it grows an
       const std::string name = "key:" + std::to_string(random() % (growing ? 8000 : 9000));
       const HashedKey key = keyspace.Hash(name);
       const auto it = model.find(name);
-      Item* item = database.Find(key);
+      Item* item = database.FindLoaded(key);
       REQUIRE((item != nullptr) == (it != model.end()));
       switch (random() % 8) {
         case 0:
@@ -181,7 +181,7 @@ TEST_CASE("keyspace: a scan visits every key that stays, whatever comes and goes
     size_t noise = 0;
     bool growing = true;
     do {
-      cursor = database.Scan(cursor, 10, [&](const Item& item) { seen.emplace(item.key()); });
+      cursor = database.Scan(cursor, 10, [&](const ItemHead& item) { seen.emplace(item.key()); });
       REQUIRE(cursor < uint64_t{1} << 53);
       // Add and delete hundreds of keys between two steps, so that segments split and merge on both
       // sides of the cursor.
@@ -261,7 +261,7 @@ TEST_CASE("keyspace: a collection lives from Create until a change leaves it emp
     Item* item = database.Create(key, type);
     CHECK(item->type() == type);
     const auto change = [&](bool fill) {
-      item = database.Find(key);
+      item = database.FindLoaded(key);
       database.BeginChange(item, key);
       for (int i = 0; i < 1000; ++i) {
         const std::string element = std::to_string(i);
@@ -279,15 +279,15 @@ TEST_CASE("keyspace: a collection lives from Create until a change leaves it emp
     };
     const size_t bytes_before = keyspace.memory_bytes();
     change(/*fill=*/true);
-    CHECK(database.Find(key)->value_size() == 1000);
+    CHECK(database.FindLoaded(key)->value_size() == 1000);
     CHECK(keyspace.memory_bytes() > bytes_before + 2000);
     // The value moves with the key and its expiry, and is not copied.
-    item = database.SetExpiry(database.Find(key), key, 77);
+    item = database.SetExpiry(database.FindLoaded(key), key, 77);
     CHECK(item->value_size() == 1000);
     database.Rename(key, keyspace.Hash("other"));
     database.Rename(keyspace.Hash("other"), key);
-    CHECK(database.Find(key)->value_size() == 1000);
-    CHECK(database.Find(key)->expire_at_ms() == 77);
+    CHECK(database.FindLoaded(key)->value_size() == 1000);
+    CHECK(database.FindLoaded(key)->expire_at_ms() == 77);
     change(/*fill=*/false);
     CHECK(database.Find(key) == nullptr);
     CHECK(database.size() == 0);

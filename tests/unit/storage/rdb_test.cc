@@ -25,7 +25,9 @@ using namespace std::string_literals;
 
 ItemPtr Decode(std::string_view value, uint16_t version = kVersion) {
   Reader in(value);
-  return DecodeItem("key", in, {.hash_seed = 7, .thresholds = {}, .version = version});
+  return DecodeItem(
+      "key", in,
+      {.hash_seed = 7, .thresholds = {}, .version = version, .memory = base::kUnlimitedMemory});
 }
 
 std::string Encode(const Item& item) {

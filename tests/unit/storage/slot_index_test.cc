@@ -19,9 +19,9 @@ std::set<std::string> KeysOfSlot(Database& database, uint16_t slot, bool has_mem
   std::set<std::string> keys;
   uint32_t cursor = 0;
   do {
-    cursor = SlotIndex::Scan(database, {SlotByLastDigit, slot, [&](size_t) { return has_memory; }},
-                             cursor,
-                             [&](const Item& item) { REQUIRE(keys.emplace(item.key()).second); });
+    cursor = SlotIndex::Scan(
+        database, {SlotByLastDigit, slot, [&](size_t) { return has_memory; }}, cursor,
+        [&](const ItemHead& item) { REQUIRE(keys.emplace(item.key()).second); });
     after_step();
   } while (cursor != 0);
   return keys;

@@ -84,7 +84,7 @@ struct Tiered {
     return keyspace->database(0).PutString(keyspace->Hash(key), value);
   }
   Item& At(const std::string& key) const {
-    return *keyspace->database(0).Find(keyspace->Hash(key));
+    return *keyspace->database(0).LookUp(keyspace->Hash(key)).item;
   }
 
   sim::SimulatedDisk disk;
@@ -113,7 +113,7 @@ void ChangeAKey(Keyspace& keyspace, uint64_t seed) {
   const HashedKey key = keyspace.Hash(name);
   const size_t size = random() % 50 == 0 ? 300'000 : random() % 1500;
   const std::string text = random() % 2 == 0 ? Noise(seed, size) : std::string(size, 'a');
-  Item* item = database.Find(key);
+  Item* item = database.LookUp(key).item;
   const uint64_t kind = random() % 200;
   if (kind == 0) return keyspace.Clear(index);
   if (kind == 1) return keyspace.Swap(0, 1);
@@ -138,7 +138,7 @@ void ChangeAKey(Keyspace& keyspace, uint64_t seed) {
 void CheckTally(const Keyspace& keyspace) {
   TierTally sum;
   for (const int index : keyspace.databases_in_use()) {
-    keyspace.database(index).Scan(0, SIZE_MAX, [&](const Item& item) {
+    keyspace.database(index).Scan(0, SIZE_MAX, [&](const ItemHead& item) {
       sum.Add({.movable_bytes = IsMovable(item) ? item.value_bytes() : 0,
                .placed_bytes = item.is_placed() ? item.value_bytes() : 0,
                .cold_keys = item.is_cold() ? 1U : 0U,
@@ -365,7 +365,8 @@ TEST_CASE("value tier: a digest walk reads cold values as they were at its start
   tiered.Save();
   tiered.Drop();
 
-  DigestWalk walk(*tiered.keyspace, 1, [](std::string_view) { return size_t{0}; });
+  DigestWalk walk(
+      *tiered.keyspace, 1, [](std::string_view) { return size_t{0}; }, base::kUnlimitedMemory);
   for (int i = 0; !walk.done(); ++i) {
     REQUIRE(!walk.lost());
     const std::string key = std::to_string(i * 7 % 1000);

@@ -240,10 +240,14 @@ struct Played {
   std::vector<Deferred> unanswered;  // They keep their transactions alive.
   std::deque<Outcome> answers;
   HeldBatches batches;
-  Coordinator coordinator{
-      1,
-      {time, map, services, [this](uint32_t to, Deferred step) { steps.emplace_back(to, step); },
-       batches}};
+  Coordinator coordinator{1,
+                          {time,
+                           map,
+                           services,
+                           [this](uint32_t to, Deferred step) { steps.emplace_back(to, step); },
+                           batches,
+                           /*shard=*/0,
+                           {.memory = base::kUnlimitedMemory}}};
 };
 
 TEST_CASE("groups: a partition in trouble holds up only the calls that use it") {

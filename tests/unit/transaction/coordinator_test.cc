@@ -71,6 +71,7 @@ struct Coordinated {
                            .services = services,
                            .submit = [this](uint32_t, Deferred step) { steps.push_back(step); },
                            .batches = batches,
+                           .workspace = {.memory = base::kUnlimitedMemory},
                            .may_restart_empty = [this](uint32_t) { return may_restart_empty; }}};
 };
 

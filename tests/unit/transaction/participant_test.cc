@@ -302,7 +302,8 @@ TEST_CASE("ledger: a snapshot replaces the receiver's records with the leader's"
 TEST_CASE("ledger: digests contain it") {
   Leader leader;
   const auto walk = [&] {
-    storage::DigestWalk digests(leader.keyspace(), 1, [](std::string_view) { return 0; });
+    storage::DigestWalk digests(
+        leader.keyspace(), 1, [](std::string_view) { return 0; }, base::kUnlimitedMemory);
     while (!digests.done()) digests.Step(100);
     return digests.digests()[0];
   };
@@ -324,7 +325,8 @@ TEST_CASE("ledger: clients and RDB files do not see it and FLUSHALL keeps it") {
   CheckpointReaders readers;
   readers.push_back(std::move(*store.NewReader(0)));
   ExportProgress progress;
-  REQUIRE(ExportRdb(std::move(readers), {}, **disk.CreatePreallocated("dump.rdb", 0), progress));
+  REQUIRE(ExportRdb(std::move(readers), {.memory = base::kUnlimitedMemory},
+                    **disk.CreatePreallocated("dump.rdb", 0), progress));
   CHECK(progress.keys == 1);
 
   CHECK(leader.Ask("flushall") == "+OK\r\n");

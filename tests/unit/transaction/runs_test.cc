@@ -121,10 +121,14 @@ struct Served {
   base::Lifetime lifetime;
   std::deque<Deferred> calls[2];
   std::deque<Client> clients;
-  Coordinator coordinator{
-      1,
-      {time, map, services, [this](uint32_t to, Deferred call) { calls[to].push_back(call); },
-       batches}};
+  Coordinator coordinator{1,
+                          {time,
+                           map,
+                           services,
+                           [this](uint32_t to, Deferred call) { calls[to].push_back(call); },
+                           batches,
+                           /*shard=*/0,
+                           {.memory = base::kUnlimitedMemory}}};
 };
 
 BatchResult ValueOf(std::string_view reply, uint32_t age_ms = kOldMs) {

@@ -121,7 +121,8 @@ class TwoPartitions final : public CommandServices {
     storage::KeyspaceDigest digest;
     for (const int database : {0, 1}) {
       fixture.host->keyspace().database(database).Scan(
-          0, SIZE_MAX, [&](const storage::Item& item) { digest.Add(Digest(database, item)); });
+          0, SIZE_MAX,
+          [&](const storage::ItemHead& item) { digest.Add(Digest(database, item.loaded())); });
     }
     return digest;
   }
@@ -185,9 +186,13 @@ class TwoPartitions final : public CommandServices {
  public:
   Coordinator coordinator{
       1,
-      {time_, map_, *this,
+      {time_,
+       map_,
+       *this,
        [this](uint32_t partition, Deferred step) { steps_.emplace_back(partition, step); },
-       batches_}};
+       batches_,
+       /*shard=*/0,
+       {.memory = base::kUnlimitedMemory}}};
 };
 
 }  // namespace server

@@ -207,7 +207,7 @@ TEST_CASE("workspace: a huge value needs memory only at its destination") {
   FixedBudget budget(0);
   TwoPartitions cluster;
   WorkspaceOptions& options = cluster.coordinator.workspace_options();
-  options.memory = &budget;
+  options.memory = budget;
   options.piece_bytes = options.staged_bytes_min = 64 << 10;
   cluster.Prepare({"set", "a", std::string(1 << 20, 'a')});
   cluster.Prepare({"cache.tag", "a", "t"});
@@ -251,7 +251,7 @@ TEST_CASE("workspace: with Redis replicas, a value is staged only for lack of me
     TwoPartitions cluster;
     cluster.has_redis_replicas = true;
     WorkspaceOptions& options = cluster.coordinator.workspace_options();
-    options.memory = &budget;
+    options.memory = budget;
     options.piece_bytes = options.staged_bytes_min = 64 << 10;
     cluster.Prepare({"set", "a", std::string(1 << 20, 'a')});
     bool has_staged = false;

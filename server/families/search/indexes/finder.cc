@@ -39,7 +39,7 @@ struct StepMemory {
     return tl::unexpected<std::string>(queries::kNoMemoryForStep);
   }
 
-  base::MemoryBudget* budget;
+  base::BudgetRef budget;
   size_t unasked_bytes = 0;
   size_t total_bytes = 0;
   bool refused = false;

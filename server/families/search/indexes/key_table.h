@@ -45,7 +45,7 @@ struct Step {
   uint64_t work = 0;  // In units of about a nanosecond. A step always makes progress.
   base::FunctionRef<const storage::Item&(std::string_view key)> find;
   const base::FunctionRef<bool(std::string_view key)>* admits = nullptr;  // Null: all keys.
-  base::MemoryBudget* memory = nullptr;
+  base::BudgetRef memory;
 };
 
 struct Found {

@@ -142,7 +142,7 @@ vectors::Space SpaceOf(const queries::VectorOptions& options) {
   return {vectors::Precision::kFloat32, options.dimensions, options.metric};
 }
 
-storage::ItemPtr EmptyDocument(const storage::Item& item) {
+storage::ItemPtr EmptyDocument(const storage::ItemHead& item) {
   using storage::ItemFactory;
   if (item.type() == storage::Type::kHash)
     return storage::ItemPtr(ItemFactory::NewCollection(item.key(), item.type(), 0));
@@ -152,13 +152,14 @@ storage::ItemPtr EmptyDocument(const storage::Item& item) {
       item.key(), new json::Document(json::Node(null.data())), storage::kNoExpiry));
 }
 
-bool Source::Fits(const queries::Schema& schema, const storage::Item& item, int64_t now_ms) {
+bool Source::Fits(const queries::Schema& schema, const storage::ItemHead& item, int64_t now_ms) {
   if (item.expires() && item.expire_at_ms() <= now_ms) return false;
   if (schema.on_json)
     return item.type() == storage::Type::kFamily && &item.family_type() == &json::Document::kType;
   if (item.type() != storage::Type::kHash) return false;
-  const storage::FieldDeadlines* deadlines = item.is_cold() ? nullptr : item.hash().deadlines();
-  return deadlines == nullptr || deadlines->size() < item.hash().size() ||
+  const storage::FieldDeadlines* deadlines =
+      item.is_cold() ? nullptr : item.loaded().hash().deadlines();
+  return deadlines == nullptr || deadlines->size() < item.value_size() ||
          deadlines->last() > now_ms;
 }
 
@@ -196,7 +197,7 @@ queries::Result<std::optional<std::vector<json::Match>>> Source::Select(
     const json::Path& path) const {
   const auto& document = static_cast<const json::Document&>(item_.family());
   MatchMemory memory(may_allocate_);
-  json::Budget budget(json::Budget::StepsFor(document.memory_bytes()), json::Allowance(&memory));
+  json::Budget budget(json::Budget::StepsFor(document.memory_bytes()), json::Allowance(memory));
   json::Selection selection = json::Select(path.segments, document.root(), budget);
   if (budget.lacks_memory()) return queries::NoMemory();
   if (budget.exhausted()) return std::nullopt;
@@ -241,7 +242,7 @@ queries::Result<std::string> Source::Print(std::span<const json::Match> matches,
   }
   for (bytes = 2 * std::min(bytes, memory_bytes()); may_allocate_(bytes); bytes *= 2) {
     std::string text;
-    json::Printer printer(text, {}, std::min(bytes, bytes_max));
+    json::Printer printer(text, {}, std::min(bytes, bytes_max), base::kUnlimitedMemory);
     if (as_array) printer.Open('[');
     for (const json::Match& match : matches) {
       if (printer.overflowed()) break;

@@ -23,12 +23,12 @@ struct FieldValues {
 vectors::Space SpaceOf(const queries::VectorOptions& options);
 
 // A document without fields, with the item's key and type.
-storage::ItemPtr EmptyDocument(const storage::Item& item);
+storage::ItemPtr EmptyDocument(const storage::ItemHead& item);
 
 class Source {
  public:
   // Whether a reader sees the item as a value of the schema's type.
-  static bool Fits(const queries::Schema& schema, const storage::Item& item, int64_t now_ms);
+  static bool Fits(const queries::Schema& schema, const storage::ItemHead& item, int64_t now_ms);
 
   // Reading and loading fail if `may_allocate` refuses. It must outlive the source.
   Source(const storage::Item& item, int64_t now_ms, MayAllocate may_allocate)

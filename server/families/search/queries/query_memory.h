@@ -26,8 +26,7 @@ class QueryMemory {
  public:
   enum Part { kRequests, kHits, kPage, kRows, kReply, kParts };
 
-  explicit QueryMemory(base::MemoryBudget* budget = nullptr)
-      : reservation_(budget, base::MemoryUse::kWork) {}
+  explicit QueryMemory(base::BudgetRef budget) : reservation_(budget, base::MemoryUse::kWork) {}
 
   // Sets the size of a part. After a refusal, it fails until Restart succeeds.
   Result<void> Hold(Part part, size_t bytes);

@@ -21,9 +21,9 @@ class KeyWalk {
 
   // Visits about `count` keys. A key may come twice. `visit` must not change the keyspace.
   void Next(const storage::Keyspace& keyspace, size_t count,
-            base::FunctionRef<void(int database, const storage::Item&)> visit) {
+            base::FunctionRef<void(int database, const storage::ItemHead&)> visit) {
     cursor_ = keyspace.database(database_).Scan(
-        cursor_, count, [&](const storage::Item& item) { visit(database_, item); });
+        cursor_, count, [&](const storage::ItemHead& item) { visit(database_, item); });
     if (cursor_ != 0) return;
     const auto used = keyspace.databases_in_use();
     const auto next = std::ranges::upper_bound(used, database_);

@@ -107,7 +107,7 @@ void SlotCopier::Copy(int database, const storage::Item& item) {
   Add(std::move(change));
 }
 
-void SlotCopier::CopyOrPostpone(int database, const storage::Item& item, bool is_walked) {
+void SlotCopier::CopyOrPostpone(int database, const storage::ItemHead& item, bool is_walked) {
   if (storage::ValueTier& tier = partition_.keyspace().tier(); item.is_cold()) {
     if (!tier.IsAtHand(item)) {
       cold_.push_back(
@@ -116,11 +116,11 @@ void SlotCopier::CopyOrPostpone(int database, const storage::Item& item, bool is
       cold_walked_ += is_walked ? 1 : 0;
       return;
     }
-    const storage::Result<storage::ItemPtr> copy = tier.Copy(item);
+    const auto copy = tier.Read(item, {partition_.options().memory, base::MemoryUse::kReplica});
     broken_ = broken_ || !copy;
-    return copy ? Copy(database, **copy) : void();
+    return copy ? Copy(database, *copy->item) : void();
   }
-  if (item.memory_bytes() < 2 * piece_bytes()) return Copy(database, item);
+  if (item.memory_bytes() < 2 * piece_bytes()) return Copy(database, item.loaded());
   Key key(item.key(), database);
   if (!walked_large_.contains(key))
     (walk_.done() ? changed_large_ : walked_large_).insert(std::move(key));
@@ -135,7 +135,7 @@ void SlotCopier::CopyCold(size_t bytes_max) {
     cold_bytes_ -= cold.ticket->location.value_bytes();
     cold_walked_ -= cold.is_walked ? 1 : 0;
     const auto& [name, database] = cold.key;
-    if (const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(name))) {
+    if (const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(name))) {
       CopyOrPostpone(database, *item, cold.is_walked);
     } else {
       Add({.database = database, .key = name});
@@ -162,10 +162,11 @@ bool SlotCopier::FreezeNext() {
   if (waiting.empty()) return false;
   const Key key = *waiting.begin();
   storage::Keyspace& keyspace = partition_.keyspace();
-  const storage::Item* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
+  const storage::ItemHead* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
   const bool has_feature = partition_.services().features().Has(Feature::kPieces);
   base::Reservation record_memory(partition_.options().memory, base::MemoryUse::kUpkeep);
-  const size_t record_bytes = item != nullptr ? storage::RecordMemoryOf(*item).to_encode : 0;
+  const size_t record_bytes =
+      item != nullptr && !item->is_cold() ? storage::RecordMemoryOf(item->loaded()).to_encode : 0;
   is_blocked_ =
       has_feature ? record_bytes != 0 && record_memory.GrowOrWait(record_bytes) != base::Grant::kYes
                   : item != nullptr && ShouldAwaitFeature(item->memory_bytes());
@@ -182,7 +183,7 @@ bool SlotCopier::FreezeNext() {
     return true;
   }
   if (!has_feature) {
-    Copy(key.second, *item);
+    Copy(key.second, item->loaded());
     return false;
   }
   databases_.insert(key.second);
@@ -190,11 +191,11 @@ bool SlotCopier::FreezeNext() {
   Add({.kind = KeyChange::Kind::kBegin,
        .database = key.second,
        .key = key.first,
-       .data = {std::to_string(storage::EncodedSizeIfKnown(*item))}});
+       .data = {std::to_string(storage::EncodedSizeIfKnown(item->loaded()))}});
   const bool is_flat =
       item->type() == storage::Type::kString || item->type() == storage::Type::kList;
   frozen_ = Frozen{.key = key,
-                   .value = storage::FrozenValue::Freeze(keyspace, *item),
+                   .value = storage::FrozenValue::Freeze(keyspace, item->loaded()),
                    .is_walked = is_walked,
                    .access = item->access(),
                    .memory_bytes = item->memory_bytes(),
@@ -251,7 +252,7 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
   CopyCold(bytes_max);
   while (!changed_.empty() && ready_bytes_ + cold_bytes_ < bytes_max) {
     auto [name, database] = std::move(changed_.extract(changed_.begin()).value());
-    const storage::Item* item = keyspace.database(database).Find(keyspace.Hash(name));
+    const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(name));
     item != nullptr ? CopyOrPostpone(database, *item, /*is_walked=*/false)
                     : Add({.database = database, .key = std::move(name)});
   }
@@ -262,7 +263,7 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
                           cold_bytes_ < bytes_max / 2 &&
                           ready_bytes_ - begin + passed < options_.slice_bytes;) {
     passed += kBytesPerKey;
-    walk_.Next(keyspace, kKeysAtOnce, [&](int database, const storage::Item& item) {
+    walk_.Next(keyspace, kKeysAtOnce, [&](int database, const storage::ItemHead& item) {
       passed += kBytesPerKey;
       if (slots_.ContainsKey(item.key())) CopyOrPostpone(database, item, /*is_walked=*/true);
     });

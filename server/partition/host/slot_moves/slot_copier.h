@@ -106,7 +106,7 @@ class SlotCopier final : private ChangeListener {
   void Copy(int database, const storage::Item& item);
   bool ShouldAwaitFeature(size_t value_bytes);
   size_t piece_bytes() const { return std::max(options_.slice_bytes, options_.piece_bytes_min); }
-  void CopyOrPostpone(int database, const storage::Item& item, bool is_walked);
+  void CopyOrPostpone(int database, const storage::ItemHead& item, bool is_walked);
   void CopyCold(size_t bytes_max);
   void ReadLarge(bool walks);
   bool FreezeNext();

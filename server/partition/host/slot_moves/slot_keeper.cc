@@ -131,7 +131,7 @@ void SlotKeeper::Purge() {
   if (std::exchange(swaps_seen_, keyspace.swaps()) != keyspace.swaps()) purge_ = {};
   SlotEdit edit;
   purge_.Next(keyspace, options_.slice_bytes / kBytesPerKey + 1,
-              [&](int database, const storage::Item& item) {
+              [&](int database, const storage::ItemHead& item) {
                 if (keyspace.IsForeign(item.key()))
                   edit.changes.push_back({.database = database, .key = std::string(item.key())});
               });

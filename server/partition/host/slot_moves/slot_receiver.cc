@@ -36,7 +36,7 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
   // Without staging, a value is decoded beside its pieces.
   storage::Keyspace& keyspace = partition.keyspace();
   if (const auto* pieces =
-          keyspace.database(storage::kLedgerDatabase).Find(keyspace.Hash(kSlotPiecesKey)))
+          keyspace.database(storage::kLedgerDatabase).FindLoaded(keyspace.Hash(kSlotPiecesKey)))
     bytes += pieces->string().size();
   // This copy is brief, so it does not count as data.
   const uint64_t record_bytes = storage::StagedValue(keyspace, kSlotStagedName).BytesToEndRecord();
