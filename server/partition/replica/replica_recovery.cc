@@ -140,8 +140,15 @@ void ReplicaRecovery::OnReloaded(LoadedCheckpoint& loaded, const Omissions& omis
 
 // A client's DEL of an evicted key logs nothing, so the old checkpoint could bring that key back.
 void ReplicaRecovery::EndReplay() {
-  if (!state_.has_unlogged_evictions() || saver_->newest().index >= state_.core().first_own())
-    return partition_.applier().replay_eviction().End();
+  ReplayEviction& eviction = partition_.applier().replay_eviction();
+  if (!state_.has_unlogged_evictions()) return eviction.End();
+  if (saver_->newest().index >= state_.core().first_own()) {
+    // An eviction between two entries has named the next entry as its write. Reads would wait for
+    // that entry, which only a client's write creates.
+    partition_.Seal();
+    partition_.gates().hazards().WroteAll(state_.core().last().index);
+    return eviction.End();
+  }
   state_.keyspace().set_master_position({});  // Its stream would continue on keys that are gone.
   if (!saver_->running()) snapshots_.WantCheckpoint();
 }

@@ -85,8 +85,7 @@ class HostFixture {
   explicit HostFixture(std::vector<raft::NodeId> voters = {1, 2, 3}, bool reads_by_round = false,
                        storage::CheckpointStore* store = nullptr, size_t entry_bytes_max = 0,
                        uint32_t partitions = 1, base::BudgetRef memory = base::kUnlimitedMemory) {
-    PartitionHost::Options options{.partition = {.memory = base::kUnlimitedMemory}};
-    options.partition.memory = memory;
+    PartitionHost::Options options{.partition = {.memory = memory}};
     options.partition.entry_bytes_max = entry_bytes_max;
     options.partition.raft.id = 1;
     options.partition.reads_by_round = reads_by_round;

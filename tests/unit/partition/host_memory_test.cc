@@ -41,7 +41,7 @@ struct Group {
       member.host.reset();
       member.log.reset();
       member.budget.bytes_max = budget_bytes;
-      HostOptions options{.partition = {.memory = base::kUnlimitedMemory}};
+      HostOptions options{.partition = {.memory = member.budget}};
       if (logged) {
         member.log =
             storage::SharedLog::Open(
@@ -52,13 +52,13 @@ struct Group {
         options.recovered = member.log->TakeRecovered()[0];
       }
       options.partition.raft.id = options.partition.raft.seed = i + 1;
-      options.partition.memory = member.budget;
       for (size_t id = 1; id <= members.size(); ++id) options.initial.voters.push_back(id);
       member.host = std::make_unique<PartitionHost>(
           options, HostEnvironment{member.owner, member.executor, &member.store, member.log.get(),
                                    member.transport});
       member.host->SetMap(discovery::PartitionMap(1));
       member.host->partition().eviction().SetPolicy(policy, 0);
+      member.host->partition().eviction().SetAllowance({.bytes_max = maxmemory});
       member.host->Load();
     }
     Run(15'000);
@@ -116,6 +116,7 @@ struct Group {
   std::deque<Member> members;
   const bool logged;
   storage::EvictionPolicy policy;
+  uint64_t maxmemory = UINT64_MAX;
   bool is_worker_stuck = false;
   uint64_t now_ms = 1;
 };
@@ -261,6 +262,17 @@ TEST_CASE("shortage: a single cache loads the keys that fit") {
   CHECK((keys > 10 && keys < 100));
   group.Save();
   CHECK(group.Find(true).store.Find(0)->rows.size() == keys);
+}
+
+TEST_CASE("shortage: a read of a key that was evicted during replay waits for no write") {
+  Group group(1);
+  group.policy.order = storage::EvictionPolicy::Order::kRandom;
+  group.Fill();
+  group.Save();
+  group.Ask({"set", "later", "1"});
+  group.maxmemory = 1;
+  group.Restart(kScarce);
+  CHECK(group.Ask({"exists", "small"}) == ":0\r\n");
 }
 
 TEST_CASE("host: changes wait for a checkpoint that preserves too much") {

@@ -38,7 +38,7 @@ struct ScriptedLeader {
   }
 
   FixedBudget budget{8 << 20};
-  HostFixture node{{1, 2, 3}, false, nullptr, 0, 1, &budget};
+  HostFixture node{{1, 2, 3}, false, nullptr, 0, 1, budget};
   scripting::Library library;
   scripting::FunctionStore functions;
   scripting::Engine engine{library, functions, nullptr};
@@ -65,7 +65,7 @@ TEST_CASE("script memory: growth ends with an error, and the heap shrinks") {
 TEST_CASE("script memory: EVAL keeps the 500 scripts used last, and SCRIPT LOAD keeps all") {
   ScriptedLeader leader;
   leader.Eval("return -1");
-  REQUIRE(leader.engine.Load("return -1"));
+  REQUIRE(leader.engine.Load("return -1", base::kUnlimitedMemory));
   for (int i = 0; i < 700; ++i) {
     leader.Eval("return " + std::to_string(i));
     if (i % 100 == 0) CHECK(leader.EvalSha("return 0") == ":0\r\n");
