@@ -110,7 +110,6 @@ void PeerLink::OnAnnouncement(std::string_view text) {
   if (verdict == Verdict::kNotNeeded) return Break(Retry::kRarely);
   if (verdict == Verdict::kRefuse) return Break(Retry::kLongestBackoff);
   node_ = last_node_ = *NodeIdOf(peer->node);
-  call_format = peer->call_format;
   schedule_.OnUp();
   context_.flush_needed = true;
 }

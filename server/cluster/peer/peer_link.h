@@ -104,7 +104,6 @@ class PeerLink final : public Socket::User {
   bool carries_ordered = false;
   // A large message is in the bulk queue, and later ones must not overtake it.
   bool messages_in_bulk = false;
-  uint32_t call_format = 0;  // The peer's.
   // For CLUSTER LINKS.
   int64_t created_ms = 0;  // The Unix time at which it came up.
   uint64_t messages_sent = 0;

@@ -83,11 +83,6 @@ bool Peers::idle() const {
   return !leases_.in_doubt() && !sender_.has_unsent() && health_.idle() && outgoing_.idle();
 }
 
-uint32_t Peers::CallFormatOf(raft::NodeId node) const {
-  const PeerLink* link = outgoing_.OrderedLinkTo(node);
-  return link != nullptr ? link->call_format : 0;
-}
-
 size_t Peers::QueuedBytes(raft::NodeId to) const {
   const PeerLink* link = outgoing_.LinkTo(to);
   return link != nullptr ? link->queued_bytes() : 0;

@@ -139,7 +139,6 @@ class Peers {
   bool idle() const;
 
   bool connected(raft::NodeId node) const { return outgoing_.connected(node); }
-  uint32_t CallFormatOf(raft::NodeId node) const;  // 0 without a link.
   size_t QueuedBytes(raft::NodeId to) const;
   std::vector<LinkStatus> Status() const;
   // The totals per node since the process started, including closed links.

@@ -73,7 +73,6 @@ struct NodeFacts {
   uint64_t oldest_lock_ms = 0;
   uint64_t certificate_expires_s = 0;
   std::vector<ReplicaFacts> replicas;
-  // Version 0.2.0 does not send the rest.
   uint64_t memory_limit_bytes = 0;
   std::string why_unready;  // Empty if /readyz passes.
   std::vector<PendingTask> tasks;
@@ -85,8 +84,8 @@ struct NodeFacts {
                     self.disk_free_bytes, self.disk_bytes, self.clients, self.clients_max,
                     self.commands_per_second, self.log_failing, self.save_failing,
                     self.replicas_differ, self.master_link_down, self.oldest_lock_ms,
-                    self.certificate_expires_s, self.replicas, base::kMayEnd,
-                    self.memory_limit_bytes, self.why_unready, self.tasks, self.data_does_not_fit);
+                    self.certificate_expires_s, self.replicas, self.memory_limit_bytes,
+                    self.why_unready, self.tasks, self.data_does_not_fit);
   }
 };
 

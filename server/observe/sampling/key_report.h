@@ -139,7 +139,7 @@ struct KeyReport {
   std::vector<Tally> large;
   std::vector<Tally> prefixes;
   std::optional<TrackingResult> tracking;  // Of two sessions, the later one remains.
-  // If it is set, it follows `Fields`. A node of 0.2.0 refuses such a report, but never gets one.
+  // If it is set, it follows `Fields`.
   std::optional<SpanningReport> spanning;
 
   void Add(const KeyReport& other);

@@ -1,8 +1,8 @@
 // The messages between the coordinator of a transaction and its participants
 // (docs/internals/transactions.md). `Fields` defines their wire format; see base/field_codec.h.
 //
-// An extended message continues with its `Extension`. A coordinator of 0.2.0 may lock without
-// it, and then gets no extended reply.
+// An extended message continues with its `Extension`. A message that needs none of those fields
+// omits it.
 #pragma once
 
 #include <compare>
@@ -279,7 +279,6 @@ struct StepRequest {
   std::vector<uint32_t> prepared = {};
   std::vector<WritingPartition> awaited = {};  // For kCommitIf. It follows the extension.
   std::vector<TransactionId> forgotten = {};   // For kForget.
-  // If the first kLock is extended, so are all replies while the locks are held.
   bool extended = false;
 
   static auto Fields(auto& self) {

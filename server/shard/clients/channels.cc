@@ -24,9 +24,8 @@ constexpr std::string_view kRolesChangedChannel = "__Booksleeve_MasterChanged";
 constexpr uint8_t kForwardedNotification = 3;
 
 // Between nodes:
-//   [kStamped u8 | MessageStamp] | kind u8 | length of the channel u32 | channel | text
+//   kStamped u8 | MessageStamp | kind u8 | length of the channel u32 | channel | text
 constexpr uint8_t kStamped = 4;
-constexpr uint32_t kStampsCallFormat = 4;
 
 // For this long after an election, the leader's messages wait for those of its predecessor.
 constexpr uint64_t kPredecessorWaitMs = 500;
@@ -158,12 +157,7 @@ void Channels::SendOnOwnLinks(MessageStamp stamp, std::string body) {
     return logging::Warn("a message of {} bytes reaches no other node", frame.size());
   const Topology& topology = *loop_.state().topology;
   for (const ClusterNode& node : topology.nodes) {
-    if (!Gets(node, topology, kind)) continue;
-    if (peers_.CallFormatOf(node.id) >= kStampsCallFormat) {
-      peers_.Send(node.id, PeerFrame::kPublish, frame);
-    } else if (stamp.ends == 0) {
-      peers_.Send(node.id, PeerFrame::kPublish, frame.substr(head.size()));
-    }
+    if (Gets(node, topology, kind)) peers_.Send(node.id, PeerFrame::kPublish, frame);
   }
 }
 
@@ -180,11 +174,9 @@ void Channels::OnSentinelHello() {
 void Channels::OnFrame(raft::NodeId from, std::string_view frame) {
   base::Reader in(frame);
   MessageStamp stamp;
-  auto kind = in.Take<uint8_t>();
-  if (kind == kStamped) {
-    base::TakeFields(in, stamp);
-    kind = in.Take<uint8_t>();
-  }
+  if (in.Take<uint8_t>() != kStamped) return;
+  base::TakeFields(in, stamp);
+  const auto kind = in.Take<uint8_t>();
   const std::string_view channel = in.TakeBytes(in.Take<uint32_t>());
   if (!in.ok() || kind > kForwardedNotification || stamp.partition >= discovery::kSlots) return;
   if (stamp.ends != 0) return Order(from, stamp, nullptr);

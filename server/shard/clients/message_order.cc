@@ -68,7 +68,7 @@ void MessageOrder::StopWaiting(uint32_t partition, raft::Term term) {
 
 // A sender's old connection may still hold bytes when its new one is read.
 bool MessageOrder::IsOvertaken(const MessageStamp& stamp) {
-  if (stamp.sender == 0) return false;  // It is from this node, or from version 0.2.0.
+  if (stamp.sender == 0) return false;  // It is from this node.
   if (numbers_.size() == kSendersMax) numbers_.clear();
   uint64_t& highest = numbers_[stamp.sender];
   if (stamp.number <= highest) return true;

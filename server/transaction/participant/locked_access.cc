@@ -28,9 +28,6 @@
 namespace server {
 namespace {
 
-// Without extensions a value is copied whole or not at all. This size costs less than a round trip.
-constexpr size_t kEagerCopyBytesMax = 32 << 10;
-
 // A reply is built, encoded, and then sent or decoded.
 constexpr size_t kStepReplyCopies = 3;
 
@@ -44,15 +41,12 @@ class Copier {
 
   bool lacks_memory() const { return lacks_memory_; }
   size_t needed_bytes() const { return needed_bytes_; }
-  bool fits() const {
-    return !lacks_memory_ && bytes_ <= (reply_.extended ? kExtendedBytesMax : kTransactionBytesMax);
-  }
+  bool fits() const { return !lacks_memory_ && bytes_ <= kExtendedBytesMax; }
   size_t bytes_left() const {
     return request_.reply_bytes_max - std::min<size_t>(bytes_, request_.reply_bytes_max);
   }
 
   bool SendsValue(const storage::ItemHead& item, bool whole) const {
-    if (!reply_.extended) return whole || item.memory_bytes() <= kEagerCopyBytesMax;
     return item.memory_bytes() <=
                std::min<size_t>(bytes_left(), whole ? SIZE_MAX : request_.small_bytes_max) &&
            base::MayAllocate(call_.memory(), base::MemoryUse::kWork,
@@ -332,16 +326,13 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
     // Effects must not find a key that the workspace took for absent. If it cannot be deleted
     // now, it is copied, and the run deletes it.
     partition.execution().ExpireIfDue(wanted.database, wanted.key);
-    if (holder.caller.tracker && !holder.extended)
-      partition.notifier().Track(wanted.key, holder.caller.tracker);
     storage::ItemHead* item = call.db(wanted.database).Find(call.Hash(wanted.key));
     if (item == nullptr) continue;
     copier.Add(wanted.database, *item, copier.SendsValue(*item, wanted.whole));
     if (holder.caller.touches) partition.keyspace().Touch(*item, wanted.database);
   }
   if (!copier.fits() && !copier.lacks_memory()) {
-    return {.status = StepReply::Status::kFailed,
-            .error = std::string(reply.extended ? kTooManyKeysError : kTooLargeToSpanError)};
+    return {.status = StepReply::Status::kFailed, .error = std::string(kTooManyKeysError)};
   }
   for (const ValuePiece& piece : request.pieces) {
     const storage::ItemHead* item = FindUnchanged(partition.keyspace(), piece.of);

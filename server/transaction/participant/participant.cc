@@ -120,8 +120,7 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
 
 StepReply Participant::Lock(const StepRequest& request, const PartitionCall& call) {
   const LockRequest& wanted = request.lock;
-  StepReply reply{.event_classes = partition_.notifier().event_classes(),
-                  .extended = request.extended};
+  StepReply reply{.event_classes = partition_.notifier().event_classes(), .extended = true};
   // Admission may evict, so it precedes the check of the watched keys.
   if (wanted.claim.writes && partition_.CanPropose()) {
     reply.error = MakeRoom(wanted.claim.keys.size());
@@ -173,8 +172,7 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
                       .since_ms = partition_.monotonic_ms(),
                       .lock_ttl_ms = request.lock_ttl_ms,
                       .watches = request.lock.watches,
-                      .caller = call.caller,
-                      .extended = request.extended},
+                      .caller = call.caller},
                      term_);
 }
 
@@ -308,12 +306,10 @@ StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
   std::optional<ArgumentBorrower> borrower;
   if (holder.decider && IsWorthBorrowing(partition_, work))
     partition_.entry().set_borrower(&borrower.emplace(holder.id, partition_.keyspace()));
-  StepReply reply{.replies = RunWork(partition_, holder, work), .extended = holder.extended};
+  StepReply reply{.replies = RunWork(partition_, holder, work), .extended = true};
   partition_.entry().set_borrower(nullptr);
-  if (holder.extended) {
-    reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
-    reply.misses = std::exchange(counts.misses, before.misses) - before.misses;
-  }
+  reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
+  reply.misses = std::exchange(counts.misses, before.misses) - before.misses;
   locks_.Release(holder.id);
   return reply;
 }
