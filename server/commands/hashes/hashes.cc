@@ -95,7 +95,7 @@ void HGetAll(Call& call) {
   if (found.value == nullptr) return call.reply.Map(0);
   call.reply.Map(found.value->size());
   if (found.value->memory_bytes() > base::kUnreservedBytes && found.value->deadlines() == nullptr &&
-      found.item == call.db().FindLoaded(call.Hash(call.args[1])) &&
+      found.item == call.db().Find(call.Hash(call.args[1])) &&
       call.reply.LeavesElements(found.value->size(), found.value->memory_bytes()))
     return;
   found.value->ForEach([&call](std::string_view field, std::string_view value) {

@@ -160,8 +160,10 @@ std::optional<int64_t> Fit(Wide wanted, const FieldOperation& operation) {
 // Returns true if the string changed. If it `grew` for this command, writing zeros counts too.
 bool RunOperation(Call& call, const storage::HashedKey& key, const FieldOperation& operation,
                   bool grew) {
-  const storage::Item* item = call.db().FindLoaded(key);
-  const std::string_view bytes = item != nullptr ? item->string() : std::string_view();
+  // A follower or a paused leader keeps an expired key, which may be of any type.
+  const storage::ItemHead* item = call.db().Find(key);
+  const bool exists = item != nullptr && !call.IsExpired(*item);
+  const std::string_view bytes = exists ? item->loaded().string() : std::string_view();
   const int64_t before = ReadField(bytes, operation);
   if (operation.kind == FieldOperation::Kind::kGet) {
     call.reply.Integer(before);

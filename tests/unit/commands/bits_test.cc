@@ -108,6 +108,17 @@ TEST_CASE("bits: BITOP is right for sources of any length, also if it overwrites
   }
 }
 
+TEST_CASE("bits: BITFIELD_RO on a follower takes an expired key of any type for absent") {
+  Replica replica(1);
+  replica.Lead({"rpush", "list", "a"});
+  replica.Lead({"set", "string", "a"});
+  for (const char* key : {"list", "string"}) {
+    replica.Lead({"pexpire", key, "1"});
+    replica.now_ms += 2;
+    CHECK(replica.ReadStale({"bitfield_ro", key, "get", "u8", "0"}) == "*1\r\n:0\r\n");
+  }
+}
+
 TEST_CASE("bits: BITFIELD saturates at the end that Redis saturates at") {
   Replica leader(1);
   const auto stored = [&leader](const std::string& value) {
