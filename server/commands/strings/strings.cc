@@ -186,6 +186,17 @@ void SetExpiring(Call& call, ExpireOption::Unit unit, std::string_view command) 
   call.reply.Ok();
 }
 
+size_t ReplyBytesOfStrings(Call& call, std::span<const std::string_view> keys) {
+  constexpr size_t kFramingBytes = 8;
+  size_t bytes = keys.size() * kFramingBytes;
+  for (const std::string_view key : keys) {
+    const storage::ItemHead* item = call.db().Find(call.Hash(key));
+    if (item != nullptr && item->type() == storage::Type::kString && !call.IsExpired(*item))
+      bytes += item->value_size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 void Set(Call& call) {
@@ -318,9 +329,16 @@ bool FindMSetExKeys(std::span<const std::string_view> args, std::vector<size_t>&
 }
 
 void MGet(Call& call) {
+  const size_t begin = call.reply.out().size();
+  bool has_asked = false;
   call.reply.Array(call.args.size() - 1);
-  for (const std::string_view name : call.args.subspan(1)) {
-    storage::Item* item = call.Find(name);
+  for (size_t i = 1; i < call.args.size(); ++i) {
+    // A reply that grows in steps needs more than twice its size.
+    if (!has_asked && call.reply.out().size() > begin + base::kUnreservedBytes) {
+      has_asked = true;
+      if (!call.reply.Expect(ReplyBytesOfStrings(call, call.args.subspan(i)))) return;
+    }
+    storage::Item* item = call.Find(call.args[i]);
     // A key of another type reads as absent here, rather than fail the whole command.
     const bool is_string = item != nullptr && item->type() == storage::Type::kString;
     is_string ? call.reply.Bulk(item->string()) : call.reply.Null();

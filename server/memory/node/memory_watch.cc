@@ -82,13 +82,15 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   SharedState& shared = shards_.shared();
   const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
   const uint64_t record_bytes = RecordBytesOf(shards_);
+  const bool is_copying = SumOverShards(shards_, &ShardMemory::copying) != 0;
   const ProcessBudget::Sample sample{
       .now_ms = now_ms,
       .limit = limit,
       .resident = resident,
       .data = data,
       .waste = HolesOf(allocator_) + allocator_.dirty,
-      .copying = SumOverShards(shards_, &ShardMemory::copying) != 0,
+      .copying = is_copying,
+      .placing = is_copying && config_.settings().tiering == TieringMode::kYes,
       .freeing = shared.lazy_free.pending() != 0,
       .temporary = reserved.temporary + reserved.awaited,
       .promised = std::max(reserved.unwritten + reserved.awaited, record_bytes),

@@ -31,6 +31,7 @@ class ProcessBudget {
     // Values are in memory that `data` lacks: a checkpoint is being loaded, or keeps copies of
     // deleted values. Eviction would not help.
     bool copying = false;
+    bool placing = false;    // That checkpoint writes values to their files.
     bool freeing = false;    // Deleted values are being freed in the background.
     uint64_t temporary = 0;  // Reserved for work and writes, or awaited by them.
     uint64_t promised = 0;   // Not resident yet, but reserved, awaited or kept free.

@@ -32,6 +32,7 @@ void ReservedMemory::Update(const Conditions& conditions) {
   if (conditions.now_ms / kPeriodMs != conditions_.now_ms / kPeriodMs)
     awaited_bytes_ = {0, awaited_bytes_[0]};
   conditions_ = conditions;
+  loaded_bytes_ = 0;
   spare_bytes_ = 0;  // Unreserved memory has changed, so the next request measures.
   is_exact_ = false;
 }
@@ -94,13 +95,15 @@ size_t ReservedMemory::limit_bytes() const {
 }
 
 size_t ReservedMemory::PlanRetry(size_t needed_bytes, size_t kept_bytes) {
+  std::unique_lock lock(mutex_);
+  loaded_bytes_ = std::max(loaded_bytes_, kept_bytes);
   const size_t wanted = RoomForRetry(needed_bytes, kept_bytes);
+  lock.unlock();
   return wanted != 0 && AwaitRoom(wanted) != base::Grant::kNever ? wanted : 0;
 }
 
 // The whole need of a script is unknown. Each run therefore gets half as much again as the last.
-size_t ReservedMemory::RoomForRetry(size_t needed_bytes, size_t kept_bytes) {
-  const std::lock_guard lock(mutex_);
+size_t ReservedMemory::RoomForRetry(size_t needed_bytes, size_t kept_bytes) const {
   const uint64_t limit = conditions_.limit;
   if (needed_bytes > limit) return 0;
   const uint64_t measured = measure_(limit, /*purges=*/true);
@@ -109,7 +112,8 @@ size_t ReservedMemory::RoomForRetry(size_t needed_bytes, size_t kept_bytes) {
 
   // The next run takes its memory as work, which must leave more free beyond its share.
   const uint64_t extra = needed_bytes > ShareOf(base::MemoryUse::kWork) ? limit / 16 : 0;
-  const uint64_t reachable = measured + conditions_.freeable_bytes + totals_.held - totals_.writes;
+  const uint64_t reachable =
+      measured + kept_bytes + conditions_.freeable_bytes + totals_.held - totals_.writes;
   const uint64_t most =
       std::min(ShareOf(base::MemoryUse::kRetry), Excess(reachable, totals_.unwritten + limit / 32));
   const uint64_t tried = spare + kept_bytes;
@@ -182,7 +186,7 @@ bool ReservedMemory::MayFitLater(const Request& request) const {
   uint64_t freed_bytes = Excess(totals_.held, request.held_bytes) + conditions_.transient_bytes;
   if (conditions_.evicts && request.held_bytes + request.bytes <= ShareOf(request.use)) {
     if (request.bytes <= conditions_.limit / 32) return true;
-    freed_bytes += conditions_.freeable_bytes;
+    freed_bytes += conditions_.freeable_bytes + loaded_bytes_;
   }
   // A little memory is always in use. A large request would wait for it in vain.
   if (request.held_bytes + request.bytes > conditions_.limit / 64)

@@ -49,7 +49,7 @@ class ReservedMemory : public base::MemoryBudget {
 
  private:
   uint64_t LimitFor(base::MemoryUse use) const;
-  size_t RoomForRetry(size_t needed_bytes, size_t kept_bytes);
+  size_t RoomForRetry(size_t needed_bytes, size_t kept_bytes) const;
   bool Fits(const Request& request);
   uint64_t MarginFor(const Request& request) const;
   uint64_t ShareOf(base::MemoryUse use) const;
@@ -60,6 +60,7 @@ class ReservedMemory : public base::MemoryBudget {
   mutable std::mutex mutex_;
   Conditions conditions_;
   Totals totals_;
+  uint64_t loaded_bytes_ = 0;   // Values that can be dropped, but are newer than `conditions_`.
   uint64_t spare_bytes_ = 0;    // At the last measurement.
   uint64_t settled_bytes_ = 0;  // Since then.
   bool is_exact_ = false;       // That measurement has purged, and nothing was freed since.

@@ -134,6 +134,14 @@ TEST_CASE("reserved memory: each run of refused work gets more room, up to a bou
   CHECK(store.memory.PlanRetry(FullProcess::kUnit, /*kept_bytes=*/0) == 0);
 }
 
+TEST_CASE("reserved memory: the values that a run has loaded can make room for the next") {
+  constexpr uint64_t kUnit = FullProcess::kUnit;
+  FullProcess cache(/*is_cache=*/true);
+  cache.memory.Update(
+      {.limit = FullProcess::kLimit, .evicts = true, .freeable_bytes = 100 * kUnit});
+  CHECK(cache.memory.PlanRetry(40 * kUnit, /*kept_bytes=*/100 * kUnit) != 0);
+}
+
 TEST_CASE("reserved memory: no request waits for keys that cannot be evicted") {
   FullProcess process(/*is_cache=*/false);
   for (int tick = 0; tick < 300; ++tick) process.Tick();
