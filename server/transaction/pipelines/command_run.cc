@@ -233,36 +233,51 @@ void CommandRun::Answer(Unit& unit, std::span<const Piece> pieces) {
     unit.reply_size = only.reply_size;
     return;
   }
-  unit.reply_begin = reply_bytes_.size();
-  if (unit.is_transaction())
-    resp::Writer(reply_bytes_, 2).Array(pieces.back().command - unit.first + 1);
-  while (!pieces.empty()) {
-    const std::span<const Piece> its = TakeAlike(pieces, &Piece::command);
-    const size_t begin = reply_bytes_.size();
-    AppendJoined(its);
-    if (unit.is_transaction())
-      env_.services.OnNested(CommandOf(its[0]), /*ticks=*/0,
-                             resp::FailureOf(std::string_view(reply_bytes_).substr(begin)));
+  size_t bytes = 0;
+  for (const Piece& piece : pieces) bytes += piece.reply_size;
+  // A large reply replaces its pieces. Behind them it would double the buffer, and be copied again.
+  if (bytes > base::kUnreservedBytes && bytes == reply_bytes_.size()) {
+    constexpr size_t kHeaderBytesMax = 16;
+    std::string joined;
+    joined.reserve(bytes + kHeaderBytesMax);
+    AppendUnit(unit, pieces, joined);
+    reply_bytes_.swap(joined);
+    unit.reply_begin = 0;
+  } else {
+    unit.reply_begin = reply_bytes_.size();
+    AppendUnit(unit, pieces, reply_bytes_);
   }
   unit.reply_size = reply_bytes_.size() - unit.reply_begin;
 }
 
+void CommandRun::AppendUnit(const Unit& unit, std::span<const Piece> pieces, std::string& out) {
+  if (unit.is_transaction()) resp::Writer(out, 2).Array(pieces.back().command - unit.first + 1);
+  while (!pieces.empty()) {
+    const std::span<const Piece> its = TakeAlike(pieces, &Piece::command);
+    const size_t begin = out.size();
+    AppendJoined(its, out);
+    if (unit.is_transaction())
+      env_.services.OnNested(CommandOf(its[0]), /*ticks=*/0,
+                             resp::FailureOf(std::string_view(out).substr(begin)));
+  }
+}
+
 // The pieces of MGET are arrays of one value, those of DEL are counts, and those of MSET are alike.
-void CommandRun::AppendJoined(std::span<const Piece> pieces) {
+void CommandRun::AppendJoined(std::span<const Piece> pieces, std::string& out) {
   constexpr std::string_view kArrayOfOne = "*1\r\n";
   const char kind = ReplyOf(pieces[0])[0];
   const auto differs = [&](const Piece& piece) { return ReplyOf(piece)[0] != kind; };
   const auto odd = std::ranges::find_if(pieces, differs);
-  resp::Writer writer(reply_bytes_, 2);
+  resp::Writer writer(out, 2);
   if (pieces.size() == 1 || odd != pieces.end() || (kind != '*' && kind != ':')) {
     const Piece& chosen =
         odd == pieces.end() || resp::IsError(ReplyOf(pieces[0])) ? pieces[0] : *odd;
-    reply_bytes_.append(reply_bytes_, chosen.reply_begin, chosen.reply_size);
+    out.append(reply_bytes_, chosen.reply_begin, chosen.reply_size);
   } else if (kind == '*') {
     writer.Array(pieces.size());
     for (const Piece& piece : pieces) {
       const size_t skipped = std::min(kArrayOfOne.size(), piece.reply_size);
-      reply_bytes_.append(reply_bytes_, piece.reply_begin + skipped, piece.reply_size - skipped);
+      out.append(reply_bytes_, piece.reply_begin + skipped, piece.reply_size - skipped);
     }
   } else {
     int64_t sum = 0;
@@ -313,11 +328,11 @@ void CommandRun::SetReply(Piece& piece, std::string_view reply, Outcome::Status 
 
 // The earlier replies count, because they are copied when the buffer grows and when they are taken.
 void CommandRun::AppendIfMemory(const Command& command, std::string_view reply) {
-  const bool writes = writes_ && command.Has(kWrite);
-  base::Reservation reserved(memory, writes ? base::MemoryUse::kReplica : base::MemoryUse::kWork);
+  // A read cannot run again behind a write, which may have deleted what it has read.
+  base::Reservation reserved(memory, writes_ ? base::MemoryUse::kReplica : base::MemoryUse::kWork);
   if (reserved.Grow(reply_bytes_.size() + reply.size())) {
     reply_bytes_ += reply;
-  } else if (writes) {
+  } else if (writes_ && command.Has(kWrite)) {
     reply_bytes_ += resp::kLostReply;
   } else {
     reply_bytes_ += resp::PostponedReply(reply_bytes_.size() + 2 * reply.size());

@@ -172,7 +172,8 @@ class CommandRun {
   void AddPieces(uint32_t unit);
   void AddPiece(uint32_t unit, uint32_t command, uint32_t key, uint32_t partition);
   void Answer(Unit& unit, std::span<const Piece> pieces);
-  void AppendJoined(std::span<const Piece> pieces);
+  void AppendUnit(const Unit& unit, std::span<const Piece> pieces, std::string& out);
+  void AppendJoined(std::span<const Piece> pieces, std::string& out);
   std::string_view ReplyOf(const Piece& piece) const {
     return {reply_bytes_.data() + piece.reply_begin, piece.reply_size};
   }
