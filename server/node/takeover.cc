@@ -143,7 +143,9 @@ void Takeover::Tick(NodeCounters& counters, const HostTable& hosts, DataLoader& 
                 .load = std::bind_front(LoadRedisData, path_),
                 .done = [this, &counters](const std::string& error) { OnLoaded(counters, error); },
                 .durable = !MayOnlyRead(settings_),
-                .unsaved = !settings_.import_file.empty()});
+                .unsaved = !settings_.import_file.empty(),
+                // An import is never repeated, so it must be whole.
+                .may_evict = settings_.import_file.empty()});
 }
 
 // After a failure LOADING stays, so that no client and no save sees an empty server.

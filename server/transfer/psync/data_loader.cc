@@ -61,20 +61,24 @@ void DataLoader::Load() {
   checkpoints().set_suspended(true);
   snapshot_.last = checkpoints().newest();
   snapshot_.configuration = state.core().configuration();
-  const LoadOptions options{.hash_seed = base::RandomBits(),
-                            .thresholds = state.thresholds(),
-                            .access_clock = loop_.access_clock(),
-                            .databases = state.options().databases,
-                            .now_ms = state.wall_ms(),
-                            .keeps_expired = state.follows_master(),
-                            .for_replica = state.follows_master(),
-                            .accepts_truncated = loop_.settings().aof_load_truncated,
-                            .corrupt_tail_bytes_max = static_cast<uint64_t>(
-                                loop_.settings().aof_load_corrupt_tail_max_size),
-                            .checks_checksum = loop_.settings().rdbchecksum,
-                            .names = loop_.state().command_names,
-                            .memory = loop_.state().memory,
-                            .spill = SpillFor(loop_.settings(), worker_.store().tiered())};
+  const storage::EvictionPolicy& policy = partition().eviction().policy();
+  const LoadOptions options{
+      .hash_seed = base::RandomBits(),
+      .thresholds = state.thresholds(),
+      .access_clock = loop_.access_clock(),
+      .databases = state.options().databases,
+      .now_ms = state.wall_ms(),
+      .keeps_expired = state.follows_master(),
+      .for_replica = state.follows_master(),
+      .accepts_truncated = loop_.settings().aof_load_truncated,
+      .corrupt_tail_bytes_max =
+          static_cast<uint64_t>(loop_.settings().aof_load_corrupt_tail_max_size),
+      .checks_checksum = loop_.settings().rdbchecksum,
+      .names = loop_.state().command_names,
+      .memory = loop_.state().memory,
+      .spill = SpillFor(loop_.settings(), worker_.store().tiered()),
+      .may_evict = job_.may_evict && !state.follows_master() && !policy.only_expiring &&
+                   policy.order != storage::EvictionPolicy::Order::kNone};
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
   RunOn(
@@ -92,6 +96,10 @@ void DataLoader::OnLoaded(storage::Result<RedisData> data) {
   if (!data) return RestoreOldData(data.error().what);
   data_ = std::make_shared<RedisData>(std::move(*data));
   for (const std::string& warning : data_->warnings) logging::Warn("{}: {}", job_.name, warning);
+  host().state().key_counts().evicted += data_->evicted_keys;
+  if (data_->evicted_keys != 0)
+    logging::Warn("{}: has evicted what does not fit into memory keys={}", job_.name,
+                  data_->evicted_keys);
   for (const std::string& script : data_->scripts)
     (void)services_.scripts.engine().Load(script, base::kUnlimitedMemory);
   if (data_->position && host().state().follows_master())

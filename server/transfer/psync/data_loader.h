@@ -24,7 +24,8 @@ class DataLoader {
     std::function<storage::Result<RedisData>(const LoadOptions&, LoadProgress&)> load;  // Blocks.
     std::function<void(const std::string& error)> done;  // It runs before LOADING ends.
     bool durable = true;                                 // False in a read-only directory.
-    bool unsaved = true;  // The keys count as changes for the save points.
+    bool unsaved = true;     // The keys count as changes for the save points.
+    bool may_evict = false;  // If the policy allows it for all keys.
   };
   struct Events {
     std::function<void()> on_started;

@@ -11,13 +11,28 @@
 namespace server {
 namespace {
 
-// An expired key is only counted, so its value need not wait in a batch.
+// An expired or evicted key is only counted, so its value need not wait in a batch.
 void DropValue(storage::ItemPtr& item) {
   if (!item->is_empty_collection())
     item.reset(storage::ItemFactory::NewString("", "", storage::kNoExpiry));
 }
 
 }  // namespace
+
+// Evicting loaded keys instead would leave holes, and the process would still grow.
+void KeyInserter::Sieve::Apply(Entry& entry) {
+  constexpr size_t kStepBytes = 256 << 10;
+  if (entry.info.may_evict && !entry.info.has_expired) {
+    granted_bytes_ -= std::min(granted_bytes_, entry.item->memory_bytes());
+    if (granted_bytes_ == 0) {
+      // The later values must still be decoded, and the keys saved.
+      is_full_ = !base::MayAllocate(memory_, base::MemoryUse::kUpkeep, memory_.limit_bytes() / 8);
+      granted_bytes_ = kStepBytes;
+    }
+    entry.is_evicted = is_full_;
+  }
+  if (entry.info.has_expired || entry.is_evicted) DropValue(entry.item);
+}
 
 KeyInserter::KeyInserter(const storage::rdb::DecodeOptions& decoding, LoadProgress& progress,
                          RedisData& data)
@@ -33,8 +48,9 @@ storage::Status KeyInserter::AddEncoded(const RdbKeyInfo& info, std::string_view
 }
 
 storage::Status KeyInserter::AddDecoded(const RdbKeyInfo& info, storage::ItemPtr item) {
-  if (info.is_left_out) DropValue(item);
-  return Add({.info = info, .item = std::move(item)});
+  Entry entry{.info = info, .item = std::move(item)};
+  sieve_.Apply(entry);
+  return Add(std::move(entry));
 }
 
 storage::Status KeyInserter::Add(Entry entry) {
@@ -64,6 +80,7 @@ storage::Status KeyInserter::Flush() {
 
 void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options) {
   storage::rdb::Reader in(batch.bytes);
+  Sieve sieve(options.memory);
   for (Entry& entry : batch.entries) {
     if (!entry.item) {
       options.expire_at_ms = entry.info.expire_at_ms;
@@ -71,7 +88,7 @@ void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options) {
                                                   options);
       batch.lacks_memory = in.lacks_memory();
       if (!entry.item) return;
-      if (entry.info.is_left_out) DropValue(entry.item);
+      sieve.Apply(entry);
     }
     entry.item->set_access(entry.info.access);
     entry.hash = storage::KeyHash(entry.item->key(), options.hash_seed);
@@ -120,8 +137,10 @@ storage::Status KeyInserter::Insert(Batch& batch, size_t index) {
   storage::Database& database = data_.keyspace->database(info.database);
   if (entry.item->is_empty_collection()) {
     ++empty_keys_;
-  } else if (info.is_left_out) {
+  } else if (info.has_expired) {
     ++data_.expired_keys;
+  } else if (entry.is_evicted) {
+    ++data_.evicted_keys;
   } else if (database.Find(key) == nullptr) {
     storage::Item* item = database.Insert(key, entry.item.release());
     if (const auto tags = batch.tags.find(index); tags != batch.tags.end()) {

@@ -23,7 +23,8 @@ struct RdbKeyInfo {
   uint32_t access = 0;  // The LRU or LFU state.
   int database = 0;
   storage::rdb::ValueType type = {};
-  bool is_left_out = false;  // It has expired.
+  bool has_expired = false;
+  bool may_evict = false;
 };
 
 class KeyInserter {
@@ -48,6 +49,18 @@ class KeyInserter {
     size_t key_size = 0;
     uint64_t hash = 0;
     storage::ItemPtr item = nullptr;  // It stays null if the value is damaged.
+    bool is_evicted = false;
+  };
+  // Drops the values that are not to be inserted. Each thread has its own.
+  class Sieve {
+   public:
+    explicit Sieve(base::BudgetRef memory) : memory_(memory) {}
+    void Apply(Entry& entry);
+
+   private:
+    const base::BudgetRef memory_;
+    size_t granted_bytes_ = 0;
+    bool is_full_ = false;
   };
   struct Batch {
     std::string bytes;
@@ -71,6 +84,7 @@ class KeyInserter {
   const storage::rdb::DecodeOptions& decoding_;
   LoadProgress& progress_;
   RedisData& data_;
+  Sieve sieve_{decoding_.memory};
   Batch filling_;
   std::deque<Job> jobs_;
   uint64_t empty_keys_ = 0;

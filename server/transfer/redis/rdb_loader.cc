@@ -53,7 +53,8 @@ storage::Status RdbLoader::LoadKey() {
                         .access = AccessOf(key),
                         .database = key.database,
                         .type = key.type,
-                        .is_left_out = expired && !options_.keeps_expired && !is_aof_base_};
+                        .has_expired = expired && !options_.keeps_expired && !is_aof_base_,
+                        .may_evict = options_.may_evict && !options_.spill};
   if (!key.tags.empty()) inserter_.TagNext(key.tags);
   if (const std::optional<std::string_view> value = walker_.TakeEncodedValue()) {
     return inserter_.AddEncoded(info, key.name, *value);

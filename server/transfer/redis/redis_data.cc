@@ -77,6 +77,7 @@ storage::Status LoadRedisFile(RedisFile& file, bool is_last, const LoadOptions& 
   }
   LoadOptions rdb_options = options;
   rdb_options.keeps_expired |= file.is_aof;
+  if (file.is_aof) rdb_options.may_evict = false;
   RdbLoader loader(input, rdb_options, progress, data);
   if (storage::Status status = loader.Load(); !status) return status;
   file.is_aof = file.is_aof || loader.is_aof_base() || BeginsWithCommands(input.Peek());
@@ -85,7 +86,8 @@ storage::Status LoadRedisFile(RedisFile& file, bool is_last, const LoadOptions& 
     WarnOfTrailingBytes(input, data);
     return {};
   }
-  if (data.expired_keys == 0) return ReplayCommands(input, is_last, options, progress, data);
+  if (data.expired_keys + data.evicted_keys == 0)
+    return ReplayCommands(input, is_last, options, progress, data);
   // Redis has appended commands to a renamed dump.rdb. They may need the keys that were left out.
   data = BeginLoading(options, progress);
   return LoadRedisFile(file, is_last, options, progress, data);

@@ -46,6 +46,8 @@ struct LoadOptions {
   base::BudgetRef memory;
   // If set, it is called between keys and between commands, and may move values to disk.
   std::function<storage::Status(storage::Keyspace&)> spill = nullptr;
+  // Leaves out the keys of an RDB file once the memory is full, unless commands follow them.
+  bool may_evict = false;
 };
 
 struct RedisData {
@@ -56,7 +58,8 @@ struct RedisData {
   std::optional<MasterPosition> position;  // Only a plain RDB file can have one.
   int stream_database = 0;                 // repl-stream-db, even without a position.
   uint64_t expired_keys = 0;               // Keys that were left out.
-  std::vector<std::string> warnings;       // For the log.
+  uint64_t evicted_keys = 0;
+  std::vector<std::string> warnings;  // For the log.
 };
 
 // An error names the offset, the key and the way out.
