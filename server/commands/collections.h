@@ -69,11 +69,17 @@ class Removal {
     longest_ = std::max(longest_, element.size());
     return true;
   }
+  // For neighbours in a list, which an undo log keeps in one string.
+  void AddToRange(std::string_view element) {
+    ++in_ranges_;
+    Add(element);
+  }
   size_t bytes() const { return bytes_; }  // As bulk strings.
   // Returns false after an error reply. A list needs no `collection`: its readers keep whole
   // blocks.
   bool Check(Call& call, const void* collection = nullptr) const {
-    size_t kept = call.keyspace().has_undo_log() ? bytes_ + count_ * kElementOverheadBytes : 0;
+    size_t kept =
+        call.keyspace().has_undo_log() ? bytes_ + (count_ - in_ranges_) * kElementOverheadBytes : 0;
     // The removal frees as much, and a full store must run it. So the copy may pass the limit.
     if (base::BudgetRef memory = call.memory();
         kept > base::kUnreservedBytes && memory.may_refuse() && kept <= memory.limit_bytes() / 6 &&
@@ -84,6 +90,7 @@ class Removal {
 
  private:
   size_t count_ = 0;
+  size_t in_ranges_ = 0;
   size_t bytes_ = 0;
   size_t longest_ = 0;
 };

@@ -190,8 +190,9 @@ void LTrim(Call& call) {
   const bool changes = !kept || kept->first > 0 || kept->last + 1 < size;
   if (call.keyspace().has_undo_log()) {
     Removal removal;
-    AddEnd(*found.value, End::kFront, kept ? kept->first : size, removal);
-    AddEnd(*found.value, End::kBack, kept ? size - kept->last - 1 : 0, removal);
+    const auto add = [&removal](std::string_view element) { removal.AddToRange(element); };
+    if (!kept || kept->first > 0) found.value->ForRange(0, (kept ? kept->first : size) - 1, add);
+    if (kept && kept->last + 1 < size) found.value->ForRange(kept->last + 1, size - 1, add);
     if (!removal.Check(call)) return;
   }
   if (changes) {

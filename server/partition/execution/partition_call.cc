@@ -65,8 +65,8 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   const bool runs_again =
       partition.keyspace().has_cold_values() && partition.keyspace().tier().has_missed();
   if (!waits && !runs_again) services.OnRan(request, ticks, is_nested);
-  writer.BeginReply(
-      base::kUnlimitedMemory);  // The session may write the next reply of a transaction.
+  // The session may write the next reply of a transaction.
+  writer.BeginReply(base::kUnlimitedMemory);
   if (is_nested) partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
   return gate;
 }
@@ -127,11 +127,12 @@ class StepRunner {
              WriteMeter& writes)
       : call_(call), partition_(partition), writer_(writer), writes_(writes) {}
 
-  Gate Run() {
+  // Returns nullopt if it has undone all steps for lack of memory.
+  std::optional<Gate> Run() {
     if (EndOfRepeatable(call_, 0) == call_.steps.size()) {
       RunRange(0, call_.steps.size());
-    } else {
-      RunInParts();
+    } else if (!RunInParts()) {
+      return std::nullopt;
     }
     // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
     // would report "not executed" for an entry that may still commit.
@@ -141,8 +142,9 @@ class StepRunner {
 
  private:
   // Only the steps between two that cannot be repeated are undone. All later commands on keys then
-  // fail too, so that none deletes what an earlier one has failed to return.
-  void RunInParts() {
+  // fail too, so that none deletes what an earlier one has failed to return. Returns false if it
+  // has undone all steps.
+  bool RunInParts() {
     for (size_t first = 0; first < call_.steps.size();) {
       const size_t end = EndOfRepeatable(call_, first);
       const size_t reply_begin = writer_.out().size();
@@ -150,14 +152,18 @@ class StepRunner {
       RunRange(first, end);
       if (savepoint.abandoned()) {
         writer_.out().resize(reply_begin);
+        writer_.out().shrink_to_fit();
         savepoint.Undo();
+        if (first == 0) return false;
         refuses_ = true;
-        return RunRange(first, call_.steps.size());
+        RunRange(first, call_.steps.size());
+        return true;
       }
       savepoint.Keep();
       first = std::min(end + 1, call_.steps.size());
       RunRange(end, first);
     }
+    return true;
   }
 
   void RunRange(size_t first, size_t end) {
@@ -214,10 +220,17 @@ Gate RunTransaction(const PartitionCall& call, Partition& partition, std::string
     writer.Error(error);
     return {};
   }
+  const size_t begin = out.size();
   writer.Array(call.steps.size() - conditions);
-  const Gate gate = StepRunner(call, partition, writer, writes).Run();
+  const std::optional<Gate> gate = StepRunner(call, partition, writer, writes).Run();
+  if (!gate) {
+    call.session->Rewind();
+    out.resize(begin);
+    out += resp::LackReply(execution.wanted_bytes());
+    return {};
+  }
   execution.set_wanted_bytes(0);  // From here on, only an undo of all steps allows another run.
-  return gate;
+  return *gate;
 }
 
 Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& out,

@@ -1,7 +1,9 @@
 """Work on full nodes gets its memory, or changes nothing. The commands go through the last node."""
 
 import argparse
+import pathlib
 import random
+import shutil
 import sys
 import time
 from collections.abc import Callable, Sequence
@@ -83,7 +85,9 @@ def take_a_list(nodes: Nodes) -> None:
     forms: dict[str, Callable[[], Any]] = {
         "a script": lambda: nodes.call("EVAL", TAKE, 2, "list", "taken"),
         "a transaction": lambda: nodes.run([("MULTI",), *steps])[-1][0],
-        "with WATCH and INFO": lambda: nodes.run([("WATCH", "absent"), ("MULTI",), ("INFO",), *steps])[-1][1],
+        "behind WATCH, INFO and PUBLISH":
+            lambda: nodes.run([("WATCH", "absent"), ("MULTI",), ("INFO",), ("PUBLISH", "c", ""), *steps])[-1][2],
+        "before WAIT": lambda: nodes.run([("MULTI",), *steps[:-1], ("WAIT", 0, 0), ("EXEC",)])[-1][0],
     }
     for name, take in forms.items():
         nodes.call("FLUSHALL")
@@ -188,7 +192,9 @@ def keep_order_while_waiting(nodes: Nodes) -> None:
 def trim_a_full_store(nodes: Nodes) -> None:
     for _ in range(nodes.bytes // 14 // 50_000):
         nodes.call("RPUSH", "list", *["e" * 1000] * 50)
+    nodes.run([("RPUSH", "numbers", *range(1000))] * 200)
     nodes.fill_store("list")
+    nodes.call("EVAL", "redis.call('ltrim', KEYS[1], 0, 9)", 1, "numbers")
     expect(nodes.call("EVAL", "return #cjson.encode(string.rep('x', 3e5))", 0), 300_002, "a script's own memory")
     expect(nodes.run([("MULTI",), ("LTRIM", "list", 0, 9), ("LLEN", "list"), ("EXEC",)])[-1][1], 10, "the length")
 
@@ -212,6 +218,20 @@ def start_in_less_memory(nodes: Nodes) -> None:
         lengths = found
 
 
+def load_a_larger_file(nodes: Nodes) -> None:
+    node = nodes.servers[0]
+    nodes.restart(4 * nodes.options.limit_mb)
+    nodes.call("SET", "page", random.Random(1).randbytes(8000))
+    count = len(nodes.copy("page", nodes.bytes // 6000, batch=100))
+    nodes.call("SAVE")
+    node.kill()
+    for path in pathlib.Path(node.directory).iterdir():
+        if path.name != "dump.rdb":
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+    nodes.restart(nodes.options.limit_mb)
+    expect(count // 5 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
+
+
 CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "take_from_cache": (take_a_list, CACHE),
     "take_from_tier": (take_a_list, TIERED),
@@ -225,6 +245,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "small_growth": (grow_in_small_steps, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
+    "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
 }
 
 
