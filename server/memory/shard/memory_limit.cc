@@ -22,6 +22,20 @@ bool IsFarOver(const Partition& partition, uint64_t limit, const PartitionPlan& 
   return bytes > limit && bytes - limit > static_cast<uint64_t>(plan.reserve / 4);
 }
 
+// The smallest budget among the nodes, before large work has lowered it. A large write would
+// otherwise be refused because of the room that was made for it.
+uint64_t LeastBudgetWithoutWork(ShardLoop& loop) {
+  const NodeMemory& memory = loop.shared().memory;
+  const uint64_t own = DataBudget(loop.group(), loop.settings());
+  uint64_t least = own == 0 ? UINT64_MAX : own + memory.work_bytes;
+  const Topology& topology = *loop.state().topology;
+  for (const ClusterNode& node : topology.nodes) {
+    const auto peer = node.id != topology.self ? loop.shared().memory_board.Peer(node.id) : nullptr;
+    if (peer && peer->budget != 0) least = std::min(least, peer->budget + peer->work_bytes);
+  }
+  return least;
+}
+
 }  // namespace
 
 MemoryLimit::MemoryLimit(ShardLoop& loop, HostTable& hosts, ShardOwner& node)
@@ -77,11 +91,13 @@ void MemoryLimit::SetAllowances() {
   exhausted_ = limited_ && IsExhausted();  // The pressure may outlast a removed limit.
   const uint64_t budget =
       state.settings->replicaof ? 0 : DataBudget(loop_.group(), loop_.settings());
+  const bool is_of_process = budget != 0 && budget == loop_.shared().memory.data_budget;
+  const uint64_t lent = is_of_process ? loop_.shared().memory.work_bytes.load() : 0;
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
     host->keyspace().set_rates(
         TierRatesOf(loop_, *host, UsesPlan() ? budget : FixedLimitOf(*host)));
-    host->partition().eviction().set_budget(budget);
+    host->partition().eviction().set_budget(budget + lent);
     host->partition().eviction().set_exhausted(exhausted_);
   }
   if (state.clustered()) Report();
@@ -112,7 +128,7 @@ uint64_t MemoryLimit::GrowthMax(uint64_t budget, uint64_t free_bytes) const {
   if (!loop_.state().clustered() || budget == UINT64_MAX || is_maxmemory) return UINT64_MAX;
   if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction ||
       settings.tiering == TieringMode::kYes)
-    return budget;
+    return std::max(budget, LeastBudgetWithoutWork(loop_));
   return free_bytes + budget / 64;
 }
 
