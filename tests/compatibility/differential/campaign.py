@@ -35,7 +35,7 @@ FORWARDED_KINDS = tuple(FORWARDED.get(kind, kind) for kind in KINDS)
 
 
 class Campaign:
-    def __init__(self, pair, seed, only=None, forwarded=False):
+    def __init__(self, pair, seed, only=None, forwarded=False, only_data=False):
         self.pair, self.seed, self.findings = pair, seed, Findings()
         theirs, ours = (read_commands(connection) for connection in pair.both(3))
         self.commands = theirs
@@ -43,21 +43,24 @@ class Campaign:
         patterns = only.split(",") if only else None
         self.only = patterns and (lambda name: any(fnmatch.fnmatch(name, one) for one in patterns))
         self.forwarded, self.kinds = forwarded, FORWARDED_KINDS if forwarded else KINDS
+        self.only_data = only_data
         self.compared, self.used, self.rounds = collections.Counter(), {}, 0
 
     def round(self, number):
         if len(self.pair.servers[1].ports) > 1:
             self.pair.reset()  # Changes to another node.
-        if self.pair.is_aged:
+        # A round of data is short, and frees next to nothing.
+        if self.pair.is_aged and (not self.only_data or number % len(KINDS) == 0):
             for server in self.pair.servers:
                 server.fleet.top_up()
         generator = SpanningCalls if self.forwarded else Calls
         calls = generator(f"{self.seed}/{number}", self.commands, self.missing, self.only)
         for command, _ in self.findings.all:
             calls.tire_of(command)
-        kind = self.kinds[number % len(self.kinds)](self.pair, calls, self.findings)
+        index = KINDS.index(Data) if self.only_data else number % len(KINDS)
+        kind = self.kinds[index](self.pair, calls, self.findings)
         kind.round()
-        self.compared[KINDS[number % len(KINDS)].__name__] += kind.compared
+        self.compared[KINDS[index].__name__] += kind.compared
         for name, count in calls.used.items():
             self.used[name] = self.used.get(name, 0) + count
 
@@ -106,7 +109,7 @@ def compare(servers: list[Server], options: argparse.Namespace, spanning: bool =
     info = resp.info(servers[0].port)
     major, minor, _ = map(int, info["redis_version"].split("."))
     accepted.allow_for((major, minor))
-    campaign = Campaign(Pair(*servers), options.seed, options.commands, spanning)
+    campaign = Campaign(Pair(*servers), options.seed, options.commands, spanning, getattr(options, "only_data", False))
     print(f"Redis {info['redis_version']}, seed {options.seed}", flush=True)
     moving = Moving(servers[1].port, options.seed) if getattr(options, "moves", False) else None
     campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None),
@@ -137,8 +140,7 @@ def compare_aged(options: argparse.Namespace) -> int:
           FullRedis(options.reference, options.limit_mb, "--enable-debug-command", "yes") as redis):
         for name in "appendonly", "save":
             redis.servers[0].call("CONFIG", "SET", *fleet.servers[0].call("CONFIG", "GET", name))
-        if ROLES[options.aged].may_evict:
-            accepted.include("cache")
+        accepted.include("cache" if ROLES[options.aged].may_evict else "store")
         spanning = len(fleet.servers) > 1 and accept_cluster(options)
         try:
             return compare([Server(*each.ports, fleet=each) for each in (redis, fleet)], options, spanning)
