@@ -62,30 +62,34 @@ void DataLoader::Load() {
   snapshot_.last = checkpoints().newest();
   snapshot_.configuration = state.core().configuration();
   const storage::EvictionPolicy& policy = partition().eviction().policy();
-  const LoadOptions options{
-      .hash_seed = base::RandomBits(),
-      .thresholds = state.thresholds(),
-      .access_clock = loop_.access_clock(),
-      .databases = state.options().databases,
-      .now_ms = state.wall_ms(),
-      .keeps_expired = state.follows_master(),
-      .for_replica = state.follows_master(),
-      .accepts_truncated = loop_.settings().aof_load_truncated,
-      .corrupt_tail_bytes_max =
-          static_cast<uint64_t>(loop_.settings().aof_load_corrupt_tail_max_size),
-      .checks_checksum = loop_.settings().rdbchecksum,
-      .names = loop_.state().command_names,
-      .memory = loop_.state().memory,
-      .spill = SpillFor(loop_.settings(), worker_.store().tiered()),
-      .may_evict = job_.may_evict && !state.follows_master() && !policy.only_expiring &&
-                   policy.order != storage::EvictionPolicy::Order::kNone};
+  const LoadOptions options{.hash_seed = base::RandomBits(),
+                            .thresholds = state.thresholds(),
+                            .access_clock = loop_.access_clock(),
+                            .databases = state.options().databases,
+                            .now_ms = state.wall_ms(),
+                            .keeps_expired = state.follows_master(),
+                            .for_replica = state.follows_master(),
+                            .accepts_truncated = loop_.settings().aof_load_truncated,
+                            .corrupt_tail_bytes_max = static_cast<uint64_t>(
+                                loop_.settings().aof_load_corrupt_tail_max_size),
+                            .checks_checksum = loop_.settings().rdbchecksum,
+                            .names = loop_.state().command_names,
+                            .memory = loop_.state().memory,
+                            .spill = SpillFor(loop_.settings(), worker_.store().tiered())};
+  const bool may_evict = job_.may_evict && !state.follows_master() && !policy.only_expiring &&
+                         policy.order != storage::EvictionPolicy::Order::kNone;
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
   RunOn(
       executor_,
-      [old, options, load = job_.load, progress = progress_] {
+      [old, options, may_evict, load = job_.load, progress = progress_] {
         old->reset();
-        return load(options, *progress);
+        storage::Result<RedisData> data = load(options, *progress);
+        if (data || !may_evict || data.error().code != storage::Code::kNoMemory) return data;
+        // Evicting leaves much memory free, so a file that fits must load without it.
+        LoadOptions evicting = options;
+        evicting.may_evict = true;
+        return load(evicting, *progress);
       },
       std::bind_front(&DataLoader::OnLoaded, this));
 }

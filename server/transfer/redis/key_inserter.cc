@@ -11,32 +11,25 @@
 namespace server {
 namespace {
 
-// An expired or evicted key is only counted, so its value need not wait in a batch.
+// An expired key is only counted, so its value need not wait in a batch.
 void DropValue(storage::ItemPtr& item) {
   if (!item->is_empty_collection())
     item.reset(storage::ItemFactory::NewString("", "", storage::kNoExpiry));
 }
 
-}  // namespace
-
-// Evicting loaded keys instead would leave holes, and the process would still grow.
-void KeyInserter::Sieve::Apply(Entry& entry) {
-  constexpr size_t kStepBytes = 256 << 10;
-  if (entry.info.may_evict && !entry.info.has_expired) {
-    granted_bytes_ -= std::min(granted_bytes_, entry.item->memory_bytes());
-    if (granted_bytes_ == 0) {
-      // The later values must still be decoded, and the keys saved.
-      is_full_ = !base::MayAllocate(memory_, base::MemoryUse::kUpkeep, memory_.limit_bytes() / 8);
-      granted_bytes_ = kStepBytes;
-    }
-    entry.is_evicted = is_full_;
-  }
-  if (entry.info.has_expired || entry.is_evicted) DropValue(entry.item);
+size_t DecodedBytesMax(const storage::rdb::DecodeOptions& options) {
+  return options.memory.limit_bytes() / 128;
 }
 
-KeyInserter::KeyInserter(const storage::rdb::DecodeOptions& decoding, LoadProgress& progress,
-                         RedisData& data)
-    : decoding_(decoding), progress_(progress), data_(data) {}
+}  // namespace
+
+KeyInserter::KeyInserter(const LoadOptions& options, const storage::rdb::DecodeOptions& decoding,
+                         LoadProgress& progress, RedisData& data)
+    : options_(options),
+      decoding_(decoding),
+      decoded_bytes_max_(DecodedBytesMax(decoding)),
+      progress_(progress),
+      data_(data) {}
 
 void KeyInserter::TagNext(std::string_view tags) { filling_.tags[filling_.entries.size()] = tags; }
 
@@ -48,9 +41,10 @@ storage::Status KeyInserter::AddEncoded(const RdbKeyInfo& info, std::string_view
 }
 
 storage::Status KeyInserter::AddDecoded(const RdbKeyInfo& info, storage::ItemPtr item) {
-  Entry entry{.info = info, .item = std::move(item)};
-  sieve_.Apply(entry);
-  return Add(std::move(entry));
+  if (info.is_left_out) DropValue(item);
+  added_bytes_ += item->memory_bytes();
+  const storage::Status status = Add({.info = info, .item = std::move(item)});
+  return status && added_bytes_ > decoded_bytes_max_ ? Flush() : status;
 }
 
 storage::Status KeyInserter::Add(Entry entry) {
@@ -70,6 +64,7 @@ storage::Status KeyInserter::Add(Entry entry) {
 }
 
 storage::Status KeyInserter::Flush() {
+  added_bytes_ = 0;
   Decode(filling_, decoding_);
   std::swap(jobs_.emplace_back().batch, filling_);
   while (!jobs_.empty()) {
@@ -79,20 +74,23 @@ storage::Status KeyInserter::Flush() {
 }
 
 void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options) {
-  storage::rdb::Reader in(batch.bytes);
-  Sieve sieve(options.memory);
-  for (Entry& entry : batch.entries) {
+  const size_t bytes_max = DecodedBytesMax(options);
+  storage::rdb::Reader in(std::string_view(batch.bytes).substr(batch.decoded_bytes));
+  for (size_t bytes = 0; batch.decoded < batch.entries.size() && bytes <= bytes_max;) {
+    Entry& entry = batch.entries[batch.decoded++];
     if (!entry.item) {
       options.expire_at_ms = entry.info.expire_at_ms;
       entry.item = storage::rdb::DecodeItemOfType(entry.info.type, in.TakeBytes(entry.key_size), in,
                                                   options);
       batch.lacks_memory = in.lacks_memory();
       if (!entry.item) return;
-      sieve.Apply(entry);
+      if (entry.info.is_left_out) DropValue(entry.item);
+      bytes += entry.item->memory_bytes();
     }
     entry.item->set_access(entry.info.access);
     entry.hash = storage::KeyHash(entry.item->key(), options.hash_seed);
   }
+  batch.decoded_bytes = batch.bytes.size() - in.rest().size();
 }
 
 // A tight loop lets the cache and TLB misses overlap.
@@ -103,12 +101,25 @@ void KeyInserter::Prefetch(std::span<const Entry> entries) const {
   }
 }
 
+// Evicting loaded keys instead would leave holes, and the process would still grow. The free
+// quarter is for decoding the later values.
+bool KeyInserter::HasRoomFor(const storage::Item& item) {
+  constexpr size_t kStepBytes = 256 << 10;
+  unasked_bytes_ += item.memory_bytes();
+  if (unasked_bytes_ < kStepBytes) return !is_full_;
+  unasked_bytes_ = 0;
+  is_full_ = !base::MayAllocate(options_.memory, base::MemoryUse::kUpkeep,
+                                options_.memory.limit_bytes() / 4);
+  return !is_full_;
+}
+
 // An error discards all batches.
 storage::Status KeyInserter::InsertOldest() {
   if (jobs_.front().decoded.valid()) jobs_.front().decoded.get();
   Batch batch = std::move(jobs_.front().batch);
   jobs_.pop_front();
   for (size_t i = 0; i < batch.entries.size(); ++i) {
+    if (i == batch.decoded) Decode(batch, decoding_);
     if (i % kPrefetchKeys == 0) Prefetch(std::span(batch.entries).subspan(i));
     if (storage::Status status = Insert(batch, i); !status) {
       jobs_.clear();
@@ -119,6 +130,7 @@ storage::Status KeyInserter::InsertOldest() {
   batch.bytes.clear();
   batch.entries.clear();
   batch.tags.clear();
+  batch.decoded = batch.decoded_bytes = 0;
   filling_ = std::move(batch);  // Reuses its memory.
   return {};
 }
@@ -137,10 +149,11 @@ storage::Status KeyInserter::Insert(Batch& batch, size_t index) {
   storage::Database& database = data_.keyspace->database(info.database);
   if (entry.item->is_empty_collection()) {
     ++empty_keys_;
-  } else if (info.has_expired) {
+  } else if (info.is_left_out) {
     ++data_.expired_keys;
-  } else if (entry.is_evicted) {
+  } else if (options_.may_evict && !HasRoomFor(*entry.item)) {
     ++data_.evicted_keys;
+    entry.item.reset();
   } else if (database.Find(key) == nullptr) {
     storage::Item* item = database.Insert(key, entry.item.release());
     if (const auto tags = batch.tags.find(index); tags != batch.tags.end()) {
@@ -151,7 +164,7 @@ storage::Status KeyInserter::Insert(Batch& batch, size_t index) {
   } else {
     return DamagedRdb(info.offset, DescribeKey(key.key, info.database) + " occurs twice");
   }
-  return {};
+  return options_.spill ? options_.spill(*data_.keyspace) : storage::Status();
 }
 
 }  // namespace server

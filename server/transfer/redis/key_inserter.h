@@ -23,13 +23,13 @@ struct RdbKeyInfo {
   uint32_t access = 0;  // The LRU or LFU state.
   int database = 0;
   storage::rdb::ValueType type = {};
-  bool has_expired = false;
-  bool may_evict = false;
+  bool is_left_out = false;  // It has expired.
 };
 
 class KeyInserter {
  public:
-  KeyInserter(const storage::rdb::DecodeOptions& decoding, LoadProgress& progress, RedisData& data);
+  KeyInserter(const LoadOptions& options, const storage::rdb::DecodeOptions& decoding,
+              LoadProgress& progress, RedisData& data);
 
   void TagNext(
       std::string_view tags);  // The bytes of storage::Tags, for the key that is added next.
@@ -49,29 +49,21 @@ class KeyInserter {
     size_t key_size = 0;
     uint64_t hash = 0;
     storage::ItemPtr item = nullptr;  // It stays null if the value is damaged.
-    bool is_evicted = false;
-  };
-  // Drops the values that are not to be inserted. Each thread has its own.
-  class Sieve {
-   public:
-    explicit Sieve(base::BudgetRef memory) : memory_(memory) {}
-    void Apply(Entry& entry);
-
-   private:
-    const base::BudgetRef memory_;
-    size_t granted_bytes_ = 0;
-    bool is_full_ = false;
   };
   struct Batch {
     std::string bytes;
     std::vector<Entry> entries;
     std::map<size_t, std::string> tags;  // By the index of the entry. Most keys have none.
+    size_t decoded = 0;                  // The number of entries that Decode has finished.
+    size_t decoded_bytes = 0;            // Their part of `bytes`.
     bool lacks_memory = false;           // That is why an item is null.
   };
 
+  // Continues until the values take a share of the memory. They may be far larger than their bytes.
   static void Decode(Batch& batch, storage::rdb::DecodeOptions options);
   storage::Status Add(Entry entry);
   void Prefetch(std::span<const Entry> entries) const;
+  bool HasRoomFor(const storage::Item& item);
   storage::Status InsertOldest();
   storage::Status Insert(Batch& batch, size_t index);
 
@@ -81,13 +73,17 @@ class KeyInserter {
     std::future<void> decoded;
   };
 
+  const LoadOptions& options_;
   const storage::rdb::DecodeOptions& decoding_;
+  const size_t decoded_bytes_max_;
   LoadProgress& progress_;
   RedisData& data_;
-  Sieve sieve_{decoding_.memory};
   Batch filling_;
   std::deque<Job> jobs_;
   uint64_t empty_keys_ = 0;
+  size_t added_bytes_ = 0;    // By AddDecoded, since the last Flush.
+  size_t unasked_bytes_ = 0;  // See HasRoomFor.
+  bool is_full_ = false;
 };
 
 }  // namespace server

@@ -20,7 +20,7 @@ tl::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
 }
 
 tl::unexpected<storage::Error> NoMemoryToLoad(uint64_t offset, const std::string& part) {
-  return LoadErrorAt(storage::Code::kInvalid, offset,
+  return LoadErrorAt(storage::Code::kNoMemory, offset,
                      "the data does not fit into memory, which ran out at " + part +
                          "; give the server more memory, or raise maxmemory-process");
 }

@@ -13,7 +13,7 @@ RdbLoader::RdbLoader(FileInput& input, const LoadOptions& options, LoadProgress&
     : options_(options),
       data_(data),
       walker_(input, options, data.warnings, &data.indexes),
-      inserter_(walker_.decoding(), progress, data) {}
+      inserter_(options, walker_.decoding(), progress, data) {}
 
 storage::Status RdbLoader::Load() {
   if (storage::Status status = walker_.ReadHeader(); !status) return status;
@@ -40,8 +40,6 @@ storage::Status RdbLoader::ReadRecords() {
                !status) {
       return status;
     }
-    if (!options_.spill) continue;
-    if (storage::Status status = options_.spill(*data_.keyspace); !status) return status;
   }
 }
 
@@ -53,8 +51,7 @@ storage::Status RdbLoader::LoadKey() {
                         .access = AccessOf(key),
                         .database = key.database,
                         .type = key.type,
-                        .has_expired = expired && !options_.keeps_expired && !is_aof_base_,
-                        .may_evict = options_.may_evict && !options_.spill};
+                        .is_left_out = expired && !options_.keeps_expired && !is_aof_base_};
   if (!key.tags.empty()) inserter_.TagNext(key.tags);
   if (const std::optional<std::string_view> value = walker_.TakeEncodedValue()) {
     return inserter_.AddEncoded(info, key.name, *value);

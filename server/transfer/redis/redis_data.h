@@ -46,7 +46,8 @@ struct LoadOptions {
   base::BudgetRef memory;
   // If set, it is called between keys and between commands, and may move values to disk.
   std::function<storage::Status(storage::Keyspace&)> spill = nullptr;
-  // Leaves out the keys of an RDB file once the memory is full, unless commands follow them.
+  // Leaves out the keys of an RDB file once three quarters of the memory are full, unless commands
+  // follow them.
   bool may_evict = false;
 };
 
