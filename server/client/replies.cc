@@ -128,7 +128,14 @@ std::string_view Replies::RefusalToRelay(const Command& command, size_t bytes) c
   base::Reservation spare(context_.state.memory,
                           only_reads ? base::MemoryUse::kWork : base::MemoryUse::kReplica);
   if (spare.Grow(1)) return {};  // The reply itself is measured already.
-  return only_reads ? resp::kRefusedReply : resp::kLostReply;
+  if (!only_reads) return resp::kLostReply;
+  // The client's later writes may have run, so the read cannot. Its reply may pass the limit while
+  // room is being made, as long as the next few replies would still fit.
+  constexpr size_t kNextReplies = 4;
+  const size_t margin = kNextReplies * bytes + context_.state.memory.limit_bytes() / 32;
+  return base::MayAllocate(context_.state.memory, base::MemoryUse::kReplica, margin)
+             ? ""
+             : resp::kRefusedReply;
 }
 
 void Replies::OnReply(const RequestId& id, Outcome outcome) {

@@ -7,6 +7,7 @@
 #include "server/memory/shard/data_budget.h"
 #include "server/platform/io/container_account.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/shard.h"
 
 namespace server {
 namespace {
@@ -90,7 +91,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
       .data = data,
       .waste = HolesOf(allocator_) + allocator_.dirty,
       .copying = is_copying,
-      .placing = is_copying && config_.settings().tiering == TieringMode::kYes,
+      .is_delayed = shards_[0].state().pause.active() ||
+                    (is_copying && config_.settings().tiering == TieringMode::kYes),
       .freeing = shared.lazy_free.pending() != 0,
       .temporary = reserved.temporary + reserved.awaited,
       .promised = std::max(reserved.unwritten + reserved.awaited, record_bytes),

@@ -65,8 +65,7 @@ void ProcessBudget::WatchEviction(const Sample& sample) {
   constexpr uint64_t kStuckForMs = 10'000;
   const bool has_shrunk = sample.data < std::exchange(data_, sample.data);
   if (has_shrunk) stuck_until_ms_ = 0;
-  // Values that wait for a slow checkpoint will leave memory when it ends.
-  if (has_shrunk || sample.placing || progressed_ms_ == 0 ||
+  if (has_shrunk || sample.is_delayed || progressed_ms_ == 0 ||
       sample.data <= static_cast<uint64_t>(bytes_))
     progressed_ms_ = sample.now_ms;
   if (sample.now_ms - progressed_ms_ > kStuckAfterMs) stuck_until_ms_ = sample.now_ms + kStuckForMs;

@@ -31,10 +31,10 @@ class ProcessBudget {
     // Values are in memory that `data` lacks: a checkpoint is being loaded, or keeps copies of
     // deleted values. Eviction would not help.
     bool copying = false;
-    bool placing = false;    // That checkpoint writes values to their files.
-    bool freeing = false;    // Deleted values are being freed in the background.
-    uint64_t temporary = 0;  // Reserved for work and writes, or awaited by them.
-    uint64_t promised = 0;   // Not resident yet, but reserved, awaited or kept free.
+    bool is_delayed = false;  // The keys can shrink once a pause or a checkpoint has ended.
+    bool freeing = false;     // Deleted values are being freed in the background.
+    uint64_t temporary = 0;   // Reserved for work and writes, or awaited by them.
+    uint64_t promised = 0;    // Not resident yet, but reserved, awaited or kept free.
     // The part of the memory kept free that a reader has reserved. It may be resident by now, so it
     // neither raises nor lowers the budget.
     uint64_t lent = 0;

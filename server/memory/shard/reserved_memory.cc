@@ -184,6 +184,9 @@ bool ReservedMemory::IsWithinShare(const Request& request) const {
 
 bool ReservedMemory::MayFitLater(const Request& request) const {
   uint64_t freed_bytes = Excess(totals_.held, request.held_bytes) + conditions_.transient_bytes;
+  // A large write may be the very request that waits, and it holds its memory until it has run.
+  if (request.use == base::MemoryUse::kRetry && request.bytes > conditions_.limit / 4)
+    freed_bytes = Excess(freed_bytes, totals_.writes);
   if (conditions_.evicts && request.held_bytes + request.bytes <= ShareOf(request.use)) {
     if (request.bytes <= conditions_.limit / 32) return true;
     freed_bytes += conditions_.freeable_bytes + loaded_bytes_;

@@ -1,6 +1,7 @@
 """Work on full nodes gets its memory, or changes nothing. The commands go through the last node."""
 
 import argparse
+import concurrent.futures
 import pathlib
 import random
 import shutil
@@ -221,15 +222,32 @@ def start_in_less_memory(nodes: Nodes) -> None:
 def load_a_larger_file(nodes: Nodes) -> None:
     node = nodes.servers[0]
     nodes.restart(4 * nodes.options.limit_mb)
-    nodes.call("SET", "page", random.Random(1).randbytes(8000))
-    count = len(nodes.copy("page", nodes.bytes // 6000, batch=100))
+    nodes.run([("SET", "page", bytes(8000)), ("SET", "large", bytes(nodes.bytes // 12))])
+    count = len(nodes.copy("page", nodes.bytes // 8000, batch=100) + nodes.copy("large", 8, batch=1)) + 2
     nodes.call("SAVE")
     node.kill()
     for path in pathlib.Path(node.directory).iterdir():
         if path.name != "dump.rdb":
             shutil.rmtree(path) if path.is_dir() else path.unlink()
     nodes.restart(nodes.options.limit_mb)
-    expect(count // 5 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
+    expect(count // 20 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
+
+
+def read_during_a_pause(nodes: Nodes) -> None:
+    """Nothing may be evicted meanwhile, so the read waits."""
+    nodes.fill()
+    size = nodes.bytes // 16
+    replies = nodes.run([("CLIENT", "PAUSE", 3000, "WRITE"), ("EVAL_RO", "return string.rep('x', ARGV[1])", 0, size)])
+    expect(len(replies[1]), size, "the reply")
+
+
+def write_and_read_in_pipelines(nodes: Nodes) -> None:
+    def work(number: int) -> None:
+        with resp.Connection(nodes.servers[number % len(nodes.servers)].port, timeout=nodes.options.timeout) as client:
+            client.call_all([("SET", number, bytes(400_000)), ("GET", number)] * 4)
+    nodes.fill()
+    with concurrent.futures.ThreadPoolExecutor(30) as pool:
+        list(pool.map(work, range(30)))
 
 
 CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
@@ -246,6 +264,9 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
+    "larger_file_to_tier": (load_a_larger_file, (*CACHE, "--rdb-save", "yes", "--tiering", "yes")),
+    "pause": (read_during_a_pause, CACHE),
+    "pipelines": (write_and_read_in_pipelines, CACHE),
 }
 
 

@@ -37,7 +37,8 @@ foreach(profile cache store)
 endforeach()
 foreach(partitions 1 4)
   loom_test(nightly.making_room_${partitions} 1800 ${room} --partitions ${partitions}
-            --cases take_from_cache take_from_tier large_value cold_values cold_sets large_entry small_growth whole_units)
+            --cases take_from_cache take_from_tier large_value cold_values cold_sets large_entry small_growth whole_units
+            pipelines)
 endforeach()
 loom_test(nightly.large_values 7200 ${carry} --pauses)
 loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list --timeout 900)
