@@ -9,6 +9,7 @@
 #include <cassert>
 #include <cstdint>
 #include <cstring>
+#include <new>
 #include <string_view>
 
 #include "storage/tier/location.h"
@@ -133,7 +134,8 @@ class ItemHead {
   bool is_inline() const { return type_ == Type::kString && !has_flag(kExternal); }
   bool is_packed() const;  // A collection in a compact encoding, or a small value of a family.
 
-  char* bytes() { return reinterpret_cast<char*>(this); }
+  // The allocation continues behind the head, and std::launder tells that to the compiler's checks.
+  char* bytes() { return std::launder(reinterpret_cast<char*>(this)); }
   const char* bytes() const { return reinterpret_cast<const char*>(this); }
   template <typename T>
   T Load(size_t offset) const {
