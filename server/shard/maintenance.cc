@@ -165,7 +165,9 @@ void Maintenance::PublishMemory() {
     host->keyspace().ReviewLongRecords();
     record_bytes = std::max(record_bytes, host->keyspace().record_memory().to_read);
     if (host->partition().started()) log_bytes += host->core().log().window_bytes();
-    copying += host->checkpoints().running() || host->loader().busy() ? 1 : 0;
+    // Checkpoints are suspended while Redis's data is being loaded.
+    const bool loads = host->loader().busy() || host->checkpoints().suspended();
+    copying += host->checkpoints().running() || loads ? 1 : 0;
     if (const auto leader = loop_.shared().memory_board.Peer(NodeOf(host->partition().leader())))
       leader_work_bytes = std::max(leader_work_bytes, leader->work_bytes);
   }

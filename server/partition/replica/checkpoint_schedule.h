@@ -37,6 +37,7 @@ class CheckpointSchedule {
   bool has_changes() const { return state_.executed() > newest().index; }
   // Prevents new checkpoints while the keyspace does not match the log.
   void set_suspended(bool suspended) { suspended_ = suspended; }
+  bool suspended() const { return suspended_; }
   // Until that monotonic time, the size of the log starts no checkpoint.
   void PostponeUntil(uint64_t until_ms) { postponed_until_ms_ = until_ms; }
   // See CheckpointSaver::Advance.
