@@ -46,6 +46,9 @@ class Transaction final : public TransactionSession,
   bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) override;
   void Complete(Request& request) const override;
   bool MayRepeat(size_t step) const override;
+  bool SelectsDatabase(size_t step) const override {
+    return plan_[step].command->verb() == Verb::kSelect;
+  }
   void Rewind() override {
     if (alive_) session_.database = database_before_;
   }

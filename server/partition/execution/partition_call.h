@@ -24,6 +24,7 @@ class TransactionSession {
   virtual void Complete(Request& request) const = 0;
   // Whether the step may run again after an undo. CONFIG SET, for example, cannot be taken back.
   virtual bool MayRepeat(size_t step) const = 0;
+  virtual bool SelectsDatabase(size_t step) const = 0;
   virtual void Rewind() = 0;  // After an undo of all steps.
 };
 

@@ -88,6 +88,7 @@ def take_a_list(nodes: Nodes) -> None:
         "a transaction": lambda: nodes.run([("MULTI",), *steps])[-1][0],
         "behind WATCH, INFO and PUBLISH":
             lambda: nodes.run([("WATCH", "absent"), ("MULTI",), ("INFO",), ("PUBLISH", "c", ""), *steps])[-1][2],
+        "behind CONFIG": lambda: nodes.run([("MULTI",), ("CONFIG", "GET", "hz"), *steps])[-1][1],
         "before WAIT": lambda: nodes.run([("MULTI",), *steps[:-1], ("WAIT", 0, 0), ("EXEC",)])[-1][0],
     }
     for name, take in forms.items():
@@ -163,14 +164,11 @@ def refuse_whole_units(nodes: Nodes) -> None:
     reads = [("GET", "value")] * nodes.options.limit_mb
     script = "redis.call('del', 'kept') pcall(string.rep, 'x', ARGV[1]) return redis.call('del', 'value')"
     units: list[list[Command]] = [[("MULTI",), ("DEL", "kept"), *reads, ("DEL", "value"), ("EXEC",)],
+                                  [("MULTI",), ("DEL", "kept"), ("CONFIG", "SET", "hz", 10), *reads, ("EXEC",)],
                                   [("EVAL", script, 0, nodes.bytes)]]
     for unit in units:
         expect(is_refusal(nodes.send(unit)[-1]), True, "a refusal")
         expect(nodes.call("EXISTS", "kept", "value"), 2, "the keys that are left")
-    # CONFIG SET cannot be undone, but no deletion may follow a failed read.
-    change = ("CONFIG", "SET", "hz", 10)
-    nodes.send([("MULTI",), change, *reads, change, ("DEL", "value"), ("EXEC",)])
-    expect(nodes.call("EXISTS", "value"), 1, "the value whose reads have failed")
 
 
 def keep_order_while_waiting(nodes: Nodes) -> None:

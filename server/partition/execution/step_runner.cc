@@ -1,0 +1,252 @@
+#include "server/partition/execution/step_runner.h"
+
+#include <algorithm>
+#include <array>
+
+#include "resp/memory_errors.h"
+#include "server/call/command.h"
+#include "server/call/errors.h"
+#include "server/call/peer_commands.h"
+#include "server/call/ticks.h"
+#include "server/memory/execution/write_meter.h"
+#include "server/partition/execution/errors.h"
+#include "server/partition/execution/savepoint.h"
+#include "storage/tier/keyspace/value_tier.h"
+
+namespace server {
+namespace {
+
+// Views of a step's arguments. A few of them need no allocation.
+class ArgViews {
+ public:
+  explicit ArgViews(const std::vector<std::string>& args) : size_(args.size()) {
+    if (size_ > few_.size()) many_.resize(size_);
+    std::ranges::copy(args, many_.empty() ? few_.data() : many_.data());
+  }
+  std::span<const std::string_view> span() const {
+    return {many_.empty() ? few_.data() : many_.data(), size_};
+  }
+
+ private:
+  std::array<std::string_view, 8> few_;
+  std::vector<std::string_view> many_;
+  size_t size_;
+};
+
+// Estimates the effects' size from the arguments. A transaction runs only if it fits into one
+// entry.
+size_t WrittenBytesMax(const PartitionCall& call) {
+  size_t bytes = 0;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command == nullptr || (step.command->flags & kWrite) == 0) continue;
+    bytes += EffectBytesMax(ArgViews(step.args).span());
+  }
+  return bytes;
+}
+
+std::string_view WhyTooLarge(const PartitionCall& call, const OpenEntry& entry,
+                             WriteMeter& writes) {
+  size_t bytes = WrittenBytesMax(call);
+  if (bytes > entry.BytesLeft()) return kTransactionTooLargeError;
+  // That bound allows for lengths of 20 digits, which would triple many short arguments.
+  constexpr size_t kUnusedDigits = 16;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command != nullptr && step.command->Has(kWrite))
+      bytes -= kUnusedDigits * step.args.size();
+  }
+  return writes.Admit(bytes, call.strictest() != nullptr && call.strictest()->Has(kGrows))
+             ? ""
+             : kNoMemoryForTransactionError;
+}
+
+// Returns the first step from `first` on that cannot be undone, or the number of steps.
+size_t EndOfRepeatable(const PartitionCall& call, size_t first) {
+  if (!call.session) return call.steps.size();
+  while (first < call.steps.size() && call.session->MayRepeat(first)) ++first;
+  return first;
+}
+
+// Runs the steps of an admitted transaction.
+class StepRunner {
+ public:
+  StepRunner(const PartitionCall& call, Partition& partition, resp::Writer& writer,
+             WriteMeter& writes)
+      : call_(call), partition_(partition), writer_(writer), writes_(writes) {}
+
+  // Returns nullopt if it has undone all steps for lack of memory.
+  std::optional<Gate> Run() {
+    if (EndOfRepeatable(call_, 0) == call_.steps.size()) {
+      RunRange(0, call_.steps.size());
+    } else if (!FitsInTrial() || !RunInParts()) {
+      return std::nullopt;
+    }
+    // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
+    // would report "not executed" for an entry that may still commit.
+    if (wrote_) last_.read = 0;
+    return last_;
+  }
+
+ private:
+  // Behind a step that cannot be repeated, it is too late to wait for room. A full node therefore
+  // first runs the steps on keys and undoes them, with a little less memory than they will have.
+  bool FitsInTrial() {
+    const auto later = std::span(call_.steps).subspan(EndOfRepeatable(call_, 0));
+    const base::BudgetRef budget = partition_.options().memory;
+    if (std::ranges::none_of(later, [](const auto& step) { return step.command != nullptr; }) ||
+        budget.SpareForReplicas() > budget.limit_bytes() / 2)
+      return true;
+    base::Reservation margin(budget, base::MemoryUse::kUpkeep);
+    (void)margin.Grow(budget.limit_bytes() / 128);
+    Savepoint savepoint(partition_, /*may_span=*/false);
+    {
+      std::string discarded;
+      resp::Writer writer(discarded, writer_.version());
+      WriteMeter writes = writes_;
+      StepRunner trial(call_, partition_, writer, writes);
+      for (size_t i = 0; i < call_.steps.size() && !savepoint.abandoned(); ++i) {
+        if (call_.steps[i].command != nullptr || call_.session->SelectsDatabase(i)) trial.RunOne(i);
+      }
+    }
+    const bool fits = !savepoint.lacks_memory();
+    savepoint.Undo();
+    partition_.keyspace().TakeGarbage().reset();
+    call_.session->Rewind();
+    return fits;
+  }
+
+  // Only the steps between two that cannot be repeated are undone. All later commands on keys then
+  // fail too, so that none deletes what an earlier one has failed to return. Returns false if it
+  // has undone all steps.
+  bool RunInParts() {
+    for (size_t first = 0; first < call_.steps.size();) {
+      const size_t end = EndOfRepeatable(call_, first);
+      const size_t reply_begin = writer_.out().size();
+      Savepoint savepoint(partition_, /*may_span=*/false);
+      RunRange(first, end);
+      if (savepoint.abandoned()) {
+        writer_.out().resize(reply_begin);
+        writer_.out().shrink_to_fit();
+        savepoint.Undo();
+        if (first == 0) return false;
+        refuses_ = true;
+        RunRange(first, call_.steps.size());
+        return true;
+      }
+      savepoint.Keep();
+      first = std::min(end + 1, call_.steps.size());
+      RunRange(end, first);
+    }
+    return true;
+  }
+
+  void RunRange(size_t first, size_t end) {
+    const Savepoint* savepoint = partition_.execution().savepoint();
+    for (size_t i = first; i < end && (savepoint == nullptr || !savepoint->abandoned()); ++i)
+      RunOne(i);
+  }
+
+  void RunOne(size_t index) {
+    const PartitionCall::Step& step = call_.steps[index];
+    if (step.command == &commands::kWatchKey) return;
+    if (call_.session && call_.session->Take(index, step.args, writer_)) return;
+    if (step.command == nullptr) {
+      writer_.out() += step.reply;
+      return;
+    }
+    // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
+    if (refuses_ || (step.command->Has(kGrows | kMayGrow | kMayWrite) && !writes_.Allows(0)))
+      return writer_.Error(commands::kNoMemoryForCommand);
+    const Gate gate = RunStep(call_, step, partition_, writer_);
+    wrote_ = wrote_ || gate.index == partition_.entry().index();
+    last_ = {std::max(last_.index, gate.index), std::max(last_.read, gate.read)};
+  }
+
+  const PartitionCall& call_;
+  Partition& partition_;
+  resp::Writer& writer_;
+  WriteMeter& writes_;
+  Gate last_;
+  bool wrote_ = false;
+  bool refuses_ = false;
+};
+
+// A full store must run such a transaction, and may lack the memory to copy what it removes.
+bool OnlyTrims(const PartitionCall& call) {
+  return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
+    return step.command == nullptr || step.command->verb() == Verb::kTrim ||
+           DeletesKeys(*step.command);
+  });
+}
+
+}  // namespace
+
+Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partition& partition,
+             resp::Writer& writer, BlockRequest* block) {
+  const ArgViews views(step.args);
+  Request request;
+  request.command = step.command;
+  request.args = views.span();
+  request.database = step.database;
+  request.block = block;
+  request.caller = call.caller;
+  if (call.session) call.session->Complete(request);
+  writer.set_is_copied(call.caller.remote);
+  const size_t begin = writer.out().size();
+  const uint64_t began = ReadTicks();
+  const Gate gate = partition.Execute(request, writer);
+  const uint64_t ticks = ReadTicks() - began;
+  const bool waits = block != nullptr && !block->keys.empty();
+  CommandServices& services = partition.services();
+  const bool is_nested = call.transaction && !call.pipeline;
+  const bool runs_again =
+      partition.keyspace().has_cold_values() && partition.keyspace().tier().has_missed();
+  if (!waits && !runs_again) services.OnRan(request, ticks, is_nested);
+  // The session may write the next reply of a transaction.
+  writer.BeginReply(base::kUnlimitedMemory);
+  if (is_nested) partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
+  return gate;
+}
+
+Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::string& out) {
+  resp::Writer writer(out, call.caller.resp_version);
+  size_t conditions = 0;
+  bool changed = false;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command != &commands::kWatchKey) continue;
+    ++conditions;
+    changed =
+        !partition.watches().IsUnchanged(step.database, step.args[1], WatchTokenIn(step.reply)) ||
+        changed;
+  }
+  if (changed) {
+    writer.NullArray();
+    return {};
+  }
+  Execution& execution = partition.execution();
+  WriteMeter writes(partition.state(), partition.entry(), partition.eviction(), execution.memory());
+  if (const std::string_view error = WhyTooLarge(call, partition.entry(), writes); !error.empty()) {
+    if (execution.memory().lacks())
+      execution.set_wanted_bytes(execution.memory().End(/*kept_bytes=*/0));
+    writer.Error(error);
+    return {};
+  }
+  const size_t begin = out.size();
+  writer.Array(call.steps.size() - conditions);
+  const std::optional<Gate> gate = StepRunner(call, partition, writer, writes).Run();
+  if (!gate) {
+    call.session->Rewind();
+    out.resize(begin);
+    out += resp::LackReply(execution.wanted_bytes());
+    return {};
+  }
+  execution.set_wanted_bytes(0);  // From here on, only an undo of all steps allows another run.
+  return *gate;
+}
+
+bool NeedsSavepoint(const PartitionCall& call, const storage::Keyspace& keyspace) {
+  if (!call.transaction) return call.has_script();
+  return EndOfRepeatable(call, 0) == call.steps.size() &&
+         (keyspace.has_cold_values() || !OnlyTrims(call));
+}
+
+}  // namespace server
