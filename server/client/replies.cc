@@ -132,7 +132,11 @@ std::string_view Replies::RefusalToRelay(const Command& command, size_t bytes) c
   // The client's later writes may have run, so the read cannot. Its reply may pass the limit while
   // room is being made, as long as the next few replies would still fit.
   constexpr size_t kNextReplies = 4;
-  const size_t margin = kNextReplies * bytes + context_.state.memory.limit_bytes() / 32;
+  const size_t limit = context_.state.memory.limit_bytes();
+  const auto available = static_cast<size_t>(context_.state.settings->available_memory) / 32 * 31;
+  const size_t unusable =
+      available - std::min(available, limit + limit / 8);  // Of a large machine.
+  const size_t margin = unusable + limit / 32 + kNextReplies * bytes;
   return base::MayAllocate(context_.state.memory, base::MemoryUse::kReplica, margin)
              ? ""
              : resp::kRefusedReply;

@@ -31,7 +31,7 @@ std::optional<Fingerprint> FingerprintOf(std::string_view sealed, int64_t now_ms
   const auto payload = storage::rdb::OpenPayload(sealed);
   if (!payload) return std::nullopt;
   storage::rdb::Reader in(payload->value);
-  storage::rdb::DecodeOptions options{.memory = base::kUnlimitedMemory};
+  storage::rdb::DecodeOptions options{.thresholds = {}, .memory = base::kUnlimitedMemory};
   options.version = payload->version;
   const storage::ItemPtr item = storage::rdb::DecodeItem("", in, options);
   if (!item) return std::nullopt;

@@ -57,7 +57,7 @@ storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& th
   storage::ItemPtr item;
   if (const auto payload = storage::rdb::OpenPayload(key.payload)) {
     storage::rdb::Reader in(payload->value);
-    storage::rdb::DecodeOptions options{.memory = base::kUnlimitedMemory};
+    storage::rdb::DecodeOptions options{.thresholds = {}, .memory = base::kUnlimitedMemory};
     options.thresholds = thresholds;
     options.version = payload->version;
     if (key.expire_at_ms > 0) options.expire_at_ms = key.expire_at_ms;

@@ -22,16 +22,17 @@ bool IsFarOver(const Partition& partition, uint64_t limit, const PartitionPlan& 
   return bytes > limit && bytes - limit > static_cast<uint64_t>(plan.reserve / 4);
 }
 
-// The smallest budget among the nodes, before large work has lowered it. A large write would
-// otherwise be refused because of the room that was made for it.
-uint64_t LeastBudgetWithoutWork(ShardLoop& loop) {
+// A node can store its budget, or the room that it has made for large work. That room lowers the
+// budget, so a large write would otherwise be refused because of its own reservation.
+uint64_t StorableOnAllNodes(ShardLoop& loop) {
   const NodeMemory& memory = loop.shared().memory;
   const uint64_t own = DataBudget(loop.group(), loop.settings());
-  uint64_t least = own == 0 ? UINT64_MAX : own + memory.work_bytes;
+  uint64_t least = own == 0 ? UINT64_MAX : std::max(own, memory.work_bytes.load());
   const Topology& topology = *loop.state().topology;
   for (const ClusterNode& node : topology.nodes) {
     const auto peer = node.id != topology.self ? loop.shared().memory_board.Peer(node.id) : nullptr;
-    if (peer && peer->budget != 0) least = std::min(least, peer->budget + peer->work_bytes);
+    if (peer && peer->budget != 0)
+      least = std::min(least, std::max(peer->budget, peer->work_bytes));
   }
   return least;
 }
@@ -97,7 +98,7 @@ void MemoryLimit::SetAllowances() {
     if (!HasSlots(*host)) continue;
     host->keyspace().set_rates(
         TierRatesOf(loop_, *host, UsesPlan() ? budget : FixedLimitOf(*host)));
-    host->partition().eviction().set_budget(budget + lent);
+    host->partition().eviction().set_budget(std::max(budget, lent));
     host->partition().eviction().set_exhausted(exhausted_);
   }
   if (state.clustered()) Report();
@@ -128,7 +129,7 @@ uint64_t MemoryLimit::GrowthMax(uint64_t budget, uint64_t free_bytes) const {
   if (!loop_.state().clustered() || budget == UINT64_MAX || is_maxmemory) return UINT64_MAX;
   if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction ||
       settings.tiering == TieringMode::kYes)
-    return std::max(budget, LeastBudgetWithoutWork(loop_));
+    return std::max(budget, StorableOnAllNodes(loop_));
   return free_bytes + budget / 64;
 }
 

@@ -66,6 +66,14 @@ size_t EndOfRepeatable(const PartitionCall& call, size_t first) {
   return first;
 }
 
+// A full store must run such a transaction, and may lack the memory to copy what it removes.
+bool OnlyTrims(const PartitionCall& call) {
+  return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
+    return step.command == nullptr || step.command->verb() == Verb::kTrim ||
+           DeletesKeys(*step.command);
+  });
+}
+
 // Runs the steps of an admitted transaction.
 class StepRunner {
  public:
@@ -93,7 +101,8 @@ class StepRunner {
     const auto later = std::span(call_.steps).subspan(EndOfRepeatable(call_, 0));
     const base::BudgetRef budget = partition_.options().memory;
     if (std::ranges::none_of(later, [](const auto& step) { return step.command != nullptr; }) ||
-        budget.SpareForReplicas() > budget.limit_bytes() / 2)
+        OnlyTrims(call_) ||
+        base::MayAllocate(budget, base::MemoryUse::kUpkeep, budget.limit_bytes() / 2))
       return true;
     base::Reservation margin(budget, base::MemoryUse::kUpkeep);
     (void)margin.Grow(budget.limit_bytes() / 128);
@@ -104,7 +113,10 @@ class StepRunner {
       WriteMeter writes = writes_;
       StepRunner trial(call_, partition_, writer, writes);
       for (size_t i = 0; i < call_.steps.size() && !savepoint.abandoned(); ++i) {
-        if (call_.steps[i].command != nullptr || call_.session->SelectsDatabase(i)) trial.RunOne(i);
+        const Command* const command = call_.steps[i].command;
+        // A script may depend on an omitted step, and the state of Lua cannot be undone.
+        if (command != nullptr && IsScript(*command)) break;
+        if (command != nullptr || call_.session->SelectsDatabase(i)) trial.RunOne(i);
       }
     }
     const bool fits = !savepoint.lacks_memory();
@@ -169,14 +181,6 @@ class StepRunner {
   bool wrote_ = false;
   bool refuses_ = false;
 };
-
-// A full store must run such a transaction, and may lack the memory to copy what it removes.
-bool OnlyTrims(const PartitionCall& call) {
-  return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
-    return step.command == nullptr || step.command->verb() == Verb::kTrim ||
-           DeletesKeys(*step.command);
-  });
-}
 
 }  // namespace
 

@@ -169,6 +169,10 @@ def refuse_whole_units(nodes: Nodes) -> None:
     for unit in units:
         expect(is_refusal(nodes.send(unit)[-1]), True, "a refusal")
         expect(nodes.call("EXISTS", "kept", "value"), 2, "the keys that are left")
+    # This one cannot be tried or undone as a whole, but no deletion may follow a failed read.
+    change = ("CONFIG", "SET", "hz", 10)
+    nodes.send([("MULTI",), change, ("EVAL", "return", 0), *reads, change, ("DEL", "value"), ("EXEC",)])
+    expect(nodes.call("EXISTS", "value"), 1, "the value whose reads have failed")
 
 
 def keep_order_while_waiting(nodes: Nodes) -> None:
