@@ -41,6 +41,7 @@ class Copier {
 
   bool lacks_memory() const { return lacks_memory_; }
   size_t needed_bytes() const { return needed_bytes_; }
+  void ReleaseMemory() { memory_.ShrinkTo(0); }
   bool fits() const { return !lacks_memory_ && bytes_ <= kExtendedBytesMax; }
   size_t bytes_left() const {
     return request_.reply_bytes_max - std::min<size_t>(bytes_, request_.reply_bytes_max);
@@ -348,6 +349,9 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
     reply.trials.push_back(runner.Run(trial));
   }
   if (!prober.lacks_memory() && !copier.lacks_memory() && !runner.lacks_memory()) return reply;
+  // Otherwise the next attempt would wait for no more room than this one has had.
+  reply = {};
+  copier.ReleaseMemory();
   return {.status = StepReply::Status::kFailed,
           .error = resp::LackError(environment.memory.PlanRetry(copier.needed_bytes(), 0))};
 }

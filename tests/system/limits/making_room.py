@@ -19,6 +19,7 @@ from loomtools.wait import wait_until
 from values import Command
 
 CACHE = ("--profile", "cache")
+EVICTS_FILLER = (*CACHE, "--maxmemory-policy", "volatile-lhd")  # Another cache might evict the keys under test.
 STORE = ("--rdb-save", "no", "--wal-segment-size", "8mb")
 TIERED = (*STORE, "--tiering", "yes")
 TAKE = "local all = redis.call('lrange', KEYS[1], 0, -1) redis.call('del', KEYS[1]) redis.call('incr', KEYS[2]) " \
@@ -53,7 +54,7 @@ class Nodes:
 
     def fill(self) -> None:
         for number in range(8):
-            self.call("SET", f"page{number}", "p" * 8000)
+            self.call("SET", f"page{number}", "p" * 8000, "EX", 86400)
             self.copy(f"page{number}", self.bytes // 8000 // 8, batch=100)
 
     def fill_store(self, tag: str) -> None:
@@ -164,7 +165,6 @@ def refuse_whole_units(nodes: Nodes) -> None:
     reads = [("GET", "value")] * nodes.options.limit_mb
     script = "redis.call('del', 'kept') pcall(string.rep, 'x', ARGV[1]) return redis.call('del', 'value')"
     units: list[list[Command]] = [[("MULTI",), ("DEL", "kept"), *reads, ("DEL", "value"), ("EXEC",)],
-                                  [("MULTI",), ("DEL", "kept"), ("CONFIG", "SET", "hz", 10), *reads, ("EXEC",)],
                                   [("EVAL", script, 0, nodes.bytes)]]
     for unit in units:
         expect(is_refusal(nodes.send(unit)[-1]), True, "a refusal")
@@ -173,6 +173,9 @@ def refuse_whole_units(nodes: Nodes) -> None:
     change = ("CONFIG", "SET", "hz", 10)
     nodes.send([("MULTI",), change, ("EVAL", "return", 0), *reads, change, ("DEL", "value"), ("EXEC",)])
     expect(nodes.call("EXISTS", "value"), 1, "the value whose reads have failed")
+    nodes.fill_store("value")
+    expect(is_refusal(nodes.send([("MULTI",), ("DEL", "kept"), change, *reads, ("EXEC",)])[-1]), True, "a refusal")
+    expect(nodes.call("EXISTS", "kept"), 1, "the key that was deleted before CONFIG")
 
 
 def keep_order_while_waiting(nodes: Nodes) -> None:
@@ -253,14 +256,14 @@ def write_and_read_in_pipelines(nodes: Nodes) -> None:
 
 
 CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
-    "take_from_cache": (take_a_list, CACHE),
+    "take_from_cache": (take_a_list, EVICTS_FILLER),
     "take_from_tier": (take_a_list, TIERED),
     "large_value": (store_a_large_value, CACHE),
     "cold_values": (use_cold_values, TIERED),
     "cold_sets": (decode_cold_sets, TIERED),
     "cold_hashes": (list_cold_hashes, TIERED),
     "large_entry": (replay_an_entry_larger_than_memory, TIERED),
-    "order": (keep_order_while_waiting, CACHE),
+    "order": (keep_order_while_waiting, EVICTS_FILLER),
     "trim": (trim_a_full_store, STORE),
     "small_growth": (grow_in_small_steps, STORE),
     "whole_units": (refuse_whole_units, STORE),
