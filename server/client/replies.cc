@@ -134,12 +134,10 @@ std::string_view Replies::RefusalToRelay(const Command& command, size_t bytes) c
   constexpr size_t kNextReplies = 4;
   const size_t limit = context_.state.memory.limit_bytes();
   const auto available = static_cast<size_t>(context_.state.settings->available_memory) / 32 * 31;
-  const size_t unusable =
-      available - std::min(available, limit + limit / 8);  // Of a large machine.
+  // A large machine has far more than the limit.
+  const size_t unusable = available - std::min(available, limit + limit / 8);
   const size_t margin = unusable + limit / 32 + kNextReplies * bytes;
-  return base::MayAllocate(context_.state.memory, base::MemoryUse::kReplica, margin)
-             ? ""
-             : resp::kRefusedReply;
+  return context_.state.memory.SpareForReplicas() >= margin ? "" : resp::kRefusedReply;
 }
 
 void Replies::OnReply(const RequestId& id, Outcome outcome) {
