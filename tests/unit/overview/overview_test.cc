@@ -159,12 +159,11 @@ TEST_CASE("overview: a removed node does not speak for the cluster") {
   CHECK(trio.codes() == "not-member");
 }
 
-TEST_CASE("overview: a report that is cut is refused, unless it ends where one of 0.2.0 does") {
+TEST_CASE("overview: a report that is cut is refused") {
   const std::string packed = Pack(Trio().reports[1]);
   CHECK(Pack(Unpack<NodeFacts>(packed).value_or(NodeFacts())) == packed);
-  constexpr size_t kReleasedSize = 34;
   for (size_t size = 0; size < packed.size(); ++size)
-    CHECK(Unpack<NodeFacts>(packed.substr(0, size)).has_value() == (size == kReleasedSize));
+    CHECK_FALSE(Unpack<NodeFacts>(packed.substr(0, size)).has_value());
 }
 
 TEST_CASE("overview: a task is stuck after 30 seconds without progress, and until it advances") {

@@ -59,6 +59,7 @@ struct Group {
       member.host->SetMap(discovery::PartitionMap(1));
       member.host->partition().eviction().SetPolicy(policy, 0);
       member.host->partition().eviction().SetAllowance({.bytes_max = maxmemory});
+      member.host->keyspace().set_access_clock(&clock);
       member.host->Load();
     }
     Run(15'000);
@@ -113,6 +114,7 @@ struct Group {
     Run(1000);
   }
 
+  storage::AccessClock clock;
   std::deque<Member> members;
   const bool logged;
   storage::EvictionPolicy policy;
