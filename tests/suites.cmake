@@ -173,7 +173,7 @@ loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.scenarios 600 scenarios)
 # TODO: Draw full-nodes here as at night, once no seed of it kills a node with several threads.
 loom_test(simulation.seeds 600 simulator --seeds $<IF:$<CONFIG:Debug>,10,100> --jobs 2 --without full-nodes)
-loom_test(simulation.full_nodes 600 simulator --with full-nodes --first 5 --seeds 8 --jobs 1)
+loom_test(simulation.full_nodes 600 simulator --with full-nodes --first 5 --seeds 9 --jobs 1)
 loom_test(nightly.sessions 3600 env LOOM_RUNS=3000 $<TARGET_FILE:scenarios> "--test-case=session fuzzer:*")
 loom_test(nightly.simulation 3600 simulator --minutes 20 --jobs 2)
 loom_test(nightly.simulation_twice 3600 simulator --twice --minutes 2 --jobs 2)
