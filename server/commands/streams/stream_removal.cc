@@ -50,11 +50,17 @@ StreamRemoval::Outcome StreamRemoval::Delete(StreamId id) {
 }
 
 bool StreamRemoval::Trim(const storage::Stream::Trim& trim, bool is_admitted) {
+  // As in Redis, the limit stops before a block that has more entries than it leaves.
+  const std::span<const storage::StreamBlock> blocks = stream_.blocks();
+  size_t next_block = 0;
+  size_t left_in_block = 0;
   bool at_front = true;
   stream_.ForEach([&](const storage::StreamEntry& entry) {
     const size_t removed = trimmed_ + deleted_.size();
     if (stream_.size() - removed <= trim.length_max && entry.id >= trim.first) return false;
-    if ((trim.limit > 0 && removed == trim.limit) || !FitsLog()) return false;
+    while (left_in_block == 0) left_in_block = blocks[next_block++].size();
+    if ((trim.limit > 0 && removed + left_in_block > trim.limit) || !FitsLog()) return false;
+    --left_in_block;
     if ((trim.whole_blocks || !is_admitted) && !FitsMemory()) return false;
     if (references_ == References::kRespect && IsUnread(entry.id)) return false;
     if (!at_front) {
