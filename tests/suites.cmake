@@ -135,12 +135,17 @@ loom_test(nightly.forward 3600 tests/drivers/diff-test --binary ${server} --forw
 
 # Tiering. The nightly runs keep their files on a real disk, except those that flush before each command.
 set(tiering_programs ${server} $<TARGET_FILE:loomcache_admin> $<TARGET_FILE:loomcache_inspect>)
-foreach(area tiering tiering_cluster tiering_races)
+foreach(area tiering tiering_faults tiering_cluster tiering_races)
   set(test_${area} ${python} tests/system/integration/test_${area}.py ${tiering_programs})
   loom_test(nightly.${area} 3600 env LOOM_SCALE=8 ${test_${area}})
 endforeach()
 loom_test(integration.tiering 600 ${test_tiering})
-loom_test(integration.tiering_cluster 600 ${test_tiering_cluster} Followers Handovers Partitions Damage)
+loom_test(integration.tiering_faults 600 ${test_tiering_faults})
+loom_test(integration.tiering_cluster 600 ${test_tiering_cluster} Followers Handovers Partitions Damage Huge)
+foreach(role cache store)
+  loom_test(nightly.tiered_week_${role} 3600 tests/drivers/tiered-week --binary ${server}
+            --admin $<TARGET_FILE:loomcache_admin> --role ${role})
+endforeach()
 set(tiered_diff tests/drivers/diff-test --binary ${server} --tiering)
 loom_test(differential.tiering 300 ${tiered_diff} --rounds 6 --seed 2)
 loom_test(nightly.tiered_diff 3600 ${tiered_diff} --minutes 10)

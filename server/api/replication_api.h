@@ -22,6 +22,7 @@ struct ReplicaOptions {
   bool valkey_9 = false;  // It reads hash field deadlines only in Valkey's format.
   bool wants_keys = true;
   bool wants_functions = true;
+  bool takes_incomplete = false;  // It checks the file for kRdbAuxMissing.
 };
 
 struct SyncRequest {

@@ -89,7 +89,9 @@ enum class Verb : uint8_t {
   kPlain,
   kSetString,    // SET, whose options decide whether its reply is known in advance.
   kTrim,         // It removes any number of elements, and returns none.
-  kSparesValue,  // It replaces the values of its keys, or uses only their notes.
+  kSparesValue,  // It replaces the values of its keys, or uses only their heads.
+  kMeasure,      // It replies with the length of a value.
+  kMoveKey,      // It gives a value another name or database.
   kScanMembers,  // Its cursor is valid only on the replica that has returned it.
 
   // They steer a connection or a replication stream.
@@ -208,6 +210,9 @@ constexpr bool UsesShardedChannels(const Command& command) {
 // their container. Internal commands are found too, so look up a client's words in CommandNames.
 const Command* FindCommand(std::string_view name);
 const Command* FindSubcommand(const Command& container, std::string_view name);
+// False if the command only reads its key with this number, which counts from 0.
+bool MayChangeKey(const Command& command, size_t number);
+
 // All rows, in one visible list (server/families/command_table.cc).
 std::span<const Command* const> AllCommands();
 // The same without the internal ones.

@@ -12,6 +12,8 @@ void DescribeObject(Call& call);
 void DigestValue(Call& call);
 void AwaitKeys(Call& call);
 void SweepTag(Call& call);
+void ListUnreadable(Call& call);
+void DeleteUnreadable(Call& call);
 inline void RefuseStep(Call& call) { call.reply.Error("ERR A transaction step cannot be nested"); }
 inline void ConfirmBarrier(Call& call) { call.reply.Ok(); }
 
@@ -46,6 +48,19 @@ inline constexpr Command kAwaitKeys = {
 inline constexpr Command kSweepTag = {
     "cache.sweep", 2, kWrite | kAllKeys | kInternal, {}, SweepTag, nullptr, "", "", ""};
 
+// The steps of UNREADABLE. Their argument is the most keys to take.
+inline constexpr Command kListUnreadable = {
+    "unreadable.keys", 2, kRead | kAllKeys | kInternal, {}, ListUnreadable, nullptr, "", "", ""};
+inline constexpr Command kDeleteUnreadable = {"unreadable.delete",
+                                              2,
+                                              kWrite | kAllKeys | kInternal,
+                                              {},
+                                              DeleteUnreadable,
+                                              nullptr,
+                                              "",
+                                              "",
+                                              ""};
+
 // Two probes that a participant answers itself. They need call format 3.
 // reply.size command...  replies how large the command's reply is, or may be if it writes.
 inline constexpr Command kReplySize = {
@@ -79,7 +94,7 @@ inline const Command* FindProbeCommand(std::string_view name) {
 inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command :
        {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kBarrier, &kAwaitKeys, &kSweepTag,
-        &kTransactionRead, &kTransactionWrite, &kSlotChunk}) {
+        &kTransactionRead, &kTransactionWrite, &kSlotChunk, &kListUnreadable, &kDeleteUnreadable}) {
     if (command->name == name) return command;
   }
   return nullptr;

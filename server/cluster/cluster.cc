@@ -132,7 +132,8 @@ void Cluster::RunRound() {
   requests_.DropFinished(*registry(), now_ms_);
   if (settings_.cluster_features == ClusterFeatures::kAll) {
     for (size_t each = 1; each < std::size(kFeatureNames); ++each) {
-      if (kFeaturesOnDemand.Has(static_cast<Feature>(each)))
+      // No client waits for kUnreadable, so it need not close the way back early.
+      if (kFeaturesOnDemand.Without({Feature::kUnreadable}).Has(static_cast<Feature>(each)))
         WantFeature(static_cast<Feature>(each));
     }
   }

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/errors.h"
 #include "server/commands/count_as.h"
 #include "server/memory/call/command_memory.h"
 
@@ -55,6 +56,13 @@ template <typename Collection>
 void ReplySize(Call& call, const Call::Found<Collection>& found) {
   if (!found.ok) return;
   call.reply.Integer(found.value != nullptr ? static_cast<int64_t>(found.value->size()) : 0);
+}
+
+// For Verb::kMeasure, whose value may be cold.
+inline void ReplyLength(Call& call, storage::Type type) {
+  const storage::ItemHead* item = call.Find(call.args[1]);
+  if (item != nullptr && item->type() != type) return call.reply.Error(kWrongType);
+  call.reply.Integer(item != nullptr ? static_cast<int64_t>(item->known_length()) : 0);
 }
 
 // The elements that a command is about to remove. Each is copied in turn, and an undo log keeps

@@ -9,6 +9,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/cache/cache.h"
 #include "server/commands/command_info.h"
+#include "server/commands/docs/command_doc.h"
 #include "server/commands/functions.h"
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/hashes/hashes.h"
@@ -144,6 +145,13 @@ const Command* FindSubcommand(const Command& container, std::string_view name) {
     if (EqualsIgnoreCase(name, row.name.substr(container.name.size() + 1))) return &row;
   }
   return nullptr;
+}
+
+// Only the last specification covers several keys. SORT's has its patterns in between.
+bool MayChangeKey(const Command& command, size_t number) {
+  const std::span<const commands::KeyDoc> specs = commands::DocOf(command.name).key_specs();
+  if (command.Has(kKeyPatterns)) return number > 0;
+  return specs.empty() || !specs[std::min(number, specs.size() - 1)].flags.starts_with("RO");
 }
 
 std::span<const Command* const> AllCommands() { return kAllRows; }

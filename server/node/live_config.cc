@@ -20,7 +20,6 @@
 #include "server/platform/io/tls_context.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
-#include "storage/tier/value_file.h"
 
 namespace server {
 namespace {
@@ -30,6 +29,7 @@ constexpr int64_t kWarnBeforeS = 7 * 24 * 3600;
 
 // File descriptors that clients cannot take: for log segments, RocksDB and peers.
 constexpr rlim_t kReservedFiles = 128;
+constexpr rlim_t kValueFilesMax = 65'536;  // For 4 TB.
 
 constexpr const char* kDurabilityUnsaved =
     "The node cannot write down that it keeps less from now on: its disk is full or fails";
@@ -68,7 +68,7 @@ int64_t RaiseFileLimit(const Settings& settings) {
       kReservedFiles + (settings.http_port == 0 ? 0 : HttpServer::kConnectionsMax);
   // Value files get theirs only as far as the hard limit allows, and take none from clients.
   const rlim_t wanted = static_cast<rlim_t>(settings.maxclients) + reserved +
-                        rlim_t{2} * storage::ValueDisk::kOpenFilesMax;
+                        (settings.tiering != TieringMode::kNo ? kValueFilesMax : 512);
   if (files.rlim_cur < wanted) {
     rlimit raised = files;
     raised.rlim_cur = std::min(wanted, files.rlim_max);
@@ -256,7 +256,11 @@ std::string LiveConfig::Rewrite() {
 
 void LiveConfig::ApplyLimits() {
   const Settings& settings = config_.settings();
-  if (const int64_t possible = RaiseFileLimit(settings); possible < settings.maxclients) {
+  const int64_t possible = RaiseFileLimit(settings);
+  constexpr int64_t kValueFilesMin = 16;  // They come out of kReservedFiles.
+  shards_.shared().memory.tier_open_files_max = static_cast<int>(
+      std::clamp<int64_t>(possible - settings.maxclients, kValueFilesMin, kValueFilesMax));
+  if (possible < settings.maxclients) {
     logging::Warn("maxclients is {} and not {}: the limit on open files allows no more", possible,
                   settings.maxclients);
     config_.LimitClients(possible);

@@ -199,6 +199,9 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.data_does_not_fit = !shards[0].state().counters.shortages.FirstCause().empty();
   facts.data_bytes = shards.Sum(&ShardStats::keyspace_bytes);
   facts.data_limit_bytes = DataBudget(shards, settings);
+  facts.unreadable_keys = SumOverShards(shards, &ShardMemory::unreadable_keys);
+  facts.tiering = NameOf(settings.tiering);
+  facts.tiering_limit_bytes = shards.shared().memory.tier_disk_max / 3 * 2;
   facts.evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
   const bool uses_disk =
       settings.appendonly || !settings.save.empty() || settings.tiering != TieringMode::kNo;

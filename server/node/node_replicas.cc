@@ -9,6 +9,7 @@
 #include "server/memory/shard/data_budget.h"
 #include "server/shard/replicas/partition_settings.h"
 #include "server/shard/shard.h"
+#include "storage/disk/temporary_file.h"
 
 namespace server {
 
@@ -24,8 +25,10 @@ bool NodeReplicas::MakeKeeper() {
   keeper_->LoseAtStart(storage_.lost_at_start(),
                        [this](uint32_t partition) { return storage_.LastOnDisk(partition); });
   for (const uint32_t partition : std::exchange(concluded_, {})) {
-    if (const auto checkpoint = storage_.store().Info(partition).value_or(std::nullopt))
+    if (const auto checkpoint = storage_.store().Info(partition).value_or(std::nullopt)) {
       keeper_->SetWarm(partition, checkpoint->snapshot.configuration);
+      warm_[partition] = checkpoint->snapshot;
+    }
   }
   // The node-wide mark may be cleared only after the lost replicas are recorded.
   return !storage_.meta().may_have_lost || (Save(keeper_->records()) && storage_.MarkComplete());
@@ -75,6 +78,11 @@ ReplicaKeeper::Events NodeReplicas::KeeperEvents() {
     shards_.On(shards_.IndexOf(partition),
                [partition](Shard& owner) { owner.replicas().Conclude(partition); });
   };
+  if (settings_.tiering == TieringMode::kNo) return events;
+  events.keep = [this](uint32_t partition) {
+    storage_.OnWiped(partition);
+    offers_.insert(partition);
+  };
   return events;
 }
 
@@ -93,6 +101,8 @@ void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
                               .logged = settings_.appendonly || partition == kControlGroup};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
   options.recreated = recreated;
+  if (offers_.contains(partition)) options.kept = warm_.at(partition);
+  offers_.erase(partition);
   if (Instruments* instruments = shards_.shared().instruments) instruments->Adjust(options);
   shards_.On(shards_.IndexOf(partition),
              [files, options](Shard& owner) { owner.replicas().Open(options, files); });
@@ -143,6 +153,8 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   options.partition.thresholds = live.thresholds;
   options.election_wait_ms = live.election_wait_ms;
   options.checkpoint_log_bytes = live.checkpoint_log_bytes;
+  options.spool_path = storage_.path() + "/" + std::string(storage::kTemporaryPrefix) + "log-" +
+                       std::to_string(id) + "-" + std::to_string(GenerationOf(replica));
   options.kept_log_bytes = std::max<uint64_t>((64 << 20) / partitions, 4 << 20);
   // Entries are held on disk for followers that receive a snapshot. All logs share this budget.
   options.held_log_bytes_max = (uint64_t{8} << 30) / storage_.meta().logs;

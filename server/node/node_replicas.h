@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
@@ -49,6 +50,8 @@ class NodeReplicas {
   NodeStorage& storage_;
   const uint64_t random_seed_;
   uint32_t partitions_ = 1;
+  std::map<uint32_t, raft::SnapshotInfo> warm_;  // The checkpoints that the start has kept.
+  std::set<uint32_t> offers_;  // The partitions whose next replica gets that checkpoint.
   std::set<uint32_t> concluded_;
   std::unique_ptr<ReplicaKeeper> keeper_;
 };

@@ -130,6 +130,7 @@ void OrderlyShutdown::Save() {
     const bool unpaused =
         !settings_.cluster_enabled && shards_[0].state().pause.until_ms != INT64_MAX;
     if (error.empty() && unpaused) return PauseWrites(true);
+    keeps_warm_ = error.empty() && saves_.worker().MayStopWarm();
     if (error.empty()) return BeginHandOver();
     if (error == Saves::kAlreadyRunning) return;
     Enter(Stage::kServing);

@@ -71,6 +71,14 @@ storage::Result<uint64_t> WriteDump(CheckpointReaders checkpoints, const ExportO
                                     ExportProgress& progress) {
   storage::Result<uint64_t> size = ExportRdb(std::move(checkpoints), options, file, progress);
   if (!size) return size;
+  if (progress.missing_keys != 0) {  // The last whole file may have those keys.
+    const std::string path = location.path + ".incomplete";
+    if (const storage::Status status = file.RenameTo(path); !status)
+      return tl::unexpected(status.error());
+    return tl::unexpected(storage::Error{
+        storage::Code::kCorrupt,
+        "the file is kept as " + path + ", because " + DescribeMissingKeys(progress)});
+  }
   storage::Status status = IsLastDump(location) ? storage::Status() : KeepOtherDump(location.path);
   // A crash may leave either file, so the record names both during the rename.
   const std::string record = RecordPathOf(location);
@@ -228,7 +236,8 @@ void Saves::RestartSavePoints(uint64_t changes) {
 void Saves::Tick(uint64_t now_ms) {
   if (now_ms - checked_ms_ < 1000) return;
   checked_ms_ = now_ms;
-  if (settings_.cluster_enabled) worker_->MarkDisposable();  // CONFIG SET may have changed `save`.
+  // CONFIG SET may have changed `save`.
+  if (settings_.cluster_enabled || worker_->has_saved()) worker_->MarkDisposable();
   if (settings_.save.empty() || running_ || shards_[0].state().loading() || now_ms < retry_ms_)
     return;
 

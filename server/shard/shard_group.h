@@ -123,7 +123,8 @@ struct SharedState {
   std::atomic<bool> expires_actively = true;
   std::atomic<bool> forces_tiering = false;  // DEBUG TIERING
   Worker value_readers{"values", Worker::OnDemand{.threads_max = 32}};
-  Worker checkpoint_worker{"checkpoints", /*background=*/true};
+  Worker checkpoint_worker{"checkpoints"};  // Writers may wait for it.
+
   Worker rdb_worker{"rdb", /*background=*/true};
   LazyFree lazy_free;
   std::mutex message_order_mutex;

@@ -91,6 +91,7 @@ class ShardLoop final : public Scheduler {
   Mailbox& mailbox() { return mailbox_; }
   Executor& executor() { return executor_; }  // The node's checkpoint thread.
   ValueReaders& readers() { return readers_; }
+  Executor& reader_threads() { return reader_threads_; }  // Their jobs may run in any order.
   DnsResolver& resolver() { return resolver_; }
 
  private:

@@ -25,6 +25,7 @@ CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything, const TierPlan& pl
       places_(plan.places),
       adopts_(plan.adopts),
       places_small_(plan.places_small),
+      places_bulky_(plan.places_bulky),
       emptied_(plan.emptied) {
   assert(state_.capture == nullptr);  // At most one at a time.
   BeginEpoch();
@@ -77,9 +78,12 @@ bool CaptureWalk::IsPassed(size_t part, uint64_t hash) const {
 bool CaptureWalk::IsWanted(const Part& part, const Item& item) const {
   if (item.epoch_ == state_.epoch) return false;
   if (TakesAll(part) || item.epoch_ != 0) return true;
-  return item.is_placed()
-             ? emptied_.contains(item.location().file)
-             : adopts_ && part.database != kLedgerDatabase && IsMovable(item, places_small_);
+  return item.is_placed() ? emptied_.contains(item.location().file) : adopts_ && Places(part, item);
+}
+
+bool CaptureWalk::Places(const Part& part, const Item& item) const {
+  return places_ && !item.is_placed() && part.database != kLedgerDatabase &&
+         IsMovable(item, places_small_) && (places_bulky_ || !IsBulky(item));
 }
 
 void CaptureWalk::BeforeSwap(int database, int other) {
@@ -271,17 +275,15 @@ void CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted) {
   Item* item = wanted.ref.item();
   const bool is_small = item->is_placed() || item->memory_bytes() < kLargeValueBytes;
   const auto encode = [&](std::string& out) {
-    if (places_ && !item->is_placed() && part().database != kLedgerDatabase &&
-        IsMovable(*item, places_small_))
-      out.push_back(kMovableMark);
-    EncodeRow(*item, out);
+    if (Places(part(), *item)) out.push_back(kMovableMark);
+    if (is_small) EncodeRow(*item, out);
   };
   if (is_small && queued_.empty()) {
     encode(slice.BeginRow(CaptureSlice::Kind::kPut, part().database, wanted.hash, wanted.key));
     slice.EndRow();
   } else {
     PreservedRows::Value value;
-    if (is_small) encode(value.encoded);
+    encode(value.encoded);
     if (!is_small) value.frozen = FrozenValue::Freeze(keyspace_, *item);
     Queue({wanted.hash, wanted.key}, std::move(value));
   }
@@ -326,7 +328,7 @@ bool CaptureWalk::EmitQueued(CaptureSlice& slice, size_t bytes_max) {
     const auto& [encoded, frozen] = row.value;
     const Kind kind = frozen || !encoded.empty() ? Kind::kPut : Kind::kDelete;
     std::string& out = slice.BeginRow(kind, row.database, row.hash, row.key);
-    out += encoded;
+    if (row.offset == 0) out += encoded;
     const bool continues = frozen && !frozen->Encode(piece_bytes, out);
     row.offset += slice.EndPiece(row.offset, continues);
     if (continues) return false;
@@ -359,8 +361,8 @@ void CaptureWalk::Apply(std::span<const Placement> placements) {
     Item* item = database.LookUp({placement.key, placement.hash}).item;
     if (item == nullptr || item->location().id() != placement.from.id()) continue;
     if (placement.from.file == 0 && item->epoch_ != 0) continue;
+    if (item->lacks_value()) keyspace_.tier().SetUnreadable(its.now, *item, false);
     keyspace_.tier().AddFile(placement.file);
-    keyspace_.tier().failure_times().OnMoved(placement.from, placement.to);
     database.SetLocation(item, placement.hash, placement.to);
   }
 }

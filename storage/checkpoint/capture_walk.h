@@ -78,6 +78,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   bool TakesAll(const Part& part) const { return everything_ || part.changes.replaced; }
   bool SeesAll(const Part& part) const { return TakesAll(part) || adopts_ || !emptied_.empty(); }
   bool IsWanted(const Part& part, const Item& item) const;
+  bool Places(const Part& part, const Item& item) const;
   Table& CurrentTable();
   static void Prefetch(const Table& table, const Table::SegmentRange& segment);
   void Collect(const Table& table, const Table::BucketRange& range);
@@ -93,9 +94,10 @@ class CaptureWalk : public Capture, public CaptureSink {
   Keyspace& keyspace_;
   KeyspaceState& state_;
   const bool everything_;
-  const bool places_;  // These four are from the TierPlan.
+  const bool places_;  // These five are from the TierPlan.
   const bool adopts_;
   const bool places_small_;
+  const bool places_bulky_;
   const std::set<uint32_t> emptied_;
   std::vector<Part> parts_;        // In stored order.
   std::map<int, size_t> part_of_;  // By Part::now.

@@ -32,6 +32,8 @@ struct CheckpointInfo {
   uint64_t keys = 0;                       // In all databases.
   std::string master_position = {};        // See Keyspace.
   std::vector<uint32_t> value_files = {};  // See TieredStore.
+  // It has values that are unreadable or in blocks, which 0.3.0 does not know.
+  bool has_newer_rows = false;
 };
 
 // A reader returns a larger value in pieces of at most this size. It may also cut one of this size.

@@ -16,6 +16,7 @@ constexpr uint64_t kInfoVersion = 1;
 constexpr uint64_t kInfoVersionOfReplica = 2;   // Written only with a master position.
 constexpr uint64_t kInfoVersionWithChunks = 3;  // Written only while a value is stored as chunks.
 constexpr uint64_t kInfoVersionWithFiles = 4;   // Written only while there are value files.
+constexpr uint64_t kInfoVersionWithNewerRows = 5;
 
 void PutBigEndian(std::string& out, uint64_t value) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
@@ -119,11 +120,11 @@ std::string ChunkListKey(std::string_view address) {
 //   XXH3 of all before
 std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
   std::string out;
-  const uint64_t version = info.master_position.empty() ? kInfoVersion : kInfoVersionOfReplica;
-  const bool has_files = !info.value_files.empty();
-  PutBigEndian(out, has_files    ? kInfoVersionWithFiles
-                    : has_chunks ? kInfoVersionWithChunks
-                                 : version);
+  uint64_t version = info.master_position.empty() ? kInfoVersion : kInfoVersionOfReplica;
+  if (has_chunks) version = kInfoVersionWithChunks;
+  if (!info.value_files.empty()) version = kInfoVersionWithFiles;
+  if (info.has_newer_rows) version = kInfoVersionWithNewerRows;
+  PutBigEndian(out, version);
   PutBigEndian(out, info.snapshot.last.term);
   PutBigEndian(out, info.snapshot.last.index);
   const raft::Configuration& configuration = info.snapshot.configuration;
@@ -134,7 +135,7 @@ std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
   }
   PutBigEndian(out, info.hash_seed);
   PutBigEndian(out, info.keys);
-  if (has_files) PutBigEndian(out, info.value_files.size());
+  if (version >= kInfoVersionWithFiles) PutBigEndian(out, info.value_files.size());
   for (const uint32_t file : info.value_files) PutBigEndian(out, file);
   out += info.master_position;
   PutBigEndian(out, XXH3_64bits(out.data(), out.size()));
@@ -150,7 +151,7 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   }
   Numbers numbers(body);
   const uint64_t version = numbers.Next();
-  if (version < kInfoVersion || version > kInfoVersionWithFiles) {
+  if (version < kInfoVersion || version > kInfoVersionWithNewerRows) {
     return tl::unexpected(Error{Code::kInvalid, "checkpoint format version " +
                                                     std::to_string(version) +
                                                     " is not one that this program knows"});
@@ -163,6 +164,7 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   info.snapshot.configuration.learners = numbers.NextList();
   info.hash_seed = numbers.Next();
   info.keys = numbers.Next();
+  info.has_newer_rows = version == kInfoVersionWithNewerRows;
   if (version >= kInfoVersionWithFiles) {
     for (const uint64_t file : numbers.NextList())
       info.value_files.push_back(static_cast<uint32_t>(file));

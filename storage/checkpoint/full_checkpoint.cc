@@ -74,7 +74,7 @@ Result<std::unique_ptr<CheckpointWriter>> NewWriterFor(Keyspace& keyspace, Check
                                                        PartitionId partition) {
   constexpr CheckpointStore::Kind kKind = CheckpointStore::Kind::kFull;
   if (store.tiered() == nullptr) return store.NewWriter(partition, kKind);
-  auto writer = store.tiered()->NewWriter(partition, kKind, keyspace.tier().Plan(/*places=*/false));
+  auto writer = store.tiered()->NewWriter(partition, kKind, keyspace.tier().Plan({}));
   if (!writer) return tl::unexpected(writer.error());
   return std::move(*writer);
 }

@@ -34,11 +34,10 @@ Status Loader::Add(const CheckpointRow& row) {
     builder_ = std::make_unique<ValueBuilder>(keyspace_.hash_seed(), row.size);
     next_offset_ = 0;
   } else {
-    Result<ItemPtr> item = row.value.starts_with(kReferenceMark)
-                               ? DecodeReference(row.key, row.value)
-                               : DecodeValue(row.key, row.value, keyspace_.hash_seed());
+    Result<ItemPtr> item = DecodeRow(row.key, row.value, keyspace_.hash_seed());
     if (!item) return tl::unexpected(item.error());
-    if ((*item)->is_cold() && !keyspace_.tier().files().contains((*item)->location().file))
+    if ((*item)->is_cold() && !(*item)->location().is_lost() &&
+        !keyspace_.tier().files().contains((*item)->location().file))
       return Corrupt("its value file is not listed");
     keyspace_.database(row.database).AddLoaded(row.hash, item->release());
   }

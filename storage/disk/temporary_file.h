@@ -9,6 +9,9 @@
 
 namespace storage {
 
+// A start removes the files of the data directory whose names begin with this.
+inline constexpr std::string_view kTemporaryPrefix = "unfinished-rdb-";
+
 class TemporaryFile final : public File {
  public:
   // A write fails with kNoSpace if it would leave less than `spare_bytes` of the disk free.

@@ -27,6 +27,11 @@ constexpr size_t kFrozenValuesMax = 4;
 constexpr size_t kReadAheadBytes = 256 << 10;
 constexpr size_t kColdBytesMax = 16 << 20;
 
+// A value in blocks is freed as soon as it has been read.
+size_t HeldBytes(const ItemHead& cold) {
+  return cold.location().has_blocks ? kReadAheadBytes : cold.full_bytes();
+}
+
 size_t CostOf(const ItemHead& item) {
   if (item.type() == Type::kString) return kKeyCost + item.value_size();
   return kKeyCost + std::max(item.value_size() * kElementCost, item.memory_bytes());
@@ -62,11 +67,19 @@ bool DigestWalk::IsPassed(int database, uint64_t hash) const {
 
 void DigestWalk::Add(int database, const ItemHead& item, size_t& cost) {
   if (item.is_cold()) {
-    cold_bytes_ += item.full_bytes();
+    cold_bytes_ += HeldBytes(item);
     cost += kKeyCost;
     if (lost_ || cold_bytes_ > kColdBytesMax) return Abandon();
-    return cold_.push_back({database, ItemPtr(ItemFactory::CloneCold(item)),
-                            keyspace_.tier().Fetch(item, Urgency::kScan)});
+    Cold cold{database, ItemPtr(ItemFactory::CloneCold(item)), nullptr, nullptr};
+    if (item.location().has_blocks) {
+      cold.digest = std::make_shared<KeyspaceDigest>();
+      cold.ticket = keyspace_.tier().FetchInto(
+          item,
+          [database, digest = cold.digest](const Item& copy) { *digest = Digest(database, copy); });
+    } else {
+      cold.ticket = keyspace_.tier().Fetch(item, Urgency::kScan);
+    }
+    return cold_.push_back(std::move(cold));
   }
   const size_t range = range_of_(item.key());
   const size_t own_cost = CostOf(item);
@@ -102,7 +115,11 @@ size_t DigestWalk::ReadCold() {
   if (cold_.empty() || !cold_.front().ticket->has_arrived) return 0;
   const Cold cold = std::move(cold_.front());
   cold_.pop_front();
-  cold_bytes_ -= cold.item->full_bytes();
+  cold_bytes_ -= HeldBytes(*cold.item);
+  if (cold.digest && cold.ticket->value) {
+    digests_[range_of_(cold.item->key())].Add(*cold.digest);
+    return kLargeValueBytes;
+  }
   const Result<ReadItem> copy =
       keyspace_.tier().Read(*cold.item, *cold.ticket, {budget_, base::MemoryUse::kReplica});
   if (!copy) {

@@ -67,6 +67,7 @@ class DigestWalk {
     int database;
     ItemPtr item;
     ValueTicket ticket;
+    std::shared_ptr<KeyspaceDigest> digest;  // The reading thread sets it for a value in blocks.
   };
 
   bool IsPassed(int database, uint64_t hash) const;

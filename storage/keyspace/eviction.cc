@@ -5,13 +5,15 @@
 #include <cmath>
 #include <utility>
 
+#include "storage/tier/keyspace/value_reference.h"
+
 namespace storage {
 namespace {
 
 using Order = EvictionPolicy::Order;
 
-// After this many samples with only leased keys, one of those is evicted.
-constexpr int kLeasedSamplesMax = 16;
+// After this many samples with only spared keys, one of those is evicted.
+constexpr int kSparedSamplesMax = 16;
 // Under LHD a candidate keeps the worth that it had when it was sampled. In a keyspace this small,
 // it would stay in the pool for much of its life.
 constexpr size_t kSmallKeyspaceKeys = 32;
@@ -29,14 +31,29 @@ void Observe(std::span<const ItemHead* const> sample, float key_ticks, HitDensit
     density.OnSampled({sample[2 * i]->access()}, key_ticks / static_cast<float>(count));
 }
 
+size_t FreedBytes(const ItemHead& item, Scarcity scarcity) {
+  const bool frees_only_key = (scarcity == Scarcity::kKeyMemory && IsMovable(item)) ||
+                              (scarcity == Scarcity::kUnplaced && item.is_placed());
+  return frees_only_key ? item.memory_bytes() - item.value_bytes() : item.full_bytes();
+}
+
+// Such keys go last. LHD weighs a small gain by itself, but the other orders ignore sizes.
+bool IsSpared(const ItemHead& item, const EvictionPolicy& policy, int64_t now_ms) {
+  if (item.has_note() && item.is_leased(now_ms)) return true;
+  if (policy.scarcity == Scarcity::kDisk) return !IsMovable(item);
+  return policy.scarcity == Scarcity::kUnplaced && policy.order != Order::kDensity &&
+         item.is_placed();
+}
+
 using Rated = std::pair<const ItemHead*, float>;
 
-std::array<Rated, 2> LowestTwo(std::span<const ItemHead* const> sample, const HitDensity& density) {
+std::array<Rated, 2> LowestTwo(std::span<const ItemHead* const> sample, const HitDensity& density,
+                               Scarcity scarcity) {
   constexpr size_t kTableBytes = 16;
   Rated first = {nullptr, HUGE_VALF};
   Rated second = first;
   for (const ItemHead* item : sample) {
-    const float worth = density.Worth({item->access()}, item->full_bytes() + kTableBytes);
+    const float worth = density.Worth({item->access()}, FreedBytes(*item, scarcity) + kTableBytes);
     if (worth >= second.second) continue;
     second = {item, worth};
     if (worth < first.second) std::swap(first, second);
@@ -147,7 +164,9 @@ std::optional<Evictor::Victim> Evictor::Next(Keyspace& keyspace, const EvictionP
   if (policy.order == Order::kNone) return std::nullopt;
   if (policy.order == Order::kRandom) return NextAtRandom(keyspace, policy.only_expiring, random);
   const int64_t now_ms = keyspace.access_clock()->wall_ms();
-  for (int round = 0; Sample(keyspace, policy, round < kLeasedSamplesMax, random); ++round) {
+  if (scarcity_ != policy.scarcity) pool_.clear();
+  scarcity_ = policy.scarcity;
+  for (int round = 0; Sample(keyspace, policy, round < kSparedSamplesMax, random); ++round) {
     while (!pool_.empty()) {
       taken_ = std::move(pool_.back());
       pool_.pop_back();
@@ -156,9 +175,7 @@ std::optional<Evictor::Victim> Evictor::Next(Keyspace& keyspace, const EvictionP
       // Skip a key that was deleted or accessed since it was sampled.
       if (item == nullptr || MarkOf(policy.order, *item) != taken_.mark) continue;
       if (policy.only_expiring && !item->expires()) continue;
-      if (round < kLeasedSamplesMax &&
-          (item->is_leased(now_ms) || (policy.spares_placed && item->is_placed())))
-        continue;
+      if (round < kSparedSamplesMax && IsSpared(*item, policy, now_ms)) continue;
       if (policy.order == Order::kDensity)
         keyspace.access().density()->OnEvicted(key.hash, {item->access()});
       return Victim{taken_.database, key, IsUseless(*item, now_ms), item->hidden()};
@@ -243,7 +260,7 @@ std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, b
     if (empty != 0) continue;
     Draw(database, only_expiring, 1, random);
     const ItemHead& item = *drawn_.front();
-    if (item.is_leased(now_ms) && ++leased <= kLeasedSamplesMax) continue;
+    if (item.is_leased(now_ms) && ++leased <= kSparedSamplesMax) continue;
     taken_.key = item.key();
     return Victim{index, keyspace.Hash(taken_.key), IsUseless(item, now_ms), item.hidden()};
   }
@@ -251,7 +268,7 @@ std::optional<Evictor::Victim> Evictor::NextAtRandom(const Keyspace& keyspace, b
 }
 
 // Returns false if no key can be evicted. Order::kDensity takes twice the policy's samples.
-bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spares_leased,
+bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spares_keys,
                      uint64_t& random) {
   const Scale scale(keyspace, policy.order);
   const bool learns = policy.order == Order::kDensity;
@@ -275,19 +292,17 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
       if (pool_.size() < PoolSizeOf(keyspace) || worth < pool_.front().worth)
         Offer(keyspace, index, item, MarkOf(policy.order, item), worth);
     };
-    const auto spared = [&](const ItemHead* item) {
-      return (item->has_note() && item->is_leased(now_ms)) ||
-             (policy.spares_placed && item->is_placed());
-    };
+    const auto spared = [&](const ItemHead* item) { return IsSpared(*item, policy, now_ms); };
     if (learns) {
       Sweep(database, policy.only_expiring, 2 * policy.samples, CursorsOf(index).sample);
       Observe(drawn_, ticks * static_cast<float>(keys), *keyspace.access().density());
     } else {
       Draw(database, policy.only_expiring, policy.samples, random);
     }
-    if (spares_leased) std::erase_if(drawn_, spared);
+    if (spares_keys) std::erase_if(drawn_, spared);
     if (learns) {
-      for (const auto& [item, worth] : LowestTwo(drawn_, *keyspace.access().density())) {
+      for (const auto& [item, worth] :
+           LowestTwo(drawn_, *keyspace.access().density(), policy.scarcity)) {
         if (item != nullptr) offer(*item, worth);
       }
     } else {

@@ -21,7 +21,11 @@ struct EvictionPolicy {
   Order order = Order::kNone;
   bool only_expiring = false;  // Keys without an expiry stay.
   size_t samples = 5;          // Keys sampled per database and eviction; see Evictor::Sample.
-  bool spares_placed = false;  // Values that are on disk go last.
+  Scarcity scarcity = Scarcity::kMemory;
+  bool evicts_any() const { return order != Order::kNone && !only_expiring; }
+  bool MayEvict(const ItemHead& item) const {
+    return evicts_any() || (order != Order::kNone && item.expires());
+  }
   bool operator==(const EvictionPolicy&) const = default;
 };
 
@@ -67,8 +71,7 @@ class Evictor {
                                      uint64_t& random);
   void Draw(const Database& database, bool only_expiring, size_t count, uint64_t& random);
   void Sweep(const Database& database, bool only_expiring, size_t count, uint64_t& cursor);
-  bool Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spares_leased,
-              uint64_t& random);
+  bool Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spares_keys, uint64_t& random);
   void Offer(const Keyspace& keyspace, int database, const ItemHead& item, int64_t mark,
              double worth);
   Cursors& CursorsOf(int database);
@@ -78,8 +81,9 @@ class Evictor {
   std::vector<const ItemHead*> drawn_;
   std::vector<Cursors> cursors_;  // By database.
   Candidate taken_;
-  size_t next_database_ = 0;    // Random eviction cycles through the databases.
-  size_t calls_to_search_ = 0;  // Until the next search for expired keys.
+  Scarcity scarcity_ = Scarcity::kMemory;  // That of the pool.
+  size_t next_database_ = 0;               // Random eviction cycles through the databases.
+  size_t calls_to_search_ = 0;             // Until the next search for expired keys.
   size_t search_pause_ = 0;
 };
 

@@ -194,7 +194,7 @@ size_t ItemHead::value_size() const {
 }
 
 bool ItemHead::is_empty_collection() const {
-  return type_ != Type::kString && type_ < Type::kFamily && value_size() == 0;
+  return type_ != Type::kString && type_ < Type::kFamily && !is_cold() && value_size() == 0;
 }
 
 Item* ItemFactory::NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes) {
@@ -338,6 +338,8 @@ char* ItemFactory::MutableString(Item* item) {
 bool ItemFactory::Overwrite(Item* item, std::string_view value) {
   if (item->type_ != Type::kString) return false;
   assert(!item->is_placed());
+  // The database counts such a value as bulky.
+  if (item->has_flag(Item::kGrown) && item->value_bytes() >= kHugeValueBytes) return false;
   size_t capacity = 0;
   size_t wanted = 0;
   if (item->has_flag(Item::kExternal)) {

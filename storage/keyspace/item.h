@@ -74,6 +74,9 @@ class ItemHead {
   bool is_placed() const { return has_flag(kLocationSlot) && location().file != 0; }
   bool is_cold() const { return has_flag(kLocationSlot) && location().is_cold; }
   bool is_droppable() const { return is_placed() && !is_cold(); }
+  // The value is lost, or was found to be unreadable. It is cold then.
+  bool lacks_value() const { return location().is_unreadable || location().is_lost(); }
+  bool changes_in_place() const { return type_ != Type::kString || has_flag(kGrown); }
   const FamilyType& family_type() const;  // Requires Type::kFamily.
 
   // For a caller that knows the value to be in memory. Others use ValueTier.
@@ -98,6 +101,9 @@ class ItemHead {
   size_t full_bytes() const { return memory_bytes() + (is_cold() ? location().value_bytes() : 0); }
   // Elements of a collection, bytes of a string or of a cold collection.
   size_t value_size() const;
+  // The same, but a cold collection gives its elements too. 0: only the value can tell.
+  size_t known_length() const;
+  size_t loaded_bytes() const;  // As full_bytes, but exact for most values.
   // True for a list, set, sorted set or hash without elements. A keyspace must not hold one.
   bool is_empty_collection() const;
   // Identifies the value while the item moves. Null if it is inline, packed or cold.
@@ -124,6 +130,12 @@ class ItemHead {
     kCovered = 32,        // The active UndoLog can restore the key, whatever happens to this item.
     kNoteSlot = 64,       // The item has a pointer to a note, which may be null.
     kLocationSlot = 128,  // The item has a field for a Location, which may name no file.
+  };
+
+  // It replaces the pointer of a cold list, set, sorted set or hash. 0: unknown.
+  struct ColdSizes {
+    uint32_t length;
+    uint32_t value_bytes;
   };
 
   // The capture epoch of the last change, or 0 if the item is clean. See KeyspaceState::epoch.
@@ -271,7 +283,7 @@ class ItemFactory {
   struct Cold {
     Type type;
     const FamilyType* family;
-    uint32_t string_size;
+    uint32_t length;
     int64_t expire_at_ms;
     Location location;
   };
@@ -283,6 +295,8 @@ class ItemFactory {
   // false if it is not that of the item.
   static void DropValue(Item* item);
   static bool FillValue(Item* item, std::string_view value, uint64_t hash_seed);
+  // The same for a decoded value without a note.
+  static bool MoveValue(Item* item, Item* owned_source);
 
  private:
   friend class UndoLog;

@@ -48,11 +48,23 @@ struct TierRates {
   bool may_write = true;            // False: values without a location must fit into memory.
 };
 
+// Which limit decides Keyspace::charged_bytes, and thus what an eviction must free.
+enum class Scarcity : uint8_t {
+  kMemory,     // All values count as memory.
+  kKeyMemory,  // That of keys, and of the values that cannot leave.
+  kUnplaced,   // The same together with the values that are in no file.
+  kDisk,
+};
+
 // A count of keys that are not hidden.
 struct KeyTally {
   size_t keys = 0;
   size_t expiring = 0;
 
+  static KeyTally Of(const ItemHead* item) {
+    if (item == nullptr || item->hidden()) return {};
+    return {.keys = 1, .expiring = item->expires() ? 1U : 0U};
+  }
   void Add(const KeyTally& other) { *this = {keys + other.keys, expiring + other.expiring}; }
   void Subtract(const KeyTally& other) {
     *this = {keys - std::min(keys, other.keys), expiring - std::min(expiring, other.expiring)};
@@ -156,6 +168,7 @@ class Database {
   size_t expiring_size() const { return expiring_.size(); }  // Keys with an expiry.
   size_t item_bytes() const { return item_bytes_; }          // Keys and values.
   size_t cold_bytes() const { return places_.tally.cold_bytes; }
+  const std::set<std::string>& unreadable_keys() const { return places_.unreadable_keys; }
   size_t table_bytes() const;
   // Returns the average time to live of a sample, or 0 if no key expires.
   int64_t average_expiry_ms(int64_t now_ms) const;
@@ -246,6 +259,7 @@ class Database {
   }
   void AccountResize(Item& item, size_t bytes_before);
   void AccountValue(const Item& item, bool adds);
+  void AccountUnreadable(const std::string& key, bool adds);
   void AccountItems(size_t added, size_t removed) {
     item_bytes_ += added - removed;
     state_.item_bytes += added - removed;
@@ -254,7 +268,7 @@ class Database {
   Item* SetLocation(Item* item, uint64_t hash, Location location);  // The item may move.
   void Unplace(Item* item, uint64_t hash);  // Call it before the value changes.
   void DropValue(Item* item, uint64_t hash);
-  bool FillValue(Item* item, uint64_t hash, std::string_view value);
+  bool FillValue(Item* item, uint64_t hash, base::FunctionRef<bool()> fill);
   uint64_t ScanDroppable(uint64_t cursor, size_t count, Visitor visit) const;
 
   KeyspaceState& state_;
@@ -312,8 +326,7 @@ class Keyspace {
   // charged_bytes and full_bytes without the ledger's records, which belong to no slot.
   size_t charged_slot_bytes() const { return ChargeWithout(ledger_bytes()); }
   size_t full_slot_bytes() const { return full_bytes() - ledger_bytes(); }
-  // Whether evicting a value that is on disk would not lower that.
-  bool is_charged_for_unplaced() const;
+  Scarcity scarcity() const;
   size_t full_bytes() const { return memory_bytes() + state_.tally.cold_bytes; }
   const TierTally& tally() const { return state_.tally; }
   bool has_cold_values() const { return state_.tally.cold_keys != 0; }
@@ -373,9 +386,9 @@ class Keyspace {
   // `omitted_bytes` must not include movable values.
   size_t ChargeWithout(size_t omitted_bytes) const {
     return rates_.memory_per_disk_byte == 0 ? full_bytes() - omitted_bytes
-                                            : ChargeByRates(omitted_bytes);
+                                            : ChargeByRates(omitted_bytes).first;
   }
-  size_t ChargeByRates(size_t omitted_bytes) const;
+  std::pair<size_t, Scarcity> ChargeByRates(size_t omitted_bytes) const;
 
   mutable KeyspaceState state_;  // Mutable because At() hands it to new databases.
   mutable std::vector<std::unique_ptr<Database>> databases_;  // Up to the highest one named.

@@ -3,8 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "storage/keyspace/access_recorder.h"
@@ -87,23 +90,25 @@ struct TierTally {
   size_t cold_bytes = 0;     // About what the cold ones would take.
   size_t cold_keys = 0;
   size_t record_bytes = 0;  // What they take in value files.
+  size_t bulky_bytes = 0;   // A part of unplaced_bytes; see IsBulky.
+  size_t keys_in_blocks = 0;
+  size_t unreadable_keys = 0;  // See ItemHead::lacks_value.
 
   size_t unplaced_bytes() const { return movable_bytes - placed_bytes; }
-  void Add(const TierTally& other) {
-    *this = {movable_bytes + other.movable_bytes, placed_bytes + other.placed_bytes,
-             cold_bytes + other.cold_bytes, cold_keys + other.cold_keys,
-             record_bytes + other.record_bytes};
-  }
-  void Subtract(const TierTally& other) {
-    *this = {movable_bytes - other.movable_bytes, placed_bytes - other.placed_bytes,
-             cold_bytes - other.cold_bytes, cold_keys - other.cold_keys,
-             record_bytes - other.record_bytes};
+  void Add(const TierTally& other) { Combine(other, std::plus()); }
+  void Subtract(const TierTally& other) { Combine(other, std::minus()); }
+  void Combine(const TierTally& other, auto by) {
+    *this = {by(movable_bytes, other.movable_bytes),   by(placed_bytes, other.placed_bytes),
+             by(cold_bytes, other.cold_bytes),         by(cold_keys, other.cold_keys),
+             by(record_bytes, other.record_bytes),     by(bulky_bytes, other.bulky_bytes),
+             by(keys_in_blocks, other.keys_in_blocks), by(unreadable_keys, other.unreadable_keys)};
   }
 };
 
 struct DatabasePlaces {
   TierTally tally;
   std::map<uint32_t, uint64_t> record_bytes;  // By file.
+  std::set<std::string> unreadable_keys;
 };
 
 struct KeyspaceState {

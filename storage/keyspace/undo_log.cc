@@ -120,7 +120,9 @@ bool UndoLog::BeforeWrite(const Key& key, Item& item, size_t offset, size_t size
     if (const auto& pins = keyspace.state_.pins)
       pins->BeforeWrite(*written, old_size, written->value_size_ - old_size);
     written->value_size_ = old_size;
+    at.database->AccountRemoved(*written);
     written->set_flag(Item::kGrown, grown);
+    at.database->AccountAdded(*written);
   });
   return false;
 }

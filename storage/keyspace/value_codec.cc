@@ -35,7 +35,7 @@ Error MalformedValue() { return {.code = Code::kCorrupt, .what = "checkpoint val
 //   kind u8: the Type in the low 4 bits, kValueHasExpiry, kValueHasNote | expiry i64 if it has one
 //   | size varint and Note::Encode, if it has a note | payload
 // A string's payload is its bytes; a collection's is what its class writes.
-void EncodeValueHead(const Item& item, std::string& out) {
+void EncodeValueHead(const ItemHead& item, std::string& out) {
   const int64_t expire_at_ms = item.expire_at_ms();
   out.push_back(static_cast<char>(static_cast<uint8_t>(item.type()) |
                                   (item.expires() ? kValueHasExpiry : 0) |

@@ -23,7 +23,7 @@ Error MalformedValue();
 
 // Appends the item's type, expiry, note and value; not its key.
 void EncodeValue(const Item& item, std::string& out);
-void EncodeValueHead(const Item& item, std::string& out);  // Without the value.
+void EncodeValueHead(const ItemHead& item, std::string& out);  // Without the value.
 // EncodeValue in parts, with the contract of storage/types/encode_parts.h.
 uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out);
 

@@ -44,7 +44,8 @@ std::set<uint32_t> SmallFilesOf(const std::vector<FileUse>& files, uint64_t live
 }  // namespace
 
 // A round visits all keys, so it frees a fixed share of the data, and keeps up with the new values.
-std::set<uint32_t> ChooseEmptied(std::vector<FileUse> files, uint64_t unplaced_bytes) {
+std::set<uint32_t> ChooseEmptied(std::vector<FileUse> files, uint64_t unplaced_bytes,
+                                 uint64_t room_bytes) {
   FileSums sums(files);
   const uint64_t data_bytes = sums.live_bytes + unplaced_bytes;
   std::set<uint32_t> emptied = SmallFilesOf(files, sums.live_bytes);
@@ -58,6 +59,7 @@ std::set<uint32_t> ChooseEmptied(std::vector<FileUse> files, uint64_t unplaced_b
   for (const FileUse& file : files) {
     if (sums.garbage_bytes <= data_bytes / 100 * kGarbagePercentLeft) break;
     if (moved_bytes > moved_bytes_max) break;
+    if (moved_bytes != 0 && moved_bytes + file.live_bytes > room_bytes) break;
     emptied.insert(file.number);
     sums.garbage_bytes -= file.size - file.live_bytes;
     moved_bytes += file.live_bytes;

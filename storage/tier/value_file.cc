@@ -5,6 +5,7 @@
 
 #include <cassert>
 #include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "storage/types/varint.h"
@@ -12,8 +13,27 @@
 namespace storage {
 namespace {
 
-uint32_t ChecksumOf(std::string_view record) {
-  return static_cast<uint32_t>(XXH3_64bits(record.data(), record.size()));
+constexpr size_t kValueBlockBytes = 256 << 10;
+
+struct BlockHead {
+  uint32_t size = 0;  // 0: the record ends.
+  uint32_t checksum = 0;
+};
+
+uint32_t ChecksumOf(std::string_view record, uint32_t seed = 0) {
+  return static_cast<uint32_t>(XXH3_64bits_withSeed(record.data(), record.size(), seed));
+}
+
+std::optional<std::string> Decompress(std::string_view record) {
+  const std::optional<uint64_t> size = TakeVarint(record);
+  if (!size || *size > Location::kBytesMax || record.empty()) return std::nullopt;
+  if (*size == 0) return std::string(record);
+  std::string value(1 + *size, record.front());
+  const int count =
+      LZ4_decompress_safe(record.data() + 1, value.data() + 1, static_cast<int>(record.size() - 1),
+                          static_cast<int>(*size));
+  if (std::cmp_not_equal(count, *size)) return std::nullopt;
+  return value;
 }
 
 }  // namespace
@@ -44,7 +64,7 @@ Result<std::shared_ptr<File>> ValueFile::Open() {
   if (!opened) return tl::unexpected(opened.error());
   std::shared_ptr<File> file = std::move(*opened);
   const std::lock_guard lock(open_mutex_);
-  if (!file_ && disk_->open_files < ValueDisk::kOpenFilesMax) {
+  if (!file_ && disk_->open_files < disk_->open_files_max) {
     ++disk_->open_files;
     file_ = file;
   }
@@ -53,11 +73,11 @@ Result<std::shared_ptr<File>> ValueFile::Open() {
 
 Result<std::string> ValueFile::Read(uint64_t offset, size_t size) {
   const Result<std::shared_ptr<File>> file = Open();
-  if (!file) return Fail(file.error());
+  if (!file) return tl::unexpected(file.error());
   disk_->reads.fetch_add(1, std::memory_order_relaxed);
   std::string bytes(size, '\0');
   const Result<size_t> count = (*file)->ReadAt(offset, bytes.data(), size);
-  if (!count) return Fail(count.error());
+  if (!count) return tl::unexpected(count.error());
   bytes.resize(*count);
   return bytes;
 }
@@ -83,44 +103,113 @@ Location PackValue(char head, std::string_view payload, std::string& out) {
   out.resize(packed > 0 ? packed_at + static_cast<size_t>(packed) : begin);
   if (packed <= 0) out.append({'\0', head}).append(payload);
   Location location{.checksum = ChecksumOf(std::string_view(out).substr(begin))};
-  location.SetRecord(0, out.size() - begin);
+  location.SetRecord(0, 0, out.size() - begin);
   location.set_value_bytes(payload.size());
   return location;
 }
 
-Result<std::string> ValueFile::Unpack(std::string_view record, const Location& location) {
-  const auto damaged = [&] {
-    const uint64_t offset = location.offset;
-    return Fail({Code::kCorrupt, path_ + " at " + std::to_string(offset) + ": a value is damaged"});
-  };
-  if (record.size() != location.size || ChecksumOf(record) != location.checksum) return damaged();
-  const std::optional<uint64_t> size = TakeVarint(record);
-  if (!size || *size > Location::kBytesMax || record.empty()) return damaged();
-  if (*size == 0) return std::string(record);
-  std::string value(1 + *size, record.front());
-  const int count =
-      LZ4_decompress_safe(record.data() + 1, value.data() + 1, static_cast<int>(record.size() - 1),
-                          static_cast<int>(*size));
-  if (std::cmp_not_equal(count, *size)) return damaged();
-  return value;
+// A record in blocks:  (size u32 | checksum u32 | a record of the next piece)* | at least 8 zeros
+// Each checksum is seeded with the one before, and the location has the last.
+void BlockPacker::Add(std::string_view payload, std::string& out) {
+  payload_bytes_ += payload.size();
+  for (size_t at = 0; at < payload.size(); at += kValueBlockBytes) {
+    const size_t begin = out.size();
+    out.append(sizeof(BlockHead), '\0');
+    const size_t size = PackValue(head_, payload.substr(at, kValueBlockBytes), out).size();
+    checksum_ = ChecksumOf(std::string_view(out).substr(out.size() - size), checksum_);
+    const BlockHead head{static_cast<uint32_t>(size), checksum_};
+    std::memcpy(out.data() + begin, &head, sizeof head);
+    record_bytes_ += out.size() - begin;
+  }
 }
 
-bool IsDamage(const Error& error) {
+Location BlockPacker::Finish(std::string& out) {
+  constexpr size_t kScale = Location::kBlocksScale;
+  const uint64_t padded = (record_bytes_ + sizeof(BlockHead) + kScale - 1) / kScale * kScale;
+  out.append(padded - std::exchange(record_bytes_, padded), '\0');
+  Location location{.checksum = checksum_, .has_blocks = true};
+  location.SetRecord(0, 0, record_bytes_);
+  location.set_value_bytes(payload_bytes_);
+  return location;
+}
+
+bool IsRecordAt(const Location& location, std::string_view record) {
+  return record.size() == location.size() && ChecksumOf(record) == location.checksum;
+}
+
+tl::unexpected<Error> ValueFile::Damaged(const Location& location) const {
+  const uint64_t offset = location.offset;
+  return tl::unexpected(
+      Error{Code::kCorrupt, path_ + " at " + std::to_string(offset) + ": a value is damaged"});
+}
+
+Result<std::string> ValueFile::Unpack(std::string_view record, const Location& location) {
+  if (!IsRecordAt(location, record)) return Damaged(location);
+  std::optional<std::string> value = Decompress(record);
+  if (!value) return Damaged(location);
+  return std::move(*value);
+}
+
+Status ValueFile::ReadValue(const Location& location, Take take) {
+  if (location.has_blocks) return ReadBlocks(location, take);
+  const Result<std::string> record = Read(location.offset, location.size());
+  const Result<std::string> value = record ? Unpack(*record, location) : record;
+  if (!value) return Fail(location, value.error());
+  return take(*value);
+}
+
+Status ValueFile::ReadBlocks(const Location& location, Take take) {
+  for (BlockReader blocks(*this, location);;) {
+    const Result<std::string> piece = blocks.Next();
+    if (!piece) return tl::unexpected(piece.error());
+    if (piece->empty()) return {};
+    if (Status status = take(*piece); !status) return status;
+  }
+}
+
+Result<std::string> BlockReader::Next() {
+  Result<std::string> piece = ReadBlock();
+  if (!piece) return file_.Fail(location_, piece.error());
+  return piece;
+}
+
+// Each read also fetches the head of the next block.
+Result<std::string> BlockReader::ReadBlock() {
+  const bool is_first = read_bytes_ == 0;
+  if (is_first) {
+    Result<std::string> first = file_.Read(location_.offset, sizeof(BlockHead));
+    if (!first) return first;
+    head_ = std::move(*first);
+    read_bytes_ = sizeof(BlockHead);
+  }
+  BlockHead head;
+  if (head_.size() != sizeof head) return file_.Damaged(location_);
+  std::memcpy(static_cast<void*>(&head), head_.data(), sizeof head);
+  if (head.size == 0 && checksum_ == location_.checksum && !is_first) return std::string();
+  if (head.size > 2 * kValueBlockBytes || read_bytes_ + head.size > location_.size())
+    return file_.Damaged(location_);
+
+  Result<std::string> bytes = file_.Read(location_.offset + read_bytes_, head.size + sizeof head);
+  if (!bytes) return bytes;
+  read_bytes_ += head.size + sizeof head;
+  const std::string_view record = std::string_view(*bytes).substr(0, head.size);
+  head_ = bytes->substr(record.size());
+  checksum_ = ChecksumOf(record, checksum_);
+  std::optional<std::string> piece = checksum_ == head.checksum ? Decompress(record) : std::nullopt;
+  if (!piece) return file_.Damaged(location_);
+  if (!is_first) piece->erase(0, 1);
+  return std::move(*piece);
+}
+
+bool IsDiskFault(const Error& error) {
   return error.code != Code::kNoMemory && error.number != EMFILE && error.number != ENFILE &&
          error.number != ENOMEM;
 }
 
-tl::unexpected<Error> ValueFile::Fail(Error error) {
+tl::unexpected<Error> ValueFile::Fail(const Location& location, Error error) {
   ++disk_->read_errors;
-  if (IsDamage(error) && !is_failing_.exchange(true)) {
-    damage_ = error;
-    is_damaged_ = true;
-  }
+  if (IsDiskFault(error) && !location.is_unreadable) ++failures_;
   return tl::unexpected(std::move(error));
-}
-
-std::optional<Error> ValueFile::damage() const {
-  return is_damaged_ ? std::optional(damage_) : std::nullopt;
 }
 
 }  // namespace storage

@@ -1,6 +1,7 @@
 #include "storage/tier/value_reads.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 #include <vector>
 
@@ -11,26 +12,36 @@ constexpr uint64_t kGapBytesMax = 8 << 10;  // Skipping this costs less than ano
 constexpr uint64_t kReadBytesMax = 256 << 10;
 constexpr size_t kWindowsBytes = 4 << 20;
 
-uint64_t EndOf(const Location& location) { return uint64_t{location.offset} + location.size; }
+uint64_t EndOf(const Location& location) { return uint64_t{location.offset} + location.size(); }
 
 std::string_view RecordIn(std::string_view bytes, uint64_t offset, const Location& location) {
-  return bytes.substr(std::min<uint64_t>(location.offset - offset, bytes.size()), location.size);
+  return bytes.substr(std::min<uint64_t>(location.offset - offset, bytes.size()), location.size());
+}
+
+void ReadAlone(ValueRead& read) {
+  std::string value;
+  if (!read.sink) value.reserve(read.location.value_bytes());
+  Status status = read.file->ReadValue(read.location, [&](std::string_view piece) {
+    if (read.sink) return read.sink->Add(piece);
+    value += piece;
+    return Status();
+  });
+  if (status && read.sink) status = read.sink->Finish();
+  read.value = status ? Result<std::string>(std::move(value)) : tl::unexpected(status.error());
 }
 
 // They are in one file, in its order.
 void ReadTogether(std::span<ValueRead* const> reads) {
+  if (reads.front()->location.has_blocks) return ReadAlone(*reads.front());
   ValueFile& file = *reads.front()->file;
   const uint64_t offset = reads.front()->location.offset;
   const Result<std::string> bytes = file.Read(offset, EndOf(reads.back()->location) - offset);
-  for (size_t i = 0; i < reads.size(); ++i) {
-    if (bytes) {
-      reads[i]->value =
-          file.Unpack(RecordIn(*bytes, offset, reads[i]->location), reads[i]->location);
-    } else if (reads.size() > 1) {
-      ReadTogether(reads.subspan(i, 1));  // A bad block must not cost its neighbours.
-    } else {
-      reads[i]->value = bytes;
-    }
+  for (ValueRead* read : reads) {
+    assert(!read->sink);
+    read->value =
+        bytes ? file.Unpack(RecordIn(*bytes, offset, read->location), read->location) : bytes;
+    // The error may pass, or come from a neighbour's bad block.
+    if (!read->value) ReadAlone(*read);
   }
 }
 
@@ -45,7 +56,7 @@ void ReadValues(std::span<const std::shared_ptr<ValueRead>> reads) {
     const Location& begin = sorted[first]->location;
     for (; end < sorted.size(); ++end) {
       const Location& next = sorted[end]->location;
-      if (next.file != begin.file ||
+      if (next.file != begin.file || begin.has_blocks || next.has_blocks ||
           next.offset > EndOf(sorted[end - 1]->location) + kGapBytesMax ||
           EndOf(next) > begin.offset + kReadBytesMax)
         break;
@@ -58,15 +69,19 @@ ValueCursor::ValueCursor(size_t files)
     : window_bytes_(std::min<size_t>(kWindowsBytes / std::max<size_t>(files, 1), kReadBytesMax)) {}
 
 Result<std::string_view> ValueCursor::RecordAt(ValueFile& file, const Location& location) {
-  Window& window = windows_[location.file];
-  if (location.offset >= window.offset && EndOf(location) <= window.offset + window.bytes.size())
-    return RecordIn(window.bytes, window.offset, location);
-  Result<std::string> bytes =
-      file.Read(location.offset, std::max<size_t>(location.size, window_bytes_));
-  if (!bytes) return tl::unexpected(bytes.error());
-  if (location.size > window_bytes_) return std::string_view(single_ = std::move(*bytes));
-  window = {location.offset, std::move(*bytes)};
-  return RecordIn(window.bytes, window.offset, location);
+  if (location.size() <= window_bytes_) {
+    Window& window = windows_[location.file];
+    if (location.offset < window.offset || EndOf(location) > window.offset + window.bytes.size())
+      window = {location.offset, file.Read(location.offset, window_bytes_).value_or("")};
+    const std::string_view record = RecordIn(window.bytes, window.offset, location);
+    if (IsRecordAt(location, record)) return record;
+  }
+  Result<std::string> bytes = file.Read(location.offset, location.size());
+  if (!bytes) return file.Fail(location, bytes.error());
+  if (!IsRecordAt(location, *bytes))
+    return file.Fail(location, file.Unpack(*bytes, location).error());
+  single_ = std::move(*bytes);
+  return std::string_view(single_);
 }
 
 }  // namespace storage

@@ -12,6 +12,14 @@
 
 namespace storage {
 
+// Takes a value in pieces, on the thread that reads it. This class itself discards them.
+class ValueSink {
+ public:
+  virtual ~ValueSink() = default;
+  virtual Status Add(std::string_view /*piece*/) { return {}; }
+  virtual Status Finish() { return {}; }
+};
+
 // One value on its way into memory. Everybody who needs it shares this, and it is freed with the
 // last of them.
 struct ValueRead {
@@ -19,6 +27,7 @@ struct ValueRead {
   Location location;
   Result<std::string> value = {};  // As EncodeValue writes it, without deadline and note.
   bool has_arrived = false;        // Only the keyspace's thread uses it, and `value` from then on.
+  std::unique_ptr<ValueSink> sink = nullptr;  // Only with blocks. `value` then stays empty.
 };
 
 // Sets their values. Any thread may call it.
@@ -29,7 +38,7 @@ void ReadValues(std::span<const std::shared_ptr<ValueRead>> reads);
 class ValueCursor {
  public:
   explicit ValueCursor(size_t files);
-  // The record is unchecked, and valid until the next call. It is short if the file is.
+  // For a record without blocks. The result is checked, and valid until the next call.
   Result<std::string_view> RecordAt(ValueFile& file, const Location& location);
 
  private:
@@ -40,7 +49,7 @@ class ValueCursor {
 
   const size_t window_bytes_;
   std::map<uint32_t, Window> windows_;
-  std::string single_;  // A record that is larger than a window.
+  std::string single_;  // A record that was read by itself.
 };
 
 }  // namespace storage

@@ -154,7 +154,9 @@ Result<size_t> SimulatedDisk::Read(const Content& content, const std::string& pa
   const bool bad = std::any_of(
       content.unreadable.begin(), content.unreadable.end(),
       [&](const Extent& extent) { return offset < extent.end && extent.begin < offset + count; });
-  if (bad || Happens(faults_.read_errors, faults_.read_error_ppm)) {
+  const bool is_named =
+      !faults_.unreadable_path.empty() && path.find(faults_.unreadable_path) != std::string::npos;
+  if (bad || is_named || Happens(faults_.read_errors, faults_.read_error_ppm)) {
     ++counts_.read_errors;
     return tl::unexpected(Failed(Code::kIo, "read", path).error());
   }

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -20,7 +21,8 @@ struct DiskFaults {
   uint64_t write_errors = 0;
   uint64_t sync_errors = 0;
   uint64_t read_errors = 0;
-  // Additional random failures, in parts per million.
+  std::string unreadable_path = {};  // Reads fail in the files whose path contains this.
+                                     // Additional random failures, in parts per million.
   uint32_t write_error_ppm = 0;
   uint32_t sync_error_ppm = 0;
   uint32_t read_error_ppm = 0;

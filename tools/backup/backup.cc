@@ -16,11 +16,23 @@ class Download {
  public:
   Download(administration::Context& context, PendingFile* file) : context_(context), file_(file) {}
 
+  uint64_t missing_keys() const { return missing_keys_; }
+
   // Returns the size.
   Result<uint64_t> Run() {
     constexpr int kAttemptsMax = 5;
+    uint64_t fewest_missing = UINT64_MAX;
     for (int attempt = 1;; ++attempt) {
-      const Status status = Attempt(attempt == 1);
+      Status status = Attempt(attempt == 1);
+      // The snapshot itself may have found the damage, which the server then repairs from its
+      // peers.
+      const bool may_improve = missing_keys_ != 0 && missing_keys_ < fewest_missing &&
+                               attempt < kAttemptsMax && file_ != nullptr;
+      if (status && may_improve) {
+        fewest_missing = missing_keys_;
+        status = Fail("the server could not read " + std::to_string(missing_keys_) + " keys");
+        sleep(2);
+      }
       if (status) return written_;
       if (is_final_ || attempt == kAttemptsMax || (file_ == nullptr && written_ > 0))
         return tl::unexpected(status.error());
@@ -63,6 +75,7 @@ class Download {
       if (Status status = Write(*passed); !status) return status;
       bar.Show("Receiving", *size - relay.missing(), *size, administration::Bytes(written_));
     } while (relay.missing() > 0);
+    missing_keys_ = relay.MissingKeys();
     return {};
   }
 
@@ -90,7 +103,8 @@ class Download {
 
   static client::Result<uint64_t> Request(client::Connection& node,
                                           administration::ProgressBar& bar) {
-    if (const auto reply = node.Call({"REPLCONF", "rdb-only", "1"}); !reply)
+    if (const auto reply = node.Call({"REPLCONF", "rdb-only", "1", "capa", "loomcache-incomplete"});
+        !reply)
       return tl::unexpected(reply.error());
     if (const auto sent = node.Send({"SYNC"}); !sent) return tl::unexpected(sent.error());
     while (true) {
@@ -123,6 +137,7 @@ class Download {
   administration::Context& context_;
   PendingFile* const file_;
   uint64_t written_ = 0;
+  uint64_t missing_keys_ = 0;
   bool is_final_ = false;  // Another attempt would fail in the same way.
 };
 
@@ -174,14 +189,21 @@ Status Backup(administration::Context& context) {
     }
     if (Status status = location->archive.Begin(file); !status) return status;
   }
-  const Result<uint64_t> size = Download(context, is_piped ? nullptr : &file).Run();
+  Download download(context, is_piped ? nullptr : &file);
+  const Result<uint64_t> size = download.Run();
   if (!size) return tl::unexpected(size.error());
   if (!is_piped) {
+    // It must not replace a whole backup, or count as the newest one.
+    if (download.missing_keys() != 0) location->name += ".incomplete";
     if (Status status = location->archive.Store(file, location->name); !status) return status;
   }
-  ReportToCluster(context, *size);
-
   const std::string path = is_piped ? "standard output" : location->archive.PathOf(location->name);
+  if (download.missing_keys() != 0) {
+    return Fail(path + " was written, but lacks " + std::to_string(download.missing_keys()) +
+                " keys whose values are unreadable. Older backups are kept. UNREADABLE KEYS names "
+                "the keys.");
+  }
+  ReportToCluster(context, *size);
   Result<std::vector<std::string>> deleted;
   if (*keep > 0) deleted = DeleteOldBackups(*location, static_cast<size_t>(*keep));
   if (!deleted) return Fail(path + " is good, but old backups remain: " + deleted.error().message);

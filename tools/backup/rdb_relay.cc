@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
+#include "base/parse_number.h"
 #include "server/transfer/redis/rdb_format.h"
 #include "storage/rdb/crc64.h"
 #include "storage/rdb/reader.h"
@@ -19,6 +20,16 @@ RdbRelay::RdbRelay(uint64_t size, const Fields& fields, std::string records)
   }
 }
 
+// The name, the length of the digits, the digits, and the opcode that ends the file.
+constexpr size_t kTailBytes = server::kRdbAuxMissing.size() + 1 + server::kRdbMissingDigits + 1;
+
+uint64_t RdbRelay::MissingKeys() const {
+  if (tail_.size() != kTailBytes || !tail_.starts_with(server::kRdbAuxMissing)) return 0;
+  return base::ParseNumber<uint64_t>(
+             tail_.substr(server::kRdbAuxMissing.size() + 1, server::kRdbMissingDigits))
+      .value_or(0);
+}
+
 Result<std::string> RdbRelay::Pass(std::string_view bytes) {
   assert(bytes.size() <= missing());
   constexpr uint64_t kTrailerBytes = sizeof(uint64_t);
@@ -27,6 +38,8 @@ Result<std::string> RdbRelay::Pass(std::string_view bytes) {
   std::string_view body = bytes.substr(0, body_left);
   trailer_ += bytes.substr(body.size());
   received_ += bytes.size();
+  tail_ += body.substr(body.size() - std::min(body.size(), kTailBytes));
+  tail_.erase(0, tail_.size() - std::min(tail_.size(), kTailBytes));
   input_checksum_ = storage::rdb::Crc64(body, input_checksum_);
 
   std::string out;

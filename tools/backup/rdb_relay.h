@@ -20,6 +20,7 @@ class RdbRelay {
   RdbRelay(uint64_t size, const Fields& fields, std::string records);
 
   uint64_t missing() const { return size_ - received_; }
+  uint64_t MissingKeys() const;  // At the end; see server::kRdbAuxMissing.
   // Takes at most missing() bytes, and returns what is to be written.
   Result<std::string> Pass(std::string_view bytes);
 
@@ -27,6 +28,7 @@ class RdbRelay {
   const uint64_t size_;
   std::string fields_;   // Encoded.
   std::string header_;   // Held back until it is known to be one.
+  std::string tail_;     // The last bytes before the checksum.
   std::string trailer_;  // The source's checksum.
   uint64_t received_ = 0;
   uint64_t input_checksum_ = 0;

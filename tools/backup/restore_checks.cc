@@ -83,16 +83,32 @@ Status CheckValueSizes(const SourceFile& source, bool in_pieces,
 Status CheckMemory(const SourceFile& source, const client::Reply& overview) {
   uint64_t nodes = 0;
   uint64_t limit = UINT64_MAX;
+  uint64_t disk_limit = UINT64_MAX;
+  bool keeps_led_values = false;
   for (const client::Reply& node : overview.Get("nodes").elements) {
     if (node.Get("membership").text != "active") continue;
     ++nodes;
     const int64_t own = node.Get("data-limit-bytes").integer;
     if (own > 0) limit = std::min(limit, static_cast<uint64_t>(own));
+    const int64_t disk = node.Get("tiering-limit-bytes").integer;
+    if (disk > 0) disk_limit = std::min(disk_limit, static_cast<uint64_t>(disk));
+    keeps_led_values = keeps_led_values || node.Get("tiering").text == "followers";
   }
   if (nodes == 0) return {};
   const auto copies =
       static_cast<uint64_t>(overview.Get("cluster").Get("replication-factor").integer);
-  const uint64_t share = source.memory_bytes * std::min(copies, nodes) / nodes;
+  const auto share_of = [&](uint64_t bytes) { return bytes * std::min(copies, nodes) / nodes; };
+  const uint64_t movable = disk_limit != UINT64_MAX ? source.movable_bytes : 0;
+  // Value files are compressed about as well as the backup.
+  if (const uint64_t on_disk = share_of(std::min(movable, source.value_bytes));
+      on_disk > disk_limit) {
+    return Refuse("the values need about " + administration::Bytes(on_disk) +
+                      " on a node whose disk has " + administration::Bytes(disk_limit) +
+                      " for them",
+                  "Raise tiering-max-disk, or use --no-memory-check");
+  }
+  const uint64_t share =
+      share_of(source.memory_bytes - movable) + (keeps_led_values ? movable / nodes : 0);
   if (share <= limit) return {};
   return Refuse("the keys need about " + administration::Bytes(share) + " on a node that has " +
                     administration::Bytes(limit) + " for them, so it would evict or refuse some",

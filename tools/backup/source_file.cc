@@ -10,6 +10,7 @@
 #include "base/parse_number.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/payload.h"
+#include "storage/tier/keyspace/value_reference.h"
 #include "tools/backup/setup.h"
 #include "tools/copier/rdb_file.h"
 #include "tools/copier/staged_restore.h"
@@ -68,8 +69,10 @@ storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& th
         storage::Code::kCorrupt, "the value of '" + key.name.substr(0, 100) + "' is malformed"});
   }
   constexpr size_t kTableBytesPerKey = 10;
-  if (key.expire_at_ms == 0 || key.expire_at_ms / 1000 > std::time(nullptr))
+  if (key.expire_at_ms == 0 || key.expire_at_ms / 1000 > std::time(nullptr)) {
     source.memory_bytes += item->memory_bytes() + kTableBytesPerKey;
+    if (storage::IsMovable(*item)) source.movable_bytes += item->value_bytes();
+  }
   source.last_database = std::max(source.last_database, key.database);
   source.largest_value_bytes =
       std::max({source.largest_value_bytes, key.payload.size(), key.name.size()});

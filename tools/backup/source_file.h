@@ -22,6 +22,7 @@ struct SourceFile {
   size_t largest_unstaged_bytes = 0;  // The same without the values that can be sent in pieces.
   uint64_t value_bytes = 0;           // All payloads.
   uint64_t memory_bytes = 0;          // An estimate for one copy of the keys that have not expired.
+  uint64_t movable_bytes = 0;         // The part of that which tiering can move to disk.
   std::string last_key;
   bool has_tags = false;
   std::vector<std::string> libraries;

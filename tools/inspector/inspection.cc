@@ -10,6 +10,7 @@
 #include "storage/disk/tolerant_file.h"
 #include "storage/keyspace/keyspace_state.h"
 #include "storage/tier/checkpoint/tiered_store.h"
+#include "storage/tier/keyspace/value_reference.h"
 #include "storage/wal/shared_log_recovery.h"
 #include "storage/wal/shared_log_segment.h"
 #include "storage/wal/tail_mark.h"
@@ -143,6 +144,7 @@ void ReadLogs(storage::Disk& disk, const Options& options, Inspection& out) {
 void ReadRows(storage::CheckpointReader& reader, const std::string& what, const Options& options,
               CheckpointReport& out) {
   constexpr uint64_t kShownEvery = 10'000;
+  uint64_t unreadable = 0;
   while (true) {
     const auto row = reader.Next();
     if (!row) {
@@ -150,6 +152,8 @@ void ReadRows(storage::CheckpointReader& reader, const std::string& what, const 
       return;
     }
     if (!*row) break;
+    if ((*row)->is_whole() && storage::IsReference((*row)->value))
+      out.damage = "values are unreadable: " + std::to_string(++unreadable);
     out.bytes += (*row)->value.size();
     if ((*row)->continues) continue;
     if ((*row)->database != storage::kLedgerDatabase) ++out.rows;

@@ -80,6 +80,7 @@ std::string MemoryText(const MemoryShares& memory) {
   std::string text;
   if (memory.capacity != 0) text = "memory-capacity=" + std::to_string(memory.capacity) + "\n";
   if (memory.work_bytes != 0) text += "memory-work=" + std::to_string(memory.work_bytes) + "\n";
+  if (memory.disk_room != 0) text += "disk-room=" + std::to_string(memory.disk_room) + "\n";
   if (memory.feeds_redis) text += "feeds-redis=1\n";
   text += "memory-budget=" + std::to_string(memory.budget) + "\nmemory=";
   for (const ReplicaMemory& replica : memory.replicas) {
@@ -109,7 +110,7 @@ std::string LostText(const std::vector<LostReplica>& lost) {
 
 // These lines follow the measures that they add to:
 //   lacks-census=<partition>,...  heavy-slots=<partition>:<slot>:<bytes>,...
-//   overloaded=<partition>
+//   overloaded=<partition>  full-bytes=<partition>:<bytes>
 // Each partition with heavy slots has a line of its own.
 std::string CensusText(const NodeMeasures& node) {
   std::string text;
@@ -118,6 +119,8 @@ std::string CensusText(const NodeMeasures& node) {
     const std::string id = std::to_string(each.partition);
     if (each.lacks_census) lacking += id + ",";
     if (each.overloaded) text += "overloaded=" + id + "\n";
+    if (each.full_bytes != 0)
+      text += "full-bytes=" + id + ":" + std::to_string(each.full_bytes) + "\n";
     if (each.heavy.empty()) continue;
     text += "heavy-slots=";
     for (const HeavySlot& heavy : each.heavy)
@@ -140,6 +143,12 @@ void DecodeCensusLine(std::string_view key, std::string_view value, NodeMeasures
   if (key == "overloaded") {
     ForEachRow<1>(value, [&](const auto& row) {
       if (PartitionMeasure* measure = find(row[0])) measure->overloaded = true;
+    });
+  }
+  if (key == "full-bytes") {
+    ForEachRow<2>(value, [&](const auto& row) {
+      if (PartitionMeasure* measure = find(row[0]))
+        measure->full_bytes = std::min(row[1], kReplicaBytesMax);
     });
   }
   if (key == "heavy-slots") {
@@ -361,6 +370,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.memory.capacity = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "memory-work")
       announcement.memory.work_bytes = base::ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "disk-room")
+      announcement.memory.disk_room = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "feeds-redis") announcement.memory.feeds_redis = true;
     if (key == "memory") DecodeMemory(value, announcement.memory.replicas);
     if (key == "forget") DecodeNames(value, announcement.forget);

@@ -61,7 +61,7 @@ bool ClusterBootstrap::Propose(uint64_t now_ms) {
 
 Registry ClusterBootstrap::Compose(const std::vector<std::string>& names) const {
   std::vector<RegistryNode> nodes;
-  bool stays_whole = settings_.partitions_auto && settings_.one_redis() &&
+  bool stays_whole = settings_.partitions_auto && settings_.prefers_one_partition() &&
                      std::ssize(names) <= settings_.replication_factor;
   for (const std::string& name : names)
     stays_whole = stays_whole && nodes_.entries().at(name).node.redis_cluster_port == 0;

@@ -31,7 +31,8 @@ constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
 
 // Those of a cluster that forms without data. It adopts the others on demand.
 constexpr FeatureSet FirstFeatures(bool forwards, size_t partitions) {
-  return WantedFeatures(forwards, partitions).Without({Feature::kPieces, Feature::kCommits});
+  return WantedFeatures(forwards, partitions)
+      .Without({Feature::kPieces, Feature::kCommits, Feature::kUnreadable});
 }
 
 // An edit without the control group starts a new epoch: its revision is a later multiple of this

@@ -64,7 +64,7 @@ struct ControlFacts {
   std::set<discovery::SlotEpoch> decided_moves;   // Those that the registry still lists.
   std::map<uint32_t, PartitionMeasure> measures;  // From each partition's leader.
   uint64_t partition_bytes_max = UINT64_MAX;
-  bool hides_partitions = false;  // Clients see only one Redis.
+  bool hides_partitions = false;  // See Settings::prefers_one_partition.
   // All connected members have had the registry's owners of the slots for seconds.
   bool map_is_known = false;
   Calm calm = Calm::kNo;

@@ -121,7 +121,7 @@ void FactCollector::AddSlots(ControlFacts& facts, const Registry& registry) cons
     facts.partition_bytes_max = static_cast<uint64_t>(sources_.partition_size_max);
   facts.map_is_known = sources_.map_is_known;
   facts.calm = sources_.calm;
-  facts.hides_partitions = settings_.one_redis();
+  facts.hides_partitions = settings_.prefers_one_partition();
   for (const auto& [name, entry] : nodes_.entries()) {
     if (entry.node.redis_cluster_port != 0 && registry.IsMember(name))
       facts.hides_partitions = false;

@@ -28,6 +28,8 @@ NodeMeasures Steadied(const NodeMeasures& announced, NodeMeasures fresh) {
     if (before == announced.partitions.end() || before->partition != now.partition) continue;
     if (before->epoch != now.epoch || before->idle != now.idle) continue;
     now.bytes = KeepIfClose(before->bytes, now.bytes, {.divisor = 32, .least = 64 << 10});
+    now.full_bytes =
+        KeepIfClose(before->full_bytes, now.full_bytes, {.divisor = 32, .least = 64 << 10});
     now.load = KeepIfClose(before->load, now.load, {.divisor = 4, .least = 500});
   }
   return fresh;

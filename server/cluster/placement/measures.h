@@ -29,6 +29,9 @@ struct PartitionMeasure {
   bool lacks_census = false;  // `heavy` is not known yet.
   std::vector<HeavySlot> heavy = {};
   bool overloaded = false;  // See OverloadWatch.
+  uint64_t full_bytes = 0;  // With tiering: the size with the values on disk.
+
+  uint64_t data_bytes() const { return full_bytes != 0 ? full_bytes : bytes; }
   bool operator==(const PartitionMeasure&) const = default;
 };
 

@@ -69,6 +69,7 @@ void ReplicaKeeper::SetWarm(uint32_t partition, const raft::Configuration& membe
   assert(!started_);
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || found->second.record.state != State::kLost) return;
+  found->second.has_stopped_warm = true;
   std::vector<raft::NodeId>& voters = found->second.warm_voters = members.voters;
   voters.insert(voters.end(), members.outgoing.begin(), members.outgoing.end());
   voters.push_back(ReplicaIdOf(node_, found->second.record.generation));
@@ -256,6 +257,8 @@ void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement)
   assert(GenerationOf(wanted) > replica.record.generation);  // An id is never reused.
   const bool recreated = placement.recreated == wanted;
   if (recreated && replica.record.state == State::kLive) return Conclude(replica);
+  if (!recreated && replica.has_stopped_warm && events_.keep) return Renew(replica, wanted);
+  replica.has_stopped_warm = false;
   if (!recreated || replica.last == raft::Position()) return Wipe(partition);
   if (replica.unrecorded) return OnRecreated(partition);
   if (replica.recreated != raft::kNobody || replica.last == kUnknownPosition || !events_.recreate)
@@ -267,6 +270,20 @@ void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement)
   replica.warm_voters.clear();
   replica.open = true;
   events_.recreate(partition, wanted);
+}
+
+// A warm replica has no log and no vote to forget. A crash drops its checkpoint.
+void ReplicaKeeper::Renew(Replica& replica, raft::NodeId wanted) {
+  const uint32_t partition = replica.record.partition;
+  const Replica before = replica;
+  replica = {.record = {.partition = partition, .generation = GenerationOf(wanted)}};
+  if (!Save()) {
+    replica = before;
+    return;
+  }
+  logging::Info("partition {} starts anew as replica {:016x}", partition, wanted);
+  events_.keep(partition);
+  Open(replica);
 }
 
 // A live replica's data is in memory or in an open log. It must be checkpointed and closed before a
@@ -380,6 +397,7 @@ void ReplicaKeeper::Wipe(uint32_t partition) {
   replica.open = replica.concluding = replica.unrecorded = false;
   replica.recreated = raft::kNobody;
   replica.warm_voters.clear();
+  replica.has_stopped_warm = false;
   replica.wiping = true;
   events_.wipe(partition, [this, partition](bool ok) { OnWiped(partition, ok); });
 }

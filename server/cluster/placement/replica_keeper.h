@@ -63,6 +63,8 @@ class ReplicaKeeper {
     std::function<void(uint32_t partition)> close = nullptr;
     // Calls GroupMembership::Inherit if the host is open. Only heal-with-misses needs it.
     std::function<void(uint32_t partition, raft::Term term)> inherit = nullptr;
+    // The next `open` finds the checkpoint of a warm replica, which was not wiped. Optional.
+    std::function<void(uint32_t partition)> keep = nullptr;
   };
 
   // `node` is this node's id, and `records` come from disk. A replica already known to be lost
@@ -126,6 +128,7 @@ class ReplicaKeeper {
     raft::NodeId recreated = raft::kNobody;  // The replica being re-created from this data.
     bool unrecorded = false;                 // It is re-created, but saving its record has failed.
     std::vector<raft::NodeId> warm_voters = {};  // Empty unless it is warm.
+    bool has_stopped_warm = false;               // Its files are as that stop has left them.
   };
 
   void Reconcile();
@@ -139,6 +142,7 @@ class ReplicaKeeper {
   void Conclude(Replica& replica);
   void Abandon(Replica& replica, const GroupPlacement& placement);
   void Replace(uint32_t partition, const GroupPlacement& placement);
+  void Renew(Replica& replica, raft::NodeId wanted);
   void Want(uint32_t partition, const GroupPlacement& placement);
   void Wipe(uint32_t partition);
   void OnWiped(uint32_t partition, bool ok);

@@ -97,8 +97,8 @@ std::optional<Sizes> SizesAtRest(const Registry& registry, const ControlFacts& f
     const uint32_t slots = registry.map.SlotsOf(id).size();
     if (measure == nullptr || slots == 0) return std::nullopt;
     if (slots == 1) continue;
-    if (!skewed.contains(id)) sizes.even_bytes += measure->bytes;
-    sizes.too_large += measure->bytes > facts.partition_bytes_max ? 1 : 0;
+    if (!skewed.contains(id)) sizes.even_bytes += measure->data_bytes();
+    sizes.too_large += measure->data_bytes() > facts.partition_bytes_max ? 1 : 0;
   }
   return sizes;
 }
@@ -192,11 +192,11 @@ std::set<uint32_t> SkewedPartitions(const Registry& registry, const ControlFacts
   std::set<uint32_t> skewed;
   if (!registry.sizing.automatic) return skewed;
   uint64_t total = 0;
-  for (const auto& [id, measure] : facts.measures) total += measure.bytes;
+  for (const auto& [id, measure] : facts.measures) total += measure.data_bytes();
   for (const auto& [id, measure] : facts.measures) {
-    if (measure.bytes <= facts.partition_bytes_max / 4 * 3) continue;
+    if (measure.data_bytes() <= facts.partition_bytes_max / 4 * 3) continue;
     const uint32_t slots = registry.map.SlotsOf(id).size();
-    const bool is_dense = measure.bytes / 2 > total / discovery::kSlots * slots;
+    const bool is_dense = measure.data_bytes() / 2 > total / discovery::kSlots * slots;
     if (is_dense && slots != 0) skewed.insert(id);
   }
   return skewed;

@@ -122,7 +122,12 @@ void HVals(Call& call) {
       [&call](std::string_view, std::string_view value) { call.reply.Bulk(value); });
 }
 
-void HLen(Call& call) { ReplySize(call, call.FindHash(call.Hash(call.args[1]))); }
+void HLen(Call& call) {
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  const storage::ItemHead* item = call.keyspace().has_cold_values() ? call.db().Find(key) : nullptr;
+  if (item != nullptr && item->is_cold()) return ReplyLength(call, storage::Type::kHash);
+  ReplySize(call, call.FindHash(key));  // It also checks for expired fields.
+}
 
 void HDel(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);

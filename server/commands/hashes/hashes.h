@@ -40,7 +40,7 @@ inline constexpr Command kHashCommands[] = {
      "hash", "2.0.0", "Lists the field names of a hash"},
     {"hvals", 2, kRead, {1, 1, 1}, HVals, nullptr,
      "hash", "2.0.0", "Lists the values of a hash"},
-    {"hlen", 2, kRead | kFast, {1, 1, 1}, HLen, nullptr,
+    {"hlen", 2, kRead | kFast | Verb::kMeasure, {1, 1, 1}, HLen, nullptr,
      "hash", "2.0.0", "Counts the fields of a hash"},
     {"hdel", -3, kWrite | kFast, {1, 1, 1}, HDel, nullptr,
      "hash", "2.0.0", "Removes fields from a hash"},

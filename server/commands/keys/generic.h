@@ -25,13 +25,13 @@ void ObjectRefCount(Call& call);
 inline constexpr Command kObjectSubcommands[] = {
     {"object|encoding", 3, kRead | kNoTouch, {2, 2, 1}, ObjectEncoding, nullptr,
      "generic", "2.2.3", "Names the encoding of a value"},
-    {"object|freq", 3, kRead | kNoTouch, {2, 2, 1}, ObjectFreq, nullptr,
+    {"object|freq", 3, kRead | kNoTouch | Verb::kSparesValue, {2, 2, 1}, ObjectFreq, nullptr,
      "generic", "4.0.0", "Reads the usage counter that LFU eviction keeps for a key"},
     {"object|help", 2, kLoading | kStale, {}, nullptr, Help,
      "generic", "6.2.0", "Lists the subcommands"},
-    {"object|idletime", 3, kRead | kNoTouch, {2, 2, 1}, ObjectIdleTime, nullptr,
+    {"object|idletime", 3, kRead | kNoTouch | Verb::kSparesValue, {2, 2, 1}, ObjectIdleTime, nullptr,
      "generic", "2.2.3", "Counts the seconds since a key was last used"},
-    {"object|refcount", 3, kRead | kNoTouch, {2, 2, 1}, ObjectRefCount, nullptr,
+    {"object|refcount", 3, kRead | kNoTouch | Verb::kSparesValue, {2, 2, 1}, ObjectRefCount, nullptr,
      "generic", "2.2.3", "Returns 1 for an existing key, since values are never shared"},
 };
 // clang-format on
@@ -48,9 +48,9 @@ inline constexpr Command kGenericCommands[] = {
      "generic", "1.0.0", "Names the type of a key's value"},
     {"touch", -2, kRead | kFast | kEachKey | kNeedsNoValue, {1, -1, 1}, Touch, nullptr,
      "generic", "3.2.1", "Marks keys as recently used"},
-    {"rename", 3, kWrite, {1, 2, 1}, Rename, nullptr,
+    {"rename", 3, kWrite | Verb::kMoveKey, {1, 2, 1}, Rename, nullptr,
      "generic", "1.0.0", "Gives a key another name, replacing any key of that name"},
-    {"renamenx", 3, kWrite | kFast, {1, 2, 1}, RenameNx, nullptr,
+    {"renamenx", 3, kWrite | kFast | Verb::kMoveKey, {1, 2, 1}, RenameNx, nullptr,
      "generic", "1.0.0", "Gives a key another name unless that name is taken"},
     {"copy", -3, kWrite | kNamesDatabase | kGrows, {1, 2, 1}, Copy, nullptr,
      "generic", "6.2.0", "Duplicates a value under another key"},

@@ -43,7 +43,7 @@ void SwapDb(Call& call);
 
 // clang-format off
 inline constexpr Command kDatabaseCommands[] = {
-    {"move", 3, kWrite | kNamesDatabase | kFast, {1, 1, 1}, Move, nullptr,
+    {"move", 3, kWrite | kNamesDatabase | kFast | Verb::kMoveKey, {1, 1, 1}, Move, nullptr,
      "generic", "1.0.0", "Transfers a key to another database"},
     {"swapdb", 3,
      kWrite | kFast | kDangerous | kAllKeys | Verb::kSwapDatabases, {}, SwapDb, nullptr,

@@ -41,7 +41,7 @@ void LPushX(Call& call) { Push(call, End::kFront, /*only_if_exists=*/true); }
 
 void RPushX(Call& call) { Push(call, End::kBack, /*only_if_exists=*/true); }
 
-void LLen(Call& call) { ReplySize(call, call.FindList(call.Hash(call.args[1]))); }
+void LLen(Call& call) { ReplyLength(call, storage::Type::kList); }
 
 void LRange(Call& call) {
   const std::optional<int64_t> first = ParseInteger(call.args[2]);

@@ -42,7 +42,7 @@ inline constexpr Command kListCommands[] = {
      "list", "1.0.0", "Takes elements from the head of a list"},
     {"rpop", -2, kWrite | kReturnsValues | kFast, {1, 1, 1}, RPop, nullptr,
      "list", "1.0.0", "Takes elements from the tail of a list"},
-    {"llen", 2, kRead | kFast, {1, 1, 1}, LLen, nullptr,
+    {"llen", 2, kRead | kFast | Verb::kMeasure, {1, 1, 1}, LLen, nullptr,
      "list", "1.0.0", "Counts the elements of a list"},
     {"lrange", 4, kRead, {1, 1, 1}, LRange, nullptr,
      "list", "1.0.0", "Reads the elements of a list between two indexes"},

@@ -142,7 +142,7 @@ void MemoryUsage(Call& call) {
   const storage::Item* item = call.Find(call.args[2]);
   if (item == nullptr) return call.reply.Null();
   constexpr size_t kTableBytesPerKey = 12;  // One hash table entry at the usual load factor.
-  call.reply.Integer(static_cast<int64_t>(item->memory_bytes() + kTableBytesPerKey));
+  call.reply.Integer(static_cast<int64_t>(item->loaded_bytes() + kTableBytesPerKey));
 }
 
 void MemoryStats(SessionCall& call) {

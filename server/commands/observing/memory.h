@@ -25,7 +25,7 @@ inline constexpr Command kMemorySubcommands[] = {
      "server", "4.0.0", "Returns unused pages to the operating system"},
     {"memory|stats", 2, 0, {}, nullptr, MemoryStats,
      "server", "4.0.0", "Breaks the use of memory down by purpose"},
-    {"memory|usage", -3, kRead | kNoTouch, {2, 2, 1}, MemoryUsage, nullptr,
+    {"memory|usage", -3, kRead | kNoTouch | Verb::kSparesValue, {2, 2, 1}, MemoryUsage, nullptr,
      "server", "4.0.0", "Tells how many bytes a key and its value take"},
 };
 

@@ -77,6 +77,9 @@ struct NodeFacts {
   std::string why_unready;  // Empty if /readyz passes.
   std::vector<PendingTask> tasks;
   bool data_does_not_fit = false;
+  uint64_t unreadable_keys = 0;
+  std::string tiering;               // The setting.
+  uint64_t tiering_limit_bytes = 0;  // For live values.
 
   static auto Fields(auto& self) {
     return std::tie(self.version, self.http_port, self.uptime_s, self.loading, self.stopping,
@@ -85,7 +88,8 @@ struct NodeFacts {
                     self.commands_per_second, self.log_failing, self.save_failing,
                     self.replicas_differ, self.master_link_down, self.oldest_lock_ms,
                     self.certificate_expires_s, self.replicas, self.memory_limit_bytes,
-                    self.why_unready, self.tasks, self.data_does_not_fit);
+                    self.why_unready, self.tasks, self.data_does_not_fit, base::kMayEnd,
+                    self.unreadable_keys, self.tiering, self.tiering_limit_bytes);
   }
 };
 

@@ -48,6 +48,11 @@ constexpr NodeRule kNodeRules[] = {
      "A comparison on % found replicas with different data.", "",
      "Read the log of %, which names the node that differs, save that node's directory for a bug "
      "report, and restart that node with an empty directory."},
+    {"unreadable-keys", Severity::kCritical,
+     [](const NodeRow& n, uint64_t) { return n.facts && n.facts->unreadable_keys != 0; },
+     "Some values on the disk of % cannot be read.", "",
+     "Check the disk of %, and start any node that is down, because it may have the values. "
+     "UNREADABLE KEYS names the keys, and UNREADABLE DELETE gives them up."},
     {"log-failing", Severity::kCritical,
      [](const NodeRow& n, uint64_t) { return n.facts && n.facts->log_failing; },
      "% cannot write to the write-ahead log.", "", "Free or replace the disk of %."},

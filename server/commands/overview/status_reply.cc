@@ -96,6 +96,12 @@ void WriteNode(const NodeRow& row, bool clustered, resp::Writer& out) {
   reported("memory-bytes", &NodeFacts::memory_bytes);
   reported("data-bytes", &NodeFacts::data_bytes);
   reported_if_set("data-limit-bytes", &NodeFacts::data_limit_bytes);
+  if (row.facts && !row.facts->tiering.empty()) {
+    map.Key("tiering").Bulk(row.facts->tiering);
+  } else {
+    map.Key("tiering").Null();
+  }
+  reported_if_set("tiering-limit-bytes", &NodeFacts::tiering_limit_bytes);
   const bool has_disk = row.facts && row.facts->disk_bytes != 0;
   has_disk ? reported("disk-free-bytes", &NodeFacts::disk_free_bytes)
            : map.Key("disk-free-bytes").Null();

@@ -7,6 +7,7 @@
 
 #include "server/call/command.h"
 #include "server/commands/cluster/cluster_commands.h"
+#include "server/commands/keys/unreadable.h"
 #include "server/commands/observing/key_reports.h"
 #include "server/commands/observing/memory.h"
 #include "server/commands/overview/overview.h"
@@ -37,7 +38,7 @@ inline constexpr auto kSessionRows =
     JoinRows(kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands,
              kServerCommands, kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands,
              kLatencyCommands, kReplacedCommands, kReplicationCommands, kClusterCommands,
-             kSentinelCommands, kKeyReportCommands, kOverviewCommands);
+             kSentinelCommands, kKeyReportCommands, kOverviewCommands, kUnreadableCommands);
 
 inline constexpr std::span<const Command> kSessionCommands = kSessionRows;
 

@@ -56,6 +56,7 @@ std::string SetReplicaOption(std::string_view name, std::string_view value,
     options.host = value;
   } else if (EqualsIgnoreCase(name, "capa")) {
     if (EqualsIgnoreCase(value, "psync2")) options.psync2 = true;
+    if (EqualsIgnoreCase(value, "loomcache-incomplete")) options.takes_incomplete = true;
   } else if (EqualsIgnoreCase(name, "version")) {
     // Only Valkey has this option.
     options.valkey_9 = ParseInteger(value.substr(0, value.find('.'))) >= 9;

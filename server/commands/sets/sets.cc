@@ -124,7 +124,7 @@ void SMIsMember(Call& call) {
   }
 }
 
-void SCard(Call& call) { ReplySize(call, call.FindSet(call.Hash(call.args[1]))); }
+void SCard(Call& call) { ReplyLength(call, storage::Type::kSet); }
 
 void SMembers(Call& call) {
   const auto found = call.FindSet(call.Hash(call.args[1]));

@@ -33,7 +33,7 @@ inline constexpr Command kSetCommands[] = {
      "set", "1.0.0", "Tells whether a set has a member"},
     {"smismember", -3, kRead | kFast, {1, 1, 1}, SMIsMember, nullptr,
      "set", "6.2.0", "Tells which of several members a set has"},
-    {"scard", 2, kRead | kFast, {1, 1, 1}, SCard, nullptr,
+    {"scard", 2, kRead | kFast | Verb::kMeasure, {1, 1, 1}, SCard, nullptr,
      "set", "1.0.0", "Counts the members of a set"},
     {"smembers", 2, kRead, {1, 1, 1}, SMembers, nullptr,
      "set", "1.0.0", "Reads a whole set"},

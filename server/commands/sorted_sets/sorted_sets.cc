@@ -175,7 +175,7 @@ void ZMScore(Call& call) {
   }
 }
 
-void ZCard(Call& call) { ReplySize(call, call.FindSortedSet(call.Hash(call.args[1]))); }
+void ZCard(Call& call) { ReplyLength(call, storage::Type::kSortedSet); }
 
 void ZRank(Call& call) { ReplyRank(call, "zrank", /*reverse=*/false); }
 

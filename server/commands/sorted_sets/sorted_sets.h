@@ -54,7 +54,7 @@ inline constexpr Command kSortedSetCommands[] = {
      "sorted-set", "1.2.0", "Reads the score of a member"},
     {"zmscore", -3, kRead | kFast, {1, 1, 1}, ZMScore, nullptr,
      "sorted-set", "6.2.0", "Reads the scores of several members"},
-    {"zcard", 2, kRead | kFast, {1, 1, 1}, ZCard, nullptr,
+    {"zcard", 2, kRead | kFast | Verb::kMeasure, {1, 1, 1}, ZCard, nullptr,
      "sorted-set", "1.2.0", "Counts the members of a sorted set"},
     {"zcount", 4, kRead | kFast, {1, 1, 1}, ZCount, nullptr,
      "sorted-set", "2.0.0", "Counts the members between two scores"},

@@ -4,6 +4,7 @@
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
+#include "server/commands/collections.h"
 #include "server/commands/strings/strings.h"
 #include "server/memory/call/command_memory.h"
 
@@ -28,10 +29,7 @@ void Append(Call& call) {
   call.reply.Integer(size);
 }
 
-void StrLen(Call& call) {
-  const Call::FoundString found = call.FindString(call.Hash(call.args[1]));
-  if (found.ok) call.reply.Integer(static_cast<int64_t>(found.value.size()));
-}
+void StrLen(Call& call) { ReplyLength(call, storage::Type::kString); }
 
 void GetRange(Call& call) {
   const std::optional<int64_t> first = ParseInteger(call.args[2]);

@@ -222,7 +222,7 @@ void GetSet(Call& call) {
   if (!found.ok || !MayReply(call, found.value.size())) return;
   found.item == nullptr ? call.reply.Null() : call.reply.Bulk(found.value);
   call.db().PutStringAt(ReuseLookup(call, key, found.item), key, call.args[2], storage::kNoExpiry);
-  call.LogAsIs();
+  call.LogEffect({"set", key.key, call.args[2]});  // Replicas need not read the old value.
   call.Notify(KeyEvent::kString, "set", key.key);
 }
 

@@ -65,7 +65,7 @@ inline constexpr Command kStringCommands[] = {
      "string", "1.0.0", "Reads several strings"},
     {"append", 3, kWrite | kGrows | kFast, {1, 1, 1}, Append, nullptr,
      "string", "2.0.0", "Adds bytes to the end of a string"},
-    {"strlen", 2, kRead | kFast, {1, 1, 1}, StrLen, nullptr,
+    {"strlen", 2, kRead | kFast | Verb::kMeasure, {1, 1, 1}, StrLen, nullptr,
      "string", "2.2.0", "Counts the bytes of a string"},
     {"incr", 2, kWrite | kGrows | kFast, {1, 1, 1}, Incr, nullptr,
      "string", "1.0.0", "Adds 1 to an integer"},

@@ -194,7 +194,8 @@ bool LiveIndex::Begin(std::string_view key, int64_t now_ms, int64_t& work) {
       document = awaited_ ? tier.Read(*item, *awaited_, memory) : tier.Read(*item, memory);
       awaited_.reset();
     }
-    if (awaited_ || (!document && !storage::IsDamage(document.error()))) {
+    if (!document) scanned_values_.clear();  // A ticket would keep the failure at hand.
+    if (awaited_ || (!document && document.error().code != storage::Code::kCorrupt)) {
       work = 0;
       return false;
     }
@@ -262,7 +263,7 @@ int64_t LiveIndex::Build(int64_t now_ms, int64_t work) {
     work -= kLookupWork / 3;
     if (schema().Covers(item.key()) && indexes::Source::Fits(schema(), item, now_ms)) {
       scanned_keys_.emplace_back(item.key());
-      if (item.is_cold())
+      if (item.is_cold() && !item.location().has_blocks)
         scanned_values_.push_back(keyspace_.tier().Fetch(item, storage::Urgency::kScan));
     }
   };

@@ -112,8 +112,15 @@ const storage::Item& StepRun::DocumentOf(const storage::ItemHead& item) {
   if (!item.is_cold()) return item.loaded();
   storage::ValueTier& tier = call_.keyspace().tier();
   storage::Result<storage::ReadItem> read;
-  if (cold_error_.empty() && !tier.Misses(item))
-    read = tier.Read(item, {BudgetOfQueries(call_), base::MemoryUse::kReplica});
+  const storage::LoadBudget memory{BudgetOfQueries(call_), base::MemoryUse::kReplica};
+  if (cold_error_.empty() && !tier.Misses(item)) {
+    // A copy would use up the read of a value in blocks, and the step may run again.
+    if (item.location().has_blocks &&
+        tier.Load(call_.database(), *call_.db().Find(call_.Hash(item.key())), memory,
+                  storage::Urgency::kScan))
+      return item.loaded();
+    read = tier.Read(item, memory);
+  }
   if (!read) cold_error_ = LoadError(read.error());
   if (copies_.size() == kCopiesMax) copies_.pop_front();
   return *copies_.emplace_back(read && read->copy ? std::move(read->copy)

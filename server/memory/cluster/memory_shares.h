@@ -26,6 +26,7 @@ struct MemoryShares {
   bool feeds_redis = false;  // It keeps a stream for Redis replicas, which need values whole.
   // What large work has lately held or awaited. Its entries and replies need room on followers too.
   uint64_t work_bytes = 0;
+  uint64_t disk_room = 0;  // What `tiering-max-disk 0` comes to on its disk. 0 means unknown.
   bool operator==(const MemoryShares&) const = default;
 };
 

@@ -63,8 +63,16 @@ storage::MemoryLayers Eviction::Survey() {
 Eviction::Outcome Eviction::EvictOne() {
   storage::Keyspace& keyspace = state_.keyspace();
   storage::EvictionPolicy policy = policy_;
-  policy.spares_placed = keyspace.is_charged_for_unplaced();
-  if (policy.spares_placed) policy.samples = std::max<size_t>(policy.samples, 64);
+  policy.scarcity = keyspace.scarcity();
+  // Few keys may free what is short, and a sample should have several of those.
+  constexpr size_t kSamplesMax = 128;
+  const size_t cold_keys = keyspace.tally().cold_keys;
+  if (policy.scarcity != storage::Scarcity::kMemory) {
+    const size_t useful =
+        policy.scarcity == storage::Scarcity::kDisk ? cold_keys : keyspace.size() - cold_keys;
+    policy.samples = std::max(
+        policy.samples, std::min(policy.samples * keyspace.size() / (useful + 1), kSamplesMax));
+  }
   const auto next = [&] { return evictor_.Next(keyspace, policy, state_.random_state()); };
   auto victim = next();
   constexpr int kForeignKeysMax = 32;

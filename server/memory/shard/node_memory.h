@@ -23,11 +23,13 @@ struct NodeMemory {
   std::atomic<uint64_t> defrag_pass = 0;  // See DefragSchedule, also for the next.
   std::atomic<uint32_t> defrag_effort = 0;
   std::atomic<uint32_t> change_streams = 0;  // See MemoryShares::feeds_redis.
-  std::atomic<uint64_t> tier_disk_max = 0;   // See TierWatch, also for the next.
+  std::atomic<uint64_t> tier_disk_max = 0;   // See TierWatch, also for the next three.
+  std::atomic<uint64_t> tier_disk_room = 0;
+  std::atomic<int> tier_open_files_max = 0;
   std::atomic<bool> tier_may_write = true;
-  std::shared_ptr<const storage::ValueDisk> value_disk;  // Set before the shards run.
-  Counter defrag_ms;          // The time during which passes were running.
-  Counter current_defrag_ms;  // The same since the last pause between passes.
+  std::shared_ptr<storage::ValueDisk> value_disk;  // Set before the shards run.
+  Counter defrag_ms;                               // The time during which passes were running.
+  Counter current_defrag_ms;                       // The same since the last pause between passes.
 };
 
 // One shard writes it.
@@ -39,14 +41,15 @@ struct ShardMemory {
   Counter record_bytes;       // What must stay free for its long elements (storage::RecordMemory).
   Counter leader_work_bytes;  // The largest MemoryShares::work_bytes of its replicas' leaders.
   Counter copying;            // Partitions that write or load a checkpoint.
-  Counter placed_bytes;       // See storage::TierTally, also for the next four.
+  Counter placed_bytes;       // See storage::TierTally, also for the next six.
   Counter unplaced_bytes;
   Counter cold_keys;
   Counter cold_bytes;
   Counter stored_bytes;
+  Counter bulky_bytes;
+  Counter unreadable_keys;
   Counter hits_for_peers;  // They are in the keyspace_hits of other nodes.
   Counter disk_hits;       // Values that were loaded for reads.
-  Counter disk_hit_bytes;
   Counter blocking_reads;
   Counter defrag_pass_done;
   Counter defrag_hits;  // Allocations that were moved.

@@ -14,6 +14,7 @@ MemoryShares OwnMemoryShares(ShardLoop& loop) {
   own.feeds_redis = loop.shared().memory.change_streams != 0;
   if (own.budget == 0) return own;
   own.work_bytes = loop.shared().memory.work_bytes;
+  own.disk_room = loop.shared().memory.tier_disk_room;
   const uint64_t exact = loop.shared().memory.data_budget.load(std::memory_order_relaxed);
   const uint64_t step = std::bit_floor(exact / 16 + 1);  // Every change is sent to all nodes.
   own.capacity = exact == 0 ? kUnlimited : exact / step * step;

@@ -118,7 +118,10 @@ size_t ReservedMemory::RoomForRetry(size_t needed_bytes, size_t kept_bytes) cons
       std::min(ShareOf(base::MemoryUse::kRetry), Excess(reachable, totals_.unwritten + limit / 32));
   const uint64_t tried = spare + kept_bytes;
   if (needed_bytes > most) return needed_bytes > spare ? needed_bytes : 0;
-  if (tried >= most) return 0;
+  // A reply may be as large as the values that were loaded for it. Those can stay for the next run.
+  const bool is_for_reply =
+      kept_bytes > limit / 8 && needed_bytes > limit / 8 && needed_bytes <= limit / 3;
+  if (tried >= most) return is_for_reply ? needed_bytes + extra : 0;
   const uint64_t wanted =
       needed_bytes + extra > tried ? needed_bytes + needed_bytes / 4 + extra : tried + tried / 2;
   return std::min(most, std::max(wanted, StepOf(limit)));

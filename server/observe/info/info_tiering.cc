@@ -33,7 +33,10 @@ std::vector<Figure> FiguresOf(const ShardGroup& group, uint64_t (Counter::*read)
       {"tiering_cold_bytes", false, "The size of those values.", sum(&ShardMemory::cold_bytes)},
       {"tiering_unwritten_bytes", false, "Values that may leave memory once they are written.",
        sum(&ShardMemory::unplaced_bytes)},
-      {"tiering_write_limited", false, "1 while a cache evicts new values to spare its disk.",
+      {"tiering_unreadable_keys", false, "Keys whose values this node cannot read.",
+       sum(&ShardMemory::unreadable_keys)},
+      {"tiering_write_limited", false,
+       "1 while tiering-max-write-rate keeps values from being written.",
        memory.tier_may_write ? 0U : 1U},
       {"tiering_disk_hits", true, "Hits in this node's partitions that needed the disk.",
        sum(&ShardMemory::disk_hits)},
@@ -53,9 +56,8 @@ bool IsTiered(const ShardGroup& group, const Settings& settings) {
 }  // namespace
 
 std::string TieringSection(const InfoParts& parts) {
-  constexpr std::string_view kModes[] = {"no", "followers", "yes"};
   InfoSection section("Tiering");
-  section.Add("tiering_mode", kModes[static_cast<size_t>(parts.caller.settings().tiering)]);
+  section.Add("tiering_mode", NameOf(parts.caller.settings().tiering));
   if (!IsTiered(parts.caller.group(), parts.caller.settings())) return section.text();
   for (const Figure& figure : FiguresOf(parts.caller.group(), &Counter::get))
     section.Add(figure.name, figure.value);

@@ -12,6 +12,7 @@
 #include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/key_prefetcher.h"
 #include "server/partition/execution/ledger.h"
+#include "server/partition/execution/split_move.h"
 #include "server/tiering/call/cold_values.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
@@ -75,6 +76,7 @@ EntryApplier::EntryApplier(PartitionState& state, const Gates& gates, const Evic
                            PartitionOwner& owner)
     : state_(state),
       gates_(gates),
+      eviction_(eviction),
       digests_(digests),
       slots_(slots),
       watches_(watches),
@@ -119,8 +121,7 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
       continue;
     }
     if (database == kMarkerDatabase && args[0] == kSlotsMarker) {
-      if (const storage::Status applied = slots_.Apply(args, uncommitted_index_); !applied)
-        OnValueUnreadable(applied.error(), /*affects_one_key=*/true);
+      ApplySlotEdit(args);
       if (lack_.bytes != 0) break;
       continue;
     }
@@ -151,6 +152,16 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
   return std::exchange(lack_, {});
 }
 
+void EntryApplier::ApplySlotEdit(std::span<const std::string_view> marker) {
+  const storage::Status applied = slots_.Apply(marker, uncommitted_index_);
+  if (applied || applied.error().code == storage::Code::kCorrupt) return;
+  if (applied.error().code == storage::Code::kNoMemory) {
+    lack_.bytes = kStepBytes;
+  } else if (IsOnlyCopy()) {
+    owner_.OnEffectFailed(applied.error().what, /*lacks_value=*/true);
+  }
+}
+
 // Many effects may each be too small to ask.
 void EntryApplier::AskForStep() {
   asked_bytes_ += kStepBytes;
@@ -173,10 +184,15 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   if (state_.has_unlogged_evictions() && replay_eviction_.Omits({*command, effect, database}))
       [[unlikely]]
     return;
-  if (state_.keyspace().has_cold_values()) [[unlikely]] {
-    const storage::Status loaded = LoadValuesOf({*command, effect, database}, state_.keyspace(),
-                                                {environment_.memory, base::MemoryUse::kReplica});
-    if (!loaded) return OnValueUnreadable(loaded.error(), HasOneKey(*command));
+  storage::Keyspace& keyspace = state_.keyspace();
+  const KeyUse use{*command, effect, database};
+  std::optional<uint64_t> failed_loads;
+  if (keyspace.has_cold_values()) [[unlikely]] {
+    DeleteLostTargets(use, keyspace);
+    const storage::Status loaded =
+        LoadValuesOf(use, keyspace, {environment_.memory, base::MemoryUse::kReplica});
+    if (!loaded) return OnValueUnreadable(use, now_ms, loaded.error());
+    failed_loads = keyspace.tier().failed_loads();
   }
   reply_.clear();
   resp::Writer writer(reply_, 2);
@@ -186,23 +202,43 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   storage::CountChanges(state_.keyspace(), 1);
   if (writer.FailureAt(0).empty()) [[likely]]
     return;
-  if (const bool lacks_value = state_.keyspace().tier().has_failed();
-      lacks_value || lack_.bytes == 0)
-    return owner_.OnEffectFailed(std::string(command->name) + ": " + reply_, lacks_value);
+  // The handler has loaded keys that the effect does not name.
+  if (failed_loads && *failed_loads != keyspace.tier().failed_loads())
+    return LoseResultsOf(use, keyspace);
+  if (lack_.bytes == 0)
+    return owner_.OnEffectFailed(std::string(command->name) + ": " + reply_, /*lacks_value=*/false);
   if (HasOneKey(*command))
     NoteLargeKey(lack_.keys, database, effect[static_cast<size_t>(command->keys.first)],
                  lack_.bytes);
 }
 
-void EntryApplier::OnValueUnreadable(const storage::Error& error, bool affects_one_key) {
+void EntryApplier::OnValueUnreadable(const KeyUse& effect, int64_t now_ms,
+                                     const storage::Error& error) {
   if (error.code == storage::Code::kNoMemory) {
     lack_.bytes = kStepBytes;
     return;
   }
-  // Without peers, the key just stays damaged.
-  const bool is_alone = state_.IsLeader() && state_.core().configuration().voters.size() == 1;
-  if (is_alone && affects_one_key && storage::IsDamage(error)) return;
-  owner_.OnEffectFailed(error.what, /*lacks_value=*/true);
+  if (!storage::IsDiskFault(error)) return owner_.OnEffectFailed(error.what, /*lacks_value=*/true);
+  // The only copy must not give up acknowledged writes while their file may still turn up.
+  storage::Keyspace& keyspace = state_.keyspace();
+  if (IsOnlyCopy() && HasUnreadableFile(effect, keyspace)) {
+    return owner_.OnEffectFailed(
+        error.what +
+            "; make the file readable, or replace it by an empty one to give up its values",
+        /*lacks_value=*/true);
+  }
+  if (!MovesElement(effect.command) || effect.args[1] == effect.args[2])
+    return LoseResultsOf(effect, keyspace);
+  // An intact source stays so. Otherwise one bad block would spread to all lists of a queue.
+  const auto parts = SplitMove(effect.command, effect.args, /*element=*/"");
+  RunEffect(parts[0], effect.database, now_ms);
+  if (effect.command.verb() == Verb::kSetMove) return RunEffect(parts[1], effect.database, now_ms);
+  keyspace.tier().Lose(effect.database, effect.args[2], /*keeps_deadline=*/true);
+}
+
+bool EntryApplier::IsOnlyCopy() const {
+  return state_.IsLeader() && state_.core().configuration().voters.size() == 1 &&
+         !eviction_.policy().evicts_any();
 }
 
 CommittedReceipts EntryApplier::TakeReceipts() {

@@ -61,11 +61,14 @@ class EntryApplier {
 
  private:
   void RunEffect(std::span<const std::string_view> effect, int database, int64_t now_ms);
+  void ApplySlotEdit(std::span<const std::string_view> marker);
   void AskForStep();
-  void OnValueUnreadable(const storage::Error& error, bool affects_one_key);
+  bool IsOnlyCopy() const;
+  void OnValueUnreadable(const KeyUse& effect, int64_t now_ms, const storage::Error& error);
 
   PartitionState& state_;
   const Gates& gates_;
+  const Eviction& eviction_;
   Digests& digests_;
   SlotEditor& slots_;
   Watches& watches_;

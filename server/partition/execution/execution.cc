@@ -152,16 +152,25 @@ storage::Status Execution::LoadValue(int database, std::string_view key, base::B
   storage::Status status =
       keyspace.tier().Load(database, *item, {memory, base::MemoryUse::kWork},
                            is_hit ? storage::Urgency::kCommand : storage::Urgency::kScan);
-  const storage::EvictionPolicy& policy = eviction_.policy();
-  if (status || !storage::IsDamage(status.error()) || !state_.CanPropose() ||
-      state_.follows_master() || policy.order == storage::EvictionPolicy::Order::kNone ||
-      (policy.only_expiring && !item->expires()))
-    return status;
+  if (status || !storage::IsDiskFault(status.error())) return status;
+  if (item->location().is_unreadable || state_.core().followers().empty()) {
+    if (EvictUnreadable(database, key)) return {};
+  }
+  if (!item->location().is_unreadable) keyspace.tier().Suspect(*item);
+  return status;
+}
+
+bool Execution::EvictUnreadable(int database, std::string_view key) {
+  storage::Keyspace& keyspace = state_.keyspace();
+  const storage::HashedKey hashed = keyspace.Hash(key);
+  if (!state_.CanPropose() || state_.follows_master() || keyspace.IsForeign(key) ||
+      !eviction_.policy().MayEvict(*keyspace.database(database).Find(hashed)))
+    return false;
   const std::string_view effect[] = {"del", key};
   entry_.Add(database, effect);
   keyspace.database(database).Delete(hashed);
   notifier_.OnKeyEvent(KeyEvent::kEvicted, "evicted", database, key);
-  return {};
+  return true;
 }
 
 // Returns the error for the client, or an empty string.
@@ -173,7 +182,9 @@ storage::Status Execution::LoadValue(int database, std::string_view key, base::B
   base::Reservation fetched(memory, base::MemoryUse::kWork);
   size_t fetched_bytes = 0;
   storage::Status status;
+  const KeyUse use{*request.command, request.args, request.database, nullptr, ExpiryMs(state_)};
   const auto load = [&](storage::ItemHead& item) {
+    if (item.location().is_lost() && !NeedsValue(use, item)) return;
     if (!tier.IsAtHand(item) && tier.expects_misses())
       fetched_bytes += item.location().value_bytes();
     const size_t unasked = fetched_bytes - fetched.bytes();
@@ -183,9 +194,7 @@ storage::Status Execution::LoadValue(int database, std::string_view key, base::B
     status =
         LoadValue(request.database, std::string(item.key()), memory, request.command->Has(kRead));
   };
-  ForEachColdValue(state_.keyspace(),
-                   {*request.command, request.args, request.database, nullptr, ExpiryMs(state_)},
-                   load);
+  ForEachColdValue(state_.keyspace(), use, load);
   loaded_bytes_ = tier.loaded_bytes() - loaded_before;
   if (!status) return LoadError(status.error());
   return std::string(tier.has_missed() ? kMissedValuesError : "");
@@ -280,10 +289,8 @@ void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply,
 }
 
 void Execution::ApplyEffect(const Request& effect) {
-  // Without its value the effect is not logged either, so the replicas stay equal.
-  if (!LoadValuesOf({*effect.command, effect.args, effect.database}, state_.keyspace(),
-                    storage::kGrantedLoad))
-    return;
+  const KeyUse use{*effect.command, effect.args, effect.database};
+  const bool has_values = LoadValuesOf(use, state_.keyspace(), storage::kGrantedLoad).has_value();
   const Call::Environment applying{
       .applying = true, .thresholds = &state_.thresholds(), .memory = base::kUnlimitedMemory};
   const uint16_t event_classes = notifier_.event_classes();
@@ -294,9 +301,15 @@ void Execution::ApplyEffect(const Request& effect) {
   Call call(
       effect.args, nowhere, applying,
       {.keyspace = state_.keyspace(), .now_ms = state_.wall_ms(), .database = effect.database});
-  RunHandler(effect, call);
+  if (has_values) {
+    RunHandler(effect, call);
+    LogAsIs(effect.database);
+  } else {  // The transaction is decided, and the peers can apply it.
+    LoseResultsOf(use, state_.keyspace());
+    entry_.Add(effect.database, effect.args);
+    wrote_ = true;
+  }
   AfterHandler(kWrite);
-  LogAsIs(effect.database);
   running_ = nullptr;
   notifier_.set_event_classes(event_classes);
 }

@@ -40,6 +40,8 @@ class Execution final : private CommandRunner, private EffectLog {
   // In a cache, a damaged value is deleted instead, and that counts as a success.
   storage::Status LoadValue(int database, std::string_view key, base::BudgetRef memory,
                             bool is_hit);
+  // The key exists. Returns false unless this replica may evict it now.
+  bool EvictUnreadable(int database, std::string_view key);
 
   // For work that cannot be refused once it runs; see GrowthMeter::Allows.
   bool MayGrow(const Command& command) {

@@ -8,16 +8,9 @@
 #include "server/partition/execution/transaction_messages.h"
 #include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/tier/keyspace/value_reference.h"
 
 namespace server {
-namespace {
-
-storage::KeyTally TallyOf(const storage::ItemHead* item) {
-  if (item == nullptr || item->hidden()) return {};
-  return {.keys = 1, .expiring = item->expires() ? 1U : 0U};
-}
-
-}  // namespace
 
 void ForEachEffect(const SlotEdit& edit, base::FunctionRef<void(const KeyUse&)> visit) {
   for (const KeyChange& change : edit.changes) {
@@ -118,7 +111,7 @@ void SlotEditor::CountForeign() {
     uint64_t cursor = 0;
     do {
       cursor = database.Scan(cursor, database.size(), [&](const storage::ItemHead& item) {
-        if (keyspace.IsForeign(item.key())) foreign.Add(TallyOf(&item));
+        if (keyspace.IsForeign(item.key())) foreign.Add(storage::KeyTally::Of(&item));
       });
     } while (cursor != 0);
     database.foreign() = foreign;
@@ -132,7 +125,7 @@ bool SlotEditor::Change(const KeyChange& change) {
     return false;
   storage::Database& database = keyspace.database(change.database);
   const storage::HashedKey key = keyspace.Hash(change.key);
-  database.foreign().Subtract(TallyOf(database.Find(key)));
+  database.foreign().Subtract(storage::KeyTally::Of(database.Find(key)));
   bool is_valid = true;
   if (change.kind == KeyChange::Kind::kDelete) {
     database.Delete(key);
@@ -141,7 +134,7 @@ bool SlotEditor::Change(const KeyChange& change) {
   } else {
     is_valid = change.kind == KeyChange::Kind::kEffect ? RunEffect(change) : Put(change, key);
   }
-  database.foreign().Add(TallyOf(database.Find(key)));
+  database.foreign().Add(storage::KeyTally::Of(database.Find(key)));
   return is_valid;
 }
 
@@ -157,9 +150,9 @@ bool SlotEditor::Put(const KeyChange& change, const storage::HashedKey& key) {
     if (change.kind == KeyChange::Kind::kPiece) return true;
     value = pieces->string();
   }
-  auto item = storage::DecodeValue(key.key, value, keyspace.hash_seed());
+  auto item = storage::DecodeRow(key.key, value, keyspace.hash_seed());
   if (pieces != nullptr) ledger.Delete(pieces_key);
-  if (!item) return false;
+  if (!item || ((*item)->is_cold() && !(*item)->location().is_lost())) return false;
   storage::Database& database = keyspace.database(change.database);
   database.Delete(key);
   database.Insert(key, item->release())->set_access(change.access);
@@ -187,8 +180,12 @@ bool SlotEditor::RunEffect(const KeyChange& change) {
   const Command* row = effect.row();
   if (row == nullptr) return false;
   const std::vector<std::string_view> args = effect.views();
-  if (!LoadValuesOf({*row, args, change.database}, state_.keyspace(), storage::kGrantedLoad))
+  const KeyUse use{*row, args, change.database};
+  DeleteLostTargets(use, state_.keyspace());
+  if (!LoadValuesOf(use, state_.keyspace(), storage::kGrantedLoad)) {
+    LoseResultsOf(use, state_.keyspace());
     return false;
+  }
   const Call::Environment environment{
       .applying = true, .thresholds = &state_.thresholds(), .memory = base::kUnlimitedMemory};
   std::string reply;

@@ -29,7 +29,7 @@ class SlotEditor {
   // change is malformed. All replicas then skip that change.
   bool Log(const SlotEdit& edit);
   // `index` is that of the marker's entry, or 0 if that is committed. Fails if a value cannot be
-  // read. The changes to other keys are still applied.
+  // read. That value is lost then, and the other changes are applied, unless memory is short.
   storage::Status Apply(std::span<const std::string_view> marker, raft::Index index);
   void OnKeyspaceReplaced();
 

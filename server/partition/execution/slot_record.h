@@ -58,12 +58,15 @@ struct KeyChange {
   enum class Kind : uint8_t {
     kDelete,
     kPiece,   // `data` is the next piece of a large value.
-    kPut,     // `data` is the value, or its last piece. See storage::EncodeValue.
+    kPut,     // `data` is the value, or its last piece. See storage::DecodeRow.
     kEffect,  // `data` is a command on this key alone, which the source has logged at `now_ms`.
     // The rest needs Feature::kPieces. Changes to other keys may come in between.
     kBegin,    // Deletes the key, and begins the staged value. `data` is its `size` in decimal.
     kAdd,      // `data` is its next piece.
     kPublish,  // `data` is its last piece.
+    // Only in a chunk: the source has flushed the database, and assumes that the target has too.
+    // 0.3.0 starts again.
+    kFlushed,
   };
   Kind kind = Kind::kDelete;
   int database = 0;

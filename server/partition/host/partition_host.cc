@@ -7,6 +7,14 @@ namespace {
 
 constexpr uint64_t kQuietTickMs = 1000;
 
+// A follower that catches up acknowledges only what it has applied. Otherwise the whole backlog
+// would collect in its memory. No commit waits for these entries.
+bool AppliesOldEntries(const PartitionState& state) {
+  if (!state.started() || state.IsLeader() || state.replica().rebuilding()) return false;
+  const raft::Core& core = state.core();
+  return core.known_commit() > core.last().index && state.executed() < core.commit();
+}
+
 bool HasStableLeader(const PartitionState& state) {
   const raft::Core& core = state.core();
   if (core.role() == raft::Role::kLeader) return !core.transferring() && !core.holds_appends();
@@ -95,6 +103,7 @@ void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
   status_.set_quiet(false);
   status_.RequestFlush();
   driver_.OnMessage(from, message);
+  snapshots_.DropKeptIfUseless();
 }
 
 void PartitionHost::Tick(uint64_t monotonic_ms) {
@@ -148,7 +157,7 @@ void PartitionHost::Flush() {
     deferred_.RunWaiting();
     driver_.Flush();
   }
-  if (log_ == nullptr) {
+  if (log_ == nullptr && (no_log_.has_hard_state() || !AppliesOldEntries(state()))) {
     // Without a log, storing completes at once. Each completion may produce more to store.
     while (const std::optional<uint64_t> ticket = no_log_.TakeStored()) {
       driver_.OnStored(*ticket);

@@ -131,7 +131,6 @@ class PartitionHost final : private PartitionOwner {
   HostStatus status_;
   raft::Transport& transport_;
   const std::unique_ptr<PartitionLog> log_;  // Null: the replica uses no_log_.
-  NoLog no_log_;
   struct {
     raft::Index last = 0;  // The last log index when the host became quiet.
     uint64_t until_ms = 0;
@@ -142,6 +141,7 @@ class PartitionHost final : private PartitionOwner {
   CheckpointLoader loader_;
   GroupMembership membership_;
   LogRetention retention_;
+  NoLog no_log_{retention_.spool()};
   Snapshots snapshots_;
   ReplicaRecovery recovery_;
   CheckpointSchedule checkpoints_;

@@ -104,6 +104,8 @@ void RaftDriver::TrimWindow() {
 }
 
 void RaftDriver::Apply(const raft::Entry& entry) {
+  constexpr uint64_t kWrittenPerLoggedByte = 8;
+  tier_.AddWriteCredit(kWrittenPerLoggedByte * entry.payload_bytes());
   MemoryShortage& shortage = status_.shortage();
   EntryApplier::Lack lack =
       partition_.applier().Apply(entry, shortage.memory(), [&] { tier_.MakeRoomWithin(entry); });

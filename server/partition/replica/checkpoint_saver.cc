@@ -40,6 +40,7 @@ struct CheckpointSaver::Running {
   bool full = false;
   bool finishing = false;
   bool aborted = false;
+  bool has_declined = false;  // See storage::PlacingWriter.
   uint64_t started_ns = base::ReadAwakeNs();
 
   // The worker calls these.
@@ -86,8 +87,8 @@ bool CheckpointSaver::Start() {
   running_->info.master_position = state_.keyspace().master_position();
   running_->record_bytes = state_.keyspace().record_memory().to_encode;
   running_->full = full_next_ || damaged_;
-  storage::TierPlan plan = state_.keyspace().tier().Plan(
-      placing_.places && store_.tiered() != nullptr, placing_.places_small);
+  storage::TierPlan plan =
+      state_.keyspace().tier().Plan(store_.tiered() != nullptr ? placing_ : Placing());
   running_->capture = storage::Capture::Begin(state_.keyspace(), running_->full, &plan);
   executor_.Run([run = running_, &store = store_, id = state_.id(),
                  plan = std::move(plan)] { run->status = run->Open(store, id, plan); },
@@ -190,6 +191,7 @@ void CheckpointSaver::FinishAndIngest() {
         if (run->status) run->status = run->writer->Finish(run->info);
         if (run->status) run->status = run->writer->Ingest();
         *placed = run->TakePlacements();
+        run->has_declined = run->placing != nullptr && run->placing->has_declined();
         run->writer.reset();
       },
       [this, run = running_, placed] {
@@ -216,6 +218,7 @@ void CheckpointSaver::End(Result result) {
   const bool has_placed = ApplyPlacements(SIZE_MAX);
   if (result.outcome == Outcome::kDone) {
     if (has_placed) running_->capture->Succeed();
+    if (running_->has_declined) state_.keyspace().tier().set_adopted(false);
     newest_ = result.last;
     if (running_->full) full_next_ = damaged_ = false;
   }

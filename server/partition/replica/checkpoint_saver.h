@@ -13,6 +13,7 @@
 #include "server/partition/replica/executor.h"
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/checkpoint_store.h"
+#include "storage/tier/keyspace/value_tier.h"
 
 namespace server {
 
@@ -27,10 +28,7 @@ class CheckpointSaver {
   ~CheckpointSaver();
 
   // For the checkpoints that start from now on; see storage::TierPlan.
-  struct Placing {
-    bool places = false;
-    bool places_small = false;
-  };
+  using Placing = storage::Placing;
   const Placing& placing() const { return placing_; }
   void set_placing(const Placing& placing) { placing_ = placing; }
 

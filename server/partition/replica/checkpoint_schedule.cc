@@ -88,7 +88,7 @@ bool CheckpointSchedule::CanStart() const {
   // The next start would apply the rest of the log to keys that it does not know to be evicted.
   if (state_.has_unlogged_evictions() && !state_.serving()) return false;
   return saver_ && state_.started() && !suspended_ && !snapshots_.receiving() &&
-         !recovery_.rebuilding() && !state_.replica().rebuilding();
+         !snapshots_.loading() && !recovery_.rebuilding() && !state_.replica().rebuilding();
 }
 
 bool CheckpointSchedule::Start() {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "server/partition/execution/partition_state.h"
@@ -26,6 +27,7 @@ struct HostEnvironment {
   ValueReaders* readers = nullptr;  // Null: reading a cold value blocks.
   // Sends an encoded TierMessage to the partition's replica on the node of `to`. Null: no peers.
   std::function<void(raft::NodeId to, const std::string& message)> send_to_tier = nullptr;
+  Executor* spool_executor = nullptr;  // Null: held entries stay in memory. See LogSpool.
 };
 
 struct HostOptions {
@@ -39,13 +41,16 @@ struct HostOptions {
   uint64_t checkpoint_log_bytes = 256 << 20;
   uint64_t kept_log_bytes = 16 << 20;  // Log kept below a checkpoint for slow followers.
   // Limits the log on disk that is held for followers receiving a snapshot. It counts all of the
-  // shard's segments from the hold on.
+  // shard's segments from the hold on. A partition with value files may hold twice its size.
   uint64_t held_log_bytes_max = 1 << 30;
   size_t snapshot_chunk_bytes = 256 << 10;
   size_t slot_slice_bytes = 128 << 10;  // See SlotCopier::Options.
   int64_t election_wait_ms = 1000;      // cluster-election-wait
   size_t waiting_commands_max = 100'000;
   size_t waiting_bytes_max = 64 << 20;
+  std::string spool_path = {};
+  // The store has this checkpoint from the node's previous replica. The new one begins empty.
+  std::optional<raft::SnapshotInfo> kept = {};
 };
 
 // The settings that may change at run time.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
+#include "server/call/features.h"
 #include "server/partition/execution/command_services.h"
 #include "server/partition/execution/deferred.h"
 #include "server/partition/execution/transaction_messages.h"
@@ -75,6 +76,7 @@ class HostOwner : public CommandServices {
   virtual bool TakeMoveBytes(size_t /*bytes*/) { return true; }
   // Whether disk space is too low to retain entries that only followers need.
   virtual bool DiskIsShort() const { return false; }
+  virtual bool NodeLacks(raft::NodeId /*node*/, Feature /*feature*/) const { return false; }
   // Sends a report to this partition's verifier on another node. It may be lost.
   virtual void SendDigest(PartitionHost& /*host*/, raft::NodeId /*to*/,
                           const std::string& /*report*/) {}
@@ -101,16 +103,12 @@ class HostStatus {
   // A component clears the flag when it gets work that needs a full Tick.
   void set_quiet(bool quiet) { quiet_ = quiet; }
   bool quiet() const { return quiet_; }
-  // Whether ValueRepair is active.
-  void set_repairs_values(bool repairs) { repairs_values_ = repairs; }
-  bool repairs_values() const { return repairs_values_; }
 
  private:
   PartitionHost& host_;
   HostOwner& owner_;
   MemoryShortage* shortage_ = nullptr;
   bool quiet_ = false;
-  bool repairs_values_ = false;
   bool lost_ = false;
 };
 

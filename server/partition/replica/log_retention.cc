@@ -35,11 +35,11 @@ void LogHolds::Update(const raft::Core& core, raft::NodeId sending, uint64_t now
 }
 
 // Entries that all followers have are released past a hold, whose index only Update moves.
-bool LogHolds::DropLost(const raft::Core& core) {
+bool LogHolds::DropLost(const raft::Core& core, raft::Index released) {
   if (core.role() != raft::Role::kLeader) Clear();  // A later term begins with each match at 0.
   const auto is_lost = [&](const Hold& hold) {
     const raft::Progress* follower = FindFollower(core, hold.follower);
-    return follower != nullptr && std::max(hold.index, follower->match) < core.log().window_start();
+    return follower != nullptr && std::max(hold.index, follower->match) < released;
   };
   return std::erase_if(holds_, is_lost) != 0;
 }
@@ -50,8 +50,8 @@ std::optional<raft::Index> LogHolds::lowest() const {
   return lowest;
 }
 
-void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held,
-                     uint64_t monotonic_ms) {
+void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held, uint64_t monotonic_ms,
+                     size_t extra_bytes) {
   using Use = LogBudget::Use;
   const raft::Core& core = replica.core();
   const raft::Log& log = core.log();
@@ -61,13 +61,14 @@ void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held,
   if (logged_ || (core.role() == raft::Role::kLeader && !replica.rebuilding())) {
     replica.TrimWindow(std::min(needs.follower, needs.reserve));
   } else if (!replica.rebuilding()) {  // A rebuild applies the entries in memory again.
-    ReleaseOld(replica, monotonic_ms);
+    ReleaseOld(replica, needs.follower, monotonic_ms);
   }
   overdrawn_ = false;
   if (log.window_bytes() == 0) return account_.Set(Use::kUnfinished, 0);
 
   replica.TrimWindow(needs.follower, account_.Allowance(Use::kReserve));
-  replica.TrimWindow(raft::kIndexMax, account_.Allowance(Use::kFollower));
+  const size_t allowance = account_.Allowance(Use::kFollower);
+  replica.TrimWindow(raft::kIndexMax, allowance + std::min(extra_bytes, SIZE_MAX - allowance));
   Use use = log.window_start() < needs.follower ? Use::kReserve : Use::kFollower;
   if (log.window_start() >= std::min({replica.executed(), core.commit(), log.stored()})) {
     use = Use::kUnfinished;
@@ -93,13 +94,13 @@ LogWindow::Needs LogWindow::NeedsOfFollowers(const raft::Core& core) const {
 
 // A follower without a log may become leader, and must then send a snapshot to each member that
 // lacks a released entry. Members are rarely more than a moment or a few entries behind.
-void LogWindow::ReleaseOld(raft::Replica& replica, uint64_t monotonic_ms) {
+void LogWindow::ReleaseOld(raft::Replica& replica, raft::Index held, uint64_t monotonic_ms) {
   constexpr uint64_t kKeptMs = 2000;
   constexpr size_t kTailBytes = 64 << 10;
   constexpr size_t kFeedBytes = 1 << 20;  // For a stream to Redis replicas that changes its source.
   replica.TrimWindow(replica.core().replicated(), kFeedBytes);
   if (monotonic_ms - sampled_ms_ < kKeptMs) return;
-  replica.TrimWindow(sampled_, kTailBytes);
+  replica.TrimWindow(std::min(sampled_, held), kTailBytes);
   sampled_ms_ = monotonic_ms;
   sampled_ = replica.core().commit();
 }
@@ -114,7 +115,8 @@ LogRetention::LogRetention(HostStatus& status, Partition& partition,
       membership_(membership),
       kept_log_bytes_(options.kept_log_bytes),
       held_log_bytes_max_(options.held_log_bytes_max),
-      window_(environment.limits == nullptr ? nullptr : &environment.limits->log, has_log()) {}
+      window_(environment.limits == nullptr ? nullptr : &environment.limits->log, has_log()),
+      spool_(environment.spool_executor, options.spool_path) {}
 
 // The newest checkpoint may be ahead of the keyspace, if it is a received snapshot and the replica
 // caught up from the log instead.
@@ -133,7 +135,7 @@ void LogRetention::ReleaseLog() {
     const raft::Index tail = log_->IndexBefore(state_.id(), index, kept_log_bytes_);
     index -= std::min(index - tail, entries_max());
   }
-  const raft::Index held = log_holds_.lowest().value_or(index);
+  const raft::Index held = Held().value_or(index);
   log_->Release(state_.id(), std::min(index, held));
   held_log_bytes_ = held < index ? log_->bytes_since(state_.id()) : 0;
 }
@@ -145,7 +147,7 @@ bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
   const storage::PartitionId id = state_.id();
   const raft::Index checkpoint = saver_->newest().index;
   if (log_->SegmentBytesAbove(id, checkpoint) > segment_bytes_max) return false;
-  const raft::Index needless = std::min(ReleasableUpTo(), log_holds_.lowest().value_or(checkpoint));
+  const raft::Index needless = std::min(ReleasableUpTo(), Held().value_or(checkpoint));
   const bool keeps_old = log_->SegmentBytesAbove(id, 0) > segment_bytes_max;
   if (keeps_old && log_->FirstIndex(id) <= needless) log_->Release(id, needless);
   return true;
@@ -156,31 +158,120 @@ void LogRetention::HoldLogFor(raft::NodeId follower, raft::Index index) {
   log_holds_.Begin(follower, index, state_.monotonic_ms());
 }
 
+std::optional<raft::Index> LogRetention::Held() const {
+  const std::optional<raft::Index> lowest = log_holds_.lowest();
+  // A follower learns of the other members only with the next entry. An idle partition must not pin
+  // the shard's log for that.
+  const bool is_idle =
+      has_log() && everywhere_.last == state_.core().last().index && !state_.IsLeader();
+  if (!everywhere_.is_held || is_idle) return lowest;
+  return std::min(lowest.value_or(raft::kIndexMax), everywhere_.index);
+}
+
+raft::Index LogRetention::readable_after() const {
+  const raft::Index window = state_.core().log().window_start();
+  return !spool_.empty() && spool_.end() >= window ? std::min(spool_.start(), window) : window;
+}
+
+// A new member or term makes the core's figure fall to 0 for a while.
+void LogRetention::FollowMembers() {
+  if (state_.keyspace().tally().record_bytes == 0 || membership_.alone()) {
+    everywhere_.is_held = false;
+    return;
+  }
+  const raft::Index index = state_.core().replicated();
+  if (index > everywhere_.index)
+    everywhere_ = {index, state_.core().last().index, state_.monotonic_ms(), /*is_held=*/true};
+}
+
+// Returns the index above which held entries are only in memory.
+std::optional<raft::Index> LogRetention::Spool() {
+  std::optional<raft::Index> held = Held();
+  const raft::Core& core = state_.core();
+  // A follower may still read from the spool after its hold has ended.
+  for (const raft::Progress& follower : core.followers()) {
+    if (!spool_.empty() && core.IsActive(follower.id) && follower.match >= spool_.start())
+      held = std::min(held.value_or(raft::kIndexMax), follower.match);
+  }
+  if (!held || spool_.is_damaged() || (!spool_.empty() && spool_.end() < core.log().window_start()))
+    spool_.Clear();
+  if (!held) return std::nullopt;
+  spool_.Release(*held);
+  if (!spool_.empty()) state_.replica().TrimWindow(spool_.end());
+  // Followers that keep up are a few milliseconds behind, which is not worth a write.
+  constexpr uint64_t kAbsentMs = 200;
+  const bool is_far = !spool_.empty() || !log_holds_.empty() ||
+                      state_.monotonic_ms() > everywhere_.since_ms + kAbsentMs;
+  const raft::Index after =
+      spool_.empty() ? std::max(*held, core.log().window_start()) : spool_.end();
+  constexpr size_t kUnspooledBytesMax = 8 << 20;
+  if (is_far && may_spool_ &&
+      core.log().window_bytes() > std::min(window_.share(), kUnspooledBytesMax))
+    spool_.Extend(core.log(), after, std::min(core.commit(), state_.executed()),
+                  [this] { status_.RequestFlush(); });
+  return after;
+}
+
+// One entry may exceed the window's allowance. It must stay until the spool has it, like the next.
+size_t LogRetention::SpoolingBytes() {
+  if (!spool_.is_writing()) {
+    spooling_ = {};
+    return 0;
+  }
+  const raft::Core& core = state_.core();
+  spooling_.seen = std::max(spooling_.seen, core.log().window_start());
+  while (const raft::Entry* entry = core.log().Find(spooling_.seen + 1)) {
+    spooling_.largest_bytes = std::max(spooling_.largest_bytes, entry->payload_bytes());
+    ++spooling_.seen;
+  }
+  return 2 * spooling_.largest_bytes;
+}
+
 void LogRetention::TrimWindow() {
   raft::Replica& replica = state_.replica();
+  FollowMembers();
   if (has_log()) return window_.Trim(replica, std::nullopt, state_.monotonic_ms());
-  window_.Trim(replica, log_holds_.lowest(), state_.monotonic_ms());
+  // A rebuild may read from the spool.
+  const std::optional<raft::Index> held = replica.rebuilding() ? Held() : Spool();
+  window_.Trim(replica, held, state_.monotonic_ms(), SpoolingBytes());
   // A hold that has lost an entry is useless, and its memory may let another transfer succeed.
-  if (log_holds_.DropLost(replica.core()))
+  if (everywhere_.index < readable_after()) everywhere_.is_held = false;
+  if (log_holds_.DropLost(replica.core(), readable_after())) {
     status_.Report(
-        "keeps no more log for a follower that is far behind: wal-memory-size is used up");
+        "keeps no more log for a follower that is far behind: wal-memory-size is used up" +
+        (spool_.error() ? ", and " + spool_.error()->what : ""));
+  }
 }
 
 void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
   constexpr uint64_t kEveryMs = 1000;
-  if (log_holds_.empty() || monotonic_ms - holds_watched_ms_ < kEveryMs) return;
+  constexpr uint64_t kAbsenceMsMax = 900'000;
+  if ((log_holds_.empty() && !everywhere_.is_held && spool_.empty()) ||
+      monotonic_ms - holds_watched_ms_ < kEveryMs)
+    return;
   holds_watched_ms_ = monotonic_ms;
+  if (!spool_.empty() || !may_spool_) may_spool_ = HasRoomFor(spool_.bytes());
+  const bool had_holds = !log_holds_.empty();
   log_holds_.Update(state_.core(), sending, monotonic_ms);
-  if (has_log() && !log_holds_.empty() && !MayHoldLog()) {
+  if (!log_holds_.empty() && !MayHoldLog(*log_holds_.lowest())) {
     status_.Report("keeps no more log for a follower that is far behind");
     log_holds_.Clear();
   }
-  if (log_holds_.empty()) ReleaseLog();
+  if (everywhere_.last == state_.core().last().index) everywhere_.since_ms = monotonic_ms;
+  if (everywhere_.is_held && monotonic_ms > everywhere_.since_ms + kAbsenceMsMax)
+    everywhere_.is_held = false;
+  if (everywhere_.is_held && !MayHoldLog(everywhere_.index)) everywhere_.is_held = false;
+  if (log_holds_.empty() && (had_holds || held_log_bytes_ != 0)) ReleaseLog();
 }
 
-bool LogRetention::MayHoldLog() const {
-  const uint64_t bytes = log_->SegmentBytesAbove(state_.id(), *log_holds_.lowest());
-  return bytes <= held_log_bytes_max_ && !status_.owner().DiskIsShort();
+bool LogRetention::MayHoldLog(raft::Index index) const {
+  return !has_log() || HasRoomFor(log_->SegmentBytesAbove(state_.id(), index));
+}
+
+bool LogRetention::HasRoomFor(uint64_t bytes) const {
+  const uint64_t bytes_max =
+      std::max(held_log_bytes_max_, 2 * state_.keyspace().tally().cold_bytes);
+  return bytes <= bytes_max && !status_.owner().DiskIsShort();
 }
 
 }  // namespace server

@@ -13,6 +13,7 @@
 #include "server/partition/replica/group_membership.h"
 #include "server/partition/replica/host_options.h"
 #include "server/partition/replica/host_owner.h"
+#include "server/partition/replica/log_spool.h"
 #include "server/partition/replica/node_limits.h"
 
 namespace server {
@@ -32,9 +33,9 @@ class LogHolds {
   // Drops the holds of followers that have caught up, were removed or make no progress. `sending`
   // is the follower that is being sent a snapshot, or kNobody.
   void Update(const raft::Core& core, raft::NodeId sending, uint64_t now_ms);
-  // Drops the holds of followers that lack an entry which has left the memory. Returns false if
+  // Drops the holds of followers that lack an entry up to `released`. Returns false if
   // there is none.
-  bool DropLost(const raft::Core& core);
+  bool DropLost(const raft::Core& core, raft::Index released);
   void Clear() { holds_.clear(); }
 
   bool empty() const { return holds_.empty(); }
@@ -63,7 +64,8 @@ class LogWindow {
 
   // Releases the entries that nobody needs, then the oldest ones that exceed the allowance. Entries
   // above `held` will be needed after a snapshot. Call it after each flush.
-  void Trim(raft::Replica& replica, std::optional<raft::Index> held, uint64_t monotonic_ms);
+  void Trim(raft::Replica& replica, std::optional<raft::Index> held, uint64_t monotonic_ms,
+            size_t extra_bytes = 0);
   // Whether the last Trim had to leave more than the replica's allowance.
   bool overdrawn() const { return overdrawn_; }
   size_t share() const { return account_.share(); }
@@ -76,7 +78,7 @@ class LogWindow {
   };
 
   Needs NeedsOfFollowers(const raft::Core& core) const;
-  void ReleaseOld(raft::Replica& replica, uint64_t monotonic_ms);
+  void ReleaseOld(raft::Replica& replica, raft::Index held, uint64_t monotonic_ms);
 
   LogBudget::Account account_;
   const bool logged_;
@@ -104,6 +106,9 @@ class LogRetention {
   // Enforces HostLiveOptions::segment_bytes_max. Returns false if that needs a new checkpoint.
   [[nodiscard]] bool FreeSegments(uint64_t segment_bytes_max);
 
+  LogSpool& spool() { return spool_; }
+  // Without a log: the entries above this index are in the spool or in memory.
+  raft::Index readable_after() const;
   bool has_log() const { return log_ != nullptr; }
   uint64_t log_bytes() const { return log_ == nullptr ? 0 : log_->bytes_since(partition_.id()); }
   // Returns how many bytes of log a checkpoint is not expected to release.
@@ -113,7 +118,12 @@ class LogRetention {
   uint64_t entries_max() const { return std::max<uint64_t>(window_.share() / 16, 2048); }
 
  private:
-  bool MayHoldLog() const;
+  std::optional<raft::Index> Held() const;
+  bool HasRoomFor(uint64_t bytes) const;
+  void FollowMembers();
+  std::optional<raft::Index> Spool();
+  size_t SpoolingBytes();
+  bool MayHoldLog(raft::Index index) const;
   raft::Index ReleasableUpTo() const;
 
   HostStatus& status_;
@@ -126,6 +136,19 @@ class LogRetention {
   const uint64_t held_log_bytes_max_;
   LogHolds log_holds_;
   LogWindow window_;
+  LogSpool spool_;
+  struct {
+    raft::Index seen = 0;
+    size_t largest_bytes = 0;
+  } spooling_;             // The entries since the spool was last idle.
+  bool may_spool_ = true;  // The disk has room.
+  // With value files, a snapshot is so large that every replica keeps what an absent member lacks.
+  struct {
+    raft::Index index = 0;  // All members have had it.
+    raft::Index last = 0;   // The end of the log when that became known.
+    uint64_t since_ms = 0;
+    bool is_held = false;
+  } everywhere_;
   uint64_t holds_watched_ms_ = 0;
   uint64_t held_log_bytes_ = 0;  // The log's size if a hold limited the last release, else 0.
 };

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "raft/replica.h"
+#include "server/partition/replica/log_spool.h"
 #include "storage/wal/shared_log.h"
 
 namespace server {
@@ -47,20 +48,33 @@ class PartitionLog final : public raft::LogStorage {
   mutable std::optional<std::string> unreadable_;
 };
 
-// Keeps nothing on disk (appendonly no). Entries count as stored at once.
+// Keeps nothing for the next start (appendonly no). Entries count as stored at once.
 class NoLog final : public raft::LogStorage {
  public:
-  void Store(uint64_t ticket, const std::optional<raft::HardState>&,
+  explicit NoLog(LogSpool& spool) : spool_(spool) {}
+
+  void Store(uint64_t ticket, const std::optional<raft::HardState>& hard_state,
              std::span<const raft::Entry>) override {
     stored_ = ticket;
+    has_hard_state_ = has_hard_state_ || hard_state;
   }
-  void ResetTo(const raft::SnapshotInfo&) override {}
-  std::optional<raft::Term> TermAt(raft::Index) const override { return std::nullopt; }
-  std::vector<raft::Entry> Read(raft::Index, size_t) const override { return {}; }
+  void ResetTo(const raft::SnapshotInfo&) override { spool_.Clear(); }
+  std::optional<raft::Term> TermAt(raft::Index index) const override {
+    return spool_.TermAt(index);
+  }
+  std::vector<raft::Entry> Read(raft::Index first, size_t bytes_max) const override {
+    return spool_.Read(first, bytes_max);
+  }
 
-  std::optional<uint64_t> TakeStored() { return std::exchange(stored_, std::nullopt); }
+  bool has_hard_state() const { return has_hard_state_; }  // The next TakeStored covers one.
+  std::optional<uint64_t> TakeStored() {
+    has_hard_state_ = false;
+    return std::exchange(stored_, std::nullopt);
+  }
 
  private:
+  LogSpool& spool_;
+  bool has_hard_state_ = false;
   std::optional<uint64_t> stored_;
 };
 

@@ -20,14 +20,16 @@ ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition,
       initial_(options.initial),
       recreated_(options.recreated),
       recovered_(options.recovered),
-      shortage_(status, partition, saver, environment) {}
+      shortage_(status, partition, saver, environment) {
+  if (options.kept) snapshots.Keep(*options.kept);
+}
 
 void ReplicaRecovery::Load(const Start& start) {
-  if (saver_ == nullptr) return Restore({.last = {}, .configuration = initial_}, start);
+  if (saver_ == nullptr || snapshots_.kept())
+    return Restore({.last = {}, .configuration = initial_}, start);
   // These evictions are not logged, so no other replica may depend on the keys.
   const storage::EvictionPolicy& policy = partition_.eviction().policy();
-  const bool drops_keys = !state_.options().clustered && !policy.only_expiring &&
-                          policy.order != storage::EvictionPolicy::Order::kNone &&
+  const bool drops_keys = !state_.options().clustered && policy.evicts_any() &&
                           (log_ == nullptr || !state_.follows_master());
   const auto on_loaded = [this, start, drops_keys](LoadedCheckpoint& loaded) {
     // Starting without the checkpoint would lose acknowledged writes.

@@ -65,6 +65,8 @@ void SnapshotSender::ReadOn() {
 }
 
 void SnapshotSender::OnRead() {
+  lacks_value_ = reading_->status && reading_->rows->has_lost_value() && !options_.may_lack_values;
+  if (lacks_value_) return End(false);
   if (reading_->status) return SendRead();
   read_error_ = reading_->status.error();
   End(false);
@@ -91,7 +93,7 @@ void SnapshotSender::SendRead() {
 void SnapshotSender::OnReply(const raft::SnapshotReply& reply) {
   if (reply.term != options_.term || reply.transfer != options_.transfer) return;
   if (!reply.accepted) return End(false);
-  if (reply.sequence <= acknowledged_) return;
+  if (reply.sequence < acknowledged_) return;
   acknowledged_ = reply.sequence;
   last_progress_ms_ = now_ms_;
   if (all_sent_ && acknowledged_ >= next_sequence_) return End(true);
@@ -187,6 +189,17 @@ bool SnapshotReceiver::Replaces(const raft::SnapshotChunk& chunk) const {
   return chunk.term == term_ && chunk.transfer < transfer_;
 }
 
+// The disk may be slow, or busy with other partitions. A new transfer would only add to its work.
+void SnapshotReceiver::Tick(uint64_t monotonic_ms) {
+  constexpr uint64_t kRemindEveryMs = 2000;
+  constexpr int kRemindersMax = 150;
+  if (awaits_chunk() || failed() || reminded_ms_ == 0) reminded_ms_ = monotonic_ms;
+  if (monotonic_ms < reminded_ms_ + kRemindEveryMs || reminders_ == kRemindersMax) return;
+  reminded_ms_ = monotonic_ms;
+  ++reminders_;
+  reply_(written_, true);
+}
+
 bool SnapshotReceiver::failed() const { return writing_->failed; }
 
 void SnapshotReceiver::OnChunk(const raft::SnapshotChunk& chunk) {
@@ -205,6 +218,7 @@ void SnapshotReceiver::OnChunk(const raft::SnapshotChunk& chunk) {
         if (receiver == nullptr || writing->failed) return;
         writing->failed = !writing->status;
         if (!writing->failed) receiver->written_ = sequence + 1;
+        receiver->reminders_ = 0;
         receiver->reply_(receiver->written_, !writing->failed);
         if (done && !writing->failed) receiver->ingested_(receiver->info_);
       });

@@ -25,6 +25,7 @@ class SnapshotSender {
     uint64_t transfer = 0;             // Greater than that of every earlier one in this term.
     uint64_t idle_timeout_ms = 10000;  // The transfer fails after this time without a reply.
     size_t chunk_bytes = 256 << 10;    // Approximate.
+    bool may_lack_values = false;      // Otherwise a lost value fails the transfer.
   };
   using Send = std::function<void(raft::NodeId to, raft::SnapshotChunk chunk)>;
   using Pace = std::function<bool(size_t bytes)>;  // Whether the bytes may be sent now.
@@ -39,6 +40,7 @@ class SnapshotSender {
   raft::Term term() const { return options_.term; }
   bool ended() const { return ended_called_; }
   const std::optional<storage::Error>& read_error() const { return read_error_; }
+  bool lacks_value() const { return lacks_value_; }  // That has ended the transfer.
   void OnReply(const raft::SnapshotReply& reply);
   void Tick(uint64_t monotonic_ms);
   void OnLinkBroken();  // Fails the transfer, because chunks in flight are lost.
@@ -58,6 +60,7 @@ class SnapshotSender {
   Ended ended_;
   std::shared_ptr<Reading> reading_;
   std::optional<storage::Error> read_error_;
+  bool lacks_value_ = false;
   bool read_under_way_ = false;
   bool paced_ = false;  // A chunk waits for the rate limit.
   uint64_t next_sequence_ = 0;
@@ -83,6 +86,7 @@ class SnapshotReceiver {
   bool Continues(const raft::SnapshotChunk& chunk) const;
   bool Replaces(const raft::SnapshotChunk& chunk) const;
   void OnChunk(const raft::SnapshotChunk& chunk);
+  void Tick(uint64_t monotonic_ms);
   bool failed() const;
   bool awaits_chunk() const { return written_ == next_sequence_; }
   raft::Term term() const { return term_; }
@@ -100,6 +104,8 @@ class SnapshotReceiver {
   std::shared_ptr<Writing> writing_;
   uint64_t next_sequence_ = 0;
   uint64_t written_ = 0;  // Counts written chunks.
+  uint64_t reminded_ms_ = 0;
+  int reminders_ = 0;  // Since the last chunk was written.
 };
 
 }  // namespace server

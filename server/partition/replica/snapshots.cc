@@ -30,6 +30,8 @@ void Snapshots::Tick(uint64_t monotonic_ms) {
   DropFinishedSender();
   RetryUnserved();
   if (!sender_ && monotonic_ms - requested_ms_ > kRequestTimeoutMs) ticket_.Return();
+  if (receiver_) receiver_->Tick(monotonic_ms);
+  DropKeptIfUseless();
   DropLateReceiver();
 }
 
@@ -60,12 +62,12 @@ bool Snapshots::MayNeedSnapshot(raft::NodeId follower) const {
           status_.shortage().IsFollowerShort(follower));
 }
 
-// Without a log on disk, the entries after a checkpoint exist only in a bounded window in memory.
-// TermAt alone does not tell: the log remembers the term of an installed snapshot for ever.
+// Without a log on disk, the entries after a checkpoint exist only in a bounded window and the
+// spool. TermAt alone does not tell: the log remembers the term of an installed snapshot for ever.
 bool Snapshots::LogReachesCheckpoint() const {
   const raft::Position newest = saver_->newest();
   const raft::Log& log = state_.core().log();
-  if (newest.index < log.window_start()) return false;
+  if (newest.index < retention_.readable_after()) return false;
   return newest.index != 0 && log.TermAt(newest.index) == newest.term;
 }
 
@@ -84,7 +86,7 @@ void Snapshots::SendTo(raft::NodeId follower) {
   // A follower that has just received a snapshot rejects appends until it has loaded it.
   const bool loads =
       follower == delivered_to_ && state_.monotonic_ms() < delivered_ms_ + kLoadWaitMs;
-  if (sender_ || store_ == nullptr || loads) {
+  if (sender_ || store_ == nullptr || loads || state_.monotonic_ms() < send_due_ms_) {
     return state_.replica().SnapshotSent(follower, false);
   }
   // Moves have their own limits, and may be so slow that they would block the restores.
@@ -102,6 +104,10 @@ void Snapshots::SendTo(raft::NodeId follower) {
   }
   status_.Report("sends a snapshot to=" + std::to_string(follower));
   retention_.HoldLogFor(follower, saver_->newest().index);
+  // A follower that has the log must not exchange its intact values for lost ones.
+  const bool is_repair = follower == repairing_ && status_.shortage().IsFollowerShort(follower);
+  const bool may_lack_values =
+      !is_repair && !status_.owner().NodeLacks(NodeOf(follower), Feature::kUnreadable);
   SnapshotSender::Pace pace;
   if (IsMove(follower)) {
     ticket_.Return();  // It was taken for another follower, which must wait for this transfer.
@@ -112,7 +118,8 @@ void Snapshots::SendTo(raft::NodeId follower) {
                               .follower = follower,
                               .term = state_.term(),
                               .transfer = ++last_transfer_,
-                              .chunk_bytes = chunk_bytes_},
+                              .chunk_bytes = chunk_bytes_,
+                              .may_lack_values = may_lack_values},
       *store_, executor_,
       [this](raft::NodeId to, raft::SnapshotChunk chunk) {
         transport_.Send(to, std::move(chunk));
@@ -125,13 +132,19 @@ void Snapshots::OnSent(raft::NodeId follower, bool ok) {
   ticket_.Return();
   delivered_to_ = ok ? follower : raft::kNobody;
   delivered_ms_ = state_.monotonic_ms();
+  if (sender_->lacks_value() || (sender_->read_error() && state_.keyspace().has_cold_values())) {
+    constexpr uint64_t kRepairMs = 2000;  // The next checkpoint may have the value again.
+    send_due_ms_ = state_.monotonic_ms() + kRepairMs;
+  }
+  if (sender_->lacks_value())
+    status_.Report("has an unreadable key, which that follower cannot take; see UNREADABLE KEYS");
   if (const auto& error = sender_->read_error()) {
     // Each retry would fail in the same way. The keyspace is intact.
     status_.owner().Report(status_.host(), /*error=*/true,
                            "cannot read its checkpoint, and writes a new one: " + error->what);
     saver_->MarkDamaged();
   } else {
-    status_.owner().OnBulkEnded(follower, ok);
+    status_.owner().OnBulkEnded(follower, ok || sender_->lacks_value());
   }
   state_.replica().SnapshotSent(follower, ok);
   status_.RequestFlush();
@@ -147,8 +160,10 @@ void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
 void Snapshots::OnFollowerShort(raft::NodeId follower, uint64_t free_bytes) {
   constexpr uint64_t kRetryMs = 10'000;
   status_.shortage().OnFollowerShort(follower);
+  repairing_ = free_bytes == UINT64_MAX ? follower : raft::kNobody;
   if (saver_ == nullptr || sender_ || !state_.serving() || !MayNeedSnapshot(follower)) return;
   const bool has_just_sent = delivered_ms_ != 0 && state_.monotonic_ms() < delivered_ms_ + kRetryMs;
+  if (follower == repairing_ && state_.keyspace().tally().unreadable_keys != 0) return;
   if (has_just_sent || state_.keyspace().memory_bytes() >= free_bytes) return;
   if (fitting_index_ == 0 || fitting_index_ > state_.executed()) fitting_index_ = state_.executed();
   if (saver_->newest().index < fitting_index_) {
@@ -167,10 +182,10 @@ raft::Index Snapshots::UselessUpTo() const {
 }
 
 // The leader treats it like a follower that lacks memory, and does not hand over to it.
-void Snapshots::SetRepair(Repair repair) {
+void Snapshots::SetRepair(bool wants_snapshot) {
   constexpr uint64_t kAskEveryMs = 500;
-  wants_repair_ = repair == Repair::kBySnapshot && saver_ != nullptr;
-  if (repair == Repair::kNone || state_.IsLeader() || state_.leader() == raft::kNobody) {
+  wants_repair_ = wants_snapshot && saver_ != nullptr;
+  if (!wants_snapshot || state_.IsLeader() || state_.leader() == raft::kNobody) {
     ask_again_ms_ = 0;
     return;
   }
@@ -201,12 +216,17 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   if (receiver_ && receiver_->Continues(chunk)) return receiver_->OnChunk(chunk);
   // Ignore a resend of the snapshot being loaded. A refusal would trigger another resend at once.
   if (loading_index_ != 0 && chunk.info.last.index == loading_index_) return;
-  // The same holds for one that did not fit.
+  // The log may continue from that snapshot or from the kept checkpoint, and make this one
+  // needless.
+  if (loading() || kept_) {
+    refuse_ignored_ = [reply] { reply(0, false); };
+    return;
+  }
+  // A snapshot that did not fit is ignored too.
   if (chunk.info.last.index > partition_.commit() && chunk.info.last.index <= UselessUpTo()) return;
   if (chunk.sequence != 0 || (receiver_ && receiver_->Replaces(chunk))) return reply(0, false);
-  // A snapshot must not roll state back. That includes the snapshot being loaded, which is already
-  // on disk.
-  if (chunk.info.last.index <= std::max(UselessUpTo(), loading_index_)) {
+  // A snapshot must not roll state back.
+  if (chunk.info.last.index <= UselessUpTo()) {
     return reply(0, false);
   }
   status_.Report("receives a snapshot index=" + std::to_string(chunk.info.last.index));
@@ -218,6 +238,56 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
       state_.id(), *store_, executor_, chunk, reply,
       [this](const raft::SnapshotInfo& info) { InstallReceived(info); }, saver_->placing().places);
   receiver_->OnChunk(chunk);
+}
+
+void Snapshots::RefuseIgnored() {
+  if (refuse_ignored_) std::exchange(refuse_ignored_, nullptr)();
+}
+
+bool Snapshots::OnOffered(raft::NodeId node, const raft::Position& position) {
+  const raft::Core& core = state_.core();
+  if (position.index > core.commit() || position.index < retention_.readable_after() ||
+      state_.TermAt(position.index) != position.term)
+    return false;
+  for (const raft::NodeId learner : core.configuration().learners) {
+    if (NodeOf(learner) == node) retention_.HoldLogFor(learner, position.index);
+  }
+  return true;
+}
+
+void Snapshots::OnOfferAnswered(raft::NodeId node, const raft::Position& position,
+                                bool is_accepted) {
+  DropKeptIfUseless();
+  if (!kept_ || position != kept_->last || node != NodeOf(state_.leader())) return;
+  if (!is_accepted) return DropKept();
+  status_.Report("continues from its own checkpoint index=" + std::to_string(position.index));
+  const raft::SnapshotInfo info = *kept_;
+  kept_.reset();
+  saver_->set_full_next(true);
+  InstallReceived(info);
+}
+
+// Quorum loss recovery may reuse terms, but no ids. So a position means the same only to a leader
+// that the checkpoint knows.
+void Snapshots::DropKeptIfUseless() {
+  constexpr uint64_t kAnswerWithinMs = 3000;  // A leader of 0.3.0 gives none.
+  if (!kept_ || state_.leader() == raft::kNobody) return;
+  if (kept_until_ms_ == 0) kept_until_ms_ = state_.slow_ms() + kAnswerWithinMs;
+  if (!kept_->configuration.IsMember(state_.leader()) || state_.core().last().index != 0 ||
+      state_.slow_ms() > kept_until_ms_)
+    DropKept();
+}
+
+void Snapshots::DropKept() {
+  kept_.reset();
+  saver_->set_full_next(true);
+  const auto dropped = std::make_shared<storage::Status>();
+  executor_.Run(
+      [dropped, store = store_, id = state_.id()] { *dropped = store->DropPartition(id); },
+      lifetime_.Guard([this, dropped] {
+        if (!*dropped) status_.Lose("cannot remove an old checkpoint: " + dropped->error().what);
+      }));
+  RefuseIgnored();
 }
 
 bool Snapshots::UnloadIfLimited() {
@@ -235,9 +305,9 @@ bool Snapshots::UnloadIfLimited() {
 void Snapshots::InstallReceived(const raft::SnapshotInfo& info) {
   loading_index_ = info.last.index;
   const auto on_loaded = [this, info, unloaded = UnloadIfLimited()](LoadedCheckpoint& loaded) {
-    if (loading_index_ == info.last.index) loading_index_ = 0;
-    // A newer transfer may have begun, and it must continue.
-    if (receiver_ && receiver_->last() == info.last) receiver_.reset();
+    loading_index_ = 0;
+    receiver_.reset();
+    RefuseIgnored();
     if (loaded.needed_bytes != 0) {
       saver_->set_newest(loaded.snapshot.last);
       if (state_.replica().rebuilding() || state_.replica().WantsSnapshot(loaded.snapshot))

@@ -3,9 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/checkpoint_loader.h"
 #include "server/partition/replica/checkpoint_saver.h"
@@ -30,6 +33,8 @@ class Snapshots {
   void SendTo(raft::NodeId follower);
   void OnReply(raft::NodeId from, const raft::SnapshotReply& reply);
   void OnLinkBroken(raft::NodeId node);
+  // Returns true if the follower on that node can continue from its own checkpoint.
+  bool OnOffered(raft::NodeId node, const raft::Position& position);
   raft::NodeId sending_to() const { return sender_ ? sender_->follower() : raft::kNobody; }
   // Whether a follower needs a newer checkpoint than the newest one.
   bool checkpoint_wanted() const { return checkpoint_wanted_; }
@@ -38,13 +43,14 @@ class Snapshots {
 
   // The follower's side.
   void OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk);
-  // During a repair the leader does not hand over to this replica. Call it in every tick then.
-  enum class Repair {
-    kNone,
-    kByItself,
-    kBySnapshot,  // It replaces the keyspace, however old it is.
-  };
-  void SetRepair(Repair repair);
+  // Asks for a snapshot that replaces the keyspace, however old it is. Call it in every tick.
+  void SetRepair(bool wants_snapshot);
+  // The checkpoint of this node's previous replica; see HostOptions::kept. It counts as a received
+  // snapshot if the leader finds its position in the committed log.
+  const std::optional<raft::SnapshotInfo>& kept() const { return kept_; }
+  void Keep(const raft::SnapshotInfo& checkpoint) { kept_ = checkpoint; }
+  void OnOfferAnswered(raft::NodeId node, const raft::Position& position, bool is_accepted);
+  void DropKeptIfUseless();  // Call it after each message, before the replica applies entries.
   bool receiving() const { return receiver_ != nullptr; }
   void StopReceiving() { receiver_.reset(); }
   // Whether a received snapshot is on disk but not yet in memory.
@@ -65,6 +71,8 @@ class Snapshots {
   void RetryUnserved();
   void InstallReceived(const raft::SnapshotInfo& info);
   void DropLateReceiver();
+  void DropKept();
+  void RefuseIgnored();
 
   HostStatus& status_;
   Partition& partition_;
@@ -84,13 +92,19 @@ class Snapshots {
   uint64_t delivered_ms_ = 0;
   std::unique_ptr<SnapshotSender> sender_;
   uint64_t last_transfer_ = 0;
+  uint64_t send_due_ms_ = 0;
+  raft::NodeId repairing_ = raft::kNobody;  // The follower that has last called SetRepair.
   bool checkpoint_wanted_ = false;
   raft::Index fitting_index_ = 0;  // A follower that lacks memory awaits a checkpoint of this.
   std::unique_ptr<SnapshotReceiver> receiver_;
   uint64_t chunk_ms_ = 0;  // When the last chunk arrived.
   raft::Index loading_index_ = 0;
+  std::function<void()> refuse_ignored_;  // Ends a transfer that has begun meanwhile.
+  std::optional<raft::SnapshotInfo> kept_;
+  uint64_t kept_until_ms_ = 0;
   bool wants_repair_ = false;
   uint64_t ask_again_ms_ = 0;
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server

@@ -109,6 +109,10 @@ std::vector<Setting> MemoryRows() {
        "Disk space for a node's values. They may fill two thirds of it, and then "
        "`maxmemory-policy` applies. 0 means three quarters of the space that is free or holds "
        "values."},
+      {"tiering-max-write-rate", When::kShared, "0",
+       MemoryKind{&Settings::tiering_max_write_rate, 0, INT64_MAX},
+       "Bytes per second that a cache without a log writes to its value files, on average over a "
+       "minute. Further values stay in memory, as without tiering. 0 means no limit."},
       {"activedefrag", When::kShared, "no", BoolKind{&Settings::activedefrag},
        "Move keys and values out of half-empty pages in the background. A process at "
        "`maxmemory-process` does so in any case."},

@@ -27,6 +27,10 @@ enum class ClusterFeatures { kOnDemand, kAll };
 enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };
 enum class TieringMode { kNo, kFollowers, kYes };
+inline std::string_view NameOf(TieringMode mode) {
+  constexpr std::string_view kNames[] = {"no", "followers", "yes"};
+  return kNames[static_cast<size_t>(mode)];
+}
 enum class MaxmemoryPolicy {
   kVolatileLru,
   kVolatileLfu,
@@ -190,7 +194,8 @@ struct Settings {
   int64_t maxmemory = 0;  // 0 is no limit.
   MaxmemoryPolicy maxmemory_policy = {};
   TieringMode tiering = {};
-  int64_t tiering_max_disk = 0;  // 0: derived from the disk.
+  int64_t tiering_max_disk = 0;        // 0: derived from the disk.
+  int64_t tiering_max_write_rate = 0;  // Bytes per second; 0: no limit.
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;  // 0 to 100: how long commands wait for eviction.
   int64_t lfu_log_factor = 0;
@@ -331,6 +336,8 @@ struct Settings {
   }
   bool forwards() const { return cluster_view != ClusterView::kRedisCluster; }
   bool one_redis() const { return cluster_view == ClusterView::kOneRedis; }
+  // With `tiering followers`, only several leaders share the values among the nodes.
+  bool prefers_one_partition() const { return one_redis() && tiering != TieringMode::kFollowers; }
 };
 
 }  // namespace server

@@ -13,6 +13,7 @@ void PartitionMeter::Measure() {
   measured_.threads = static_cast<uint32_t>(loop_.group().size());
   measured_.room = Room();
   measured_.partitions.clear();
+  const bool is_tiered = loop_.settings().tiering != TieringMode::kNo;
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
     if (!host->partition().serving()) {
@@ -20,13 +21,15 @@ void PartitionMeter::Measure() {
       continue;
     }
     const Traffic& traffic = TrafficOf(*host);
-    measured_.partitions.push_back({.partition = host->id(),
-                                    .epoch = host->state().map().EpochOf(host->id()),
-                                    .idle = host->slots().idle(),
-                                    .vacant = host->slots().vacant(),
-                                    .bytes = host->keyspace().charged_slot_bytes(),
-                                    .load = traffic.load,
-                                    .overloaded = traffic.overload.overloaded()});
+    measured_.partitions.push_back(
+        {.partition = host->id(),
+         .epoch = host->state().map().EpochOf(host->id()),
+         .idle = host->slots().idle(),
+         .vacant = host->slots().vacant(),
+         .bytes = host->keyspace().charged_slot_bytes(),
+         .load = traffic.load,
+         .overloaded = traffic.overload.overloaded(),
+         .full_bytes = is_tiered ? host->keyspace().full_slot_bytes() : 0});
   }
   census_.Complete(measured_.partitions);
   if (measured_ == reported_) return;

@@ -253,10 +253,17 @@ RedisReplicas ReplicaDispatch::FindRedisReplicas() {
   return found;
 }
 
-// A fifth of the disk is reserved for checkpoints, which need space before they free any.
+bool ReplicaDispatch::NodeLacks(raft::NodeId node, Feature feature) const {
+  const ClusterNode* found = loop_.state().topology->Find(node);
+  return found == nullptr || found->lacks.Has(feature);
+}
+
+// A fifth of the disk, up to 16 GB, is reserved for checkpoints, which need space before they free
+// any.
 bool ReplicaDispatch::DiskIsShort() const {
   const auto space = storage::SystemDisk().Space(loop_.settings().dir);
-  return shard_.log().full() || !space || space->available_bytes < space->capacity_bytes / 5;
+  return shard_.log().full() || !space ||
+         space->available_bytes < std::min(space->capacity_bytes / 5, uint64_t{16} << 30);
 }
 
 void ReplicaDispatch::SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) {

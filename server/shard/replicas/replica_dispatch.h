@@ -69,6 +69,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   RedisReplicas FindRedisReplicas() override;
   uint64_t RoomOnReplicas(uint32_t partition, uint64_t bytes) override;
   bool DiskIsShort() const override;
+  bool NodeLacks(raft::NodeId node, Feature feature) const override;
   void SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) override;
 
  private:

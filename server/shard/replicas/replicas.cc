@@ -107,9 +107,11 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       .limits = id == kControlGroup ? nullptr : &loop_.shared().limits,
       .readers = &loop_.readers(),
       // The payload of PeerFrame::kTier, little-endian:  partition u32 | TierMessage
-      .send_to_tier = [this, id](raft::NodeId to, const std::string& message) {
-        peers_.Send(NodeOf(to), PeerFrame::kTier, base::EncodeFields(uint32_t{id}) + message);
-      }};
+      .send_to_tier =
+          [this, id](raft::NodeId to, const std::string& message) {
+            peers_.Send(NodeOf(to), PeerFrame::kTier, base::EncodeFields(uint32_t{id}) + message);
+          },
+      .spool_executor = &loop_.reader_threads()};
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.state().FollowTime(loop_.state().time);
   if (HasSlots(host)) host.SetMap(loop_.state().partition_map);

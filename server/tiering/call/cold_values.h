@@ -25,7 +25,9 @@ struct KeyUse {
   int64_t expiry_ms = 0;  // A read deletes a key that has expired by then, and needs no value.
 };
 
-// A script counts as using the keys that it declares.
+bool NeedsValue(const KeyUse& use, const storage::ItemHead& cold);
+// A script counts as using the keys that it declares. It also visits lost values that the command
+// does not need, but should wait for.
 void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
                       base::FunctionRef<void(storage::ItemHead&)> visit);
 bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use);
@@ -33,6 +35,15 @@ bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use);
 // storage::ValueTier::Load for all keys of an effect.
 storage::Status LoadValuesOf(const KeyUse& effect, storage::Keyspace& keyspace,
                              const storage::LoadBudget& memory);
+
+// After that has failed: whether more is wrong than a bad block. It waits for the disk.
+bool HasUnreadableFile(const KeyUse& effect, storage::Keyspace& keyspace);
+
+// A key with a lost value may be one that the leader has deleted. Call this before each effect, or
+// such a key would stop an effect that has found its target absent.
+void DeleteLostTargets(const KeyUse& effect, storage::Keyspace& keyspace);
+// Replaces an effect that needs an unreadable value. Skipping it would bring back the old values.
+void LoseResultsOf(const KeyUse& effect, storage::Keyspace& keyspace);
 
 // No client sees it: the command runs again; see storage::ValueTier::Misses.
 inline constexpr std::string_view kMissedValuesError = "TRYAGAIN The values are still on disk";

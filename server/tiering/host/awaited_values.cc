@@ -38,15 +38,22 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   if (cold.is_refused || !keyspace.has_cold_values() || !partition_.started()) return true;
   if (status_.lost() || !cold.have_arrived()) return false;
   cold.arriving.reset();
-  if (AwaitsPeers(command)) return false;
   storage::ValueTier& tier = keyspace.tier();
   std::vector<const storage::ItemHead*> missing;
   size_t bytes = 0;
+  std::vector<storage::ValueTicket> suspects;
   ForEachOf(command, [&](int, const storage::ItemHead& item) {
-    if (tier.IsAtHand(item)) return;
-    missing.push_back(&item);
-    bytes += item.location().value_bytes();
+    if (!tier.IsAtHand(item)) {
+      missing.push_back(&item);
+      bytes += item.location().value_bytes();
+    } else if (storage::ValueTicket suspect = tier.SuspectIfFailed(item)) {
+      suspects.push_back(std::move(suspect));
+    }
   });
+  if (!suspects.empty()) {
+    cold.tickets = std::move(suspects);  // Intact values would count against kFetchedBytesMax.
+    return false;
+  }
   // New commands leave half of the room, or the postponed ones would have to fetch one by one.
   const size_t room = cold.is_postponed ? kFetchedBytesMax : kFetchedBytesMax / 2;
   cold.is_postponed = !missing.empty() && !is_first && tier.fetched_bytes() + bytes > room;
@@ -80,40 +87,6 @@ bool AwaitedValues::ReserveReads(Deferred& command, size_t bytes) {
   // A script may not use all keys that it declares.
   cold.is_refused = cold.wanted_bytes == 0 && !IsScript(*command.command);
   return false;
-}
-
-// A peer may supply a value that cannot be read, or lead next and have it.
-bool AwaitedValues::AwaitsPeers(Deferred& command) {
-  if (!status_.repairs_values()) return false;
-  const auto has_failed = [](const storage::ValueTicket& ticket) { return !ticket->value; };
-  std::vector<storage::ValueTicket>& tickets = command.cold.tickets;
-  // The tickets may be out of date: another command may have read a value, or a peer restored it.
-  // But only they name the values that a script has found by itself.
-  std::vector<storage::ValueTicket> failed;
-  if (MayMiss(command)) std::ranges::copy_if(tickets, std::back_inserter(failed), has_failed);
-  storage::ValueTier& tier = partition_.keyspace().tier();
-  ForEachOf(command, [&](int, const storage::ItemHead& item) {
-    if (!tier.IsAtHand(item)) return;
-    storage::ValueTicket ticket = tier.Fetch(item, storage::Urgency::kCommand);
-    if (has_failed(ticket)) failed.push_back(std::move(ticket));
-  });
-  bool waits = false;  // The loop must start the time of each value.
-  for (const auto& ticket : failed) waits = MayComeFromPeers(*ticket) || waits;
-  if (!waits) return false;
-  std::ranges::sort(failed);
-  failed.erase(std::unique(failed.begin(), failed.end()), failed.end());
-  tickets = std::move(failed);  // Intact values would count against kFetchedBytesMax.
-  return true;
-}
-
-bool AwaitedValues::MayComeFromPeers(const storage::ValueRead& failed) {
-  constexpr uint64_t kWaitMs = 12'000;  // Enough for three handovers and two rescues.
-  const raft::Core& core = partition_.state().core();
-  if (core.configuration().voters.size() == 1) return false;
-  const uint64_t now_ms = partition_.state().monotonic_ms();
-  const std::optional<uint64_t> since_ms =
-      partition_.keyspace().tier().failure_times().OnFailure(failed.location, now_ms);
-  return core.transferring() || (since_ms && now_ms < *since_ms + kWaitMs);
 }
 
 void AwaitedValues::ForEachOf(const Deferred& command, Visit visit) {
@@ -165,8 +138,10 @@ void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
 std::string AwaitedValues::Load(const StepRequest& step) {
   if (!partition_.keyspace().has_cold_values()) return {};
   std::vector<std::pair<int, std::string>> keys;  // Loading may delete a key.
+  size_t largest_bytes = storage::kHugeValueBytes;
   ForEachOf(step, [&](int database, storage::ItemHead& item) {
     keys.emplace_back(database, item.key());
+    largest_bytes = std::max(largest_bytes, item.location().load_bytes());
   });
   const base::BudgetRef budget = partition_.options().memory;
   const storage::ValueTier& tier = partition_.keyspace().tier();
@@ -176,8 +151,7 @@ std::string AwaitedValues::Load(const StepRequest& step) {
         database, key, budget, /*is_hit=*/step.kind != StepRequest::Kind::kFinish);
     if (status) continue;
     if (status.error().code != storage::Code::kNoMemory) return LoadError(status.error());
-    return resp::LackError(
-        budget.PlanRetry(storage::kHugeValueBytes, tier.loaded_bytes() - loaded_before));
+    return resp::LackError(budget.PlanRetry(largest_bytes, tier.loaded_bytes() - loaded_before));
   }
   return {};
 }

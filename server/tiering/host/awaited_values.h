@@ -32,8 +32,6 @@ class AwaitedValues {
 
   bool HasRoom(ColdValues& cold);
   bool ReserveReads(Deferred& command, size_t bytes);
-  bool AwaitsPeers(Deferred& command);
-  bool MayComeFromPeers(const storage::ValueRead& failed);
   void ForEachOf(const Deferred& command, Visit visit);
   void ForEachOf(const StepRequest& step, Visit visit);
 

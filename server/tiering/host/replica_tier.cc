@@ -39,8 +39,9 @@ ReplicaTier::ReplicaTier(HostStatus& status, Partition& partition, Snapshots& sn
     : status_(status),
       partition_(partition),
       send_([send = environment.send_to_tier](raft::NodeId to, const TierMessage& message) {
-        if (send) send(to, base::EncodeFields(message));
+        if (send) send(to, message.Encode());
       }),
+      snapshots_(snapshots),
       repair_(status, partition, snapshots, send_),
       readers_(environment.readers),
       store_(environment.store),
@@ -97,22 +98,28 @@ void ReplicaTier::StartReads() {
 // for a number of keys, whatever their sizes, so its reads slow down while memory is short.
 void ReplicaTier::StartScanReads() {
   constexpr size_t kJobBytes = 1 << 20;
-  constexpr size_t kBytesPerMsWhileShort = 8 << 10;
+  constexpr size_t kBytesPerMsWhileShort = 16 << 10;
   if (is_scanning_ || for_scans_.empty()) return;
   size_t bytes = 0;
   auto end = for_scans_.begin();
-  for (; end != for_scans_.end() && bytes < kJobBytes; ++end)
-    bytes += (*end)->location.value_bytes();
+  for (; end != for_scans_.end() && bytes < 2 * kJobBytes; ++end)
+    bytes += (*end)->location.load_bytes();
   scan_memory_ = base::Reservation(partition_.options().memory, base::MemoryUse::kUpkeep);
   const uint64_t now_ms = partition_.monotonic_ms();
-  if (scan_memory_.GrowOrWait(2 * bytes) != base::Grant::kYes) {
+  if (scan_memory_.GrowOrWait(bytes) != base::Grant::kYes) {
     if (next_scan_ms_ == 0) next_scan_ms_ = now_ms + bytes / kBytesPerMsWhileShort;
     if (now_ms < next_scan_ms_) return;
   }
   next_scan_ms_ = 0;
-  is_scanning_ = true;
   const Reads job(for_scans_.begin(), end);
   for_scans_.erase(for_scans_.begin(), end);
+  if (scan_memory_.bytes() == 0 && bytes > 6 * kJobBytes) {  // The process might not survive it.
+    for (const auto& read : job)
+      read->value = tl::unexpected(
+          storage::Error{storage::Code::kNoMemory, "there is no memory for a value"});
+    return OnArrived(job);
+  }
+  is_scanning_ = true;
   readers_->Read(job, storage::Urgency::kScan, lifetime_.Guard([this](ValueReaders::Reads reads) {
     is_scanning_ = false;
     scan_memory_ = {};
@@ -121,11 +128,7 @@ void ReplicaTier::StartScanReads() {
 }
 
 void ReplicaTier::OnArrived(ValueReaders::Reads reads) {
-  for (const std::shared_ptr<storage::ValueRead>& read : reads) {
-    read->has_arrived = true;
-    if (!read->value && storage::IsDamage(read->value.error()))
-      repair_.OnDamage(read->value.error());
-  }
+  for (const std::shared_ptr<storage::ValueRead>& read : reads) read->has_arrived = true;
   is_used_ = true;
   status_.RequestFlush();
   on_arrived_();
@@ -136,26 +139,61 @@ uint64_t ReplicaTier::waited_ms() const {
 }
 
 void ReplicaTier::Tick() {
-  constexpr size_t kRescueBytes = 4 << 20;
   if (awaited_.empty() && for_commands_.empty()) entry_memory_ = {};  // Its values have arrived.
-  if (awaits_room_ || next_scan_ms_ != 0) status_.RequestFlush();
+  if (awaits_room_ || next_scan_ms_ != 0 || read_again_ms_ != 0) status_.RequestFlush();
   awaits_room_ = false;  // That Flush asks again.
-  const bool was_repairing = repair_.active();
-  repair_.Tick(
-      /*may_load=*/was_repairing && !is_behind_ &&
-      base::MayAllocate(partition_.options().memory, base::MemoryUse::kUpkeep, kRescueBytes));
-  if (was_repairing) on_arrived_();  // Commands may have waited for the repair.
+  if (partition_.state().slow_ms() >= read_again_ms_) read_again_ms_ = 0;
+  OfferCheckpoint();
+  if (partition_.keyspace().has_undo_log()) return;
+  scrub_.Tick(partition_.keyspace(), partition_.state().slow_ms());
+  const bool repairs = !repair_.idle() || !wanted_.idle();
+  if (repairs) {
+    partition_.Seal();
+    status_.RequestFlush();
+  }
+  wanted_.Tick();
+  repair_.Tick();
+  if (repairs) on_arrived_();  // Commands may wait for a suspect.
+}
+
+void ReplicaTier::OfferCheckpoint() {
+  constexpr uint64_t kOfferEveryMs = 100;
+  const std::optional<raft::SnapshotInfo>& kept = snapshots_.kept();
+  if (!kept || partition_.leader() == raft::kNobody || partition_.monotonic_ms() < offer_due_ms_)
+    return;
+  offer_due_ms_ = partition_.monotonic_ms() + kOfferEveryMs;
+  send_(partition_.leader(), {.kind = TierMessage::kCheckpointOffered,
+                              .term = kept->last.term,
+                              .index = kept->last.index});
 }
 
 void ReplicaTier::OnMessage(raft::NodeId node, std::string_view bytes) {
-  const std::optional<TierMessage> message = base::DecodeFields<TierMessage>(bytes);
-  if (!message) return;
-  if (message->kind == TierMessage::kWarmUp) handover_.OnAsked(node);
-  if (message->kind == TierMessage::kWarm) handover_.OnWarm(node);
-  if (message->kind == TierMessage::kValueWanted) repair_.rescue().OnWanted(node, *message);
-  if (message->kind != TierMessage::kValue || !repair_.rescue().OnValue(*message)) return;
-  entry_values_.clear();  // One of them may have failed.
-  status_.RequestFlush();
+  std::optional<TierMessage> message = base::DecodeFields<TierMessage>(bytes);
+  if (!message || !partition_.started()) return;
+  const raft::Position position{message->term, message->index};
+  switch (message->kind) {
+    case TierMessage::kWarmUp:
+      return handover_.OnAsked(node);
+    case TierMessage::kWarm:
+      return handover_.OnWarm(node);
+    case TierMessage::kKeyWanted:
+      return wanted_.OnWanted(node, std::move(*message));
+    case TierMessage::kKey:
+    case TierMessage::kKeyUnreadable:
+    case TierMessage::kKeyNotNow:
+      return repair_.OnAnswer(node, std::move(*message));
+    case TierMessage::kCheckpointOffered:
+      if (!partition_.serving()) return;
+      message->kind = snapshots_.OnOffered(node, position) ? TierMessage::kCheckpointAccepted
+                                                           : TierMessage::kCheckpointRefused;
+      return send_(node, *message);
+    case TierMessage::kCheckpointAccepted:
+    case TierMessage::kCheckpointRefused:
+      return snapshots_.OnOfferAnswered(node, position,
+                                        message->kind == TierMessage::kCheckpointAccepted);
+    default:
+      return;
+  }
 }
 
 // Returns false while the entry should wait for room.
@@ -165,18 +203,19 @@ bool ReplicaTier::FetchFor(const raft::Entry& entry) {
   std::vector<const storage::ItemHead*> items;
   std::unordered_set<const storage::ItemHead*> seen;
   size_t bytes = 0;
+  size_t load_bytes = 0;
   ForEachEffectOf(entry, [&](const KeyUse& use) {
     ForEachColdValue(partition_.keyspace(), use, [&](storage::ItemHead& item) {
       if ((!entry_values_.empty() && tier.IsAtHand(item)) || !seen.insert(&item).second) return;
       items.push_back(&item);
       bytes += item.location().value_bytes();
+      load_bytes += item.location().load_bytes();
     });
   });
   if (items.empty()) return true;
 
-  // Each value is held as it is read, and in the keyspace.
   base::Reservation memory(partition_.options().memory, base::MemoryUse::kUpkeep);
-  const base::Grant grant = memory.GrowOrWait(2 * bytes);
+  const base::Grant grant = memory.GrowOrWait(load_bytes);
   const uint64_t now_ms = partition_.monotonic_ms();
   if (grant == base::Grant::kYes) room_due_ms_.reset();
   if (grant == base::Grant::kLater) {
@@ -227,6 +266,8 @@ bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
   storage::Keyspace& keyspace = partition_.keyspace();
   if (!keyspace.has_cold_values() || entry.kind != raft::EntryKind::kCommands || !entry.payload)
     return true;
+  if (read_again_ms_ != 0) return false;
+  repair_.TakeAnswers();
   const raft::Position position{entry.term, entry.index};
   if (std::exchange(entry_, position) != position) entry_values_.clear();
   const auto has_arrived = [](const storage::ValueTicket& ticket) { return ticket->has_arrived; };
@@ -234,19 +275,28 @@ bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
   entry_memory_ = {};
   awaits_room_ = !FetchFor(entry);
   if (awaits_room_ || !std::ranges::all_of(entry_values_, has_arrived)) return false;
-  const auto failed =
-      std::ranges::find_if(entry_values_, [](const auto& each) { return !each->value; });
-  if (failed == entry_values_.end()) return true;
-  const storage::Error error = (*failed)->value.error();
-  if (!storage::IsDamage(error)) {
-    entry_values_.clear();  // A later Flush reads them again.
-    return false;
+  if (!ShouldReadAgain()) return true;
+  constexpr uint64_t kPauseMs = 100;
+  read_again_ms_ = partition_.state().slow_ms() + kPauseMs;
+  entry_values_.clear();
+  is_used_ = true;
+  return false;
+}
+
+// An entry that is applied without its values costs this replica their keys. So it waits for an
+// error to pass.
+bool ReplicaTier::ShouldReadAgain() {
+  bool may_pass = false;
+  for (const storage::ValueTicket& ticket : entry_values_) {
+    if (ticket->value || ticket->value.error().code == storage::Code::kCorrupt) continue;
+    if (!storage::IsDiskFault(ticket->value.error())) return true;
+    may_pass = true;
   }
-  // The entry waits for a snapshot, if a peer could send one.
-  repair_.OnDamage(error);
-  repair_.OnEntryBlocked();
-  return partition_.state().core().configuration().voters.size() == 1 &&
-         partition_.state().IsLeader();
+  if (!may_pass || partition_.eviction().policy().evicts_any()) return false;
+  const uint64_t now_ms = partition_.state().slow_ms();
+  if (failed_ms_ == 0 || now_ms > failed_ms_ + ValueRepair::kLastingMs) failing_since_ms_ = now_ms;
+  failed_ms_ = now_ms;
+  return now_ms < failing_since_ms_ + ValueRepair::kLastingMs;
 }
 
 void ReplicaTier::set_behind(bool behind) {

@@ -14,7 +14,9 @@
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/host_options.h"
 #include "server/tiering/host/value_repair.h"
+#include "server/tiering/host/value_scrub.h"
 #include "server/tiering/host/value_warming.h"
+#include "server/tiering/host/wanted_keys.h"
 #include "server/tiering/host/warm_handover.h"
 #include "storage/tier/keyspace/value_tier.h"
 
@@ -40,7 +42,17 @@ class ReplicaTier final : private storage::ValueReader {
   }
   void Tick();
   void OnMessage(raft::NodeId node, std::string_view bytes);  // An encoded TierMessage.
-  bool is_rescuing() { return !repair_.rescue().idle(); }     // That needs each tick.
+  bool wants_ticks() const {
+    return !repair_.idle() || !wanted_.idle() || scrub_.hurries() || read_again_ms_ != 0 ||
+           snapshots_.kept().has_value();
+  }
+  bool TakeRepaired() { return repair_.TakeChanged(); }
+
+  // What a follower may write before memory is short, so that small changes do not rewrite large
+  // values all the time.
+  uint64_t write_credit() const { return write_credit_; }
+  void AddWriteCredit(uint64_t bytes) { write_credit_ += bytes; }
+  void SpendWriteCredit() { write_credit_ = 0; }
   ValueWarming& warming() { return warming_; }
   WarmHandover& handover() { return handover_; }
 
@@ -63,12 +75,17 @@ class ReplicaTier final : private storage::ValueReader {
   void StartReads();
   void StartScanReads();
   bool FetchFor(const raft::Entry& entry);
+  bool ShouldReadAgain();
+  void OfferCheckpoint();
   void OnArrived(ValueReaders::Reads reads);
 
   HostStatus& status_;
   Partition& partition_;
   const SendTierMessage send_;
+  Snapshots& snapshots_;
   ValueRepair repair_;
+  WantedKeys wanted_{partition_, send_};
+  ValueScrub scrub_;
   ValueWarming warming_{partition_};
   WarmHandover handover_{status_, partition_.state(), send_};
   ValueReaders* const readers_;
@@ -86,6 +103,11 @@ class ReplicaTier final : private storage::ValueReader {
   base::Reservation entry_memory_;       // For those that have not arrived.
   std::optional<uint64_t> room_due_ms_;  // Set while entries find no room for their values.
   bool awaits_room_ = false;
+  uint64_t failing_since_ms_ = 0;  // Reads for entries have failed from then until the next.
+  uint64_t failed_ms_ = 0;
+  uint64_t read_again_ms_ = 0;
+  uint64_t offer_due_ms_ = 0;
+  uint64_t write_credit_ = 0;
   std::vector<Anticipated> anticipated_;
   bool is_behind_ = false;
   base::Lifetime lifetime_;

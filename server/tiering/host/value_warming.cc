@@ -11,7 +11,12 @@ constexpr size_t kWarmingBytes = 1 << 20;
 constexpr size_t kWarmedKeysPerStep = 128;
 constexpr size_t kKeysPerScan = 64;
 constexpr size_t kScansPerStep = 16;
-constexpr uint64_t kFutileMs = 60'000;
+constexpr uint64_t kFutileMs = 10'000;
+
+// A value in blocks could displace far more than the room that there is.
+bool IsWorthWarming(const storage::ItemHead& item) {
+  return item.is_cold() && !item.lacks_value() && !item.location().has_blocks;
+}
 
 }  // namespace
 
@@ -58,7 +63,7 @@ bool ValueWarming::Step(bool unplaces) {
   walk_ = {};
   const bool has_loaded = std::exchange(has_loaded_, false);
   if (!loads_hottest()) {
-    if (!has_loaded && tier.has_failed())
+    if (!has_loaded)
       futile_ = {partition_.state().monotonic_ms() + kFutileMs, keyspace.tally().cold_keys,
                  unplaces};
     return false;
@@ -77,7 +82,7 @@ void ValueWarming::FetchNext(bool unplaces) {
   size_t bytes = 0;
   for (size_t scans = 0; scans < kScansPerStep && bytes < kWarmingBytes && !walk_.done(); ++scans) {
     walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::ItemHead& item) {
-      if (!item.is_cold() && !(unplaces && item.is_placed())) return;
+      if (unplaces ? !item.is_placed() || item.lacks_value() : !IsWorthWarming(item)) return;
       bytes += item.full_bytes();
       fetched_.push_back(
           {database, std::string(item.key()),
@@ -97,7 +102,7 @@ void ValueWarming::FetchHottest() {
   uint64_t bytes = 0;
   for (size_t scans = 0; scans < kScansPerStep && bytes < bytes_max && !walk_.done(); ++scans) {
     walk_.Next(keyspace, kKeysPerScan, [&](int database, const storage::ItemHead& item) {
-      if (!item.is_cold()) return;
+      if (!IsWorthWarming(item)) return;
       if (const double worth = worth_of(item); hottest_.takes_equal ? worth < bar : worth <= bar)
         return;
       bytes += item.location().value_bytes();

@@ -22,7 +22,7 @@ class ValueWarming {
   // Otherwise it loads the values in the order of the keys. With `unplaces` they also leave their
   // files. Returns false if it must wait for the disk, or has come to the last key.
   bool Step(bool unplaces);
-  // Whether a walk has just failed to load any of the same values. They are damaged, then.
+  // Whether a walk has just failed to load any of the same values.
   bool IsFutile(bool unplaces) const;
   bool has_arrivals() const { return !fetched_.empty() && fetched_.front().has_arrived(); }
   void Stop() { fetched_.clear(); }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include "server/platform/config/settings.h"
@@ -14,17 +15,15 @@
 
 namespace server {
 
-// A cache may write this often in a day what its disk holds, and once at any speed. Each byte that
-// clients read from the disk earns another.
+// `tiering-max-write-rate`
 class WriteAllowance {
  public:
-  static constexpr uint64_t kDisksPerDay = 3;
+  static constexpr uint64_t kBurstMs = 60'000;
 
   struct Sample {
     uint64_t now_ms;
-    uint64_t capacity_bytes;
-    uint64_t written_bytes;  // Since the start, like the next.
-    uint64_t read_bytes;
+    uint64_t bytes_per_second;  // 0: no limit.
+    uint64_t written_bytes;     // Since the start.
   };
   // Returns whether values may be written.
   bool Update(const Sample& sample);
@@ -44,16 +43,20 @@ class AutomaticDiskLimit {
   struct Sample {
     uint64_t now_ms;
     storage::DiskSpace space;
-    uint64_t file_bytes;
+    uint64_t file_bytes;  // Value files and temporary files.
+
     uint64_t value_bytes;
     bool has_peers;
     bool leads;
+    uint64_t usual_room = 0;  // The room() that most nodes have at least.
   };
-  uint64_t Update(const Sample& sample);  // Returns the limit.
+  uint64_t Update(const Sample& sample);   // Returns the limit.
+  uint64_t room() const { return room_; }  // The limit that this disk alone would give.
   bool exceeds_disk() const { return exceeds_disk_; }
 
  private:
   uint64_t limit_ = UINT64_MAX;
+  uint64_t room_ = 0;
   uint64_t waits_since_ms_ = 0;
   bool exceeds_disk_ = false;
 };
@@ -72,9 +75,10 @@ class TierWatch {
   bool lacks_disk() const { return automatic_.exceeds_disk(); }  // The node should not lead.
 
  private:
-  using Limit = std::pair<TieringMode, int64_t>;
+  using Limit = std::tuple<TieringMode, int64_t, uint64_t>;
 
   void Update(uint64_t now_ms);
+  uint64_t UsualRoom() const;
   void WarnIfFull(uint64_t bytes);
 
   const Settings& settings_;

@@ -27,7 +27,7 @@ void ShardReaders::Read(Reads reads, storage::Urgency urgency, std::function<voi
 // The event loop checks and decompresses these values, so they must be small.
 bool ShardReaders::AddToQueue(const std::shared_ptr<storage::ValueRead>& read, const Done& done) {
   const storage::Location& location = read->location;
-  if (lacks_queue_ || location.size > DiskQueue::kReadBytesMax ||
+  if (lacks_queue_ || location.has_blocks || location.size() > DiskQueue::kReadBytesMax ||
       location.value_bytes() > 4 * DiskQueue::kReadBytesMax)
     return false;
   const std::optional<storage::DirectFile> file = read->file->BeginDirectRead();
@@ -45,10 +45,10 @@ bool ShardReaders::AddToQueue(const std::shared_ptr<storage::ValueRead>& read, c
   queue_->Add({.descriptor = file->descriptor,
                .alignment = file->alignment,
                .offset = location.offset,
-               .size = location.size,
+               .size = location.size(),
                .done = [this, read, done](std::string_view record) {
-                 if (record.size() != read->location.size) return ReadOnThread({&read, 1}, done);
                  read->value = read->file->Unpack(record, read->location);
+                 if (!read->value) return ReadOnThread({&read, 1}, done);
                  (*done)({&read, 1});
                }});
   return true;

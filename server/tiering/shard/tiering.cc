@@ -18,6 +18,7 @@ constexpr uint64_t kRecentMs = 1000;
 constexpr uint64_t kRestMs = 5000;  // Small amounts wait this long for a checkpoint.
 constexpr uint64_t kCheckpointBytesMin = 64 << 10;
 constexpr size_t kSampleKeys = 512;
+constexpr uint64_t kIdleBytesPerMs = 256;  // See ReplicaTier::write_credit.
 
 uint64_t DropsAbove(uint64_t budget) { return budget / 32 * 31; }
 uint64_t WarmsBelow(uint64_t budget) { return budget / 8 * 7; }
@@ -28,6 +29,11 @@ bool FillsDisk(const NodeMemory& memory, uint64_t unplaced) {
   const uint64_t disk_max = memory.tier_disk_max;
   return memory.tier_may_write && unplaced > std::max(disk_max / 64, kCheckpointBytesMin) &&
          memory.value_disk->file_bytes + 5 * unplaced > disk_max;
+}
+
+bool IsDiskAtLimit(const NodeMemory& memory) {
+  const storage::ValueDisk& disk = *memory.value_disk;
+  return disk.file_bytes >= disk.new_bytes_max() - disk.new_bytes_max() / 128;
 }
 
 // The most partitions that a node leads in a balanced cluster, as a share of those that it holds.
@@ -59,7 +65,8 @@ storage::TierRates TierRatesOf(ShardLoop& loop, const PartitionHost& host, uint6
   return {.resident_share = mode == TieringMode::kYes ? 0 : LedShare(*loop.state().topology),
           .memory_per_disk_byte =
               static_cast<double>(std::max<uint64_t>(limit, 1)) * kDiskPerDataByte / disk_bytes,
-          .may_write = memory.tier_may_write && !host.checkpoints().stops_writes()};
+          .may_write = memory.tier_may_write && !IsDiskAtLimit(memory) &&
+                       !host.checkpoints().stops_writes()};
 }
 
 Tiering::Tiering(ShardLoop& loop, HostTable& hosts, ShardMemory& gauges)
@@ -75,7 +82,9 @@ std::vector<PartitionHost*> Tiering::Hosts() const {
   return hosts;
 }
 
-bool Tiering::Places() const {
+bool Tiering::Places() const { return IsOn() && !outgrows_disk_; }
+
+bool Tiering::IsOn() const {
   return loop_.settings().tiering != TieringMode::kNo && loop_.shared().memory.tier_disk_max != 0;
 }
 
@@ -87,19 +96,21 @@ void Tiering::Measure() {
     tally.Add(host->keyspace().tally());
     const storage::ValueTier::Counts counts = host->keyspace().tier().TakeCounts();
     if (host->partition().serving()) gauges_.disk_hits.Add(counts.loads);
-    gauges_.disk_hit_bytes.Add(counts.loaded_bytes);
     gauges_.blocking_reads.Add(counts.blocking_reads);
   }
   gauges_.data_bytes.Set(own_.resident);
   gauges_.placed_bytes.Set(own_.placed = tally.placed_bytes);
   gauges_.unplaced_bytes.Set(own_.unplaced = tally.unplaced_bytes());
+  gauges_.bulky_bytes.Set(own_.bulky = tally.bulky_bytes);
+  gauges_.unreadable_keys.Set(tally.unreadable_keys);
   gauges_.cold_keys.Set(tally.cold_keys);
   gauges_.cold_bytes.Set(tally.cold_bytes);
   gauges_.stored_bytes.Set(tally.record_bytes);
   const ShardGroup& group = loop_.group();
   node_ = {SumOverShards(group, &ShardMemory::data_bytes),
            SumOverShards(group, &ShardMemory::placed_bytes),
-           SumOverShards(group, &ShardMemory::unplaced_bytes)};
+           SumOverShards(group, &ShardMemory::unplaced_bytes),
+           SumOverShards(group, &ShardMemory::bulky_bytes)};
   budget_ = DataBudget(group, loop_.settings());
   if (budget_ == 0) budget_ = UINT64_MAX / 64;
   // A follower cannot refuse what its leader sends, so it makes the same room beforehand.
@@ -124,18 +135,22 @@ uint64_t Tiering::PlacedBytesMax(PartitionHost& host) const {
 bool Tiering::WantsCheckpoint(PartitionHost& host) const {
   storage::Keyspace& keyspace = host.keyspace();
   const bool places = Places();
-  if (Every(100) && keyspace.tier().HasGarbage(places)) return true;
+  const bool may_write = !places || loop_.shared().memory.tier_may_write;
+  if (Every(100) && may_write && keyspace.tier().HasGarbage(places)) return true;
   if (!places || !HasUnplaced(host)) return false;
   if (loop_.shared().forces_tiering) return true;
-  const uint64_t unplaced = keyspace.tally().unplaced_bytes();
-  const bool is_due = unplaced != 0 && unplaced >= own_.unplaced / hosts_.all().size();
+  if (IsDiskAtLimit(loop_.shared().memory)) return false;
+  const uint64_t unplaced =
+      keyspace.tally().unplaced_bytes() - (places_bulky_ ? 0 : keyspace.tally().bulky_bytes);
+  const uint64_t of_shard = own_.unplaced - (places_bulky_ ? 0 : own_.bulky);
+  const bool is_due = unplaced != 0 && unplaced >= of_shard / hosts_.all().size();
   if (!keyspace.rates().may_write) return is_due && is_behind_;  // Eviction has not made room.
   if (IsColdFollower(host)) {
     // Batches grow with the partition, because compaction rewrites its rows after a few of them.
     const uint64_t all = keyspace.full_bytes();
     const uint64_t batch_bytes = Every(kRestMs) ? std::max(all / 256, kCheckpointBytesMin)
                                                 : std::max<uint64_t>(all / 32, 1 << 20);
-    if (unplaced > batch_bytes) return true;
+    if (unplaced > batch_bytes && unplaced <= host.tier().write_credit()) return true;
   }
   return is_due && is_tight_;
 }
@@ -155,23 +170,18 @@ bool Tiering::WantsWarming(PartitionHost& host) const {
 }
 
 void Tiering::Tick() {
-  const bool places = Places();
+  const bool places = IsOn();
   before_ms_ = std::exchange(ticked_ms_, loop_.monotonic_ms());
   if (!places && !is_used_ && !Every(100)) return;
-  const bool has_files = std::ranges::any_of(
-      hosts_.all(), [](const auto& host) { return !host->keyspace().tier().files().empty(); });
-  if (!std::exchange(is_used_, places || has_files) && !is_used_) return;
+  const bool has_files = std::ranges::any_of(hosts_.all(), [](const auto& host) {
+    return !host->keyspace().tier().files().empty() || host->keyspace().has_cold_values() ||
+           host->tier().wants_ticks();
+  });
+  const bool was_used = is_used_;
+  is_used_ = places || has_files;
+  if (!was_used && !is_used_) return;
   Measure();
-  // Unwritten values take the room of hot ones, but small checkpoints cost more for each byte.
-  const uint64_t needed = node_.resident - node_.placed;
-  const uint64_t room = Excess(budget_, needed - std::min(needed, node_.unplaced));
-  const bool lacks_room = ticked_ms_ < dropped_ms_ + kRecentMs ||
-                          (node_.resident > WarmsBelow(budget_) && node_.placed < room / 4);
-  const bool fills_memory = places && lacks_room && node_.unplaced > room / 8;
-  const bool fills_disk = places && FillsDisk(loop_.shared().memory, node_.unplaced);
-  is_tight_ = fills_memory || fills_disk;
-  SetBehind(fills_disk ||
-            (fills_memory && needed > DropsAbove(budget_) && node_.unplaced > budget_ / 16));
+  AssessRoom();
   bool has_work = node_.resident > DropsAbove(budget_) && own_.placed != 0;
   slow_read_ms_ = 0;
   for (PartitionHost* host : Hosts()) has_work = TickHost(*host) || has_work;
@@ -179,22 +189,71 @@ void Tiering::Tick() {
   if (has_work) loop_.background().Wake(BackgroundTask::kTiering);
 }
 
+// Unwritten values take the room of hot ones, but small checkpoints cost more for each byte.
+void Tiering::AssessRoom() {
+  constexpr uint64_t kBulkyEveryMs = 60'000;
+  const NodeMemory& memory = loop_.shared().memory;
+  const uint64_t for_disk =
+      SumOverShards(loop_.group(), &ShardMemory::stored_bytes) + node_.unplaced;
+  const uint64_t all = SumOverShards(loop_.group(), &ShardMemory::cold_bytes) + node_.resident;
+  outgrows_disk_ = for_disk > memory.tier_disk_max / 4 * 3 && all <= budget_ + budget_ / 8 &&
+                   !loop_.shared().forces_tiering;
+
+  const uint64_t needed = node_.resident - node_.placed;
+  const uint64_t room = Excess(budget_, needed - std::min(needed, node_.unplaced));
+  const bool lacks_room = ticked_ms_ < dropped_ms_ + kRecentMs ||
+                          (node_.resident > WarmsBelow(budget_) && node_.placed < room / 4);
+  // Bulky values may be changing all the time, so they leave seldom, unless they fill the memory.
+  const bool offers_bulky = lacks_room && node_.bulky > room / 8 && ticked_ms_ >= bulky_due_ms_;
+  if (offers_bulky) bulky_due_ms_ = ticked_ms_ + kBulkyEveryMs;
+  places_bulky_ = loop_.shared().forces_tiering || node_.bulky > room / 3 * 2 ||
+                  ticked_ms_ + kBulkyEveryMs < bulky_due_ms_ + kRecentMs;
+
+  const uint64_t staying = places_bulky_ ? 0 : node_.bulky;
+  const uint64_t unplaced = Excess(node_.unplaced, staying);
+  const bool fills_memory = Places() && lacks_room && unplaced > Excess(room, staying) / 8;
+  const bool fills_disk = Places() && FillsDisk(memory, unplaced);
+  is_tight_ = fills_memory || fills_disk;
+  SetBehind(fills_disk ||
+            (fills_memory && needed > NeededBytesMax() && node_.unplaced > budget_ / 16));
+}
+
+// Beyond tiering-max-write-rate, eviction makes the room. But a follower must hold what it is sent.
+uint64_t Tiering::NeededBytesMax() const {
+  if (loop_.shared().memory.tier_may_write) return DropsAbove(budget_);
+  const bool leads_all =
+      std::ranges::all_of(Hosts(), [](PartitionHost* host) { return host->partition().serving(); });
+  return leads_all ? UINT64_MAX : budget_ + budget_ / 32;
+}
+
 // Returns true if the replica has values to drop or to warm.
 bool Tiering::TickHost(PartitionHost& host) {
   storage::Keyspace& keyspace = host.keyspace();
   CheckpointSchedule& checkpoints = host.checkpoints();
-  checkpoints.set_placing({Places(), loop_.shared().forces_tiering});
+  const storage::ValueDisk& disk = *loop_.shared().memory.value_disk;
+  // Several partitions may move records at once.
+  const uint64_t room_bytes = Excess(disk.file_bytes_max, disk.file_bytes + node_.unplaced) / 2;
+  checkpoints.set_placing({.places = Places(),
+                           .places_small = loop_.shared().forces_tiering,
+                           .places_bulky = places_bulky_,
+                           .room_bytes = room_bytes});
   if (!host.partition().started()) return false;
   host.tier().set_behind(is_behind_ && keyspace.tally().unplaced_bytes() != 0);
   if (const uint64_t waited_ms = host.tier().waited_ms(); waited_ms > kSlowReadMs)
     slow_read_ms_ = std::max(slow_read_ms_, waited_ms);
   host.tier().Tick();
-  if (!checkpoints.running() && WantsCheckpoint(host)) checkpoints.Want();
+  host.tier().AddWriteCredit(std::min(ticked_ms_ - before_ms_, kRestMs) * kIdleBytesPerMs /
+                             hosts_.all().size());
+  const bool has_repaired = Every(kRecentMs) && host.tier().TakeRepaired();
+  if (has_repaired || (!checkpoints.running() && WantsCheckpoint(host))) {
+    host.tier().SpendWriteCredit();
+    checkpoints.Want();
+  }
   TickHandover(host);
   if (WantsWarming(host)) return true;
   host.tier().warming().Stop();
   host.tier().handover().ReportWarm();
-  return keyspace.tally().placed_bytes > PlacedBytesMax(host) || host.tier().is_rescuing();
+  return keyspace.tally().placed_bytes > PlacedBytesMax(host) || host.tier().wants_ticks();
 }
 
 // A node that is unfit for another reason than a shutdown must not wait for its successors.

@@ -25,7 +25,8 @@ class Tiering {
   bool is_used() const { return is_used_; }
   // Whether a checkpoint may find a value to place.
   static bool HasUnplaced(const PartitionHost& host) {
-    return host.checkpoints().has_changes() || !host.keyspace().tier().has_adopted();
+    return host.checkpoints().has_changes() || !host.keyspace().tier().has_adopted() ||
+           host.keyspace().tally().bulky_bytes != 0;
   }
   bool idle() const { return is_idle_; }
   // How long a command has been waiting for the disk, or 0 if that is not seconds.
@@ -39,6 +40,7 @@ class Tiering {
     uint64_t resident = 0;
     uint64_t placed = 0;
     uint64_t unplaced = 0;
+    uint64_t bulky = 0;  // A part of that.
   };
 
   std::vector<PartitionHost*> Hosts() const;
@@ -53,6 +55,9 @@ class Tiering {
   bool TickHost(PartitionHost& host);
   bool WantsWarming(PartitionHost& host) const;
   void TickHandover(PartitionHost& host);
+  void AssessRoom();
+  bool IsOn() const;
+  uint64_t NeededBytesMax() const;
   void SetBehind(bool behind);
   bool Step();
   uint64_t DropSome(std::span<PartitionHost* const> hosts, uint64_t bytes);
@@ -64,6 +69,9 @@ class Tiering {
   bool is_idle_ = true;
   bool is_behind_ = false;
   bool is_tight_ = false;
+  bool places_bulky_ = false;
+  bool outgrows_disk_ = false;  // The values fit into memory, but not onto the disk.
+  uint64_t bulky_due_ms_ = 0;
   uint64_t slow_read_ms_ = 0;
   uint64_t budget_ = 0;
   Sums own_;

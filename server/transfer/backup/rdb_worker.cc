@@ -15,7 +15,7 @@
 namespace server {
 namespace {
 
-constexpr std::string_view kTemporaryPrefix = "unfinished-rdb-";
+using storage::kTemporaryPrefix;
 
 Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::string&)>& done) {
   return [done](const Maintenance::CheckpointErrors& errors) {
@@ -23,8 +23,9 @@ Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::s
   };
 }
 
-// This file says that a cache runs on a store's checkpoints, and whether it has loaded them yet.
-// Version 0.2.0 removes it as a temporary file, so a return to that version finds the data.
+// This file says that a cache runs on checkpoints that a store or a save has left, and whether it
+// has loaded them yet. After that they lack its deletions, so only a start with persistence keeps
+// them. Version 0.2.0 removes it as a temporary file, so a return to that version finds the data.
 constexpr const char* kStoreMarker = "/unfinished-rdb-store";
 // It lists partitions, one in each line. The start removes it, so their checkpoints count once.
 constexpr const char* kWarmMarker = "/unfinished-rdb-warm";
@@ -87,23 +88,34 @@ bool RdbWorker::RemoveLeftovers() {
   // A cluster's control group has a log that depends on its checkpoint.
   if (loop_.settings().cluster_enabled) std::erase(partitions, kControlGroup);
   storage::Status status;
-  if (mark == kStoreToLoad) {
-    logging::Warn(
-        "this store is now a cache: its next start as a cache will drop the data on disk");
+  const Settings& settings = loop_.settings();
+  const bool has_marker = disk.Exists(disposable_marker());
+  const bool is_outdated = mark == kStoreLoaded || (has_marker && mark.empty());
+  if (is_outdated && !warm.empty() && !settings.appendonly && settings.save.empty()) {
     disposable_ = true;
-    MarkOnceLoaded(home_, store_marker);
-  } else if (!warm.empty() && mark.empty() && disk.Exists(disposable_marker()) &&
-             !loop_.settings().appendonly && loop_.settings().save.empty()) {
-    disposable_ = true;
+    saved_ = !has_marker;
     warm_ = warm;
     for (const storage::PartitionId partition : partitions) {
       if (status && !warm.contains(partition)) status = store_.DropPartition(partition);
     }
-  } else if (mark == kStoreLoaded || disk.Open(disposable_marker())) {
+  } else if (is_outdated) {
+    if (!has_marker && !partitions.empty())
+      logging::Warn(
+          "this cache starts empty: its files lack the last changes, so deleted keys would return");
     for (const storage::PartitionId partition : partitions) {
       if (status) status = store_.DropPartition(partition);
     }
-    if (status) status = disk.Remove(mark == kStoreLoaded ? store_marker : disposable_marker());
+    if (status && has_marker) status = disk.Remove(disposable_marker());
+    if (status && !mark.empty()) status = disk.Remove(store_marker);
+  } else if (mark == kStoreToLoad ||
+             (IsVolatileCache(settings) && !partitions.empty() && disk.IsWritable(directory_))) {
+    if (!mark.empty())
+      logging::Warn(
+          "this store is now a cache: its next start as a cache will drop the data on disk");
+    disposable_ = true;
+    saved_ = mark.empty();
+    status = MarkLeftByStore(settings, directory_);
+    MarkOnceLoaded(home_, store_marker);
   } else {
     saved_ = !partitions.empty();
   }
@@ -114,6 +126,8 @@ bool RdbWorker::RemoveLeftovers() {
 
 void RdbWorker::MarkDisposable() {
   const Settings& settings = loop_.settings();
+  if (saved_ && !disposable_ && IsVolatileCache(settings))
+    (void)MarkSaved();  // The next call tries again.
   if (saved_ || disposable_ || settings.appendonly || !settings.save.empty()) return;
   disposable_ = true;
   (void)storage::WriteSmallFile(disposable_marker(), "");  // Else checkpoints fail too.
@@ -121,7 +135,9 @@ void RdbWorker::MarkDisposable() {
 
 bool RdbWorker::MayStopWarm() const {
   const Settings& settings = loop_.settings();
-  return settings.tiering != TieringMode::kNo && !settings.appendonly && settings.save.empty();
+  const bool is_wanted =
+      settings.tiering != TieringMode::kNo || (saved_ && IsVolatileCache(settings));
+  return is_wanted && !settings.appendonly && settings.save.empty();
 }
 
 void RdbWorker::CheckpointToStopWarm(const std::function<void()>& done) {
@@ -129,7 +145,7 @@ void RdbWorker::CheckpointToStopWarm(const std::function<void()>& done) {
 }
 
 void RdbWorker::MarkWarm(const std::set<uint32_t>& concluded) {
-  if (!disposable_) return;  // After a SAVE, each start loads the checkpoints.
+  if (!disposable_) return;  // Each start loads the checkpoints.
   std::set<uint32_t> partitions = concluded;
   if (!loop_.settings().cluster_enabled) {
     PartitionHost* host = hosts_.FindStarted(0);
@@ -156,18 +172,37 @@ std::string RdbWorker::disposable_marker() const {
          (loop_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");
 }
 
-void RdbWorker::Save(const Maintenance::OnCheckpointed& done) {
-  if (disposable_) {
-    for (const std::string& marker : {disposable_marker(), directory_ + kStoreMarker}) {
-      const storage::Status removed = storage::SystemDisk().Remove(marker);
-      if (!removed && removed.error().code != storage::Code::kNotFound)
-        return loop_.Defer(
-            [done, removed] { done({.failed = removed.error().what, .aborted = ""}); });
-    }
-    disposable_ = false;
+storage::Status RdbWorker::MarkSaved() {
+  const std::string store_marker = directory_ + kStoreMarker;
+  const bool is_cache = IsVolatileCache(loop_.settings());
+  if (is_cache && storage::ReadSmallFile(store_marker) != kStoreLoaded) {
+    if (storage::Status status = storage::WriteSmallFile(store_marker, kStoreLoaded); !status)
+      return status;
   }
+  for (const std::string& marker : {disposable_marker(), store_marker}) {
+    if (!disposable_ || (is_cache && marker == store_marker)) continue;
+    storage::Status removed = storage::SystemDisk().Remove(marker);
+    if (!removed && removed.error().code != storage::Code::kNotFound) return removed;
+  }
+  disposable_ = is_cache;
   saved_ = true;
+  return {};
+}
+
+void RdbWorker::Save(const Maintenance::OnCheckpointed& done) {
+  if (const storage::Status marked = MarkSaved(); !marked)
+    return loop_.Defer([done, marked] { done({.failed = marked.error().what, .aborted = ""}); });
   CheckpointShards(done);
+}
+
+uint64_t RdbWorker::TemporaryBytes() const {
+  storage::Disk& disk = storage::SystemDisk();
+  uint64_t bytes = 0;
+  for (const std::string& name : disk.List(directory_).value_or(std::vector<std::string>())) {
+    if (!name.starts_with(kTemporaryPrefix)) continue;
+    if (const auto file = disk.Open(directory_ + "/" + name)) bytes += (*file)->Size().value_or(0);
+  }
+  return bytes;
 }
 
 void RdbWorker::Checkpoint(const std::function<void(const std::string&)>& done) {
@@ -221,10 +256,11 @@ ExportOptions RdbWorker::CurrentExportOptions(bool for_replica) {
 }
 
 std::function<std::unique_ptr<storage::TemporaryFile>()> RdbWorker::FileFactory() {
-  // The log must always be able to create its next segment.
+  // The log must always be able to create its next segment, and tiering its next files.
   const Settings& settings = loop_.settings();
   const auto spare_bytes =
-      static_cast<uint64_t>(settings.appendonly ? settings.wal_segment_size : 0);
+      static_cast<uint64_t>(settings.appendonly ? settings.wal_segment_size : 0) +
+      std::min<uint64_t>(loop_.shared().memory.value_disk->file_bytes / 16, 1 << 30);
   const std::string path =
       directory_ + "/" + std::string(kTemporaryPrefix) + std::to_string(++files_);
   return

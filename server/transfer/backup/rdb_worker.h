@@ -39,8 +39,10 @@ class RdbWorker {
   // If this node has no persistence and has never saved, makes the next start drop its checkpoints.
   // Only replication writes them then, and they would bring back an old state.
   void MarkDisposable();
-  // A tiered node without persistence may stop warm. A single server takes a last checkpoint, and a
-  // node of a cluster concludes its replicas. MarkWarm lets the next start keep those checkpoints.
+  bool has_saved() const { return saved_; }
+  // A node without persistence may stop warm if it has tiering, or is a cache that has saved. A
+  // single server takes a last checkpoint, and a node of a cluster concludes its replicas. MarkWarm
+  // lets the next start keep those checkpoints.
   bool MayStopWarm() const;
   void CheckpointToStopWarm(const std::function<void()>& done);
   void MarkWarm(const std::set<uint32_t>& concluded);
@@ -72,6 +74,7 @@ class RdbWorker {
 
   // Its last owner may be any thread.
   FilePtr NewFile();
+  uint64_t TemporaryBytes() const;  // The size of all temporary files in the directory.
 
   // The home shard, and the two parts of it that all users of this worker need.
   Shard& home() { return home_; }
@@ -86,6 +89,7 @@ class RdbWorker {
                         const std::optional<std::vector<uint32_t>>& only = std::nullopt);
   std::function<std::unique_ptr<storage::TemporaryFile>()> FileFactory();  // For one new name.
   std::string disposable_marker() const;
+  storage::Status MarkSaved();
 
   Shard& home_;
   ShardLoop& loop_;
@@ -96,7 +100,7 @@ class RdbWorker {
   uint64_t files_ = 0;
   bool saved_ = false;  // A save has begun, or the start found checkpoints.
   std::set<uint32_t> warm_;
-  bool disposable_ = false;  // The marker exists.
+  bool disposable_ = false;  // A marker makes the next start drop the checkpoints.
 };
 
 }  // namespace server

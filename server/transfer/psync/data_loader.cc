@@ -76,8 +76,7 @@ void DataLoader::Load() {
                             .names = loop_.state().command_names,
                             .memory = loop_.state().memory,
                             .spill = SpillFor(loop_.settings(), worker_.store().tiered())};
-  const bool may_evict = job_.may_evict && !state.follows_master() && !policy.only_expiring &&
-                         policy.order != storage::EvictionPolicy::Order::kNone;
+  const bool may_evict = job_.may_evict && !state.follows_master() && policy.evicts_any();
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));
   RunOn(

@@ -120,6 +120,9 @@ void FullSync::Export(const RdbWorker::ReadersPtr& readers) {
 
 void FullSync::OnExported(uint64_t size) {
   snapshot_.reset();
+  // Other clients would take the file for a whole one.
+  if (progress_->missing_keys != 0 && !options_.takes_incomplete)
+    return Fail("the file is not sent, because " + DescribeMissingKeys(*progress_));
   if (!options_.rdb_only) {
     if (stream_->skipped_entries() != skipped_entries_) {
       logging::Info("a replica's file is written again: the stream has skipped an entry");

@@ -34,6 +34,7 @@ class FullSync {
   bool Suits(const ReplicaOptions& options) const {
     return options.wants_keys == options_.wants_keys && options.rdb_only == options_.rdb_only &&
            options.valkey_9 == options_.valkey_9 &&
+           options.takes_incomplete == options_.takes_incomplete &&
            options.wants_functions == options_.wants_functions;
   }
 

@@ -28,6 +28,7 @@
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"
+#include "storage/tier/keyspace/value_reference.h"
 #include "storage/types/hash.h"
 #include "storage/types/stream.h"
 
@@ -169,6 +170,10 @@ class RdbExport {
         return tl::unexpected(storage::Error{storage::Code::kCorrupt, "checkpoint value: cut off"});
       if (!row) return {};
       if (row->database == storage::kLedgerDatabase) continue;
+      if (row->is_whole() && storage::IsReference(row->value)) {
+        ++progress_.missing_keys;
+        continue;
+      }
       const uint64_t seed = checkpoint.info().hash_seed;
       const bool is_small = row->is_whole() && row->value.size() < storage::kLargeValueBytes;
       storage::Status status = is_small ? AddSmall(*row, seed) : AddPiece(*row, seed);
@@ -182,6 +187,11 @@ class RdbExport {
   }
 
   storage::Status Finish() {
+    const std::string missing = std::to_string(progress_.missing_keys);
+    storage::rdb::AppendFixed(out_, RdbOpcode::kAux);
+    storage::rdb::AppendString(out_, kRdbAuxMissing, storage::rdb::Compression::kNone);
+    storage::rdb::AppendLength(out_, kRdbMissingDigits);
+    out_.append(kRdbMissingDigits - missing.size(), '0').append(missing);
     storage::rdb::AppendFixed(out_, RdbOpcode::kEnd);
     for (const auto& [index, hint] : hints_) output_.FillIn(hint.offset, hint.Encode());
     const char* const magic = version_ < storage::rdb::kFirstOfValkey ? "REDIS00" : "VALKEY0";
@@ -364,6 +374,7 @@ class RdbExport {
 
 storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportOptions& options,
                                     storage::File& file, ExportProgress& progress) {
+  progress.missing_keys = 0;
   RdbExport rdb(options, file, progress);
   for (std::unique_ptr<storage::CheckpointReader>& checkpoint : checkpoints) {
     const storage::Status status = rdb.Add(*checkpoint);
@@ -372,6 +383,11 @@ storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportO
   }
   if (const storage::Status status = rdb.Finish(); !status) return tl::unexpected(status.error());
   return rdb.size();
+}
+
+std::string DescribeMissingKeys(const ExportProgress& progress) {
+  return "it lacks " + std::to_string(progress.missing_keys) +
+         " keys whose values are unreadable; see UNREADABLE KEYS";
 }
 
 bool IsOwnRdb(const storage::File& file) {

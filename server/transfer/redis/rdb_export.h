@@ -24,7 +24,8 @@ using CheckpointReaders = std::vector<std::unique_ptr<storage::CheckpointReader>
 // Shared between the writing thread and its observers.
 struct ExportProgress {
   std::atomic<uint64_t> keys = 0;
-  std::atomic<bool> cancelled = false;  // Makes the export fail soon.
+  std::atomic<uint64_t> missing_keys = 0;  // Of the last file; see kRdbAuxMissing.
+  std::atomic<bool> cancelled = false;     // Makes the export fail soon.
 };
 
 struct ExportOptions {
@@ -43,6 +44,8 @@ struct ExportOptions {
 // Writes the keys of all checkpoints to an empty file. Returns its size.
 storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportOptions& options,
                                     storage::File& file, ExportProgress& progress);
+
+std::string DescribeMissingKeys(const ExportProgress& progress);
 
 // Whether ExportRdb has written this file.
 bool IsOwnRdb(const storage::File& file);

@@ -22,6 +22,11 @@ inline constexpr std::string_view kRdbAuxSlots = "loomcache-slots";
 // In the header, for each search index and alias: its defining command, as a sequence of strings.
 inline constexpr std::string_view kRdbAuxDefinition = "loomcache-definition";
 
+// The last record: how many keys the file lacks, because their values were unreadable. It has ten
+// digits.
+inline constexpr std::string_view kRdbAuxMissing = "loomcache-missing-keys";
+inline constexpr size_t kRdbMissingDigits = 10;
+
 enum class RdbOpcode : uint8_t {
   kNoEviction = 241,       // Redis: the next key is exempt from eviction.
   kHashTemplate = 242,     // Redis: see storage/rdb/hash_templates.h.

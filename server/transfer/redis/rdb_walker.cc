@@ -233,6 +233,10 @@ bool RdbWalker::ReadAux() {
     Warn("the file is not a whole cluster's: it holds only the slots " + QuotedExcerpt(text_) +
          ". The files of several nodes may overlap, and then some hold older values");
   }
+  if (aux_name_ == kRdbAuxMissing && in_.ok()) {
+    if (const uint64_t keys = base::ParseNumber<uint64_t>(text_).value_or(0); keys != 0)
+      Warn("the file lacks " + std::to_string(keys) + " keys, which its server could not read");
+  }
   if (aux_name_ == kRdbAuxDefinition && in_.ok()) ReadDefinition();
   if (aux_name_ != kRdbAuxTags) return true;
   ReadTags();

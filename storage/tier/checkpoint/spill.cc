@@ -51,12 +51,18 @@ Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& sto
     const HashedKey key = keyspace.Hash(name);
     Item* item = keyspace.database(database).LookUp(key).item;
     if (item == nullptr || item->is_placed() || !IsMovable(*item)) continue;
-    value.assign(1, kMovableMark);
-    EncodeValue(*item, value);
     tier.Unplace(database, *item);  // A running capture must not refer to the new file.
-    Status status =
-        writer.Put({.hash = key.hash, .database = database, .key = name, .value = value});
-    if (!status) return status;
+    const Item& marked = *keyspace.database(database).FindLoaded(key);
+    CheckpointRow row{
+        .hash = key.hash, .database = database, .key = name, .value = {}, .continues = true};
+    value.assign(1, kMovableMark);
+    for (uint64_t cursor = 0; row.continues; value.clear()) {
+      cursor = EncodeValuePart(marked, cursor, value);
+      row.value = value;
+      row.continues = cursor != 0;
+      if (Status status = writer.Put(row); !status) return status;
+      row.offset += value.size();
+    }
   }
   if (Status status = writer.Finish({}); !status) return status;
   for (const Placement& placement : writer.TakePlacements()) {

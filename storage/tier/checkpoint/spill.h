@@ -7,6 +7,7 @@
 
 #include "storage/keyspace/keyspace.h"
 #include "storage/tier/checkpoint/tiered_store.h"
+#include "storage/tier/keyspace/value_tier.h"
 
 namespace storage {
 
@@ -16,7 +17,7 @@ Status SpillValues(Keyspace& keyspace, TieredStore& store, PartitionId partition
 
 // The same for these keys, with their databases. A capture may be running, and the next checkpoint
 // takes only these keys for it.
-using SpilledKeys = std::set<std::pair<int, std::string>>;
+using SpilledKeys = std::set<KeyName>;
 Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& store,
                    PartitionId partition);
 

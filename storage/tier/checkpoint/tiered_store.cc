@@ -11,7 +11,8 @@
 namespace storage {
 namespace {
 
-// Replaces each reference by its value.
+// Replaces each reference by its value, or by the row of a lost one. It fails for an error that may
+// pass.
 class ResolvingReader final : public CheckpointReader {
  public:
   ResolvingReader(std::unique_ptr<CheckpointReader> rows, ValueFiles files)
@@ -22,48 +23,86 @@ class ResolvingReader final : public CheckpointReader {
   Result<std::optional<CheckpointRow>> Next() override {
     if (piece_.continues) return NextPiece();
     Result<std::optional<CheckpointRow>> row = rows_->Next();
-    if (!row || !*row || (*row)->offset != 0 || !(*row)->value.starts_with(kReferenceMark))
-      return row;
-    if (Status status = Resolve((*row)->value); !status) return tl::unexpected(status.error());
+    if (!row || !*row || (*row)->offset != 0 || !IsReference((*row)->value)) return row;
     piece_ = **row;
-    piece_.value = {};
-    piece_.size = value_.size();
+    if (Status status = Resolve(std::exchange(piece_.value, {})); !status)
+      return tl::unexpected(status.error());
     return NextPiece();
   }
 
+  // It serves only for the ledger, whose values stay in their rows.
   Result<std::optional<std::string>> Find(int database, uint64_t hash,
                                           std::string_view key) override {
-    Result<std::optional<std::string>> row = rows_->Find(database, hash, key);
-    if (!row || !*row || !(*row)->starts_with(kReferenceMark)) return row;
-    if (Status status = Resolve(**row); !status) return tl::unexpected(status.error());
-    return std::optional(value_);
+    return rows_->Find(database, hash, key);
   }
 
  private:
   Status Resolve(std::string_view row) {
-    const std::optional<ValueReference> reference = ValueReference::Decode(row);
-    const auto file = reference ? files_.find(reference->location.file) : files_.end();
-    if (file == files_.end()) return tl::unexpected(MalformedValue());
-    const Result<std::string_view> record = cursor_.RecordAt(*file->second, reference->location);
-    if (!record) return tl::unexpected(record.error());
-    const Result<std::string> bare = file->second->Unpack(*record, reference->location);
-    if (!bare) return tl::unexpected(bare.error());
-    value_.assign(reference->head).append(*bare, 1);
+    std::optional<ValueReference> reference = ValueReference::Decode(row);
+    if (!reference) return tl::unexpected(MalformedValue());
+    const Location location = reference->location;
+    value_ = reference->head;
+    passed_bytes_ = 0;
+    if (!location.is_lost()) {
+      const auto file = files_.find(location.file);
+      if (file == files_.end()) return tl::unexpected(MalformedValue());
+      Status read = location.has_blocks ? BeginBlocks(*file->second, location)
+                                        : ReadRecord(*file->second, location);
+      if (read || !IsDiskFault(read.error())) return read;
+      if (read.error().code != Code::kCorrupt && !location.is_unreadable) return read;
+    }
+    reference->location = Location::Lost();
+    value_.clear();
+    reference->Encode(value_);
+    piece_.size = value_.size();
     return {};
   }
 
-  std::optional<CheckpointRow> NextPiece() {
+  Status ReadRecord(ValueFile& file, const Location& location) {
+    const Result<std::string_view> record = cursor_.RecordAt(file, location);
+    if (!record) return tl::unexpected(record.error());
+    const Result<std::string> bare = file.Unpack(*record, location);
+    if (!bare) return tl::unexpected(bare.error());
+    piece_.size = value_.append(*bare, 1).size();
+    return {};
+  }
+
+  // The record is read twice, because a row that has begun cannot be taken back.
+  Status BeginBlocks(ValueFile& file, const Location& location) {
+    piece_.size = value_.size() - 1;
+    Status checked = file.ReadValue(location, [this](std::string_view piece) {
+      piece_.size += piece.size();
+      return Status();
+    });
+    if (!checked) return checked;
+    blocks_ = std::make_unique<BlockReader>(file, location);
+    const Result<std::string> first = blocks_->Next();
+    if (!first) return tl::unexpected(first.error());
+    value_.append(*first, 1);
+    return {};
+  }
+
+  Result<std::optional<CheckpointRow>> NextPiece() {
+    if (passed_bytes_ == value_.size()) {
+      Result<std::string> next = blocks_->Next();
+      if (!next) return tl::unexpected(next.error());
+      value_ = std::move(*next);
+      passed_bytes_ = 0;
+    }
     piece_.offset += piece_.value.size();
-    piece_.value = std::string_view(value_).substr(piece_.offset, kCheckpointPieceBytes);
+    piece_.value = std::string_view(value_).substr(passed_bytes_, kCheckpointPieceBytes);
+    passed_bytes_ += piece_.value.size();
     piece_.continues = piece_.offset + piece_.value.size() < piece_.size;
-    return piece_;
+    return std::optional(piece_);
   }
 
   const std::unique_ptr<CheckpointReader> rows_;
   const ValueFiles files_;
   ValueCursor cursor_;
-  std::string value_;
-  CheckpointRow piece_;  // The last one of value_.
+  std::unique_ptr<BlockReader> blocks_;
+  std::string value_;  // The whole value, or its current block.
+  size_t passed_bytes_ = 0;
+  CheckpointRow piece_;  // The last one.
 };
 
 std::string PathOf(const std::string& directory, PartitionId partition, uint32_t number) {
@@ -139,6 +178,7 @@ Result<std::unique_ptr<CheckpointWriter>> TieredStore::NewWriter(PartitionId par
   if (kind == Kind::kIncremental) {
     const auto base = NewReader(partition, plan.files);
     if (!base && base.error().code != Code::kNotFound) return tl::unexpected(base.error());
+    plan.has_newer_rows = base && (*base)->info().has_newer_rows;
   }
   return NewUnmarkedWriter(partition, kind, std::move(plan));
 }

@@ -1,7 +1,7 @@
 // A checkpoint store whose rows may refer to values in value files (docs/internals/tiering.md). As
-// a CheckpointStore it takes and returns whole values, so snapshots and backups never meet a
-// reference. Any thread may use it, but an event loop only the functions that say so. The one
-// exception is SpillValues within an entry, where blocking is the lesser evil.
+// a CheckpointStore it takes and returns whole values, so snapshots and backups meet only
+// the references of lost values. Any thread may use it, but an event loop only the functions that
+// say so. The one exception is SpillValues within an entry, where blocking is the lesser evil.
 //
 // A checkpoint's info lists its files. A file is removed once no checkpoint lists it and nothing
 // shares it.
@@ -50,7 +50,7 @@ class TieredStore final : public CheckpointStore {
 
   // An event loop may call these.
   bool has_unlisted_files() const { return has_unlisted_files_; }
-  std::shared_ptr<const ValueDisk> disk() const { return disk_; }
+  std::shared_ptr<ValueDisk> disk() const { return disk_; }
 
  private:
   friend class PlacingWriter;

@@ -10,17 +10,38 @@ void Database::AccountValue(const Item& item, bool adds) {
   if (index_ == kLedgerDatabase || !IsMovable(item)) return;
   const Location location = item.location();
   const size_t resident = item.value_bytes();
+  if (location.file == 0) {
+    const size_t change = adds ? resident : 0 - resident;
+    for (TierTally* tally : {&places_.tally, &state_.tally}) {
+      tally->movable_bytes += change;
+      if (resident >= kHugeValueBytes && IsBulky(item)) tally->bulky_bytes += change;
+    }
+    return;
+  }
   const TierTally own{.movable_bytes = resident,
-                      .placed_bytes = location.file != 0 ? resident : 0,
+                      .placed_bytes = resident,
                       .cold_bytes = location.is_cold ? location.value_bytes() : 0,
                       .cold_keys = location.is_cold,
-                      .record_bytes = location.size};
+                      .record_bytes = location.size(),
+                      .keys_in_blocks = location.has_blocks,
+                      .unreadable_keys = item.lacks_value() ? 1U : 0U};
   for (TierTally* tally : {&places_.tally, &state_.tally})
     adds ? tally->Add(own) : tally->Subtract(own);
-  if (location.file == 0) return;
+  if (item.lacks_value()) AccountUnreadable(std::string(item.key()), adds);
   uint64_t& bytes = places_.record_bytes[location.file];
-  bytes = adds ? bytes + location.size : bytes - location.size;
+  bytes = adds ? bytes + location.size() : bytes - location.size();
   if (bytes == 0) places_.record_bytes.erase(location.file);
+}
+
+void Database::AccountUnreadable(const std::string& key, bool adds) {
+  constexpr size_t kEntryBytes = 80;
+  if (adds) {
+    places_.unreadable_keys.insert(key);
+    AccountItems(kEntryBytes + key.size(), 0);
+  } else {
+    places_.unreadable_keys.erase(key);
+    AccountItems(0, kEntryBytes + key.size());
+  }
 }
 
 Item* Database::SetLocation(Item* item, uint64_t hash, Location location) {
@@ -55,11 +76,11 @@ void Database::DropValue(Item* item, uint64_t hash) {
   AccountAdded(*item);
 }
 
-bool Database::FillValue(Item* item, uint64_t hash, std::string_view value) {
+bool Database::FillValue(Item* item, uint64_t hash, base::FunctionRef<bool()> fill) {
   AccountRemoved(*item);
-  const bool is_valid = ItemFactory::FillValue(item, value, state_.hash_seed);
+  const bool is_valid = fill();
   if (is_valid) droppable_.Insert(hash, item, /*dirty=*/false);
-  AccountAdded(*item);
+  AccountItem(hash, *item);
   return is_valid;
 }
 

@@ -7,20 +7,37 @@
 
 namespace storage {
 
-// mark u8 | head | a family's name, with its size | varints: string size, file, offset, record
+namespace {
+
+void EncodeReference(const ItemHead& item, const Location& location, std::string& out) {
+  std::string head;
+  EncodeValueHead(item, head);
+  ValueReference{.head = head,
+                 .family_name = item.type() == Type::kFamily ? item.family_type().name : "",
+                 .length = static_cast<uint32_t>(item.known_length()),
+                 .location = location}
+      .Encode(out);
+}
+
+}  // namespace
+
+// mark u8 | head | a family's name, with its size | varints: length, file, offset, record
 // size, value size, checksum
 void ValueReference::Encode(std::string& out) const {
-  out.push_back(kReferenceMark);
+  const bool is_unreadable = location.is_unreadable || location.is_lost();
+  out.push_back(static_cast<char>(kReferenceMark | (is_unreadable ? kUnreadableMark : 0) |
+                                  (location.has_blocks ? kBlocksMark : 0)));
   out += head;
   AppendString(out, family_name);
-  for (const uint64_t number :
-       std::initializer_list<uint64_t>{string_size, location.file, location.offset, location.size,
-                                       location.value_bytes(), location.checksum})
+  for (const uint64_t number : std::initializer_list<uint64_t>{
+           location.is_lost() ? 0 : length, location.file, location.offset, location.size(),
+           location.value_bytes(), location.checksum})
     AppendVarint(out, number);
 }
 
 std::optional<ValueReference> ValueReference::Decode(std::string_view row) {
-  if (!row.starts_with(kReferenceMark)) return std::nullopt;
+  if (!IsReference(row)) return std::nullopt;
+  const char mark = row.front();
   row.remove_prefix(1);
   std::string_view rest = row;
   if (!TakeValuePrefix(rest)) return std::nullopt;
@@ -33,29 +50,33 @@ std::optional<ValueReference> ValueReference::Decode(std::string_view row) {
     return static_cast<uint32_t>(number.value_or(0));
   };
   reference.family_name = name.value_or("");
-  reference.string_size = take(Location::kBytesMax);
-  reference.location.file = take(UINT32_MAX);
+  Location& location = reference.location;
+  location.has_blocks = (mark & kBlocksMark) == kBlocksMark;
+  reference.length = take(UINT32_MAX);
+  const uint32_t file = take(Location::kNoFile);
   const uint32_t offset = take(Location::kOffsetMax);
-  reference.location.SetRecord(offset, take(Location::kBytesMax + Location::kUnitBytes));
-  reference.location.set_value_bytes(take(Location::kBytesMax));
-  reference.location.checksum = take(UINT32_MAX);
-  if (!is_valid || !rest.empty() || reference.location.file == 0) return std::nullopt;
+  location.SetRecord(file, offset, take(location.bytes_max() + Location::kUnitBytes));
+  location.set_value_bytes(take(location.bytes_max()));
+  location.checksum = take(UINT32_MAX);
+  location.is_unreadable = (mark & kUnreadableMark) == kUnreadableMark;
+  if (location.is_lost()) location = Location::Lost();  // This replica has yet to ask its peers.
+  if (!is_valid || !rest.empty() || file == 0) return std::nullopt;
   return reference;
 }
 
 void EncodeRow(const Item& item, std::string& out) {
   if (!item.is_placed()) return EncodeValue(item, out);
-  std::string head;
-  EncodeValueHead(item, head);
-  const bool is_string = item.type() == Type::kString;
-  ValueReference{.head = head,
-                 .family_name = item.type() == Type::kFamily ? item.family_type().name : "",
-                 .string_size = is_string ? static_cast<uint32_t>(item.value_size()) : 0,
-                 .location = item.location()}
-      .Encode(out);
+  EncodeReference(item, item.location(), out);
 }
 
-Result<ItemPtr> DecodeReference(std::string_view key, std::string_view row) {
+std::string EncodeAsLost(const ItemHead& cold) {
+  std::string row;
+  EncodeReference(cold, Location::Lost(), row);
+  return row;
+}
+
+Result<ItemPtr> DecodeRow(std::string_view key, std::string_view row, uint64_t hash_seed) {
+  if (!IsReference(row)) return DecodeValue(key, row, hash_seed);
   std::optional<ValueReference> reference = ValueReference::Decode(row);
   if (!reference || key.size() > UINT32_MAX) return tl::unexpected(MalformedValue());
   const ValuePrefix prefix = *TakeValuePrefix(reference->head);
@@ -65,7 +86,7 @@ Result<ItemPtr> DecodeReference(std::string_view key, std::string_view row) {
     return tl::unexpected(MalformedValue());
   Item* item = ItemFactory::NewCold(key, {.type = prefix.type,
                                           .family = family,
-                                          .string_size = reference->string_size,
+                                          .length = reference->length,
                                           .expire_at_ms = prefix.expire_at_ms,
                                           .location = reference->location});
   return ItemPtr(ItemFactory::WithNote(item, prefix.note));
@@ -75,13 +96,17 @@ Result<ItemPtr> DecodeReference(std::string_view key, std::string_view row) {
 bool IsMovable(const ItemHead& item, bool even_small) {
   if (item.is_placed()) return true;
   const size_t bytes = item.value_bytes();
-  if ((bytes <= kResidentValueBytes && !even_small) || bytes >= kHugeValueBytes) return false;
+  if ((bytes <= kResidentValueBytes && !even_small) || bytes >= kMovableBytesMax) return false;
   return item.type() != Type::kStream &&
          (item.type() != Type::kHash || item.loaded().hash().deadlines() == nullptr);
 }
 
-bool MayBeMovable(Type type, std::string_view payload) {
-  return payload.size() > kResidentValueBytes && payload.size() < kHugeValueBytes &&
+bool IsBulky(const ItemHead& item) {
+  return item.changes_in_place() && item.value_bytes() >= kHugeValueBytes;
+}
+
+bool MayBeMovable(Type type, std::string_view payload, uint64_t size) {
+  return size > kResidentValueBytes && size < kMovableBytesMax && !payload.empty() &&
          type != Type::kStream && (type != Type::kHash || payload.front() != Hash::kDeadlinesKind);
 }
 

@@ -1,5 +1,5 @@
 // A checkpoint's row for a value that is in a value file (docs/internals/formats.md). Only
-// TieredStore and the keyspace meet such rows: every other decoder refuses them.
+// the row of a lost value, which names no file, may leave its node.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +15,19 @@ namespace storage {
 inline constexpr char kReferenceMark = 0x40;
 // Precedes an encoded value that must get a location, however short it is. It is never stored.
 inline constexpr char kMovableMark = 0x41;
+inline constexpr char kUnreadableMark = 0x42;  // Instead of kReferenceMark, like the next.
+inline constexpr char kBlocksMark = 0x44;      // Both may be combined.
+
+inline bool IsReference(std::string_view row) {
+  return !row.empty() &&
+         (row.front() | kUnreadableMark | kBlocksMark) == (kUnreadableMark | kBlocksMark) &&
+         (row.front() & kReferenceMark) != 0;
+}
 
 struct ValueReference {
   std::string_view head;         // The result of EncodeValueHead.
   std::string_view family_name;  // Empty for other types.
-  uint32_t string_size = 0;      // 0 for other types.
+  uint32_t length = 0;           // See ItemHead::known_length.
   Location location = {};
 
   void Encode(std::string& out) const;
@@ -28,12 +36,16 @@ struct ValueReference {
 
 // Like EncodeValue, but it writes a reference for an item that has a location.
 void EncodeRow(const Item& item, std::string& out);
-// Creates a cold item.
-Result<ItemPtr> DecodeReference(std::string_view key, std::string_view row);
+std::string EncodeAsLost(const ItemHead& cold);
+// Like DecodeValue, but it creates a cold item for a reference.
+Result<ItemPtr> DecodeRow(std::string_view key, std::string_view row, uint64_t hash_seed);
 
 // Whether the item's value may leave memory, once it has a location.
 bool IsMovable(const ItemHead& item, bool even_small = false);
-// The same as far as an encoded value tells.
-bool MayBeMovable(Type type, std::string_view payload);
+// The same as far as the start of an encoded value tells. `size` is that of the whole payload.
+bool MayBeMovable(Type type, std::string_view payload, uint64_t size);
+// Whether the value is huge, and of a kind that changes in place. A value file would get all of it
+// after each change.
+bool IsBulky(const ItemHead& item);
 
 }  // namespace storage

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_pins.h"
 
 namespace storage {
@@ -18,12 +19,45 @@ tl::unexpected<Error> NoMemoryForValue() {
   return tl::unexpected(Error{Code::kNoMemory, "there is no memory for a value"});
 }
 
-// Half of the memory stays for the values on disk that are read.
-size_t UnplacedCharge(const Keyspace& keyspace) {
-  const TierTally& tally = keyspace.tally();
-  return keyspace.memory_bytes() - tally.movable_bytes + tally.unplaced_bytes() +
-         std::min(tally.unplaced_bytes(), tally.placed_bytes + tally.cold_bytes);
-}
+// Decodes a value in blocks, so that the event loop need not, and no second copy exists.
+class BuildingSink : public ValueSink {
+ public:
+  BuildingSink(const ItemHead& item, uint64_t hash_seed)
+      : builder_(hash_seed, item.type() == Type::kString ? 1 + item.value_size() : 0) {}
+
+  Status Add(std::string_view piece) override { return builder_.Add(piece); }
+  Status Finish() override {
+    Result<ItemPtr> built = builder_.Finish({});
+    if (!built) return tl::unexpected(built.error());
+    built_ = std::move(*built);
+    return {};
+  }
+  bool MoveInto(Item* cold) {
+    assert(built_);
+    return ItemFactory::MoveValue(cold, built_.release());
+  }
+
+ private:
+  ValueBuilder builder_;
+  ItemPtr built_;
+};
+
+class UsingSink final : public BuildingSink {
+ public:
+  UsingSink(const ItemHead& item, uint64_t hash_seed, std::function<void(const Item&)> use)
+      : BuildingSink(item, hash_seed), copy_(ItemFactory::CloneCold(item)), use_(std::move(use)) {}
+
+  Status Finish() override {
+    const ItemPtr copy = std::move(copy_);
+    if (!BuildingSink::Finish() || !MoveInto(copy.get())) return tl::unexpected(MalformedValue());
+    use_(*copy);
+    return {};
+  }
+
+ private:
+  ItemPtr copy_;
+  const std::function<void(const Item&)> use_;
+};
 
 }  // namespace
 
@@ -35,35 +69,50 @@ ValueTier& Keyspace::tier() const {
 }
 
 // The parts are linear in the data, so that freeing bytes here frees about as many on each replica.
-size_t Keyspace::ChargeByRates(size_t omitted_bytes) const {
+std::pair<size_t, Scarcity> Keyspace::ChargeByRates(size_t omitted_bytes) const {
   const TierTally& tally = state_.tally;
   const auto fixed = static_cast<double>(memory_bytes() - tally.movable_bytes - omitted_bytes);
   const auto values = static_cast<double>(tally.movable_bytes + tally.cold_bytes);
-  // Keys leave a quarter of the memory to the values that are being read and written.
-  const double in_memory =
-      fixed + std::max(rates_.resident_share * values, std::min(values, fixed / 3));
-  const auto on_disk = static_cast<double>(tally.record_bytes + tally.unplaced_bytes());
-  const auto charge =
-      static_cast<size_t>(std::max(in_memory, rates_.memory_per_disk_byte * on_disk));
-  return rates_.may_write ? charge : std::max(charge, UnplacedCharge(*this) - omitted_bytes);
+  const auto unplaced = static_cast<double>(tally.unplaced_bytes());
+  const auto on_disk = static_cast<double>(tally.record_bytes) + unplaced;
+  // Keys leave an eighth of the memory to the values that are being read and written.
+  const double for_values = std::min(values, fixed / 7);
+  const auto [bytes, scarcity] = std::max<std::pair<double, Scarcity>>(
+      {{fixed + rates_.resident_share * values, Scarcity::kMemory},
+       {fixed + for_values, for_values < values ? Scarcity::kKeyMemory : Scarcity::kMemory},
+       {rates_.may_write ? 0 : fixed + std::min(values, unplaced * 9 / 8), Scarcity::kUnplaced},
+       {rates_.memory_per_disk_byte * on_disk, Scarcity::kDisk}});
+  // What fits without tiering also fits with a small disk.
+  if (bytes > fixed + values) return {full_bytes() - omitted_bytes, Scarcity::kMemory};
+  return {static_cast<size_t>(bytes), scarcity};
 }
 
-bool Keyspace::is_charged_for_unplaced() const {
-  return !rates_.may_write && charged_bytes() == UnplacedCharge(*this);
+Scarcity Keyspace::scarcity() const {
+  return rates_.memory_per_disk_byte == 0 ? Scarcity::kMemory : ChargeByRates(0).second;
 }
 
 bool ValueTier::IsAtHand(const ItemHead& item) const {
-  if (!item.is_cold()) return true;
+  if (!item.is_cold() || item.location().is_lost()) return true;
   const auto found = reads_.find(ReadIdOf(item));
   return found != reads_.end() && found->second->has_arrived;
 }
 
-ValueTicket ValueTier::Fetch(const ItemHead& item, Urgency urgency) {
-  const Location location = item.location();
-  std::shared_ptr<ValueRead>& read = reads_[ReadIdOf(item)];
-  if (read) return read;
-  read = std::make_shared<ValueRead>(ValueRead{files_.at(location.file), location});
-  fetched_bytes_ += location.value_bytes();
+std::shared_ptr<ValueRead> ValueTier::NewRead(const ItemHead& item) const {
+  auto read = std::make_shared<ValueRead>();
+  read->location = item.location();
+  if (read->location.is_lost()) {
+    read->value = tl::unexpected(Error{Code::kCorrupt, "no file has its present value"});
+    read->has_arrived = true;
+    return read;
+  }
+  read->file = files_.at(read->location.file);
+  if (read->location.has_blocks)
+    read->sink = std::make_unique<BuildingSink>(item, keyspace_.hash_seed());
+  return read;
+}
+
+ValueTicket ValueTier::Start(std::shared_ptr<ValueRead> read, Urgency urgency) {
+  if (read->has_arrived) return read;
   if (ValueReader* reader = keyspace_.value_reader()) {
     reader->Start(read, urgency);
   } else {
@@ -73,71 +122,103 @@ ValueTicket ValueTier::Fetch(const ItemHead& item, Urgency urgency) {
   return read;
 }
 
+ValueTicket ValueTier::Fetch(const ItemHead& item, Urgency urgency) {
+  if (item.location().is_lost()) return NewRead(item);
+  std::shared_ptr<ValueRead>& read = reads_[ReadIdOf(item)];
+  if (read) return read;
+  read = NewRead(item);
+  fetched_bytes_ += item.location().value_bytes();
+  return Start(read, urgency);
+}
+
+ValueTicket ValueTier::Check(const ItemHead& item) {
+  const std::shared_ptr<ValueRead> read = NewRead(item);
+  read->location.is_unreadable = true;  // A failure must not cause another check of the file.
+  if (read->sink) {
+    read->sink = std::make_unique<ValueSink>();
+    read->location.set_value_bytes(kHugeValueBytes);  // It holds only a block.
+  }
+  return Start(read, Urgency::kScan);
+}
+
+ValueTicket ValueTier::FetchEncoding(const ItemHead& item) {
+  const std::shared_ptr<ValueRead> read = NewRead(item);
+  read->sink.reset();
+  return Start(read, Urgency::kScan);
+}
+
+ValueTicket ValueTier::FetchInto(const ItemHead& item, std::function<void(const Item&)> use) {
+  const std::shared_ptr<ValueRead> read = NewRead(item);
+  read->sink = std::make_unique<UsingSink>(item, keyspace_.hash_seed(), std::move(use));
+  return Start(read, Urgency::kScan);
+}
+
 ValueTicket ValueTier::ReadNow(const ItemHead& item) {
-  const Location location = item.location();
   const auto found = reads_.find(ReadIdOf(item));
   if (found != reads_.end() && found->second->has_arrived) return found->second;
+  const std::shared_ptr<ValueRead> read = NewRead(item);
+  if (read->has_arrived) return read;
   ++counts_.blocking_reads;
-  const auto read = std::make_shared<ValueRead>(ValueRead{files_.at(location.file), location});
   ReadValues({&read, 1});
   return read;
 }
 
+bool ValueTier::Fill(Item* item, const ValueRead& read) {
+  if (!read.sink) return ItemFactory::FillValue(item, *read.value, keyspace_.hash_seed());
+  if (reads_.erase(ReadIdOf(*item)) != 0)
+    fetched_bytes_ -= std::min(fetched_bytes_, read.location.value_bytes());
+  return static_cast<BuildingSink&>(*read.sink).MoveInto(item);
+}
+
+tl::unexpected<Error> ValueTier::FailLoad(const ItemHead& item, const ValueRead& read) {
+  Error error = read.value ? MalformedValue() : read.value.error();
+  if (!IsDiskFault(error)) return tl::unexpected(error);
+  ++failed_loads_;
+  if (item.lacks_value()) error.code = Code::kCorrupt;  // The error has lasted.
+  return tl::unexpected(error);
+}
+
 Status ValueTier::Load(int database, ItemHead& item, const LoadBudget& memory, Urgency urgency) {
   if (!item.is_cold()) return {};
-  const size_t encoded_bytes = item.location().value_bytes();
-  if (loaded_bytes_ + encoded_bytes > granted_bytes_) {
-    if (!base::MayAllocate(memory.budget, memory.use, encoded_bytes + kLoadStepBytes))
+  const size_t read_bytes = item.location().value_bytes();
+  const bool is_decoded = item.location().has_blocks && IsAtHand(item);
+  if (!is_decoded && loaded_bytes_ + read_bytes > granted_bytes_) {
+    if (!base::MayAllocate(memory.budget, memory.use, read_bytes + kLoadStepBytes))
       return NoMemoryForValue();
-    granted_bytes_ = loaded_bytes_ + encoded_bytes + kLoadStepBytes;
+    granted_bytes_ = loaded_bytes_ + read_bytes + kLoadStepBytes;
   }
   const ValueTicket read = ReadNow(item);
-  const uint64_t hash = keyspace_.Hash(item.key()).hash;
-  if (read->value && keyspace_.database(database).FillValue(WholeItem(item), hash, *read->value)) {
-    loaded_bytes_ += item.value_bytes();
-    // Without a ticket, only `reads_` and `read` hold the encoding.
-    if (read.use_count() == 2 && reads_.erase(ReadIdOf(item)) != 0) fetched_bytes_ -= encoded_bytes;
-    if (urgency == Urgency::kScan) return {};
-    ++counts_.loads;
-    counts_.loaded_bytes += read->location.size;
-    return {};
-  }
-  const Error error =
-      read->value ? read->file->Fail(MalformedValue()).value() : read->value.error();
-  has_failed_ = has_failed_ || IsDamage(error);
-  return tl::unexpected(error);
+  if (!read->value) return FailLoad(item, *read);
+  if (item.lacks_value()) SetUnreadable(database, item, false);
+  Item* const whole = WholeItem(item);
+  if (!keyspace_.database(database).FillValue(whole, keyspace_.Hash(item.key()).hash,
+                                              [&] { return Fill(whole, *read); }))
+    return FailLoad(item, *read);
+
+  loaded_bytes_ += item.value_bytes();
+  // Without a ticket, only `reads_` and `read` hold the encoding.
+  if (read.use_count() == 2 && reads_.erase(ReadIdOf(item)) != 0) fetched_bytes_ -= read_bytes;
+  if (urgency == Urgency::kScan) return {};
+  ++counts_.loads;
+  return {};
 }
 
 Result<ReadItem> ValueTier::Read(const ItemHead& item, const LoadBudget& memory) {
   if (!item.is_cold()) return ReadItem{&item.loaded()};
-  Result<ReadItem> copy = Read(item, *ReadNow(item), memory);
-  has_failed_ = has_failed_ || (!copy && IsDamage(copy.error()));
-  return copy;
+  if (!IsAtHand(item) && !base::MayAllocate(memory.budget, memory.use, item.full_bytes()))
+    return NoMemoryForValue();
+  return Read(item, *ReadNow(item), memory);
 }
 
 Result<ReadItem> ValueTier::Read(const ItemHead& cold, const ValueRead& read,
-                                 const LoadBudget& memory) const {
-  if (!read.value) return tl::unexpected(read.value.error());
-  if (!base::MayAllocate(memory.budget, memory.use, cold.full_bytes())) return NoMemoryForValue();
+                                 const LoadBudget& memory) {
+  if (!read.value) return FailLoad(cold, read);
+  if (!read.sink && !base::MayAllocate(memory.budget, memory.use, cold.full_bytes()))
+    return NoMemoryForValue();
   ItemPtr copy(ItemFactory::CloneCold(cold));
-  if (!ItemFactory::FillValue(copy.get(), *read.value, keyspace_.hash_seed()))
-    return read.file->Fail(MalformedValue());
+  if (!Fill(copy.get(), read)) return FailLoad(cold, read);
   const Item* const item = copy.get();
   return ReadItem{item, std::move(copy)};
-}
-
-bool ValueTier::Restore(int database, ItemHead& item, std::string_view value) {
-  if (!item.is_cold() || value.empty() || value.size() > Location::kBytesMax) return false;
-  std::string record;
-  const Location packed = PackValue(value.front(), value.substr(1), record);
-  if (packed.checksum != item.location().checksum || packed.size != item.location().size)
-    return false;
-  if (!keyspace_.database(database).FillValue(WholeItem(item), keyspace_.Hash(item.key()).hash,
-                                              value))
-    return false;
-  failure_times_.OnRepaired(item.location());
-  Unplace(database, item);
-  return true;
 }
 
 void ValueTier::ForgetReads() {
@@ -155,10 +236,11 @@ void ValueTier::ForgetReads() {
 bool ValueTier::Misses(const ItemHead& item, Urgency urgency) {
   // Work that needs more goes on with what it has got, and misses the rest in its next run.
   constexpr size_t kMissedBytesMax = 16 << 20;
-  if (!expects_misses_ || IsAtHand(item)) return false;
-  if (!missed_.empty() && fetched_bytes_ > kMissedBytesMax) return true;
-  ValueTicket ticket = Fetch(item, urgency);
-  if (ticket->has_arrived) return false;
+  if (!expects_misses_) return false;
+  const bool is_at_hand = IsAtHand(item);
+  if (!is_at_hand && !missed_.empty() && fetched_bytes_ > kMissedBytesMax) return true;
+  ValueTicket ticket = is_at_hand ? SuspectIfFailed(item) : Fetch(item, urgency);
+  if (!ticket || ticket->has_arrived) return false;
   missed_.push_back(std::move(ticket));
   return true;
 }
@@ -230,21 +312,22 @@ void ValueTier::ReleaseEmptyFiles(const std::set<uint32_t>* numbers) {
   });
 }
 
-std::optional<Error> ValueTier::FindDamage() const {
-  for (const auto& [number, file] : files_) {
-    std::optional<Error> damage = file->damage();
-    if (damage && RecordBytesIn(number) != 0) return damage;
-  }
-  return std::nullopt;
-}
-
-// A checkpoint would fail if it tried to move the records of a file that cannot be read.
+// A file with an unreadable record cannot be emptied, so each checkpoint would try again.
 std::vector<FileUse> ValueTier::ReadableFiles() const {
+  std::set<uint32_t> unreadable;
+  size_t keys = 0;
+  for (const int index : keyspace_.databases_in_use()) {
+    const Database& database = keyspace_.database(index);
+    for (const std::string& key : database.unreadable_keys()) {
+      if (++keys > kSuspectsMax) break;
+      unreadable.insert(uint32_t{database.Find(keyspace_.Hash(key))->location().file});
+    }
+  }
   std::vector<FileUse> uses;
   for (const auto& [number, file] : files_) {
     const uint64_t used = RecordBytesIn(number);
-    const std::optional<Error> damage = file->damage();
-    if (used != 0 && damage && damage->code != Code::kCorrupt) continue;
+    if (unreadable.contains(number) || (used != 0 && file->failures() != 0 && !suspects_.empty()))
+      continue;
     uses.push_back({number, std::max(file->size(), used), used});  // It may have been cut.
   }
   return uses;
@@ -255,22 +338,29 @@ bool ValueTier::HasGarbage(bool places) const {
   if (!places && tally.record_bytes == 0) return !files_.empty();
   const std::vector<FileUse> uses = ReadableFiles();
   const auto is_abandoned = [this](const FileUse& use) {
-    return use.live_bytes == 0 && files_.at(use.number)->is_damaged();
+    return use.live_bytes == 0 && files_.at(use.number)->failures() != 0;
   };
   if (std::ranges::any_of(uses, is_abandoned)) return true;
-  if (places) return IsCollectionDue(uses, tally.unplaced_bytes());
+  if (places) return IsCollectionDue(uses, tally.unplaced_bytes() - tally.bulky_bytes);
   uint64_t empty_bytes = 0;  // No record can move, so only empty files count.
   for (const FileUse& use : uses) empty_bytes += use.live_bytes == 0 ? use.size : 0;
   return empty_bytes > tally.record_bytes / 8;
 }
 
-TierPlan ValueTier::Plan(bool places, bool places_small) {
+TierPlan ValueTier::Plan(const Placing& placing) {
   ReleaseEmptyFiles();
-  TierPlan plan{.places = places,
-                .adopts = places && (!has_adopted_ || places_small),
-                .places_small = places_small,
-                .files = files_};
-  if (places) plan.emptied = ChooseEmptied(ReadableFiles(), keyspace_.tally().unplaced_bytes());
+  const TierTally& tally = keyspace_.tally();
+  const bool has_bulky = placing.places_bulky && tally.bulky_bytes != 0;
+  TierPlan plan{.places = placing.places,
+                .adopts = placing.places && (!has_adopted_ || placing.places_small || has_bulky),
+                .places_small = placing.places_small,
+                .files = files_,
+                .places_bulky = placing.places_bulky,
+                .has_newer_rows = tally.keys_in_blocks + tally.unreadable_keys != 0,
+                .obeys_limit = placing.room_bytes != UINT64_MAX};
+  if (plan.places)
+    plan.emptied = ChooseEmptied(ReadableFiles(), tally.unplaced_bytes() - tally.bulky_bytes,
+                                 placing.room_bytes);
   return plan;
 }
 

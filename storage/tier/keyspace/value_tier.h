@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -16,7 +18,6 @@
 #include "storage/keyspace/eviction.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/tier/failure_times.h"
 #include "storage/tier/garbage.h"
 #include "storage/tier/value_reads.h"
 
@@ -54,7 +55,20 @@ struct TierPlan {
   bool places_small = false;  // For tests: also values that are too small to be worth it.
   ValueFiles files = {};
   std::set<uint32_t> emptied = {};  // The values in these files move into new ones.
+  bool places_bulky = true;         // See IsBulky.
+  bool has_newer_rows = false;      // See CheckpointInfo.
+  bool obeys_limit = false;         // See PlacingWriter.
 };
+
+// What the checkpoints of a replica are to do; see TierPlan.
+struct Placing {
+  bool places = false;
+  bool places_small = false;
+  bool places_bulky = true;
+  uint64_t room_bytes = UINT64_MAX;  // On the disk, for records that move.
+};
+
+using KeyName = std::pair<int, std::string>;  // With its database.
 
 class ValueTier {
  public:
@@ -69,12 +83,31 @@ class ValueTier {
   Status Load(int database, ItemHead& item, const LoadBudget& memory, Urgency urgency);
   // For a scan, which must not displace hot values.
   Result<ReadItem> Read(const ItemHead& item, const LoadBudget& memory);
-  // The same for a cold item that may have left the keyspace.
-  Result<ReadItem> Read(const ItemHead& cold, const ValueRead& read,
-                        const LoadBudget& memory) const;
-  // Takes a cold item's value from elsewhere, in the form of ValueRead::value. Returns false unless
-  // it has the checksum of the item's record. The next checkpoint writes it again.
-  bool Restore(int database, ItemHead& item, std::string_view value);
+  // The same for a cold item that may have left the keyspace. A read with blocks serves only once.
+  Result<ReadItem> Read(const ItemHead& cold, const ValueRead& read, const LoadBudget& memory);
+
+  // These reads of a placed value are not shared, and do not put it at hand.
+  ValueTicket Check(const ItemHead& item);  // It only shows whether the record can be read.
+  ValueTicket FetchEncoding(const ItemHead& item);
+  // For a cold value with blocks. `use` gets a copy of the item on the reading thread.
+  ValueTicket FetchInto(const ItemHead& item, std::function<void(const Item&)> use);
+
+  // A suspect is a key whose read has failed. The keyspace's owner examines it, and calls Settle.
+  // The ticket arrives then, with kCorrupt if no replica has the value. It is null if there are too
+  // many suspects.
+  static constexpr size_t kSuspectsMax = 4096;
+  ValueTicket Suspect(const ItemHead& item);
+  // Returns null unless the value at hand has failed, and may yet return.
+  ValueTicket SuspectIfFailed(const ItemHead& item);
+  static bool IsHopeless(const ValueRead& arrived) { return !arrived.file && !arrived.value; }
+  const auto& suspects() const { return suspects_; }
+  void Settle(const KeyName& key, bool is_hopeless);
+  // The item is cold. A search index that has skipped it takes it again once it is readable.
+  void SetUnreadable(int database, ItemHead& item, bool is_unreadable);
+  // Gives the key a lost value, also if it was absent. Its tags stay.
+  void Lose(int database, std::string_view key, bool keeps_deadline);
+  // Replaces the key by a peer's, or deletes it for null. The keyspace's observer sees no change.
+  void Restore(const KeyName& key, ItemPtr item);
   // The bytes that tickets hold or wait for, as of the last ForgetReads and later fetches.
   size_t fetched_bytes() const { return fetched_bytes_; }
   uint64_t loaded_bytes() const { return loaded_bytes_; }  // The memory of all loads so far.
@@ -106,20 +139,17 @@ class ValueTier {
   // All of them, or only those among `numbers`.
   void ReleaseEmptyFiles(const std::set<uint32_t>* numbers = nullptr);
   const ValueFiles& files() const { return files_; }
-  // The first damage in a file that items use, also if a checkpoint or a snapshot has found it.
-  std::optional<Error> FindDamage() const;
-  bool has_failed() const { return has_failed_; }  // A Load or a Read has met damage.
-  void ForgetFailure() { has_failed_ = false; }
-  FailureTimes& failure_times() { return failure_times_; }
+  uint64_t failed_loads() const { return failed_loads_; }  // Those for which the disk is to blame.
+  // The files in which a read of any thread has failed since the last call.
+  std::set<uint32_t> TakeFailedFiles();
   // Whether a checkpoint would remove enough files. Without `places` any file is enough.
   bool HasGarbage(bool places) const;
-  TierPlan Plan(bool places, bool places_small = false);
+  TierPlan Plan(const Placing& placing);
   bool has_adopted() const { return has_adopted_; }  // All clean, movable values have a location.
   void set_adopted(bool adopted) { has_adopted_ = adopted; }
 
   struct Counts {
     uint64_t loads = 0;  // For commands.
-    uint64_t loaded_bytes = 0;
     uint64_t blocking_reads = 0;
   };
   Counts TakeCounts() { return std::exchange(counts_, {}); }
@@ -127,7 +157,11 @@ class ValueTier {
  private:
   static constexpr size_t kLoadStepBytes = 256 << 10;
 
+  std::shared_ptr<ValueRead> NewRead(const ItemHead& item) const;
+  ValueTicket Start(std::shared_ptr<ValueRead> read, Urgency urgency);
   ValueTicket ReadNow(const ItemHead& item);
+  bool Fill(Item* item, const ValueRead& read);
+  tl::unexpected<Error> FailLoad(const ItemHead& item, const ValueRead& read);
   std::vector<FileUse> ReadableFiles() const;
   uint64_t RecordBytesIn(uint32_t file) const;
 
@@ -142,8 +176,9 @@ class ValueTier {
   size_t sampled_database_ = 0;  // A position in Keyspace::databases_in_use.
   uint64_t sample_cursor_ = 0;
   bool has_adopted_ = false;
-  bool has_failed_ = false;
-  FailureTimes failure_times_;
+  uint64_t failed_loads_ = 0;
+  std::map<uint32_t, uint64_t> taken_failures_;  // By file.
+  std::map<KeyName, std::shared_ptr<ValueRead>> suspects_;
   Counts counts_;
 };
 

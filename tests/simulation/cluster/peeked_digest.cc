@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/keyspace/value_codec.h"
 #include "storage/tier/keyspace/value_tier.h"
 
 namespace sim {
@@ -12,15 +13,21 @@ namespace sim {
 std::optional<storage::KeyspaceDigest> PeekDigest(
     SimulatedDisk& disk, const storage::Keyspace& keyspace,
     std::optional<base::FunctionRef<bool(std::string_view key)>> is_counted) {
-  std::map<uint32_t, std::string> files;
+  // Copies of the files, whose reads neither fail nor count.
+  SimulatedDisk copies;
+  const std::shared_ptr<storage::ValueDisk> value_disk(new storage::ValueDisk{copies});
+  storage::ValueFiles files;
   if (keyspace.has_cold_values()) {
     const std::vector<std::string> paths = disk.Paths();
+    (void)copies.MakeDirectory("/v");
     for (const auto& [number, file] : keyspace.tier().files()) {
-      if (std::ranges::count(paths, file->path()) != 0) files[number] = disk.Bytes(file->path());
+      if (std::ranges::count(paths, file->path()) == 0) continue;
+      const std::string path = "/v/" + std::to_string(number);
+      copies.CreatePreallocated(path, 0).value();
+      copies.SetBytes(path, disk.Bytes(file->path()));
+      files[number] = std::make_shared<storage::ValueFile>(value_disk, path, number, 0);
     }
   }
-  storage::ValueDisk unowned{disk};
-  storage::ValueFile checker({std::shared_ptr<void>(), &unowned}, "", 0, 0);
   storage::KeyspaceDigest digest;
   bool is_whole = true;
   std::vector<int> databases(keyspace.databases_in_use().begin(),
@@ -31,12 +38,19 @@ std::optional<storage::KeyspaceDigest> PeekDigest(
       if (is_counted && !(*is_counted)(item.key())) return;
       if (!item.is_cold()) return digest.Add(storage::Digest(index, item.loaded()));
       const storage::Location location = item.location();
-      std::string_view bytes = files[location.file];
-      bytes = bytes.substr(std::min<size_t>(location.offset, bytes.size()), location.size);
-      const auto copy = keyspace.tier().Read(
-          item, {nullptr, location, checker.Unpack(bytes, location)}, storage::kGrantedLoad);
-      is_whole = is_whole && copy;
-      if (copy) digest.Add(storage::Digest(index, *copy->item));
+      std::string value;
+      storage::EncodeValueHead(item, value);
+      const size_t type_at = value.size();
+      const auto file = files.find(location.file);
+      const auto take = [&](std::string_view piece) {
+        value += piece;
+        return storage::Status();
+      };
+      is_whole = is_whole && file != files.end() && file->second->ReadValue(location, take);
+      if (!is_whole) return;
+      const auto copy =
+          storage::DecodeValue(item.key(), value.erase(type_at, 1), keyspace.hash_seed());
+      digest.Add(storage::Digest(index, *copy.value()));
     });
   }
   return is_whole ? std::optional(digest) : std::nullopt;

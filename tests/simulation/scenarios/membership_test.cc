@@ -14,7 +14,8 @@ TEST_CASE("cluster: three nodes that see each other form one, once") {
   fleet.Run(10 * kSecond);
   CHECK(fleet.registry() == formed);
   CHECK(formed.features ==
-        server::kDefaultFeatures.Without({server::Feature::kPieces, server::Feature::kCommits}));
+        server::kDefaultFeatures.Without(
+            {server::Feature::kPieces, server::Feature::kCommits, server::Feature::kUnreadable}));
   CHECK(fleet.node(1).disk().counts().writes == writes);
   for (const auto& replica : fleet.Meta(1).replicas) CHECK(replica.founders.size() == 3);
 }
@@ -171,6 +172,13 @@ struct RefillWithoutLogs {
     for (int i = 0; i < 40; ++i) fleet.Ask(leader, {"SET", "large", std::string(2000, 'x')});
   }
 
+  void WriteBeyondMemoryAndDisk() {
+    auto& faults = fleet.node(leader).disk().faults();
+    faults.no_space_to_create = true;
+    WriteBeyondMemory();
+    faults.no_space_to_create = false;
+  }
+
   bool BlamesMemory() { return fleet.Logged(leader, "wal-memory-size is used up"); }
 
   Fleet fleet{{.partitions = 1,
@@ -182,13 +190,17 @@ struct RefillWithoutLogs {
 };
 
 TEST_CASE_FIXTURE(RefillWithoutLogs, "membership: when a refill blames wal-memory-size") {
-  SUBCASE("the writes exceed it during the snapshot") {
+  SUBCASE("the disk takes what exceeds it") {
     WriteBeyondMemory();
+    CHECK_FALSE(BlamesMemory());
+  }
+  SUBCASE("the writes exceed it during the snapshot") {
+    WriteBeyondMemoryAndDisk();
     CHECK(BlamesMemory());
   }
   SUBCASE("the writes exceed it just after the snapshot") {
     AwaitEntryAfterSnapshot();
-    WriteBeyondMemory();
+    WriteBeyondMemoryAndDisk();
     CHECK(BlamesMemory());
   }
   SUBCASE("the leader hands over, and soon leads again") {

@@ -48,7 +48,7 @@ TEST_CASE("staging: with tiering, pieces do not raise what the other values coun
                .partitions = 1,
                .settings = {{"tiering", "yes"},
                             {"maxmemory", "32mb"},
-                            {"partition-size-max", "1mb"},
+                            {"partition-size-max", "4mb"},
                             {"cluster-features", "all"}}});
   fleet.Form();
   const auto ask = [&](const Words& command) { return Client(fleet.cluster).Insist(command).text; };

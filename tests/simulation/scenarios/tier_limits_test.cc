@@ -58,6 +58,30 @@ TEST_CASE("tier limits: a split leaves a slot that no longer fits twice without 
   CHECK(Client(fleet.cluster).Insist(exists).text == std::to_string(kTaggedKeys));
 }
 
+TEST_CASE("tier limits: a move ends although another database is flushed all the time") {
+  Plan plan{.traits = {"forwarding", "one-redis"},
+            .partitions = 3,
+            .settings = {{"cluster-features", "all"}}};
+  plan.limits.slot_slice_bytes = 1000;
+  Fleet fleet(plan);
+  fleet.Form();
+  Client client(fleet.cluster);
+  const auto in_other = [&](const std::string& code) {
+    return client.Insist({"EVAL", "redis.call('SELECT', 1) " + code, "1", "{c}"}).text;
+  };
+  in_other("for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, i) end");
+  const uint32_t source = fleet.cluster.PartitionOf("c");
+  client.Insist({"CLUSTER", "ISOLATE", std::to_string(discovery::SlotOf("c"))});
+  for (int round = 0; fleet.cluster.PartitionOf("c") == source; ++round) {
+    REQUIRE(round < 1000);
+    client.Insist({"FLUSHDB"});
+    client.Insist({"SET", "{c}" + std::to_string(round), "x"});
+    fleet.Run(20 * kMillisecond);
+  }
+  CHECK(client.Insist({"DBSIZE"}).text == "1");
+  CHECK(in_other("return redis.call('DBSIZE')") == "5000");
+}
+
 TEST_CASE("tier limits: a moving list keeps its elements when a read fails on the target") {
   int restarts = 0;
   for (Seat failing = 1; failing <= 3; ++failing) {  // The target's leader, and each follower.
@@ -76,24 +100,29 @@ TEST_CASE("tier limits: a moving list keeps its elements when a read fails on th
     Client client(fleet.cluster);
     client.Insist(
         {"EVAL", "for i = 1, 5000 do redis.call('SET', KEYS[1] .. i, i) end", "1", "{c}"});
-    client.Insist({"RPUSH", "{c}list", std::string(20'000, '.')});
+    // The order of the move is random, and one of the lists must come early.
+    const std::string lists[] = {"{c}a", "{c}b", "{c}c", "{c}d", "{c}e", "{c}f"};
+    for (const std::string& list : lists) client.Insist({"RPUSH", list, std::string(20'000, '.')});
     const uint32_t source = fleet.cluster.PartitionOf("c");  // Its leader is not the target's.
     client.Insist({"CLUSTER", "ISOLATE", std::to_string(discovery::SlotOf("c"))});
     fleet.node(failing).disk_damaged = true;
     auto& faults = fleet.node(failing).disk().faults();
     int length = 1;
     for (int round = 0; round < 30 && fleet.cluster.PartitionOf("c") == source; ++round) {
-      faults.read_errors = 1;
-      REQUIRE(client.Call({"RPUSH", "{c}list", "job"}).text == std::to_string(++length));
-      faults.read_errors = 1;
+      ++length;
+      faults.unreadable_path = "/values/3-";  // Those of the target.
+      for (const std::string& list : lists) {
+        REQUIRE(client.Call({"RPUSH", list, "job"}).text == std::to_string(length));
+      }
       fleet.Run(20 * kMillisecond);
-      faults.read_errors = 0;
+      faults.unreadable_path.clear();
       fleet.Run(30 * kMillisecond);
     }
     REQUIRE(fleet.Until([&] { return fleet.cluster.PartitionOf("c") != source; }));
     fleet.AwaitWhole();
     fleet.Run(2 * kSecond);  // The invariants compare the replicas.
-    CHECK(client.Insist({"LLEN", "{c}list"}).text == std::to_string(length));
+    for (const std::string& list : lists)
+      CHECK(client.Insist({"LLEN", list}).text == std::to_string(length));
     CHECK_FALSE(fleet.Logged(failing, "cannot apply a change"));
     CHECK(fleet.Ask(failing, {"INFO", "tiering"}).find("tiering_read_errors:0") ==
           std::string::npos);

@@ -54,7 +54,7 @@ void CheckReadsWait(Fleet& fleet, Seat distance) {
     fleet.cluster.network.Heal();
   };
   fleet.cluster.Together({read_after(1), read_after(20 * kMillisecond), heal});
-  CHECK(fleet.Logged(leader, "has lost a value"));
+  CHECK(fleet.Logged(leader, "has repaired a value from a peer"));
 }
 
 TEST_CASE("value repair: commands wait for the only peer that has the value") {
@@ -67,6 +67,85 @@ TEST_CASE("value repair: commands wait for the only peer that has the value") {
       CheckReadsWait(fleet, distance);
     }
   }
+}
+
+void MendValueFiles(Fleet& fleet, Seat seat) { fleet.node(seat).disk().set_fault(nullptr); }
+
+bool HasUnreadable(Fleet& fleet, Seat seat, int keys) {
+  return fleet.Ask(seat, {"INFO", "tiering"})
+             .find("tiering_unreadable_keys:" + std::to_string(keys) + "\r") != std::string::npos;
+}
+
+TEST_CASE("value repair: an error that passes costs nothing, however long it has lasted") {
+  for (const Time duration : {2 * kSecond, 40 * kSecond}) {
+    Fleet fleet(TieredPlan("noeviction"));
+    fleet.Form();
+    WriteCold(fleet, "key", kValue);
+    for (Seat seat = 1; seat <= 3; ++seat) BreakValueFiles(fleet, seat);
+    const auto read = [&] {
+      const Reply reply = Client(fleet.cluster).Insist({"GET", "key"});
+      CHECK(IsError(reply) == (duration > 10 * kSecond));
+    };
+    const auto mend = [&] {
+      fleet.Run(duration);
+      for (Seat seat = 1; seat <= 3; ++seat) MendValueFiles(fleet, seat);
+    };
+    fleet.cluster.Together({read, mend});
+    fleet.Run(20 * kSecond);
+    for (Seat seat = 1; seat <= 3; ++seat) CHECK(HasUnreadable(fleet, seat, 0));
+    CHECK(Client(fleet.cluster).Insist({"GET", "key"}).text == kValue);
+  }
+}
+
+TEST_CASE(
+    "value repair: a follower goes on without a value, and gets each key that depended on it") {
+  Fleet fleet(TieredPlan("noeviction"));
+  fleet.Form();
+  Client client(fleet.cluster);
+  client.Insist({"RPUSH", "{a}list", kValue});
+  client.Insist({"PEXPIRE", "{a}list", "900000"});
+  client.Insist({"SADD", "{a}set", kValue});
+  WriteCold(fleet, "{a}busy", kValue);
+  const Seat follower = fleet.Leader(0) % 3 + 1;
+  BreakValueFiles(fleet, follower);
+  const Words changes[] = {{"LMOVE", "{a}list", "{a}moved", "LEFT", "LEFT"},
+                           {"MSETNX", "{a}list", "string", "{a}new", "1"},
+                           {"SUNIONSTORE", "{a}union", "{a}set"},
+                           {"SREM", "{a}set", kValue},
+                           {"RENAMENX", "{a}new", "{a}set"},
+                           {"COPY", "{a}busy", "{a}copy"}};
+  for (const Words& change : changes) REQUIRE(!IsError(client.Insist(change)));
+  for (int i = 0; i < 1000; ++i) {
+    client.Insist({"APPEND", "{a}busy", "x"});
+    fleet.Run(30 * kMillisecond);
+  }
+  CHECK(fleet.Logged(follower, "from a peer db=0 key=\"{a}busy\""));
+  CHECK(HasUnreadable(fleet, follower, 0));
+  CHECK_FALSE(fleet.Logged(follower, "receives a snapshot"));
+  fleet.cluster.Settle();  // It compares the replicas.
+}
+
+TEST_CASE("value repair: the scrub repairs values that nobody reads") {
+  Fleet fleet(TieredPlan("noeviction"));
+  fleet.Form();
+  WriteCold(fleet, "key", kValue);
+  BreakValueFiles(fleet, 1);
+  CHECK(fleet.Until([&] { return fleet.Logged(1, "from a peer db=0 key=\"key\""); }, 90 * kSecond));
+}
+
+TEST_CASE("value repair: keys that are lost everywhere reach a new partition as such") {
+  Fleet fleet(TieredPlan("noeviction"));
+  fleet.Form();
+  WriteCold(fleet, "key", kValue);
+  for (Seat seat = 1; seat <= 3; ++seat) BreakValueFiles(fleet, seat);
+  Client client(fleet.cluster);
+  REQUIRE(IsError(client.Insist({"GET", "key"})));
+  client.Insist({"CLUSTER", "ISOLATE", std::to_string(discovery::SlotOf("key"))});
+  REQUIRE(fleet.Until([&] { return fleet.cluster.PartitionOf("key") != 0; }));
+  fleet.AwaitWhole();
+  CHECK(client.Insist({"GET", "key"}).text.starts_with("ERR The value is damaged"));
+  CHECK(client.Insist({"UNREADABLE", "DELETE"}).text != "0");
+  CHECK(TextOf(client.Insist({"GET", "key"})) == "nil");
 }
 
 TEST_CASE("value repair: commands wait again if a lost value is written and damaged again") {

@@ -134,6 +134,31 @@ TEST_CASE("warm stops: a replica counts for nothing once its group has other mem
   fleet.AwaitWhole();
 }
 
+TEST_CASE("warm stops: a node fetches only what has changed, also beyond wal-memory-size") {
+  Plan plan = TieredCache(3);
+  plan.settings["wal-memory-size"] = "1mb";
+  Fleet fleet(plan);
+  fleet.Form();
+  for (Seat seat = 1; seat <= 3; ++seat) fleet.Ask(seat, {"DEBUG", "TIERING", "FORCE"});
+  for (Seat seat = 1; seat <= 3; ++seat) {
+    fleet.Write("second");
+    fleet.Shutdown(seat);
+    Client client(fleet.cluster, seat % 3 + 1);
+    for (int i = 0; i < 200; ++i) {
+      client.Insist({"SET", std::to_string(i % 50),
+                     std::string(i == 100 ? 2'000'000 : 10'000, static_cast<char>('0' + seat))});
+      fleet.Run(10 * kMillisecond);
+    }
+    fleet.Write("third");
+    fleet.Start({seat});
+    fleet.AwaitWhole();
+    CHECK(fleet.Logged(seat, "continues from its own checkpoint"));
+    CHECK_FALSE(fleet.Logged(seat, "receives a snapshot"));
+    fleet.Ask(seat, {"DEBUG", "TIERING", "FORCE"});
+    CHECK(fleet.Read() == "third");
+  }
+}
+
 TEST_CASE("warm stops: the only copy survives the restart of its node") {
   Fleet fleet(TieredCache(1));
   fleet.Form();

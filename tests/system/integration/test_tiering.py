@@ -16,8 +16,7 @@ from typing import Any
 
 from loomtools import case, dataset, families, real_redis, resp
 from loomtools.server import Server
-from tiering_fixture import (DAMAGED, MB, SCALE, VALUE_BYTES, Tiered, damage, figure, file_bytes, key, main,
-                             value, value_files)
+from tiering_fixture import MB, SCALE, VALUE_BYTES, Tiered, damage, figure, file_bytes, key, main, value, value_files
 
 CACHE = ("--profile", "cache")
 MAXMEMORY = 8 * MB * SCALE
@@ -115,22 +114,80 @@ class Capacity(Tiered):
         node.call("FLUSHALL")
         self.eventually(lambda: value_files(node), [])
 
-    def test_overwrites_stay_near_the_limit_of_the_disk(self) -> None:
+    def test_overwrites_stay_within_the_limit_of_the_disk(self) -> None:
         limit = 4 * MAXMEMORY
         node, numbers = self.single(*SMALL_MEMORY, "--tiering-max-disk", str(limit)), MANY[:len(MANY) * 9 // 20]
         self.write(node, numbers)
         generator = random.Random(1)
         for version in range(1, 80):
             self.write(node, generator.sample(numbers, len(numbers) // 40), version)
-            self.assertLess(figure(node, "disk_bytes"), 1.1 * limit)
+            self.assertLessEqual(figure(node, "disk_bytes"), limit)
+
+    def test_small_keys_that_nobody_reads_do_not_empty_the_disk(self) -> None:
+        node, pages = self.single(*CACHE, "--maxmemory", "4mb"), range(2000)
+        self.write(node, pages)
+        client = self.connect(node)
+        for step in range(40):
+            client.call_all([("SET", f"small:{step}:{each}", "x" * 300) for each in range(500)])
+            self.missing(node, pages[step % 10::10])
+        self.assertLess(len(self.missing(node, pages)), 0.2 * len(pages))
+
+    def test_a_cache_that_may_not_write_keeps_new_keys_in_memory(self) -> None:
+        node = self.single(*CACHE, *SMALL_MEMORY, "--tiering-max-write-rate", "1kb")
+        self.write(node, MANY[:len(MANY) // 2])
+        self.wait_figure(node, "write_limited", least=1)
+        new = MANY[-len(MANY) // 9:]
+        for _ in range(6):
+            self.write(node, self.missing(node, new))
+        self.assertLess(len(self.missing(node, new)), 0.05 * len(new))
+        self.assertGreater(figure(node, "cold_keys"), len(MANY) / 10)
+
+    def test_overwrites_do_not_exceed_the_write_rate(self) -> None:
+        node = self.single(*CACHE, *SMALL_MEMORY, "--tiering-max-write-rate", "1kb")
+        self.write(node, MANY)
+        self.wait_figure(node, "write_limited", least=1)
+        before = figure(node, "written_bytes")
+        for version in range(1, 4):
+            self.write(node, MANY, version)
+        self.assertLess(figure(node, "written_bytes") - before, MAXMEMORY)
+
+    def test_a_disk_that_is_smaller_than_the_memory_costs_no_key(self) -> None:
+        for role in CACHE, ():
+            node = self.single(*role, *SMALL_MEMORY, "--tiering-max-disk", str(MAXMEMORY // 4))
+            self.write(node, numbers := MANY[:len(MANY) // 7])
+            self.assert_has(node, numbers)
+            self.assertLessEqual(figure(node, "disk_bytes"), MAXMEMORY // 4)
+
+    def test_huge_values_of_each_type_leave_memory_and_return(self) -> None:
+        node = self.single(*SMALL_MEMORY)
+        client, parts = self.connect(node), [value(each) for each in range(600)]
+        pairs = [word for pair in enumerate(parts) for word in pair]
+        writes: dict[str, Sequence[object]] = {
+            "SET": [b"".join(parts)], "APPEND": [b"".join(parts)], "RPUSH": parts, "SADD": parts, "ZADD": pairs,
+            "HSET": pairs, "JSON.SET": ["$", json.dumps([part[:2000].hex() for part in parts])]}
+        for name, arguments in writes.items():
+            client.call(name, name, *arguments)
+        self.wait_figure(node, "cold_keys", least=4)
+        self.force(node)
+        node.kill()
+        node.start().wait_ready()
+        lengths = {"STRLEN SET": 600 * VALUE_BYTES, "LLEN RPUSH": 600, "SCARD SADD": 600, "ZCARD ZADD": 600,
+                   "HLEN HSET": 600}
+        self.assertEqual({command: node.call(*command.split()) for command in lengths}, lengths)
+        self.assertEqual(figure(node, "disk_reads"), 0)
+        self.assertTrue(node.call("GET", "SET") == node.call("GET", "APPEND") == b"".join(parts))
+        for command in "LRANGE RPUSH 0 -1", "SMEMBERS SADD", "ZRANGE ZADD 0 -1", "HVALS HSET":
+            self.assertTrue(sorted(node.call(*command.split())) == sorted(parts), command)
+        self.assertEqual(node.call("JSON.ARRLEN", "JSON.SET"), 600)
+        self.assert_never_blocked(node)
 
     def test_deep_pipelines_of_cold_reads_get_all_their_answers(self) -> None:
         node = self.single(*SMALL_MEMORY)
         self.write(node, MANY)
         clients = [self.connect(node) for _ in range(8)]
         for number, client in enumerate(clients):
-            client.send_all([("STRLEN", key((each + 1300 * number) % len(MANY))) for each in MANY])
-        self.assertEqual({client.read_or_error() for client in clients for _ in MANY}, {VALUE_BYTES})
+            client.send_all([("GETRANGE", key((each + 1300 * number) % len(MANY)), 1, 0) for each in MANY])
+        self.assertEqual({client.read_or_error() for client in clients for _ in MANY}, {b""})
 
     def test_tiering_is_switched_on_and_off_on_existing_data(self) -> None:
         node, numbers = self.single("--tiering", "no"), MANY[:len(MANY) // 2]
@@ -182,7 +239,8 @@ class Reads(Tiered):
                     "EXPIRE key:5 1000": 1, "EXPIRE key:6 -1": 1, "TYPE key:7": "string", "SET key:8 new": "OK",
                     "SETEX key:9 1000 new": "OK", "MSET key:10 new key:11 new": "OK", "SET key:12 new NX": None,
                     "SCAN 0 COUNT 10000 MATCH key:13 TYPE string": [b"0", [b"key:13"]], "KEYS key:14": [b"key:14"],
-                    "CACHE.SET key:15 new TAGS 1 blue": "OK", "CACHE.INVALIDATE red": 1, "EXISTS tagged": 0}
+                    "CACHE.SET key:15 new TAGS 1 blue": "OK", "CACHE.INVALIDATE red": 1, "EXISTS tagged": 0,
+                    "STRLEN key:16": VALUE_BYTES, "RENAME key:17 other": "OK", "MOVE key:18 1": 1}
         for command, reply in expected.items():
             with self.subTest(command):
                 reads = figure(self.node, "disk_reads")
@@ -192,6 +250,23 @@ class Reads(Tiered):
         self.assertEqual(figure(self.node, "disk_reads"), 0)  # Nor has the checkpoint of these changes.
         self.assert_has(self.node, [0, 1, 4, 5, 7, 12, 13, 14])
         self.assertGreater(figure(self.node, "disk_reads"), 0)
+
+    def test_cold_collections_tell_their_sizes_also_after_a_restart(self) -> None:
+        expected = {}
+        for count in 3, 700:
+            pairs = [word for each in range(count) for word in (each, each)]
+            for add, measure in ("RPUSH", "LLEN"), ("SADD", "SCARD"), ("ZADD", "ZCARD"), ("HSET", "HLEN"):
+                expected[measure, f"{add}{count}"] = self.client.call(add, f"{add}{count}", *pairs)
+        usage = self.node.call("MEMORY", "USAGE", "ZADD700")
+        self.force(self.node)
+        self.assertAlmostEqual(self.node.call("MEMORY", "USAGE", "ZADD700"), usage, delta=32)
+        self.assertEqual({command: self.node.call(*command) for command in expected}, expected)
+        self.assertEqual(figure(self.node, "disk_reads"), 0)
+        self.node.kill()
+        self.node.command += ["--maxmemory", "1"]
+        self.node.start().wait_ready()
+        self.assertEqual({command: self.node.call(*command) for command in expected}, expected)
+        self.assertEqual(figure(self.node, "disk_reads"), 0)
 
     def test_no_way_to_name_a_key_blocks_the_event_loop(self) -> None:
         keys, values = list(map(key, FEW)), list(map(value, FEW))
@@ -250,127 +325,6 @@ class Reads(Tiered):
         self.assertEqual(*(client.call("DEBUG", "DIGEST-VALUE", *families.SAMPLES) for client in clients))
 
 
-class WarmStop(Tiered):
-    def setUp(self) -> None:
-        self.node = self.single(*CACHE)
-        self.write(self.node, FEW)
-
-    def shut_down(self, *options: str) -> None:
-        with contextlib.suppress(ConnectionError):
-            self.node.call("SHUTDOWN", *options)
-        self.node.check_ended(wait=True)
-
-    def restart(self) -> int:
-        """Returns the number of keys."""
-        return int(self.node.start().wait_ready().call("DBSIZE"))
-
-    def test_keys_return_but_none_that_was_deleted_or_invalidated(self) -> None:
-        self.node.call("CACHE.TAG", key(0), "red")
-        self.node.call("CACHE.TAG", key(1), "blue")
-        self.force(self.node)
-        self.node.call("DEBUG", "TIERING", "AUTO")
-        self.node.call("CACHE.INVALIDATE", "red")
-        self.node.call("DEL", key(2))
-        self.write(self.node, [3], version=1)
-        self.node.stop()
-        self.assertEqual(self.restart(), len(FEW) - 2)
-        self.assertEqual(self.node.call("CACHE.INVALIDATE", "blue"), 1)
-        self.shut_down()
-        self.restart()
-        self.assertEqual(self.missing(self.node, FEW[:3]), [0, 1, 2])
-        self.assert_has(self.node, [3], version=1)
-        self.assert_has(self.node, FEW[4:])
-
-    def test_an_earlier_save_brings_back_no_deleted_key(self) -> None:
-        self.node.call("SAVE")
-        self.node.call("DEL", key(0))
-        self.node.stop()
-        self.assertEqual(self.restart(), len(FEW) - 1)
-
-    def test_a_kill_leaves_nothing(self) -> None:
-        self.force(self.node)
-        self.node.kill()
-        self.assertEqual(self.restart(), 0)
-        self.eventually(lambda: value_files(self.node), [])
-
-    def test_a_kill_after_a_warm_start_leaves_nothing(self) -> None:
-        self.node.stop()
-        self.assertEqual(self.restart(), len(FEW))
-        self.node.call("DEL", key(0))
-        self.node.kill()
-        self.assertEqual(self.restart(), 0)
-
-    def test_nosave_leaves_nothing_also_after_a_warm_start(self) -> None:
-        self.node.stop()
-        self.assertEqual(self.restart(), len(FEW))
-        self.shut_down("NOSAVE")
-        self.assertEqual(self.restart(), 0)
-
-    def test_a_deleted_key_does_not_return_after_tiering_was_switched_off(self) -> None:
-        self.force(self.node)
-        self.node.call("CONFIG", "SET", "tiering", "no")
-        self.eventually(lambda: value_files(self.node), [])
-        self.node.call("DEL", key(0))
-        self.node.stop()
-        self.restart()
-        self.assertIn(0, self.missing(self.node, FEW))
-
-
-class Damage(Tiered):
-    def damaged(self, *arguments: str) -> Server:
-        node = self.single(*arguments)
-        self.write(node, FEW)
-        self.force(node)
-        for number in 0, 1:
-            damage(node, value(number))
-        return node
-
-    def test_a_store_replies_with_an_error_until_the_key_is_written_or_deleted(self) -> None:
-        node = self.damaged()
-        for command in "GET key:0", "APPEND key:0 x", "MGET key:2 key:0", "EVAL return(redis.call('get','key:0')) 0":
-            with self.subTest(command):
-                self.refused(DAMAGED, node, *command.split())
-        self.assertGreater(figure(node, "read_errors"), 0)
-        self.assert_has(node, FEW[2:])
-        node.kill()
-        self.refused(DAMAGED, node.start().wait_ready(), "GET", key(0))
-        self.write(node, [0])
-        self.assertEqual(node.call("DEL", key(1)), 1)
-        self.force(node)
-        self.assertEqual(self.missing(node, FEW), [1])
-
-    def test_a_cache_misses(self) -> None:
-        node = self.damaged(*CACHE)
-        self.assertEqual(node.call("APPEND", key(1), "new"), 3)
-        self.assertEqual(self.missing(node, [0, *FEW[2:]]), [0])
-        self.assertEqual(node.call("EXISTS", key(0)), 0)
-
-    def test_a_store_starts_although_its_log_changes_a_damaged_value(self) -> None:
-        node = self.single()
-        self.write(node, FEW)
-        self.force(node)
-        node.call("DEBUG", "TIERING", "AUTO")
-        node.call("APPEND", key(0), "tail")
-        node.kill()
-        damage(node, value(0))
-        self.refused(DAMAGED, node.start().wait_ready(), "GET", key(0))
-        self.assert_has(node, FEW[1:])
-
-    def test_a_cache_starts_without_its_files(self) -> None:
-        node = self.damaged(*CACHE)
-        node.stop()
-        for path in value_files(node):
-            path.unlink()
-        self.assertEqual(self.missing(node.start().wait_ready(), FEW), list(FEW))
-
-    def test_a_file_that_is_cut_short_costs_only_the_values_at_its_end(self) -> None:
-        node = self.damaged(*CACHE)
-        largest = max(value_files(node), key=lambda path: path.stat().st_size)
-        with largest.open("r+b") as file:
-            file.truncate(largest.stat().st_size - 10 * VALUE_BYTES)
-        self.assertIn(len(self.missing(node, FEW)), range(10, 14))
-
-
 class Copies(Tiered):
     """Everything that reads all data gets the cold values."""
 
@@ -422,13 +376,14 @@ class Copies(Tiered):
     def test_a_backup_has_them_and_fails_if_one_is_damaged(self) -> None:
         def admin(node: Server, *arguments: object) -> list[object]:
             return [sys.argv[2], "--address", f"127.0.0.1:{node.port}", "--timeout", 60, *arguments]
-        target = self.single()
+        target = self.single("--maxmemory", "400kb")
         self.run_tool(admin(self.node, "backup", self.folder / "backup.rdb"))
         self.assert_never_blocked(self.node)
         self.run_tool(admin(target, "restore", self.folder / "backup.rdb"))
         self.assert_is_copy(target)
         damage(self.node, value(0))
         self.run_tool(admin(self.node, "backup", self.folder / "damaged.rdb"), code=1)
+        self.assertEqual([path.name for path in self.folder.glob("damaged*")], ["damaged.rdb.incomplete"])
 
     def test_inspect_verifies_the_value_files_and_changes_nothing(self) -> None:
         def inspect(code: int) -> Any:

@@ -40,6 +40,21 @@ class Cluster(Tiered):
 
 
 class Followers(Cluster):
+    def test_small_changes_do_not_make_them_rewrite_large_values(self) -> None:
+        fleet = self.cluster("followers")
+        client, follower = self.connect(fleet.master()), fleet.replicas()[0]
+        client.call_all([("RPUSH", key(each), *map(value, range(50))) for each in range(30)])
+        self.wait_cold([follower], 25)
+        before, began = figure(follower, "written_bytes"), time.monotonic()
+        for each in range(600):
+            client.call_all([("RPUSH", key(each % 30), "x"), ("WAIT", 2, 0)])
+        self.assertLess(figure(follower, "written_bytes") - before, (8 + time.monotonic() - began) * MB)
+
+    def test_each_node_leads_some_of_the_default_partitions(self) -> None:
+        fleet = self.deploy(*STEADY, "--tiering", "followers", "--partitions", "auto", view="one-redis")
+        self.write(fleet.servers[0], KEYS)
+        self.wait_cold(fleet.servers, len(KEYS) / 4)
+
     def test_they_change_cold_values_and_one_of_them_takes_over(self) -> None:
         fleet = self.cluster("followers", *ELECTING)
         leader, followers = fleet.master(), fleet.replicas()
@@ -207,19 +222,45 @@ class Damaged(Cluster):
 
 
 class Damage(Damaged):
-    def test_a_leader_gets_the_value_from_a_peer_while_the_command_runs_elsewhere(self) -> None:
+    def test_a_leader_gets_the_value_from_a_peer(self) -> None:
         fleet = self.cluster("yes", *ELECTING)
         self.damaged(fleet, leader := fleet.master())
         self.assertEqual(leader.call("GET", key(0)), value(0))
-        self.eventually(lambda: "has no damaged value any more" in leader.log(), True)
+        self.eventually(lambda: "has repaired a value from a peer" in leader.log(), True)
         self.assert_repaired(fleet, leader, value(0))
         self.assertNotIn("receives a snapshot", leader.log())
 
-    def test_a_follower_that_cannot_apply_a_change_is_rebuilt(self) -> None:
+    def test_a_repaired_document_enters_its_index(self) -> None:
+        fleet = self.cluster("yes", *ELECTING)
+        leader = fleet.master()
+        self.connect(leader).call_all([("HSET", key(each), "colour", "red", "body", value(each)) for each in FEW])
+        self.force(*fleet.servers)
+        self.wait_cold(fleet.servers, len(FEW))
+        for number, node in enumerate(fleet.servers):
+            damage(node, value(number)[:200])
+        leader.call("FT.CREATE", "index", "SCHEMA", "colour", "TAG")
+        self.eventually(lambda: leader.answers("FT.SEARCH", "index", "@colour:{red}", "LIMIT", 0, 0), [len(FEW)])
+
+    def test_a_follower_that_cannot_apply_a_change_gets_its_result(self) -> None:
         fleet = self.cluster("yes")
         self.damaged(fleet, follower := fleet.replicas()[0])
         self.assertEqual(fleet.master().call("APPEND", key(0), "tail"), VALUE_BYTES + 4)
         self.assert_repaired(fleet, follower, value(0) + b"tail")
+
+
+class Huge(Damaged):
+    def test_a_huge_value_is_repaired_verified_and_moved(self) -> None:
+        fleet = self.cluster("yes")
+        leader, parts = fleet.master(), [value(each) for each in range(800)]
+        for name in "ab":
+            leader.call("RPUSH", name, *parts)
+        self.force(*fleet.servers)
+        self.wait_cold(fleet.servers, 2)
+        self.assert_replicas_equal(fleet)
+        damage(leader, parts[400][:200])
+        leader.call("CLUSTER", "PARTITIONS", 2)
+        self.wait_at_rest(fleet)
+        self.assertTrue(leader.call("LRANGE", "a", 0, -1) == leader.call("LRANGE", "b", 0, -1) == parts)
 
 
 class SeveralFaults(Damaged):
@@ -232,7 +273,7 @@ class SeveralFaults(Damaged):
             self.eventually(lambda: leader.answers("GET", key(number)), value(number))
         self.assert_repaired(fleet, leader, value(0))
 
-    def test_a_hash_that_peers_encode_in_another_order_comes_with_a_snapshot(self) -> None:
+    def test_a_hash_that_peers_encode_in_another_order_is_repaired(self) -> None:
         fleet = self.cluster("yes", *ELECTING)
         leader = fleet.master()
         fields = {b"%d" % each: value(1000 + each) for each in range(20)}
@@ -241,7 +282,7 @@ class SeveralFaults(Damaged):
         self.wait_cold(fleet.servers, 1)
         damage(leader, value(1000))
         self.assertEqual(leader.call("HMGET", "hash", *fields), list(fields.values()))
-        self.eventually(lambda: "has no damaged value any more" in leader.log(), True)
+        self.eventually(lambda: "has repaired a value from a peer" in leader.log(), True)
         self.assert_replicas_equal(fleet)
 
     def test_both_followers_cannot_apply_a_change(self) -> None:

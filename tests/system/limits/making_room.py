@@ -116,7 +116,7 @@ def use_cold_values(nodes: Nodes) -> None:
     nodes.fill()
     expect(nodes.call("MGET", *read), [value] * len(read), "MGET")
     nodes.call("EVAL", "for _, key in ipairs(ARGV) do redis.call('append', key, '+') end", 0, *changed)
-    expect(set(nodes.run([("STRLEN", key) for key in changed])), {len(value) + 1}, "the script's values")
+    expect(set(nodes.run([("SETRANGE", key, 0, "") for key in changed])), {len(value) + 1}, "the script's values")
 
 
 def decode_cold_sets(nodes: Nodes) -> None:
@@ -135,7 +135,7 @@ def replay_an_entry_larger_than_memory(nodes: Nodes) -> None:
     nodes.run([("MULTI",), *(("APPEND", key, "+") for key in keys), ("EXEC",)])
     for _ in range(2):
         nodes.restart(nodes.options.limit_mb)
-        expect(set(nodes.run([("STRLEN", key) for key in keys])), {500_001}, "the lengths")
+        expect(set(nodes.run([("SETRANGE", key, 0, "") for key in keys])), {500_001}, "the lengths")
         fixture.save(nodes.servers[-1], nodes.options.timeout)
 
 
@@ -235,7 +235,10 @@ def load_a_larger_file(nodes: Nodes) -> None:
         if path.name != "dump.rdb":
             shutil.rmtree(path) if path.is_dir() else path.unlink()
     nodes.restart(nodes.options.limit_mb)
-    expect(count // 20 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
+    if node.info("tiering")["tiering_mode"] == "yes":
+        expect(nodes.call("DBSIZE"), count, "the keys")
+    else:
+        expect(count // 20 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
 
 
 def read_during_a_pause(nodes: Nodes) -> None:

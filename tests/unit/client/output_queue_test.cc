@@ -28,7 +28,8 @@ class Nobody : public PartitionOwner,
 // A partition that nobody has started: it has committed nothing.
 struct QueueFixture {
   Nobody nobody;
-  NoLog log;
+  LogSpool spool{/*executor=*/nullptr, ""};
+  NoLog log{spool};
   Partition partition{Options(), nobody, nobody};
   OutputQueue queue;
 

@@ -154,7 +154,7 @@ TEST_CASE("feed: passes on committed entries once, and reports a gap") {
     int64_t ReplicasWith(raft::Index) override { return 0; }
     std::string seen;
   };
-  const NoLog disk;
+  const LogSpool disk(/*executor=*/nullptr, "");
   raft::Log log(disk, {}, {});
   for (raft::Index index = 1; index <= 5; ++index) log.Append(EntryOf(index, {}));
   const auto sink = std::make_shared<Sink>();

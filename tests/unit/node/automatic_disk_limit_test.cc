@@ -5,6 +5,22 @@
 namespace server {
 namespace {
 
+TEST_CASE("automatic disk limit: a node that starts on a nearly full disk keeps its peers' limit") {
+  constexpr uint64_t kMb = 1 << 20;
+  AutomaticDiskLimit limit;
+  AutomaticDiskLimit::Sample sample{.now_ms = 0,
+                                    .space = {200 * kMb, 0, 2 * kMb},
+                                    .file_bytes = 0,
+                                    .value_bytes = 0,
+                                    .has_peers = true,
+                                    .leads = false,
+                                    .usual_room = 100 * kMb};
+  CHECK(limit.Update(sample) == 100 * kMb);
+  sample.value_bytes = 20 * kMb;
+  CHECK(limit.Update(sample) == 100 * kMb);
+  CHECK(limit.exceeds_disk());
+}
+
 TEST_CASE("automatic disk limit: a disk that fills slowly costs keys only if no peer takes over") {
   constexpr uint64_t kValues = uint64_t{1} << 30;
   constexpr uint64_t kNeeded = kValues / 2 * 3;

@@ -5,21 +5,20 @@
 namespace server {
 namespace {
 
-TEST_CASE("write allowance: one disk at once, three in a day, and what clients read") {
-  constexpr uint64_t kDisk = uint64_t{100} << 30;
-  constexpr uint64_t kDayMs = 86'400'000;
+TEST_CASE("write allowance: a minute's worth at once, and then the rate") {
+  constexpr uint64_t kRate = 1 << 20;
   WriteAllowance allowance;
-  WriteAllowance::Sample sample{1, kDisk, kDisk - 1, 0};
+  WriteAllowance::Sample sample{
+      .now_ms = 1, .bytes_per_second = kRate, .written_bytes = 59 * kRate};
   CHECK(allowance.Update(sample));
-  sample.written_bytes = 2 * kDisk;
+  sample.written_bytes = 120 * kRate;
   CHECK(!allowance.Update(sample));
-
   SUBCASE("time") {
-    sample.now_ms += kDayMs / 4;
+    sample.now_ms += 50'000;
     CHECK(!allowance.Update(sample));
-    sample.now_ms += kDayMs / 10;
+    sample.now_ms += 20'000;
   }
-  SUBCASE("reads") { sample.read_bytes += kDisk + kDisk / 100; }
+  SUBCASE("no limit") { sample.bytes_per_second = 0; }
   CHECK(allowance.Update(sample));
 }
 

@@ -120,6 +120,18 @@ TEST_CASE("host: a snapshot that lacks a chunk is refused") {
   CHECK_FALSE(answers[1].accepted);
 }
 
+TEST_CASE("host: a follower that waits for its disk keeps the transfer alive") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  fixture.From(2, Whole(1, {1, 20}));
+  for (uint64_t ms = 500; ms < 8000; ms += 500) fixture.At(ms);
+  const auto replies = fixture.transport.Of<raft::SnapshotReply>();
+  REQUIRE(replies.size() >= 2);
+  CHECK(replies.back().accepted);
+  CHECK(replies.back().sequence == 0);
+  fixture.executor.RunAll();
+}
+
 TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);

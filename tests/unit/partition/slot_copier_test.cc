@@ -120,7 +120,7 @@ TEST_CASE("slot copier: a large value is not copied again for a moved element or
   }
 }
 
-TEST_CASE("slot copier: only a flush of copied keys or a swap breaks the sequence") {
+TEST_CASE("slot copier: a flush of copied keys is passed on, and a swap breaks the sequence") {
   HostFixture source;
   source.Lead();
   source.Submit({"flushdb"});
@@ -130,8 +130,14 @@ TEST_CASE("slot copier: only a flush of copied keys or a swap breaks the sequenc
   source.Submit({"set", "a", "2"});
   CHECK(copier.Next(/*walks=*/true).size() == 1);
   CHECK_FALSE(copier.broken());
-  SUBCASE("flush") { source.Submit({"flushdb"}); }
-  SUBCASE("swap") { source.Submit({"swapdb", "1", "2"}); }
+  CHECK_FALSE(copier.has_flushed());
+  source.Submit({"flushdb"});
+  std::vector<KeyChange> unconfirmed;
+  copier.AddFlushes(unconfirmed);
+  REQUIRE(unconfirmed.size() == 1);
+  CHECK(unconfirmed[0].kind == KeyChange::Kind::kFlushed);
+  CHECK_FALSE(copier.broken());
+  source.Submit({"swapdb", "1", "2"});
   CHECK(copier.broken());
 }
 

@@ -39,8 +39,9 @@ class SlowReader final : public ValueReader {
 struct Tiered {
   bool is_saving() const { return capture != nullptr; }
 
-  void BeginSave(bool places = true) {
-    TierPlan plan = keyspace->tier().Plan(places);
+  void BeginSave(bool places = true, std::set<uint32_t> emptied = {}) {
+    TierPlan plan = keyspace->tier().Plan({.places = places});
+    plan.emptied.merge(emptied);
     capture = Capture::Begin(*keyspace, /*everything=*/false, &plan);
     writer = std::move(store->NewWriter(0, CheckpointStore::Kind::kIncremental, plan).value());
     info = {.snapshot = {}, .hash_seed = keyspace->hash_seed(), .keys = keyspace->size()};
@@ -111,7 +112,7 @@ void ChangeAKey(Keyspace& keyspace, uint64_t seed) {
   const std::string name = "key" + std::to_string(random() % 60);
   const std::string other = "key" + std::to_string(random() % 60);
   const HashedKey key = keyspace.Hash(name);
-  const size_t size = random() % 50 == 0 ? 300'000 : random() % 1500;
+  const size_t size = random() % 50 == 0 ? (seed % 4 == 0 ? 1'300'000 : 300'000) : random() % 1500;
   const std::string text = random() % 2 == 0 ? Noise(seed, size) : std::string(size, 'a');
   Item* item = database.LookUp(key).item;
   const uint64_t kind = random() % 200;
@@ -142,11 +143,13 @@ void CheckTally(const Keyspace& keyspace) {
       sum.Add({.movable_bytes = IsMovable(item) ? item.value_bytes() : 0,
                .placed_bytes = item.is_placed() ? item.value_bytes() : 0,
                .cold_keys = item.is_cold() ? 1U : 0U,
-               .record_bytes = item.location().size});
+               .record_bytes = item.location().size(),
+               .bulky_bytes = !item.is_placed() && IsBulky(item) ? item.value_bytes() : 0});
     });
   }
   REQUIRE(sum.movable_bytes == keyspace.tally().movable_bytes);
   REQUIRE(sum.placed_bytes == keyspace.tally().placed_bytes);
+  REQUIRE(sum.bulky_bytes == keyspace.tally().bulky_bytes);
   REQUIRE(sum.cold_keys == keyspace.tally().cold_keys);
   REQUIRE(sum.record_bytes == keyspace.tally().record_bytes);
 }
@@ -262,59 +265,52 @@ TEST_CASE("value tier: a damaged record is an error for its key only") {
                     storage::Urgency::kCommand)
               .has_value() == (i != 3));
   CHECK(tiered.At("3").is_cold());
-  CHECK(tier.FindDamage().value().code == Code::kCorrupt);
+  CHECK(tier.TakeFailedFiles().size() == 1);
 }
 
-TEST_CASE("value tier: only the version that was lost restores a value") {
+TEST_CASE("value tier: lost and unreadable keys stay so in checkpoints and snapshots") {
   Tiered tiered;
-  tiered.Put("key", Noise(1, 1000));
+  for (const char* key : {"changed", "damaged"}) tiered.Put(key, Noise(1, 1000));
   tiered.Save();
   tiered.Drop();
-  tiered.disk.SetBytes(tiered.disk.Paths().at(0), Noise(3, 1002));
-  ValueTier& tier = tiered.keyspace->tier();
-  REQUIRE(!tier.Load(0, tiered.At("key"), storage::kGrantedLoad, storage::Urgency::kCommand));
-
-  const std::string type(1, static_cast<char>(Type::kString));
-  CHECK(!tier.Restore(0, tiered.At("key"), type + Noise(2, 1000)));
-  CHECK(!tier.Restore(0, tiered.At("key"), ""));
-  REQUIRE(tier.Restore(0, tiered.At("key"), type + Noise(1, 1000)));
-  CHECK(!tier.FindDamage());
-  CHECK(tier.HasGarbage(/*places=*/true));
+  const std::string path = tiered.disk.Paths().at(0);
+  const std::string intact = tiered.disk.Bytes(path);
+  tiered.disk.SetBytes(path, Noise(3, intact.size()));
+  tiered.keyspace->tier().Lose(0, "changed", /*keeps_deadline=*/false);
+  tiered.keyspace->tier().SetUnreadable(0, tiered.At("damaged"), true);
   tiered.Save();
-  CHECK(tiered.Load(/*resolves=*/true)->size() == 1);
-  CHECK(tiered.At("key").string() == Noise(1, 1000));
+  for (const bool resolves : {false, true})
+    CHECK(tiered.Load(resolves)->database(0).unreadable_keys().size() == 2);
+
+  tiered.disk.SetBytes(path, intact);
+  tiered.keyspace = tiered.Load(/*resolves=*/false);
+  CHECK(!tiered.keyspace->tier().Load(0, tiered.At("changed"), kGrantedLoad, Urgency::kCommand));
+  CHECK(tiered.keyspace->tier().Load(0, tiered.At("damaged"), kGrantedLoad, Urgency::kCommand));
+  CHECK(tiered.keyspace->tally().unreadable_keys == 1);
 }
 
-TEST_CASE("value tier: the time of a failure follows a moved record, but not a new write") {
+TEST_CASE("value tier: a record in blocks moves whole, and damage anywhere in it is found") {
+  const std::string value = Noise(1, 3'000'000);
   Tiered tiered;
-  for (int i = 0; i < 1000; ++i) tiered.Put(std::to_string(i), Noise(i, 2000));
+  tiered.Put("key", value);
   tiered.Save();
   tiered.Drop();
-  FailureTimes& times = tiered.keyspace->tier().failure_times();
-  const Location first = tiered.At("0").location();
-  REQUIRE(times.OnFailure(first, 1) == 1);
+  const Location first = tiered.At("key").location();
+  for (tiered.BeginSave(/*places=*/true, /*emptied=*/{first.file}); !tiered.ContinueSave(1 << 20);)
+    continue;
+  REQUIRE(tiered.At("key").location().id() != first.id());
 
-  for (int i = 1; i < 1000; ++i) tiered.Put(std::to_string(i), "small");
-  tiered.Save();
-  REQUIRE(tiered.At("0").location().file != first.file);
-  CHECK(times.OnFailure(tiered.At("0").location(), 2) == 1);
-
-  tiered.Put("0", Noise(0, 2000));
-  tiered.Save();
-  CHECK(times.OnFailure(tiered.At("0").location(), 3) == 3);
-}
-
-TEST_CASE("value tier: the times of failures are bounded, and forgotten after a quiet time") {
-  FailureTimes times;
-  for (uint32_t file = 1; file <= FailureTimes::kRecordsMax; ++file)
-    REQUIRE(times.OnFailure({.file = file}, 1) == 1);
-  const Location other{.file = FailureTimes::kRecordsMax + 1};
-  CHECK(!times.OnFailure(other, 2));
-  CHECK(times.OnFailure({.file = 1}, 2) == 1);
-  times.OnRepaired({.file = 2});
-  CHECK(times.OnFailure(other, 3) == 3);
-  constexpr uint64_t kLaterMs = 4 + FailureTimes::kRememberedMs;
-  CHECK(times.OnFailure(other, kLaterMs) == kLaterMs);
+  const std::string path = tiered.disk.Paths().back();
+  const std::string intact = tiered.disk.Bytes(path);
+  for (const size_t at : {0, 2, 5, 9, 300'000, 2'999'999}) {
+    std::string bytes = intact;
+    bytes[at] ^= 1;
+    tiered.disk.SetBytes(path, bytes);
+    CHECK(!tiered.keyspace->tier().Read(tiered.At("key"), kGrantedLoad));
+    CHECK(tiered.Load(/*resolves=*/true)->tally().unreadable_keys == 1);
+  }
+  tiered.disk.SetBytes(path, intact);
+  CHECK((tiered.keyspace->tier().Read(tiered.At("key"), kGrantedLoad)->item->string() == value));
 }
 
 TEST_CASE("value tier: hot values that are overwritten cause no checkpoints of their own") {

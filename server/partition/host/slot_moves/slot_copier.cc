@@ -3,6 +3,7 @@
 #include "server/call/key_positions.h"
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/tier/keyspace/value_reference.h"
 
 namespace server {
 
@@ -24,6 +25,37 @@ void SlotCopier::OnChange(int database, const storage::HashedKey& key) {
   const Command* row = running != nullptr ? running->command : nullptr;
   if (row == nullptr || !HasOneKey(*row) || row->Has(kNamesDatabase))
     changed_jointly_.emplace(key.key);
+}
+
+void SlotCopier::AddFlushes(std::vector<KeyChange>& unconfirmed) {
+  constexpr size_t kKeysLeftMax = 16'384;
+  partition_.Seal();
+  for (const int index : std::exchange(flushed_, {})) {
+    std::set<std::string> names;
+    const auto add = [&](const KeyChange& change) {
+      if (change.database == index && change.kind != KeyChange::Kind::kFlushed)
+        names.insert(change.key);
+    };
+    std::ranges::for_each(unconfirmed, add);
+    std::ranges::for_each(ready_, add);
+    for (const auto& [name, its] : followed_) {
+      if (its == index) names.insert(name);
+    }
+    // The flush may have been undone.
+    const storage::Database& database = partition_.keyspace().database(index);
+    broken_ = broken_ || database.size() > kKeysLeftMax;
+    if (broken_) return;
+    database.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
+      if (slots_.ContainsKey(item.key()) &&
+          walk_.HasPassed(index, partition_.keyspace().Hash(item.key())))
+        names.emplace(item.key());
+    });
+    for (const std::string& name : names) {
+      StopFollowing(name);
+      changed_.emplace(name, index);
+    }
+    unconfirmed.push_back({.kind = KeyChange::Kind::kFlushed, .database = index});
+  }
 }
 
 void SlotCopier::StopFollowing(std::string_view name) {
@@ -108,35 +140,71 @@ void SlotCopier::Copy(int database, const storage::Item& item) {
 }
 
 void SlotCopier::CopyOrPostpone(int database, const storage::ItemHead& item, bool is_walked) {
-  if (storage::ValueTier& tier = partition_.keyspace().tier(); item.is_cold()) {
-    if (!tier.IsAtHand(item)) {
-      cold_.push_back(
-          {Key(item.key(), database), tier.Fetch(item, storage::Urgency::kScan), is_walked});
-      cold_bytes_ += item.location().value_bytes();
-      cold_walked_ += is_walked ? 1 : 0;
-      return;
-    }
-    const auto copy = tier.Read(item, {partition_.options().memory, base::MemoryUse::kReplica});
-    broken_ = broken_ || !copy;
-    return copy ? Copy(database, *copy->item) : void();
-  }
-  if (item.memory_bytes() < 2 * piece_bytes()) return Copy(database, item.loaded());
+  storage::ValueTier& tier = partition_.keyspace().tier();
+  if (!item.is_cold() && item.memory_bytes() < 2 * piece_bytes())
+    return Copy(database, item.loaded());
   Key key(item.key(), database);
+  if (item.is_cold() && !item.location().has_blocks) {
+    if (!tier.IsAtHand(item))
+      return Await({key, tier.Fetch(item, storage::Urgency::kScan), is_walked});
+    const auto copy = tier.Read(item, {partition_.options().memory, base::MemoryUse::kReplica});
+    return copy ? Copy(database, *copy->item) : Await({key, tier.Suspect(item), is_walked});
+  }
   if (!walked_large_.contains(key))
     (walk_.done() ? changed_large_ : walked_large_).insert(std::move(key));
+}
+
+void SlotCopier::Await(Cold cold) {
+  broken_ = broken_ || !cold.ticket;
+  if (broken_) return;
+  cold_bytes_ += cold.ticket->location.value_bytes();
+  cold_walked_ += cold.is_walked ? 1 : 0;
+  cold_.push_back(std::move(cold));
+}
+
+// The source's replicas delete the key after the move, so none of them may still have its value.
+void SlotCopier::CopyLost(int database, const storage::ItemHead& item, bool is_walked) {
+  if (!partition_.services().features().Has(Feature::kUnreadable)) {
+    partition_.services().WantFeature(Feature::kUnreadable);
+    return Await(
+        {Key(item.key(), database), partition_.keyspace().tier().Suspect(item), is_walked});
+  }
+  databases_.insert(database);
+  Add({.kind = KeyChange::Kind::kPut,
+       .database = database,
+       .key = std::string(item.key()),
+       .data = {storage::EncodeAsLost(item)}});
+}
+
+// A value in blocks is frozen like any other large one. Returns false while it is being read.
+bool SlotCopier::LoadHuge(const Key& key) {
+  storage::Keyspace& keyspace = partition_.keyspace();
+  storage::ItemHead* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
+  if (item != nullptr && item->is_cold() && item->location().has_blocks) {
+    awaited_huge_ = keyspace.tier().Fetch(*item, storage::Urgency::kScan);
+    if (!awaited_huge_->has_arrived) return false;
+    // After a failure the item is still cold.
+    (void)keyspace.tier().Load(key.second, *item, storage::kGrantedLoad, storage::Urgency::kScan);
+  }
+  awaited_huge_.reset();
+  return true;
 }
 
 // Takes each key as it is now. It may have changed, and that is passed on like any other change.
 void SlotCopier::CopyCold(size_t bytes_max) {
   const storage::Keyspace& keyspace = partition_.keyspace();
-  while (!cold_.empty() && !awaits_disk() && ready_bytes_ < bytes_max) {
+  while (!cold_.empty() && !awaits_cold() && ready_bytes_ < bytes_max) {
     const Cold cold = std::move(cold_.front());
     cold_.pop_front();
     cold_bytes_ -= cold.ticket->location.value_bytes();
     cold_walked_ -= cold.is_walked ? 1 : 0;
     const auto& [name, database] = cold.key;
     if (const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(name))) {
-      CopyOrPostpone(database, *item, cold.is_walked);
+      if (storage::ValueTier::IsHopeless(*cold.ticket) && item->lacks_value()) {
+        CopyLost(database, *item, cold.is_walked);
+      } else {
+        CopyOrPostpone(database, *item, cold.is_walked);
+      }
     } else {
       Add({.database = database, .key = name});
     }
@@ -161,6 +229,7 @@ bool SlotCopier::FreezeNext() {
   std::set<Key>& waiting = is_walked ? walked_large_ : changed_large_;
   if (waiting.empty()) return false;
   const Key key = *waiting.begin();
+  if (!LoadHuge(key)) return false;
   storage::Keyspace& keyspace = partition_.keyspace();
   const storage::ItemHead* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
   const bool has_feature = partition_.services().features().Has(Feature::kPieces);
@@ -178,6 +247,10 @@ bool SlotCopier::FreezeNext() {
   // A change has deleted or shrunk the value, and is passed on like any other.
   if (item == nullptr || (followed_.contains(key) && !changed_.contains(key))) return true;
   changed_.erase(key);
+  if (item->is_cold() && item->location().has_blocks) {
+    Await({key, keyspace.tier().Suspect(*item), is_walked});
+    return true;
+  }
   if (item->is_cold()) {
     CopyOrPostpone(key.second, *item, is_walked);
     return true;

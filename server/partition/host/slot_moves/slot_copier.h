@@ -46,13 +46,17 @@ class SlotCopier final : private ChangeListener {
   // the open entry.
   std::vector<KeyChange> Next(bool walks);
 
+  // Whether copied keys were flushed. Then call AddFlushes before any further change is sent.
+  bool has_flushed() const { return !flushed_.empty(); }
+  // Adds kFlushed to the changes that the target has yet to confirm. Their keys are copied again.
+  void AddFlushes(std::vector<KeyChange>& unconfirmed);
   // Every key has been copied once.
   bool has_walked() const {
     return walk_.done() && walked_large_.empty() && cold_walked_ == 0 &&
            !(frozen_ && frozen_->is_walked);
   }
   size_t backlog() const {
-    return changed_.size() + cold_.size() + ready_.size() + large_backlog();
+    return changed_.size() + cold_.size() + ready_.size() + large_backlog() + flushed_.size();
   }
   size_t large_backlog() const {
     return changed_large_.size() + (frozen_ && !frozen_->is_walked ? 1 : 0);
@@ -63,13 +67,15 @@ class SlotCopier final : private ChangeListener {
   }
   // The next value needs more memory than there is, or else Feature::kPieces.
   bool is_blocked() const { return is_blocked_; }
-  bool awaits_disk() const { return !cold_.empty() && !cold_.front().ticket->has_arrived; }
+  bool awaits_disk() const {
+    return awaits_cold() || (awaited_huge_ && !awaited_huge_->has_arrived);
+  }
   // The last call of Next has kept back effects, because the target would take long for them all.
   bool is_paced() const { return is_paced_; }
   // The keys whose writers should wait now, or their values would be copied again and again.
   std::vector<std::string> KeysToHold() const;
-  // The sequence cannot continue: copied keys were cleared, databases were swapped, too many
-  // keys have changed, or a value cannot be read.
+  // The sequence cannot continue: databases were swapped, too many
+  // keys have changed, or too many values cannot be read.
   bool broken() const { return broken_ || partition_.keyspace().swaps() != swaps_; }
 
  private:
@@ -98,7 +104,9 @@ class SlotCopier final : private ChangeListener {
 
   // ChangeListener
   void OnChange(int database, const storage::HashedKey& key) override;
-  void OnClear(int database) override { broken_ = broken_ || databases_.contains(database); }
+  void OnClear(int database) override {
+    if (databases_.contains(database)) flushed_.insert(database);
+  }
   void OnSealed(std::string_view payload) override;
 
   void OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms);
@@ -107,7 +115,11 @@ class SlotCopier final : private ChangeListener {
   bool ShouldAwaitFeature(size_t value_bytes);
   size_t piece_bytes() const { return std::max(options_.slice_bytes, options_.piece_bytes_min); }
   void CopyOrPostpone(int database, const storage::ItemHead& item, bool is_walked);
+  void Await(Cold cold);
   void CopyCold(size_t bytes_max);
+  void CopyLost(int database, const storage::ItemHead& item, bool is_walked);
+  bool LoadHuge(const Key& key);
+  bool awaits_cold() const { return !cold_.empty() && !cold_.front().ticket->has_arrived; }
   void ReadLarge(bool walks);
   bool FreezeNext();
   void Add(KeyChange change);
@@ -119,6 +131,7 @@ class SlotCopier final : private ChangeListener {
   const uint64_t swaps_ = partition_.keyspace().swaps();
   KeyWalk walk_;
   std::set<int> databases_;  // Those of the keys that were copied.
+  std::set<int> flushed_;    // Those of databases_ that were flushed since AddFlushes.
   std::set<Key> changed_;
   std::set<Key> followed_;  // Their effects are passed on.
   // Followed keys that a command with several keys or databases has changed in the open entry.
@@ -129,7 +142,8 @@ class SlotCopier final : private ChangeListener {
   std::deque<Cold> cold_;  // Their values are on their way from the disk.
   size_t cold_bytes_ = 0;
   size_t cold_walked_ = 0;
-  std::map<Key, int> huge_copies_;  // How often each huge value has been frozen.
+  storage::ValueTicket awaited_huge_;  // The next value to be frozen.
+  std::map<Key, int> huge_copies_;     // How often each huge value has been frozen.
   bool is_blocked_ = false;
   std::optional<uint64_t> feature_due_ms_;
   std::deque<KeyChange> ready_;

@@ -46,6 +46,35 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
                                             bytes + record_bytes);
 }
 
+// A target without slots takes no part in a flush. With many keys, starting again is cheaper.
+void DeleteArrivedKeys(Partition& partition, int index) {
+  constexpr size_t kKeysMax = 32'768;
+  constexpr size_t kNameBytesMax = 2 << 20;
+  const storage::Database& database = partition.keyspace().database(index);
+  if (database.size() > kKeysMax) return;
+  SlotEdit edit;
+  size_t bytes = 0;
+  database.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
+    if (bytes > kNameBytesMax || !partition.keyspace().IsForeign(item.key())) return;
+    bytes += item.key().size();
+    edit.changes.push_back({.database = index, .key = std::string(item.key())});
+  });
+  if (!edit.changes.empty()) partition.slots().Log(edit);
+}
+
+// Removes kFlushed from the chunk, and those databases from the tallies that the target expects.
+void TakeFlushes(Partition& partition, SlotChunk& chunk, std::vector<ForeignTally>& expected) {
+  std::erase_if(chunk.changes, [&](const KeyChange& change) {
+    if (change.kind != KeyChange::Kind::kFlushed || change.database < 0 ||
+        change.database >= storage::kDatabases)
+      return false;
+    DeleteArrivedKeys(partition, change.database);
+    std::erase_if(expected,
+                  [&](const ForeignTally& each) { return each.database == change.database; });
+    return true;
+  });
+}
+
 ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreadable) {
   const discovery::SlotMove* move = partition.state().map().MoveOf(partition.id());
   if (move == nullptr || move->epoch != chunk.move || move->to != partition.id())
@@ -57,9 +86,16 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreada
 
   SlotRecord record = partition.state().slot_record();
   if (record.attempt != chunk.attempt || record.arriving != chunk.move ||
-      chunk.number > record.chunks + 1 || record.tallies != ForeignTalliesOf(partition.keyspace()))
+      chunk.number > record.chunks + 1)
     return ChunkStatus::kStartAgain;
-  if (chunk.number <= record.chunks) return ChunkStatus::kStored;
+  // A late copy of an older chunk says nothing about the keys that have arrived since.
+  if (chunk.number >= record.chunks) TakeFlushes(partition, chunk, record.tallies);
+  if (record.tallies != ForeignTalliesOf(partition.keyspace())) return ChunkStatus::kStartAgain;
+  if (chunk.number <= record.chunks) {
+    if (record.tallies != partition.state().slot_record().tallies)
+      partition.slots().Log({SlotEdit::Kind::kRecord, record});
+    return ChunkStatus::kStored;
+  }
   if (!ReplicasCanHold(partition, chunk)) {
     return partition.services().features().Has(Feature::kPieces) ? ChunkStatus::kNoRoom
                                                                  : ChunkStatus::kNotYet;

@@ -119,6 +119,14 @@ void SlotSender::ProveLeadership() {
 }
 
 void SlotSender::SendChunk() {
+  if (copier_.has_flushed()) {
+    std::optional<SlotChunk> chunk = base::DecodeFields<SlotChunk>(unsent_->steps[0].args[1]);
+    assert(chunk);
+    copier_.AddFlushes(chunk->changes);
+    if (copier_.broken()) return;
+    unsent_ = std::make_shared<const PartitionCall>(
+        PeerCallOf(commands::kSlotChunk, base::EncodeFields(*chunk)));
+  }
   Deferred command;
   command.command = &commands::kSlotChunk;
   command.bytes = unsent_->bytes();
@@ -137,6 +145,11 @@ void SlotSender::OnReply(const Outcome& outcome) {
   }
   if (reply->status == SlotChunkReply::Status::kNoRoom)
     return WaitFor("a replica of partition " + std::to_string(move_.to) + " lacks the memory");
+  // The target may have run its part of a flush of which the chunk knew nothing.
+  const bool may_flush =
+      copier_.has_flushed() || (env_.partition.locked().CoversAll() && !HoldsLock());
+  if (reply->status == SlotChunkReply::Status::kStartAgain && chunks_ != 0 && may_flush)
+    return Pause(1);
   replaces_ = reply->attempt;
   unsent_.reset();
   if (reply->status == SlotChunkReply::Status::kStored) {

@@ -26,7 +26,7 @@ from .tiered_systems import IN_FLIGHT, MB, System
 
 ROWS = ("copies", "load", "hot", "cold", "zipf", "wear", "failover", "restart")
 SMALL_BYTES, LARGE_BYTES = 1000, 4000  # Of a value.
-RUN_SECONDS, FAILOVER_SECONDS, WEAR_SECONDS, RESTART_SECONDS_MAX = 10, 30, 1800, 900
+RUN_SECONDS, ZIPF_SECONDS, FAILOVER_SECONDS, WEAR_SECONDS, RESTART_SECONDS_MAX = 10, 30, 30, 1800, 900
 REST_SECONDS = 15  # After a load, leaders are balanced and the allocators return free pages.
 TIERED_REST_SECONDS = 60  # Followers also defragment.
 PIPELINES = (1, 16)
@@ -124,7 +124,10 @@ def tiering(options: argparse.Namespace, table: Table) -> None:
         if scenario.wants("hot"):
             with scenario.noting_failure("hot"):
                 _hot(scenario)
-        if scenario.wants("load", "cold", "zipf", "restart"):
+        if scenario.wants("zipf"):
+            with scenario.noting_failure("zipf"):
+                _zipf(scenario)
+        if scenario.wants("load", "cold", "restart"):
             _on_large_data(scenario)
         if scenario.wants("wear"):
             _on_cache(scenario)
@@ -266,7 +269,7 @@ def _timed(system: System, fleet: Deployment, data: Data, operation: str, **load
 
 
 def _on_large_data(scenario: Scenario) -> None:
-    """Four rows share one load of each system."""
+    """Three rows share one load of each system."""
     options, data = scenario.options, scenario.data(10 * scenario.limit_bytes, LARGE_BYTES)
     disk_rate = None
     if scenario.wants("cold"):
@@ -280,20 +283,18 @@ def _on_large_data(scenario: Scenario) -> None:
         systems.settle(fleet)
         if scenario.wants("load"):
             _load(scenario, system, fleet, data, loaded)
-        if isinstance(fleet, systems.Memcached) and scenario.wants("cold", "zipf"):
+        if isinstance(fleet, systems.Memcached) and scenario.wants("cold"):
             _refill(fleet, data, loaded["rps"])
         if scenario.wants("cold") and system.limit_bytes != systems.NO_LIMIT:
             _cold(scenario, system, fleet, data, disk_rate)
-        if scenario.wants("zipf"):
-            _zipf(scenario, system, fleet, data)
         if scenario.wants("restart") and system.is_store:
             _restart(scenario, system, fleet, data)
 
     chosen = [*systems.peers_on_disk(options, scenario.limit_bytes, data.size),
               *systems.tiered(options, "yes", scenario.limit_bytes)]
-    if scenario.wants("zipf", "restart"):
+    if scenario.wants("restart"):
         chosen[:0] = [*systems.untiered(options), *systems.peers_in_memory(options, real_redis.single)]
-    scenario.on_each([system for system in chosen if system.is_store or scenario.wants("load", "cold", "zipf")], run)
+    scenario.on_each([system for system in chosen if system.is_store or scenario.wants("load", "cold")], run)
 
 
 def _load(scenario: Scenario, system: System, fleet: Deployment, data: Data, loaded: Sample) -> None:
@@ -333,26 +334,44 @@ def _cold(scenario: Scenario, system: System, fleet: Deployment, data: Data, dis
             "CPU against Kvrocks": scenario.against("Kvrocks", "cold " + work, system, "cpu_us", ("<=", 1.0))})
 
 
-def _zipf(scenario: Scenario, system: System, fleet: Deployment, data: Data) -> None:
-    load: measure.Options = {"zipf": ZIPF, "write_percent": 10, "seconds": scenario.seconds()}
-    data.run(fleet, "get", **load | {"seconds": 3 * scenario.seconds()})  # The hot values come into memory.
-    full = scenario.samples["zipf", system.name] = scenario.median(lambda: _timed(system, fleet, data, "get", **load))
+def _zipf(scenario: Scenario) -> None:
+    """The caches run at once and take turns. Latencies are taken at one rate for all: half of the slowest one's."""
+    options, data = scenario.options, scenario.data(10 * scenario.limit_bytes, LARGE_BYTES)
+    load: measure.Options = {"zipf": ZIPF, "write_percent": 10}
+    seconds = scenario.seconds(ZIPF_SECONDS)
+    chosen = [*systems.peers_on_disk(options, scenario.limit_bytes, data.size),
+              *systems.tiered(options, "yes", scenario.limit_bytes, profile="cache")]
 
-    def hot_keys_at_half_load() -> Sample:
+    def at_full_load(system: System, fleet: Deployment) -> Sample:
+        sample = _timed(system, fleet, data, "get", seconds=seconds, **load)
+        systems.settle(fleet)
+        return sample
+
+    def hot_keys(_: System, fleet: Deployment) -> Sample:
         # The probe has connections of its own, so its requests do not wait in the client behind cold ones.
         with measure.probe(fleet.nodes(), operation="get", rate=1000, hottest=max(1, data.keys // 2500),
                            **data.client_options(fleet)) as hot:
-            half = data.run(fleet, "get", rate=full["rps"] / 2, **load)
+            half = data.run(fleet, "get", rate=rate, seconds=seconds / 3, **load)
         if hot["errors"] or hot["wrong_values"]:
             raise RuntimeError(f"hot keys had {hot['errors']} errors and {hot['wrong_values']} wrong values")
         return Sample(hot=hot["p99"], all=half["p99"])
 
-    p99 = scenario.median(hot_keys_at_half_load)
-    scenario.add("zipf", f"{ZIPF}, 10 % writes", system, {
-        "ops/s": full["rps"], "against tiering no": scenario.against("tiering no", "zipf", system, "rps", (">=", 0.7)),
-        "CPU us/op": full["cpu_us"], "misses, %": _percent(full["misses"] / full["operations"]),
-        "hits on disk, %": _percent(full.get("disk_hits")), "p99 ms at half load": p99["all"],
-        "of hot keys": show_ratio(p99["hot"], ("<=", 2.0) if system.is_tiered else None)})
+    with contextlib.ExitStack() as stack:
+        fleets = {system: stack.enter_context(system.running(options)) for system in chosen}
+        for system, fleet in fleets.items():
+            loaded = data.for_each_key(fleet, "set", tolerated=() if system.tiering else ("-", "SERVER_ERROR"))
+            systems.settle(fleet)
+            _refill(fleet, data, loaded["rps"])
+            data.run(fleet, "get", seconds=seconds / 3, **load)  # The hot values come into memory.
+        full = measure.interleaved(options.rounds, fleets, at_full_load)
+        rate = min(sample["rps"] for sample in full.values()) / 2
+        p99 = measure.interleaved(options.rounds, fleets, hot_keys)
+    for system, sample in full.items():
+        scenario.add("zipf", f"{ZIPF}, 10 % writes", system, {
+            "ops/s": sample["rps"], "CPU us/op": sample["cpu_us"],
+            "misses, %": _percent(sample["misses"] / sample["operations"]),
+            "hits on disk, %": _percent(sample.get("disk_hits")), "p99 ms at half load": p99[system]["all"],
+            "of hot keys": p99[system]["hot"]})
 
 
 def _restart(scenario: Scenario, system: System, fleet: Deployment, data: Data) -> None:

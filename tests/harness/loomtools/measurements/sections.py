@@ -92,7 +92,9 @@ SECTIONS = (
             "--count 5000"),
     Section("search-million", 160, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 1000000",
             "--count 20000"),
-    Section("tiering", 150, "tools/bench tiering --only 'load|cold|zipf' --container-mb 200 --data-mb 800 "
+    Section("zipf", 460, "tools/bench tiering --only zipf --container-mb 200 --data-mb 800 --rounds 3",
+            "--data-mb 40 --seconds 0.3 --rounds 1", (_control_groups, _peers_on_disk)),
+    Section("tiering", 90, "tools/bench tiering --only 'load|cold' --container-mb 200 --data-mb 800 "
             "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
     Section("memory", 60, f"tools/bench bytes-per-key bytes-per-collection --scale 0.4 {PEERS}"),
     Section("failover", 45, "tools/bench failover handover --rounds 1"),

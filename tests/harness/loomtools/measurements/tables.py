@@ -128,20 +128,27 @@ def large_value(result: Result) -> Rows:
             ["pause, ms", *(show(line["pause ms"]) for line in lines)]]
 
 
+ON_DISK = {"`tiering yes`": "tiering yes", "memcached with extstore": "memcached", "Kvrocks": "Kvrocks"}
+
+
+def zipf(result: Result) -> Rows:
+    [lines] = by_system(result, "zipf").values()
+    figures = {"commands a second": "ops/s", "CPU µs": CPU, "misses, %": "misses, %",
+               "p99 of hot keys at one rate for all, ms": "of hot keys"}
+    return [["Zipf 0.99, 10 % writes", *ON_DISK],
+            *([title, *(show(lines[name][column]) for name in ON_DISK.values())] for title, column in figures.items())]
+
+
 def tiering(result: Result) -> Rows:
-    systems = {"`tiering yes`": "tiering yes", "memcached with extstore": "memcached", "Kvrocks": "Kvrocks",
-               "`tiering no`": "tiering no", VALKEY: VALKEY}
-    [(size, load)], [zipf] = by_system(result, "load").items(), by_system(result, "zipf").values()
+    [(size, load)] = by_system(result, "load").items()
     cold = by_system(result, "cold")
     single, piped = cold["GET, pipeline 1"], cold["GET, pipeline 16"]
     figures = (("the container's limit, MB", load, "limit MB"), ("load, MB/s", load, "MB/s"),
                ("values missing after the load", load, "missing"), ("cold `GET`: CPU µs", single, CPU),
                ("cold `GET`: throughput ÷ `fio`", single, "of fio's rate"),
-               ("cold `GET`, pipeline 16: CPU µs", piped, CPU), ("Zipf: commands a second", zipf, "ops/s"),
-               ("Zipf: hits on disk, %", zipf, "hits on disk, %"),
-               ("Zipf at half load: p99 of hot keys, ms", zipf, "of hot keys"))
-    return [[f"{size} in values of 4 kB", *systems],
-            *([title, *(show(lines[name][column]) if name in lines else "" for name in systems.values())]
+               ("cold `GET`, pipeline 16: CPU µs", piped, CPU))
+    return [[f"{size} in values of 4 kB", *ON_DISK],
+            *([title, *(show(lines[name][column]) if name in lines else "" for name in ON_DISK.values())]
               for title, lines, column in figures)]
 
 
@@ -353,6 +360,7 @@ TABLES = {
     "memory": Table(memory, ["memory"]),
     "large-value": Table(large_value, ["large-value"]),
     "tiering": Table(tiering, ["tiering"]),
+    "zipf": Table(zipf, ["zipf"]),
     "copies": Table(copies, ["copies"]),
     "failover": Table(failover, ["failover"]),
     "sentinel": Table(sentinel, ["sentinel"]),

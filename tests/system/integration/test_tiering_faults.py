@@ -1,0 +1,180 @@
+"""Restarts and damage of a single server with tiering. tiering_fixture.py names the arguments."""
+
+import contextlib
+import pathlib
+
+from loomtools.server import Server
+from tiering_fixture import DAMAGED, VALUE_BYTES, Tiered, damage, figure, key, main, value, value_files
+
+CACHE = ("--profile", "cache")
+FEW = range(200)
+
+
+class WarmStop(Tiered):
+    def setUp(self) -> None:
+        self.node = self.single(*CACHE)
+        self.write(self.node, FEW)
+
+    def shut_down(self, *options: str) -> None:
+        with contextlib.suppress(ConnectionError):
+            self.node.call("SHUTDOWN", *options)
+        self.node.check_ended(wait=True)
+
+    def restart(self) -> int:
+        """Returns the number of keys."""
+        return int(self.node.start().wait_ready().call("DBSIZE"))
+
+    def test_keys_return_but_none_that_was_deleted_or_invalidated(self) -> None:
+        self.node.call("CACHE.TAG", key(0), "red")
+        self.node.call("CACHE.TAG", key(1), "blue")
+        self.force(self.node)
+        self.node.call("DEBUG", "TIERING", "AUTO")
+        self.node.call("CACHE.INVALIDATE", "red")
+        self.node.call("DEL", key(2))
+        self.write(self.node, [3], version=1)
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW))
+        self.assertEqual(self.node.call("CACHE.INVALIDATE", "blue"), 1)
+        self.shut_down()
+        self.restart()
+        self.assertEqual(self.missing(self.node, FEW[:3]), [0, 1, 2])
+        self.assert_has(self.node, [3], version=1)
+        self.assert_has(self.node, FEW[4:])
+
+    def test_an_earlier_save_brings_back_no_deleted_key(self) -> None:
+        self.node.call("SAVE")
+        self.node.call("DEL", key(0))
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW) - 1)
+
+    def test_a_cache_that_has_saved_comes_back_current_or_empty(self) -> None:
+        for mode in "yes", "no":
+            self.node = self.single(*CACHE, "--tiering", mode, "--rdb-save", "on-command")
+            self.write(self.node, FEW)
+            self.node.call("SAVE")
+            for number, stop in enumerate([self.node.stop, lambda: self.shut_down("SAVE")], 1):
+                self.node.call("DEL", key(number))
+                stop()
+                self.assertEqual(self.restart(), len(FEW) - number)
+            self.node.kill()
+            self.assertEqual(self.restart(), 0)
+            self.node.stop()
+            self.node.command += ["--import", f"{self.node.directory}/dump.rdb"]
+            self.assertEqual(self.restart(), len(FEW))
+            self.node.kill()
+            self.assertEqual(self.restart(), 0)
+
+    def test_a_kill_leaves_nothing(self) -> None:
+        self.force(self.node)
+        self.node.kill()
+        self.assertEqual(self.restart(), 0)
+        self.eventually(lambda: value_files(self.node), [])
+
+    def test_a_kill_after_a_warm_start_leaves_nothing(self) -> None:
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW))
+        self.node.call("DEL", key(0))
+        self.node.kill()
+        self.assertEqual(self.restart(), 0)
+
+    def test_nosave_leaves_nothing_also_after_a_warm_start(self) -> None:
+        self.node.stop()
+        self.assertEqual(self.restart(), len(FEW))
+        self.shut_down("NOSAVE")
+        self.assertEqual(self.restart(), 0)
+
+    def test_a_deleted_key_does_not_return_after_tiering_was_switched_off(self) -> None:
+        self.force(self.node)
+        self.node.call("CONFIG", "SET", "tiering", "no")
+        self.eventually(lambda: value_files(self.node), [])
+        self.node.call("DEL", key(0))
+        self.node.stop()
+        self.restart()
+        self.assertIn(0, self.missing(self.node, FEW))
+
+
+class Damage(Tiered):
+    def damaged(self, *arguments: str) -> Server:
+        node = self.single(*arguments)
+        self.write(node, FEW)
+        self.force(node)
+        for number in 0, 1:
+            damage(node, value(number))
+        return node
+
+    def test_a_store_replies_with_an_error_until_the_key_is_written_or_deleted(self) -> None:
+        node = self.damaged()
+        for command in "GET key:0", "APPEND key:0 x", "MGET key:2 key:0", "EVAL return(redis.call('get','key:0')) 0":
+            with self.subTest(command):
+                self.refused(DAMAGED, node, *command.split())
+        self.assertGreater(figure(node, "read_errors"), 0)
+        self.assert_has(node, FEW[2:])
+        node.kill()
+        self.refused(DAMAGED, node.start().wait_ready(), "GET", key(0))
+        self.write(node, [0])
+        self.assertEqual(node.call("DEL", key(1)), 1)
+        self.force(node)
+        self.assertEqual(self.missing(node, FEW), [1])
+
+    def test_a_cache_misses(self) -> None:
+        node = self.damaged(*CACHE)
+        self.assertEqual(node.call("APPEND", key(1), "new"), 3)
+        self.assertEqual(self.missing(node, [0, *FEW[2:]]), [0])
+        self.assertEqual(node.call("EXISTS", key(0)), 0)
+
+    def test_a_store_starts_although_its_log_changes_a_damaged_value(self) -> None:
+        node = self.single()
+        self.write(node, FEW)
+        self.force(node)
+        node.call("DEBUG", "TIERING", "AUTO")
+        node.call("APPEND", key(0), "tail")
+        node.call("BITOP", "OR", "result", key(0), key(1))
+        node.kill()
+        files = {path: path.read_bytes() for path in value_files(node)}
+        damage(node, value(0))
+        node.start().wait_ready()
+        for path, intact in files.items():  # The old value must not return with its file.
+            path.write_bytes(intact)
+        for name in key(0), "result":
+            self.refused(DAMAGED, node, "GET", name)
+        self.assertEqual(node.call("UNREADABLE", "KEYS"), [[0, b"key:0"], [0, b"result"]])
+        self.eventually(lambda: "unreadable-keys" in str(node.call("OVERVIEW", "STATUS")), True)
+        self.refused("", node, "SAVE")
+        self.assertEqual([path.name for path in pathlib.Path(node.directory).glob("dump*")], ["dump.rdb.incomplete"])
+        node.kill()
+        self.refused(DAMAGED, node.start().wait_ready(), "GET", key(0))
+        self.assertEqual(node.call("UNREADABLE", "DELETE"), 2)
+        self.assertEqual(self.missing(node, FEW), [0])
+        self.assertEqual(node.call("SAVE"), "OK")
+
+    def test_a_store_waits_for_a_file_that_its_log_needs(self) -> None:
+        node = self.single()
+        self.write(node, FEW)
+        node.call("SAVE")
+        node.call("APPEND", key(0), "tail")
+        node.kill()
+        [path] = value_files(node)
+        away = path.rename(pathlib.Path(node.directory, "away"))
+        node.start()
+        self.eventually(lambda: node.answers("INFO") is not None, True)
+        self.wait_figure(node, "read_errors", least=2)
+        away.rename(path)
+        self.assertEqual(node.wait_ready().call("GET", key(0)), value(0) + b"tail")
+
+    def test_a_cache_starts_without_its_files(self) -> None:
+        node = self.damaged(*CACHE)
+        node.stop()
+        for path in value_files(node):
+            path.unlink()
+        self.assertEqual(self.missing(node.start().wait_ready(), FEW), list(FEW))
+
+    def test_a_file_that_is_cut_short_costs_only_the_values_at_its_end(self) -> None:
+        node = self.damaged(*CACHE)
+        largest = max(value_files(node), key=lambda path: path.stat().st_size)
+        with largest.open("r+b") as file:
+            file.truncate(largest.stat().st_size - 10 * VALUE_BYTES)
+        self.assertIn(len(self.missing(node, FEW)), range(10, 14))
+
+
+if __name__ == "__main__":
+    main()
