@@ -79,7 +79,7 @@ bool Snapshots::IsMove(raft::NodeId follower) const {
                       [&](raft::NodeId voter) { return NodeOf(voter) == NodeOf(follower); });
 }
 
-void Snapshots::SendTo(raft::NodeId follower) {
+void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
   constexpr uint64_t kLoadWaitMs = 500;
   // Only one transfer runs at a time. The core asks again for other followers.
   DropFinishedSender();
@@ -105,7 +105,6 @@ void Snapshots::SendTo(raft::NodeId follower) {
   status_.Report("sends a snapshot to=" + std::to_string(follower));
   retention_.HoldLogFor(follower, saver_->newest().index);
   // A follower that has the log must not exchange its intact values for lost ones.
-  const bool is_repair = follower == repairing_ && status_.shortage().IsFollowerShort(follower);
   const bool may_lack_values =
       !is_repair && !status_.owner().NodeLacks(NodeOf(follower), Feature::kUnreadable);
   SnapshotSender::Pace pace;
@@ -160,17 +159,19 @@ void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
 void Snapshots::OnFollowerShort(raft::NodeId follower, uint64_t free_bytes) {
   constexpr uint64_t kRetryMs = 10'000;
   status_.shortage().OnFollowerShort(follower);
-  repairing_ = free_bytes == UINT64_MAX ? follower : raft::kNobody;
+  const bool is_repair = free_bytes == UINT64_MAX;  // See SetRepair.
   if (saver_ == nullptr || sender_ || !state_.serving() || !MayNeedSnapshot(follower)) return;
   const bool has_just_sent = delivered_ms_ != 0 && state_.monotonic_ms() < delivered_ms_ + kRetryMs;
-  if (follower == repairing_ && state_.keyspace().tally().unreadable_keys != 0) return;
-  if (has_just_sent || state_.keyspace().memory_bytes() >= free_bytes) return;
+  if (is_repair && state_.keyspace().tally().unreadable_keys != 0) return;
+  const storage::Keyspace& keyspace = state_.keyspace();
+  const size_t for_disk = saver_->placing().places ? keyspace.tally().movable_bytes : 0;
+  if (has_just_sent || keyspace.memory_bytes() - for_disk >= free_bytes) return;
   if (fitting_index_ == 0 || fitting_index_ > state_.executed()) fitting_index_ = state_.executed();
   if (saver_->newest().index < fitting_index_) {
     if (!saver_->running()) WantCheckpoint();
     return;
   }
-  SendTo(follower);
+  SendTo(follower, is_repair);
   if (sender_) fitting_index_ = 0;
 }
 
@@ -230,6 +231,7 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
     return reply(0, false);
   }
   status_.Report("receives a snapshot index=" + std::to_string(chunk.info.last.index));
+  last_before_transfer_ = state_.core().last().index;
   saver_->Abort();
   // The snapshot may replace our checkpoint on disk, so an incremental checkpoint would have the
   // wrong base.
@@ -342,7 +344,11 @@ void Snapshots::DropLateReceiver() {
       receiver_->term() == state_.term() && partition_.leader() != raft::kNobody;
   const bool is_orphan = !has_sender && receiver_->awaits_chunk() &&
                          state_.monotonic_ms() > chunk_ms_ + kOrphanTimeoutMs;
-  if (is_orphan || receiver_->failed() || receiver_->last().index <= UselessUpTo())
+  // The leader abandons its transfer once the log continues, which may be far behind the snapshot.
+  const bool is_needless = state_.core().last().index > last_before_transfer_ &&
+                           receiver_->awaits_chunk() && !wants_repair_ &&
+                           !status_.shortage().active();
+  if (is_orphan || is_needless || receiver_->failed() || receiver_->last().index <= UselessUpTo())
     receiver_.reset();
 }
 

@@ -30,7 +30,7 @@ class Snapshots {
   bool transferring() const { return sender_ || receiver_; }
 
   // The leader's side.
-  void SendTo(raft::NodeId follower);
+  void SendTo(raft::NodeId follower, bool is_repair = false);
   void OnReply(raft::NodeId from, const raft::SnapshotReply& reply);
   void OnLinkBroken(raft::NodeId node);
   // Returns true if the follower on that node can continue from its own checkpoint.
@@ -93,11 +93,11 @@ class Snapshots {
   std::unique_ptr<SnapshotSender> sender_;
   uint64_t last_transfer_ = 0;
   uint64_t send_due_ms_ = 0;
-  raft::NodeId repairing_ = raft::kNobody;  // The follower that has last called SetRepair.
   bool checkpoint_wanted_ = false;
   raft::Index fitting_index_ = 0;  // A follower that lacks memory awaits a checkpoint of this.
   std::unique_ptr<SnapshotReceiver> receiver_;
   uint64_t chunk_ms_ = 0;  // When the last chunk arrived.
+  raft::Index last_before_transfer_ = 0;
   raft::Index loading_index_ = 0;
   std::function<void()> refuse_ignored_;  // Ends a transfer that has begun meanwhile.
   std::optional<raft::SnapshotInfo> kept_;

@@ -129,11 +129,11 @@ void DeleteLostTargets(const KeyUse& effect, storage::Keyspace& keyspace) {
     keys.erase(keys.begin(), keys.end() - 1);
   } else if (verb != Verb::kSparesValue && verb != Verb::kSetIfAllAbsent) {
     // PERSIST may change nothing here. A repair under way must still see that the key has changed.
-    const storage::ItemHead* item =
-        keys.size() == 1 ? keyspace.database(effect.database).Find(keyspace.Hash(keys[0]))
-                         : nullptr;
-    if (item != nullptr && item->location().is_lost())
-      keyspace.tier().Lose(effect.database, keys[0], /*keeps_deadline=*/true);
+    if (keys.size() != 1) return;
+    storage::Database& own = keyspace.database(effect.database);
+    storage::Item* item = own.LookUp(keyspace.Hash(keys[0])).item;
+    if (item != nullptr && item->location().is_lost() && !item->expires())
+      own.SetExpiry(item, keyspace.Hash(keys[0]), storage::kNoExpiry);
     return;
   }
   storage::Database& database = keyspace.database(TargetDatabaseOf(effect));

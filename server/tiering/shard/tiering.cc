@@ -135,7 +135,7 @@ uint64_t Tiering::PlacedBytesMax(PartitionHost& host) const {
 bool Tiering::WantsCheckpoint(PartitionHost& host) const {
   storage::Keyspace& keyspace = host.keyspace();
   const bool places = Places();
-  const bool may_write = !places || loop_.shared().memory.tier_may_write;
+  const bool may_write = !places || is_behind_ || loop_.shared().memory.tier_may_write;
   if (Every(100) && may_write && keyspace.tier().HasGarbage(places)) return true;
   if (!places || !HasUnplaced(host)) return false;
   if (loop_.shared().forces_tiering) return true;

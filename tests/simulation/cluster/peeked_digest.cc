@@ -15,7 +15,8 @@ std::optional<storage::KeyspaceDigest> PeekDigest(
     std::optional<base::FunctionRef<bool(std::string_view key)>> is_counted) {
   // Copies of the files, whose reads neither fail nor count.
   SimulatedDisk copies;
-  const std::shared_ptr<storage::ValueDisk> value_disk(new storage::ValueDisk{copies});
+  storage::ValueDisk of_copies{copies};
+  const std::shared_ptr<storage::ValueDisk> value_disk(&of_copies, [](auto*) {});
   storage::ValueFiles files;
   if (keyspace.has_cold_values()) {
     const std::vector<std::string> paths = disk.Paths();

@@ -33,7 +33,7 @@ class WarmStop(Tiered):
         self.node.call("DEL", key(2))
         self.write(self.node, [3], version=1)
         self.node.stop()
-        self.assertEqual(self.restart(), len(FEW))
+        self.assertEqual(self.restart(), len(FEW) - 2)
         self.assertEqual(self.node.call("CACHE.INVALIDATE", "blue"), 1)
         self.shut_down()
         self.restart()

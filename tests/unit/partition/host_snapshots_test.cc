@@ -107,6 +107,19 @@ TEST_CASE("host: a piece of a snapshot that comes twice is answered twice, and w
   CHECK(answers[3].sequence == 2);
 }
 
+TEST_CASE("host: a transfer ends when the log continues, so that checkpoints can run") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  fixture.From(2, Piece(1, 0));
+  fixture.executor.RunAll();
+  fixture.From(
+      2,
+      raft::Append{.term = 1, .commit = 1, .entries = {{1, 1, raft::EntryKind::kNoop, nullptr}}});
+  fixture.At(100);
+  CHECK(fixture.host->checkpoints().Start());
+  fixture.executor.RunAll();
+}
+
 TEST_CASE("host: a snapshot that lacks a chunk is refused") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);

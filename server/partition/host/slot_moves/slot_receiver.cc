@@ -46,12 +46,13 @@ bool ReplicasCanHold(Partition& partition, const SlotChunk& chunk) {
                                             bytes + record_bytes);
 }
 
-// A target without slots takes no part in a flush. With many keys, starting again is cheaper.
-void DeleteArrivedKeys(Partition& partition, int index) {
+// A target without slots takes no part in a flush. With many keys, starting again is cheaper,
+// and it returns false.
+bool DeleteArrivedKeys(Partition& partition, int index) {
   constexpr size_t kKeysMax = 32'768;
   constexpr size_t kNameBytesMax = 2 << 20;
   const storage::Database& database = partition.keyspace().database(index);
-  if (database.size() > kKeysMax) return;
+  if (database.size() > kKeysMax) return false;
   SlotEdit edit;
   size_t bytes = 0;
   database.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
@@ -59,20 +60,22 @@ void DeleteArrivedKeys(Partition& partition, int index) {
     bytes += item.key().size();
     edit.changes.push_back({.database = index, .key = std::string(item.key())});
   });
-  if (!edit.changes.empty()) partition.slots().Log(edit);
+  return bytes <= kNameBytesMax && (edit.changes.empty() || partition.slots().Log(edit));
 }
 
 // Removes kFlushed from the chunk, and those databases from the tallies that the target expects.
-void TakeFlushes(Partition& partition, SlotChunk& chunk, std::vector<ForeignTally>& expected) {
+bool TakeFlushes(Partition& partition, SlotChunk& chunk, std::vector<ForeignTally>& expected) {
+  bool has_deleted = true;
   std::erase_if(chunk.changes, [&](const KeyChange& change) {
     if (change.kind != KeyChange::Kind::kFlushed || change.database < 0 ||
         change.database >= storage::kDatabases)
       return false;
-    DeleteArrivedKeys(partition, change.database);
+    has_deleted = has_deleted && DeleteArrivedKeys(partition, change.database);
     std::erase_if(expected,
                   [&](const ForeignTally& each) { return each.database == change.database; });
     return true;
   });
+  return has_deleted;
 }
 
 ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreadable) {
@@ -89,7 +92,8 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreada
       chunk.number > record.chunks + 1)
     return ChunkStatus::kStartAgain;
   // A late copy of an older chunk says nothing about the keys that have arrived since.
-  if (chunk.number >= record.chunks) TakeFlushes(partition, chunk, record.tallies);
+  if (chunk.number >= record.chunks && !TakeFlushes(partition, chunk, record.tallies))
+    return ChunkStatus::kStartAgain;
   if (record.tallies != ForeignTalliesOf(partition.keyspace())) return ChunkStatus::kStartAgain;
   if (chunk.number <= record.chunks) {
     if (record.tallies != partition.state().slot_record().tallies)
