@@ -38,14 +38,10 @@ acl::Channels ChannelsOf(Verb verb) {
 std::vector<uint8_t> KeyAccessOf(const Command& row) {
   std::vector<uint8_t> access;
   for (const commands::KeyDoc& key : commands::DocOf(row.name).key_specs()) {
-    const auto has = [&](std::string_view flag) {
-      return key.flags.find(flag) != std::string::npos;
-    };
-    const bool writes = has("insert") || has("update") || has("delete");
     // SORT's patterns stand for no key argument. MayReadAllKeys checks them.
-    if (key.kind == commands::KeyDoc::Kind::kUnknown && !writes) continue;
+    if (key.kind == commands::KeyDoc::Kind::kUnknown && !key.writes()) continue;
     access.push_back(
-        static_cast<uint8_t>((has("access") ? acl::kReads : 0) | (writes ? acl::kWrites : 0)));
+        static_cast<uint8_t>((key.reads() ? acl::kReads : 0) | (key.writes() ? acl::kWrites : 0)));
   }
   if (access.empty()) access = {(row.flags & kWrite) != 0 ? acl::kReadsAndWrites : acl::kReads};
   return access;

@@ -151,7 +151,7 @@ const Command* FindSubcommand(const Command& container, std::string_view name) {
 bool MayChangeKey(const Command& command, size_t number) {
   const std::span<const commands::KeyDoc> specs = commands::DocOf(command.name).key_specs();
   if (command.Has(kKeyPatterns)) return number > 0;
-  return specs.empty() || !specs[std::min(number, specs.size() - 1)].flags.starts_with("RO");
+  return specs.empty() || specs[std::min(number, specs.size() - 1)].writes();
 }
 
 std::span<const Command* const> AllCommands() { return kAllRows; }

@@ -12,8 +12,7 @@ namespace server::commands {
 struct KeyDoc {
   enum class Kind { kRange, kCounted, kUnknown };
 
-  // Separated by spaces. ACLs depend on them: "access" needs the right to read the key; "insert",
-  // "update" and "delete" need the right to write it.
+  // Separated by spaces. ACLs and tiering depend on them, through reads() and writes().
   std::string_view flags = {};
   int index = 0;                  // The first key, the count, or the start of the keyword search.
   std::string_view keyword = {};  // The keys follow it.
@@ -21,6 +20,14 @@ struct KeyDoc {
   int step = 1;
   int limit = 0;  // 2: only half of the remaining arguments are keys.
   Kind kind = Kind::kRange;
+
+  constexpr bool reads() const { return Has("access"); }
+  constexpr bool writes() const { return Has("insert") || Has("update") || Has("delete"); }
+
+ private:
+  constexpr bool Has(std::string_view flag) const {
+    return flags.find(flag) != std::string_view::npos;
+  }
 };
 
 constexpr KeyDoc OneKey(int index, std::string_view flags) {

@@ -188,7 +188,7 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   const KeyUse use{*command, effect, database};
   std::optional<uint64_t> failed_loads;
   if (keyspace.has_cold_values()) [[unlikely]] {
-    DeleteLostTargets(use, keyspace);
+    PrepareLostKeys(use, keyspace);
     const storage::Status loaded =
         LoadValuesOf(use, keyspace, {environment_.memory, base::MemoryUse::kReplica});
     if (!loaded) return OnValueUnreadable(use, now_ms, loaded.error());

@@ -181,7 +181,7 @@ bool SlotEditor::RunEffect(const KeyChange& change) {
   if (row == nullptr) return false;
   const std::vector<std::string_view> args = effect.views();
   const KeyUse use{*row, args, change.database};
-  DeleteLostTargets(use, state_.keyspace());
+  PrepareLostKeys(use, state_.keyspace());
   if (!LoadValuesOf(use, state_.keyspace(), storage::kGrantedLoad)) {
     LoseResultsOf(use, state_.keyspace());
     return false;

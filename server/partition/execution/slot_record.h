@@ -64,8 +64,8 @@ struct KeyChange {
     kBegin,    // Deletes the key, and begins the staged value. `data` is its `size` in decimal.
     kAdd,      // `data` is its next piece.
     kPublish,  // `data` is its last piece.
-    // Only in a chunk: the source has flushed the database, and assumes that the target has too.
-    // 0.3.0 starts again.
+    // Only in a chunk: the source has flushed the database. A target of 0.3.0 starts the move
+    // again.
     kFlushed,
   };
   Kind kind = Kind::kDelete;

@@ -64,6 +64,21 @@ std::vector<std::string_view> KeysOfEffect(const KeyUse& effect) {
   return keys;
 }
 
+// The keys that an effect replaces, or has found absent.
+std::span<const std::string_view> TargetsAmong(std::span<const std::string_view> keys,
+                                               const Command& command) {
+  const Verb verb = command.verb();
+  if (verb == Verb::kMoveKey || command.Has(kNamesDatabase)) return keys.last(1);
+  return keys.first(verb == Verb::kSparesValue || verb == Verb::kSetIfAllAbsent ? keys.size() : 0);
+}
+
+// PERSIST may change nothing here. A repair under way must still see that the key has changed.
+void NoteChangeIfLost(storage::Database& database, const storage::HashedKey& key) {
+  storage::Item* item = database.LookUp(key).item;
+  if (item != nullptr && item->location().is_lost() && !item->expires())
+    database.SetExpiry(item, key, storage::kNoExpiry);
+}
+
 }  // namespace
 
 // The head of a lost value is a guess, so no other key or value may inherit it.
@@ -121,23 +136,13 @@ bool HasUnreadableFile(const KeyUse& effect, storage::Keyspace& keyspace) {
   return has_unreadable;
 }
 
-void DeleteLostTargets(const KeyUse& effect, storage::Keyspace& keyspace) {
+void PrepareLostKeys(const KeyUse& effect, storage::Keyspace& keyspace) {
   if (keyspace.tally().unreadable_keys == 0) return;
-  const Verb verb = effect.command.verb();
-  std::vector<std::string_view> keys = KeysOfEffect(effect);
-  if (verb == Verb::kMoveKey || effect.command.Has(kNamesDatabase)) {
-    keys.erase(keys.begin(), keys.end() - 1);
-  } else if (verb != Verb::kSparesValue && verb != Verb::kSetIfAllAbsent) {
-    // PERSIST may change nothing here. A repair under way must still see that the key has changed.
-    if (keys.size() != 1) return;
-    storage::Database& own = keyspace.database(effect.database);
-    storage::Item* item = own.LookUp(keyspace.Hash(keys[0])).item;
-    if (item != nullptr && item->location().is_lost() && !item->expires())
-      own.SetExpiry(item, keyspace.Hash(keys[0]), storage::kNoExpiry);
-    return;
-  }
+  const std::vector<std::string_view> keys = KeysOfEffect(effect);
+  if (keys.size() == 1)
+    NoteChangeIfLost(keyspace.database(effect.database), keyspace.Hash(keys[0]));
   storage::Database& database = keyspace.database(TargetDatabaseOf(effect));
-  for (const std::string_view key : keys) {
+  for (const std::string_view key : TargetsAmong(keys, effect.command)) {
     const storage::ItemHead* item = database.Find(keyspace.Hash(key));
     if (item != nullptr && item->location().is_lost()) database.Delete(keyspace.Hash(key));
   }

@@ -39,9 +39,9 @@ storage::Status LoadValuesOf(const KeyUse& effect, storage::Keyspace& keyspace,
 // After that has failed: whether more is wrong than a bad block. It waits for the disk.
 bool HasUnreadableFile(const KeyUse& effect, storage::Keyspace& keyspace);
 
-// A key with a lost value may be one that the leader has deleted. Call this before each effect, or
-// such a key would stop an effect that has found its target absent.
-void DeleteLostTargets(const KeyUse& effect, storage::Keyspace& keyspace);
+// The existence and the deadline of a key with a lost value are guesses. Call this before each
+// effect, so that a wrong guess does not stop the effect.
+void PrepareLostKeys(const KeyUse& effect, storage::Keyspace& keyspace);
 // Replaces an effect that needs an unreadable value. Skipping it would bring back the old values.
 void LoseResultsOf(const KeyUse& effect, storage::Keyspace& keyspace);
 

@@ -133,6 +133,22 @@ TEST_CASE("value repair: the scrub repairs values that nobody reads") {
   CHECK(fleet.Until([&] { return fleet.Logged(1, "from a peer db=0 key=\"key\""); }, 90 * kSecond));
 }
 
+TEST_CASE("value repair: a value in blocks is repaired, and outlives a power failure") {
+  Fleet fleet(TieredPlan("noeviction"));
+  fleet.Form();
+  std::string huge;
+  while (huge.size() < (3 << 20)) huge += std::to_string(huge.size());
+  WriteCold(fleet, "key", huge);
+  const Seat leader = fleet.Leader(0);
+  BreakValueFiles(fleet, leader);
+  REQUIRE(!IsError(Client(fleet.cluster).Insist({"APPEND", "key", "tail"})));
+  CHECK(fleet.Logged(leader, "has repaired a value from a peer"));
+  for (const auto& node : fleet.cluster.nodes()) node->LosePower();
+  fleet.cluster.Start();
+  CHECK((Client(fleet.cluster).Insist({"GET", "key"}).text == huge + "tail"));
+  fleet.cluster.Settle();
+}
+
 TEST_CASE("value repair: keys that are lost everywhere reach a new partition as such") {
   Fleet fleet(TieredPlan("noeviction"));
   fleet.Form();

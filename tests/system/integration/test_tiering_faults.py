@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import subprocess
 
 from loomtools.server import Server
 from tiering_fixture import DAMAGED, VALUE_BYTES, Tiered, damage, figure, key, main, value, value_files
@@ -174,6 +175,52 @@ class Damage(Tiered):
         with largest.open("r+b") as file:
             file.truncate(largest.stat().st_size - 10 * VALUE_BYTES)
         self.assertIn(len(self.missing(node, FEW)), range(10, 14))
+
+
+class Resources(Tiered):
+    def wrapped(self, wrapper: list[str], *arguments: str, **shape: object) -> Server:
+        fleet = self.deploy("--tiering", "yes", *arguments, until="created", **shape)
+        node: Server = fleet.servers[0]
+        node.command[:0] = [word.replace("DIR", str(node.directory)) for word in wrapper]
+        node.start()
+        fleet.wait_for("healed")
+        return node
+
+    def with_many_files(self, descriptors: int) -> Server:
+        node = self.wrapped(["prlimit", f"--nofile={descriptors}"], *CACHE, "--maxclients", "300",
+                            view="one-redis", nodes=1, partitions=8)
+        for first in range(0, 4000, 100):
+            self.write(node, range(first, first + 100))
+            self.force(node)
+        self.assertGreater(len(value_files(node)), 300)
+        self.assert_has(node, range(4000))
+        return node
+
+    def test_value_files_stay_open_if_descriptors_are_left(self) -> None:
+        node = self.with_many_files(descriptors=1000)
+        opened = {path.resolve() for path in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir()}
+        self.assertGreater(len(opened.intersection(value_files(node))), 300)
+
+    def test_value_files_take_no_descriptors_from_clients(self) -> None:
+        node = self.with_many_files(descriptors=430)
+        for number in range(290):
+            self.assertEqual(self.connect(node).call("GET", key(number)), value(number))
+
+    def test_the_temporary_file_of_a_backup_evicts_nothing(self) -> None:
+        own_mounts = ["unshare", "--map-root-user", "--mount"]
+        if subprocess.run([*own_mounts, "true"], check=False).returncode != 0:
+            self.skipTest("needs a mount namespace")
+        node = self.wrapped([*own_mounts, "sh", "-c", 'mount -t tmpfs -o size=200m tmpfs "$0" && exec "$@"', "DIR"],
+                            *CACHE, "--maxmemory", "16mb")
+        numbers = range(22_500)
+        self.write(node, numbers)
+        backup = self.connect(node)
+        backup.call("REPLCONF", "rdb-only", "1")
+        backup.socket.sendall(b"SYNC\r\n")
+        self.assertEqual(next(line for line in backup.file if line.strip())[:1], b"$")
+        began = int(node.info()["uptime_in_seconds"])
+        while int(node.info()["uptime_in_seconds"]) < began + 3:  # The node looks at its disk every second.
+            self.assert_has(node, numbers[::20])
 
 
 if __name__ == "__main__":

@@ -135,6 +135,17 @@ TEST_CASE("sizing: one Redis splits for an overloaded leader, but not to replace
   }
 }
 
+TEST_CASE("sizing: values on disk count for the size of a partition") {
+  Controlled cluster(3, 12);
+  CHECK(cluster.Resize(Ask::kAutomatic) == 12);
+  cluster.facts.partition_bytes_max = 1000;
+  for (auto& [id, measure] : cluster.facts.measures) {
+    measure.bytes = 10;
+    measure.full_bytes = 1100;
+  }
+  CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions > 12);
+}
+
 TEST_CASE("healing: an upgraded store heals without adopting a feature") {
   Controlled cluster(4, 4, kAfterUpgrade);
   cluster.facts.healing.rebuilds = true;

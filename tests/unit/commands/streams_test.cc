@@ -203,6 +203,11 @@ TEST_CASE_FIXTURE(StreamReplicas, "streams: the lag counts only entries that a t
   CHECK(Say("xinfo groups s").ends_with("entries-read 1 lag 1"));
 }
 
+TEST_CASE_FIXTURE(StreamReplicas, "streams: LIMIT stops before a larger block, also with DELREF") {
+  AddGroupWithEntries();
+  CHECK(Say("xtrim s maxlen ~ 0 limit 2 delref") == "0");
+}
+
 TEST_CASE_FIXTURE(StreamReplicas, "streams: CLAIM takes released, then idle, then new entries") {
   AddGroupWithEntries();
   Say("xreadgroup group g ann streams s >");
