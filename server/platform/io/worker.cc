@@ -71,10 +71,11 @@ void Worker::Work(bool background) {
     ready_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
     --waiting_threads_;
     if (queue_.empty()) return;
-    const std::function<void()> work = std::move(queue_.front());
+    std::function<void()> work = std::move(queue_.front());
     queue_.pop_front();
     lock.unlock();
     work();
+    work = nullptr;  // Its captures may take long to destroy, and Submit must not wait for that.
     lock.lock();
   }
 }
