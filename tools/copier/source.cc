@@ -160,6 +160,13 @@ Result<Layout> Source::AskSingle(const Address& address) {
 }
 
 Result<Position> Source::AskPosition(const Address& master, const SlotSet& slots) {
+  if (is_cluster_ && is_loomcache_) {
+    // A node stands in for slots without a leader, but its stream lacks their keys.
+    const Result<Reply> state = Call(master, {"CLUSTER", "INFO"});
+    if (!state) return tl::unexpected(state.error());
+    if (NumberField(client::ParseInfo(state->text), "cluster_slots_ok") != discovery::kSlots)
+      return Fail(Code::kRefused, "CLUSTERDOWN some slots of the old cluster have no leader");
+  }
   if (is_cluster_) {
     const Result<Reply> nodes = Call(master, {"CLUSTER", "NODES"});
     if (!nodes) return tl::unexpected(nodes.error());

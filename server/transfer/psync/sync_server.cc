@@ -204,6 +204,8 @@ ReplicationStatus SyncServer::Describe() const {
   if (!stream_) return status;
   for (const auto& link : replicas_.links()) status.replicas.push_back(link->Describe());
   status.good_replicas = CountGoodReplicas();
+  // The next check ends such a stream. Until then its offset would make a replica look complete.
+  if (!stream_->broken().empty() || SlotsToServe() != stream_->slots()) return status;
   status.id = stream_->id();
   status.offset = stream_->backlog().end();
   if (const auto& previous = stream_->previous()) {

@@ -135,6 +135,14 @@ class FromLoomCache(Copying):
         tool.finish()
         self.assert_same(old[1:], new)
 
+    def test_a_copy_that_ends_during_an_election_is_whole(self) -> None:
+        old, new = self.loomcache_cluster(f"{FORWARDING} --election-timeout-ms 4000"), self.redis()
+        run(old[0], *COUNTERS)
+        tool = self.follow(old[0], new)
+        kill_and_heal(old[0], old[1:])
+        tool.finish()
+        self.assertEqual(new.call("DBSIZE"), len(COUNTERS))
+
     def test_the_end_includes_a_transaction_whose_coordinator_has_died(self) -> None:
         program = os.path.join(os.path.dirname(sys.argv[1]), "tests", "loomcache_failpoints")
         with mock.patch.dict(os.environ, LOOMCACHE_FAILPOINTS="transaction.committed=crash"):
