@@ -89,7 +89,8 @@ struct Sizes {
 };
 
 // Returns nullopt unless all partitions are at rest.
-std::optional<Sizes> SizesAtRest(const Registry& registry, const ControlFacts& facts) {
+std::optional<Sizes> SizesAtRest(const Registry& registry, const ControlFacts& facts,
+                                 bool spreads) {
   const std::set<uint32_t> skewed = SkewedPartitions(registry, facts);
   Sizes sizes{.any_skewed = !skewed.empty()};
   for (uint32_t id = 0; id < registry.map.partitions(); ++id) {
@@ -98,7 +99,9 @@ std::optional<Sizes> SizesAtRest(const Registry& registry, const ControlFacts& f
     if (measure == nullptr || slots == 0) return std::nullopt;
     if (slots == 1) continue;
     if (!skewed.contains(id)) sizes.even_bytes += measure->data_bytes();
-    sizes.too_large += measure->data_bytes() > facts.partition_bytes_max ? 1 : 0;
+    // While each node holds all keys, a split would only write the values on disk once more.
+    sizes.too_large +=
+        (spreads ? measure->data_bytes() : measure->bytes) > facts.partition_bytes_max ? 1 : 0;
   }
   return sizes;
 }
@@ -205,7 +208,8 @@ std::set<uint32_t> SkewedPartitions(const Registry& registry, const ControlFacts
 Sizing ChooseSizing(const Registry& registry, const ControlFacts& facts) {
   Sizing sizing = registry.sizing;
   if (!sizing.automatic || sizing.partitions != registry.map.partitions()) return sizing;
-  const std::optional<Sizes> sizes = SizesAtRest(registry, facts);
+  const bool spreads = !facts.hides_partitions || HasSpareNodes(registry, facts);
+  const std::optional<Sizes> sizes = SizesAtRest(registry, facts, spreads);
   const uint32_t nodes = StayingNodes(registry);
   if (!sizes || nodes == 0) return sizing;
 
@@ -221,7 +225,6 @@ Sizing ChooseSizing(const Registry& registry, const ControlFacts& facts) {
   const bool may_merge = !sizes->any_skewed && sizes->too_large == 0;
   const bool nodes_left = nodes < sizing.nodes || sizing.nodes == 0;
 
-  const bool spreads = !facts.hides_partitions || HasSpareNodes(registry, facts);
   const uint64_t for_load = spreads ? 1 : std::min(CountForLoad(registry, facts, nodes), for_nodes);
 
   uint64_t wanted = present;

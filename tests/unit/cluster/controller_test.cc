@@ -144,6 +144,8 @@ TEST_CASE("sizing: values on disk count for the size of a partition") {
     measure.full_bytes = 1100;
   }
   CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions > 12);
+  cluster.facts.hides_partitions = true;  // Each node has all keys, so a split gains nothing.
+  CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 12);
 }
 
 TEST_CASE("healing: an upgraded store heals without adopting a feature") {
