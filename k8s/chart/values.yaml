@@ -26,6 +26,8 @@ cluster:
   sentinel: false
   # How long scaling in may move data. Give `helm upgrade` a longer --timeout.
   drainSeconds: 3600
+  # A Secret with the key `cluster-secret`. Without it, the password admits new pods.
+  existingSecret: ""
 
 auth:
   # Empty means a random password, which upgrades keep.
@@ -44,7 +46,7 @@ tls:
   existingSecret: ""
   # Or let cert-manager make that Secret, such as {name: cache-ca, kind: Issuer}.
   issuerRef: {}
-  # Close port 6379.
+  # Close port 6379, and move the console and keys over HTTP to TLS on port 8443.
   only: false
 
 persistence:
@@ -62,7 +64,7 @@ tiering:
   # Empty means half of persistence.size, after 1Gi for the log of a store.
   maxDisk: ""
 
-# With the profile `store`, maxmemory is 3/4 of the memory limit, or half of one below 1Gi, unless `settings` names it.
+# The server follows limits.memory, also when a pod is resized in place.
 # A cluster's pods get one thread for each core of limits.cpu, up to 8, and one thread without that limit.
 resources:
   requests:
@@ -104,6 +106,17 @@ external:
   enabled: false
   sourceRanges: []
   annotations: {}
+
+ingress:
+  # Keys, leases and tags over HTTP, for clients outside Kubernetes. It turns on http-data.
+  enabled: false
+  host: ""
+  className: ""
+  # The Secret with the host's certificate. Empty means the Service's name and `-ingress-tls`.
+  tlsSecret: ""
+  annotations: {}
+  # The NetworkPolicy admits this namespace.
+  controllerNamespace: ingress-nginx
 
 metrics:
   # A ServiceMonitor and a PrometheusRule for the Prometheus operator.

@@ -7,8 +7,8 @@
 
 namespace server {
 
-// heal-with-misses applies up to this number. With more, a partition survives a node by itself.
-inline constexpr uint32_t kReplicasWithMissesMax = 2;
+// With more replicas than this, a partition survives the death of one node by itself.
+inline constexpr uint32_t kFewReplicasMax = 2;
 
 struct alignas(8) HealingStatus {  // It fits in an atomic word.
   enum class State : uint8_t {

@@ -28,7 +28,7 @@ struct SessionCall;
 
 enum class ReplyMode { kOn, kOff, kSkipNext };  // CLIENT REPLY
 
-// How a client has connected. It never changes.
+// How a client has connected. It never changes, except for the address of an HTTP client.
 struct ClientOrigin {
   std::string address = {};  // "ip:port", or the socket's path followed by ":0".
   std::string local_address = {};
@@ -36,7 +36,8 @@ struct ClientOrigin {
   bool unix_socket = false;
   bool encrypted = false;
   bool sentinel = false;       // It uses sentinel-port, where `default` is not an ACL user.
-  bool redis_cluster = false;  // It uses redis-cluster-port.
+  bool redis_cluster = false;  // It uses redis-cluster-port, or the next.
+  bool replica_port = false;   // It uses redis-cluster-replica-port.
   bool http = false;           // It stands for an HTTP client, whose commands are always forwarded.
 
   // The address at which the client has reached this node; empty for a Unix socket.
@@ -154,6 +155,10 @@ struct ExpectedRole {
   bool master = false;    // The node has been the master since the client connected.
   bool own_keys = false;  // In any view: its previous command has listed the nodes of a cluster.
   bool many_masters = false;  // Some command of it has.
+  // In Redis Cluster: ShardState::topology_count when the client connected or last got the map of
+  // the slots, and the masters in that map.
+  uint64_t topology_count = 0;
+  std::vector<uint64_t> masters;
 };
 
 // A client's names and latest activity, as CLIENT LIST shows them.

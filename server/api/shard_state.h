@@ -66,6 +66,8 @@ struct ShardState {
   uint32_t index = 0;
   size_t shards = 1;
   discovery::PartitionMap partition_map{1};  // A copy of the topology's, at a fixed address.
+  uint64_t topology_count = 0;               // The topologies that have been replaced.
+  std::vector<uint64_t> led_until = {};  // By partition: that count after this node last led it.
   IterationTime time = {};
   uint64_t monotonic_ns = 0;  // Read together with `time`.
   PauseState pause = {};

@@ -30,6 +30,7 @@ struct ClusterNode {
   int bus_port = 0;            // For peers.
   int sentinel_port = 0;       // 0: none.
   int redis_cluster_port = 0;  // Likewise.
+  int replica_port = 0;        // Likewise.
   bool forwards = false;       // Its clients' commands.
   std::string zone;
   bool connected = false;
@@ -80,6 +81,9 @@ struct Topology {
       if (node.id == id) return &node;
     }
     return nullptr;
+  }
+  bool HasOlderNodes() const {
+    return std::ranges::any_of(nodes, [](const ClusterNode& node) { return !node.lacks.empty(); });
   }
   bool AnyNodeLacks(Feature feature) const {
     return std::ranges::any_of(nodes,

@@ -291,6 +291,7 @@ class Call {
 
   // Returns null where scripts may not run.
   CommandRunner* runner() const { return environment_.runner; }
+  const KeyTap* tap() const { return environment_.tap; }
   // Returns the user for CheckAccess on a script's commands. Null means unrestricted.
   const acl::User* user() const { return context_.user; }
 

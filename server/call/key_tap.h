@@ -50,6 +50,8 @@ class KeyTap {
   // A command is about to change a wanted key. Expiry and eviction between commands do not count.
   virtual void NoteChange(int database, const storage::HashedKey& key) = 0;
   virtual void OnClear(int database) = 0;
+  // An estimate for the last minute or two. It is 0 unless the key is among the hottest.
+  virtual double RecentUses(int database, std::string_view key) const = 0;
 
   // Call it after each handler. `writes`: its command has the flag kWrite.
   void AfterHandler(const storage::Keyspace& keyspace, bool writes) {

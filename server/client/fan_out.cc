@@ -23,13 +23,14 @@ struct CommandParts {
   std::vector<PartitionCall> calls = {};  // One for each partition. Empty: all get the client's.
   uint16_t slot = 0;                      // For MOVED.
   std::function<std::string(std::vector<std::string>& replies)> join = {};  // Null: MergeReplies.
+  bool forwards = false;                                                    // In any view.
 };
 
 class CommandScatter final : public Scatter<> {
  public:
-  using Split = CommandParts (*)(const Services&, const PartitionCall&);
+  using Split = std::function<CommandParts(const Services&, const PartitionCall&)>;
   CommandScatter(Services& services, PartitionCall call, Split split)
-      : Scatter(services), services_(services), call_(std::move(call)), split_(split) {}
+      : Scatter(services), services_(services), call_(std::move(call)), split_(std::move(split)) {}
 
  private:
   std::vector<uint32_t> Begin() override {
@@ -43,7 +44,8 @@ class CommandScatter final : public Scatter<> {
     Deferred part =
         parts_.calls.empty() ? Wrap(step, call_) : Wrap(step, std::move(parts_.calls[step.index]));
     part.slot = parts_.slot;
-    if (part.command->verb() == Verb::kSwapDatabases) part.caller.forwards = true;
+    if (part.command->verb() == Verb::kSwapDatabases || parts_.forwards)
+      part.caller.forwards = true;
     return part;
   }
   Next Take(const Step& step, std::string reply) override {
@@ -72,20 +74,37 @@ class CommandScatter final : public Scatter<> {
   std::vector<Outcome> failures_;
 };
 
-// A node that forwards answers for the whole cluster.
-bool IsAsked(const Services& services, const Caller& caller, uint32_t partition) {
-  return services.state.PlacementOf(partition) != nullptr &&
-         !services.state.partition_map.SlotsOf(partition).empty() &&
-         (services.state.Leads(partition) || caller.IsForwarded(services.settings().forwards()));
+// A cluster client sends a command on all keys to the masters that it knows, and gets no MOVED if
+// they have changed. So the node also answers for the partitions that the client would miss.
+bool MayBeMissed(const ShardState& state, const ExpectedRole& known, uint32_t partition) {
+  if (partition < state.led_until.size() && state.led_until[partition] > known.topology_count)
+    return true;
+  const raft::NodeId leader = state.PlacementOf(partition)->leader;
+  return leader != raft::kNobody && !known.masters.empty() &&
+         !std::ranges::binary_search(known.masters, leader);
+}
+
+// The partitions for which a node answers.
+struct Coverage {
+  bool is_whole = false;
+  std::optional<ExpectedRole> known;  // Nullopt: only those that it leads.
+};
+
+bool IsAsked(const Services& services, const Coverage& coverage, uint32_t partition) {
+  const ShardState& state = services.state;
+  if (state.PlacementOf(partition) == nullptr || state.partition_map.SlotsOf(partition).empty())
+    return false;
+  return coverage.is_whole || state.Leads(partition) ||
+         (coverage.known && MayBeMissed(state, *coverage.known, partition));
 }
 
 // Skips the slots of other leaders.
-std::optional<uint16_t> NextAskedSlot(const Services& services, const Caller& caller,
+std::optional<uint16_t> NextAskedSlot(const Services& services, const Coverage& coverage,
                                       uint32_t from) {
   const discovery::PartitionMap& map = services.state.partition_map;
   while (from < discovery::kSlots) {
     const auto slot = static_cast<uint16_t>(from);
-    if (IsAsked(services, caller, map.PartitionOf(slot))) return slot;
+    if (IsAsked(services, coverage, map.PartitionOf(slot))) return slot;
     from = commands::RangeScan::From(map, slot, 0).slots().last + 1U;
   }
   return std::nullopt;
@@ -104,14 +123,15 @@ void MultiplyScanCount(std::vector<std::string>& args, int64_t factor) {
     args.insert(args.end(), {"count", std::to_string(count * std::min(factor, kFactorMax))});
 }
 
-CommandParts SplitScan(const Services& services, const PartitionCall& call) {
+CommandParts SplitScan(const Services& services, const Coverage& coverage,
+                       const PartitionCall& call) {
   using commands::RangeScan;
   std::vector<PartitionCall> calls(1, call);
   std::vector<std::string>& args = calls[0].steps.front().args;
   const discovery::PartitionMap& map = services.state.partition_map;
   const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
   RangeScan range = RangeScan::At(map, cursor.value_or(0));
-  const std::optional<uint16_t> first = NextAskedSlot(services, call.caller, range.slots().first);
+  const std::optional<uint16_t> first = NextAskedSlot(services, coverage, range.slots().first);
   if (cursor && !first)
     return {
         .join = [](const auto&) { return commands::ScanReply("0", commands::CountedBulks(2)); }};
@@ -120,8 +140,7 @@ CommandParts SplitScan(const Services& services, const PartitionCall& call) {
   const uint32_t partition = map.PartitionOf(range.slots().first);
   if (cursor) args[1] = std::to_string(range.partitions_cursor());
   MultiplyScanCount(args, map.SlotsOf(partition).size() / range.slots().size());
-  const std::optional<uint16_t> next =
-      NextAskedSlot(services, call.caller, range.slots().last + 1U);
+  const std::optional<uint16_t> next = NextAskedSlot(services, coverage, range.slots().last + 1U);
   const auto join = [range, next](const std::vector<std::string>& replies) {
     commands::CountedBulks keys(2);
     const std::optional<uint64_t> position = range.Accept(replies[0], keys);
@@ -165,12 +184,13 @@ CommandParts SplitByKey(const Services& services, const PartitionCall& call) {
   return parts;
 }
 
-CommandParts SplitKeyspace(const Services& services, const PartitionCall& call) {
+CommandParts SplitKeyspace(const Services& services, const Coverage& coverage,
+                           const PartitionCall& call) {
   const Command& command = *call.steps.front().command;
-  if (command.verb() == Verb::kScanKeys) return SplitScan(services, call);
+  if (command.verb() == Verb::kScanKeys) return SplitScan(services, coverage, call);
   CommandParts parts;
   for (uint32_t id = 0; id < services.state.partitions(); ++id) {
-    if (command.verb() == Verb::kSwapDatabases || IsAsked(services, call.caller, id))
+    if (command.verb() == Verb::kSwapDatabases || IsAsked(services, coverage, id))
       parts.partitions.push_back(id);
   }
   if (command.verb() == Verb::kPickKey)  // The first reply with a key wins.
@@ -187,10 +207,28 @@ void RunKeyByKey(Services& services, PartitionCall call, const OnOutcome& answer
   std::make_shared<CommandScatter>(services, std::move(call), SplitByKey)->Run(answer);
 }
 
-void FanOut(Services& services, PartitionCall call, const OnOutcome& answer) {
-  if (call.steps.front().command->verb() == Verb::kSwapDatabases && !MaySwap(*services.topology()))
+void FanOut(Services& services, const Session& session, PartitionCall call,
+            const OnOutcome& answer) {
+  const Verb verb = call.steps.front().command->verb();
+  if (verb == Verb::kSwapDatabases && !MaySwap(*services.topology()))
     return answer(Outcome::Of(Outcome::Status::kNoLeader));
-  std::make_shared<CommandScatter>(services, std::move(call), SplitKeyspace)->Run(answer);
+  // GLIDE expects the scan of a replica to return all keys of its masters.
+  Coverage coverage{call.caller.IsForwarded(services.settings().forwards()) ||
+                        (verb == Verb::kScanKeys && session.origin.replica_port),
+                    std::nullopt};
+  // Clients add up the counts, so no key may count twice.
+  if (verb != Verb::kCountKeys && verb != Verb::kPickKey && services.state.clustered())
+    coverage.known = session.expects;
+  // A pool may open this connection long after another one has fetched the map.
+  if (coverage.known && coverage.known->masters.empty() &&
+      MayChangeKeys(*call.steps.front().command))
+    coverage.known->topology_count = 0;
+  const auto split = [coverage](const Services& node, const PartitionCall& whole) {
+    CommandParts parts = SplitKeyspace(node, coverage, whole);
+    parts.forwards = coverage.known.has_value();
+    return parts;
+  };
+  std::make_shared<CommandScatter>(services, std::move(call), split)->Run(answer);
 }
 
 }  // namespace server

@@ -448,7 +448,7 @@ DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args arg
   call.caller.redirects = session_.origin.redis_cluster ||
                           (command.verb() == Verb::kCountKeys && session_.expects.own_keys);
   const OnOutcome answer = replies_.Defer(command, std::make_shared<const PartitionCall>(call));
-  FanOut(context_.services, std::move(call), answer);
+  FanOut(context_.services, session_, std::move(call), answer);
   // A repetition must not follow the client's later commands.
   if (state_.features.Has(Feature::kSlots) && replies_.awaited() > 0) status_.Add(Hold::kDrain);
   return DispatchOutcome::kSubmitted;

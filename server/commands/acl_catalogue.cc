@@ -84,6 +84,13 @@ acl::CataloguePtr MakeCatalogue() {
       entries.back().container = container;
     }
   }
+  for (CommandEntry& entry : entries) {
+    const std::string_view original = commands::DocOf(entry.name).variant_of;
+    if (original.empty()) continue;
+    const auto found = std::ranges::find(entries, original, &CommandEntry::name);
+    assert(found != entries.end());
+    entry.original = static_cast<acl::CommandId>(found - entries.begin());
+  }
   return std::make_shared<const acl::Catalogue>(std::move(entries), AllCategories());
 }
 

@@ -42,6 +42,14 @@ ValuesByNode ConfiguredIn(const DefinitionSet& definitions) {
   return nodes;
 }
 
+std::string VotesOn(std::string_view topic) { return "vote/" + std::string(topic) + "/"; }
+std::string AgreementOn(std::string_view topic) { return "agreed/" + std::string(topic); }
+
+bool Says(const DefinitionSet& definitions, const std::string& name, std::string_view word) {
+  const Definition* found = definitions.Find(name);
+  return found != nullptr && found->bytes == word;
+}
+
 std::optional<std::string> Encode(const SettingValues& configured) {
   if (configured.empty()) return std::nullopt;
   std::string text;
@@ -108,6 +116,34 @@ std::vector<DefinitionChange> RecordConfigured(const DefinitionSet& present,
       changes.push_back({std::string(kSettingDefinitions) + shared.first, std::nullopt});
   }
   return changes;
+}
+
+std::vector<DefinitionChange> RecordVote(const DefinitionSet& present, const Vote& vote,
+                                         const std::set<std::string>& members) {
+  const std::string prefix = VotesOn(vote.topic);
+  const std::vector<std::string> names = present.NamesWith(prefix);
+  std::vector<DefinitionChange> changes;
+  if (names.empty() && !vote.is_yes) return changes;
+  for (const std::string& name : names) {
+    if (!members.contains(name.substr(prefix.size()))) changes.push_back({name, std::nullopt});
+  }
+  const std::string word = vote.is_yes ? "yes" + vote.detail : "no";
+  if (!Says(present, prefix + vote.node, word)) changes.push_back({prefix + vote.node, word});
+  const bool is_unanimous = std::ranges::all_of(members, [&](const std::string& member) {
+    return member == vote.node || Says(present, prefix + member, word);
+  });
+  if (is_unanimous && !Says(present, AgreementOn(vote.topic), word))
+    changes.push_back({AgreementOn(vote.topic), word});
+  return changes;
+}
+
+std::optional<bool> OutcomeOfVotes(const DefinitionSet& definitions, std::string_view topic) {
+  if (const Definition* agreed = definitions.Find(AgreementOn(topic)))
+    return agreed->bytes.starts_with("yes");
+  for (const std::string& name : definitions.NamesWith(VotesOn(topic))) {
+    if (Says(definitions, name, "no")) return false;
+  }
+  return std::nullopt;
 }
 
 }  // namespace server::commands

@@ -1,12 +1,15 @@
 // The definitions of shared settings, and how they rank against a node's own configuration
-// (docs/internals/definitions.md). Both kinds consist of quoted words, as in a configuration file:
+// (docs/internals/definitions.md). They consist of quoted words, as in a configuration file:
 //
 //   setting/<name>         the value | each configured value that it overrides
 //   configured/<node id>   name | value, for each shared setting in that node's configuration
+//   vote/<topic>/<node id> "yes" or "no", from that node's configuration
+//   agreed/<topic>         the last vote that all members had in common
 //
 // A node whose configured value is not overridden got it later, and uses it.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -41,5 +44,20 @@ std::vector<DefinitionChange> RecordConfigured(const DefinitionSet& present,
                                                const std::string& node,
                                                const SettingValues& configured,
                                                const std::set<std::string>& members);
+
+inline constexpr std::string_view kIsCacheTopic = "cache";
+inline constexpr std::string_view kHasSecretTopic = "secret";
+
+struct Vote {
+  std::string_view topic;
+  std::string node;
+  bool is_yes = false;
+  std::string detail = {};  // It follows "yes", and the members must agree on it too.
+};
+// Empty if nothing changes. Nobody votes on a topic until some member votes yes.
+std::vector<DefinitionChange> RecordVote(const DefinitionSet& present, const Vote& vote,
+                                         const std::set<std::string>& members);
+// Before the first agreement, one vote against decides. Without such a vote it is nullopt.
+std::optional<bool> OutcomeOfVotes(const DefinitionSet& definitions, std::string_view topic);
 
 }  // namespace server::commands

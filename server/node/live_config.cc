@@ -65,10 +65,12 @@ int64_t RaiseFileLimit(const Settings& settings) {
   rlimit files{};
   if (getrlimit(RLIMIT_NOFILE, &files) != 0) return settings.maxclients;
   const rlim_t reserved =
-      kReservedFiles + (settings.http_port == 0 ? 0 : HttpServer::kConnectionsMax);
-  // Value files get theirs only as far as the hard limit allows, and take none from clients.
-  const rlim_t wanted = static_cast<rlim_t>(settings.maxclients) + reserved +
-                        (settings.tiering != TieringMode::kNo ? kValueFilesMax : 512);
+      kReservedFiles + (settings.http_port == 0 ? 0 : HttpServer::kConnectionsMin);
+  // Value files and further HTTP connections get theirs only as far as the hard limit allows, and
+  // take none from clients.
+  const rlim_t wanted =
+      static_cast<rlim_t>(settings.maxclients) * (settings.http_port == 0 ? 1 : 2) + reserved +
+      (settings.tiering != TieringMode::kNo ? kValueFilesMax : 512);
   if (files.rlim_cur < wanted) {
     rlimit raised = files;
     raised.rlim_cur = std::min(wanted, files.rlim_max);
@@ -226,6 +228,11 @@ void LiveConfig::Adopt(const SharedChanges& changes) {
   Commit(before);
 }
 
+void LiveConfig::FollowProfile(Profile profile) {
+  config_.FollowProfile(profile);
+  Publish();
+}
+
 void LiveConfig::Commit(const Settings& before) {
   for (const std::string& warning : config_.TakeWarnings()) logging::Warn("{}", warning);
   Publish();
@@ -258,8 +265,15 @@ void LiveConfig::ApplyLimits() {
   const Settings& settings = config_.settings();
   const int64_t possible = RaiseFileLimit(settings);
   constexpr int64_t kValueFilesMin = 16;  // They come out of kReservedFiles.
-  shards_.shared().memory.tier_open_files_max = static_cast<int>(
-      std::clamp<int64_t>(possible - settings.maxclients, kValueFilesMin, kValueFilesMax));
+  const int64_t spare = std::max<int64_t>(possible - settings.maxclients, 0);
+  const int64_t for_http =
+      settings.http_port == 0
+          ? 0
+          : std::min(settings.maxclients, settings.tiering == TieringMode::kNo ? spare : spare / 2);
+  shards_.shared().http_connections_max =
+      HttpServer::kConnectionsMin + static_cast<size_t>(for_http);
+  shards_.shared().memory.tier_open_files_max =
+      static_cast<int>(std::clamp<int64_t>(spare - for_http, kValueFilesMin, kValueFilesMax));
   if (possible < settings.maxclients) {
     logging::Warn("maxclients is {} and not {}: the limit on open files allows no more", possible,
                   settings.maxclients);

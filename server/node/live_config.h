@@ -71,6 +71,7 @@ class LiveConfig {
   // See Config::Adopt. The node logs a value that it cannot use, and keeps the one that it has.
   using SharedChanges = std::map<std::string, std::optional<std::string>>;
   void Adopt(const SharedChanges& changes);
+  void FollowProfile(Profile profile);  // See Config.
   SettingValues Configured() const { return config_.Configured(); }
   const Settings& settings() const { return config_.settings(); }
   uint64_t changes() const { return changes_; }  // Rises when the two above may have changed.

@@ -292,6 +292,20 @@ http::ReadyFacts Membership::ReadyFacts() const {
     if (registry->IsMember(node.name)) facts.expected.insert(node.name);
   }
   facts.expected_count = facts.expected.size();
+  const Topology& topology = *shards_[0].state().topology;
+  const auto is_connected = [&topology](raft::NodeId id) {
+    const ClusterNode* node = topology.Find(id);
+    return node != nullptr && node->connected;
+  };
+  const std::vector<raft::NodeId>& voters = topology.control.replicas;
+  const bool lacks_lease = registry->healing.leases_since != 0 &&
+                           2 * std::ranges::count_if(voters, is_connected) <= std::ssize(voters);
+  facts.knows_leader = !lacks_lease && std::ranges::any_of(topology.partitions, is_connected,
+                                                           &PartitionPlacement::leader);
+  facts.dead_count = static_cast<size_t>(
+      std::ranges::count(registry->nodes, RegistryNode::State::kDead, &RegistryNode::state));
+  facts.is_redundant = facts.expected_count < registry->replication_factor ||
+                       cluster_->healer().status().under_replicated == 0;
   AddPeers(cluster_->nodes(), shards_.size(), facts);
   AddPlacement(*registry, storage_.self(), facts);
   if (settings_.rebalance_max_moves == 0) facts.short_partitions = 0;  // They get no replicas.

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/call/access.h"
 #include "server/memory/shard/data_budget.h"
+#include "server/platform/config/setting_table.h"
 #include "server/platform/config/version.h"
 #include "server/platform/io/process_memory.h"
 #include "server/shard/replicas/leadership.h"
@@ -202,6 +204,13 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.unreadable_keys = SumOverShards(shards, &ShardMemory::unreadable_keys);
   facts.tiering = NameOf(settings.tiering);
   facts.tiering_limit_bytes = shards.shared().memory.tier_disk_max / 3 * 2;
+  facts.hits = shards.Sum(&ShardStats::keyspace_hits);
+  facts.misses = shards.Sum(&ShardStats::keyspace_misses);
+  facts.disk_hits = SumOverShards(shards, &ShardMemory::disk_hits);
+  for (const std::string_view name : overview::kCommonSettings)
+    facts.common_settings.push_back(FormatValue(*FindSetting(name), settings));
+  facts.lacks_password = !NeedsPassword(*shards[0].state().users);
+  facts.time_ms = static_cast<uint64_t>(shards[0].state().time.wall_ms);
   facts.evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
   const bool uses_disk =
       settings.appendonly || !settings.save.empty() || settings.tiering != TieringMode::kNo;

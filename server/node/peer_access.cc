@@ -8,6 +8,7 @@
 
 #include "server/call/access.h"
 #include "server/cluster/peer/link_proof.h"
+#include "server/commands/setting_definitions.h"
 #include "server/node/shared_passwords.h"
 #include "server/platform/acl/sha256.h"
 #include "server/platform/logging/logging.h"
@@ -26,17 +27,45 @@ bool MayChangeUsers(const acl::User& user) {
   return user.enabled() && CheckAccess(user, *CommandOf(args), args).denied == acl::Denied::kNo;
 }
 
-// The hashes of the passwords that admit a new node.
-std::set<std::string> AdmittingHashes(const acl::Users& users, const DefinitionSet& definitions,
-                                      const std::string& requirepass) {
-  std::set<std::string> hashes = SharedPasswords(definitions);
-  if (!requirepass.empty()) hashes.insert(acl::Sha256(requirepass));
-  const bool needs_others = hashes.empty() && !MayChangeUsers(*users.default_user());
+using Hashes = std::set<std::string>;
+
+// Those of `default` if it is an administrator, and otherwise those of the users who are.
+Hashes AdministratorHashes(const acl::Users& users) {
+  const bool needs_others = !MayChangeUsers(*users.default_user());
+  Hashes hashes;
   for (const auto& [name, user] : users.all()) {
-    if (name == acl::kDefaultUser ? user->enabled() : needs_others && MayChangeUsers(*user))
-      for (std::string& hash : user->PasswordHashes()) hashes.insert(std::move(hash));
+    if (needs_others ? !MayChangeUsers(*user) : name != acl::kDefaultUser) continue;
+    for (std::string& hash : user->PasswordHashes()) hashes.insert(std::move(hash));
   }
   return hashes;
+}
+
+// A new node cannot know which of its passwords the cluster accepts, so it offers all of them.
+Hashes OfferedHashes(const acl::Users& users, Hashes configured) {
+  configured.merge(AdministratorHashes(users));
+  if (!users.default_user()->enabled()) return configured;
+  for (std::string& hash : users.default_user()->PasswordHashes())
+    configured.insert(std::move(hash));
+  return configured;
+}
+
+// A node gets all data, so neither a revoked password nor that of a restricted user admits one.
+// `configured` has the members' values of requirepass.
+Hashes AdmittingHashes(const acl::Users& users, const DefinitionSet& definitions,
+                       Hashes configured) {
+  const acl::User& usual = *users.default_user();
+  if (definitions.Find(std::string(kUserDefinitions).append(acl::kDefaultUser)) != nullptr)
+    std::erase_if(configured, [&](const std::string& hash) {
+      return !usual.enabled() || !usual.HasPasswordHash(hash);
+    });
+  Hashes administrators = AdministratorHashes(users);
+  // Without any administrator, the password of `default` is the strongest that the cluster has.
+  if (MayChangeUsers(usual) || administrators.empty())
+    return OfferedHashes(users, std::move(configured));
+  std::erase_if(configured, [&](const std::string& hash) {
+    return usual.enabled() && usual.HasPasswordHash(hash);
+  });
+  return configured.empty() ? administrators : configured;
 }
 
 }  // namespace
@@ -74,8 +103,8 @@ void PeerAccess::Tick(const Registry* registry) {
 }
 
 bool PeerAccess::Refresh() {
-  Inputs inputs{shards_[0].state().users, definitions_.all(), settings_.cluster_require_proof,
-                starts_protected_};
+  Inputs inputs{shards_[0].state().users, definitions_.all(),   settings_.cluster_require_proof,
+                starts_protected_,        definitions_.known(), settings_.cluster_secrets};
   if (inputs == inputs_) return false;  // A new requirepass replaces the users.
   inputs_ = std::move(inputs);
   if (const Definition* key = inputs_.definitions->Find(kPeerKeyDefinition)) {
@@ -84,10 +113,20 @@ bool PeerAccess::Refresh() {
     starts_protected_ = false;
   }
   PeerCredentials next;
-  // In a cluster that has grown from one server, only CLUSTER ADMIT lets a node in.
-  if (plain_key_.empty()) next.secrets = PasswordSecrets();
-  guarded_ = !plain_key_.empty() || !next.secrets.empty();
-  if (!key_.empty()) next.secrets.insert(next.secrets.begin(), key_);
+  for (const std::string& secret : settings_.cluster_secrets)
+    next.secrets.push_back(Stretched(secret));
+  const bool has_only_secrets =
+      !next.secrets.empty() &&
+      commands::OutcomeOfVotes(*inputs_.definitions, commands::kHasSecretTopic).value_or(false);
+  if (has_only_secrets && !has_only_secrets_)
+    logging::Info("only cluster-secret opens a link from now on");
+  has_only_secrets_ = has_only_secrets;
+  // In a cluster that has grown from one server, no password lets a node in.
+  if (plain_key_.empty() && !has_only_secrets)
+    std::ranges::move(PasswordSecrets(), std::back_inserter(next.secrets));
+  guarded_ = !plain_key_.empty() || !next.secrets.empty() || !settings_.requirepass.empty() ||
+             !SharedPasswords(*inputs_.definitions).empty();
+  if (!key_.empty() && !has_only_secrets) next.secrets.insert(next.secrets.begin(), key_);
   if (next.secrets.size() > kPeerSecretsMax) next.secrets.resize(kPeerSecretsMax);
   if (settings_.cluster_require_proof) {
     // A node that has just started does not apply the users in its definitions yet.
@@ -104,17 +143,28 @@ bool PeerAccess::Refresh() {
 // ACL LIST and backups show the hashes. So a member accepts a hash only for a password that it does
 // not have itself. A new node cannot know which those are, and offers both forms.
 std::vector<std::string> PeerAccess::PasswordSecrets() {
-  std::set<std::string> hashes =
-      AdmittingHashes(*inputs_.users, *inputs_.definitions, settings_.requirepass);
+  // Until then, the users of a member are those of its configuration, which may be outdated.
+  if (!key_.empty() && !definitions_.known()) return {};
+  const std::string own = acl::Sha256(settings_.requirepass);
+  Hashes hashes = SharedPasswords(*inputs_.definitions);
+  if (!settings_.requirepass.empty()) hashes.insert(own);
+  hashes = key_.empty() ? OfferedHashes(*inputs_.users, std::move(hashes))
+                        : AdmittingHashes(*inputs_.users, *inputs_.definitions, std::move(hashes));
   std::vector<std::string> secrets;
-  if (!settings_.requirepass.empty()) {
-    if (std::exchange(password_, settings_.requirepass) != settings_.requirepass)
-      stretched_password_ = acl::StretchPassword(password_, "loomcache peer links");
-    secrets.push_back(stretched_password_);
-    if (!key_.empty()) hashes.erase(acl::Sha256(password_));
+  if (!settings_.requirepass.empty() && hashes.contains(own)) {
+    secrets.push_back(Stretched(settings_.requirepass));
+    if (!key_.empty()) hashes.erase(own);
   }
   secrets.insert(secrets.end(), hashes.begin(), hashes.end());
   return secrets;
+}
+
+// Stretching is slow on purpose, so the results are kept.
+std::string PeerAccess::Stretched(const std::string& password) {
+  if (stretched_.size() > kPeerSecretsMax) stretched_.clear();
+  std::string& stretched = stretched_[password];
+  if (stretched.empty()) stretched = acl::StretchPassword(password, "loomcache peer links");
+  return stretched;
 }
 
 // A running cluster requires the key only once every member has stored it. Otherwise a member could
@@ -167,7 +217,11 @@ void PeerAccess::OnUnproven(Unproven what, const std::string& host) {
         " is refused: it gives no proof: it runs version 0.2.0 or older, or has "
         "'cluster-require-proof no'";
   } else if (what != Unproven::kPeer) {
-    text += " refuses this node: set the cluster's 'requirepass' here, or use 'cluster-join'";
+    text +=
+        " refuses this node: set the cluster's 'requirepass' or 'cluster-secret' here, or use "
+        "'cluster-join'";
+  } else if (!settings_.cluster_secrets.empty()) {
+    text += " is refused: it does not know the cluster-secret";
   } else if (plain_key_.empty()) {
     text += " is refused: it does not know the cluster's password";
   } else {

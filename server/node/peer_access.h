@@ -47,11 +47,14 @@ class PeerAccess {
     DefinitionsPtr definitions;
     bool wants_proof = false;
     bool starts_protected = false;
+    bool knows_definitions = false;
+    std::vector<std::string> secrets;
     bool operator==(const Inputs&) const = default;
   };
 
   bool Refresh();  // Returns whether the credentials have changed.
   std::vector<std::string> PasswordSecrets();
+  std::string Stretched(const std::string& password);
   std::vector<DefinitionChange> NextStep(const Registry& registry) const;
   bool AllCanProve(const Registry& registry, uint64_t revision) const;
 
@@ -61,12 +64,12 @@ class PeerAccess {
   std::string plain_key_;  // See JoinTerms.
   std::string key_;        // Empty until it is known.
   bool protected_ = false;
+  bool has_only_secrets_ = false;
   // A new node requires proofs until it learns whether its cluster does.
   bool starts_protected_ = false;
   bool guarded_ = false;  // The cluster has a password, or has grown from one server.
-  std::string password_;  // The requirepass from which the next was derived.
-  std::string stretched_password_;
-  Inputs inputs_;  // Of credentials_.
+  std::map<std::string, std::string> stretched_;  // By password.
+  Inputs inputs_;                                 // Of credentials_.
   PeerCredentials credentials_;
   std::map<raft::NodeId, Member> members_;  // As last announced.
   bool changing_ = false;                   // A change of the definitions is in progress.

@@ -5,6 +5,7 @@
 
 #include "server/commands/setting_definitions.h"
 #include "server/node/live_config.h"
+#include "server/platform/acl/sha256.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -49,15 +50,46 @@ void SharedSettings::Apply(const DefinitionSet& definitions) {
                   applies ? "shared" : "newer, configured", shared.value, own->second);
   }
   if (!changes.empty()) config_.Adopt(changes);
+  FollowProfile(definitions);
+}
+
+// A leader evicts for all replicas, so one node with `profile cache` would empty a store.
+void SharedSettings::FollowProfile(const DefinitionSet& definitions) {
+  const bool is_cache = config_.settings().profile == Profile::kCache;
+  const bool in_cache =
+      commands::OutcomeOfVotes(definitions, commands::kIsCacheTopic).value_or(is_cache);
+  if (has_other_profile_ == (in_cache != is_cache)) return;
+  has_other_profile_ = in_cache != is_cache;
+  config_.FollowProfile(in_cache ? Profile::kCache : Profile::kStore);
+  if (has_other_profile_)
+    logging::Warn("the cluster stays a {} until all its nodes have this node's profile",
+                  in_cache ? "cache" : "store");
+}
+
+std::vector<DefinitionChange> SharedSettings::Records(const DefinitionSet& present,
+                                                      const std::string& node,
+                                                      const std::set<std::string>& members) const {
+  const Settings& settings = config_.settings();
+  std::vector<DefinitionChange> changes;
+  if (settings.forwards() || !seen_.empty())
+    changes = commands::RecordConfigured(present, node, config_.Configured(), members);
+  // A few digits reveal little, and keep a mistyped secret from replacing the key.
+  const std::string digits =
+      settings.cluster_secrets.empty() ? "" : acl::Sha256(settings.cluster_secrets[0]).substr(0, 4);
+  const commands::Vote votes[] = {
+      {commands::kIsCacheTopic, node, settings.profile == Profile::kCache},
+      {commands::kHasSecretTopic, node, !settings.cluster_secrets.empty(), digits}};
+  for (const commands::Vote& vote : votes)
+    std::ranges::move(commands::RecordVote(present, vote, members), std::back_inserter(changes));
+  return changes;
 }
 
 void SharedSettings::Record(const std::string& node, const Registry& registry) {
   if (!definitions_ || recording_) return;
-  if (!config_.settings().forwards() && seen_.empty()) return;  // Nothing is shared.
   const Inputs inputs{definitions_->revision, registry.revision, config_.changes()};
   if (recorded_at_ == inputs) return;
   const auto edit = [this, node, members = MembersOf(registry)](const DefinitionSet& present) {
-    return commands::RecordConfigured(present, node, config_.Configured(), members);
+    return Records(present, node, members);
   };
   if (!registry.IsMember(node) || edit(*definitions_).empty()) {
     recorded_at_ = inputs;

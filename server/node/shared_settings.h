@@ -6,8 +6,10 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/api/definition_set.h"
 #include "server/api/node_apis.h"
@@ -45,6 +47,9 @@ class SharedSettings {
   };
 
   void Apply(const DefinitionSet& definitions);
+  void FollowProfile(const DefinitionSet& definitions);
+  std::vector<DefinitionChange> Records(const DefinitionSet& present, const std::string& node,
+                                        const std::set<std::string>& members) const;
 
   LiveConfig& config_;
   const ChangeDefinitions change_;
@@ -52,6 +57,7 @@ class SharedSettings {
   // Later values were set while this node ran, so they are newer than its configuration.
   uint64_t start_revision_ = UINT64_MAX;
   std::map<std::string, uint64_t> seen_;  // The revision of each shared value, by name.
+  bool has_other_profile_ = false;        // Than the cluster.
   bool recording_ = false;                // A change of the definitions is in progress.
   std::optional<Inputs> recorded_at_;     // With these, Record found nothing to do.
 };

@@ -297,6 +297,11 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
 
 void Shard::SetTopology(TopologyPtr topology) {
   assert(group().IsCurrent(index()));  // Commands read the snapshot without a lock.
+  ++state().topology_count;
+  state().led_until.resize(state().topology->partitions.size());
+  for (uint32_t id = 0; id < state().led_until.size(); ++id) {
+    if (state().Leads(id)) state().led_until[id] = state().topology_count;
+  }
   const TopologyPtr before = std::exchange(state().topology, std::move(topology));
   if (state().partition_map != state().topology->map) {
     const uint32_t partitions = state().partitions();

@@ -120,6 +120,7 @@ struct SharedState {
   Bandwidth move_bandwidth;  // rebalance-bandwidth
   MemoryBoard memory_board;
   NodeLimits limits;
+  std::atomic<size_t> http_connections_max = 0;
   std::atomic<bool> expires_actively = true;
   std::atomic<bool> forces_tiering = false;  // DEBUG TIERING
   Worker value_readers{"values", Worker::OnDemand{.threads_max = 32}};

@@ -84,9 +84,9 @@ std::string PartitionTable(Field status) {
   return table.Text();
 }
 
-std::string Findings(Field status) {
+std::string Findings(Field status, std::string_view list = "findings") {
   std::string text;
-  for (const Field finding : status["findings"].items()) {
+  for (const Field finding : status[list].items()) {
     text += "\n" + Printable(finding["severity"].text() + " " + finding["code"].text() + ": " +
                              finding["text"].text());
     text += finding["remedy"].text().empty() ? "\n"
@@ -129,9 +129,14 @@ Status Check(Context& context) {
   }
   if (!status) return tl::unexpected(status.error());
   const std::string verdict = (*status)["verdict"].text();
-  context.exit_code = verdict == "ok" ? 0 : verdict == "warning" ? 1 : 2;
+  const bool has_checklist = context.arguments.Has("production");
+  if (has_checklist && !(*status)["checklist"].known())
+    return Fail("--production needs a server of version 0.4.0 or newer");
+  const std::string open = has_checklist ? Findings(*status, "checklist") : "";
+  context.exit_code = verdict == "ok" ? (open.empty() ? 0 : 1) : verdict == "warning" ? 1 : 2;
   PrintAsJson(context.terminal, *status);
-  context.terminal.Print(Headline(*status) + Findings(*status));
+  context.terminal.Print(Headline(*status) + Findings(*status) +
+                         (open.empty() ? "" : "\nNot ready for production:\n" + open));
   return {};
 }
 
@@ -219,7 +224,9 @@ Status Top(Context& context) {
 constexpr Option kStatusOptions[] = {{"partitions", "", "list the partitions too"}};
 constexpr Option kTopOptions[] = {{"interval", "SECONDS", "the time between updates (default 2)"},
                                   {"count", "N", "stop after N updates"}};
-constexpr Option kCheckOptions[] = {{"wait", "SECONDS", "wait this long for all to be well"}};
+constexpr Option kCheckOptions[] = {
+    {"wait", "SECONDS", "wait this long for all to be well"},
+    {"production", "", "also go through the checklist for production"}};
 
 constexpr Subcommand kReportCommands[] = {
     {"status", "", 0, 0, "Show all nodes with their health and versions",

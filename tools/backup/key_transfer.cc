@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/clock.h"
+#include "server/platform/config/glob.h"
 #include "tools/administration/frame/text.h"
 #include "tools/backup/fingerprint.h"
 #include "tools/backup/large_comparison.h"
@@ -15,6 +17,14 @@ namespace {
 constexpr size_t kBatchKeysMax = 2000;
 // The clocks of a cluster's nodes differ, so a key may expire this much earlier than expected.
 constexpr int64_t kClockSkewMs = 2000;
+
+// An expired key would only delete its successor. A content type belongs to its value.
+bool IsSelected(const std::string& pattern, const copier::RdbKey& key) {
+  if (key.expire_at_ms != 0 && key.expire_at_ms / 1000 <= base::ReadUnixSeconds()) return false;
+  return server::GlobMatch(pattern, key.name) ||
+         server::GlobMatch("http-type/{" + pattern + "}", key.name) ||
+         server::GlobMatch("http-type:" + pattern, key.name);
+}
 
 std::string NameKey(int database, const std::string& name) {
   return "the key '" + name.substr(0, 100) + "' in database " + std::to_string(database);
@@ -34,6 +44,7 @@ Status KeyTransfer::ForEachBatch(std::string_view title, base::FunctionRef<Statu
   uint64_t count = 0;
   copier::RdbVisitor visitor;
   visitor.key = [&](copier::RdbKey& key) -> storage::Status {
+    if (pattern_ && !IsSelected(*pattern_, key)) return {};
     ++count;
     batch_bytes += key.name.size() + key.payload.size();
     batch.push_back(std::move(key));

@@ -32,6 +32,7 @@ class KeyTransfer {
   KeyTransfer(const storage::File& file, copier::Target& target, administration::Terminal& terminal)
       : file_(file), target_(target), terminal_(terminal) {}
 
+  void set_pattern(std::string pattern) { pattern_ = std::move(pattern); }  // Skips other keys.
   Status Load();  // Replaces keys of the same name, so it can be repeated.
   Result<Comparison> Compare();
 
@@ -46,6 +47,7 @@ class KeyTransfer {
   const storage::File& file_;
   copier::Target& target_;
   administration::Terminal& terminal_;
+  std::optional<std::string> pattern_;
   bool has_loaded_ = false;
 };
 

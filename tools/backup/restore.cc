@@ -44,6 +44,8 @@ class Restoration {
         keys_(*source.file, target, context.terminal) {}
 
   Result<RestoreReport> Run() {
+    if (const std::optional<std::string> pattern = context_.arguments.Text("match"))
+      return RunForSome(*pattern);
     Status status = PlanSetup();
     if (status) status = PlanIndexes();
     if (status) status = Check();
@@ -68,6 +70,16 @@ class Restoration {
   }
 
  private:
+  Result<RestoreReport> RunForSome(const std::string& pattern) {
+    keys_.set_pattern(pattern);
+    Status status = keys_.Load();
+    if (status) status = CompareKeys();
+    if (!status) return tl::unexpected(status.error());
+    if (result_.equal + result_.expired == 0)
+      return Fail("no key of the backup matches " + pattern);
+    return RestoreReport{.keys = result_.equal, .expired = result_.expired, .notes = {}};
+  }
+
   Result<std::vector<client::Reply>> Everywhere(const client::Words& words) {
     auto replies = target_.Broadcast(words);
     if (replies) return std::move(*replies);
@@ -265,7 +277,7 @@ class Restoration {
     return status ? RunAll(last) : status;
   }
 
-  Status Verify() {
+  Status CompareKeys() {
     const Result<Comparison> found = keys_.Compare();
     if (!found) return tl::unexpected(found.error());
     result_ = *found;
@@ -275,7 +287,12 @@ class Restoration {
                   found->example + ". Either the target evicted keys and needs more memory, or " +
                   "clients wrote to it.");
     }
-    const Result<uint64_t> others = CountKeysBeyond(found->equal + found->expired);
+    return {};
+  }
+
+  Status Verify() {
+    if (Status compared = CompareKeys(); !compared) return compared;
+    const Result<uint64_t> others = CountKeysBeyond(result_.equal + result_.expired);
     if (!others) return tl::unexpected(others.error());
     if (*others == 0) return {};
     return Fail("the target holds keys that are not in the backup (" + Count(*others) +
@@ -314,6 +331,9 @@ RestoreReport DescribeSource(const SourceFile& source) {
 
 Status Restore(administration::Context& context) {
   const uint64_t started_ms = administration::MonotonicMs();
+  const bool takes_some = context.arguments.Has("match");
+  if (takes_some && (context.arguments.Has("overwrite") || context.arguments.Has("check")))
+    return Fail("--match excludes --overwrite and --check", administration::Failure::Kind::kUsage);
   const Result<Location> location = LocationOf(context.arguments, "latest");
   if (!location) return tl::unexpected(location.error());
   const Result<SourceFile> source = OpenSourceFile(*location, context.terminal);
@@ -330,12 +350,13 @@ Status Restore(administration::Context& context) {
                      administration::Duration(duration_ms) + ".\n";
   administration::JsonWriter json;
   json.BeginObject().Key("file").Text(source->title).Key("restored").Bool(!only_checks);
-  const std::pair<std::string, uint64_t> counts[] = {{"keys", report->keys},
-                                                     {"expired", report->expired},
-                                                     {"libraries", source->libraries.size()},
-                                                     {"indexes", report->indexes},
-                                                     {"users", report->users},
-                                                     {"settings", report->settings}};
+  const std::pair<std::string, uint64_t> counts[] = {
+      {"keys", report->keys},
+      {"expired", report->expired},
+      {"libraries", takes_some ? 0 : source->libraries.size()},
+      {"indexes", report->indexes},
+      {"users", report->users},
+      {"settings", report->settings}};
   for (const auto& [name, count] : counts) {
     if (only_checks && name == "expired") continue;
     text += "  " + name + ": " + Count(count) + "\n";

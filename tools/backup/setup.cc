@@ -13,6 +13,9 @@ constexpr std::string_view kSettingsOfMachines[] = {"maxmemory",
                                                     "maxmemory-clients",
                                                     "maxclients",
                                                     "repl-backlog-size",
+                                                    "tiering",
+                                                    "tiering-max-disk",
+                                                    "tiering-max-write-rate",
                                                     "appendfsync",
                                                     "save",
                                                     "rdb-save",
@@ -38,6 +41,12 @@ bool AllHave(const std::vector<client::Reply>& nodes, std::string_view name,
              std::string_view value) {
   return !nodes.empty() && std::ranges::all_of(nodes, [&](const client::Reply& settings) {
     return !settings.Get(name).is_null() && settings.Get(name).text == value;
+  });
+}
+
+bool AllEvict(const std::vector<client::Reply>& nodes) {
+  return !nodes.empty() && std::ranges::none_of(nodes, [](const client::Reply& settings) {
+    return settings.Get("maxmemory-policy").text == "noeviction";
   });
 }
 
@@ -120,7 +129,10 @@ SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& p
                            (line.ends_with(' ') ? "\"\"" : ""));
     } else if (AllHave(present, setting->name, line.substr(space + 1))) {
       ++plan.equal;
+    } else if (setting->name == "maxmemory-policy" && !AllEvict(present)) {
+      plan.notes.push_back("Not set, because the target would begin to drop keys: " + line);
     } else {
+      plan.notes.push_back("Set: " + line);
       plan.commands.push_back({"CONFIG", "SET", line.substr(0, space), line.substr(space + 1)});
     }
   }

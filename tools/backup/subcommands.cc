@@ -24,6 +24,7 @@ constexpr administration::Option kBackupOptions[] = {
 constexpr administration::Option kRestoreOptions[] = {
     {"latest", "FOLDER", "Instead of FILE: the newest dated backup in this folder or remote"},
     {"overwrite", "", "First delete all keys, functions and indexes of the target"},
+    {"match", "PATTERN", "Only replace the keys that match, and keep all other data"},
     {"check", "", "Only check the file; needs no server"},
     {"no-memory-check", "", "Load the keys even if they seem too large for the target's memory"},
     {"no-indexes", "", "Leave out the search indexes"},

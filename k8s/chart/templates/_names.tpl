@@ -34,6 +34,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{/* The ports for clients, by name. */}}
 {{- define "loomcache.clientPorts" -}}
 http: 8080
+{{- if include "loomcache.hasHttps" . }}
+https: 8443
+{{- end }}
 {{- if not .Values.tls.only }}
 redis: 6379
 {{- end }}

@@ -10,7 +10,18 @@
 {{- if mod . 1024 }}{{ . }}mb{{ else }}{{ div . 1024 }}gb{{ end -}}
 {{- end -}}
 
-{{/* The data that fits the container's memory limit, as a size for the server (docs/start/capacity.md). */}}
+{{/* Not empty if the image is older than 0.4.0. */}}
+{{- define "loomcache.isOldImage" -}}
+{{- if regexMatch "^v?0[.][123][.]" (toString .Values.image.tag) }}yes{{ end -}}
+{{- end -}}
+
+{{/* Not empty if keys and the console need TLS, and so have a port of their own. */}}
+{{- define "loomcache.hasHttps" -}}
+{{- $isOff := eq (toString (get (.Values.settings | default dict) "https-port")) "0" -}}
+{{- if and .Values.tls.only (not $isOff) (not (include "loomcache.isOldImage" .)) }}yes{{ end -}}
+{{- end -}}
+
+{{/* The data that an old image can hold in the container. A newer one follows the container's limit by itself. */}}
 {{- define "loomcache.maxmemory" -}}
 {{- $megabytes := include "loomcache.megabytes" .Values.resources.limits.memory | int64 -}}
 {{- include "loomcache.size" (ternary (div (mul $megabytes 3) 4) (div $megabytes 2) (ge $megabytes 1024)) -}}
@@ -51,7 +62,7 @@ be rolled back to 0.2.0. Images before 0.3.0 do not know the word.
 {{- if eq .Values.profile "cache" -}}
   {{- $all = merge $all (dict "profile" "cache" "maxmemory" "0") -}}
 {{- else -}}
-  {{- $_ := set $all "maxmemory" (include "loomcache.maxmemory" .) -}}
+  {{- $_ := set $all "maxmemory" (ternary "0" (include "loomcache.maxmemory" .) (empty (include "loomcache.isOldImage" .))) -}}
   {{- if not .Values.cluster.enabled }}{{ $_ := set $all "appendfsync" "always" }}{{ end -}}
 {{- end -}}
 {{- with include "loomcache.tiering" . -}}
@@ -78,6 +89,8 @@ be rolled back to 0.2.0. Images before 0.3.0 do not know the word.
       "tls-key-file" "/etc/loomcache/tls/tls.key" "tls-ca-cert-file" "/etc/loomcache/tls/ca.crt") -}}
 {{- end -}}
 {{- if .Values.tls.only }}{{ $_ := set $all "port" 0 }}{{ end -}}
+{{- if (.Values.ingress).enabled }}{{ $_ := set $all "http-data" "yes" }}{{ end -}}
+{{- if include "loomcache.hasHttps" . }}{{ $_ := set $all "https-port" 8443 }}{{ end -}}
 {{- range $setting, $value := .Values.settings }}{{ $_ := set $all $setting $value }}{{ end -}}
 {{- range $setting, $value := $all }}
 {{- /* YAML reads `yes` as a boolean, and Go prints a large number with an exponent. */ -}}

@@ -34,6 +34,15 @@
 {{- if and .external.enabled (eq .cluster.view "redis-cluster") -}}
   {{- fail "external.enabled needs another cluster.view: clients outside cannot follow MOVED to a pod" -}}
 {{- end -}}
+{{- if and (.ingress).enabled (not .ingress.host) -}}
+  {{- fail "ingress.enabled needs ingress.host" -}}
+{{- end -}}
+{{- if not (has (toString (get (.settings | default dict) "https-port")) (list "" "0")) -}}
+  {{- fail "settings.https-port can only be 0: tls.only sets that port" -}}
+{{- end -}}
+{{- if hasKey (.settings | default dict) "cluster-secret" -}}
+  {{- fail "settings.cluster-secret would be in a ConfigMap: use cluster.existingSecret" -}}
+{{- end -}}
 {{- if and .metrics.alerts (not .metrics.serviceMonitor) -}}
   {{- fail "metrics.alerts needs metrics.serviceMonitor" -}}
 {{- end -}}

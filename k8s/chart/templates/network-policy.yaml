@@ -33,6 +33,14 @@ spec:
       ports:
         - port: 8080
     {{- end }}
+    {{- if (.Values.ingress).enabled }}
+    - from:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: {{ .Values.ingress.controllerNamespace | default "ingress-nginx" | quote }}
+      ports:
+        - port: {{ ternary 8080 8443 (empty (include "loomcache.hasHttps" .)) }}
+    {{- end }}
     {{- if .Values.external.enabled }}
     - from:
         {{- range .Values.external.sourceRanges }}

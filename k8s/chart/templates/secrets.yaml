@@ -14,6 +14,10 @@ metadata:
     # The volumes outlive the release, and so does their password.
     helm.sh/resource-policy: keep
 type: Opaque
+{{- if not (or .Values.auth.password $before (lookup "v1" "Secret" .Release.Namespace "")) }}
+# Each `helm template` makes up another password, which must not replace the one that the clients use.
+immutable: true
+{{- end }}
 data:
   password: {{ .Values.auth.password | b64enc | default $before | default (randAlphaNum 32 | b64enc) | quote }}
 {{- end }}

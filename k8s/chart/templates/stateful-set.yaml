@@ -85,6 +85,11 @@ spec:
                 secretKeyRef:
                   name: {{ include "loomcache.passwordSecret" . | quote }}
                   key: password
+            {{- with .Values.cluster.existingSecret }}
+            - name: LOOMCACHE_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef: {name: {{ quote . }}, key: cluster-secret}
+            {{- end }}
             {{- if .Values.tls.only }}
             # For loomcache-admin under `kubectl exec`.
             - name: LOOMADMIN_ADDRESS

@@ -20,6 +20,20 @@ spec:
                 name: loomcache
                 port:
                   name: http
+          - path: /v1/leases
+            pathType: Prefix
+            backend:
+              service:
+                name: loomcache
+                port:
+                  name: http
+          - path: /v1/tags
+            pathType: Prefix
+            backend:
+              service:
+                name: loomcache
+                port:
+                  name: http
   # Passwords travel in requests.
   tls:
     - hosts:

@@ -11,8 +11,6 @@ configMapGenerator:
     behavior: merge
     literals:
       - LOOMCACHE_PROFILE=cache
-      # The profile takes the limit from the container.
-      - LOOMCACHE_MAXMEMORY=0
       - LOOMCACHE_CLUSTER_FORWARD=yes
 patches:
   - path: stateful-set.yaml

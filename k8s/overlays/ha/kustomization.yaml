@@ -18,7 +18,6 @@ configMapGenerator:
   - name: loomcache
     behavior: merge
     literals:
-      - LOOMCACHE_MAXMEMORY=6gb
       - LOOMCACHE_THREADS=2
 patches:
   - path: stateful-set.yaml

@@ -13,7 +13,7 @@ configMapGenerator:
       # An empty password in the Secret lets nobody in.
       - LOOMCACHE_PROTECTED_MODE=yes
       - LOOMCACHE_APPENDFSYNC=always
-      - LOOMCACHE_MAXMEMORY=1536mb
+      - LOOMCACHE_MAXMEMORY=0
 replicas:
   - name: loomcache
     count: 1

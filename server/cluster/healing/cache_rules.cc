@@ -6,6 +6,7 @@
 #include <set>
 
 #include "raft/core/quorum.h"
+#include "server/cluster/healing/quorum_recovery.h"
 
 namespace server {
 namespace {
@@ -52,10 +53,21 @@ bool AllKnowOfLeases(const Round& round) {
   });
 }
 
+// No node serves without the control group's majority once there are leases. So they are worth it
+// only if that majority can outlast a partition's.
+bool WantsLeases(const Round& round) {
+  const Registry& registry = round.registry();
+  const size_t voters = registry.control.replicas.size();
+  if (!HealsWithMisses(round)) return false;
+  if (round.next().replication_factor <= kFewReplicasMax) return voters >= kLeaseVotersMin;
+  const size_t members = registry.nodes.size() - registry.RemovedNodes().size();
+  return voters >= kLeaseVotersMin + 2 && members > registry.replication_factor &&
+         !round.facts().healing.control_stops;
+}
+
 void SwitchLeases(Round& round) {
   HealingRecord& record = round.next().healing;
-  const size_t voters = round.registry().control.replicas.size();
-  const bool wanted = HealsWithMisses(round) && voters >= kLeaseVotersMin;
+  const bool wanted = WantsLeases(round);
   if (wanted == (record.leases_since != 0)) {
     if (wanted && !record.leases_known) record.leases_known = AllKnowOfLeases(round);
     return;
@@ -263,8 +275,28 @@ class CacheRestarts {
 }  // namespace
 
 bool HealsWithMisses(const Round& round) {
-  return round.facts().healing.with_misses && round.next().features.Has(Feature::kHealing) &&
-         round.next().replication_factor <= kReplicasWithMissesMax;
+  return round.facts().healing.with_misses && round.next().features.Has(Feature::kHealing);
+}
+
+bool ContinuesFromFiles(const Round& round, uint32_t partition) {
+  if (HasStoppedWarm(round.next(), round.facts(), partition)) return true;
+  if (round.next().replication_factor <= kFewReplicasMax) return false;
+  const std::vector<raft::NodeId>& replicas = round.next().placements[partition].replicas;
+  size_t saved = 0;
+  size_t warm = 0;
+  size_t intact = 0;
+  for (const raft::NodeId replica : replicas) {
+    const NodeFacts* facts = ConnectedFacts(round, replica);
+    if (facts == nullptr) return false;
+    if (const LostReplica* lost = ReportOn(facts->lost, partition, replica)) {
+      // A start without a log has dropped outdated files, which a running node may still have.
+      if (lost->last.index != 0 || !round.facts().healing.may_lose_writes) ++saved;
+      if (lost->is_warm) ++warm;
+    } else if (ReportOn(facts->stranded, partition, replica) != nullptr) {
+      ++intact;
+    }
+  }
+  return (saved > 0 && saved == replicas.size()) || (warm > 0 && warm + intact == replicas.size());
 }
 
 void FenceNodes(Round& round) {
@@ -296,7 +328,8 @@ void RestartPartitions(Round& round) {
   HealingRecord& record = round.next().healing;
   const uint64_t count = record.restart_count;
   for (uint32_t id = 0; id < round.next().placements.size(); ++id) {
-    if (!round.HasLeader(id) && !round.IsTouched(id)) restarts.Decide(id);
+    if (!round.HasLeader(id) && !round.IsTouched(id) && !ContinuesFromFiles(round, id))
+      restarts.Decide(id);
   }
   // No node gets another lease before it has closed the discarded replicas.
   if (record.restart_count != count) record.lease_floor = NextRevision(round);

@@ -30,6 +30,23 @@ bool AllWantMisses(const Registry& registry, const NodeTable& nodes) {
   });
 }
 
+bool KeepsDataAtStop(const Settings& settings) {
+  return settings.appendonly || (settings.tiering != TieringMode::kNo && settings.save.empty());
+}
+
+// Whether the control group loses its majority to nodes that stop in order.
+bool IsControlStopping(const Registry& registry, const NodeTable& nodes) {
+  size_t stopping = 0;
+  size_t staying = 0;
+  for (const raft::NodeId replica : registry.control.replicas) {
+    const ClusterNode* node =
+        NodeOf(replica) == nodes.self().id ? &nodes.self() : nodes.Find(NodeOf(replica));
+    if (node != nullptr && node->connected)
+      ++(node->unfit == Unfit::kStopping ? stopping : staying);
+  }
+  return stopping != 0 && 2 * staying <= registry.control.replicas.size();
+}
+
 // Empty if nothing prevents it.
 std::string_view WhyNothingIsRebuilt(HealingStatus::State state) {
   switch (state) {
@@ -60,9 +77,7 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
   HealingReport report = before;
   report.lapsed = lease_.Lapsed();
   report.maintenance = MaintenanceOutcome() ? MaintenanceWindow() : requested_;
-  const bool stops_warm = settings_.tiering != TieringMode::kNo && settings_.save.empty();
-  report.restarts_with_data =
-      (settings_.appendonly || stops_warm) && nodes_.self().unfit == Unfit::kStopping;
+  report.restarts_with_data = KeepsDataAtStop(settings_) && nodes_.self().unfit == Unfit::kStopping;
   const bool urgent = report != before;
   const bool surveys = now_ms - surveyed_ms_ >= kSurveyEveryMs;
   if (surveys) Survey(report);
@@ -71,15 +86,12 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
                        .with_misses = WantsFeature() && AllWantMisses(*registry_, nodes_),
                        .maintenance = wall_ms_ < registry_->healing.maintenance.until_ms,
                        .may_lose_keys = settings_.profile == Profile::kCache,
-                       .may_lose_writes = !settings_.appendonly};
+                       .may_lose_writes = !settings_.appendonly,
+                       .control_stops = IsControlStopping(*registry_, nodes_)};
   for (const auto& [node, until_ms] : restarting_until_ms_) policy.restarting.insert(node);
   nodes_.SetHealing(std::move(report), std::move(policy));
   if (surveys) UpdateStatus();
   return urgent;
-}
-
-bool Healer::WantsFeature() const {
-  return settings_.heal_with_misses && registry_->replication_factor <= kReplicasWithMissesMax;
 }
 
 void Healer::Survey(HealingReport& report) {
@@ -89,6 +101,10 @@ void Healer::Survey(HealingReport& report) {
   report.overdue.clear();
   for (const auto& [name, entry] : nodes_.entries()) {
     if (entry.node.connected) continue;
+    // After a restart of all nodes, some take longer to start than others.
+    if (entry.announced.registry == 0 && (KeepsDataAtStop(settings_) || !settings_.save.empty()))
+      restarting_until_ms_[entry.node.id] =
+          entry.disconnected_since_ms + std::max(kOrderlyRestartMs, after_ms);
     if (entry.announced.healing.restarts_with_data)
       restarting_until_ms_[entry.node.id] = entry.disconnected_since_ms + kOrderlyRestartMs;
     if (after_ms == 0) continue;

@@ -84,6 +84,7 @@ struct HealingPolicy {
   bool maintenance = false;
   bool may_lose_keys = false;              // It is a cache.
   bool may_lose_writes = false;            // It keeps no log.
+  bool control_stops = false;              // Too few of its voters keep running.
   std::set<raft::NodeId> restarting = {};  // These will probably return soon with their data.
   bool operator==(const HealingPolicy&) const = default;
 };

@@ -45,7 +45,8 @@ class Attendance {
     if (facts_.healing.maintenance) return kMaintenance;
     if (missing_.empty()) return kOk;
     if (!facts_.healing.rebuilds || facts_.moves_max == 0) return kOff;
-    if (AreTooManyMissing()) return kTooManyMissing;
+    // A cache has fenced these nodes, and may have only one copy left.
+    if (registry_.healing.leases_since == 0 && AreTooManyMissing()) return kTooManyMissing;
     if (survivors_.size() < registry_.replication_factor) return kTooFewNodes;
     return HasRoom() ? kOk : kNoRoom;
   }

@@ -158,8 +158,7 @@ void RepairAndAdmit(Round& round) {
   const bool heals_with_misses = HealsWithMisses(round);
   for (uint32_t id = 0; id < round.next().placements.size(); ++id) {
     if (round.HasLeader(id) || NeverHadSlots(round.next(), id)) continue;
-    if (!heals_with_misses || HasStoppedWarm(round.next(), round.facts(), id))
-      RecoverFromQuorumLoss(round, id);
+    if (!heals_with_misses || ContinuesFromFiles(round, id)) RecoverFromQuorumLoss(round, id);
   }
   if (heals_with_misses) RestartPartitions(round);
   AdmitNodes(round, /*replacements_only=*/false);

@@ -315,6 +315,8 @@ std::string Encode(const Announcement& announcement) {
   if (!announcement.wants.empty()) text += "wants=" + announcement.wants.Names() + "\n";
   names("absent", announcement.absent);
   text += Encode(announcement.healing);
+  if (announcement.replica_port != 0)
+    text += "replica-port=" + std::to_string(announcement.replica_port) + "\n";
   text += "replicas=" + std::to_string(announcement.replicas) +
           "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
@@ -346,6 +348,8 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.sentinel_port = base::ParseNumber<uint16_t>(value).value_or(0);
     if (key == "redis-cluster-port")
       announcement.redis_cluster_port = base::ParseNumber<uint16_t>(value).value_or(0);
+    if (key == "replica-port")
+      announcement.replica_port = base::ParseNumber<uint16_t>(value).value_or(0);
     if (key == "ip") announcement.ip = value;
     if (key == "hostname") announcement.hostname = value;
     if (key == "key") announcement.plain_key = value;

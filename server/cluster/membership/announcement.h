@@ -99,6 +99,7 @@ struct Announcement {
   int tls_port = 0;            // 0: none.
   int sentinel_port = 0;       // 0: none.
   int redis_cluster_port = 0;  // Likewise.
+  int replica_port = 0;        // Likewise.
   int bus_port = 0;
   std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
   std::string hostname;  // cluster-announce-hostname, or empty.

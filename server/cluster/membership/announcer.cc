@@ -50,6 +50,7 @@ void Announcer::DescribeSelf() {
   announcement_.port = self.port;
   announcement_.tls_port = self.tls_port;
   announcement_.sentinel_port = self.sentinel_port;
+  announcement_.replica_port = self.replica_port;
   announcement_.redis_cluster_port = self.redis_cluster_port;
   announcement_.bus_port = self.bus_port;
   announcement_.ip = settings_.cluster_announce_ip;

@@ -31,6 +31,7 @@ NodeTable::NodeTable(const Settings& settings, const std::string& name,
   self_.sentinel_port =
       static_cast<int>(settings.sentinel_announce_port != 0 ? settings.sentinel_announce_port
                                                             : settings.sentinel_port);
+  self_.replica_port = static_cast<int>(settings.redis_cluster_replica_port);
   self_.redis_cluster_port = static_cast<int>(settings.redis_cluster_announce_port != 0
                                                   ? settings.redis_cluster_announce_port
                                                   : settings.redis_cluster_port);
@@ -108,6 +109,7 @@ NodeTable::Update NodeTable::OnAnnouncement(const Announcement& announcement, in
   node.port = announcement.port;
   node.tls_port = announcement.tls_port;
   node.sentinel_port = announcement.sentinel_port;
+  node.replica_port = announcement.replica_port;
   node.redis_cluster_port = announcement.redis_cluster_port;
   node.forwards = announcement.forwards;
   node.bus_port = announcement.bus_port;

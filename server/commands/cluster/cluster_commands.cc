@@ -87,7 +87,10 @@ void ClusterInfo(SessionCall& call) {
   line("cluster_slots_fail", std::to_string(slots.leaderless));
   line("cluster_known_nodes", std::to_string(topology.nodes.size()));
   line("cluster_size", std::to_string(owners));
-  line("cluster_current_epoch", std::to_string(topology.epoch));
+  uint64_t epoch = 0;  // No node's epoch exceeds it.
+  for (const PartitionPlacement& each : topology.partitions)
+    epoch += each.term + topology.map.version();
+  line("cluster_current_epoch", std::to_string(std::max(epoch, topology.epoch)));
   line("cluster_my_epoch", std::to_string(EpochOf(topology, topology.self)));
   const RegistryStatus registry = call.node.cluster_status.registry_status();
   line("cluster_registry_revision", std::to_string(registry.revision));

@@ -1,5 +1,6 @@
 // CLUSTER SLOTS, SHARDS and NODES: the slot map in three formats. Redis 7.0, cluster.c.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,23 @@ Topology ShownTo(const SessionCall& call) {
     if (node.id == shown.self && node.host.empty()) node.host = call.session.origin.LocalHost();
   }
   return shown;
+}
+
+// FanOut covers the slots of the masters that the client does not learn of here.
+std::vector<SlotRange> RangesShownTo(SessionCall& call, const Topology& topology) {
+  std::vector<SlotRange> ranges = SlotRanges(topology);
+  std::set<raft::NodeId> masters;
+  for (const SlotRange& range : ranges) masters.insert(range.owner);
+  call.session.expects.masters.assign(masters.begin(), masters.end());
+  call.session.expects.topology_count = call.node.state.topology_count;
+  return ranges;
+}
+
+// The same node under the address and the id that it has as a replica.
+ClusterNode AsReplica(ClusterNode node) {
+  node.redis_cluster_port = node.replica_port;
+  std::ranges::reverse(node.name);
+  return node;
 }
 
 // Writes a node of CLUSTER SLOTS: its preferred endpoint, then its other addresses.
@@ -100,18 +118,20 @@ void AppendNodeLine(std::string& out, const Topology& topology, const ClusterNod
 }
 
 // A node leads some slots and follows in others, but redis-py and node-redis keep the role in which
-// they first see it. A node first listed as a replica would get no FLUSHALL or SCAN. The reply
-// therefore starts by listing each node as the leader of one slot.
+// they first see it. A node first listed as a replica would get no FLUSHALL or SCAN. GLIDE keeps
+// the replicas of a master's first entry, and takes a scan of one of them for a scan of the master.
+// The reply therefore starts by listing each node as the leader of one slot.
 //
 // That entry repeats the node in place of its followers, because clients that read from replicas
 // expect as many nodes as in its other slots. It uses the last slot of a range, because Envoy
 // applies the replicas of a leader's first slots to all its slots.
 std::vector<SlotRange> LeadersFirst(std::vector<SlotRange> ranges) {
+  if (ranges.size() == 1 && ranges[0].followers.empty()) return ranges;
   std::vector<SlotRange> first;
   for (SlotRange& range : ranges) {
     const bool named = std::ranges::any_of(
         first, [&range](const SlotRange& other) { return other.owner == range.owner; });
-    if (named || range.owner == ranges.front().owner) continue;
+    if (named) continue;
     first.push_back({range.last, range.last, range.owner,
                      std::vector<raft::NodeId>(range.followers.size(), range.owner)});
     if (range.first == range.last) {
@@ -130,19 +150,26 @@ std::vector<SlotRange> LeadersFirst(std::vector<SlotRange> ranges) {
 void ClusterSlots(SessionCall& call) {
   if (!RequireCluster(call)) return;
   const Topology topology = ShownTo(call);
-  const std::vector<SlotRange> ranges = LeadersFirst(SlotRanges(topology));
+  const Settings& settings = call.node.settings();
+  const bool has_replica_ports = settings.redis_cluster_replica_port != 0 &&
+                                 settings.redis_cluster_tls == call.session.origin.encrypted;
+  std::vector<SlotRange> ranges = RangesShownTo(call, topology);
+  if (!has_replica_ports) ranges = LeadersFirst(std::move(ranges));
   call.reply.Array(ranges.size());
-  for (const SlotRange& range : ranges) {
-    std::vector<const ClusterNode*> nodes = {topology.Find(range.owner)};
+  for (SlotRange& range : ranges) {
+    std::vector<ClusterNode> nodes = {*topology.Find(range.owner)};
+    if (has_replica_ports) range.followers.push_back(range.owner);  // For the readers in its zone.
     for (const raft::NodeId follower : range.followers) {
       const ClusterNode* node = topology.Find(follower);
       // Omit failed replicas, as Redis does, so that READONLY clients do not try them.
-      if (node != nullptr && IsReachable(topology, *node)) nodes.push_back(node);
+      if (node == nullptr || !IsReachable(topology, *node)) continue;
+      if (!has_replica_ports) nodes.push_back(*node);
+      if (has_replica_ports && node->replica_port != 0) nodes.push_back(AsReplica(*node));
     }
     call.reply.Array(2 + nodes.size());
     call.reply.Integer(range.first);
     call.reply.Integer(range.last);
-    for (const ClusterNode* node : nodes) ReplyNodeOfRange(call, *node);
+    for (const ClusterNode& node : nodes) ReplyNodeOfRange(call, node);
   }
 }
 
@@ -150,7 +177,7 @@ void ClusterShards(SessionCall& call) {
   if (!RequireCluster(call)) return;
   const Topology topology = ShownTo(call);
   const EndpointType preferred = call.node.settings().cluster_preferred_endpoint_type;
-  const std::vector<SlotRange> ranges = SlotRanges(topology);
+  const std::vector<SlotRange> ranges = RangesShownTo(call, topology);
   call.reply.Array(topology.nodes.size());
   for (const ClusterNode& node : topology.nodes) {
     const std::vector<SlotRange> own = RangesOf(ranges, node.id);
@@ -171,7 +198,7 @@ void ClusterNodes(SessionCall& call) {
   if (!RequireCluster(call)) return;
   call.session.expects.own_keys = call.session.expects.many_masters = call.sees_cluster();
   const Topology topology = ShownTo(call);
-  const std::vector<SlotRange> ranges = SlotRanges(topology);
+  const std::vector<SlotRange> ranges = RangesShownTo(call, topology);
   std::string text;
   for (const ClusterNode& node : topology.nodes) {
     const bool encrypted = call.session.origin.encrypted;

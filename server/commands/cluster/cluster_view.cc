@@ -108,7 +108,7 @@ SlotCounts CountSlots(const Topology& topology) {
 uint64_t EpochOf(const Topology& topology, raft::NodeId node) {
   uint64_t epoch = 0;
   for (const PartitionPlacement& placement : topology.partitions) {
-    if (placement.leader == node) epoch = std::max(epoch, placement.term + topology.map.version());
+    if (placement.leader == node) epoch += placement.term + topology.map.version();
   }
   return epoch;
 }

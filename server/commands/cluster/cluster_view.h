@@ -36,8 +36,8 @@ SlotCounts CountSlots(const Topology& topology);
 // True for this node, and for a connected peer with a known address.
 bool IsReachable(const Topology& topology, const ClusterNode& node);
 
-// Returns the node's config epoch, or 0 if it leads nothing. It rises with the highest term in
-// which it leads a partition, and with each move of slots.
+// Returns the node's config epoch, or 0 if it leads nothing. It rises with each leadership
+// that the node gains and with each move of slots, so that GLIDE scans the node again.
 uint64_t EpochOf(const Topology& topology, raft::NodeId node);
 
 }  // namespace server::commands

@@ -48,7 +48,9 @@ struct CommandDoc {
   std::string_view complexity = "O(1)";
   std::string_view arguments = {};  // In the notation of argument_doc.h.
   KeyDoc keys[3] = {};
-  std::string_view tips = {};     // Separated by spaces.
+  std::string_view tips = {};  // Separated by spaces.
+  // An older command with the same power. A user who lacks it gets this one only by its name.
+  std::string_view variant_of = {};
   std::string_view history = {};  // "version change; version change"
   std::string_view deprecated_since = {};
   std::string_view replaced_by = {};

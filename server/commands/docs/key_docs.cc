@@ -177,10 +177,10 @@ constexpr CommandDoc kKeyDocs[] = {
      .keys = {OneKey(1, "OW update")},
      .history = "3.0.0 New: REPLACE; 5.0.0 New: ABSTTL; 5.0.0 New: IDLETIME, FREQ"},
     {.name = "restore.finish", .arguments = "key id:integer bytes:integer",
-     .keys = {OneKey(1, "OW update")}},
+     .keys = {OneKey(1, "OW update")}, .variant_of = "restore"},
     {.name = "restore.piece", .complexity = "O(size of the piece)",
      .arguments = "key id:integer offset:integer size:integer piece",
-     .keys = {OneKey(1, "OW update")}},
+     .keys = {OneKey(1, "OW update")}, .variant_of = "restore"},
     {.name = "scan", .complexity = "O(count)",
      .arguments = "cursor:integer [MATCH=pattern:pattern] [COUNT=count:integer] "
                   "[TYPE=type@6.0.0]",

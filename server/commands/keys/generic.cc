@@ -1,6 +1,7 @@
 #include "server/commands/keys/generic.h"
 
 #include <cassert>
+#include <cmath>
 #include <string>
 #include <utility>
 #include <vector>
@@ -151,7 +152,15 @@ void ObjectFreq(Call& call) {
         "that when switching between policies at runtime LRU and LFU data will take some time to "
         "adjust.");
   }
-  call.reply.Integer(clock->Frequency(item->access()));
+  uint32_t frequency = clock->Frequency(item->access());
+  // LHD counts a burst of hits as one use, so the hottest key would look like any other.
+  if (clock->kind == storage::AccessClock::Kind::kDensity && call.tap() != nullptr) {
+    constexpr double kUsesOfSample = 1024;  // One sampled command can stand for so many.
+    const double uses =
+        std::max(call.tap()->RecentUses(call.database(), call.args[2]) - kUsesOfSample, 0.0);
+    frequency = static_cast<uint32_t>(std::min(frequency + std::sqrt(uses / 5), 255.0));
+  }
+  call.reply.Integer(frequency);
 }
 
 void ObjectIdleTime(Call& call) {

@@ -11,14 +11,10 @@ namespace {
 constexpr std::string_view kHidden = "(redacted)";
 
 bool IsSecretSetting(std::string_view name) {
-  static constexpr std::string_view kSecret[] = {"requirepass",
-                                                 "masterauth",
-                                                 "masteruser",
-                                                 "primaryauth",
-                                                 "primaryuser",
-                                                 "tls-key-file-pass",
-                                                 "tls-client-key-file-pass",
-                                                 "sentinel-requirepass"};
+  static constexpr std::string_view kSecret[] = {
+      "requirepass",         "masterauth",  "cluster-secret",    "masteruser",
+      "primaryauth",         "primaryuser", "tls-key-file-pass", "tls-client-key-file-pass",
+      "sentinel-requirepass"};
   return std::any_of(std::begin(kSecret), std::end(kSecret),
                      [&](std::string_view secret) { return EqualsIgnoreCase(name, secret); });
 }

@@ -50,6 +50,11 @@ struct PendingTask {
 inline constexpr std::string_view kTaskWords[] = {"replication", "checkpoint", "control-election",
                                                   "rebalancing", "indexing"};
 
+// All nodes should have the same values. Nodes exchange them by position, so only append.
+inline constexpr std::string_view kCommonSettings[] = {"profile",    "maxmemory-policy",
+                                                       "appendonly", "heal-with-misses",
+                                                       "databases",  "election-timeout-ms"};
+
 // A node's report on itself. A limit, port or time of 0 means that there is none.
 struct NodeFacts {
   std::string version;
@@ -80,16 +85,23 @@ struct NodeFacts {
   uint64_t unreadable_keys = 0;
   std::string tiering;               // The setting.
   uint64_t tiering_limit_bytes = 0;  // For live values.
+  uint64_t hits = 0;
+  uint64_t misses = 0;
+  uint64_t disk_hits = 0;
+  std::vector<std::string> common_settings;  // The values of kCommonSettings.
+  bool lacks_password = false;
+  uint64_t time_ms = 0;
 
   static auto Fields(auto& self) {
-    return std::tie(self.version, self.http_port, self.uptime_s, self.loading, self.stopping,
-                    self.memory_bytes, self.data_bytes, self.data_limit_bytes, self.evicts,
-                    self.disk_free_bytes, self.disk_bytes, self.clients, self.clients_max,
-                    self.commands_per_second, self.log_failing, self.save_failing,
-                    self.replicas_differ, self.master_link_down, self.oldest_lock_ms,
-                    self.certificate_expires_s, self.replicas, self.memory_limit_bytes,
-                    self.why_unready, self.tasks, self.data_does_not_fit, base::kMayEnd,
-                    self.unreadable_keys, self.tiering, self.tiering_limit_bytes);
+    return std::tie(
+        self.version, self.http_port, self.uptime_s, self.loading, self.stopping, self.memory_bytes,
+        self.data_bytes, self.data_limit_bytes, self.evicts, self.disk_free_bytes, self.disk_bytes,
+        self.clients, self.clients_max, self.commands_per_second, self.log_failing,
+        self.save_failing, self.replicas_differ, self.master_link_down, self.oldest_lock_ms,
+        self.certificate_expires_s, self.replicas, self.memory_limit_bytes, self.why_unready,
+        self.tasks, self.data_does_not_fit, base::kMayEnd, self.unreadable_keys, self.tiering,
+        self.tiering_limit_bytes, self.hits, self.misses, self.disk_hits, self.common_settings,
+        self.lacks_password, self.time_ms);
   }
 };
 

@@ -403,6 +403,8 @@ std::vector<Finding> FindingsOf(const Status& status) {
   AddPartitionFindings(status, findings);
   AddZoneFindings(status, findings);
   AddClusterFindings(status, findings);
+  if (std::optional<Finding> finding = FindDifferentSetting(status))
+    findings.push_back(std::move(*finding));
   AddLosses(status.cluster.losses, findings);
   AddUnreadyNodes(status, findings);
   std::ranges::stable_sort(findings, std::ranges::greater(), &Finding::severity);

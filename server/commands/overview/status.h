@@ -79,6 +79,10 @@ struct Finding {
 
 // The worst finding comes first, and a cause comes before its effects of the same severity.
 std::vector<Finding> FindingsOf(const Status& status);
+// The first of kCommonSettings on which the nodes differ.
+std::optional<Finding> FindDifferentSetting(const Status& status);
+// What docs/operate/production.md asks for and the cluster lacks. It does not affect the verdict.
+std::vector<Finding> ChecklistOf(const Status& status);
 // One sentence: that all is well, or the first finding with its remedy.
 std::string SummaryOf(const Status& status, const std::vector<Finding>& findings);
 

@@ -109,6 +109,9 @@ void WriteNode(const NodeRow& row, bool clustered, resp::Writer& out) {
   row.facts ? map.Number("keys", row.keys) : map.Key("keys").Null();
   reported("clients", &NodeFacts::clients);
   reported("commands-per-second", &NodeFacts::commands_per_second);
+  reported("hits", &NodeFacts::hits);
+  reported("misses", &NodeFacts::misses);
+  reported("disk-hits", &NodeFacts::disk_hits);
   map.Number("leaders", row.leaders);
   map.Number("replicas", row.replicas);
 }
@@ -164,6 +167,9 @@ void WriteStatus(const Status& status, const Topology& topology, const Settings&
   const size_t shown = brief ? 0 : status.partitions.size();
   map.Key("partitions").Array(shown);
   for (uint32_t id = 0; id < shown; ++id) WritePartition(status, topology.map, id, out);
+  const std::vector<Finding> checklist = ChecklistOf(status);
+  map.Key("checklist").Array(checklist.size());
+  for (const Finding& finding : checklist) WriteFinding(finding, out);
 }
 
 }  // namespace server::overview

@@ -26,6 +26,10 @@ AliasUse AliasUseOf(const SessionCall& call, const IndexDefinition& index) {
   return {std::string(call.args[1]), call.node.state.counters.definitions.Get()->revision};
 }
 
+uint32_t DefaultDialect(const SessionCall& call) {
+  return static_cast<uint32_t>(call.node.settings().search_default_dialect);
+}
+
 std::vector<std::string> EntriesOf(const DefinitionSet& all, std::string_view name) {
   std::vector<std::string> entries = all.NamesWith(kAliasPrefix);
   std::erase_if(entries, [&](const std::string& entry) { return all.Find(entry)->bytes != name; });

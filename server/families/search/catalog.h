@@ -54,6 +54,7 @@ std::optional<IndexDefinition> FindIndex(const DefinitionSet& all, std::string_v
 // The same on a client's node. As in Redis, only database 0 has indexes.
 std::optional<IndexDefinition> FindIndex(const SessionCall& call, std::string_view name);
 AliasUse AliasUseOf(const SessionCall& call, const IndexDefinition& index);  // For args[1].
+uint32_t DefaultDialect(const SessionCall& call);
 // The entries of the index with this name, and of its aliases.
 std::vector<std::string> EntriesOf(const DefinitionSet& all, std::string_view name);
 std::string NoSuchIndex(std::string_view name);  // The text of the error.

@@ -22,6 +22,10 @@ void AliasDel(SessionCall& call);
 void Search(SessionCall& call);
 void Aggregate(SessionCall& call);
 void Hybrid(SessionCall& call);
+void ExplainAsText(SessionCall& call);
+void ExplainAsLines(SessionCall& call);
+void GetOption(SessionCall& call);
+void SetOption(SessionCall& call);
 void CursorRead(SessionCall& call);
 void CursorDel(SessionCall& call);
 void RunCursorStep(SessionCall& call);  // Takes a CursorRequest.
@@ -45,6 +49,13 @@ inline constexpr Command kCursorCommands[] = {
      "search", "8.0.0", "Closes a cursor of FT.AGGREGATE"},
     {"ft.cursor|read", -4, kQueries | Verb::kQuery, {}, nullptr, CursorRead,
      "search", "8.0.0", "Returns the next rows of FT.AGGREGATE"},
+};
+
+inline constexpr Command kOptionCommands[] = {
+    {"ft.config|get", 3, kNoScript, {}, nullptr, GetOption,
+     "search", "8.0.0", "Returns the default dialect"},
+    {"ft.config|set", 4, kAdmin | kNoMulti | kNoScript, {}, nullptr, SetOption,
+     "search", "8.0.0", "Changes the default dialect"},
 };
 
 inline constexpr Command kCommands[] = {
@@ -78,6 +89,12 @@ inline constexpr Command kCommands[] = {
      "search", "8.0.0", "Groups, computes and sorts the results of a query"},
     {"ft.hybrid", -7, kQueries | Verb::kQuery, {}, nullptr, Hybrid,
      "search", "8.4.0", "Fuses the rankings of a text search and a vector search"},
+    {"ft.explain", -3, kFamilyRead | kNoScript, {}, nullptr, ExplainAsText,
+     "search", "8.0.0", "Shows how a query is parsed"},
+    {"ft.explaincli", -3, kFamilyRead | kNoScript, {}, nullptr, ExplainAsLines,
+     "search", "8.0.0", "Shows how a query is parsed, line by line"},
+    {"ft.config", -2, 0, {}, nullptr, nullptr,
+     "search", "8.0.0", "Reads or changes the default dialect", kOptionCommands},
     {"ft.cursor", -2, 0, {}, nullptr, nullptr,
      "search", "8.0.0", "Pages through the rows of FT.AGGREGATE", kCursorCommands},
 

@@ -24,8 +24,10 @@ struct HybridOptions {
   vectors::Metric metric = vectors::Metric::kCosine;
 };
 
-// `args` begin after the index. The clauses go to the pipeline.
+// `args` begin after the index. The clauses go to the pipeline. Tags only filter, but version 0.3.0
+// needs `scores_tags`.
 queries::Result<HybridOptions> ParseHybrid(const queries::Schema& schema, queries::Words args,
-                                           aggregation::Pipeline& pipeline);
+                                           aggregation::Pipeline& pipeline,
+                                           bool scores_tags = false);
 
 }  // namespace server::search

@@ -7,6 +7,7 @@
 #include "server/api/services.h"
 #include "server/call/errors.h"
 #include "server/commands/session/session_call.h"
+#include "server/families/search/broadcast.h"
 #include "server/families/search/family.h"
 #include "server/families/search/queries/description.h"
 #include "server/families/search/synonyms.h"
@@ -73,9 +74,6 @@ queries::Result<std::string> EncodeSchema(const std::vector<std::string>& words)
   if (bytes.size() > kDefinitionBytesMax) return tl::unexpected(std::string(kDefinitionTooLong));
   const queries::Result<SchemaPtr> schema = SchemaOf(bytes);
   if (!schema) return tl::unexpected(schema.error());
-  // Each replica builds its index from the keys, also after a restart.
-  if ((*schema)->skips_initial_scan)
-    return tl::unexpected<std::string>("ERR SKIPINITIALSCAN is not supported");
   return bytes;
 }
 
@@ -88,6 +86,11 @@ bool MayDefine(SessionCall& call) {
     call.reply.Error("ERR Cannot create index on db != 0");
   }
   return fits && call.session.database == 0;
+}
+
+// Whether version 0.3.0 would refuse the definition, and with it each query of the index.
+bool NeedsNewerNodes(std::string_view definition) {
+  return SchemaOf(definition).value()->has_newer_options;
 }
 
 bool IsTemporary(std::string_view definition) {
@@ -118,6 +121,7 @@ DefinitionChanges PutAlias(const DefinitionSet& present, const std::string& alia
 }
 
 void SetAlias(SessionCall& call, bool replaces) {
+  if (IsRepeatedBroadcast(call)) return call.reply.Ok();
   if (!MayDefine(call)) return;
   const auto edit = [alias = std::string(call.args[1]), name = std::string(call.args[2]),
                      rights = IndexRights(call),
@@ -127,19 +131,20 @@ void SetAlias(SessionCall& call, bool replaces) {
       return tl::unexpected(std::string(kForeignIndex));
     return PutAlias(present, alias, name, replaces);
   };
-  ChangeCatalog(call.node, edit, call.session.Defer());
+  ChangeCatalog(call.node, edit, DeferBroadcast(call));
 }
 
 void DropNamed(SessionCall& call, bool with_keys) {
+  if (IsRepeatedBroadcast(call)) return call.reply.Ok();
   if (with_keys && call.node.state.settings->replicaof)
     return call.reply.Error(kReadOnlyReplicaError);
   const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
   if (!index) return call.reply.Error(kUnknownIndex);
   if (!IndexRights(call).Allow(index->bytes, acl::kWrites)) return call.reply.Error(kForeignIndex);
   const AliasUse alias = AliasUseOf(call, *index);
-  if (!with_keys) return DropDefinition(call.node, *index, alias, call.session.Defer());
+  if (!with_keys) return DropDefinition(call.node, *index, alias, DeferBroadcast(call));
   DropWithKeys(call.node, *index, alias, {.forwards = true, .rights = call.session.login.rights},
-               call.session.Defer(), call.command.name);
+               DeferBroadcast(call), call.command.name);
 }
 
 // Takes the words of FT.SYNUPDATE.
@@ -229,6 +234,7 @@ std::string ImportIntoCatalog(std::span<const std::string> command, DefinitionSe
 }
 
 void Create(SessionCall& call) {
+  if (IsRepeatedBroadcast(call)) return call.reply.Ok();
   if (!MayDefine(call)) return;
   // LangGraph repeats its FT.CREATE before each write.
   if (FindIndex(call, call.args[1])) return call.reply.Error(kIndexExists);
@@ -236,6 +242,8 @@ void Create(SessionCall& call) {
   if (!bytes) return call.reply.Error(bytes.error());
   if (!SchemaOf(*bytes).value()->synonyms.empty())
     return call.reply.Error("ERR Unknown argument `SYNONYMS`: use FT.SYNUPDATE");
+  if (call.node.topology()->HasOlderNodes() && NeedsNewerNodes(*bytes))
+    return call.reply.Error(kNotUpgradedError);
   if (IsTemporary(*bytes) && !RefusalOfTemporary(call).empty())
     return call.reply.Error(RefusalOfTemporary(call));
   if (!IndexRights(call).Allow(*bytes, acl::kReads)) return call.reply.Error(kForeignIndex);
@@ -244,15 +252,17 @@ void Create(SessionCall& call) {
     if (FindIndex(present, name)) return tl::unexpected(std::string(kIndexExists));
     return PutNew(present, IndexEntry(name), bytes);
   };
-  ChangeCatalog(call.node, edit, call.session.Defer());
+  ChangeCatalog(call.node, edit, DeferBroadcast(call));
 }
 
 void Alter(SessionCall& call) {
+  if (IsRepeatedBroadcast(call)) return call.reply.Ok();
   if (!MayDefine(call)) return;
   if (!base::EqualsIgnoreCase(call.args[2], "schema") ||
       !base::EqualsIgnoreCase(call.args[3], "add"))
     return call.reply.Error("ERR FT.ALTER supports only SCHEMA ADD");
   const auto edit = [name = std::string(call.args[1]), rights = IndexRights(call),
+                     has_older_nodes = call.node.topology()->HasOlderNodes(),
                      added = std::vector<std::string>(call.args.begin() + 4, call.args.end())](
                         const DefinitionSet& present) -> DefinitionChanges {
     const std::optional<IndexDefinition> index = FindIndex(present, name);
@@ -268,9 +278,11 @@ void Alter(SessionCall& call) {
     words->insert(words->end(), added.begin(), added.end());
     queries::Result<std::string> bytes = EncodeSchema(*words);
     if (!bytes) return tl::unexpected(bytes.error());
+    if (has_older_nodes && NeedsNewerNodes(*bytes))
+      return tl::unexpected(std::string(kNotUpgradedError));
     return Put(IndexEntry(index->name), std::move(*bytes));
   };
-  ChangeCatalog(call.node, edit, call.session.Defer());
+  ChangeCatalog(call.node, edit, DeferBroadcast(call));
 }
 
 void DropIndex(SessionCall& call) {
@@ -361,6 +373,7 @@ void AliasAdd(SessionCall& call) { SetAlias(call, /*replaces=*/false); }
 void AliasUpdate(SessionCall& call) { SetAlias(call, /*replaces=*/true); }
 
 void AliasDel(SessionCall& call) {
+  if (IsRepeatedBroadcast(call)) return call.reply.Ok();
   if (!MayDefine(call)) return;
   const auto edit = [alias = std::string(call.args[1]), rights = IndexRights(call)](
                         const DefinitionSet& present) -> DefinitionChanges {
@@ -370,7 +383,7 @@ void AliasDel(SessionCall& call) {
       return tl::unexpected(std::string(kForeignIndex));
     return std::vector<DefinitionChange>{{entry, std::nullopt}};
   };
-  ChangeCatalog(call.node, edit, call.session.Defer());
+  ChangeCatalog(call.node, edit, DeferBroadcast(call));
 }
 
 }  // namespace server::search

@@ -8,6 +8,7 @@
 #include "resp/double_text.h"
 #include "server/call/numbers.h"
 #include "server/families/search/queries/limits.h"
+#include "server/families/search/queries/words.h"
 
 namespace server::search {
 namespace {
@@ -26,9 +27,11 @@ std::string Shown(std::string_view word) { return std::string(word.substr(0, 64)
 // After the first error, it has no more words.
 class OptionReader {
  public:
-  OptionReader(const queries::Schema& schema, queries::Words args)
+  OptionReader(const queries::Schema& schema, queries::Words args, const QueryDefaults& defaults)
       : schema_(schema), rest_(args.subspan(1)) {
     options_.selection.query.text = args[0];
+    options_.selection.query.dialect = defaults.dialect;
+    extras_.newer.scores_tags = defaults.scores_tags;
   }
 
   queries::Result<QueryOptions> ReadSearch();
@@ -131,8 +134,9 @@ void OptionReader::TakeSharedOption() {
   } else if (Take("INORDER")) {
     extras_.proximity.in_order = true;
   } else if (Take("LANGUAGE")) {
-    if (!base::EqualsIgnoreCase(TakeWord(), schema_.language))
-      Fail("ERR A LANGUAGE other than that of the index is not supported");
+    const std::string language = base::ToLower(Shown(TakeWord()));
+    if (!queries::Stemmer::Knows(language)) Fail("ERR No such language");
+    extras_.newer.language = language == schema_.language ? "" : language;
   } else if (!Take("WITHCOUNT") && !Take("WITHOUTCOUNT")) {  // The count is always exact.
     Fail("ERR The option " + Shown(rest_[0]) + " is unknown or not supported");
   }
@@ -315,6 +319,7 @@ void OptionReader::ChooseScorer() {
 
 queries::Result<QueryOptions> OptionReader::Finish() {
   ChooseScorer();
+  if (!options_.query.HasTags()) extras_.newer.scores_tags = true;
   options_.query.extras = extras_;
   options_.selection.query.Attach(extras_);
   CheckPaths();
@@ -372,13 +377,15 @@ std::string QueryOptions::SortKeyOf(const queries::Hit& hit) const {
   return std::string("#").append(resp::DoubleText(hit.sort_number).view());
 }
 
-queries::Result<QueryOptions> ParseSearch(const queries::Schema& schema, queries::Words args) {
-  return OptionReader(schema, args).ReadSearch();
+queries::Result<QueryOptions> ParseSearch(const queries::Schema& schema, queries::Words args,
+                                          const QueryDefaults& defaults) {
+  return OptionReader(schema, args, defaults).ReadSearch();
 }
 
 queries::Result<QueryOptions> ParseAggregate(const queries::Schema& schema, queries::Words args,
-                                             aggregation::Pipeline& pipeline) {
-  return OptionReader(schema, args).ReadAggregate(pipeline);
+                                             aggregation::Pipeline& pipeline,
+                                             const QueryDefaults& defaults) {
+  return OptionReader(schema, args, defaults).ReadAggregate(pipeline);
 }
 
 }  // namespace server::search

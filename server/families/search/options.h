@@ -32,9 +32,16 @@ struct QueryOptions {
   std::string SortKeyOf(const queries::Hit& hit) const;  // For WITHSORTKEYS.
 };
 
+struct QueryDefaults {
+  uint32_t dialect = 1;
+  bool scores_tags = true;
+};
+
 // `args` begin with the query.
-queries::Result<QueryOptions> ParseSearch(const queries::Schema& schema, queries::Words args);
+queries::Result<QueryOptions> ParseSearch(const queries::Schema& schema, queries::Words args,
+                                          const QueryDefaults& defaults = {});
 queries::Result<QueryOptions> ParseAggregate(const queries::Schema& schema, queries::Words args,
-                                             aggregation::Pipeline& pipeline);
+                                             aggregation::Pipeline& pipeline,
+                                             const QueryDefaults& defaults = {});
 
 }  // namespace server::search

@@ -252,7 +252,8 @@ void Search(SessionCall& call) {
   if (!parsed) return call.reply.Error(parsed.error());
   const queries::Result<SchemaPtr> schema = SchemaOf(index->bytes);
   if (!schema) return call.reply.Error(schema.error());
-  queries::Result<QueryOptions> options = ParseSearch(**schema, call.args.subspan(2));
+  queries::Result<QueryOptions> options =
+      ParseSearch(**schema, call.args.subspan(2), {.dialect = DefaultDialect(call)});
   if (!options) return call.reply.Error(options.error());
 
   Gathering gathering = GatheringOf(std::move(*index), *options, std::move(*parsed));

@@ -121,7 +121,8 @@ void Aggregate(SessionCall& call) {
   const queries::Result<SchemaPtr> schema = SchemaOf(index->bytes);
   if (!schema) return call.reply.Error(schema.error());
   aggregation::Pipeline pipeline(**schema);
-  queries::Result<QueryOptions> options = ParseAggregate(**schema, args, pipeline);
+  queries::Result<QueryOptions> options =
+      ParseAggregate(**schema, args, pipeline, {.dialect = DefaultDialect(call)});
   if (!options) return call.reply.Error(options.error());
 
   std::shared_ptr<OpenCursor> cursor;
@@ -129,8 +130,12 @@ void Aggregate(SessionCall& call) {
     cursor = std::make_shared<OpenCursor>();
     cursor->idle_ms = options->cursor_idle_ms;
     cursor->budget = call.node.state.memory;
-    if (pipeline.PlanCursor(options->selection) == aggregation::Pipeline::Output::kKeys)
+    if (pipeline.PlanCursor(options->selection) == aggregation::Pipeline::Output::kKeys) {
       cursor->args.assign(args.begin(), args.end());
+      // The default may change before the last page.
+      cursor->args.insert(cursor->args.begin() + 1,
+                          {"DIALECT", std::to_string(DefaultDialect(call))});
+    }
   }
   Gathering gathering = GatheringOf(*index, *options, std::move(*parsed));
   gathering.receiver = std::make_shared<AggregateReceiver>(call.reply.version(), *schema, *options,

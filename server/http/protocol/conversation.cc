@@ -107,6 +107,8 @@ Conversation::Conversation(Handler& handler, const Limits& limits, uint64_t now_
 void Conversation::Enter(State state, uint64_t now_ms) {
   state_ = state;
   since_ms_ = now_ms;
+  constexpr size_t kKeptBytesMax = 1024;
+  if (buffer_.empty() && buffer_.capacity() > kKeptBytesMax) buffer_.shrink_to_fit();
 }
 
 void Conversation::Receive(std::string_view bytes, uint64_t now_ms) {
@@ -114,6 +116,12 @@ void Conversation::Receive(std::string_view bytes, uint64_t now_ms) {
   if (state_ == State::kLingering || state_ == State::kClosed) return;
   buffer_.append(bytes);
   Advance();
+}
+
+void Conversation::Drop() {
+  state_ = State::kClosed;
+  (void)body_.TakeBody();
+  std::string().swap(buffer_);
 }
 
 void Conversation::OnEnd(uint64_t now_ms) {
@@ -182,6 +190,7 @@ void Conversation::OnHead(std::string_view bytes) {
   tl::expected<Head, HttpError> head = ParseHead(bytes);
   if (!head) return Refuse(head.error());
   request_ = std::move(head->request);
+  request_bytes_ = bytes.size() + request_.headers.capacity() * sizeof(request_.headers[0]);
   is_head_ = request_.method == Method::kHead;
   keeps_alive_ = request_.keep_alive;
   is_http_1_0_ = request_.http_1_0;
@@ -207,7 +216,7 @@ void Conversation::TakeBody() {
 
 void Conversation::Dispatch() {
   request_.body = body_.TakeBody();
-  request_bytes_ = request_.body.capacity();
+  request_bytes_ += request_.body.capacity();
   body_ = BodyReader();
   Enter(State::kHandling, now_ms_);
   handler_.OnRequest(std::exchange(request_, {}));

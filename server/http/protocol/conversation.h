@@ -91,6 +91,7 @@ class Conversation {
   void Tick(uint64_t now_ms);  // About once a second.
   // Makes the next response the last one, and announces that in it.
   void BeLast() { last_ = true; }
+  void Drop();  // Frees the buffers of a connection that has been closed.
 
   bool wants_input() const;
   // True after the last response is sent. The caller half-closes the socket and keeps reading
@@ -136,7 +137,7 @@ class Conversation {
   bool is_head_ = false;  // The current request is a HEAD.
   bool keeps_alive_ = true;
   bool is_http_1_0_ = false;
-  size_t request_bytes_ = 0;  // Memory of the body passed to the handler.
+  size_t request_bytes_ = 0;  // Memory of the head, and of the body once the handler has it.
   BodyReader body_;
   std::string output_;
 };

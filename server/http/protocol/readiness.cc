@@ -29,7 +29,10 @@ std::string All(size_t all, const std::string& what) {
 ReadyCheck PartitionCheck(const std::string& name, const std::vector<uint32_t>& failing, size_t all,
                           const std::string& good, const std::string& bad) {
   const bool ok = failing.empty();
-  return {.name = name, .ok = ok, .reason = ok ? All(all, good) : Some(failing, all, bad)};
+  return {.name = name,
+          .ok = ok,
+          .reason = ok ? All(all, good) : Some(failing, all, bad),
+          .is_about_replicas = true};
 }
 
 ReadyCheck MemberCheck(const ReadyFacts& facts) {
@@ -49,7 +52,7 @@ ReadyCheck CaughtUpCheck(const ReadyFacts& facts, const std::vector<uint32_t>& b
   ReadyCheck check = PartitionCheck("caught-up", behind, facts.partitions, "are caught up",
                                     "are behind their leaders");
   const auto fails = [](const std::string& why) {
-    return ReadyCheck{.name = "caught-up", .reason = why};
+    return ReadyCheck{.name = "caught-up", .reason = why, .is_about_replicas = true};
   };
   if (!check.ok) return check;
   if (const size_t absent = std::max(facts.lost_replicas, facts.missing_replicas); absent != 0) {
@@ -60,6 +63,14 @@ ReadyCheck CaughtUpCheck(const ReadyFacts& facts, const std::vector<uint32_t>& b
     return fails(std::to_string(facts.short_partitions) + " partitions wait for more replicas");
   }
   return check;
+}
+
+void WaiveReplicaChecks(std::vector<ReadyCheck>& checks) {
+  for (ReadyCheck& check : checks) {
+    if (check.ok || check.waived || !check.is_about_replicas) continue;
+    check.waived = true;
+    check.reason += "; waived: nodes are missing, and other partitions serve";
+  }
 }
 
 ReadyCheck ShardsCheck(const ReadyFacts& facts) {
@@ -147,6 +158,11 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
   }
   add_waivable(PartitionCheck("leaders", facts.leaderless, facts.partitions, "have a leader",
                               "have no leader"));
+  const bool misses_members =
+      facts.connected.size() + (facts.is_redundant ? facts.dead_count : 0) < facts.expected_count;
+  if (was_ready_ && misses_members && facts.knows_leader) WaiveReplicaChecks(checks);
+  verdict.may_stop =
+      !misses_members && facts.is_redundant && std::ranges::all_of(checks, &ReadyCheck::ok);
   verdict.ready =
       std::ranges::all_of(checks, [](const ReadyCheck& check) { return check.ok || check.waived; });
   was_ready_ = was_ready_ || verdict.ready;

@@ -13,6 +13,9 @@
 // that need peers are therefore waived after kPatienceMs, but only until the node has seen every
 // expected peer once since it started.
 //
+// While members are missing, a node that has been ready stays so as long as any partition has a
+// leader. The missing nodes hold a rollout, and a load balancer must keep the others.
+//
 // A pure policy: facts and the time come with each call.
 #pragma once
 
@@ -35,6 +38,9 @@ struct ReadyFacts {
   std::set<std::string> connected;  // The connected nodes' names, including this node.
   // The ids of the replicas that the registry places here, by group.
   std::map<uint32_t, uint64_t> placed = {};
+  size_t dead_count = 0;         // The members whose replicas are rebuilt elsewhere.
+  bool knows_leader = false;     // Of any partition.
+  bool is_redundant = true;      // All partitions have their replicas.
   size_t lost_replicas = 0;      // They wait to be restored by their peers.
   size_t missing_replicas = 0;   // Placed here, but not open.
   size_t short_partitions = 0;   // They have too few replicas, and none here.
@@ -66,10 +72,12 @@ struct ReadyCheck {
   bool ok = false;
   bool waived = false;  // Failed, but currently ignored.
   std::string reason;   // Set for success and failure.
+  bool is_about_replicas = false;
 };
 
 struct ReadyVerdict {
   bool ready = false;
+  bool may_stop = false;     // No check is waived, and no member or replica is missing.
   bool progressing = false;  // It loads, catches up, or has waited for less than kPatienceMs.
   std::vector<ReadyCheck> checks;
 };

@@ -19,8 +19,11 @@ constexpr size_t kWriteBytes = 256 << 10;
 std::unique_ptr<LocalClient> LocalClient::Connect(EventLoop& loop, ClientPorts& ports,
                                                   const std::string& address) {
   auto ends = MakeStreamPair(loop);
-  if (!ends || !ports.AcceptLocal(std::move(ends->second), address)) return nullptr;
+  if (!ends) return nullptr;
+  const std::optional<uint64_t> connection = ports.AcceptLocal(std::move(ends->second), address);
+  if (!connection) return nullptr;
   std::unique_ptr<LocalClient> client(new LocalClient);
+  client->connection_ = *connection;
   client->socket_ = std::make_unique<Socket>(std::move(ends->first), nullptr, *client);
   return client->socket_->Read(loop.read_buffer()) ? std::move(client) : nullptr;
 }
@@ -87,6 +90,7 @@ HttpConnection::HttpConnection(EventLoop& loop, Stream stream, std::unique_ptr<T
     : loop_(loop),
       socket_(std::make_unique<Socket>(std::move(stream), std::move(session), *this)),
       from_here_(client.from_here),
+      why_no_data_(client.why_no_data),
       events_(events),
       conversation_(*this, {}, loop.now_ms()),
       self_(std::make_shared<HttpConnection*>(this)),
@@ -104,6 +108,14 @@ void HttpConnection::Close() {
   *self_ = nullptr;
   socket_.reset();
   AbandonWait();
+  conversation_.Drop();
+  std::string().swap(output_);
+  ReportSize();
+}
+
+void HttpConnection::ReportSize() {
+  const size_t now = closed() ? 0 : held_bytes();
+  events_.on_resized(std::exchange(reported_bytes_, now), now);
 }
 
 // If a client that has left got the lease, the other waiters would have to wait until it lapses.
@@ -113,8 +125,8 @@ void HttpConnection::AbandonWait() {
 
 void HttpConnection::OnReceived(std::string_view bytes) {
   conversation_.Receive(bytes, loop_.now_ms());
-  events_.on_received();
   Pump();
+  if (!closed()) events_.on_received(*this);
 }
 
 void HttpConnection::OnEnded(Socket::End end) {
@@ -178,6 +190,7 @@ void HttpConnection::Pump() {
     if (!Send()) Close();
   }
   pumping_ = false;
+  ReportSize();
   if (!closed()) UpdateSocket();
 }
 

@@ -11,6 +11,7 @@
 #include "server/http/console/reply_cutter.h"
 #include "server/http/protocol/conversation.h"
 #include "server/http/protocol/reply_reader.h"
+#include "server/platform/acl/users.h"
 #include "server/platform/io/event_loop.h"
 #include "server/platform/io/socket.h"
 
@@ -36,6 +37,17 @@ class LocalClient final : public Socket::User {
   LocalClient& operator=(const LocalClient&) = delete;
 
   bool connected() const { return socket_ != nullptr; }
+  uint64_t connection() const { return connection_; }  // See ClientPorts::AcceptLocal.
+
+  // What it has logged in with. A change of the users makes that void.
+  struct Login {
+    acl::UsersPtr users;
+    std::string user;
+    std::string password;
+    bool operator==(const Login&) const = default;
+  };
+  Login& login() { return login_; }
+
   bool busy() const { return done_ != nullptr || relays(); }
   // Requires connected() and not busy(). Calls `done` once, possibly before returning, unless the
   // client is destroyed first. `done` may destroy it.
@@ -57,6 +69,8 @@ class LocalClient final : public Socket::User {
   void Send(std::span<const std::vector<std::string>> pipeline);
 
   std::unique_ptr<Socket> socket_;
+  uint64_t connection_ = 0;
+  Login login_;
   http::ReplyReader reader_;
   Done done_;
   console::ReplyCutter cutter_{0};
@@ -72,12 +86,15 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
     // `answer` must be called once on this thread, during the call or later. It may outlive the
     // connection.
     std::function<void(HttpConnection&, http::Request, Answer answer)> on_request;
-    std::function<void()> on_received;  // held_bytes() may have grown.
+    std::function<void(HttpConnection&)> on_received;  // held_bytes() may have grown.
+    // A connection has held `before` bytes, and holds `now`.
+    std::function<void(size_t before, size_t now)> on_resized;
   };
 
   struct Client {
-    bool from_here = false;  // On this machine.
-    std::string address;     // "ip:port"
+    bool from_here = false;        // On this machine.
+    std::string address;           // "ip:port"
+    std::string_view why_no_data;  // Empty if it may have keys and the console.
   };
 
   // `session` is null for a plain connection. `loop` and `events` must outlive this object.
@@ -95,16 +112,21 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   void Close();
   bool closed() const { return socket_ == nullptr; }
   bool from_here() const { return from_here_; }  // The client is on this machine.
+  std::string_view why_no_data() const { return why_no_data_; }
+  // It holds null once the connection is closed.
+  const std::shared_ptr<HttpConnection*>& handle() const { return self_; }
   const http::Conversation& conversation() const { return conversation_; }
   const std::string& address() const { return address_; }  // "ip:port"
-  // The client that runs this connection's commands. Null until a request needs it.
+  // The client that runs this connection's commands. Null between requests.
   std::unique_ptr<LocalClient>& commands() { return commands_; }
-  bool runs_command() const { return commands_ && commands_->busy(); }
   bool waits_for_lease() const { return commands_ && commands_->waits(); }
   bool runs_for_console() const { return commands_ && commands_->relays(); }
 
   // Reserves memory for the pending response until it is delivered.
-  void Expect(uint64_t answer_bytes) { expected_bytes_ = answer_bytes; }
+  void Expect(uint64_t answer_bytes) {
+    expected_bytes_ = answer_bytes;
+    ReportSize();
+  }
   size_t answer_bytes() const { return expected_bytes_ + output_.capacity(); }
   size_t held_bytes() const { return conversation_.held_bytes() + answer_bytes(); }
 
@@ -118,16 +140,19 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   void Pump();
   bool Send();
   void UpdateSocket();
+  void ReportSize();
 
   EventLoop& loop_;
   std::unique_ptr<Socket> socket_;
   const bool from_here_;
+  const std::string_view why_no_data_;
   const Events& events_;
   http::Conversation conversation_;
   std::shared_ptr<HttpConnection*> self_;  // Holds null once closed, for late callbacks.
   const std::string address_;
   std::unique_ptr<LocalClient> commands_;
   size_t expected_bytes_ = 0;
+  size_t reported_bytes_ = 0;
   std::string output_;
   size_t sent_ = 0;  // An offset into output_.
   bool reading_ = false;

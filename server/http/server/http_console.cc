@@ -92,7 +92,7 @@ void HttpServer::OnConsole(HttpConnection& client, http::Request request, Answer
   if (node_.stopping()) return answer(http::TextResponse(503, "the node is shutting down"));
   const auto runs = std::ranges::count_if(
       connections_, [](const auto& connection) { return connection->runs_for_console(); });
-  if (runs >= kConsoleRunsMax || !CanRunCommand()) {
+  if (runs >= kConsoleRunsMax) {
     return answer(http::TextResponse(503, "too many requests are running on this node"));
   }
   client.commands() = LocalClient::Connect(home_.events(), ports_, client.address());

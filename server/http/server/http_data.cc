@@ -76,33 +76,45 @@ std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& clien
 }
 
 void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer answer) {
+  local_clients_.Borrow(
+      client, [this, &client, request = std::move(request), answer = std::move(answer)]() mutable {
+        StartKeys(client, std::move(request), answer);
+      });
+}
+
+void HttpServer::StartKeys(HttpConnection& client, http::Request request, const Answer& respond) {
+  if (!client.commands()) return respond(RetryLater("max number of clients reached"));
+  const Answer answer = [this, &client, respond](http::Response response) {
+    local_clients_.Return(client);
+    respond(std::move(response));
+  };
   const Settings& settings = home_.settings();
   if (node_.stopping()) return answer(ShuttingDown());  // It may have begun after RefuseKeys.
-  if (!CanRunCommand()) return answer(RetryLater("too many keys are being asked for"));
   auto parsed = http::ParseKeyRequest(request, settings.http_tags);
   if (!parsed) return answer(ResponseFor(request, parsed.error()));
   parsed->lists_tags = home_.state().features.Has(Feature::kCache);
   if (request.body.size() > static_cast<uint64_t>(settings.proto_max_bulk_len)) {
     return answer(http::TextResponse(413, "the value is larger than proto-max-bulk-len"));
   }
-  std::unique_ptr<LocalClient>& commands = client.commands();
-  if (!commands || !commands->connected()) {
-    commands = LocalClient::Connect(home_.events(), ports_, client.address());
-  }
-  if (!commands) return answer(http::ErrorResponse("ERR max number of clients reached"));
 
   auto run = [this, &client, key = std::move(*parsed), value = std::move(request.body),
               answer]() mutable { Run(client, key, std::move(value), answer); };
   // Each request authenticates separately. Without credentials it runs as the default user.
-  const std::optional<http::Credentials> given = CredentialsOf(request);
-  if (!given && home_.state().users->all().size() == 1) return run();
-  const http::Credentials login = given.value_or(http::Credentials{"default", ""});
-  const std::vector<std::string> auth = {"http.auth", login.user, login.password};
-  commands->Call(auth, [run = std::move(run), answer](std::optional<http::Reply> reply) mutable {
-    if (!reply) return answer(http::TextResponse(503, "the connection to the keyspace was lost"));
-    if (reply->kind == http::Reply::Kind::kError) return answer(http::ErrorResponse(reply->text));
-    run();
-  });
+  const http::Credentials credentials =
+      CredentialsOf(request).value_or(http::Credentials{"default", ""});
+  const LocalClient::Login login{home_.state().users, credentials.user, credentials.password};
+  LocalClient& commands = *client.commands();
+  if (commands.login() == login) return run();
+  commands.Call(
+      {"http.auth", login.user, login.password},
+      [&commands, login, run = std::move(run), answer](std::optional<http::Reply> reply) mutable {
+        if (!reply)
+          return answer(http::TextResponse(503, "the connection to the keyspace was lost"));
+        if (reply->kind == http::Reply::Kind::kError)
+          return answer(http::ErrorResponse(reply->text));
+        commands.login() = login;
+        run();
+      });
 }
 
 // `client` outlives its LocalClient, and therefore the reply callbacks.

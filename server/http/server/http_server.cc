@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "server/api/session.h"
 #include "server/http/console/files.h"
 #include "server/http/protocol/json_writer.h"
 #include "server/platform/config/version.h"
@@ -19,11 +20,17 @@ http::Response Refusal(int status, const std::string& text) {
   return http::TextResponse(status, text);
 }
 
-// The rest of kConnectionsMax stays available to probes while commands wait for their leaders.
-constexpr size_t kCommandsMax = 192;
-// The rest of kCommandsMax stays available to the clients that the waiters wait for.
+// The other LocalClients stay available to the clients that the waiters wait for.
 constexpr size_t kLeaseWaitersMax = 128;
 constexpr size_t kHeldBytesMax = 256 << 20;  // Requests and responses of all connections.
+
+// With its socket, its TLS session and a request of the usual size.
+constexpr size_t kPlainConnectionBytes = 4 << 10;
+constexpr size_t kTlsConnectionBytes = 32 << 10;
+
+size_t CrowdPartOf(size_t held_bytes) {
+  return std::min<size_t>(held_bytes, 2 * http::kValueAtOnceBytes);
+}
 
 void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
   json.Key(check.name).BeginObject();
@@ -36,17 +43,21 @@ void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
 }  // namespace
 
 const HttpServer::Route HttpServer::kRoutes[] = {
-    {"/livez", &HttpServer::Livez},
-    {"/readyz", &HttpServer::Readyz},
-    {"/health", &HttpServer::Health},
+    {"/livez", &HttpServer::Livez},     {"/readyz", &HttpServer::Readyz},
+    {"/stopz", &HttpServer::Stopz},     {"/health", &HttpServer::Health},
     {"/metrics", &HttpServer::Metrics},
 };
 
 HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, ClientPorts& ports)
-    : node_(node), probes_(probes), home_(home), ports_(ports), tick_(home.events(), [this] {
-        OnTick();
-      }) {
+    : node_(node),
+      probes_(probes),
+      home_(home),
+      ports_(ports),
+      local_clients_(home.events(), ports),
+      tick_(home.events(), [this] { OnTick(); }) {
   events_.refuse = [this](HttpConnection& client, const http::Request& head) {
+    if (!client.why_no_data().empty() && (console::IsConsolePath(head.path) || IsForKeys(head)))
+      return std::optional(Refusal(403, std::string(client.why_no_data())));
     if (console::IsConsolePath(head.path)) return RefuseConsole(client, head);
     return IsForKeys(head) ? RefuseKeys(client, head) : Refuse(head);
   };
@@ -57,17 +68,31 @@ HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, 
     if (IsForKeys(request)) return OnKeys(client, std::move(request), std::move(answer));
     OnRequest(std::move(request), std::move(answer));
   };
-  events_.on_received = [this] { LimitRequests(); };
+  events_.on_received = [this](HttpConnection& sender) {
+    LimitRequests(sender);
+    LimitCrowd();
+  };
+  events_.on_resized = [this](size_t before, size_t now) {
+    held_bytes_ += now - before;
+    crowd_bytes_ += CrowdPartOf(now) - CrowdPartOf(before);
+  };
 }
 
 HttpServer::~HttpServer() = default;
 
 bool HttpServer::Bind() {
   const Settings& settings = home_.settings();
+  data_addresses_ = Listener::AddressesOf(settings.bind);
+  return BindPort(settings.http_port, settings.http_tls) &&
+         (settings.https_port == 0 || BindPort(settings.https_port, /*encrypted=*/true));
+}
+
+bool HttpServer::BindPort(int64_t port, bool encrypted) {
   std::string error;
   const bool bound = Listener::Bind(
-      home_.events(), settings.http_bind, {.number = static_cast<int>(settings.http_port)},
-      [this](Stream stream) { Accept(std::move(stream)); }, listeners_, error);
+      home_.events(), home_.settings().http_bind, {.number = static_cast<int>(port)},
+      [this, encrypted](Stream stream) { Accept(std::move(stream), encrypted); }, listeners_,
+      error);
   if (!bound) logging::Error("cannot listen on {} for HTTP", error);
   return bound;
 }
@@ -88,12 +113,34 @@ bool HttpServer::Close() {
   std::erase_if(listeners_, [](const auto& listener) { return listener->Close(); });
   if (!listeners_.empty()) return false;
   for (const auto& connection : connections_) connection->Leave(kIdleAtEndMs);
-  std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
+  EraseClosed();
   return connections_.empty();
 }
 
-void HttpServer::Accept(Stream stream) {
-  auto session = home_.settings().http_tls ? home_.tls()->AcceptClient() : nullptr;
+void HttpServer::EraseClosed() {
+  std::erase_if(connections_, [this](const auto& connection) {
+    if (!connection->closed()) return false;
+    local_clients_.Return(*connection);
+    return true;
+  });
+}
+
+// Probes and metrics are answered everywhere, because the kubelet and Prometheus come from outside.
+std::string_view HttpServer::WhyNoData(const Stream& stream, bool encrypted) const {
+  const Settings& settings = home_.settings();
+  if (settings.https_port != 0 && !encrypted)
+    return "keys and the console need TLS: use the https-port";
+  const std::string host = ClientOrigin::HostOf(LocalAddressOf(stream));
+  const auto covers = [&host](const std::string& address) {
+    return address == host || address == (host.find(':') == std::string::npos ? "0.0.0.0" : "::");
+  };
+  if (settings.http_bind_is_given || std::ranges::any_of(data_addresses_, covers)) return {};
+  return "keys and the console are served only on the addresses of 'bind', unless 'http-bind' is "
+         "set";
+}
+
+void HttpServer::Accept(Stream stream, bool encrypted) {
+  auto session = encrypted ? home_.tls()->AcceptClient() : nullptr;
   if (!EvictIfFull()) {
     if (session) return;  // A TLS client cannot get a response before its handshake.
     const std::string text = http::FormatResponse(
@@ -102,7 +149,8 @@ void HttpServer::Accept(Stream stream) {
   }
   SetNoDelay(stream);
   const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
-                                      .address = PeerAddressOf(stream)};
+                                      .address = PeerAddressOf(stream),
+                                      .why_no_data = WhyNoData(stream, encrypted)};
   connections_.push_back(std::make_unique<HttpConnection>(home_.events(), std::move(stream),
                                                           std::move(session), client, events_));
   if (!connections_.back()->Start()) connections_.back()->Close();
@@ -112,7 +160,9 @@ uint64_t HttpServer::now_ms() const { return home_.events().now_ms(); }
 
 void HttpServer::OnTick() {
   for (const auto& connection : connections_) connection->Tick(now_ms());
-  std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
+  LimitCrowd();
+  EraseClosed();
+  local_clients_.Tick(connections_.size());
 }
 
 // Runs before the body is read.
@@ -144,67 +194,75 @@ void HttpServer::OnRequest(http::Request request, Answer answer) {
 // been stalled longest is evicted, since a probe is among the newest. Clients whose requests are
 // running are exempt. Returns false if no connection could be freed.
 bool HttpServer::EvictIfFull() {
-  std::erase_if(connections_, [](const auto& connection) { return connection->closed(); });
-  if (connections_.size() < kConnectionsMax) return true;
+  const bool has_tls = home_.settings().http_tls || home_.settings().https_port != 0;
+  const size_t count_max = std::min(
+      home_.shared().http_connections_max.load(),
+      kConnectionsMin + CrowdBytesMax() / (has_tls ? kTlsConnectionBytes : kPlainConnectionBytes));
+  if (connections_.size() >= count_max) EraseClosed();
+  if (connections_.size() < count_max) return true;
+  const auto rank = [](const HttpConnection& each) {
+    return std::pair(!each.conversation().waits_for_client(), each.conversation().since_ms());
+  };
   HttpConnection* slowest = nullptr;
   for (const auto& connection : connections_) {
-    const http::Conversation& conversation = connection->conversation();
-    if (!conversation.waits_for_client()) continue;
-    if (slowest == nullptr || conversation.since_ms() < slowest->conversation().since_ms()) {
-      slowest = connection.get();
-    }
+    if (connection->commands()) continue;
+    if (slowest == nullptr || rank(*connection) < rank(*slowest)) slowest = connection.get();
   }
   if (slowest == nullptr) return false;
-  slowest->Abort(503, "too many clients");
+  if (!local_clients_.Dismiss(*slowest)) slowest->Abort(503, "too many clients");
   slowest->Close();
   return true;
 }
 
-// Aborts only requests with bodies, because heads are small and may belong to probes. A closed
-// connection holds its memory until the next tick.
-void HttpServer::LimitRequests() {
-  size_t held = 0;
-  HttpConnection* largest = nullptr;
-  for (const auto& connection : connections_) {
-    held += connection->held_bytes();
-    if (connection->closed() || !connection->conversation().receives_body()) continue;
-    if (largest == nullptr || connection->held_bytes() > largest->held_bytes()) {
-      largest = connection.get();
-    }
-  }
-  if (largest == nullptr) return;
+// Aborts only requests with bodies, because heads are small and may belong to probes.
+void HttpServer::LimitRequests(const HttpConnection& sender) {
+  if (!sender.conversation().receives_body()) return;
   // The body is copied when it grows, and into its command.
-  if (held > kHeldBytesMax || !base::MayAllocate(home_.state().memory, base::MemoryUse::kWrite,
-                                                 2 * largest->held_bytes())) {
-    largest->Abort(503, "too much is being sent to this node at the same time");
+  if (held_bytes_ <= kHeldBytesMax &&
+      base::MayAllocate(home_.state().memory, base::MemoryUse::kWrite, 2 * sender.held_bytes()))
+    return;
+  const auto& largest = *std::ranges::max_element(connections_, {}, [](const auto& connection) {
+    return connection->conversation().receives_body() ? connection->held_bytes() : 0;
+  });
+  largest->Abort(503, "too much is being sent to this node at the same time");
+}
+
+size_t HttpServer::CrowdBytesMax() const {
+  const uint64_t limit = home_.settings().process_bytes_max();
+  return limit != 0 ? limit / 8 : 2 * kHeldBytesMax;
+}
+
+// Small requests and responses ask for no memory, but thousands of them add up.
+void HttpServer::LimitCrowd() {
+  if (connections_.size() <= kConnectionsMin || crowd_bytes_ <= CrowdBytesMax()) return;
+  const size_t mean_bytes = crowd_bytes_ / connections_.size();
+  for (const auto& connection : connections_) {
+    if (crowd_bytes_ <= CrowdBytesMax() / 8 * 7) return;
+    if (connection->closed() || connection->commands() || connection->held_bytes() < mean_bytes)
+      continue;
+    if (!connection->conversation().waits_for_client() && local_clients_.Dismiss(*connection))
+      continue;
+    connection->Abort(503, "too much is being sent to this node at the same time");
+    connection->Close();
   }
 }
 
 // One response at a time may exceed the limit. Otherwise a larger value could never be read.
 bool HttpServer::CanBufferAnswer(uint64_t bytes) const {
-  size_t held = 0;
-  bool alone = true;
-  for (const auto& connection : connections_) {
-    held += connection->held_bytes();
-    alone = alone && connection->answer_bytes() <= http::kValueAtOnceBytes;
-  }
-  if (!alone && held + bytes > kHeldBytesMax) return false;
+  const auto has_large = [](const auto& connection) {
+    return connection->answer_bytes() > http::kValueAtOnceBytes;
+  };
+  if (held_bytes_ + bytes > kHeldBytesMax && std::ranges::any_of(connections_, has_large))
+    return false;
   // Expected responses are not measured yet. A cache evicts for the client's next attempt.
-  return base::Reservation(home_.state().memory, base::MemoryUse::kWork).GrowOrWait(held + bytes) ==
-         base::Grant::kYes;
-}
-
-bool HttpServer::CanRunCommand() const {
-  return std::count_if(connections_.begin(), connections_.end(), [](const auto& connection) {
-           return connection->runs_command();
-         }) < static_cast<std::ptrdiff_t>(kCommandsMax);
+  return base::Reservation(home_.state().memory, base::MemoryUse::kWork)
+             .GrowOrWait(held_bytes_ + bytes) == base::Grant::kYes;
 }
 
 bool HttpServer::CanWait(const HttpConnection& client) const {
   if (node_.stopping() || client.closed() || client.conversation().input_ended()) return false;
-  return std::ranges::count_if(connections_, [](const auto& connection) {
-           return connection->waits_for_lease();
-         }) < static_cast<std::ptrdiff_t>(kLeaseWaitersMax);
+  return std::ranges::count_if(local_clients_.borrowers(), &HttpConnection::waits_for_lease) <
+         static_cast<std::ptrdiff_t>(kLeaseWaitersMax);
 }
 
 // The node is alive if every shard answers a message. Disks, peers and leaders do not count,
@@ -228,6 +286,15 @@ void HttpServer::Readyz(const http::Request&, Answer answer) {
                       response.body = ReadyText(verdict);
                       answer(std::move(response));
                     });
+}
+
+void HttpServer::Stopz(const http::Request&, Answer answer) {
+  probes_.AskShards(ReportKind::kPartitions, [this,
+                                              answer = std::move(answer)](const Reports& reports) {
+    answer(probes_.Judge(probes_.FactsOf(reports)).may_stop
+               ? http::TextResponse(200, "ok")
+               : http::TextResponse(503, "stop no node: a node or a replica is missing or behind"));
+  });
 }
 
 void HttpServer::Health(const http::Request&, Answer answer) {

@@ -13,6 +13,7 @@
 #include "server/http/protocol/exposition.h"
 #include "server/http/protocol/key_request.h"
 #include "server/http/server/http_connection.h"
+#include "server/http/server/local_clients.h"
 #include "server/observe/info/node_status.h"
 #include "server/observe/info/probes.h"
 #include "server/platform/io/listener.h"
@@ -26,8 +27,9 @@ class ShardLoop;
 
 class HttpServer {
  public:
-  // Beyond this limit, the client that has been stalled longest is closed.
-  static constexpr size_t kConnectionsMax = 256;
+  // It takes maxclients more, as far as descriptors and memory allow. Beyond that, the client that
+  // has been stalled longest is closed.
+  static constexpr size_t kConnectionsMin = 256;
 
   HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, ClientPorts& ports);
   ~HttpServer();
@@ -48,7 +50,10 @@ class HttpServer {
   };
   static const Route kRoutes[];
 
-  void Accept(Stream stream);
+  bool BindPort(int64_t port, bool encrypted);
+  void Accept(Stream stream, bool encrypted);
+  std::string_view WhyNoData(const Stream& stream, bool encrypted) const;
+  void EraseClosed();
   void OnTick();
   uint64_t now_ms() const;  // The clock of the connections.
   std::optional<http::Response> Refuse(const http::Request& head) const;
@@ -56,13 +61,15 @@ class HttpServer {
   void OnRequest(http::Request request, Answer answer);
 
   bool EvictIfFull();
-  void LimitRequests();
+  void LimitRequests(const HttpConnection& sender);
+  void LimitCrowd();
+  size_t CrowdBytesMax() const;
   bool CanBufferAnswer(uint64_t bytes) const;
-  bool CanRunCommand() const;
   bool CanWait(const HttpConnection& client) const;
 
   void Livez(const http::Request& request, Answer answer);
   void Readyz(const http::Request& request, Answer answer);
+  void Stopz(const http::Request& request, Answer answer);
   void Health(const http::Request& request, Answer answer);
 
   // http_metrics.cc
@@ -83,6 +90,7 @@ class HttpServer {
   std::optional<http::Response> RefuseKeys(const HttpConnection& client,
                                            const http::Request& head) const;
   void OnKeys(HttpConnection& client, http::Request request, Answer answer);
+  void StartKeys(HttpConnection& client, http::Request request, const Answer& respond);
   void Run(HttpConnection& client, const http::KeyRequest& key, std::string value, Answer answer);
 
   const NodeStatus& node_;
@@ -90,6 +98,10 @@ class HttpServer {
   ShardLoop& home_;
   ClientPorts& ports_;
   HttpConnection::Events events_;
+  LocalClients local_clients_;
+  std::vector<std::string> data_addresses_;  // Those of `bind`.
+  size_t held_bytes_ = 0;                    // By all connections.
+  size_t crowd_bytes_ = 0;                   // The same, but large values count only in part.
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::list<std::unique_ptr<HttpConnection>> connections_;
   Timer tick_;

@@ -227,7 +227,9 @@ std::string ServerSection(const InfoParts& parts) {
   section.Add("process_id", getpid());
   section.Add("process_supervised", IsSupervised(settings) ? "systemd" : "no");
   section.Add("run_id", parts.node.id);
-  section.Add("tcp_port", parts.client.redis_cluster ? settings.redis_cluster_port : settings.port);
+  section.Add("tcp_port", parts.client.redis_cluster && settings.redis_cluster_port != 0
+                              ? settings.redis_cluster_port
+                              : settings.port);
   section.Add("server_time_usec", parts.caller.services().wall_ms() * 1000);
   section.Add("uptime_in_seconds", parts.node.uptime_s);
   section.Add("uptime_in_days", parts.node.uptime_s / 86400);

@@ -67,6 +67,9 @@ class KeySampler final : public KeyTap {
   void EndCommand(const FinishedCommand& finished) override;
   void NoteChange(int database, const storage::HashedKey& key) override;
   void OnClear(int database) override { curve_.OnClear(database); }
+  double RecentUses(int database, std::string_view key) const override {
+    return hot_.RankOf(database, key);
+  }
 
  private:
   // A key whose state is read when the handler has returned.

@@ -26,6 +26,11 @@ Tally& TopNames::Add(int database, std::string_view name, double rank) {
   return row->second.tally;
 }
 
+double TopNames::RankOf(int database, std::string_view name) const {
+  const auto row = rows_.find(storage::KeyHash(name, static_cast<uint64_t>(database)));
+  return row == rows_.end() ? 0 : row->second.tally.rank;
+}
+
 void TopNames::DropLowerHalf() {
   std::vector<std::pair<double, uint64_t>> order;
   order.reserve(rows_.size());

@@ -27,6 +27,7 @@ class TopNames {
   // Multiplies the ranks and the counts of events, and drops the names that have faded away.
   void Fade(double factor);
   void Clear();
+  double RankOf(int database, std::string_view name) const;  // 0 if it is not listed.
 
   std::vector<Tally> tallies() const;  // In no order.
 

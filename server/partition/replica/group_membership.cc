@@ -61,20 +61,22 @@ bool IsStrong(const raft::Core& core, const Ids& voters, const Ids& absent) {
   return static_cast<size_t>(able) > voters.size() / 2;
 }
 
-// Two voters need each other for every write, so one that is about to stop becomes a learner.
-// NextStep makes it a voter again when it has returned.
+// If the voters that keep running are no majority, the others become learners before they stop.
+// NextStep makes them voters again when they have returned.
 std::optional<Reconfiguration> DemoteStopping(const raft::Core& core,
                                               const Departures& departures) {
   const raft::Configuration& now = core.configuration();
-  if (!departures.may_continue_alone || now.voters.size() != 2 || core.ConfigurationChanging())
+  const auto stops = [&](raft::NodeId id) { return IsOfOneOf(departures.stopping, id); };
+  if (now.voters.size() > departures.shrinking_voters_max || core.ConfigurationChanging() ||
+      stops(core.id()) || std::ranges::none_of(now.voters, stops))
     return std::nullopt;
-  const raft::NodeId other = Without(now.voters, {core.id()}).front();
-  if (!IsOfOneOf(departures.stopping, other) || IsOfOneOf(departures.stopping, core.id()))
-    return std::nullopt;
-  Ids learners = now.learners;
-  learners.push_back(other);
-  return Reconfiguration{.step = Reconfiguration::Step::kConfigure,
-                         .target = {{core.id()}, {}, std::move(learners)}};
+  raft::Configuration target{{}, {}, now.learners};
+  for (const raft::NodeId id : now.voters) {
+    const bool is_away = stops(id) || (id != core.id() && IsOfOneOf(departures.disconnected, id));
+    (is_away ? target.learners : target.voters).push_back(id);
+  }
+  if (target.voters.empty() || 2 * target.voters.size() > now.voters.size()) return std::nullopt;
+  return Reconfiguration{.step = Reconfiguration::Step::kConfigure, .target = std::move(target)};
 }
 
 // Each step takes round trips and syncs, so more frequent checks would find no progress.

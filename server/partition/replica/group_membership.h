@@ -30,7 +30,7 @@ struct Departures {
   std::vector<raft::NodeId> stopping;  // Node ids, as are the next two.
   std::vector<raft::NodeId> disconnected;
   std::vector<raft::NodeId> behind;  // Unfit::kBehind, which includes a closed client port.
-  bool may_continue_alone = false;  // The leader of two voters may take the vote of a stopping one.
+  size_t shrinking_voters_max = 0;  // A group of up to so many may take the votes of stopping ones.
   bool operator==(const Departures&) const = default;
 };
 

@@ -50,6 +50,7 @@ struct CommandEntry {
   std::vector<uint8_t> key_access = {};   // For each key. The last value repeats.
   std::vector<const Command*> rows = {};  // The commands that this entry covers.
   std::optional<CommandId> container = {};
+  std::optional<CommandId> original = {};   // See CommandDoc::variant_of.
   std::vector<CommandId> subcommands = {};  // Filled in by the catalogue.
 };
 

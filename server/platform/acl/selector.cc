@@ -144,7 +144,12 @@ void Selector::Set(const Catalogue& commands, CommandId id, bool allowed) {
 }
 
 bool Selector::AllowsCommand(const Attempt& attempt, const CommandEntry& entry) const {
-  if (allowed_[attempt.command] || entry.always_allowed) return true;
+  const auto is_named = [&] {
+    const auto rule = command_rules_.by_text().find(entry.name);
+    return rule != command_rules_.by_text().end() && rule->second.flags != 0;
+  };
+  const bool lacks_original = entry.original && !allowed_[*entry.original] && !is_named();
+  if ((allowed_[attempt.command] && !lacks_original) || entry.always_allowed) return true;
   const auto found = first_arguments_.find(attempt.command);
   if (found == first_arguments_.end() || attempt.args.size() < 2) return false;
   return found->second.Contains(base::ToLower(attempt.args[1]));

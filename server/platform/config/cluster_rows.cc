@@ -30,6 +30,9 @@ std::vector<Setting> ClusterRows() {
       {"cluster-require-proof", When::kShared, "yes", BoolKind{&Settings::cluster_require_proof},
        "In a cluster with a password or key, peers must prove that they know it. `no` on any "
        "member turns that off for all."},
+      {"cluster-secret", When::kAnyTime, "", SecretsValue(),
+       "The secret of the links between nodes, or two with a comma between them. Once all members "
+       "have one, no password admits a node."},
       {"cluster-features", When::kShared, "on-demand",
        Enum<&Settings::cluster_features>(kClusterFeatures),
        "`all` adopts every feature that all members support, such as the commit in one round. The "
@@ -74,8 +77,13 @@ std::vector<Setting> ClusterRows() {
       {"redis-cluster-announce-port", When::kAtStart, "0",
        IntegerKind{&Settings::redis_cluster_announce_port, 0, 65535},
        "Port given to the clients of `redis-cluster-port`. 0 means that port."},
+      {"redis-cluster-replica-port", When::kAtStart, "0",
+       IntegerKind{&Settings::redis_cluster_replica_port, 0, 65535},
+       "Port at which `CLUSTER SLOTS` lists this node as a replica, for clients that allow an "
+       "address only one role. 0 means none."},
       {"redis-cluster-tls", When::kAtStart, "no", BoolKind{&Settings::redis_cluster_tls},
-       "Speak TLS on `redis-cluster-port`, with the certificates and rules of `tls-port`."},
+       "Speak TLS on `redis-cluster-port` and `redis-cluster-replica-port`, with the certificates "
+       "and rules of `tls-port`."},
       {"pipeline-order", When::kShared, "connection",
        Enum<&Settings::pipeline_order>(kPipelineOrders),
        "Where commands are forwarded: all commands of a connection take effect in order, or only "

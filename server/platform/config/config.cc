@@ -23,25 +23,6 @@ constexpr int64_t kClusterPortOffset = 10000;  // As in Redis Cluster.
 
 constexpr const char* kImmutable = "can't set immutable config";
 
-// The defaults of `profile cache`. docs/cache/cache.md gives the reasons.
-constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
-    {"maxmemory-process", "85%"},
-    {"maxmemory-policy", "allkeys-lhd"},
-    {"activedefrag", "yes"},
-    {"active-defrag-ignore-bytes", "2mb"},
-    {"active-defrag-threshold-lower", "5"},
-    {"active-defrag-threshold-upper", "30"},
-    {"http-tags", "yes"},
-    {"heal-with-misses", "yes"},
-    {"appendonly", "no"},
-    {"save", ""},
-    {"rdb-save", "no"},
-    // These matter with `appendonly yes`.
-    {"appendfsync", "everysec"},
-    {"wal-segment-size", "8mb"},
-    {"checkpoint-wal-size", "64mb"},
-};
-
 tl::unexpected<ConfigError> Refuse(const std::string& why) {
   return tl::unexpected(
       ConfigError{"*** FATAL CONFIG ERROR (LoomCache " + std::string(kVersion) + ") ***\n" + why});
@@ -250,6 +231,7 @@ tl::expected<void, ConfigError> Config::Settle(const Sources& sources,
   if (settings_.cluster_enabled) SettleCluster();
   SettleThreads(sources.cores);
   if (settings_.profile == Profile::kCache) UseCacheDefaults();
+  settings_.http_bind_is_given = OriginOf(*FindSetting("http-bind")) != Origin::kDefault;
   settings_.appendonly_is_given = OriginOf(*FindSetting("appendonly")) != Origin::kDefault;
   if (!settings_.import_file.empty()) {
     settings_.import_file =
@@ -267,10 +249,10 @@ tl::expected<void, ConfigError> Config::Settle(const Sources& sources,
 
 // The values remain defaults, so Rewrite leaves them out, and a shared value overrides them.
 void Config::UseCacheDefaults() {
-  for (const auto& [name, value] : kCacheDefaults) {
-    const Setting& setting = *FindSetting(name);
-    if (OriginOf(setting) == Origin::kDefault)
-      SetValidValue(setting, std::string(value), settings_);
+  for (const Setting& setting : AllSettings()) {
+    const std::optional<std::string_view> value = CacheDefaultOf(setting);
+    if (OriginOf(setting) == Origin::kDefault && value)
+      SetValidValue(setting, std::string(*value), settings_);
   }
 }
 
@@ -442,6 +424,16 @@ std::string Config::Adopt(std::string_view name, const std::optional<std::string
     OriginOf(setting) = configured_origins_[IndexOf(setting)];
   }
   return {};
+}
+
+void Config::FollowProfile(Profile profile) {
+  for (const std::string_view name : {"maxmemory-policy", "heal-with-misses"}) {
+    const Setting& setting = *FindSetting(name);
+    if (configured_origins_[IndexOf(setting)] != Origin::kDefault) continue;
+    const auto value = profile == Profile::kCache ? *CacheDefaultOf(setting) : setting.default_text;
+    SetValidValue(setting, std::string(value), configured_);
+    if (OriginOf(setting) == Origin::kDefault) CopyValue(setting, configured_, settings_);
+  }
 }
 
 SettingValues Config::Configured() const {

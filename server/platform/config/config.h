@@ -68,6 +68,8 @@ class Config {
   // Uses the cluster's value of a shared setting. Nullopt returns from such a value to the
   // configured one. Returns the error, or an empty string.
   std::string Adopt(std::string_view name, const std::optional<std::string>& value);
+  // Takes the defaults that can drop keys from the cluster's profile instead of this node's.
+  void FollowProfile(Profile profile);
   // The shared settings that the file, the environment or the command line names, with the values
   // that they give. Only Rewrite changes them.
   SettingValues Configured() const;

@@ -45,6 +45,8 @@ std::string FaultOfPorts(const Settings& settings) {
       {"http-port", settings.http_port},
       {"sentinel-port", settings.sentinel_port},
       {"redis-cluster-port", settings.redis_cluster_port},
+      {"redis-cluster-replica-port", settings.redis_cluster_replica_port},
+      {"https-port", settings.https_port},
   };
   for (const auto* one = std::begin(ports); one != std::end(ports); ++one) {
     const auto* same = std::find_if(std::begin(ports), one,
@@ -57,12 +59,18 @@ std::string FaultOfPorts(const Settings& settings) {
 }
 
 std::string FaultOfRedisClusterPort(const Settings& settings) {
-  if (settings.redis_cluster_port == 0) {
-    if (settings.redis_cluster_tls) return "'redis-cluster-tls yes' needs a 'redis-cluster-port'";
-    if (settings.redis_cluster_announce_port == 0) return {};
-    return "'redis-cluster-announce-port' needs a 'redis-cluster-port'";
+  const bool has_port = settings.redis_cluster_port != 0;
+  if (settings.redis_cluster_replica_port != 0) {
+    if (!settings.cluster_enabled || (settings.forwards() && !has_port))
+      return "'redis-cluster-replica-port' needs 'cluster-view redis-cluster' or a "
+             "'redis-cluster-port'";
+  } else if (settings.redis_cluster_tls && !has_port) {
+    return "'redis-cluster-tls yes' needs a 'redis-cluster-port'";
   }
-  if (!settings.one_redis()) return "'redis-cluster-port' needs 'cluster-view one-redis'";
+  if (settings.redis_cluster_announce_port != 0 && !has_port)
+    return "'redis-cluster-announce-port' needs a 'redis-cluster-port'";
+  if (has_port && !settings.one_redis())
+    return "'redis-cluster-port' needs 'cluster-view one-redis'";
   if (settings.redis_cluster_tls && settings.tls_port == 0)
     return "'redis-cluster-tls yes' needs a 'tls-port'";
   return {};
@@ -137,6 +145,7 @@ std::string FaultOfDiscovery(const Settings& settings, bool knows_cluster) {
 // HTTP features without an HTTP port would silently do nothing.
 std::string FaultOfHttp(const Settings& settings) {
   if (settings.http_port != 0) return {};
+  if (settings.https_port != 0) return "'https-port' needs an 'http-port'";
   if (settings.http_tls) return "'http-tls yes' needs an 'http-port'";
   if (settings.http_data) return "'http-data yes' needs an 'http-port'";
   if (settings.http_console_data) return "'http-console-data yes' needs an 'http-port'";

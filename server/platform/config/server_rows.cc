@@ -42,7 +42,11 @@ std::vector<Setting> NetworkRows() {
       {"http-port", When::kAtStart, "0", IntegerKind{&Settings::http_port, 0, 65535},
        "Port for the console, probes and metrics over HTTP. 0 turns it off."},
       {"http-bind", When::kAtStart, "* -::*", BindValue<&Settings::http_bind>(),
-       "Addresses of the HTTP port, written as for `bind`."},
+       "Addresses of the HTTP port, written as for `bind`. Unless it is set, keys and the console "
+       "are served only on those of `bind`."},
+      {"https-port", When::kAtStart, "0", IntegerKind{&Settings::https_port, 0, 65535},
+       "Second HTTP port, with TLS. `http-port` then serves only probes and metrics. 0 turns it "
+       "off."},
       {"http-tls", When::kAtStart, "no", BoolKind{&Settings::http_tls},
        "Use TLS on the HTTP port, with the certificates and rules of `tls-port`. Needs "
        "`http-port`."},
@@ -81,6 +85,9 @@ std::vector<Setting> ClientRows() {
       {"maxmemory-clients", When::kShared, "0", MaxmemoryClientsValue(),
        "Memory of all clients together, as a size or a percentage of `maxmemory`. Beyond it the "
        "largest are closed. 0 means no limit."},
+      {"search-default-dialect", When::kShared, "1",
+       IntegerKind{&Settings::search_default_dialect, 1, 4},
+       "Dialect of the search queries that name none."},
       {"tracking-table-max-keys", When::kShared, "1000000",
        IntegerKind{&Settings::tracking_table_max_keys, 0, INT64_MAX},
        "Keys remembered for `CLIENT TRACKING`. 0 means no limit."},

@@ -55,4 +55,28 @@ bool IsSharedSetting(std::string_view name) {
   return setting != nullptr && setting->when == When::kShared;
 }
 
+std::optional<std::string_view> CacheDefaultOf(const Setting& setting) {
+  constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
+      {"maxmemory-process", "85%"},
+      {"maxmemory-policy", "allkeys-lhd"},
+      {"activedefrag", "yes"},
+      {"active-defrag-ignore-bytes", "2mb"},
+      {"active-defrag-threshold-lower", "5"},
+      {"active-defrag-threshold-upper", "30"},
+      {"http-tags", "yes"},
+      {"heal-with-misses", "yes"},
+      {"appendonly", "no"},
+      {"save", ""},
+      {"rdb-save", "no"},
+      // These matter with `appendonly yes`.
+      {"appendfsync", "everysec"},
+      {"wal-segment-size", "8mb"},
+      {"checkpoint-wal-size", "64mb"},
+  };
+  for (const auto& [name, value] : kCacheDefaults) {
+    if (name == setting.name) return value;
+  }
+  return std::nullopt;
+}
+
 }  // namespace server

@@ -105,6 +105,9 @@ std::span<const SettingTopic> SettingTopics();
 // The part of AllSettings that only Redis or Valkey implements (foreign_settings.cc).
 std::span<const Setting> ForeignSettings();
 
+// The default under `profile cache`, if that has one. docs/cache/cache.md gives the reasons.
+std::optional<std::string_view> CacheDefaultOf(const Setting& setting);
+
 // Finds a name or alias, ignoring case. Returns null if it is unknown.
 const Setting* FindSetting(std::string_view name);
 

@@ -112,6 +112,8 @@ struct Settings {
   bool protected_mode = false;
   int64_t http_port = 0;               // 0: none.
   std::vector<std::string> http_bind;  // As `bind`.
+  bool http_bind_is_given = false;     // Otherwise keys and the console follow `bind`.
+  int64_t https_port = 0;              // 0: none.
   bool http_tls = false;
   bool http_data = false;
   bool http_tags = false;
@@ -187,6 +189,7 @@ struct Settings {
   std::vector<double> latency_tracking_info_percentiles;
   std::vector<std::string> report_prefixes;
   EnableDebugCommand enable_debug_command = {};
+  int64_t search_default_dialect = 1;
   int64_t tracking_table_max_keys = 0;  // 0: no limit.
   int64_t databases = 0;                // How many databases clients may SELECT.
 
@@ -275,6 +278,7 @@ struct Settings {
   std::vector<std::string> cluster_join;  // Members that a new node asks for admission.
   bool cluster_allow_join = false;
   bool cluster_require_proof = true;
+  std::vector<std::string> cluster_secrets;
   int64_t heal_after = 0;  // Seconds; 0: never.
   bool heal_with_misses = false;
   std::string node_zone;
@@ -312,6 +316,7 @@ struct Settings {
   bool shown_cluster_forward = false;
   int64_t redis_cluster_port = 0;           // 0: none.
   int64_t redis_cluster_announce_port = 0;  // 0: the real one.
+  int64_t redis_cluster_replica_port = 0;   // 0: none.
   bool redis_cluster_tls = false;
   bool cluster_follower_reads = false;
   bool sentinel_tls = false;

@@ -302,6 +302,33 @@ SpecialKind OutputBufferLimitValue() {
 }
 SpecialKind SeedsValue() { return {ParseSeeds, FormatSeeds, nullptr}; }
 SpecialKind JoinValue() { return {ParseJoin, FormatJoin, nullptr}; }
+SpecialKind SecretsValue() {
+  const auto parse = [](Settings& settings, Arguments arguments) -> std::string {
+    constexpr size_t kSecretBytesMin = 16;
+    std::vector<std::string> secrets;
+    for (const std::string& argument : arguments) {
+      for (const std::string_view part : base::Split(argument, ',')) {
+        if (!base::Trim(part).empty()) secrets.emplace_back(base::Trim(part));
+      }
+    }
+    const auto is_unfit = [](const std::string& secret) {
+      return secret.size() < kSecretBytesMin ||
+             secret.find_first_of(" \t\r\n\"'\\") != std::string::npos;
+    };
+    if (secrets.size() > 2 || std::ranges::any_of(secrets, is_unfit))
+      return "give one or two secrets of at least 16 bytes, without spaces, quotes or backslashes";
+    settings.cluster_secrets = std::move(secrets);
+    return {};
+  };
+  const auto format = [](const Settings& settings) {
+    std::string text;
+    for (const std::string& secret : settings.cluster_secrets)
+      text.append(text.empty() ? "" : ",").append(secret);
+    return text;
+  };
+  return {parse, format, nullptr, "secret[,secret]"};
+}
+
 SpecialKind PartitionsValue() { return {ParsePartitions, FormatPartitions, nullptr}; }
 SpecialKind DnsServersValue() { return {ParseDnsServers, FormatDnsServers, nullptr}; }
 SpecialKind UsersValue() {

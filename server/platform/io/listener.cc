@@ -245,6 +245,17 @@ bool Listener::Bind(EventLoop& loop, const std::vector<std::string>& hosts, cons
   return true;
 }
 
+std::vector<std::string> Listener::AddressesOf(const std::vector<std::string>& hosts) {
+  std::vector<std::string> addresses;
+  for (const std::string& host : hosts) {
+    Failure ignored;
+    const Addresses found = Resolve(host.substr(host.starts_with('-') ? 1 : 0), 0, ignored);
+    char text[INET6_ADDRSTRLEN];
+    if (found && uv_ip_name(found->ai_addr, text, sizeof text) == 0) addresses.emplace_back(text);
+  }
+  return addresses;
+}
+
 std::unique_ptr<Listener> Listener::BindPath(EventLoop& loop, const std::string& path,
                                              int permissions, OnAccept on_accept,
                                              std::string& error) {

@@ -30,6 +30,8 @@ class Listener {
   static bool Bind(EventLoop& loop, const std::vector<std::string>& hosts, const Port& port,
                    const OnAccept& on_accept, std::vector<std::unique_ptr<Listener>>& listeners,
                    std::string& error);
+  // The numeric addresses of `hosts`, among which "0.0.0.0" and "::" stand for all of their family.
+  static std::vector<std::string> AddressesOf(const std::vector<std::string>& hosts);
   // Binds a Unix socket, whose file the destructor removes. Returns null on failure, for example if
   // another process listens there. `permissions` 0 leaves the mode to the umask. Another process
   // may still take the path before Listen, which then fails.

@@ -13,6 +13,9 @@ bool ClientPorts::Bind() {
   if (!BindPort(settings.port, {}) || !BindPort(settings.tls_port, {.encrypted = true}) ||
       !BindPort(settings.redis_cluster_port,
                 {.encrypted = settings.redis_cluster_tls, .redis_cluster = true}) ||
+      !BindPort(
+          settings.redis_cluster_replica_port,
+          {.encrypted = settings.redis_cluster_tls, .redis_cluster = true, .replica_port = true}) ||
       !BindPort(settings.sentinel_port, {.encrypted = settings.sentinel_tls, .sentinel = true}))
     return false;
   if (loop_.index() != 0 || settings.unixsocket.empty()) return true;
@@ -66,9 +69,17 @@ bool ClientPorts::Close() {
   return listeners_.empty();
 }
 
-bool ClientPorts::AcceptLocal(Stream stream, const std::string& address) {
-  return Accept(std::move(stream),
-                {.address = address, .local_address = address, .unix_socket = true, .http = true});
+std::optional<uint64_t> ClientPorts::AcceptLocal(Stream stream, const std::string& address) {
+  if (!Accept(std::move(stream),
+              {.address = address, .local_address = address, .unix_socket = true, .http = true}))
+    return std::nullopt;
+  return clients_.newest();
+}
+
+bool ClientPorts::Reassign(uint64_t connection, const std::string& address) {
+  ClientSession* session = clients_.Find(connection);
+  if (session != nullptr) session->origin.address = address;
+  return session != nullptr;
 }
 
 bool ClientPorts::Accept(Stream stream, ClientOrigin origin) {

@@ -25,8 +25,10 @@ class ClientPorts {
   bool Close();
 
   // Serves a stream whose other end is in this process, on behalf of the HTTP client at `address`.
-  // Returns false if there are too many clients.
-  bool AcceptLocal(Stream stream, const std::string& address);
+  // Returns its connection, or nullopt if there are too many clients.
+  std::optional<uint64_t> AcceptLocal(Stream stream, const std::string& address);
+  // That connection now serves another HTTP client. Returns false if it has been closed.
+  bool Reassign(uint64_t connection, const std::string& address);
 
  private:
   bool BindPort(int64_t port, const ClientOrigin& origin);

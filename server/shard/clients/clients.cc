@@ -54,6 +54,7 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
                            ? ClientTagOfNode(loop_.state().topology->self)
                            : 0;
   Connection& connection = connections_.Add([&](uint64_t number) {
+    newest_ = number;
     const ClientAddress address{loop_.index(), number};
     ClientSession::Identity identity{loop_.shared().clients.Add(address, tag), address,
                                      std::move(origin)};

@@ -30,6 +30,7 @@ class Clients final : public SessionOwner, public ClientsApi {
 
   // ClientRegistry has admitted the client. Returns false if the stream cannot be read.
   bool Add(Stream stream, ClientOrigin origin);
+  uint64_t newest() const { return newest_; }  // The connection that was added last.
   ClientSession* Find(uint64_t connection) const;
   // `visit` may close sessions.
   void ForEach(base::FunctionRef<void(ClientSession&)> visit) const;
@@ -99,6 +100,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   const Events events_;
   const std::unique_ptr<SocketBatch> batch_;  // Null without io_uring.
   SlotTable<Connection> connections_;
+  uint64_t newest_ = 0;
   MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;
   std::vector<uint64_t> yielded_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "server/api/healing_status.h"
+
 namespace server {
 namespace {
 
@@ -70,8 +72,9 @@ bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit) {
   return pending;
 }
 
-bool MayContinueAlone(const Settings& settings) {
-  return settings.heal_with_misses || !settings.appendonly;
+size_t ShrinkingVotersMax(const Settings& settings) {
+  if (settings.heal_with_misses) return SIZE_MAX;
+  return settings.appendonly ? 0 : 2;
 }
 
 bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings& settings) {
@@ -80,15 +83,23 @@ bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings&
     return node != nullptr && node->id != topology.self && node->connected && !node->suspected &&
            node->unfit != Unfit::kStopping;
   };
+  const auto loses_majority = [&](const std::vector<raft::NodeId>& voters) {
+    return 2 * std::ranges::count_if(voters, keeps_running) <= std::ssize(voters);
+  };
   return std::ranges::any_of(hosts.all(), [&](const auto& host) {
     const Partition& partition = host->partition();
     if (!partition.started() || !HasSlots(*host)) return false;
     const raft::Configuration& members = host->core().configuration();
+    // The controller is about to end the node leases, which the other nodes could not renew.
+    if (members.voters.size() + members.learners.size() > kFewReplicasMax &&
+        host->state().needs_node_lease() && loses_majority(topology.control.replicas) &&
+        std::ranges::any_of(members.voters, keeps_running))
+      return true;
     if (!members.IsVoter(ReplicaIdOf(*host)) || std::ranges::none_of(members.voters, keeps_running))
       return false;
     if (partition.leader() == raft::kNobody || !partition.idle() || host->deferred().has_waiting())
       return true;
-    return members.voters.size() <= 2 && MayContinueAlone(settings);
+    return members.voters.size() <= ShrinkingVotersMax(settings) && loses_majority(members.voters);
   });
 }
 

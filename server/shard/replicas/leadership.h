@@ -18,9 +18,9 @@ bool TransferLeadership(HostTable& hosts, uint32_t partition, raft::NodeId to);
 bool HandOver(HostTable& hosts, PartitionHost& host, const Topology& topology, bool prefer_fit);
 bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit);
 
-// Whether one replica of two may continue alone while the other's node restarts. A store with two
-// replicas promises that each acknowledged write is on two disks.
-bool MayContinueAlone(const Settings& settings);
+// The largest group whose minority may continue while the other nodes stop in order. A store
+// promises that each acknowledged write is on the disks of a majority.
+size_t ShrinkingVotersMax(const Settings& settings);
 // For a stopping node that has handed over: whether a group on running nodes still needs its vote,
 // or a command still waits here for the next leader.
 bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings& settings);

@@ -139,7 +139,7 @@ uint16_t EventClassesOf(const Settings& settings) {
 bool MayRestartEmpty(const ShardState& state, uint32_t partition) {
   const std::vector<PartitionPlacement>& placements = state.topology->partitions;
   return state.settings->heal_with_misses && partition < placements.size() &&
-         placements[partition].replicas.size() <= kReplicasWithMissesMax;
+         placements[partition].replicas.size() <= kFewReplicasMax;
 }
 
 WorkspaceOptions WorkspaceOptionsOf(const ShardState& state, const storage::AccessClock& clock) {

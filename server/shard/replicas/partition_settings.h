@@ -19,7 +19,7 @@ uint16_t EventClassesOf(const Settings& settings);
 
 WorkspaceOptions WorkspaceOptionsOf(const ShardState& state, const storage::AccessClock& clock);
 
-// Whether heal-with-misses applies to the partition.
+// Whether the death of one node can make the partition go on with misses.
 bool MayRestartEmpty(const ShardState& state, uint32_t partition);
 
 }  // namespace server

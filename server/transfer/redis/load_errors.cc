@@ -46,6 +46,8 @@ std::string DescribeWrongFile(std::string_view head, const std::string& expected
       {"\x1f\x8b", "gzip"}, {"\x28\xb5\x2f\xfd", "zstd"}, {"\xfd\x37zXZ", "xz"},
       {"BZh", "bzip2"},     {"\x04\x22\x4d\x18", "lz4"},  {"PK\x03\x04", "zip"}};
   if (head.empty()) return "the file is empty; restore it from a backup, or remove it";
+  if (head.starts_with("VCS"))
+    return "Valkey has compressed this file as a whole; save it again with 'rdbcompression no'";
   for (const auto& [magic, name] : kCompressors) {
     if (!head.starts_with(magic)) continue;
     return std::string("the file is compressed with ") + name + "; decompress it first";

@@ -177,7 +177,7 @@ def services(m):
     for ingress in m.of_kind("Ingress"):
         for rule in ingress["spec"]["rules"]:
             for path in rule["http"]["paths"]:
-                if path["path"] not in ("/v1/keys", "/v1/tags"):
+                if path["path"] not in ("/v1/keys", "/v1/tags", "/v1/leases"):
                     yield f"the Ingress's path {path['path']} exposes the console or the metrics"
                 backend = path["backend"]["service"]
                 service = m.named("Service", backend["name"])
@@ -235,7 +235,7 @@ def settings(m):
     elif replicas != 1:
         yield "pods that are no cluster have a Service in common"
     if given["maxmemory"] == "0":
-        if given.get("profile") != "cache":
+        if "memory" not in m.container["resources"].get("limits", {}):
             yield "nothing limits the memory"
         return
     memory = {"mb": 2**20, "gb": 2**30}

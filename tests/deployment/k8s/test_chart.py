@@ -43,6 +43,7 @@ EVERYTHING = MONITORED | {
     "replicas": 3, "tls": TLS | {"only": False}, "auth": {"users": {"shop": "on >a ~shop:* +@all"}},
     "external": {"enabled": True, "sourceRanges": ["192.0.2.0/24"], "annotations": {"a": "b"}},
     "backup": {"enabled": True, "s3": {"bucket": "b", "existingSecret": "s3"}}, "image": {"pullSecrets": ["pull"]},
+    "ingress": {"enabled": True, "host": "cache.example.com", "className": "nginx"},
     "nodeSelector": {"a": "b"}, "tolerations": [{"operator": "Exists"}], "priorityClassName": "high",
     "podLabels": {"team": "a"}, "podAnnotations": {"a": "b"}, "persistence": {"storageClass": "fast"},
     "networkPolicy": {"extraIngress": [{"ports": [{"port": 8080}]}], "extraEgress": [{"ports": [{"port": 1}]}]}}
@@ -141,6 +142,17 @@ class Chart(unittest.TestCase):
         self.assertEqual(environment.get("LOOMADMIN_ADDRESS"), "127.0.0.1:" + manifests.settings()["tls-port"])
         self.assertEqual(manifests.secret_at(environment["LOOMADMIN_CACERT"]), ("loomcache-tls", "ca.crt"))
         self.assertIn({"name": "data", "mountPath": environment["TMPDIR"]}, manifests.container["volumeMounts"])
+
+    def test_with_only_tls_the_ingress_leads_to_an_encrypted_port(self) -> None:
+        things = helm.template({"tls": TLS | {"only": True}, "ingress": {"enabled": True, "host": "a.example.com"}})
+        self.assertEqual(rules.Manifests(things).settings()["https-port"], "8443")
+        paths = helm.one(things, "Ingress", "loomcache")["spec"]["rules"][0]["http"]["paths"]
+        self.assertEqual({path["path"]: path["backend"]["service"]["port"]["name"] for path in paths},
+                         {"/v1/keys": "https", "/v1/leases": "https", "/v1/tags": "https"})
+
+    def test_only_an_old_image_gets_a_fixed_maxmemory(self) -> None:
+        for tag, expected in ("", "0"), ("0.3.0", "1536mb"):
+            self.assertEqual(rules.Manifests(helm.template({"image": {"tag": tag}})).settings()["maxmemory"], expected)
 
     def test_settings_keep_their_text(self) -> None:
         given = {"maxmemory": 1500000000, "activedefrag": False, "save": "", "report-prefixes": 'a: "b" {{c}}'}

@@ -201,7 +201,7 @@ MUTATIONS = (
      "bootstrap-expect is not the number of replicas"),
     ("asks for another Service", lambda t: configured(t).update(LOOMCACHE_DISCOVERY_DNS_SERVICE="loomcache"),
      "discovery-dns-service is not"),
-    ("no memory limit", lambda t: configured(t).update(LOOMCACHE_MAXMEMORY="0"), "nothing limits the memory"),
+    ("no memory limit", lambda t: rules.Manifests(t).container["resources"].pop("limits"), "nothing limits the memory"),
     ("too much memory", lambda t: configured(t).update(LOOMCACHE_MAXMEMORY="7gb"), "maxmemory 7gb leaves"),
     ("service links", lambda t: pod(t).pop("enableServiceLinks"), "enableServiceLinks is not false"),
     ("token", lambda t: pod(t).pop("automountServiceAccountToken"), "automountServiceAccountToken"),

@@ -238,6 +238,58 @@ TEST_CASE("healing: a partition that has gone on with misses can later recover w
   CHECK(fleet.registry().healing.restarts.empty());
 }
 
+Plan CacheOfThreeCopies(size_t nodes) {
+  Plan plan = HealingCache(3);
+  plan.nodes = nodes;
+  plan.partitions = 12;
+  return plan;
+}
+
+TEST_CASE("healing: a cache keeps all keys when two of five nodes stop in order") {
+  Fleet fleet(CacheOfThreeCopies(5));
+  fleet.Form();
+  SUBCASE("one after the other") {
+    fleet.Shutdown(4);
+    fleet.Shutdown(5);
+  }
+  SUBCASE("at once") {
+    fleet.cluster.Together({[&] { fleet.Shutdown(4); }, [&] { fleet.Shutdown(5); }});
+  }
+  CHECK(fleet.Read() == "first");
+  fleet.Write("second");
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "second");
+}
+
+TEST_CASE("healing: a cache serves after most of its control group has stopped in order") {
+  Fleet fleet(CacheOfThreeCopies(5));
+  fleet.Form();
+  for (Seat seat = 3; seat <= 5; ++seat) fleet.Shutdown(seat);
+  fleet.Run(10 * kSecond);
+  const uint32_t partition = fleet.node(1).replicas().begin()->first;
+  CHECK(TextOf(Client(fleet.cluster, 1).Insist({"GET", fleet.KeyOf(partition)})) == "first");
+}
+
+TEST_CASE("healing: a cache of three copies never continues from the one that has missed a write") {
+  for (const Seat nodes : {Seat{3}, Seat{5}}) {
+    CAPTURE(nodes);
+    Fleet fleet(CacheOfThreeCopies(nodes));
+    fleet.Form();
+    std::vector<Seat> seats = {fleet.Leader(0)};
+    for (Seat seat = 1; seat <= nodes; ++seat) {
+      if (seat != seats[0] && fleet.node(seat).replicas().contains(0)) seats.push_back(seat);
+    }
+    fleet.cluster.network.Cut(seats[0], seats[2]);
+    REQUIRE(fleet.Ask(seats[0], {"SET", fleet.KeyOf(0), "second"}) == "OK");
+    fleet.Kill({seats[0], seats[1]});
+    fleet.Run(kSecond);
+    fleet.cluster.network.Heal();
+    if (nodes == 3) fleet.StartStopped();
+    CHECK(TextOf(Client(fleet.cluster, seats[2]).Insist({"GET", fleet.KeyOf(0)})) == "nil");
+  }
+}
+
 TEST_CASE("healing: a cache of two nodes needs no leases, which one death would end") {
   Fleet fleet(HealingCache(1));
   fleet.Form(/*spare=*/1);

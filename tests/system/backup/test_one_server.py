@@ -241,6 +241,28 @@ class OneServer(fixture.Backups):
         self.succeeds(self.target, "restore", self.file)
         self.assertEqual(self.target.call("DBSIZE"), 10000)
 
+    def test_the_backup_of_a_cache_makes_no_store_evict(self) -> None:
+        self.succeeds(self.single("--profile", "cache", "--tiering-max-disk", "1gb"), "backup", self.file)
+        self.assertIn("maxmemory-policy", str(self.succeeds(self.target, "restore", self.file)["notes"]))
+        for name, value in ("maxmemory-policy", b"noeviction"), ("tiering-max-disk", b"0"):
+            self.assertEqual(self.target.call("CONFIG", "GET", name)[1], value)
+
+    def test_some_keys_return_to_a_cluster_that_keeps_its_others(self) -> None:
+        fixture.fill(self.source, 100)
+        self.succeeds(self.source, "backup", self.file)
+        fleet = self.enterContext(fixture.running(3, *fixture.ELECTING))
+        for pattern in "key:1?", "key:2?":
+            self.assertEqual(self.succeeds(fleet.servers[0], "restore", self.file, "--match", pattern)["keys"], 10)
+        wait_until(lambda: sum(node.call("DBSIZE") for node in fleet.servers) == 20, fixture.WAIT_SECONDS, "20 keys")
+        self.fails("no key of the backup matches", fleet.servers[0], "restore", self.file, "--match", "kye:*")
+
+    def test_the_checklist_for_production_asks_for_a_backup(self) -> None:
+        for is_open in True, False:
+            ended = self.run_admin(self.source, "check", "--production")
+            self.assertEqual((ended.returncode, b"no-password" in ended.stdout), (1, True))
+            self.assertEqual(b"never-backed-up" in ended.stdout, is_open)
+            self.succeeds(self.source, "backup", self.file)
+
     def test_evicted_keys_fail_the_restore(self) -> None:
         fixture.fill(self.source, 100, bytes(100_000))
         self.succeeds(self.source, "backup", self.file)

@@ -147,16 +147,18 @@ class FromRedis(Moves):
 
     def test_one_refusal_lists_everything_and_its_advice_works(self) -> None:
         vamana: list[Item] = ["v", 0, 16, 0, -1, 8, 2, 3, 0, 0, 2, 0, 0, 0, 32, 200, 0, 10, 0.01]
+        near = ("FT.CREATE near ON HASH SCHEMA v VECTOR SVS-VAMANA 12 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "
+                "GRAPH_MAX_DEGREE 32 CONSTRUCTION_WINDOW_SIZE 200 SEARCH_WINDOW_SIZE 10")
         indexes = block(25, plain_index(25, "areas", ["s", 0, 32, 0, -1, 1]), plain_index(25, "near", vamana),
                         people(25))
         node = self.starting_with(rdb(indexes, PERSON))
-        self.assert_arrived(node, [PEOPLE, ALIAS])
-        self.assertRegex(node.log(), '(?s)"areas".*GEOSHAPE.*"near".*SVS-VAMANA')
+        self.assert_arrived(node, [near, PEOPLE, ALIAS])
+        self.assertRegex(node.log(), '"areas".*GEOSHAPE')
 
         file = rdb(indexes, key(b"t1", "TSDB-TYPE", 8, 1), PERSON, b"\0\1s\1v", key(b"g", "graphdata", 1, b"x"),
                    key(b"t2", "TSDB-TYPE", 8, 1.0))
         everything = ('graphdata: 1, such as key "g".*time series.*: 2, such as key "t1".*"areas".*GEOSHAPE.*'
-                      '"near".*SVS-VAMANA.*loomcache-copy-from-redis')
+                      'loomcache-copy-from-redis')
         self.file.write_bytes(file)
         self.fails(everything, node, "restore", self.file, "--check")
         node.call("REPLICAOF", "127.0.0.1", self.enterContext(master(file, b"")))
@@ -165,8 +167,8 @@ class FromRedis(Moves):
 
         target = self.single()
         ended = copy(str(self.file), url(target))
-        self.assertEqual((ended.returncode, ended.stderr.count("not copied: ")), (1, 5), ended.stderr)
-        self.assert_arrived(target, [PEOPLE, ALIAS])
+        self.assertEqual((ended.returncode, ended.stderr.count("not copied: ")), (1, 4), ended.stderr)
+        self.assert_arrived(target, [near, PEOPLE, ALIAS])
 
 
 class FromLoomCache(Moves):

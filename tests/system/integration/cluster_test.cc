@@ -54,7 +54,7 @@ void CheckSlotMap(Cluster& cluster) {
       with_leaders_alone += nodes == 1 ? 1 : 0;
     }
     CHECK(next == discovery::kSlots);
-    CHECK(with_leaders_alone < Cluster::kNodes);
+    CHECK(with_leaders_alone <= Cluster::kNodes);
   }
 }
 

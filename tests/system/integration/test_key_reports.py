@@ -8,7 +8,7 @@ import unittest
 from collections.abc import Iterator
 from typing import Any
 
-from loomtools import forwarding, resp, server
+from loomtools import case, forwarding, resp, server
 from loomtools.deployment import Deployment
 from loomtools.resp import fields
 from loomtools.wait import wait_until
@@ -207,6 +207,16 @@ class ThreeNodes(unittest.TestCase):
             wait_until(has_failed_over, 120, "the new leaders report the keys")
             for node in self.nodes:
                 node.kill()
+
+
+class Frequencies(case.Case):
+    def test_the_key_with_half_of_the_reads_has_the_highest_frequency(self) -> None:
+        client = self.connect(self.deploy(profile="cache").servers[0])
+        client.call_all([("SET", number, "x") for number in range(500)])
+        for _ in range(40):
+            client.call_all([("GET", key) for number in range(500) for key in (number, 0)])
+        hottest, *others = client.call_all([("OBJECT", "FREQ", number) for number in range(500)])
+        self.assertGreater(hottest, max(others))
 
 
 if __name__ == "__main__":

@@ -109,7 +109,7 @@ class Search(Searching):
                 with self.subTest(clauses, dialect=dialect):
                     self.assertEqual(self.column(f"LOAD 3 @__key AS x {clauses} DIALECT {dialect}"), expected)
         self.assertEqual(self.column("LOAD 1 @n DIALECT 3", "n"), "[9,500] [10] [90]")
-        self.assertEqual(self.column("GROUPBY 1 @n DIALECT 3", "n"), "[9] [10] [90]")
+        self.assertEqual(self.column("GROUPBY 1 @n DIALECT 3", "n"), "[9] [10] [90] [500]")
         self.assertEqual(self.column("LOAD 1 @b DIALECT 3", "b"), "[true] [false] [null]")
         self.assertEqual(self.column("LOAD 3 $.n AS all APPLY @all+1 AS x DIALECT 3"), "10 11 91")
         self.assertEqual(run(self.client, "FT.SEARCH index @b:{false} RETURN 1 b")[2], [b"b", b"0"])

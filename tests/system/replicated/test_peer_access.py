@@ -92,6 +92,31 @@ class PeerAccess(unittest.TestCase):
                    WAIT_SECONDS, "the old password has ended")
         self.assert_refused("--requirepass", "old")
 
+    def test_a_revoked_or_restricted_password_admits_no_node(self) -> None:
+        first, _ = [self.seeded(number, *LOCKED) for number in range(2)]
+        self.settle()
+        self.wait_protected()
+        with resp.Connection(first.port, timeout=60) as client:
+            client.call("AUTH", PASSWORD)
+            client.call("ACL", "SETUSER", "default", "resetpass", ">new")
+            self.assert_refused(*LOCKED)
+            client.call("ACL", "SETUSER", "admin", "on", ">strong", "+@all")
+            client.call("ACL", "SETUSER", "default", "-@admin")
+        self.assert_refused("--requirepass", "new")
+
+    def test_a_secret_replaces_the_password_and_the_key_and_can_be_changed(self) -> None:
+        old, new = "the-first-long-secret", "the-second-long-secret"
+        for secrets in "", old, f"{new},{old}", new:
+            for number in range(2):
+                self.seeded(number, *LOCKED, "--cluster-secret", secrets)
+                if len(self.nodes.servers) == 2:
+                    self.settle()
+        self.assert_refused(*LOCKED)
+        self.assert_refused(*LOCKED, "--cluster-secret", old)
+        self.seeded(2, *LOCKED, "--cluster-secret", new)
+        self.settle()
+        wait_for_log(self.seeded(1, *LOCKED), "refuses this node")  # It has the key.
+
     def test_a_password_from_acl_setuser_protects_a_running_cluster(self) -> None:
         first, _ = [self.seeded(number) for number in range(2)]
         self.settle("")

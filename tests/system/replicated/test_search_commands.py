@@ -310,7 +310,7 @@ class Alone(Searching):
         run(client, f"FT.CREATE index {SCHEMA} {VECTOR}")
         for error, line in (
                 ("Syntax error", "FT.CREATE new FILTER @a> SCHEMA a TAG"),
-                ("SKIPINITIALSCAN", "FT.CREATE new SKIPINITIALSCAN SCHEMA a TAG"),
+                ("NOFREQS", "FT.CREATE new NOFREQS SCHEMA a TAG"),
                 ("GEOSHAPE", "FT.CREATE new SCHEMA a GEOSHAPE"),
                 ("PHONETIC", "FT.CREATE new SCHEMA a TEXT PHONETIC dm:en"),
                 ("INT32", f"FT.CREATE new SCHEMA {VECTOR.replace('FLOAT32', 'INT32')}"),

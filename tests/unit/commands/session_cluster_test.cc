@@ -38,6 +38,17 @@ void Form(FakeNode& node, const std::vector<raft::NodeId>& leaders) {
   if (!leaders.empty()) map.map = discovery::PartitionMap(static_cast<uint32_t>(leaders.size()));
 }
 
+// An entry of CLUSTER SLOTS, with a digit for each node.
+std::string Entry(int first, int last, const std::string& nodes) {
+  std::string text = "*" + std::to_string(2 + nodes.size()) + "\r\n:" + std::to_string(first) +
+                     "\r\n:" + std::to_string(last) + "\r\n";
+  for (const char id : nodes) {
+    text += "*4\r\n$8\r\n10.0.0." + std::string(1, id) + "\r\n:7000\r\n$40\r\n" +
+            std::string(40, id) + "\r\n*0\r\n";
+  }
+  return text;
+}
+
 TEST_CASE("cluster: commands of a cluster are refused where there is none") {
   FakeNode node;
   FakeSession& session = node.Connect(1);
@@ -114,8 +125,7 @@ TEST_CASE("cluster: clients are sent to no leader whose address is not known yet
   CHECK(ranges[0].owner == 1);  // It lets them wait, or sends them on when it knows where.
   FakeSession& session = node.Connect(1);
   const std::string slots = node.Run(session, {"cluster", "slots"});
-  CHECK(slots == "*1\r\n*3\r\n:0\r\n:16383\r\n*4\r\n$8\r\n10.0.0.1\r\n:7000\r\n$40\r\n" +
-                     std::string(40, '1') + "\r\n*0\r\n");
+  CHECK(slots == "*2\r\n" + Entry(16383, 16383, "111") + Entry(0, 16382, "1"));
   CHECK(node.Run(session, {"cluster", "nodes"}).find("master,fail?,noaddr") != std::string::npos);
 }
 
@@ -146,28 +156,17 @@ TEST_CASE("cluster: SLOTS lists the leader first, and leaves out followers that 
   Form(node, {2});
   node.map->nodes[2].connected = false;
   FakeSession& session = node.Connect(1);
-  const std::string name1(40, '1');
-  const std::string name2(40, '2');
   CHECK(node.Run(session, {"cluster", "slots"}) ==
-        "*1\r\n*4\r\n:0\r\n:16383\r\n*4\r\n$8\r\n10.0.0.2\r\n:7000\r\n$40\r\n" + name2 +
-            "\r\n*0\r\n*4\r\n$8\r\n10.0.0.1\r\n:7000\r\n$40\r\n" + name1 + "\r\n*0\r\n");
+        "*2\r\n" + Entry(16383, 16383, "222") + Entry(0, 16382, "21"));
 }
 
 TEST_CASE("cluster: SLOTS names each leader as such before it is a follower anywhere") {
   FakeNode node;
   Form(node, {3, 3, 1, 2});
   const std::string slots = node.Run(node.Connect(1), {"cluster", "slots"});
-  const auto entry = [](int first, int last, const std::string& nodes) {
-    std::string text = "*5\r\n:" + std::to_string(first) + "\r\n:" + std::to_string(last) + "\r\n";
-    for (const char id : nodes) {
-      text += "*4\r\n$8\r\n10.0.0." + std::string(1, id) + "\r\n:7000\r\n$40\r\n" +
-              std::string(40, id) + "\r\n*0\r\n";
-    }
-    return text;
-  };
-  CHECK(slots == "*5\r\n" + entry(12287, 12287, "111") + entry(16383, 16383, "222") +
-                     entry(0, 8191, "312") + entry(8192, 12286, "123") +
-                     entry(12288, 16382, "213"));
+  CHECK(slots == "*6\r\n" + Entry(8191, 8191, "333") + Entry(12287, 12287, "111") +
+                     Entry(16383, 16383, "222") + Entry(0, 8190, "312") +
+                     Entry(8192, 12286, "123") + Entry(12288, 16382, "213"));
 }
 
 TEST_CASE("cluster: SLOTS names a slot that has a partition of its own just once") {
@@ -175,9 +174,8 @@ TEST_CASE("cluster: SLOTS names a slot that has a partition of its own just once
   Form(node, std::vector<raft::NodeId>(discovery::kSlots, 1));
   node.map->partitions[5].leader = 2;
   const std::string slots = node.Run(node.Connect(1), {"cluster", "slots"});
-  CHECK(slots.starts_with("*3\r\n*5\r\n:5\r\n:5\r\n"));
-  CHECK(slots.find("*5\r\n:0\r\n:4\r\n") != std::string::npos);
-  CHECK(slots.find("*5\r\n:6\r\n:16383\r\n") != std::string::npos);
+  CHECK(slots == "*4\r\n" + Entry(4, 4, "111") + Entry(5, 5, "222") + Entry(0, 3, "123") +
+                     Entry(6, 16383, "123"));
 }
 
 TEST_CASE("cluster: an entry of SLOTS names the preferred endpoint, and the others beside it") {
@@ -211,7 +209,7 @@ TEST_CASE("cluster: NODES has eight fields and then the slots") {
   const std::string reply = node.Run(session, {"cluster", "nodes"});
   CHECK(reply.substr(reply.find('\n') + 1) ==
         std::string(40, '1') +
-            " 10.0.0.1:7000@17000 myself,master - 0 0 7 connected 0-8191 12288-16383\n" +
+            " 10.0.0.1:7000@17000 myself,master - 0 0 16 connected 0-8191 12288-16383\n" +
             std::string(40, '2') +
             " 10.0.0.2:7000@17000,two master - 0 5000 6 connected 8192-12287\n" +
             std::string(40, '3') +

@@ -162,8 +162,8 @@ TEST_CASE("overview: a removed node does not speak for the cluster") {
 TEST_CASE("overview: a report that is cut is refused") {
   const std::string packed = Pack(Trio().reports[1]);
   CHECK(Pack(Unpack<NodeFacts>(packed).value_or(NodeFacts())) == packed);
-  // That of 0.3.0 ends before the three facts about tiering, which take a byte each.
-  const size_t older_size = packed.size() - 3;
+  // That of 0.3.0 ends before the nine newest facts, which take a byte each.
+  const size_t older_size = packed.size() - 9;
   for (size_t size = 0; size < packed.size(); ++size)
     CHECK(Unpack<NodeFacts>(packed.substr(0, size)).has_value() == (size == older_size));
 }

@@ -50,15 +50,25 @@ class GroupStage final : public Stage {
   GroupStage(std::vector<size_t> properties, std::vector<Reducer> reducers)
       : properties_(std::move(properties)), reducers_(std::move(reducers)) {}
 
-  // A row with lists joins the group of each combination of their elements.
+  // A row with lists, or with several matches of a path, joins the group of each combination of
+  // their elements.
   Result<bool> Push(Record& record, Budget& budget) override {
     std::vector<size_t> elements(properties_.size());
+    std::vector<std::vector<std::string_view>> scalars(properties_.size());
+    for (size_t i = 0; i < properties_.size(); ++i) {
+      const std::string& matches = record.values[properties_[i]].matches;
+      budget.Spend(static_cast<size_t>(std::ranges::count(matches, ',')), 0);
+      if (!budget.exceeded()) scalars[i] = ScalarsIn(matches);
+    }
     do {
       std::vector<Value> key;
       key.reserve(properties_.size());
       for (size_t i = 0; i < properties_.size() && !budget.exceeded(); ++i) {
         const Value& value = record.values[properties_[i]];
-        if (!value.is_list()) {
+        if (!scalars[i].empty()) {
+          key.push_back(
+              Canonical(Value::FirstOf(std::string("[").append(scalars[i][elements[i]]) + "]")));
+        } else if (!value.is_list()) {
           key.push_back(Canonical(value));
         } else {
           key.push_back(value.list.empty() ? Value() : Value::Text(value.list[elements[i]]));
@@ -66,7 +76,7 @@ class GroupStage final : public Stage {
         budget.Spend(1, key.back().text.size());
       }
       if (!budget.exceeded()) Join(std::move(key), record, budget);
-    } while (!budget.exceeded() && Advance(record, elements));
+    } while (!budget.exceeded() && Advance(record, scalars, elements));
     return false;
   }
 
@@ -101,9 +111,11 @@ class GroupStage final : public Stage {
     }
   };
 
-  bool Advance(const Record& record, std::vector<size_t>& elements) const {
+  bool Advance(const Record& record, std::span<const std::vector<std::string_view>> scalars,
+               std::vector<size_t>& elements) const {
     for (size_t i = 0; i < elements.size(); ++i) {
-      if (++elements[i] < record.values[properties_[i]].list.size()) return true;
+      if (++elements[i] < record.values[properties_[i]].list.size() + scalars[i].size())
+        return true;
       elements[i] = 0;
     }
     return false;

@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <cmath>
+#include <set>
 #include <string_view>
 
 #include "server/families/json/text.h"
@@ -19,15 +20,19 @@ std::string FormatNumber(double number) {
           std::to_chars(buffer, std::end(buffer), number, std::chars_format::general, 12).ptr};
 }
 
+std::string_view LeadingScalar(std::string_view json) {
+  if (!json.starts_with('"')) return json.substr(0, json.find_first_of(",[]{"));
+  size_t end = 1;
+  while (end < json.size() && json[end] != '"') end += json[end] == '\\' ? 2 : 1;
+  return json.substr(0, end + 1);
+}
+
 // Returns the text of the value that FirstOf takes, or nothing if that is no scalar. The matches
 // are minified, and may be too large to parse for each row.
 std::string_view FirstScalarIn(std::string_view matches) {
   if (!matches.starts_with('[')) return {};
   matches.remove_prefix(matches.starts_with("[[") ? 2 : 1);
-  if (!matches.starts_with('"')) return matches.substr(0, matches.find_first_of(",[]{"));
-  size_t end = 1;
-  while (end < matches.size() && matches[end] != '"') end += matches[end] == '\\' ? 2 : 1;
-  return matches.substr(0, end + 1);
+  return LeadingScalar(matches);
 }
 
 }  // namespace
@@ -87,6 +92,18 @@ Value Canonical(const Value& value) {
   if (!value.matches.empty())
     canonical.matches.append("[").append(FirstScalarIn(value.matches)).append("]");
   return canonical;
+}
+
+std::vector<std::string_view> ScalarsIn(std::string_view matches) {
+  std::set<std::string_view> scalars;
+  for (size_t at = 0; (at = matches.find_first_not_of("[],", at)) != std::string_view::npos;) {
+    const std::string_view scalar = LeadingScalar(matches.substr(at));
+    if (scalar.empty()) return {};
+    scalars.insert(scalar.ends_with(".0") ? scalar.substr(0, scalar.size() - 2)
+                                          : scalar);  // 1.0 is 1.
+    at += scalar.size();
+  }
+  return {scalars.begin(), scalars.end()};
 }
 
 size_t BytesOf(std::span<const Value> values) {

@@ -49,6 +49,9 @@ int Compare(const Value& a, const Value& b);
 int CompareForSort(const Value& a, const Value& b, bool descending);
 // Returns the one form of all values that compare equal.
 Value Canonical(const Value& value);
+// The scalars among the matches of a path and in their arrays, each as its minified text, and once.
+// It is empty if they have an object.
+std::vector<std::string_view> ScalarsIn(std::string_view matches);
 size_t BytesOf(std::span<const Value> values);
 
 struct Record {

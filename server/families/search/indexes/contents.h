@@ -20,7 +20,8 @@ struct Contents {
         filter(KeyFilter::Compile(*schema).value()),
         documents(memory, seed),
         unfit(memory, seed),
-        terms(*schema, memory, seed) {}
+        terms(*schema, memory, seed),
+        scores(memory, 1) {}
 
   const std::shared_ptr<const queries::Schema> schema;
   KeyFilter filter;
@@ -28,6 +29,7 @@ struct Contents {
   Documents documents;
   Documents unfit;  // Keys that are left out, but may fit once a field has expired.
   Terms terms;
+  NumberColumn scores;                       // From SCORE_FIELD.
   std::map<uint32_t, NumberColumn> numbers;  // By the index of the field, like `vectors`.
   std::map<uint32_t, VectorColumn> vectors;
 };

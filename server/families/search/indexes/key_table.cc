@@ -14,6 +14,18 @@ constexpr uint64_t kKeyWork = 300;
 constexpr uint64_t kFieldWork = 100;
 constexpr size_t kFailedKeyBytesMax = 1024;
 
+// As in Redis, an invalid score or language counts as a missing one.
+FieldValues ReadIfValid(const Source& source, const std::optional<queries::Field>& field) {
+  return field ? source.Read(*field).value_or(FieldValues()) : FieldValues();
+}
+
+std::string LanguageIn(const FieldValues& values) {
+  constexpr size_t kLanguageBytesMax = 32;
+  if (values.texts.empty()) return {};
+  const std::string language = queries::FoldCase(values.texts[0].substr(0, kLanguageBytesMax));
+  return queries::Stemmer::Knows(language) ? language : "";
+}
+
 void ForgetUnfit(Contents& all, std::string_view key) {
   if (all.unfit.size() == 0) return;
   if (const std::optional<Doc> doc = all.unfit.Find(key)) all.unfit.Remove(*doc);
@@ -76,7 +88,10 @@ std::optional<uint64_t> KeyTable::Put(const storage::Item& item, int64_t now_ms,
     stored_bytes += 2 * read->rows.size() + sizeof(double) * read->numbers.size();
     values.push_back(std::move(*read));
   }
-  if (!may_allocate(stored_bytes)) return std::nullopt;
+  const std::vector<double> scores = ReadIfValid(source, all.schema->score_field).numbers;
+  if (is_refused) return std::nullopt;
+  const std::string language = LanguageIn(ReadIfValid(source, all.schema->language_field));
+  if (is_refused || !may_allocate(stored_bytes)) return std::nullopt;
 
   ForgetUnfit(all, item.key());
   const std::optional<Doc> found = all.documents.Find(item.key());
@@ -84,7 +99,8 @@ std::optional<uint64_t> KeyTable::Put(const storage::Item& item, int64_t now_ms,
   all.documents.SetDeadline(doc, deadline_ms);
   for (auto& [field, column] : all.numbers) column.Set(doc, values[field].numbers);
   for (auto& [field, column] : all.vectors) work += column.Set(doc, values[field].rows);
-  all.terms.Set(doc, std::move(values));
+  all.scores.Set(doc, std::span(scores).first(scores.empty() ? 0 : 1));
+  all.terms.Set(doc, std::move(values), language);
   return work;
 }
 
@@ -122,6 +138,7 @@ uint64_t KeyTable::Remove(std::string_view key) {
   uint64_t work = kKeyWork + all.terms.Remove(*doc);
   for (auto& [field, column] : all.numbers) column.Set(*doc, {});
   for (auto& [field, column] : all.vectors) work += column.Set(*doc, {});
+  all.scores.Set(*doc, {});
   all.documents.Remove(*doc);
   return work;
 }

@@ -59,6 +59,7 @@ int RankOf(Type type) {
 
 Matcher::Matcher(Contents& contents, const queries::Query& query, const queries::TextCounts* sums)
     : contents_(contents),
+      options_(query.extras.newer),
       counts_{.documents = contents.documents.size(), .words = contents.terms.total_words()},
       sums_(sums != nullptr ? *sums : counts_),
       scorer_(contents, query.extras, sums_),
@@ -137,7 +138,8 @@ void Matcher::BindTerms(Node& node) {
   node.trusts_postings = condition.type != Type::kPhrase && first.patterns.empty();
   for (uint32_t i = 0; i < fields.size() && node.has_text; ++i) {
     if (fields[i].type != queries::FieldType::kText || fields[i].no_index) continue;
-    if (!Lists(node.fields, i) || (fields[i].no_stem && !first.by_stem.empty()))
+    if (!Lists(node.fields, i) ||
+        ((fields[i].no_stem || contents_.schema->language_field) && !first.by_stem.empty()))
       node.trusts_postings = false;
   }
   const uint64_t cells = contents_.terms.total_cells() / std::max<uint64_t>(counts_.documents, 1);
@@ -182,7 +184,8 @@ void Matcher::BindWord(const queries::Term& term, bool stems, TermSet& set) {
   BindTerm(kWordRealm, term, set);
   if (term.match != Match::kWhole) return;
   if (stems && !term.text.empty()) {
-    contents_.terms.FindByStem(term.text, set.by_stem);
+    set.stem = contents_.terms.Stem(term.text, options_.language);
+    contents_.terms.FindByStem(set.stem, set.by_stem);
     SortUnique(set.by_stem);
     if (!set.ids.empty()) std::erase(set.by_stem, set.ids[0]);
     work_ += 3 * kLookupWork;
@@ -213,7 +216,7 @@ void Matcher::CountExactWord(Node& node) {
     return !contents_.schema->fields[field].no_stem;
   };
   node.stems = node.condition->stems && std::ranges::any_of(node.fields, has_stems);
-  node.is_own_stem = node.stems && contents_.terms.Stem(word) == word;
+  node.is_own_stem = node.stems && node.terms[0].stem == word;
   node.exact_index = exact_counts_.size();
   exact_counts_.push_back(ids.empty() ? 0 : contents_.terms.dictionary().postings(ids[0]).size());
 }
@@ -313,8 +316,9 @@ bool Matcher::Fits(const queries::Pattern& pattern, TermId id) const {
   return pattern.Matches(contents_.terms.dictionary().text(id), work_, work_max_);
 }
 
-bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId id) const {
-  if (set.Has(id) || (!field.no_stem && Lists(set.by_stem, id))) return true;
+bool Matcher::Contains(const TermSet& set, const queries::Field& field, TermId id, Doc doc) const {
+  if (set.Has(id)) return true;
+  if (!field.no_stem && Lists(set.by_stem, id)) return contents_.terms.HasStemIn(doc, id, set.stem);
   const Dictionary& dictionary = contents_.terms.dictionary();
   if (set.patterns.empty() || id == kGap || dictionary.realm(id) == kMissingRealm) return false;
   return !is_exhausted() &&
@@ -332,7 +336,7 @@ Matcher::Frequency Matcher::Occurrences(const Node& node, Doc doc, Marks* marks)
     const size_t length = node.terms.size();
     for (size_t first = 0; first + length <= ids.size() && !is_exhausted(); ++first) {
       size_t same = 0;
-      while (same < length && Contains(node.terms[same], field, ids[first + same])) ++same;
+      while (same < length && Contains(node.terms[same], field, ids[first + same], doc)) ++same;
       work_ += kCellWork * (1 + same);
       if (same != length) continue;
       ++found.count;
@@ -388,7 +392,7 @@ std::set<std::string_view> Matcher::FoundWords(Doc doc, uint32_t field) const {
     if (!Lists(node->fields, field)) continue;
     for (const TermSet& set : node->terms) {
       for (const TermId id : ids) {
-        if (Contains(set, contents_.schema->fields[field], id))
+        if (Contains(set, contents_.schema->fields[field], id, doc))
           words.insert(contents_.terms.dictionary().text(id));
       }
     }
@@ -398,12 +402,12 @@ std::set<std::string_view> Matcher::FoundWords(Doc doc, uint32_t field) const {
 
 double Matcher::Score(Doc doc) {
   const bool has_terms = root_.has_text || (root_.has_tags && has_exact_sums_);
-  if (!has_terms || scorer_.is(queries::Scoring::kDocument)) return scorer_.Finish(1);
+  if (!has_terms || scorer_.is(queries::Scoring::kDocument)) return scorer_.Finish(1, doc);
   const double sum = Score(root_, doc);
   if (scorer_.is(queries::Scoring::kDisMax)) return sum;
-  if (!scorer_.counts_distances()) return scorer_.Finish(sum);
+  if (!scorer_.counts_distances()) return scorer_.Finish(sum, doc);
   work_ += kNormWork * contents_.terms.CountWords(doc);
-  return scorer_.Finish(sum / scorer_.Norm(doc) / Spread(root_, doc));
+  return scorer_.Finish(sum / scorer_.Norm(doc) / Spread(root_, doc), doc);
 }
 
 // It is 0 if the node does not match.
@@ -443,13 +447,13 @@ double Matcher::ScoreText(const Node& node, Doc doc) {
 
 // Each whole tag counts once, and so do all parts of tags together.
 double Matcher::ScoreTags(const Node& node, Doc doc) {
-  if (!has_exact_sums_) return 0;
+  if (!has_exact_sums_ || !options_.scores_tags) return 0;
   matched_tags_.clear();
   contents_.terms.ForEachField(doc, [&](uint32_t field, std::span<const TermId> ids) {
     if (field != node.fields[0] || is_exhausted()) return;
     work_ += kCellWork * ids.size();
     for (const TermId id : ids) {
-      if (!Contains(node.terms[0], contents_.schema->fields[field], id)) continue;
+      if (!Contains(node.terms[0], contents_.schema->fields[field], id, doc)) continue;
       const auto whole = node.tag_indexes.find(id);
       matched_tags_.push_back(
           whole != node.tag_indexes.end() ? counts_.matches.size() + whole->second : kUncounted);

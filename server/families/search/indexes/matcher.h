@@ -81,7 +81,7 @@ class Matcher {
   void NarrowByValues(const Node& node, Window& window);
   bool Matches(const Node& node, Doc doc);
   bool Fits(const queries::Pattern& pattern, TermId id) const;
-  bool Contains(const TermSet& set, const queries::Field& field, TermId id) const;
+  bool Contains(const TermSet& set, const queries::Field& field, TermId id, Doc doc) const;
   Frequency Occurrences(const Node& node, Doc doc, Marks* marks = nullptr);
   std::optional<Marks> Locate(const Node& node, Doc doc);
 
@@ -91,6 +91,7 @@ class Matcher {
   double Spread(const Node& node, Doc doc);
 
   Contents& contents_;
+  const queries::Extras::Newer& options_;
   queries::TextCounts counts_;          // With the first part of its `matches`.
   std::vector<uint64_t> exact_counts_;  // The second part.
   const queries::TextCounts& sums_;

@@ -53,8 +53,9 @@ double Scorer::Norm(Doc doc) const {
   return norm > 0 ? norm : 1;
 }
 
-double Scorer::Finish(double sum) const {
-  const double score = contents_.schema->score * sum;
+double Scorer::Finish(double sum, Doc doc) const {
+  const double own = contents_.scores.First(doc);
+  const double score = (std::isfinite(own) ? own : contents_.schema->score) * sum;
   return is(Scoring::kBm25Tanh) ? std::tanh(score / std::max(extras_.tanh_factor, 1U)) : score;
 }
 

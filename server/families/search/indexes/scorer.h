@@ -23,7 +23,7 @@ class Scorer {
   double Rarity(size_t count_index) const;
   double Weigh(double rarity, double frequency, Doc doc) const;
   double Norm(Doc doc) const;  // The sum is divided by it.
-  double Finish(double sum) const;
+  double Finish(double sum, Doc doc) const;
 
  private:
   const Contents& contents_;

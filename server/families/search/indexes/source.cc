@@ -180,6 +180,8 @@ int64_t Source::DeadlineMs(const queries::Schema& schema,
       if (at_ms > now_ms_) first_ms = std::min(first_ms, at_ms);
     };
     for (const queries::Field& field : schema.fields) consider(field.path);
+    if (schema.score_field) consider(schema.score_field->path);
+    if (schema.language_field) consider(schema.language_field->path);
     std::ranges::for_each(others, consider);
   }
   return first_ms;

@@ -12,8 +12,9 @@
 namespace server::indexes {
 
 struct TermSet {
-  std::vector<TermId> ids;                 // Sorted, like `by_stem`.
-  std::vector<TermId> by_stem;             // They do not count in a field with NOSTEM.
+  std::vector<TermId> ids;      // Sorted, like `by_stem`.
+  std::vector<TermId> by_stem;  // They do not count in a field with NOSTEM.
+  std::string stem;
   std::vector<queries::Pattern> patterns;  // Those with too many terms to list them.
   uint64_t pattern_work = 0;               // To compare one term with them.
   std::optional<size_t> count_index;       // In TextCounts::matches, for a whole word.

@@ -31,13 +31,38 @@ std::string_view FirstWords(std::string_view text) {
 
 uint32_t Terms::CountWords(Doc doc) const { return records_[doc][kWordsCell]; }
 
-std::string_view Terms::Stem(std::string_view word) {
-  if (!stemmer_) stemmer_.emplace(schema_.language);
-  return stemmer_->Stem(word);
+uint8_t Terms::NumberOf(const std::string& language) {
+  const std::string& name = language.empty() ? schema_.language : language;
+  size_t number = 0;
+  while (number < stemmers_.size() && stemmers_[number].first != name) ++number;
+  if (number == stemmers_.size()) stemmers_.emplace_back(name, queries::Stemmer(name));
+  return static_cast<uint8_t>(number);
 }
 
-void Terms::FindByStem(std::string_view word, std::vector<TermId>& ids) {
-  const std::string_view stem = Stem(word);
+queries::Stemmer& Terms::StemmerOf(Doc doc) {
+  const uint8_t number = schema_.language_field ? languages_[doc] : NumberOf({});
+  return stemmers_[number].second;
+}
+
+std::string_view Terms::Stem(std::string_view word, const std::string& language) {
+  const uint8_t number = NumberOf(language);
+  return stemmers_[number].second.Stem(word);
+}
+
+bool Terms::HasStemIn(Doc doc, TermId word, std::string_view stem) {
+  if (!schema_.language_field) return true;
+  return dictionary_.text(word) == stem || StemmerOf(doc).Stem(dictionary_.text(word)) == stem;
+}
+
+void Terms::ReleaseStems(TermId word) {
+  for (auto& [language, stemmer] : stemmers_) {
+    if (!schema_.language_field && language != schema_.language) continue;
+    const auto entry = dictionary_.Find(kStemRealm, stemmer.Stem(dictionary_.text(word)));
+    if (entry && dictionary_.postings(*entry).Contains(word)) dictionary_.Remove(*entry, word);
+  }
+}
+
+void Terms::FindByStem(std::string_view stem, std::vector<TermId>& ids) {
   if (const auto id = dictionary_.Find(kWordRealm, stem)) ids.push_back(*id);
   if (const auto id = dictionary_.Find(kStemRealm, stem)) dictionary_.postings(*id).AppendTo(ids);
 }
@@ -67,9 +92,14 @@ void Terms::NextOldField(Change& change) {
   change.next_old += 2 + change.known.size();
 }
 
-void Terms::Set(Doc doc, std::vector<FieldValues> values) {
+void Terms::Set(Doc doc, std::vector<FieldValues> values, const std::string& language) {
   assert(!is_changing());
-  const uint64_t print = Fingerprint(values);
+  uint64_t print = Fingerprint(values);
+  if (schema_.language_field) {
+    if (doc >= languages_.size()) languages_.resize(doc + 1);
+    languages_[doc] = NumberOf(language);
+    print += languages_[doc];
+  }
   std::vector<uint32_t> head = {static_cast<uint32_t>(print), static_cast<uint32_t>(print >> 32),
                                 0};
   if (doc < records_.size() && !records_[doc].empty() &&
@@ -112,8 +142,9 @@ void Terms::AddWord(std::string_view word) {
   if (schema_.IsStopWord(word)) return;
   const Dictionary::Added added = AddTerm(kWordRealm, word);
   ++change_->cells[kWordsCell];
-  if (!added.is_new) return;
-  if (const std::string_view stem = Stem(word); stem != word)
+  if (!added.is_new && !schema_.language_field) return;
+  if (schema_.language_field) change_->work += kTermWork;
+  if (const std::string_view stem = StemmerOf(change_->doc).Stem(word); stem != word)
     dictionary_.Add(kStemRealm, stem, added.id);
 }
 
@@ -184,12 +215,8 @@ bool Terms::ReleaseSome(Change& change, uint64_t work_max) {
     if (!dictionary_.Exists(id) || (!change.values.empty() && dictionary_.stamp(id) == stamp_) ||
         !dictionary_.postings(id).Contains(change.doc))
       continue;
-    if (dictionary_.postings(id).size() == 1 && dictionary_.realm(id) == kWordRealm) {
-      const std::string_view word = dictionary_.text(id);
-      const std::string_view stem = Stem(word);
-      const auto entry = stem != word ? dictionary_.Find(kStemRealm, stem) : std::nullopt;
-      if (entry) dictionary_.Remove(*entry, id);
-    }
+    if (dictionary_.postings(id).size() == 1 && dictionary_.realm(id) == kWordRealm)
+      ReleaseStems(id);
     dictionary_.Remove(id, change.doc);
     change.work += kTermWork;
   }

@@ -26,15 +26,17 @@ inline constexpr TermId kGap = UINT32_MAX;  // In a record, between two values o
 class Terms {
  public:
   Terms(const queries::Schema& schema, std::pmr::memory_resource& memory, uint64_t seed)
-      : schema_(schema), seed_(seed), dictionary_(memory), records_(&memory) {}
+      : schema_(schema), seed_(seed), dictionary_(memory), records_(&memory), languages_(&memory) {}
 
   const Dictionary& dictionary() const { return dictionary_; }
   uint64_t total_words() const { return total_words_; }
   uint64_t total_cells() const { return total_cells_; }
   uint32_t CountWords(Doc doc) const;
-  std::string_view Stem(std::string_view word);  // Valid until the next stem is computed.
-  // Appends the other words that a query for `word` finds in a field with stems.
-  void FindByStem(std::string_view word, std::vector<TermId>& ids);
+  // It is valid until the next stem is computed. An empty language is that of the index.
+  std::string_view Stem(std::string_view word, const std::string& language);
+  // Appends the words that have this stem in the language of some document.
+  void FindByStem(std::string_view stem, std::vector<TermId>& ids);
+  bool HasStemIn(Doc doc, TermId word, std::string_view stem);  // For a result of FindByStem.
 
   // Calls visit(field, terms) for each field that has any.
   template <typename Visitor>
@@ -47,7 +49,7 @@ class Terms {
   // Set and Remove may only begin a change, so that a large document takes many short steps. While
   // is_changing(), nothing may be read, and only documents that are quick to remove may change.
   // Work is in the unit of Step::work. `values` has an element for each field of the schema.
-  void Set(Doc doc, std::vector<FieldValues> values);
+  void Set(Doc doc, std::vector<FieldValues> values, const std::string& language);
   uint64_t Remove(Doc doc);                                    // Returns its work.
   std::optional<uint64_t> Continue(MayAllocate may_allocate);  // The same, unless it was refused.
   bool is_changing() const { return change_ != nullptr; }
@@ -79,6 +81,9 @@ class Terms {
   };
 
   uint64_t Fingerprint(std::span<const FieldValues> values) const;
+  uint8_t NumberOf(const std::string& language);
+  queries::Stemmer& StemmerOf(Doc doc);
+  void ReleaseStems(TermId word);
   Record TakeRecord(Doc doc);
   static void NextOldField(Change& change);
   Dictionary::Added AddTerm(Realm realm, std::string_view text);
@@ -92,7 +97,8 @@ class Terms {
   const uint64_t seed_;
   Dictionary dictionary_;
   std::pmr::deque<Record> records_;
-  std::optional<queries::Stemmer> stemmer_;  // Made on first use.
+  std::vector<std::pair<std::string, queries::Stemmer>> stemmers_;  // Each is made on first use.
+  std::pmr::vector<uint8_t> languages_;  // With LANGUAGE_FIELD: the stemmer of each document.
   std::unique_ptr<Change> change_;
   uint64_t stamp_ = 0;  // Of the terms that the latest Set has added.
   uint64_t total_words_ = 0;

@@ -12,20 +12,6 @@
 namespace server::queries {
 namespace {
 
-// In a tag, a backslash before a letter or a digit is an ordinary character.
-bool StartsWithEscape(std::string_view text) {
-  return text.size() > 1 && text[0] == '\\' && (!IsWordByte(text[1]) || text[1] == '_');
-}
-
-std::string UnescapeTag(std::string_view text) {
-  std::string tag;
-  for (; !text.empty(); text.remove_prefix(1)) {
-    if (StartsWithEscape(text)) text.remove_prefix(1);
-    tag += text[0];
-  }
-  return tag;
-}
-
 // White space between the words of a tag counts as one space.
 std::string ReadBareTag(Scanner& in) {
   constexpr std::string_view kDelimiters = "|{}*";
@@ -51,9 +37,9 @@ Term ReadTag(Scanner& in, const Field& field) {
   const bool leading_star = in.TakeAdjacent('*');
   Term term;
   if (in.TakeAdjacent('$')) {
-    term.text = in.Substitute();
+    term.text = Unescape(in.Substitute());
   } else {
-    term.text = in.SeesQuoted() ? UnescapeTag(in.QuotedBytes()) : ReadBareTag(in);
+    term.text = in.SeesQuoted() ? Unescape(in.QuotedBytes()) : ReadBareTag(in);
   }
   term.match = MatchOf(leading_star, in.TakeAdjacent('*'));
   if (term.text.empty() && term.match != Term::Match::kWhole) in.FailSyntax();
@@ -156,7 +142,9 @@ void SetNearestOption(Scanner& in, const std::string& name, const std::string& v
                       Nearest& nearest) {
   if (name == "AS" || name == "YIELD_DISTANCE_AS") {
     NameDistance(in, value, nearest.distance_name);
-  } else if (name == "EF_RUNTIME") {
+  } else if (name == "SEARCH_BUFFER_CAPACITY" || name == "USE_SEARCH_HISTORY") {
+    return;  // They tune the memory of Redis's SVS-VAMANA.
+  } else if (name == "EF_RUNTIME" || name == "SEARCH_WINDOW_SIZE") {
     nearest.breadth = static_cast<uint32_t>(in.Check(ParseCount(name, value, 1, kQueryBreadthMax)));
   } else if (name == "HYBRID_POLICY") {
     nearest.exact = base::EqualsIgnoreCase(value, "adhoc_bf");
@@ -197,7 +185,7 @@ Term ReadWildcard(Scanner& in, bool folds_case) {
 Term ReadFuzzy(Scanner& in) {
   Term term{.text = {}, .match = Term::Match::kFuzzy};
   while (term.edits < kEditsMax && in.Take("%")) ++term.edits;
-  term.text = in.Take("$") ? FoldCase(in.Substitute()) : FoldCase(in.Word());
+  term.text = in.Take("$") ? FoldCase(Unescape(in.Substitute())) : FoldCase(in.Word());
   for (uint8_t i = 0; i < term.edits; ++i) in.Expect("%");
   CheckPattern(in, term);
   return term;

@@ -66,8 +66,10 @@ void DescribeDefinition(const Schema& schema, resp::Writer& out) {
   items.AddList("prefixes", schema.prefixes);
   if (schema.filter) items.Add("filter").Bulk(*schema.filter);
   if (schema.language != "english") items.Add("default_language").Bulk(schema.language);
+  if (schema.language_field) items.Add("language_field").Bulk(schema.language_field->path);
   items.Add("default_score").Double(schema.score);
-  items.Add("indexes_all").Bulk("false");
+  if (schema.score_field) items.Add("score_field").Bulk(schema.score_field->path);
+  items.Add("indexes_all").Bulk(schema.indexes_all ? "true" : "false");
   items.WriteTo(out);
 }
 
@@ -95,11 +97,19 @@ void DescribeField(const Field& field, resp::Writer& out) {
   }
   if (field.type == FieldType::kVector) {
     const VectorOptions& vector = field.vector;
-    items.Add("algorithm").Bulk(vector.has_graph ? "HNSW" : "FLAT");
+    items.Add("algorithm")
+        .Bulk(vector.is_vamana   ? "SVS-VAMANA"
+              : vector.has_graph ? "HNSW"
+                                 : "FLAT");
     items.Add("data_type").Bulk(NameOf(vector.component));
     items.AddCount("dim", vector.dimensions);
     items.Add("distance_metric").Bulk(NameOf(vector.metric));
-    if (vector.has_graph) {
+    if (vector.is_vamana) {
+      items.AddCount("graph_max_degree", uint64_t{2} * vector.degree);
+      items.AddCount("construction_window_size", vector.build_breadth);
+      items.Add("compression").Bulk("NO_COMPRESSION");
+      items.Add("served_by").Bulk("HNSW");
+    } else if (vector.has_graph) {
       items.AddCount("M", vector.degree);
       items.AddCount("ef_construction", vector.build_breadth);
     }
@@ -157,6 +167,8 @@ void DescribeIndex(std::string_view name, const Schema& schema, const IndexFigur
   ItemList items(out.version());
   items.Add("index_name").Bulk(name);
   std::vector<std::string_view> options;
+  if (schema.no_fields) options.emplace_back("NOFIELDS");
+  if (schema.no_offsets) options.emplace_back("NOOFFSETS");
   if (schema.no_highlights) options.emplace_back("NOHL");
   if (schema.max_text_fields) options.emplace_back("MAXTEXTFIELDS");
   items.AddList("index_options", options);

@@ -11,6 +11,8 @@
 #include <tuple>
 #include <vector>
 
+#include "base/field_codec.h"
+
 namespace server::queries {
 
 enum class Scoring : uint8_t {
@@ -72,9 +74,20 @@ struct Extras {
   // The index of a field. The keys of the hits are then the tags that the matches have in it.
   std::optional<uint32_t> lists_tags = {};
 
+  // Version 0.3.0 refuses these, so QueryText::Attach leaves them out while they are the defaults.
+  struct Newer {
+    std::string language = {};  // Of the query's words. Empty: that of the index.
+    bool scores_tags = true;
+
+    bool operator==(const Newer&) const = default;
+    static auto Fields(auto& self) { return std::tie(self.language, self.scores_tags); }
+  };
+  Newer newer = {};
+
   static auto Fields(auto& self) {
     return std::tie(self.ranges, self.proximity, self.scoring, self.tanh_factor, self.highlight,
-                    self.summary, self.shows_sort_field, self.lists_tags);
+                    self.summary, self.shows_sort_field, self.lists_tags, base::kMayEnd,
+                    self.newer);
   }
 };
 

@@ -100,7 +100,8 @@ class QueryParser {
   void ReadExtras(Query& query) {
     if (text_.parameters.empty() || !text_.parameters.back().name.empty()) return;
     std::optional<Extras> extras = base::DecodeFields<Extras>(text_.parameters.back().value);
-    if (!extras || extras->scoring > Scoring::kOldBm25)
+    if (!extras || extras->scoring > Scoring::kOldBm25 ||
+        (!extras->newer.language.empty() && !Stemmer::Knows(extras->newer.language)))
       return in_.Fail("ERR The query has options that this node's version lacks");
     query.extras = std::move(*extras);
     Junction all(Condition::Type::kAll);
@@ -298,7 +299,8 @@ class QueryParser {
     in_.CountClause();
     if (SeesPattern()) return WordOf(ReadWildcard(in_, /*folds_case=*/true), scope);
     const bool leading_star = in_.TakeAdjacent('*');
-    Term term{.text = in_.TakeAdjacent('$') ? FoldCase(in_.Substitute()) : FoldCase(in_.Word())};
+    Term term{.text = in_.TakeAdjacent('$') ? FoldCase(Unescape(in_.Substitute()))
+                                            : FoldCase(in_.Word())};
     term.match = MatchOf(leading_star, in_.TakeAdjacent('*'));
     // The apostrophe of "don't" opens no phrase.
     if (in_.rest().starts_with('\'')) in_.Skip(1);
@@ -406,7 +408,10 @@ void CollectDistanceNames(const Condition& condition, std::vector<std::string>& 
 
 void QueryText::Attach(const Extras& extras) {
   std::string bytes = base::EncodeFields(extras);
-  if (bytes != base::EncodeFields(Extras())) parameters.push_back({"", std::move(bytes)});
+  if (bytes == base::EncodeFields(Extras())) return;
+  if (extras.newer == Extras::Newer())
+    bytes.resize(bytes.size() - base::EncodeFields(extras.newer).size());
+  parameters.push_back({"", std::move(bytes)});
 }
 
 bool Query::HasText() const {

@@ -29,9 +29,9 @@ constexpr std::string_view kDefaultStopWords[] = {
     "in",  "into",  "is",   "it",    "no",    "not",  "of",   "on",  "or",  "such", "that",
     "the", "their", "then", "there", "these", "they", "this", "to",  "was", "will", "with"};
 
-constexpr std::string_view kRefusedIndexOptions[] = {
-    "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD", "NOOFFSETS",
-    "NOFIELDS",       "NOFREQS",     "INDEXALL"};
+constexpr std::string_view kNewerIndexOptions[] = {"LANGUAGE_FIELD", "SCORE_FIELD", "NOOFFSETS",
+                                                   "NOFIELDS", "INDEXALL"};
+constexpr std::string_view kRefusedIndexOptions[] = {"PAYLOAD_FIELD", "NOFREQS"};
 
 std::optional<size_t> PositionOf(std::string_view name, Words names) {
   const auto found = std::find(names.begin(), names.end(), name);
@@ -47,6 +47,9 @@ class SchemaParser {
   Result<Schema> Parse() {
     schema_.stop_words.assign(std::begin(kDefaultStopWords), std::end(kDefaultStopWords));
     while (!args_.empty() && !Take("schema")) ReadIndexOption();
+    for (std::optional<Field>* field : {&schema_.score_field, &schema_.language_field}) {
+      if (*field && schema_.on_json) CompilePath(**field);
+    }
     while (!args_.empty()) ReadField();
     if (schema_.fields.empty()) Fail("ERR Fields arguments are missing");
     if (!error_.empty()) return tl::unexpected(error_);
@@ -108,6 +111,7 @@ class SchemaParser {
     constexpr std::string_view kKeyTypes[] = {"HASH", "JSON"};
     const std::string_view word = Next("FT.CREATE");
     const std::string option = base::ToUpper(word);
+    if (PositionOf(option, kNewerIndexOptions)) schema_.has_newer_options = true;
     if (option == "ON") {
       schema_.on_json = Choice<size_t>(option, kKeyTypes) == 1;
     } else if (option == "PREFIX") {
@@ -131,6 +135,19 @@ class SchemaParser {
       ReadSynonyms();
     } else if (option == "NOHL") {
       schema_.no_highlights = true;
+    } else if (option == "NOOFFSETS") {
+      schema_.no_offsets = schema_.no_highlights = true;
+    } else if (option == "NOFIELDS") {
+      schema_.no_fields = true;
+    } else if (option == "INDEXALL") {
+      constexpr std::string_view kSwitches[] = {"DISABLE", "ENABLE"};
+      schema_.indexes_all = Choice<size_t>(option, kSwitches) == 1;
+    } else if (option == "SCORE_FIELD") {
+      schema_.score_field =
+          Field{.path = std::string(Next(option)), .name = option, .type = FieldType::kNumeric};
+    } else if (option == "LANGUAGE_FIELD") {
+      schema_.language_field =
+          Field{.path = std::string(Next(option)), .name = option, .type = FieldType::kText};
     } else if (option == "MAXTEXTFIELDS") {
       schema_.max_text_fields = true;
     } else if (PositionOf(option, kRefusedIndexOptions)) {
@@ -225,11 +242,15 @@ class SchemaParser {
   }
 
   VectorOptions ReadVectorOptions() {
-    constexpr std::string_view kAlgorithms[] = {"FLAT", "HNSW"};
+    constexpr std::string_view kAlgorithms[] = {"FLAT", "HNSW", "SVS-VAMANA"};
     constexpr std::string_view kMandatory[] = {"TYPE", "DIM", "DISTANCE_METRIC"};
     constexpr size_t kWordsMax = 64;
     VectorOptions options;
-    options.has_graph = Choice<size_t>("The vector algorithm", kAlgorithms) == 1;
+    const std::string_view algorithm =
+        kAlgorithms[Choice<size_t>("The vector algorithm", kAlgorithms)];
+    options.has_graph = algorithm != "FLAT";
+    options.is_vamana = algorithm == "SVS-VAMANA";
+    if (options.is_vamana) schema_.has_newer_options = true;
     const uint32_t count = Count("VECTOR", 0, kWordsMax);
     if (count % 2 != 0) Fail("ERR Bad number of arguments for a vector field: it must be even");
     std::vector<std::string> given;
@@ -253,6 +274,8 @@ class SchemaParser {
       options.metric = Choice<vectors::Metric>(option, kMetricNames);
     } else if (option == "INITIAL_CAP" || option == "BLOCK_SIZE") {
       Count(option, 0, UINT32_MAX);
+    } else if (options.is_vamana) {
+      ReadVamanaOption(option, options);
     } else if (options.has_graph && option == "M") {
       options.degree = std::max(Count(option, 1, vectors::kDegreeMax), vectors::kDegreeMin);
     } else if (options.has_graph && option == "EF_CONSTRUCTION") {
@@ -264,6 +287,28 @@ class SchemaParser {
     } else {
       Fail(NotSupported((options.has_graph ? "The HNSW option " : "The FLAT option ") +
                         Quoted(option)));
+    }
+  }
+
+  // The options of the compression are checked, but the graph holds whole vectors.
+  void ReadVamanaOption(const std::string& option, VectorOptions& options) {
+    constexpr std::string_view kCompressions[] = {"LVQ4",   "LVQ8",       "LVQ4X4",
+                                                  "LVQ4X8", "LEANVEC4X8", "LEANVEC8X8"};
+    if (option == "GRAPH_MAX_DEGREE") {  // The lowest layer has twice the degree.
+      options.degree = std::max((Count(option, 1, uint64_t{2} * vectors::kDegreeMax) + 1) / 2,
+                                vectors::kDegreeMin);
+    } else if (option == "CONSTRUCTION_WINDOW_SIZE") {
+      options.build_breadth = Count(option, 1, kBuildBreadthMax);
+    } else if (option == "SEARCH_WINDOW_SIZE") {
+      options.query_breadth = Count(option, 1, kQueryBreadthMax);
+    } else if (option == "EPSILON") {
+      Amount(option, HUGE_VAL);
+    } else if (option == "COMPRESSION") {
+      Choice<size_t>(option, kCompressions);
+    } else if (option == "TRAINING_THRESHOLD" || option == "REDUCE") {
+      Count(option, 1, UINT32_MAX);
+    } else {
+      Fail(NotSupported("The SVS-VAMANA option " + Quoted(option)));
     }
   }
 

@@ -25,7 +25,8 @@ enum class FieldType : uint8_t { kTag, kNumeric, kText, kGeo, kVector };
 enum class Component : uint8_t { kFloat32, kFloat64, kFloat16, kBFloat16, kInt8, kUint8 };
 
 struct VectorOptions {
-  bool has_graph = false;  // HNSW, and not FLAT.
+  bool has_graph = false;  // HNSW or SVS-VAMANA, and not FLAT.
+  bool is_vamana = false;  // The same graph serves it.
   Component component = Component::kFloat32;
   uint32_t dimensions = 0;
   vectors::Metric metric = vectors::Metric::kCosine;
@@ -59,8 +60,14 @@ struct Schema {
   std::string language = "english";     // As libstemmer names it.
   std::vector<std::string> stop_words;  // Sorted, and in lower case.
   bool has_own_stop_words = false;
-  bool skips_initial_scan = false;
-  int64_t temporary_s = 0;  // 0: the index does not expire.
+  bool skips_initial_scan = false;  // It changes no result, because each start scans all keys.
+  bool has_newer_options = false;   // Than version 0.3.0 knows.
+  bool indexes_all = false;         // Like the next two, it changes no result.
+  bool no_offsets = false;
+  bool no_fields = false;
+  std::optional<Field> score_field;     // It overrides `score` for its document.
+  std::optional<Field> language_field;  // The same for `language`.
+  int64_t temporary_s = 0;              // 0: the index does not expire.
   std::vector<Field> fields;
   std::optional<std::string> filter;                      // See indexes::KeyFilter.
   bool no_highlights = false;                             // NOHL

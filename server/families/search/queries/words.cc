@@ -35,6 +35,15 @@ size_t AppendFolded(std::string_view text, std::string& out) {
 
 }  // namespace
 
+std::string Unescape(std::string_view text) {
+  std::string plain;
+  for (; !text.empty(); text.remove_prefix(1)) {
+    if (StartsWithEscape(text)) text.remove_prefix(1);
+    plain += text[0];
+  }
+  return plain;
+}
+
 std::string FoldCase(std::string_view text) {
   unsigned bits = 0;
   for (const char c : text) bits |= static_cast<unsigned char>(c);

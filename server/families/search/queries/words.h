@@ -17,6 +17,12 @@ constexpr bool IsWordByte(char c) {
          static_cast<unsigned char>(c) >= 0x80;
 }
 
+// In a tag or a parameter, a backslash before a letter or a digit is an ordinary character.
+constexpr bool StartsWithEscape(std::string_view text) {
+  return text.size() > 1 && text[0] == '\\' && (!IsWordByte(text[1]) || text[1] == '_');
+}
+std::string Unescape(std::string_view text);
+
 // Converts to lower case by Unicode's rules. Bytes that are not UTF-8 stay as they are.
 std::string FoldCase(std::string_view text);
 

@@ -75,25 +75,28 @@ const parseInfo = (text) => Object.fromEntries(text.split('\r\n').map((line) => 
 
 /**
  * Returns null without tiering, and a Failure if the server refuses a command.
- * @returns {Promise<{info: Info, disk: Curve<'disk-ratio'>} | Failure | null>}
+ * @returns {Promise<{info: Info, disk: Curve<'disk-ratio'>, nodes: Record<string, number?>[]} | Failure | null>}
  */
 async function readTiering() {
   const [section] = await pipeline([['INFO', 'tiering']]);
   if (section instanceof Failure) return section;
   if ((parseInfo(section).tiering_mode ?? 'no') === 'no') return null;
-  const replies = await pipeline([['INFO', 'memory', 'stats'], ['CACHE.REPORT', 'DISK']]);
-  return replies.find((reply) => reply instanceof Failure) ?? {info: parseInfo(section + replies[0]), disk: replies[1]};
+  const replies = await pipeline([['INFO', 'memory'], ['CACHE.REPORT', 'DISK'], ['OVERVIEW', 'STATUS', 'BRIEF']]);
+  return replies.slice(0, 2).find((reply) => reply instanceof Failure) ??
+    {info: parseInfo(section + replies[0]), disk: replies[1], nodes: replies[2].nodes ?? []};
 }
 
-/** @param {Info} info */
-function tieringTiles(info) {
+/** @param {Info} info @param {Record<string, number?>[]} nodes */
+function tieringTiles(info, nodes) {
   const figure = (/** @type {string} */ name) => Number(info[name]);
-  const [inMemory, onDisk] = [figure('tiering_memory_hits'), figure('tiering_disk_hits')];
-  const reads = inMemory + onDisk + figure('keyspace_misses');
+  const sum = (/** @type {string} */ name) => nodes.reduce((total, node) => total + (node[name] ?? 0), 0);
+  const onDisk = sum('disk-hits');
+  const inMemory = Math.max(sum('hits') - onDisk, 0);
+  const reads = inMemory + onDisk + sum('misses');
   const hits = (/** @type {string} */ label, /** @type {number} */ number) =>
-    tile(label, format.percent(number / reads), `${format.compact(number)} of ${format.compact(reads)} reads on this node`);
+    tile(label, format.percent(number / reads), `${format.compact(number)} of ${format.compact(reads)} reads`);
   return [
-    hits('Hits in memory', inMemory), hits('Hits on disk', onDisk),
+    ...nodes.length ? [hits('Hits in memory', inMemory), hits('Hits on disk', onDisk)] : [],
     tile('Data in memory', format.size(figure('used_memory_dataset')), 'keys and values on this node'),
     tile('Data only on disk', format.size(figure('tiering_cold_bytes')),
         `files take ${format.size(figure('tiering_disk_bytes'))} of ${format.size(figure('tiering_max_disk'))}`)];
@@ -113,7 +116,7 @@ function sizing() {
     const reply = isDenied || misses instanceof Failure ? null : await readTiering();
     isDenied ||= reply instanceof Failure && reply.message.startsWith('NOPERM');
     const tiering = reply instanceof Failure ? null : reply;
-    update(tiles, ...tiering ? tieringTiles(tiering.info) : []);
+    update(tiles, ...tiering ? tieringTiles(tiering.info, tiering.nodes) : []);
     // With `followers`, leaders keep their values in memory, so memory still decides what misses.
     const disk = tiering?.info.tiering_mode === 'yes' ? tiering.disk : null;
     const cards = disk ? [diskReads.element, byDisk.element] : [byMemory.element];

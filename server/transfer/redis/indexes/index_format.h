@@ -18,7 +18,9 @@
 //           | to 24: U initial capacity | one of the next three
 //   flat    to 24: U block size
 //   hnsw    U M | U EF_CONSTRUCTION | U EF_RUNTIME | from 25: D epsilon | from 27: U
-//   vamana  five U | D epsilon
+//           | from 28: two U for the compression
+//   vamana  U compression | U degree | U construction window | U REDUCE | U search window or 0
+//           | D epsilon
 //
 // Version 17 is from the search module 2.0, 18 from 2.2, 20 from 2.4, 21 from 2.6, and 23 from 2.8
 // and 2.10. Redis 8.0 writes 24, 8.2 writes 25, 8.6 writes 26, and 8.10 writes 27.
@@ -36,7 +38,7 @@ inline constexpr uint64_t kBeforeKeys = 1;
 
 inline constexpr uint16_t kOldestVersion = 17;
 inline constexpr uint16_t kWrittenVersion = 23;
-inline constexpr uint16_t kNewestVersion = 27;
+inline constexpr uint16_t kNewestVersion = 29;
 
 enum IndexFlag : uint64_t {
   kStoresOffsets = 0x1,
@@ -87,10 +89,10 @@ inline constexpr std::string_view kComponents[] = {"FLOAT32", "FLOAT64", "BFLOAT
 inline constexpr uint64_t kComponentBytes[] = {4, 8, 2, 2, 1, 1};
 inline constexpr std::string_view kMetrics[] = {"L2", "IP", "COSINE"};
 inline constexpr std::string_view kLanguages[] = {
-    "english",   "arabic",     "basque",     "catalan", "chinese",    "danish",
-    "dutch",     "finnish",    "french",     "german",  "greek",      "hindi",
-    "hungarian", "italian",    "indonesian", "irish",   "lithuanian", "nepali",
-    "norwegian", "portuguese", "romanian",   "russian", "spanish",    "swedish",
-    "tamil",     "turkish",    "armenian",   "serbian", "yiddish",    "tagalog"};
+    "english",    "arabic",  "basque",     "catalan", "chinese",   "danish",     "dutch",
+    "finnish",    "french",  "german",     "greek",   "hindi",     "hungarian",  "italian",
+    "indonesian", "irish",   "lithuanian", "nepali",  "norwegian", "portuguese", "romanian",
+    "russian",    "spanish", "swedish",    "tamil",   "turkish",   "armenian",   "serbian",
+    "yiddish",    "tagalog", "malay"};
 
 }  // namespace server::index_format

@@ -205,8 +205,7 @@ class IndexReader {
       ReadGraph(options);
       AddCounted(words, "HNSW", options);
     } else if (algorithm == kVamana) {
-      for (int i = 0; i < 5; ++i) in_.Unsigned();
-      in_.Double();
+      ReadVamana(options);
       AddCounted(words, "SVS-VAMANA", options);
     } else {
       in_.Fail();
@@ -224,6 +223,16 @@ class IndexReader {
     read("EF_RUNTIME", defaults.query_breadth);
     if (version_ >= 25) in_.Double();
     if (version_ >= 27) in_.Unsigned();
+    for (int i = 0; i < 2 && version_ >= 28; ++i) in_.Unsigned();
+  }
+
+  void ReadVamana(Strings& options) {
+    for (const std::string_view option :
+         {"", "GRAPH_MAX_DEGREE", "CONSTRUCTION_WINDOW_SIZE", "", "SEARCH_WINDOW_SIZE"}) {
+      const uint64_t value = in_.Unsigned();
+      if (!option.empty() && value != 0) Add(options, {option, std::to_string(value)});
+    }
+    in_.Double();
   }
 
   void ReadRule() {
@@ -332,6 +341,11 @@ bool ReadSearchData(uint64_t module_id, storage::rdb::Reader& in, SourceIndexes&
     ReadIndexes(index_format::Items(in), storage::rdb::ModuleVersion(module_id), indexes);
   } else if (type == index_format::kDictionariesType) {
     ReadDictionaries(index_format::Items(in), indexes);
+  } else if (type == "Vk-Search") {
+    storage::rdb::SkipModuleData(in);
+    indexes.Refuse(type,
+                   "the indexes of valkey-search (Vk-Search) cannot be read. Run FT.CREATE again "
+                   "for each index that you had");
   } else {
     return false;
   }

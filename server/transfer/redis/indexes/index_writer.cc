@@ -68,12 +68,17 @@ class IndexWriter {
         at += count.value_or(0);
       } else if (option == "NOHL") {
         flags_ &= ~kStoresHighlights;
+      } else if (option == "NOOFFSETS") {
+        flags_ &= ~(kStoresOffsets | kStoresHighlights);
+      } else if (option == "NOFIELDS") {
+        flags_ &= ~kStoresFields;
       } else if (option == "MAXTEXTFIELDS") {
         flags_ |= kManyTextFields;
       } else if (option == "ON" || option == "SCORE" || option == "LANGUAGE" ||
-                 option == "TEMPORARY" || std::ranges::count(kRuleOptions, option) > 0) {
+                 option == "TEMPORARY" || option == "INDEXALL" ||
+                 std::ranges::count(kRuleOptions, option) > 0) {
         values_[option] = words[++at];
-      } else {
+      } else if (option != "SKIPINITIALSCAN") {
         error_ = "the option " + option;
       }
     }

@@ -3,10 +3,11 @@
 import contextlib
 import json
 import re
+import time
 from collections.abc import Callable
 from functools import partial
 
-from ..resp import Connection
+from ..resp import Connection, ReplyError
 from .clients import Client
 from .cluster import await_that
 from .site import Allow, Site
@@ -142,6 +143,54 @@ def store_to_cache(pods: int, site: Site) -> None:
     site.fill(pods)
 
 
+def autoscaler(site: Site) -> None:
+    site.install("profile=cache", "replicas=5", "cluster.bootstrapExpect=5")
+    site.fill(5)
+    with site.step("kubectl scale to 3", allow=Allow.RECONNECTS):
+        site.kubectl("scale statefulset loomcache --replicas 3")
+        site.await_pods(3)
+        time.sleep(15)  # Clients write to the three pods.
+    with site.step("kubectl scale back to 5", 5, Allow.RECONNECTS):
+        site.kubectl("scale statefulset loomcache --replicas 5")
+
+
+def mishaps(site: Site) -> None:
+    site.install("replicas=3", "cluster.bootstrapExpect=3")
+    site.fill(3)
+    with site.step("delete a claim", 3, Allow.RECONNECTS):
+        site.kubectl("delete pvc/data-loomcache-1 pod/loomcache-1")
+    with site.step("delete all pods", 3, Allow.ERRORS):
+        site.kubectl("delete pods --all")
+    with site.step("lower the memory limit", 3, Allow.RECONNECTS):
+        site.upgrade("resources.limits.memory=256Mi")
+
+
+def new_password(site: Site) -> None:
+    site.kubectl("create secret generic peers --from-literal=cluster-secret=$(openssl rand -hex 24)")
+    site.install("replicas=3", "cluster.bootstrapExpect=3", "cluster.existingSecret=peers", "persistence.enabled=false")
+    site.fill(3)
+    old = site.service()
+    with site.step("add a password", 3), contextlib.closing(Client(old)) as client:
+        client.call("ACL", "SETUSER", "default", ">new-password")
+    site.kubectl("""patch secret loomcache-password --patch '{"stringData": {"password": "new-password"}}'""")
+    with site.step("restart with it, while the clients use it", 3, Allow.RECONNECTS):
+        site.upgrade("auth.password=new-password")
+    with Connection(6379, site.host) as connection, contextlib.suppress(ReplyError):
+        connection.call("AUTH", old.password)
+        site.fail("the old password still works")
+
+
+def template_twice(site: Site) -> None:
+    line = (f"helm --namespace {site.name} template loomcache {site.source}/k8s/chart --skip-tests "
+            f"--set resources.requests.cpu=20m,resources.requests.memory=64Mi | kubectl apply --filename -")
+    site.shell(line)
+    site.fill(1)
+    before = site.service().password
+    with site.step("apply another rendering", 1):
+        assert "immutable" in site.shell(line, succeeds=False)
+    assert site.service().password == before
+
+
 def deploy(site: Site, name: str, pods: int, *components: str) -> None:
     if name != "dev":
         site.kubectl('create secret generic loomcache-password --from-literal=password="$(openssl rand -hex 24)"')
@@ -199,6 +248,10 @@ SCENARIOS: dict[str, Callable[[Site], None]] = {
     **{f"{play.__name__}-{profile}": partial(play, profile)
        for play in (lifecycle, upgrade, rollback, restore) for profile in ("store", "cache")},
     "advice": advice,
+    "autoscaler": autoscaler,
+    "mishaps": mishaps,
+    "new-password": new_password,
+    "template-twice": template_twice,
     "tls-only": tls_only,
     **{f"store-to-cache-{pods}": partial(store_to_cache, pods) for pods in (1, 3)},
     **{f"overlay-{name}": partial(overlay, name) for name in ("cache", "dev", "ha")},
