@@ -29,7 +29,7 @@ bool MayChangeUsers(const acl::User& user) {
 
 using Hashes = std::set<std::string>;
 
-// Those of `default` if it is an administrator, and otherwise those of the users who are.
+// Those of `default` if it is an administrator, and otherwise those of all administrators.
 Hashes AdministratorHashes(const acl::Users& users) {
   const bool needs_others = !MayChangeUsers(*users.default_user());
   Hashes hashes;

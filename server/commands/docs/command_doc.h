@@ -49,7 +49,7 @@ struct CommandDoc {
   std::string_view arguments = {};  // In the notation of argument_doc.h.
   KeyDoc keys[3] = {};
   std::string_view tips = {};  // Separated by spaces.
-  // An older command with the same power. A user who lacks it gets this one only by its name.
+  // An older command with the same power. A user without it gets this one only by its name.
   std::string_view variant_of = {};
   std::string_view history = {};  // "version change; version change"
   std::string_view deprecated_since = {};

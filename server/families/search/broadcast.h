@@ -14,7 +14,7 @@ struct SessionCall;
 
 namespace server::search {
 
-// Whether another node has just run this command for Jedis, and its result is still in place.
+// Whether another node has just run this command for Jedis, and its result still holds.
 bool IsRepeatedBroadcast(const SessionCall& call);
 // Session::Defer for such a command. For Jedis, it leaves the note before it replies OK.
 std::function<void(std::string reply)> DeferBroadcast(SessionCall& call);
