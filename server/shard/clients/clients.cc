@@ -156,10 +156,19 @@ void Clients::OnSecond() {
   connections_.ForEach([](Connection& connection) { connection.OnSecond(); });
 }
 
+// Granted replies may pass the limit by a little, until keys have been evicted for them.
+bool Clients::StaysOverLimit() {
+  constexpr uint64_t kGraceMs = 2000;
+  const MemoryPressure pressure = loop_.shared().memory.pressure;
+  if (pressure < MemoryPressure::kOver) within_limit_ms_ = loop_.monotonic_ms();
+  return pressure == MemoryPressure::kExhausted ||
+         loop_.monotonic_ms() > within_limit_ms_ + kGraceMs;
+}
+
 void Clients::LimitMemory() {
   const uint64_t limit = ClientBudget(loop_.settings(), loop_.shared().memory.pressure);
   const bool is_explicit = loop_.settings().maxmemory_clients != 0;
-  const bool is_over = loop_.shared().memory.pressure >= MemoryPressure::kOver;
+  const bool is_over = StaysOverLimit();
   std::vector<std::pair<uint64_t, ClientSession*>> candidates;
   uint64_t bytes = 0;
   if (limit != 0) {

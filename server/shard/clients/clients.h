@@ -78,6 +78,7 @@ class Clients final : public SessionOwner, public ClientsApi {
  private:
   void RunSlices();
   void LimitSockets();
+  bool StaysOverLimit();
 
   // SessionOwner
   void OnActive(uint64_t connection) override;
@@ -107,6 +108,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   std::deque<uint64_t> throttled_;  // See Connection::OnReceived.
   std::vector<char> busy_buffer_;   // The loop's read buffer holds the script's arguments.
   size_t socket_share_bytes_ = 0;   // See Connection::LimitBuffers.
+  uint64_t within_limit_ms_ = 0;    // When the process was last within maxmemory-process.
 };
 
 }  // namespace server

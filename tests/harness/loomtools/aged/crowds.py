@@ -5,7 +5,9 @@ import contextlib
 import pathlib
 import random
 import selectors
+import signal
 import socket
+import threading
 import time
 from collections.abc import Callable
 
@@ -17,6 +19,7 @@ from .values import MB, any_magnitude, often_large
 CLIENTS_PER_MB = 8
 SMALL_WINDOW_BYTES = 4096
 WATCH_SECONDS = 0.25
+STALL_SECONDS = 0.1
 MISS = b"$-1\r\n"
 
 
@@ -62,7 +65,8 @@ class Crowd:
                 return "miss"
         return f"got {bytes(data.replace(right, b'')[:80].splitlines()[0])!r}"
 
-    def _serve(self, port: int, timeout: int, watch: Callable[[], None]) -> collections.Counter[str]:
+    def _serve(self, port: int, timeout: int, watch: Callable[[], None] = lambda: None,
+               before_sending: Callable[[], None] = lambda: None) -> collections.Counter[str]:
         """Counts the clients by their outcome."""
         write = ("SET", self.key, self.value)
         request = memoryview(resp.encode(write if self.writes else ("GET", self.key)) * self.depth + END)
@@ -70,6 +74,7 @@ class Crowd:
         with contextlib.ExitStack() as stack, selectors.DefaultSelector() as selector:
             unsent = {self._connect(port, stack, timeout): request for _ in range(self.clients)}
             resp.call_once(port, *write, timeout=timeout)
+            before_sending()
             for client in unsent:
                 selector.register(client, selectors.EVENT_WRITE, client)
             late: collections.deque[tuple[float, socket.socket]] = collections.deque()
@@ -108,16 +113,24 @@ class Crowd:
 
     def run(self, scene: Scene) -> None:
         peaks = [0]
-        outcomes = self._serve(scene.port, scene.timeout, lambda: peaks.append(unreclaimable_bytes(scene)))
+        outcomes = self._serve(scene.port, scene.timeout, lambda: peaks.append(unreclaimable_bytes(scene)),
+                               lambda: None if self.writes else stall(scene))
         if wrong := [f"{count} clients {what}" for what, count in outcomes.items() if what not in ("right", "miss")]:
             # The right replies are known, so Redis only has to show that a server can do this.
-            theirs = self._serve(scene.redis.ports[0], scene.timeout, lambda: None)
+            theirs = self._serve(scene.redis.ports[0], scene.timeout)
             if set(theirs) - {"right", "miss"}:
                 raise Inconclusive(f"{', '.join(wrong)}, and in Redis {dict(theirs)}")
             raise Finding(", ".join(wrong))
         scene.excuse_by_eviction(min(1, outcomes["miss"]), "the key is lost")
         if max(peaks) > scene.fleet.limit_bytes:
             raise Finding(f"the heap and the unread requests took {max(peaks) // MB} MB")
+
+
+def stall(scene: Scene) -> None:
+    """The node then finds the requests of all clients at once, as on a busy machine."""
+    node = scene.fleet.by_port(scene.port)
+    node.signal(signal.SIGSTOP)
+    threading.Timer(STALL_SECONDS, node.signal, [signal.SIGCONT]).start()
 
 
 def unreclaimable_bytes(scene: Scene) -> int:
