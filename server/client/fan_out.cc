@@ -88,13 +88,19 @@ bool MayBeMissed(const ShardState& state, const ExpectedRole& known, uint32_t pa
 struct Coverage {
   bool is_whole = false;
   std::optional<ExpectedRole> known;  // Nullopt: only those that it leads.
+  bool has_any_map = false;           // The client's map may be of any age.
 };
+
+bool MayHaveLed(const ShardState& state, const PartitionPlacement& placement) {
+  return placement.term > 1 && std::ranges::count(placement.replicas, state.topology->self) != 0;
+}
 
 bool IsAsked(const Services& services, const Coverage& coverage, uint32_t partition) {
   const ShardState& state = services.state;
   if (state.PlacementOf(partition) == nullptr || state.partition_map.SlotsOf(partition).empty())
     return false;
   return coverage.is_whole || state.Leads(partition) ||
+         (coverage.has_any_map && MayHaveLed(state, *state.PlacementOf(partition))) ||
          (coverage.known && MayBeMissed(state, *coverage.known, partition));
 }
 
@@ -220,9 +226,8 @@ void FanOut(Services& services, const Session& session, PartitionCall call,
   if (verb != Verb::kCountKeys && verb != Verb::kPickKey && services.state.clustered())
     coverage.known = session.expects;
   // A pool may open this connection long after another one has fetched the map.
-  if (coverage.known && coverage.known->masters.empty() &&
-      MayChangeKeys(*call.steps.front().command))
-    coverage.known->topology_count = 0;
+  coverage.has_any_map = coverage.known && coverage.known->masters.empty() &&
+                         MayChangeKeys(*call.steps.front().command);
   const auto split = [coverage](const Services& node, const PartitionCall& whole) {
     CommandParts parts = SplitKeyspace(node, coverage, whole);
     parts.forwards = coverage.known.has_value();

@@ -87,6 +87,17 @@ class ClusterClients(case.Case):
         self.assertEqual([int(node.info()["keyspace_hits"]) for node in self.fleet.servers], [len(KEYS), 0, 0])
         self.check_through_restart()
 
+    def test_a_flush_by_a_map_that_is_older_than_all_processes(self) -> None:
+        self.start()
+        for node in self.fleet.servers:
+            node.stop()
+            node.start()
+            self.fleet.wait_for("complete")
+            self.fleet.wait_settled()
+        for node in self.fleet.servers[1:]:
+            node.call("FLUSHALL")
+        self.assertNotIn(1, self.for_each_key("EXISTS"))
+
     def test_the_broadcasts_of_jedis_succeed_once(self) -> None:
         """Debian lacks Jedis, so this replays its calls."""
         def send(node: Server, line: str) -> bool:
