@@ -93,6 +93,12 @@ bool NeedsNewerNodes(std::string_view definition) {
   return SchemaOf(definition).value()->has_newer_options;
 }
 
+// Such an index has older keys here, which its user does not expect to be deleted with it.
+bool SkipsInitialScan(std::string_view definition) {
+  const queries::Result<SchemaPtr> schema = SchemaOf(definition);
+  return schema && (*schema)->skips_initial_scan;
+}
+
 bool IsTemporary(std::string_view definition) {
   const queries::Result<SchemaPtr> schema = SchemaOf(definition);
   return schema && (*schema)->temporary_s != 0;
@@ -143,6 +149,9 @@ void DropNamed(SessionCall& call, bool with_keys) {
   if (!IndexRights(call).Allow(index->bytes, acl::kWrites)) return call.reply.Error(kForeignIndex);
   const AliasUse alias = AliasUseOf(call, *index);
   if (!with_keys) return DropDefinition(call.node, *index, alias, DeferBroadcast(call));
+  if (SkipsInitialScan(index->bytes))
+    return call.reply.Error(
+        "ERR An index with SKIPINITIALSCAN can be dropped only without its keys");
   DropWithKeys(call.node, *index, alias, {.forwards = true, .rights = call.session.login.rights},
                DeferBroadcast(call), call.command.name);
 }
@@ -244,6 +253,8 @@ void Create(SessionCall& call) {
     return call.reply.Error("ERR Unknown argument `SYNONYMS`: use FT.SYNUPDATE");
   if (call.node.topology()->HasOlderNodes() && NeedsNewerNodes(*bytes))
     return call.reply.Error(kNotUpgradedError);
+  if (IsTemporary(*bytes) && SkipsInitialScan(*bytes))
+    return call.reply.Error("ERR SKIPINITIALSCAN is not supported with TEMPORARY");
   if (IsTemporary(*bytes) && !RefusalOfTemporary(call).empty())
     return call.reply.Error(RefusalOfTemporary(call));
   if (!IndexRights(call).Allow(*bytes, acl::kReads)) return call.reply.Error(kForeignIndex);

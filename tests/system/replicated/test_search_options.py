@@ -46,6 +46,8 @@ class OneServer(case.Case):
         info = described(self.second)
         self.assertEqual(info["index_options"], [b"NOFIELDS", b"NOOFFSETS", b"NOHL"])
         self.assertEqual(pairs(info["attributes"][0])["served_by"], b"HNSW")
+        self.refused("only without its keys", self.client, "FT.DROPINDEX", "index", "DD")
+        self.refused("with TEMPORARY", self.client, *"FT.CREATE brief TEMPORARY 9 SKIPINITIALSCAN SCHEMA t TAG".split())
 
     def check_a_parameter_may_have_escapes(self) -> None:
         run(self.client, "FT.CREATE index SCHEMA text TEXT tag TAG", r"HSET a text 'e\-mail' tag e-mail")
