@@ -110,7 +110,9 @@ void Cluster::OnOwnSettled(uint32_t partition, raft::Term term, uint64_t revisio
 void Cluster::Tick(uint64_t monotonic_ms, int64_t wall_ms) {
   now_ms_ = monotonic_ms;
   if (nodes_.PollConnections(now_ms_)) topology_changed_ = true;
+  const bool healed_with_misses = nodes_.healing_policy().with_misses;
   if (formed() && healer_.Tick(now_ms_, wall_ms)) announce_soon_ = true;
+  if (nodes_.healing_policy().with_misses != healed_with_misses) topology_changed_ = true;
   if (now_ms_ - last_round_ms_ >= kAnnounceEveryMs) RunRound();
   if (std::exchange(announce_soon_, false)) announcer_.Announce(registry());
   if (formed()) balancer_.Tick(*registry(), now_ms_);
@@ -206,6 +208,7 @@ void Cluster::PublishTopology() {
   topology->partitions = leaders_.partitions();
   topology->map = slots_.map();
   topology->wants_census = formed() && WantsCensus(*registry());
+  topology->heals_with_misses = nodes_.healing_policy().with_misses;
   topology->control = leaders_.control();
   // Hide a suspected leader, so that commands wait until it returns or another is elected.
   const auto hide_suspected = [&](PartitionPlacement& group) {

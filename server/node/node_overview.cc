@@ -5,6 +5,7 @@
 
 #include "server/call/access.h"
 #include "server/memory/shard/data_budget.h"
+#include "server/node/shared_settings.h"
 #include "server/platform/config/setting_table.h"
 #include "server/platform/config/version.h"
 #include "server/platform/io/process_memory.h"
@@ -17,6 +18,12 @@ namespace {
 
 // Changes within this time make one event, such as the elections after a node's death.
 constexpr uint64_t kFindEventsEveryMs = 500;
+
+std::string ShownValue(const Setting& setting, const Settings& settings) {
+  if (setting.name != "cluster-secret") return FormatValue(setting, settings);
+  const std::string digits = DigitsOfSecret(settings);
+  return digits.empty() ? "empty" : "the one with the hash " + digits;
+}
 
 overview::NodeFacts ShardFactsOf(Shard& shard) {
   overview::NodeFacts facts;
@@ -208,7 +215,7 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.misses = shards.Sum(&ShardStats::keyspace_misses);
   facts.disk_hits = SumOverShards(shards, &ShardMemory::disk_hits);
   for (const std::string_view name : overview::kCommonSettings)
-    facts.common_settings.push_back(FormatValue(*FindSetting(name), settings));
+    facts.common_settings.push_back(ShownValue(*FindSetting(name), settings));
   facts.lacks_password = !NeedsPassword(*shards[0].state().users);
   facts.time_ms = static_cast<uint64_t>(shards[0].state().time.wall_ms);
   facts.evicts = settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction;

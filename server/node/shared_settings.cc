@@ -14,15 +14,20 @@ namespace {
 // Every node keeps all definitions in memory, and writes them out at each change.
 constexpr size_t kValueBytesMax = 64 << 10;
 
-std::set<std::string> MembersOf(const Registry& registry) {
-  std::set<std::string> members;
-  for (const RegistryNode& node : registry.nodes) {
-    if (node.state != RegistryNode::State::kRemoved) members.insert(node.name);
-  }
-  return members;
+}  // namespace
+
+std::string DigitsOfSecret(const Settings& settings) {
+  if (settings.cluster_secrets.empty()) return {};
+  return acl::Sha256(settings.cluster_secrets[0]).substr(0, 4);
 }
 
-}  // namespace
+SharedSettings::Members::Members(const Registry& registry) {
+  for (const RegistryNode& node : registry.nodes) {
+    if (node.state == RegistryNode::State::kRemoved) continue;
+    all.insert(node.name);
+    if (node.state != RegistryNode::State::kDead) alive.insert(node.name);
+  }
+}
 
 void SharedSettings::OnDefinitions(const DefinitionsPtr& all) {
   if (!definitions_) start_revision_ = all->revision;
@@ -68,19 +73,20 @@ void SharedSettings::FollowProfile(const DefinitionSet& definitions) {
 
 std::vector<DefinitionChange> SharedSettings::Records(const DefinitionSet& present,
                                                       const std::string& node,
-                                                      const std::set<std::string>& members) const {
+                                                      const Members& members) const {
   const Settings& settings = config_.settings();
   std::vector<DefinitionChange> changes;
   if (settings.forwards() || !seen_.empty())
-    changes = commands::RecordConfigured(present, node, config_.Configured(), members);
-  // A few digits reveal little, and keep a mistyped secret from replacing the key.
-  const std::string digits =
-      settings.cluster_secrets.empty() ? "" : acl::Sha256(settings.cluster_secrets[0]).substr(0, 4);
-  const commands::Vote votes[] = {
-      {commands::kIsCacheTopic, node, settings.profile == Profile::kCache},
-      {commands::kHasSecretTopic, node, !settings.cluster_secrets.empty(), digits}};
-  for (const commands::Vote& vote : votes)
-    std::ranges::move(commands::RecordVote(present, vote, members), std::back_inserter(changes));
+    changes = commands::RecordConfigured(present, node, config_.Configured(), members.all);
+  const auto record = [&](const commands::Vote& vote, const std::set<std::string>& voters) {
+    if (voters.contains(node))
+      std::ranges::move(commands::RecordVote(present, vote, voters), std::back_inserter(changes));
+  };
+  record({commands::kIsCacheTopic, node, settings.profile == Profile::kCache}, members.alive);
+  // The digits keep a mistyped secret from replacing the key.
+  record({commands::kHasSecretTopic, node, !settings.cluster_secrets.empty(),
+          DigitsOfSecret(settings)},
+         members.all);
   return changes;
 }
 
@@ -88,7 +94,7 @@ void SharedSettings::Record(const std::string& node, const Registry& registry) {
   if (!definitions_ || recording_) return;
   const Inputs inputs{definitions_->revision, registry.revision, config_.changes()};
   if (recorded_at_ == inputs) return;
-  const auto edit = [this, node, members = MembersOf(registry)](const DefinitionSet& present) {
+  const auto edit = [this, node, members = Members(registry)](const DefinitionSet& present) {
     return Records(present, node, members);
   };
   if (!registry.IsMember(node) || edit(*definitions_).empty()) {

@@ -18,6 +18,10 @@
 namespace server {
 
 class LiveConfig;
+struct Settings;
+
+// A few digits of the hash of the first cluster-secret, which reveal little. Empty without one.
+std::string DigitsOfSecret(const Settings& settings);
 
 class SharedSettings {
  public:
@@ -46,10 +50,16 @@ class SharedSettings {
     bool operator==(const Inputs&) const = default;
   };
 
+  struct Members {
+    explicit Members(const Registry& registry);
+    std::set<std::string> all;
+    std::set<std::string> alive;
+  };
+
   void Apply(const DefinitionSet& definitions);
   void FollowProfile(const DefinitionSet& definitions);
   std::vector<DefinitionChange> Records(const DefinitionSet& present, const std::string& node,
-                                        const std::set<std::string>& members) const;
+                                        const Members& members) const;
 
   LiveConfig& config_;
   const ChangeDefinitions change_;

@@ -30,6 +30,12 @@ bool AllWantMisses(const Registry& registry, const NodeTable& nodes) {
   });
 }
 
+// Both settings follow the profile of the cluster, which may not be this node's.
+bool ActsAsCache(const Settings& settings) {
+  return settings.profile == Profile::kCache &&
+         (settings.heal_with_misses || settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction);
+}
+
 bool KeepsDataAtStop(const Settings& settings) {
   return settings.appendonly || (settings.tiering != TieringMode::kNo && settings.save.empty());
 }
@@ -85,7 +91,7 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
   HealingPolicy policy{.rebuilds = settings_.heal_after != 0,
                        .with_misses = WantsFeature() && AllWantMisses(*registry_, nodes_),
                        .maintenance = wall_ms_ < registry_->healing.maintenance.until_ms,
-                       .may_lose_keys = settings_.profile == Profile::kCache,
+                       .may_lose_keys = ActsAsCache(settings_),
                        .may_lose_writes = !settings_.appendonly,
                        .control_stops = IsControlStopping(*registry_, nodes_)};
   for (const auto& [node, until_ms] : restarting_until_ms_) policy.restarting.insert(node);
@@ -105,7 +111,10 @@ void Healer::Survey(HealingReport& report) {
     if (entry.announced.registry == 0 && (KeepsDataAtStop(settings_) || !settings_.save.empty()))
       restarting_until_ms_[entry.node.id] =
           entry.disconnected_since_ms + std::max(kOrderlyRestartMs, after_ms);
-    if (entry.announced.healing.restarts_with_data)
+    // A majority that has logs loses nothing in a crash.
+    if (entry.announced.healing.restarts_with_data ||
+        (entry.announced.registry != 0 && settings_.appendonly &&
+         registry_->replication_factor > kFewReplicasMax))
       restarting_until_ms_[entry.node.id] = entry.disconnected_since_ms + kOrderlyRestartMs;
     if (after_ms == 0) continue;
     const RegistryNode* listed = registry_->Find(std::string_view(name));

@@ -51,9 +51,9 @@ inline constexpr std::string_view kTaskWords[] = {"replication", "checkpoint", "
                                                   "rebalancing", "indexing"};
 
 // All nodes should have the same values. Nodes exchange them by position, so only append.
-inline constexpr std::string_view kCommonSettings[] = {"profile",    "maxmemory-policy",
-                                                       "appendonly", "heal-with-misses",
-                                                       "databases",  "election-timeout-ms"};
+inline constexpr std::string_view kCommonSettings[] = {
+    "profile",   "maxmemory-policy",    "appendonly",    "heal-with-misses",
+    "databases", "election-timeout-ms", "cluster-secret"};
 
 // A node's report on itself. A limit, port or time of 0 means that there is none.
 struct NodeFacts {

@@ -395,6 +395,9 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   if (const std::string fault = FaultOfZone(changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("node-zone", fault));
   }
+  if (const std::string fault = FaultOfSecret(changed); !fault.empty()) {
+    return tl::unexpected(ConfigSetError("cluster-secret", fault));
+  }
   if (const std::string fault = SwitchView(named, settings_, changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("cluster-view", fault));
   }

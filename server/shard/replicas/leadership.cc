@@ -72,8 +72,8 @@ bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit) {
   return pending;
 }
 
-size_t ShrinkingVotersMax(const Settings& settings) {
-  if (settings.heal_with_misses) return SIZE_MAX;
+size_t ShrinkingVotersMax(const Topology& topology, const Settings& settings) {
+  if (topology.heals_with_misses) return SIZE_MAX;
   return settings.appendonly ? 0 : 2;
 }
 
@@ -99,7 +99,8 @@ bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings&
       return false;
     if (partition.leader() == raft::kNobody || !partition.idle() || host->deferred().has_waiting())
       return true;
-    return members.voters.size() <= ShrinkingVotersMax(settings) && loses_majority(members.voters);
+    return members.voters.size() <= ShrinkingVotersMax(topology, settings) &&
+           loses_majority(members.voters);
   });
 }
 

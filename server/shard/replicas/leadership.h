@@ -20,7 +20,7 @@ bool HandOverAll(HostTable& hosts, const Topology& topology, bool prefer_fit);
 
 // The largest group whose minority may continue while the other nodes stop in order. A store
 // promises that each acknowledged write is on the disks of a majority.
-size_t ShrinkingVotersMax(const Settings& settings);
+size_t ShrinkingVotersMax(const Topology& topology, const Settings& settings);
 // For a stopping node that has handed over: whether a group on running nodes still needs its vote,
 // or a command still waits here for the next leader.
 bool IsNeededByPeers(HostTable& hosts, const Topology& topology, const Settings& settings);

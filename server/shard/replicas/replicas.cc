@@ -77,7 +77,7 @@ void Replicas::ApplyNodeLease(PartitionHost& host) {
 void Replicas::FollowTopology() {
   topology_ = loop_.state().topology;
   departures_ = {};
-  departures_.shrinking_voters_max = ShrinkingVotersMax(loop_.settings());
+  departures_.shrinking_voters_max = ShrinkingVotersMax(*topology_, loop_.settings());
   for (const ClusterNode& node : topology_->nodes) {
     if (node.unfit == Unfit::kStopping) departures_.stopping.push_back(node.id);
     if (node.unfit == Unfit::kBehind) departures_.behind.push_back(node.id);

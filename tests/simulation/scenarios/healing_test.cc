@@ -262,6 +262,18 @@ TEST_CASE("healing: a cache keeps all keys when two of five nodes stop in order"
   CHECK(fleet.Read() == "second");
 }
 
+TEST_CASE("healing: a cache with logs keeps all keys when two of five nodes crash and return") {
+  Plan plan = CacheOfThreeCopies(5);
+  plan.logged = plan.synced = true;
+  Fleet fleet(plan);
+  fleet.Form();
+  fleet.Kill({4, 5});
+  fleet.Run(10 * kSecond);
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "first");
+}
+
 TEST_CASE("healing: a cache serves after most of its control group has stopped in order") {
   Fleet fleet(CacheOfThreeCopies(5));
   fleet.Form();

@@ -32,6 +32,31 @@ class Survivors(case.Case):
             self.eventually(policies, {b"noeviction" if number < 2 else b"allkeys-lhd"})
             self.eventually(lambda: "settings-differ" in str(fleet.servers[0].call("OVERVIEW", "STATUS")), number < 2)
 
+    def test_a_dead_node_does_not_keep_the_old_profile(self) -> None:
+        fleet = self.deploy("--profile", "cache", "--heal-after", "5", view="one-redis", nodes=4, partitions=1,
+                            serves=["http"])
+        fleet.servers[3].kill()
+        for number in range(3):
+            self.eventually(lambda: all(map(may_stop, fleet.servers[:3])), True)
+            fleet.make(number, "--profile", "store").start()
+        self.eventually(lambda: fleet.servers[0].call("CONFIG", "GET", "maxmemory-policy")[1], b"noeviction")
+
+    def test_one_node_that_wants_misses_takes_no_write_of_a_store_alone(self) -> None:
+        fleet = self.deploy(view="one-redis", partitions=1, serves=["http"])
+        odd = fleet.make(0, "--heal-with-misses", "yes").start()
+        self.eventually(lambda: may_stop(odd), True)
+        for node in fleet.servers[1:]:
+            node.stop()
+        self.refused("CLUSTERDOWN|UNCERTAIN|LOADING", self.connect(odd), "SET", "key", "value")
+
+    def test_a_secret_that_differs_is_reported_but_not_shown(self) -> None:
+        nodes = self.deploy("--cluster-secret", "the-first-long-secret", view="one-redis", partitions=1).servers
+        self.refused("needs 'cluster-require-proof yes'", self.connect(nodes[0]), "CONFIG", "SET",
+                     "cluster-require-proof", "no")
+        nodes[0].call("CONFIG", "SET", "cluster-secret", "a-mistyped-long-secret")
+        self.eventually(lambda: "cluster-secret is" in str(nodes[1].call("OVERVIEW", "STATUS")), True)
+        self.assertNotIn("long-secret", str(nodes[1].call("OVERVIEW", "STATUS")))
+
 
 if __name__ == "__main__":
     case.main()
