@@ -28,7 +28,10 @@ void PreservedRows::Add(int database, uint64_t hash, const Item& item) {
 
 void PreservedRows::AddValue(int database, uint64_t hash, std::string_view key, Value value) {
   copied_bytes_ += value.encoded.size();
-  if (value.frozen) frozen_.insert(value.frozen.get());
+  if (value.frozen) {
+    frozen_.emplace(value.frozen.get(), 0);
+    unmeasured_.push_back(value.frozen.get());
+  }
   Bin& bin = BinOf(database, hash);
   const size_t offset = bin.bytes.size();
   bin.bytes += key;
@@ -39,9 +42,21 @@ void PreservedRows::AddValue(int database, uint64_t hash, std::string_view key, 
 }
 
 size_t PreservedRows::FrozenBytes() const {
-  size_t bytes = 0;
-  for (const FrozenValue* value : frozen_) bytes += value->preserved_bytes();
-  return bytes;
+  constexpr size_t kValuesPerCall = 64;
+  const auto measure = [this](auto at) {
+    const size_t bytes = at->first->preserved_bytes();
+    frozen_bytes_ += bytes - std::exchange(at->second, bytes);
+  };
+  for (const FrozenValue* value : std::exchange(unmeasured_, {})) {
+    if (const auto at = frozen_.find(value); at != frozen_.end()) measure(at);
+  }
+  auto at = frozen_.upper_bound(measured_last_);
+  for (size_t i = 0; i < std::min(kValuesPerCall, frozen_.size()); ++i, ++at) {
+    if (at == frozen_.end()) at = frozen_.begin();
+    measure(at);
+    measured_last_ = at->first;
+  }
+  return frozen_bytes_;
 }
 
 std::string_view PreservedRows::small_value() const {
@@ -60,7 +75,7 @@ PreservedRows::Value PreservedRows::Pop() {
   if (row.value_size == 0) {
     value = std::move(bin.values.extract(row.offset).mapped());
     copied_bytes_ -= value.encoded.size();
-    frozen_.erase(value.frozen.get());
+    if (value.frozen) frozen_bytes_ -= frozen_.extract(value.frozen.get()).mapped();
   }
   if (bin.heap.empty()) {
     copied_bytes_ -= bin.counted_bytes;

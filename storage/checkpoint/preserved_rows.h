@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,6 +34,7 @@ class PreservedRows {
 
   bool empty() const { return bins_.empty(); }
   size_t copied_bytes() const { return copied_bytes_; }
+  // Each call measures the new values and a few others, so it lags behind changes to many values.
   size_t FrozenBytes() const;
 
   // These describe the first row, which must exist. The views are valid until the next change.
@@ -78,7 +78,10 @@ class PreservedRows {
 
   std::map<std::pair<int, uint64_t>, Bin> bins_;  // None is empty.
   size_t copied_bytes_ = 0;
-  std::set<const FrozenValue*> frozen_;
+  mutable std::map<const FrozenValue*, size_t> frozen_;  // With their last sizes.
+  mutable std::vector<const FrozenValue*> unmeasured_;
+  mutable const FrozenValue* measured_last_ = nullptr;
+  mutable size_t frozen_bytes_ = 0;
 };
 
 }  // namespace storage

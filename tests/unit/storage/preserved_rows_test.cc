@@ -13,6 +13,35 @@
 namespace storage {
 namespace {
 
+TEST_CASE("preserved rows: the sum of frozen values is cheap, and follows their changes") {
+  struct Shared {
+    size_t bytes = 1;
+    size_t calls = 0;
+  };
+  struct Counting final : FrozenValue {
+    explicit Counting(Shared& all) : shared(all) {}
+    bool Encode(size_t /*bytes_max*/, std::string& /*out*/) override { return true; }
+    bool lost() const override { return false; }
+    size_t preserved_bytes() const override {
+      ++shared.calls;
+      return shared.bytes;
+    }
+    Shared& shared;
+  };
+  constexpr size_t kValues = 2000;
+  Shared shared;
+  PreservedRows rows;
+  for (size_t i = 0; i < kValues; ++i)
+    rows.AddValue(0, i, "key", {.frozen = std::make_unique<Counting>(shared)});
+  CHECK(rows.FrozenBytes() == kValues);
+  shared.bytes = 2;
+  for (size_t left = kValues; left-- > 0;) {
+    rows.Pop();
+    REQUIRE((rows.FrozenBytes() == 2 * left || left > kValues - 50));
+  }
+  CHECK(shared.calls < 100 * kValues);
+}
+
 TEST_CASE("preserved rows: come out in stored order, also those added between two reads") {
   const uint64_t seed = tests::Seed(1);
   CAPTURE(seed);
