@@ -17,6 +17,7 @@ constexpr int kSparedSamplesMax = 16;
 // Under LHD a candidate keeps the worth that it had when it was sampled. In a keyspace this small,
 // it would stay in the pool for much of its life.
 constexpr size_t kSmallKeyspaceKeys = 32;
+constexpr size_t kSampledDatabasesMax = 4;  // For one eviction.
 
 // Redis's EVPOOL_SIZE. Moving candidates is costly, and LHD gains nothing from as many.
 size_t PoolSizeOf(const Keyspace& keyspace) {
@@ -94,6 +95,25 @@ void VisitSome(const Database& database, bool only_expiring, size_t count, uint6
 
 size_t SizeOf(const Database& database, bool only_expiring) {
   return only_expiring ? database.expiring_size() : database.size();
+}
+
+// Visits each database that has keys, with their number. Among many, it draws a few by their sizes,
+// which then stand for equal shares of all keys. Returns false if there is no key.
+bool VisitDatabases(const Keyspace& keyspace, bool only_expiring, uint64_t& random,
+                    base::FunctionRef<void(int index, size_t keys)> visit) {
+  const std::span<const int> databases = keyspace.databases_in_use();
+  size_t total = 0;
+  for (const int index : databases) total += SizeOf(keyspace.database(index), only_expiring);
+  const size_t share = databases.size() > kSampledDatabasesMax ? total / kSampledDatabasesMax : 0;
+  size_t next = share == 0 ? 0 : NextRandom(random) % share;
+  size_t passed = 0;
+  for (const int index : databases) {
+    const size_t keys = SizeOf(keyspace.database(index), only_expiring);
+    size_t represented = share == 0 ? keys : 0;
+    for (passed += keys; share != 0 && next < passed; next += share) represented += share;
+    if (represented != 0) visit(index, represented);
+  }
+  return total != 0;
 }
 
 // Divides a sorted sample into layers. The coldest are thin, because eviction works on them.
@@ -209,9 +229,12 @@ std::optional<Evictor::Victim> Evictor::NextExpired(const Keyspace& keyspace) {
 
 void Evictor::FindExpired(const Keyspace& keyspace) {
   const size_t count = search_pause_ < 4 ? 64 : 16;
-  for (const int index : keyspace.databases_in_use()) {
+  const std::span<const int> databases = keyspace.databases_in_use();
+  for (size_t i = 0, searched = 0; i < databases.size() && searched < kSampledDatabasesMax; ++i) {
+    const int index = databases[searched_database_++ % databases.size()];
     const Database& database = keyspace.database(index);
     if (database.expiring_size() == 0) continue;
+    ++searched;
     const int64_t now_ms = keyspace.access_clock()->wall_ms();
     uint64_t& cursor = CursorsOf(index).expired;
     cursor = database.ScanExpiring(cursor, count, [&](const ItemHead& item) {
@@ -282,12 +305,8 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
   } else if (keyspace.size() <= kSmallKeyspaceKeys) {
     pool_.clear();
   }
-  bool any = false;
-  for (const int index : keyspace.databases_in_use()) {
+  return VisitDatabases(keyspace, policy.only_expiring, random, [&](int index, size_t keys) {
     const Database& database = keyspace.database(index);
-    const size_t keys = SizeOf(database, policy.only_expiring);
-    if (keys == 0) continue;
-    any = true;
     const auto offer = [&](const ItemHead& item, double worth) {
       if (pool_.size() < PoolSizeOf(keyspace) || worth < pool_.front().worth)
         Offer(keyspace, index, item, MarkOf(policy.order, item), worth);
@@ -308,8 +327,7 @@ bool Evictor::Sample(Keyspace& keyspace, const EvictionPolicy& policy, bool spar
     } else {
       for (const ItemHead* item : drawn_) offer(*item, scale.WorthOf(*item));
     }
-  }
-  return any;
+  });
 }
 
 // If the pool is full, the item must be worth less than its first candidate.

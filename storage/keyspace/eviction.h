@@ -83,7 +83,8 @@ class Evictor {
   Candidate taken_;
   Scarcity scarcity_ = Scarcity::kMemory;  // That of the pool.
   size_t next_database_ = 0;               // Random eviction cycles through the databases.
-  size_t calls_to_search_ = 0;             // Until the next search for expired keys.
+  size_t searched_database_ = 0;  // So does the search for expired keys, if there are many.
+  size_t calls_to_search_ = 0;    // Until the next search for expired keys.
   size_t search_pause_ = 0;
 };
 

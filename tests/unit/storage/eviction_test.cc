@@ -43,9 +43,12 @@ struct Store {
 TEST_CASE("eviction: the keys that were not used for longest go first, nearly always") {
   Store store;
   constexpr int kKeys = 10'000;
+  int keys_per_database = 0;
+  SUBCASE("in one database") { keys_per_database = kKeys; }
+  SUBCASE("in many") { keys_per_database = 100; }
   for (int i = 0; i < kKeys; ++i) {
     store.Pass(1000);
-    store.Put(std::to_string(i));
+    store.Put(std::to_string(i), i / keys_per_database);
   }
   int old = 0;
   for (int i = 0; i < kKeys / 2; ++i) {
