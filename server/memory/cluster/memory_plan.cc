@@ -51,7 +51,8 @@ uint64_t CutColdest(std::vector<OwnedLayer>& layers, uint64_t bytes, std::vector
   return found;
 }
 
-void PlanFor(const MemoryShares& node, std::span<const ReplicaMemory> known,
+// On this node, a partition counts for at least `least_share` of what another has reported.
+void PlanFor(const MemoryShares& node, std::span<const ReplicaMemory> known, double least_share,
              std::vector<PartitionPlan>& plans) {
   constexpr uint64_t kBudgetMax = uint64_t{1} << 62;
   std::vector<uint32_t> held;
@@ -60,7 +61,9 @@ void PlanFor(const MemoryShares& node, std::span<const ReplicaMemory> known,
   for (const ReplicaMemory& replica : node.replicas) {
     if (replica.partition >= known.size()) continue;
     held.push_back(replica.partition);
-    room -= static_cast<int64_t>(known[replica.partition].bytes);
+    const uint64_t most = known[replica.partition].bytes;
+    const auto least = static_cast<uint64_t>(least_share * static_cast<double>(most));
+    room -= static_cast<int64_t>(std::min(std::max(replica.bytes, least), most));
     for (const storage::MemoryLayer& layer : known[replica.partition].layers) {
       if (layer.bytes != 0) layers.push_back({layer.warmth, layer.bytes, replica.partition});
     }
@@ -88,11 +91,15 @@ void PlanFor(const MemoryShares& node, std::span<const ReplicaMemory> known,
 }  // namespace
 
 std::vector<PartitionPlan> PlanMemory(std::span<const MemoryShares* const> nodes,
-                                      uint32_t partitions) {
+                                      uint32_t partitions, bool is_tiered) {
   const std::vector<ReplicaMemory> known = BestKnown(nodes, partitions);
   std::vector<PartitionPlan> plans(partitions);
+  const auto largest =
+      static_cast<double>(std::ranges::max(nodes, {}, &MemoryShares::budget)->budget);
   for (const MemoryShares* node : nodes) {
-    if (node->budget != 0) PlanFor(*node, known, plans);
+    // Each node counts values on disk in proportion to its own budget; see storage::TierRates.
+    if (node->budget != 0)
+      PlanFor(*node, known, is_tiered ? static_cast<double>(node->budget) / largest : 1, plans);
   }
   return plans;
 }

@@ -27,7 +27,7 @@ struct PartitionPlan {
 
 // `nodes` begins with this node. The result has an element for each partition.
 std::vector<PartitionPlan> PlanMemory(std::span<const MemoryShares* const> nodes,
-                                      uint32_t partitions);
+                                      uint32_t partitions, bool is_tiered = false);
 
 // True if peers should learn of the change before the next regular announcement.
 bool DiffersMuch(const MemoryShares& before, const MemoryShares& after);

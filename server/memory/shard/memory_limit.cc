@@ -226,7 +226,8 @@ void MemoryLimit::Plan(const PartitionHost* asker) {
     if (auto shares = loop_.shared().memory_board.Peer(node.id))
       nodes.push_back(peers.emplace_back(std::move(shares)).get());
   }
-  const std::vector<PartitionPlan> plans = PlanMemory(nodes, loop_.state().partition_map.groups());
+  const std::vector<PartitionPlan> plans = PlanMemory(
+      nodes, loop_.state().partition_map.groups(), loop_.settings().tiering == TieringMode::kYes);
   tight_ = std::ranges::any_of(
       plans, [](const PartitionPlan& plan) { return plan.room < 16 * plan.reserve; });
   uint64_t least_budget = UINT64_MAX;

@@ -61,6 +61,13 @@ TEST_CASE("memory plan: a replica that is catching up counts with its leader's s
   CHECK(plans[0].room == 400);
 }
 
+TEST_CASE("memory plan: a dip in one node's memory evicts nothing from disks that are half full") {
+  const MemoryShares leader{4 * kPlannedBudget, {ReplicaWith(0, 2 * kPlannedBudget, 1)}};
+  const MemoryShares follower{kPlannedBudget, {ReplicaWith(0, kPlannedBudget / 2, 1, false)}};
+  const MemoryShares* const nodes[] = {&leader, &follower};
+  CHECK(PlanMemory(nodes, 1, /*is_tiered=*/true)[0].cut == 0);
+}
+
 TEST_CASE("memory plan: it is hopeless if what cannot be evicted exceeds the budget") {
   const ReplicaMemory fixed{.partition = 0, .leads = true, .bytes = 6500};
   const auto plans = PlanOf({{kPlannedBudget, {fixed, ReplicaWith(1, 500, 1)}}});
