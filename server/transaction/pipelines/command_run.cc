@@ -223,9 +223,15 @@ void CommandRun::Narrow(size_t units) { window_ = std::max<size_t>(units, 1); }
 
 // Does nothing unless a piece has failed or all have run.
 void CommandRun::Answer(Unit& unit, std::span<const Piece> pieces) {
-  const auto failed = std::ranges::find(pieces, PieceState::kFailed, &Piece::state);
+  auto failed = std::ranges::find(pieces, PieceState::kFailed, &Piece::state);
   const auto has_run = [](const Piece& piece) { return piece.state == PieceState::kRan; };
   if (failed == pieces.end() && !std::ranges::all_of(pieces, has_run)) return;
+  // A transaction that only reads waits for memory as a whole; see FindPostponed.
+  const auto lacks_memory = [this](const Piece& piece) {
+    return resp::WantedMemoryOf(ReplyOf(piece)) != 0;
+  };
+  if (has_errors_ && !has_written_ && failed == pieces.end() && unit.is_transaction())
+    failed = std::ranges::find_if(pieces, lacks_memory);
   if (failed != pieces.end() || (pieces.size() == 1 && !unit.is_transaction())) {
     const Piece& only = failed != pieces.end() ? *failed : pieces[0];
     unit.status = only.failure;
@@ -346,7 +352,10 @@ CommandRun::Postponed CommandRun::FindPostponed() const {
     const Unit& unit = units_[i];
     if (unit.reply_size == 0) continue;
     const size_t wanted = resp::WantedMemoryOf({&reply_bytes_[unit.reply_begin], unit.reply_size});
-    if (unit.is_transaction() || (wanted == 0 && has_written_ && unit.command->Has(kWrite))) break;
+    const bool only_reads = !has_written_ && !has_separated_;
+    if (unit.is_transaction() ? !only_reads
+                              : wanted == 0 && has_written_ && unit.command->Has(kWrite))
+      break;
     if (wanted != 0) first = {i - taken_, wanted};
   }
   return first;
@@ -354,6 +363,11 @@ CommandRun::Postponed CommandRun::FindPostponed() const {
 
 void CommandRun::Reopen(size_t first) {
   for (Unit& unit : std::span(units_).subspan(taken_ + first)) unit.reply_size = 0;
+  // A transaction cannot be narrowed. As a call, it asks for more memory with each attempt.
+  if (const Unit& unit = units_[taken_ + first]; unit.is_transaction()) {
+    commands_.set_slot(unit.first, kSeparated);
+    has_separated_ = true;
+  }
   Narrow(1);
 }
 
