@@ -29,6 +29,7 @@ class BodyReader {
   bool failed() const { return state_ == State::kFailed; }
   const HttpError& error() const { return error_; }  // Once failed().
   size_t size() const { return body_.size(); }
+  uint64_t announced_bytes() const { return body_.size() + left_; }  // More chunks may follow.
   size_t held_bytes() const { return body_.capacity(); }
   std::string TakeBody() { return std::move(body_); }
 
@@ -103,6 +104,7 @@ class Conversation {
   // Whether the client must act next: send a request, read the response or close.
   bool waits_for_client() const { return state_ != State::kHandling; }
   bool receives_body() const { return state_ == State::kBody; }
+  uint64_t announced_body_bytes() const { return body_.announced_bytes(); }
   uint64_t since_ms() const { return since_ms_; }
   // The capacity of the buffers, which is up to twice their contents.
   size_t held_bytes() const {

@@ -13,6 +13,8 @@ namespace {
 
 // Output is written in chunks, so that the progress of a slow client is visible.
 constexpr size_t kWriteBytes = 256 << 10;
+constexpr size_t kUnadmittedReadBytes = 4 << 10;
+constexpr uint64_t kSlowSenderMs = 500;
 
 }  // namespace
 
@@ -101,7 +103,7 @@ HttpConnection::~HttpConnection() { *self_ = nullptr; }
 bool HttpConnection::Start() {
   socket_->PaceHandshake(loop_, SetupKind::kClientHandshake);
   UpdateSocket();
-  return reading_;
+  return read_bytes_ != 0;
 }
 
 void HttpConnection::Close() {
@@ -147,13 +149,24 @@ void HttpConnection::OnRequest(http::Request request) {
     HttpConnection* connection = *self;
     if (connection == nullptr) return;
     connection->expected_bytes_ = 0;
+    connection->body_ = Body::kNone;
     connection->conversation_.Answer(response, connection->loop_.now_ms());
     connection->Pump();
   });
 }
 
+void HttpConnection::AdmitBody(uint64_t bytes) {
+  if (body_ != Body::kWaiting) return;
+  body_ = Body::kAdmitted;
+  admitted_ms_ = loop_.now_ms();
+  Expect(bytes);
+  UpdateSocket();
+}
+
 void HttpConnection::Tick(uint64_t now_ms) {
   if (closed()) return;
+  if (conversation_.waits_for_client() && now_ms > admitted_ms_ + kSlowSenderMs)
+    expected_bytes_ = 0;
   conversation_.Tick(now_ms);
   Pump();
 }
@@ -221,14 +234,19 @@ void HttpConnection::UpdateSocket() {
   if (conversation_.wants_shutdown() && !std::exchange(shut_down_, true) && !socket_->Shutdown()) {
     return Close();
   }
-  const bool wants = conversation_.wants_input();
-  if (wants == reading_) return;
-  reading_ = wants;
-  if (!wants) {
-    socket_->StopReading();
-    return;
+  if (body_ == Body::kNone && conversation_.receives_body() &&
+      conversation_.announced_body_bytes() > kUnadmittedReadBytes) {
+    body_ = Body::kWaiting;
+    events_.on_body(*this);
+    if (closed()) return;
   }
-  if (!socket_->Read(loop_.read_buffer())) Close();
+  size_t bytes = body_ == Body::kAdmitted ? loop_.read_buffer().size() : kUnadmittedReadBytes;
+  if (!conversation_.wants_input() || (body_ == Body::kWaiting && conversation_.receives_body()))
+    bytes = 0;
+  if (bytes == read_bytes_) return;
+  if (read_bytes_ != 0) socket_->StopReading();
+  read_bytes_ = bytes;
+  if (bytes != 0 && !socket_->Read(loop_.read_buffer().first(bytes))) Close();
 }
 
 }  // namespace server

@@ -87,6 +87,8 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
     // connection.
     std::function<void(HttpConnection&, http::Request, Answer answer)> on_request;
     std::function<void(HttpConnection&)> on_received;  // held_bytes() may have grown.
+    // The rest of a body is read only after AdmitBody.
+    std::function<void(HttpConnection&)> on_body;
     // A connection has held `before` bytes, and holds `now`.
     std::function<void(size_t before, size_t now)> on_resized;
   };
@@ -127,10 +129,15 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
     expected_bytes_ = answer_bytes;
     ReportSize();
   }
+  // Reserves memory for the body until it is answered, or its sender turns out to be slow.
+  void AdmitBody(uint64_t bytes);
+  size_t admitted_bytes() const { return body_ == Body::kAdmitted ? expected_bytes_ : 0; }
   size_t answer_bytes() const { return expected_bytes_ + output_.capacity(); }
   size_t held_bytes() const { return conversation_.held_bytes() + answer_bytes(); }
 
  private:
+  enum class Body { kNone, kWaiting, kAdmitted };
+
   std::optional<http::Response> Refuse(const http::Request& head) override;
   void OnRequest(http::Request request) override;
   int64_t UnixTime() override;
@@ -155,7 +162,9 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   size_t reported_bytes_ = 0;
   std::string output_;
   size_t sent_ = 0;  // An offset into output_.
-  bool reading_ = false;
+  Body body_ = Body::kNone;
+  uint64_t admitted_ms_ = 0;
+  size_t read_bytes_ = 0;   // The size of each read. 0 while the socket is not read.
   bool sending_ = false;    // A Socket::Write is pending.
   bool shut_down_ = false;  // The sending direction is closed.
   bool pumping_ = false;

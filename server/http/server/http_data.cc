@@ -10,6 +10,8 @@
 namespace server {
 namespace {
 
+constexpr size_t kAwaitedAnswerBytesMax = 16 << 20;
+
 http::Response ResponseFor(const http::Request& request, const http::HttpError& error) {
   http::Response response = http::TextResponse(error.status, error.what);
   if (error.status == 415) response.headers.push_back({"Accept-Encoding", "identity"});
@@ -136,16 +138,21 @@ void HttpServer::Run(HttpConnection& client, const http::KeyRequest& key, std::s
     }
     const uint64_t left_out = http::BytesLeftOut(key, *reply);
     if (left_out == 0) return answer(http::ResponseFor(key, std::move(*reply)));
-    // The value counts twice, because it is copied from one buffer to the next.
-    if (!CanBufferAnswer(2 * left_out)) {
-      return answer(RetryLater("too much is being read from this node at the same time"));
-    }
-    client.Expect(2 * left_out);
     http::KeyRequest whole = key;
     whole.whole = true;
     whole.waits = false;
     if (key.waits) whole.cache.wait_ms = 0;  // A request waits only once.
-    Run(client, whole, {}, answer);
+    const uint64_t bytes = 2 * left_out;     // It is copied from one buffer to the next.
+    const auto read = [=, this, &client](bool fits) {
+      if (!fits || !client.commands()->connected())
+        return answer(RetryLater("too much is being read from this node at the same time"));
+      client.Expect(bytes);
+      Run(client, whole, {}, answer);
+    };
+    // A value that may never fit must not hold up the others.
+    if (bytes > std::min(CrowdBytesMax() / 2, kAwaitedAnswerBytesMax))
+      return read(CanBufferAnswer(bytes));
+    answers_.Await(client, bytes, read);
   };
   if (key.waits) return client.commands()->Wait(command, std::move(done));
   client.commands()->Call(command, std::move(done));

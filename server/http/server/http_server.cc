@@ -45,7 +45,7 @@ void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
 const HttpServer::Route HttpServer::kRoutes[] = {
     {"/livez", &HttpServer::Livez},     {"/readyz", &HttpServer::Readyz},
     {"/stopz", &HttpServer::Stopz},     {"/health", &HttpServer::Health},
-    {"/metrics", &HttpServer::Metrics},
+    {"/metrics", &HttpServer::Metrics}, {"/masterz", &HttpServer::Masterz},
 };
 
 HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, ClientPorts& ports)
@@ -54,6 +54,8 @@ HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, 
       home_(home),
       ports_(ports),
       local_clients_(home.events(), ports),
+      answers_(home.events(), std::bind_front(&HttpServer::CanBufferAnswer, this)),
+      bodies_(home.events(), std::bind_front(&HttpServer::CanBufferBody, this)),
       tick_(home.events(), [this] { OnTick(); }) {
   events_.refuse = [this](HttpConnection& client, const http::Request& head) {
     if (!client.why_no_data().empty() && (console::IsConsolePath(head.path) || IsForKeys(head)))
@@ -72,6 +74,7 @@ HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, 
     LimitRequests(sender);
     LimitCrowd();
   };
+  events_.on_body = std::bind_front(&HttpServer::AwaitBodyMemory, this);
   events_.on_resized = [this](size_t before, size_t now) {
     held_bytes_ += now - before;
     crowd_bytes_ += CrowdPartOf(now) - CrowdPartOf(before);
@@ -214,18 +217,47 @@ bool HttpServer::EvictIfFull() {
   return true;
 }
 
+// If all bodies arrived side by side, each would hold memory and none could end. LimitRequests
+// bounds those that are larger, slow, or have waited too long.
+void HttpServer::AwaitBodyMemory(HttpConnection& sender) {
+  constexpr uint64_t kBufferBytes = 64 << 10;
+  if (home_.settings().process_bytes_max() == 0) return sender.AdmitBody(0);
+  const uint64_t size = sender.conversation().announced_body_bytes();
+  const uint64_t bytes = std::min(2 * size + std::min(size, kBufferBytes), AdmittedBytesMax());
+  bodies_.Await(sender, bytes, [this, &sender, bytes](bool fits) {
+    admitted_.insert(sender.handle());
+    sender.AdmitBody(fits ? bytes : 0);
+  });
+}
+
+bool HttpServer::CanBufferBody(uint64_t bytes) {
+  std::erase_if(admitted_, [](const auto& each) {
+    return *each == nullptr || (*each)->admitted_bytes() == 0;
+  });
+  for (const auto& each : admitted_) bytes += (*each)->admitted_bytes();
+  if (bytes > AdmittedBytesMax()) return false;
+  const base::Grant grant =
+      base::Reservation(home_.state().memory, base::MemoryUse::kWrite).GrowOrWait(bytes);
+  // On a full store, the command gets its error at once.
+  return grant == base::Grant::kYes ||
+         (admitted_.empty() && (grant == base::Grant::kNever || bytes <= http::kValueAtOnceBytes));
+}
+
 // Aborts only requests with bodies, because heads are small and may belong to probes.
 void HttpServer::LimitRequests(const HttpConnection& sender) {
-  if (!sender.conversation().receives_body()) return;
+  const size_t bytes = sender.conversation().held_bytes();
+  if (!sender.conversation().receives_body() || bytes <= sender.admitted_bytes()) return;
   // The body is copied when it grows, and into its command.
   if (held_bytes_ <= kHeldBytesMax &&
-      base::MayAllocate(home_.state().memory, base::MemoryUse::kWrite, 2 * sender.held_bytes()))
+      base::MayAllocate(home_.state().memory, base::MemoryUse::kWrite, 2 * bytes))
     return;
   const auto& largest = *std::ranges::max_element(connections_, {}, [](const auto& connection) {
-    return connection->conversation().receives_body() ? connection->held_bytes() : 0;
+    return connection->conversation().receives_body() ? connection->conversation().held_bytes() : 0;
   });
   largest->Abort(503, "too much is being sent to this node at the same time");
 }
+
+size_t HttpServer::AdmittedBytesMax() const { return std::min(CrowdBytesMax(), kHeldBytesMax) / 4; }
 
 size_t HttpServer::CrowdBytesMax() const {
   const uint64_t limit = home_.settings().process_bytes_max();
@@ -238,7 +270,8 @@ void HttpServer::LimitCrowd() {
   const size_t mean_bytes = crowd_bytes_ / connections_.size();
   for (const auto& connection : connections_) {
     if (crowd_bytes_ <= CrowdBytesMax() / 8 * 7) return;
-    if (connection->closed() || connection->commands() || connection->held_bytes() < mean_bytes)
+    if (connection->closed() || connection->commands() || connection->admitted_bytes() != 0 ||
+        connection->held_bytes() < mean_bytes)
       continue;
     if (!connection->conversation().waits_for_client() && local_clients_.Dismiss(*connection))
       continue;
@@ -254,7 +287,7 @@ bool HttpServer::CanBufferAnswer(uint64_t bytes) const {
   };
   if (held_bytes_ + bytes > kHeldBytesMax && std::ranges::any_of(connections_, has_large))
     return false;
-  // Expected responses are not measured yet. A cache evicts for the client's next attempt.
+  // Expected responses are not measured yet.
   return base::Reservation(home_.state().memory, base::MemoryUse::kWork)
              .GrowOrWait(held_bytes_ + bytes) == base::Grant::kYes;
 }
@@ -286,6 +319,14 @@ void HttpServer::Readyz(const http::Request&, Answer answer) {
                       response.body = ReadyText(verdict);
                       answer(std::move(response));
                     });
+}
+
+// In Redis Cluster, every node is a master.
+void HttpServer::Masterz(const http::Request& request, Answer answer) {
+  const Settings& settings = home_.settings();
+  if (settings.replicaof || (settings.one_redis() && !home_.state().Leads(kMasterPartition)))
+    return answer(http::TextResponse(503, "this node is not the master"));
+  Readyz(request, std::move(answer));
 }
 
 void HttpServer::Stopz(const http::Request&, Answer answer) {

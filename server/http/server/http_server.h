@@ -6,6 +6,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,7 @@
 #include "server/http/protocol/key_request.h"
 #include "server/http/server/http_connection.h"
 #include "server/http/server/local_clients.h"
+#include "server/http/server/memory_queue.h"
 #include "server/observe/info/node_status.h"
 #include "server/observe/info/probes.h"
 #include "server/platform/io/listener.h"
@@ -63,12 +65,16 @@ class HttpServer {
   bool EvictIfFull();
   void LimitRequests(const HttpConnection& sender);
   void LimitCrowd();
+  size_t AdmittedBytesMax() const;
   size_t CrowdBytesMax() const;
   bool CanBufferAnswer(uint64_t bytes) const;
+  bool CanBufferBody(uint64_t bytes);
+  void AwaitBodyMemory(HttpConnection& sender);
   bool CanWait(const HttpConnection& client) const;
 
   void Livez(const http::Request& request, Answer answer);
   void Readyz(const http::Request& request, Answer answer);
+  void Masterz(const http::Request& request, Answer answer);
   void Stopz(const http::Request& request, Answer answer);
   void Health(const http::Request& request, Answer answer);
 
@@ -99,9 +105,12 @@ class HttpServer {
   ClientPorts& ports_;
   HttpConnection::Events events_;
   LocalClients local_clients_;
-  std::vector<std::string> data_addresses_;  // Those of `bind`.
-  size_t held_bytes_ = 0;                    // By all connections.
-  size_t crowd_bytes_ = 0;                   // The same, but large values count only in part.
+  MemoryQueue answers_;
+  MemoryQueue bodies_;
+  std::set<std::shared_ptr<HttpConnection*>> admitted_;  // Their bodies may hold reservations.
+  std::vector<std::string> data_addresses_;              // Those of `bind`.
+  size_t held_bytes_ = 0;                                // By all connections.
+  size_t crowd_bytes_ = 0;  // The same, but large values count only in part.
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::list<std::unique_ptr<HttpConnection>> connections_;
   Timer tick_;

@@ -5,6 +5,7 @@ import http.client
 import pathlib
 import ssl
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from loomtools import case
@@ -66,6 +67,19 @@ class HttpClients(case.Case):
             for number, client in enumerate(clients):
                 client.request("GET", KEY, headers={} if number % stride else guest)
             self.assertEqual(list(map(self.status, clients)), [200 if n % stride else 403 for n in range(CROWD)])
+
+    def test_a_full_cache_serves_crowds_with_large_values(self) -> None:
+        node = self.start("--profile", "cache", "--maxmemory-process", "128mb")
+        for method, count, size in ("GET", 20, 1_000_000), ("PUT", 100, 100_000), ("PUT", 400, 50_000):
+            self.connect(node).call_all([("SET", number, bytes(10_000)) for number in range(11_000)])
+            node.call("SET", "page", bytes(size))
+            node.call("GET", "page")
+            clients = [self.open(node) for _ in range(count)]
+            node.call("CLIENT", "PAUSE", 300)
+            for client in clients:
+                client.request(method, KEY, bytes(size) if method == "PUT" else None)
+            with self.subTest(f"{count} {method}"), ThreadPoolExecutor(20) as pool:
+                self.assertNotIn(503, set(pool.map(self.status, clients)))
 
     def test_a_crowd_that_sends_half_requests_takes_bounded_memory(self) -> None:
         node = self.start("--maxmemory-process", "128mb")
