@@ -67,6 +67,9 @@ struct ShardState {
   size_t shards = 1;
   discovery::PartitionMap partition_map{1};  // A copy of the topology's, at a fixed address.
   uint64_t topology_count = 0;               // The topologies that have been replaced.
+  // On the home shard: the term in which SENTINEL FAILOVER deposed this node. 0 once it leads
+  // again.
+  raft::Term deposed_in = 0;
   std::vector<uint64_t> led_until = {};  // By partition: that count after this node last led it.
   IterationTime time = {};
   uint64_t monotonic_ns = 0;  // Read together with `time`.

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "server/api/replica_set.h"
 #include "server/call/family.h"
 #include "server/call/key_length.h"
 #include "server/call/key_positions.h"
@@ -67,6 +68,25 @@ std::string ReplicationRefusal(const ShardState& state, const Session& session,
   return std::string(needs_master && !state.counters.master_link_up ? kMasterDownError : "");
 }
 
+// Whether the master of one Redis is another node, and would run the command.
+bool IsForOtherMaster(const ShardState& state, const Session& session, const Command& command) {
+  if (!state.clustered() || state.partitions() != 1 || state.Leads(kMasterPartition) ||
+      !SeesOneRedis(state, session))
+    return false;
+  return MayChangeKeys(command) ||
+         (command.Has(kRead) && !session.modes.readonly && !state.settings->cluster_follower_reads);
+}
+
+// Empty if the command must be forwarded instead.
+std::string RedirectToMaster(const ShardState& state, const Session& session,
+                             const Command& command) {
+  if (!IsForOtherMaster(state, session, command)) return {};
+  const ReplicaSet set = ReplicaSetOf(*state.topology, *state.settings, RouteOf(session));
+  const ReplicaSet::Member* master = set.master();
+  if (master == nullptr || !set.master_is_up || set.is_master()) return {};
+  return "REDIRECT " + master->host + ":" + std::to_string(master->port);
+}
+
 // WATCH would read keys in the middle of the script.
 bool RunsWhileBusy(const Command& command) {
   return (command.flags & kAllowBusy) != 0 && command.verb() != Verb::kWatch;
@@ -122,6 +142,9 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
     context_.stats.OnLarge(kLargeRequestLog, command, prepared.parsed.args, bytes, session_);
   const bool queues = session_.multi.open && !command.Has(kNeverQueued);
   const DispatchOutcome outcome = queues ? Enqueue(command, prepared.parsed.args) : Run(prepared);
+  if ((queues || outcome == DispatchOutcome::kSubmitted) &&
+      IsForOtherMaster(state_, session_, command))
+    context_.stats.counters().sent_to_master.Add();
   if (monitored && !shown_first && outcome != DispatchOutcome::kRejected &&
       outcome != DispatchOutcome::kPostponed)
     ShowToMonitors(prepared);
@@ -160,6 +183,8 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = ReplicationRefusal(state_, session_, command);
     if (!error.empty()) return Reject(&command, error);
   }
+  if (session_.modes.redirects && Redirect(command)) [[unlikely]]
+    return false;
   if (state_.loading() && (command.flags & kLoading) == 0) [[unlikely]] {
     const std::string cause = state_.counters.shortages.FirstCause();
     if (cause.empty()) return Reject(&command, kLoadingError);
@@ -177,6 +202,18 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     script = state_.counters.scripts.Refusing(state_.time.monotonic_ms);
   if (script && !RunsWhileBusy(command)) [[unlikely]]
     return Reject(&command, scripting::BusyError(*script));
+  return true;
+}
+
+// Returns true after the error. Redirected and forwarded commands must not overtake each other.
+bool Dispatcher::Redirect(const Command& command) {
+  const bool is_between_commands = !session_.multi.open && session_.multi.watched.empty() &&
+                                   replies_.awaited() == 0 && keys_.sequencer().idle();
+  if (!is_between_commands && !has_redirected_) return false;
+  const std::string error = RedirectToMaster(state_, session_, command);
+  if (error.empty()) return false;
+  has_redirected_ = true;
+  Reject(&command, error);
   return true;
 }
 

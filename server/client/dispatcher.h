@@ -35,7 +35,8 @@ class Dispatcher {
 
  private:
   bool Admit(PreparedCommand& prepared);
-  [[gnu::cold]] bool AwaitFeature(const Command& command);
+  [[gnu::cold]] bool Redirect(const Command& command);
+  bool AwaitFeature(const Command& command);
   bool MustWait(const Command& command, Args args);
   bool WaitForSubscribers(const Command& command);
   DispatchOutcome PrepareFlush(const Command& command);
@@ -60,6 +61,7 @@ class Dispatcher {
   std::function<void()> restore_definitions_;
   unsigned backlog_polls_ = 0;
   unsigned feature_polls_ = 0;
+  bool has_redirected_ = false;
 };
 
 }  // namespace server

@@ -91,8 +91,15 @@ struct Coverage {
   bool has_any_map = false;           // The client's map may be of any age.
 };
 
-bool MayHaveLed(const ShardState& state, const PartitionPlacement& placement) {
-  return placement.term > 1 && std::ranges::count(placement.replicas, state.topology->self) != 0;
+// An operator may flush a drained node before removing it, which must leave the others' keys.
+bool MayHaveLed(const ShardState& state, uint32_t partition) {
+  const auto is_here = [&](const PartitionPlacement& placement) {
+    return std::ranges::count(placement.replicas, state.topology->self) != 0;
+  };
+  const PartitionPlacement& placement = *state.PlacementOf(partition);
+  if (is_here(placement)) return placement.term > 1;
+  return partition < state.led_until.size() && state.led_until[partition] != 0 &&
+         std::ranges::any_of(state.topology->partitions, is_here);
 }
 
 bool IsAsked(const Services& services, const Coverage& coverage, uint32_t partition) {
@@ -100,7 +107,7 @@ bool IsAsked(const Services& services, const Coverage& coverage, uint32_t partit
   if (state.PlacementOf(partition) == nullptr || state.partition_map.SlotsOf(partition).empty())
     return false;
   return coverage.is_whole || state.Leads(partition) ||
-         (coverage.has_any_map && MayHaveLed(state, *state.PlacementOf(partition))) ||
+         (coverage.has_any_map && MayHaveLed(state, partition)) ||
          (coverage.known && MayBeMissed(state, *coverage.known, partition));
 }
 

@@ -53,6 +53,7 @@ struct ShardStats {
   Counter forwarded_hits;    // The share of keyspace_hits that other nodes have reported.
   Counter expiry_cut_short;  // Expiry cycles that ran out of time.
   Counter moved;             // Replies that sent a client elsewhere.
+  Counter sent_to_master;    // Commands, in one Redis with one partition.
   Counter log_writes;
   Counter elections_won;  // Includes leaderships that were handed over.
   Counter checkpoints;
@@ -100,6 +101,7 @@ struct ShardStats {
                              &forwarded_hits,
                              &expiry_cut_short,
                              &moved,
+                             &sent_to_master,
                              &log_writes,
                              &checkpoints,
                              &checkpoint_failures}) {

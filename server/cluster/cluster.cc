@@ -115,7 +115,7 @@ void Cluster::Tick(uint64_t monotonic_ms, int64_t wall_ms) {
   if (nodes_.healing_policy().with_misses != healed_with_misses) topology_changed_ = true;
   if (now_ms_ - last_round_ms_ >= kAnnounceEveryMs) RunRound();
   if (std::exchange(announce_soon_, false)) announcer_.Announce(registry());
-  if (formed()) balancer_.Tick(*registry(), now_ms_);
+  if (formed()) balancer_.Tick(*registry(), slots_.measures().client_rate, now_ms_);
   if (std::exchange(topology_changed_, false)) PublishTopology();
 }
 

@@ -8,6 +8,8 @@
 #include "base/clock.h"
 #include "base/system_random.h"
 #include "server/http/server/http_server.h"
+#include "server/node/log_pacing.h"
+#include "server/node/pod_labeller.h"
 #include "server/platform/io/process_signals.h"
 #include "server/platform/io/service_manager.h"
 #include "server/platform/io/signal_watch.h"
@@ -87,6 +89,7 @@ bool Node::Open(const Growth& growth) {
                                                     std::bind_front(&Node::OnFatal, this));
   takeover_.Start(shards_.shared().counters);
   definitions_.Start();
+  labeller_ = PodLabeller::Make(shards_[0].loop());
   if (settings_.cluster_enabled) return membership_.Start(growth);
   replicas_.OpenSingleServer();
   return true;
@@ -129,6 +132,7 @@ void Node::Serve() {
 void Node::StopParts() {
   assert(!shards_.running());  // Running shards would call the parts.
   http_.reset();
+  labeller_.reset();
   saves_.Cancel();
   replication_.reset();
   membership_.Stop();
@@ -152,8 +156,20 @@ void Node::OnTick(uint64_t monotonic_ms) {
   if (!stopping()) start_watch_.Tick(monotonic_ms);
   overview_.Tick(monotonic_ms);
   certificates_.Tick(monotonic_ms);
+  if (labeller_) labeller_->Tick(monotonic_ms);
+  PaceLog(monotonic_ms);
   if (!stopping()) saves_.Tick(monotonic_ms);
   shutdown_.Tick(monotonic_ms);
+}
+
+void Node::PaceLog(uint64_t now_ms) {
+  if (now_ms - paced_ms_ < 1000) return;
+  paced_ms_ = now_ms;
+  shards_.shared().limits.extra_log_bytes =
+      ExtraLogBytes(settings_, shards_.Sum(&ShardStats::keyspace_bytes), [this] {
+        const auto space = storage::SystemDisk().Space(storage_.path());
+        return space ? space->available_bytes : 0;
+      });
 }
 
 bool Node::idle() const {

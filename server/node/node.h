@@ -22,6 +22,7 @@
 namespace server {
 
 class HttpServer;
+class PodLabeller;
 
 class Node final : ShardOwner, NodeStatus {
  public:
@@ -57,6 +58,7 @@ class Node final : ShardOwner, NodeStatus {
   void ListenFirst(Shard& first);
   void OnListening();
   void StopParts();
+  void PaceLog(uint64_t now_ms);
   bool loading() const;
 
   Config config_;
@@ -87,11 +89,13 @@ class Node final : ShardOwner, NodeStatus {
   // The shards use the parts above, so they are destroyed first. The parts do not use the shards
   // before Open.
   ShardGroup shards_;
-  std::unique_ptr<HttpServer> http_;  // Null without http-port.
+  std::unique_ptr<HttpServer> http_;       // Null without http-port.
+  std::unique_ptr<PodLabeller> labeller_;  // Null without pod-labels-master.
   std::unique_ptr<RdbWorker> rdb_worker_;
   std::optional<TierWatch> tier_watch_;
   std::unique_ptr<RedisReplication> replication_;
   ListenGate listen_gate_;
+  uint64_t paced_ms_ = 0;
 };
 
 }  // namespace server

@@ -121,7 +121,9 @@ void ReplicaReports::OnMeasured(uint32_t shard, const NodeMeasures& measures) {
   shards_.On(0, [this, shard, measures](Shard&) {
     measures_.resize(shards_.size());
     measures_[shard] = measures;
-    NodeMeasures all{.threads = measures.threads, .room = measures.room};
+    NodeMeasures all{.threads = measures.threads,
+                     .room = measures.room,
+                     .client_rate = measures_[0].client_rate};
     for (const NodeMeasures& each : measures_) {
       for (const PartitionMeasure& measure : each.partitions) {
         if (ClusterFor(measure.partition) != nullptr) all.partitions.push_back(measure);

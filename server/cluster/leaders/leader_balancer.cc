@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/platform/logging/logging.h"
+
 namespace server {
 namespace {
 
@@ -17,10 +19,55 @@ constexpr uint64_t kShedRetryMsMax = 32'000;
 
 }  // namespace
 
-void LeaderBalancer::Tick(const Registry& registry, uint64_t now_ms) {
+void LeaderBalancer::Tick(const Registry& registry, uint64_t client_rate, uint64_t now_ms) {
   if (ShedsLeaderships(nodes_.self().unfit)) return Shed(registry, now_ms);
   shedding_.clear();
   Balance(registry, now_ms);
+  FollowClients(BusiestReplica(registry, client_rate, now_ms), now_ms);
+}
+
+// Returns the replica that should be the master of one Redis instead of this one, or kNobody.
+// Clients of Sentinel find the master by themselves.
+raft::NodeId LeaderBalancer::BusiestReplica(const Registry& registry, uint64_t own_rate,
+                                            uint64_t now_ms) const {
+  constexpr uint64_t kRateMin = 100;
+  raft::NodeId busiest = raft::kNobody;
+  if (!settings_.one_redis() || settings_.sentinel_port != 0 || registry.placements.size() != 1 ||
+      leaders_.Find(kMasterPartition)->leader != nodes_.self().id)
+    return busiest;
+  uint64_t rate = std::max(2 * own_rate, kRateMin);
+  for (const auto& [name, entry] : nodes_.entries()) {
+    const ClusterNode& node = entry.node;
+    const raft::NodeId replica = registry.placements[kMasterPartition].ReplicaOn(node.id);
+    if (entry.announced.measures.client_rate <= rate || replica == raft::kNobody ||
+        !node.connected || node.unfit != Unfit::kNo ||
+        IsWithheld(node.id, kMasterPartition, now_ms))
+      continue;
+    rate = entry.announced.measures.client_rate;
+    busiest = replica;
+  }
+  return busiest;
+}
+
+// The wait doubles each time, because clients that prefer a replica would chase the master around.
+void LeaderBalancer::FollowClients(raft::NodeId busiest, uint64_t now_ms) {
+  constexpr uint64_t kFirstWaitMs = 60'000;
+  constexpr int kDoublingsMax = 10;
+  constexpr uint64_t kAskForMs = 4000;  // The successor may have to catch up or warm up.
+  const uint64_t due_ms = busiest_since_ms_ + (kFirstWaitMs << times_followed_);
+  const bool has_asked = asked_ms_ >= due_ms;
+  if (busiest != busiest_ || now_ms > due_ms + kAskForMs) {
+    if (has_asked) times_followed_ = std::min(times_followed_ + 1, kDoublingsMax);
+    busiest_ = busiest;
+    busiest_since_ms_ = now_ms;
+    return;
+  }
+  if (busiest == raft::kNobody || now_ms < std::max(due_ms, asked_ms_ + kBalanceEveryMs)) return;
+  if (!has_asked)
+    logging::Info("node {} has most clients, and is to be the master",
+                  nodes_.Find(NodeOf(busiest))->name);
+  asked_ms_ = now_ms;
+  events_.transfer(kMasterPartition, busiest);
 }
 
 void LeaderBalancer::Withhold(raft::NodeId node, std::optional<uint32_t> partition,

@@ -1,5 +1,5 @@
-// Hands leaderships over to the preferred replicas, and away from this node while it is unfit to
-// lead (docs/internals/failover.md).
+// Hands leaderships over to the preferred replicas or towards the clients, and away from this node
+// while it is unfit to lead (docs/internals/failover.md).
 #pragma once
 
 #include <cstdint>
@@ -29,7 +29,8 @@ class LeaderBalancer {
 
   // Records that this node has become the partition's leader.
   void OnElected(uint32_t partition, uint64_t now_ms) { leads_since_ms_[partition] = now_ms; }
-  void Tick(const Registry& registry, uint64_t now_ms);
+  // `client_rate` is that of this node; see NodeMeasures.
+  void Tick(const Registry& registry, uint64_t client_rate, uint64_t now_ms);
   // Returns no leadership of the partition, or of any partition, to `node` before `until_ms`.
   void Withhold(raft::NodeId node, std::optional<uint32_t> partition, uint64_t until_ms);
 
@@ -41,6 +42,8 @@ class LeaderBalancer {
 
   bool IsWithheld(raft::NodeId node, uint32_t partition, uint64_t now_ms) const;
   void FindMisplaced();
+  raft::NodeId BusiestReplica(const Registry& registry, uint64_t own_rate, uint64_t now_ms) const;
+  void FollowClients(raft::NodeId busiest, uint64_t now_ms);
   void Balance(const Registry& registry, uint64_t now_ms);
   void Shed(const Registry& registry, uint64_t now_ms);
   bool HandOver(uint32_t partition, const std::vector<raft::NodeId>& replicas, uint64_t now_ms);
@@ -55,6 +58,10 @@ class LeaderBalancer {
   std::map<uint32_t, Backoff> shedding_;
   std::map<std::pair<raft::NodeId, std::optional<uint32_t>>, uint64_t> withheld_until_ms_;
   uint64_t last_run_ms_ = 0;
+  raft::NodeId busiest_ = raft::kNobody;
+  uint64_t busiest_since_ms_ = 0;
+  uint64_t asked_ms_ = 0;
+  int times_followed_ = 0;
 };
 
 }  // namespace server

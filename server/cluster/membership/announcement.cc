@@ -110,7 +110,7 @@ std::string LostText(const std::vector<LostReplica>& lost) {
 
 // These lines follow the measures that they add to:
 //   lacks-census=<partition>,...  heavy-slots=<partition>:<slot>:<bytes>,...
-//   overloaded=<partition>  full-bytes=<partition>:<bytes>
+//   overloaded=<partition>  underused=<partition>  full-bytes=<partition>:<bytes>
 // Each partition with heavy slots has a line of its own.
 std::string CensusText(const NodeMeasures& node) {
   std::string text;
@@ -119,6 +119,7 @@ std::string CensusText(const NodeMeasures& node) {
     const std::string id = std::to_string(each.partition);
     if (each.lacks_census) lacking += id + ",";
     if (each.overloaded) text += "overloaded=" + id + "\n";
+    if (each.underused) text += "underused=" + id + "\n";
     if (each.full_bytes != 0)
       text += "full-bytes=" + id + ":" + std::to_string(each.full_bytes) + "\n";
     if (each.heavy.empty()) continue;
@@ -140,9 +141,10 @@ void DecodeCensusLine(std::string_view key, std::string_view value, NodeMeasures
       if (PartitionMeasure* measure = find(row[0])) measure->lacks_census = true;
     });
   }
-  if (key == "overloaded") {
+  if (key == "overloaded" || key == "underused") {
     ForEachRow<1>(value, [&](const auto& row) {
-      if (PartitionMeasure* measure = find(row[0])) measure->overloaded = true;
+      if (PartitionMeasure* measure = find(row[0]))
+        (key == "overloaded" ? measure->overloaded : measure->underused) = true;
     });
   }
   if (key == "full-bytes") {
@@ -175,6 +177,7 @@ std::string SlotsText(const Announcement& announcement) {
               std::to_string(each.load) + ",";
     }
     text += '\n' + CensusText(node);
+    if (node.client_rate != 0) text += "client-rate=" + std::to_string(node.client_rate) + "\n";
   }
   if (!announcement.moved.empty()) {
     text += "moved=";
@@ -192,6 +195,7 @@ void DecodeSlotsLine(std::string_view key, std::string_view value, Announcement&
   NodeMeasures& node = announcement.measures;
   if (key == "threads") node.threads = base::ParseNumber<uint16_t>(value).value_or(0);
   if (key == "room") node.room = base::ParseNumber<uint64_t>(value).value_or(0);
+  if (key == "client-rate") node.client_rate = base::ParseNumber<uint32_t>(value).value_or(0);
   if (key == "measures") {
     node.partitions.clear();
     ForEachRow<5>(value, [&](const auto& row) {

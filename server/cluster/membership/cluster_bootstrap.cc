@@ -61,12 +61,15 @@ bool ClusterBootstrap::Propose(uint64_t now_ms) {
 
 Registry ClusterBootstrap::Compose(const std::vector<std::string>& names) const {
   std::vector<RegistryNode> nodes;
-  bool stays_whole = settings_.partitions_auto && settings_.prefers_one_partition() &&
-                     std::ssize(names) <= settings_.replication_factor;
+  bool wants_few = settings_.partitions_auto && settings_.prefers_one_partition();
   for (const std::string& name : names)
-    stays_whole = stays_whole && nodes_.entries().at(name).node.redis_cluster_port == 0;
-  const auto partitions = static_cast<uint32_t>(stays_whole ? 1 : settings_.partitions);
+    wants_few = wants_few && nodes_.entries().at(name).node.redis_cluster_port == 0;
+  // More founders than copies expect more data than one node holds, and it may arrive at once.
+  const int64_t few = std::ssize(names) <= settings_.replication_factor ? 1 : std::ssize(names);
+  const auto partitions = static_cast<uint32_t>(wants_few ? few : settings_.partitions);
   FeatureSet features = FirstFeatures(settings_.forwards(), partitions);
+  if (settings_.cluster_features != ClusterFeatures::kOnDemand)
+    features = features | FeatureSet{Feature::kPieces, Feature::kCommits};
   for (const std::string& name : names) {
     const NodeTable::Entry& entry = nodes_.entries().at(name);
     const ClusterNode& node = entry.node;

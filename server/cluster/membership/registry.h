@@ -29,7 +29,7 @@ constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
                                     : kDefaultFeatures;
 }
 
-// Those of a cluster that forms without data. It adopts the others on demand.
+// Those of a cluster that forms without data, under `cluster-features on-demand`.
 constexpr FeatureSet FirstFeatures(bool forwards, size_t partitions) {
   return WantedFeatures(forwards, partitions)
       .Without({Feature::kPieces, Feature::kCommits, Feature::kUnreadable});

@@ -22,6 +22,8 @@ NodeMeasures Steadied(const NodeMeasures& announced, NodeMeasures fresh) {
   // refuse the move for ever, and one that is over an eighth too high could overfill the node.
   const uint64_t divisor = fresh.room > announced.room ? 64 : 8;
   fresh.room = KeepIfClose(announced.room, fresh.room, {.divisor = divisor, .least = 64 << 10});
+  fresh.client_rate =
+      KeepIfClose(announced.client_rate, fresh.client_rate, {.divisor = 4, .least = 20});
   for (PartitionMeasure& now : fresh.partitions) {
     const auto before = std::ranges::lower_bound(announced.partitions, now.partition, {},
                                                  &PartitionMeasure::partition);

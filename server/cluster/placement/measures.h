@@ -30,6 +30,7 @@ struct PartitionMeasure {
   std::vector<HeavySlot> heavy = {};
   bool overloaded = false;  // See OverloadWatch.
   uint64_t full_bytes = 0;  // With tiering: the size with the values on disk.
+  bool underused = false;   // See OverloadWatch.
 
   uint64_t data_bytes() const { return full_bytes != 0 ? full_bytes : bytes; }
   bool operator==(const PartitionMeasure&) const = default;
@@ -41,6 +42,8 @@ struct NodeMeasures {
   uint32_t threads = 0;                           // 0: the node reports nothing.
   uint64_t room = kUnlimitedRoom;                 // The bytes by which its keys may still grow.
   std::vector<PartitionMeasure> partitions = {};  // Those that it leads, in ascending order.
+  // Commands a second: all on the master of one Redis, and elsewhere those sent to the master.
+  uint64_t client_rate = 0;
   bool operator==(const NodeMeasures&) const = default;
 };
 

@@ -83,6 +83,7 @@ SlotGoal GoalOf(const Registry& registry, const ControlFacts& facts) {
   SlotGoal goal{.partitions = WantedPartitions(registry),
                 .isolated = registry.sizing.isolated,
                 .skewed = SkewedPartitions(registry, facts)};
+  if (facts.hides_partitions) return goal;  // One Redis adds no partition for a half.
   for (const uint32_t id : goal.skewed) {
     if (facts.measures.at(id).bytes > facts.partition_bytes_max) goal.to_halve.insert(id);
   }

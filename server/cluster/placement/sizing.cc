@@ -83,27 +83,102 @@ uint64_t CountForLoad(const Registry& registry, const ControlFacts& facts, uint3
 }
 
 struct Sizes {
-  uint64_t even_bytes = 0;  // Those of all partitions but the skewed ones.
-  uint64_t too_large = 0;   // Counts the partitions that should and can be split.
+  uint64_t all_bytes = 0;
+  uint64_t charged_bytes = 0;  // The same as the memory limit counts them.
+  uint64_t even_bytes = 0;     // Those of all partitions but the skewed ones.
+  uint64_t too_large = 0;      // Counts the partitions that should and can be split.
   bool any_skewed = false;
 };
 
 // Returns nullopt unless all partitions are at rest.
-std::optional<Sizes> SizesAtRest(const Registry& registry, const ControlFacts& facts,
-                                 bool spreads) {
+std::optional<Sizes> SizesAtRest(const Registry& registry, const ControlFacts& facts) {
   const std::set<uint32_t> skewed = SkewedPartitions(registry, facts);
   Sizes sizes{.any_skewed = !skewed.empty()};
   for (uint32_t id = 0; id < registry.map.partitions(); ++id) {
     const PartitionMeasure* measure = MeasureAtRest(registry, facts, id);
     const uint32_t slots = registry.map.SlotsOf(id).size();
     if (measure == nullptr || slots == 0) return std::nullopt;
+    sizes.all_bytes += measure->data_bytes();
+    sizes.charged_bytes += measure->bytes;
     if (slots == 1) continue;
     if (!skewed.contains(id)) sizes.even_bytes += measure->data_bytes();
-    // While each node holds all keys, a split would only write the values on disk once more.
-    sizes.too_large +=
-        (spreads ? measure->data_bytes() : measure->bytes) > facts.partition_bytes_max ? 1 : 0;
+    sizes.too_large += measure->data_bytes() > facts.partition_bytes_max ? 1 : 0;
   }
   return sizes;
+}
+
+// CLUSTER PARTITIONS AUTO has the same effect.
+bool HaveNodesLeft(const Sizing& sizing, uint32_t nodes) {
+  return nodes < sizing.nodes || sizing.nodes == 0;
+}
+
+uint64_t LeastFreeBytes(const Registry& registry, const ControlFacts& facts) {
+  uint64_t least = kUnlimitedRoom;
+  for (const NodeFacts& node : facts.nodes) {
+    if (node.connected && registry.IsMember(node.name)) least = std::min(least, node.room);
+  }
+  return least;
+}
+
+// The load may be the reason for the present partitions, and version 0.3.0 would split them again.
+bool MayMergeOneRedis(const Registry& registry, const ControlFacts& facts, uint32_t nodes) {
+  constexpr uint64_t kLightLoad = 5000;
+  const auto is_absent_or_older = [&](const NodeFacts& node) {
+    return registry.IsMember(node.name) &&
+           !(node.connected && node.features.Has(Feature::kUnreadable));
+  };
+  if (std::ranges::any_of(facts.nodes, is_absent_or_older)) return false;
+  if (registry.sizing.nodes == 0) return true;  // An operator has asked.
+  const uint64_t free_bytes = LeastFreeBytes(registry, facts);
+  uint64_t load = 0;
+  bool is_underused = true;
+  for (const auto& [id, measure] : facts.measures) {
+    if (measure.bytes > free_bytes / 2) return false;  // A heavy slot might never fit twice.
+    load += measure.load;
+    is_underused = is_underused && measure.underused;
+  }
+  return is_underused || (HaveNodesLeft(registry.sizing, nodes) && load < kLightLoad);
+}
+
+// Work across partitions is dear, so one Redis has as few as its memory and load need.
+uint64_t CountForOneRedis(const Registry& registry, const ControlFacts& facts, const Sizes& sizes,
+                          uint32_t nodes) {
+  const uint64_t present = registry.sizing.partitions - registry.sizing.isolated.size();
+  const uint64_t for_load =
+      std::min(CountForLoad(registry, facts, nodes), CountForNodes(registry, facts, nodes));
+  if (present < for_load) return for_load;
+
+  // A split begins at a quarter of the memory, so that it ends before a node is full. To undo it,
+  // the data must shrink well below that.
+  const uint64_t margin = present == 1 ? 1 : 4;
+  const bool is_large = sizes.all_bytes > facts.partition_bytes_max / margin ||
+                        sizes.charged_bytes > LeastFreeBytes(registry, facts) / 3 / margin;
+  const bool may_merge = MayMergeOneRedis(registry, facts, nodes);
+  if (nodes <= registry.replication_factor || !is_large) return may_merge ? for_load : present;
+  if (!HasSpareNodes(registry, facts)) return present;
+  if (may_merge && !sizes.any_skewed) return std::max<uint64_t>(nodes, for_load);
+  return IsUneven(present * registry.replication_factor, nodes) ? RoundUp(present, nodes) : present;
+}
+
+uint64_t CountForSpreading(const Registry& registry, const ControlFacts& facts, const Sizes& sizes,
+                           uint32_t nodes) {
+  const Sizing& sizing = registry.sizing;
+  const uint64_t present = sizing.partitions - sizing.isolated.size();
+  const uint64_t for_nodes = CountForNodes(registry, facts, nodes);
+  // Partitions begin at half of the largest size, so the data must double before the next split.
+  const uint64_t half_max = std::max<uint64_t>(facts.partition_bytes_max / 2, 1);
+  const uint64_t for_bytes = RoundUp(sizes.even_bytes / half_max + 1, nodes);
+  const uint64_t ideal = std::max(for_nodes, for_bytes);
+  const uint64_t copies = std::min(registry.replication_factor, nodes);
+  const bool may_merge = !sizes.any_skewed;
+
+  if (sizes.too_large != 0)
+    return std::max(sizes.any_skewed ? present + 1 : RoundUp(present + 1, nodes), for_bytes);
+  if (may_merge && present * 2 > ideal * (HaveNodesLeft(sizing, nodes) ? 3 : 6)) return ideal;
+  if (nodes > 1 && present * 4 < for_nodes * 3) return ideal;
+  if (nodes != sizing.nodes && IsUneven(present * copies, nodes))
+    return may_merge && present > ideal ? ideal : std::max(ideal, RoundUp(present, nodes));
+  return present;
 }
 
 }  // namespace
@@ -208,37 +283,13 @@ std::set<uint32_t> SkewedPartitions(const Registry& registry, const ControlFacts
 Sizing ChooseSizing(const Registry& registry, const ControlFacts& facts) {
   Sizing sizing = registry.sizing;
   if (!sizing.automatic || sizing.partitions != registry.map.partitions()) return sizing;
-  const bool spreads = !facts.hides_partitions || HasSpareNodes(registry, facts);
-  const std::optional<Sizes> sizes = SizesAtRest(registry, facts, spreads);
+  const std::optional<Sizes> sizes = SizesAtRest(registry, facts);
   const uint32_t nodes = StayingNodes(registry);
   if (!sizes || nodes == 0) return sizing;
 
   const uint64_t isolated = sizing.isolated.size();
-  const uint64_t present = sizing.partitions - isolated;
-  const uint64_t for_nodes = CountForNodes(registry, facts, nodes);
-  // Partitions begin at half of the largest size, so the data must double before the next split.
-  const uint64_t half_max = std::max<uint64_t>(facts.partition_bytes_max / 2, 1);
-  const uint64_t for_bytes = RoundUp(sizes->even_bytes / half_max + 1, nodes);
-  const uint64_t ideal = std::max(for_nodes, for_bytes);
-  const uint64_t copies = std::min(registry.replication_factor, nodes);
-  const bool nodes_changed = nodes != sizing.nodes;
-  const bool may_merge = !sizes->any_skewed && sizes->too_large == 0;
-  const bool nodes_left = nodes < sizing.nodes || sizing.nodes == 0;
-
-  const uint64_t for_load = spreads ? 1 : std::min(CountForLoad(registry, facts, nodes), for_nodes);
-
-  uint64_t wanted = present;
-  if (sizes->too_large != 0) {
-    wanted = std::max(sizes->any_skewed ? present + 1 : RoundUp(present + 1, nodes), for_bytes);
-  } else if (present < for_load) {
-    wanted = for_load;
-  } else if (may_merge && present * 2 > ideal * (nodes_left ? 3 : 6)) {
-    wanted = ideal;
-  } else if (spreads && nodes > 1 && present * 4 < for_nodes * 3) {
-    wanted = ideal;
-  } else if (spreads && nodes_changed && IsUneven(present * copies, nodes)) {
-    wanted = may_merge && present > ideal ? ideal : std::max(ideal, RoundUp(present, nodes));
-  }
+  uint64_t wanted = facts.hides_partitions ? CountForOneRedis(registry, facts, *sizes, nodes)
+                                           : CountForSpreading(registry, facts, *sizes, nodes);
   wanted = std::min<uint64_t>(wanted + isolated, kPartitionsMax);
   if (wanted == sizing.partitions) return sizing;
   sizing.partitions = static_cast<uint32_t>(wanted);

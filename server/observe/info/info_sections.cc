@@ -386,6 +386,7 @@ std::string StatsSection(const InfoParts& parts) {
   section.Add("keyspace_forwarded_hits", parts.Sum(&ShardInfo::forwarded_hits));
   AddReplicaReads(parts, section);
   section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
+  section.Add("total_commands_sent_to_master", parts.Sum(&ShardInfo::sent_to_master));
   AddBackground(background, section);
   return section.text();
 }

@@ -24,6 +24,7 @@ CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
       snapshots_(snapshots),
       recovery_(recovery),
       membership_(membership),
+      limits_(limits),
       ticket_(limits == nullptr ? nullptr : &limits->checkpoints),
       checkpoint_log_bytes_(checkpoint_log_bytes) {}
 
@@ -61,12 +62,16 @@ void CheckpointSchedule::TakeResult() {
 }
 
 bool CheckpointSchedule::LogIsLong() {
+  const uint64_t extra = limits_ == nullptr ? 0 : limits_->extra_log_bytes.load();
   if (checkpoint_log_bytes_ != 0 && retention_.has_log()) {
-    if (log_bytes_since() > checkpoint_log_bytes_ + retention_.retained_bytes()) return true;
+    const uint64_t share =
+        extra == 0 ? 0 : extra / std::max<uint32_t>(state_.map().partitions(), 1);
+    if (log_bytes_since() > checkpoint_log_bytes_ + share + retention_.retained_bytes())
+      return true;
     const raft::Index saved = std::min(newest().index, state_.executed());
     if (state_.executed() - saved > retention_.entries_max()) return true;
   }
-  return !retention_.FreeSegments(segment_bytes_max_);
+  return !retention_.FreeSegments(segment_bytes_max_ == 0 ? 0 : segment_bytes_max_ + extra);
 }
 
 // Under an even load, the logs of all partitions become too long at the same time.

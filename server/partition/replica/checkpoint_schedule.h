@@ -78,6 +78,7 @@ class CheckpointSchedule {
   Snapshots& snapshots_;
   const ReplicaRecovery& recovery_;
   GroupMembership& membership_;
+  const NodeLimits* const limits_;
   JobLimit::Ticket ticket_;
   uint64_t checkpoint_log_bytes_;
   uint64_t segment_bytes_max_ = 0;

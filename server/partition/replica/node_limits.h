@@ -118,10 +118,11 @@ class JobLimit {
 
 struct NodeLimits {
   LogBudget log{0};
-  JobLimit checkpoints;                     // Those that the growth of the log starts.
-  JobLimit snapshots;                       // Those that this node sends to restore a replica.
-  std::atomic<size_t> preserved_bytes = 0;  // By the captures of all running checkpoints.
-  std::atomic<int> checkpoints_behind = 0;  // See CheckpointSaver::is_behind.
+  JobLimit checkpoints;                       // Those that the growth of the log starts.
+  JobLimit snapshots;                         // Those that this node sends to restore a replica.
+  std::atomic<size_t> preserved_bytes = 0;    // By the captures of all running checkpoints.
+  std::atomic<int> checkpoints_behind = 0;    // See CheckpointSaver::is_behind.
+  std::atomic<uint64_t> extra_log_bytes = 0;  // See ExtraLogBytes.
   // With maxmemory-process, a replica frees its keyspace before it loads the replacement.
   std::atomic<bool> has_process_limit = false;
 

@@ -6,7 +6,7 @@ namespace server::setting_rows {
 namespace {
 
 // In the order of the enumerators in settings.h.
-constexpr std::string_view kClusterFeatures[] = {"on-demand", "all"};
+constexpr std::string_view kClusterFeatures[] = {"on-demand", "all", "auto"};
 constexpr std::string_view kClusterViews[] = {"redis-cluster", "forwarding", "one-redis"};
 constexpr std::string_view kDiscoveryKinds[] = {"static", "env", "dns"};
 constexpr std::string_view kEndpointTypes[] = {"ip", "hostname", "unknown-endpoint"};
@@ -33,10 +33,11 @@ std::vector<Setting> ClusterRows() {
       {"cluster-secret", When::kAnyTime, "", SecretsValue(),
        "The secret of the links between nodes, or two with a comma between them. Once all members "
        "have one, no password admits a node."},
-      {"cluster-features", When::kShared, "on-demand",
+      {"cluster-features", When::kShared, "auto",
        Enum<&Settings::cluster_features>(kClusterFeatures),
        "`all` adopts every feature that all members support, such as the commit in one round. The "
-       "cluster can then never go back to an older version."},
+       "cluster can then never go back to an older version. `auto` is `all` for a new cluster, and "
+       "`on-demand` after an upgrade."},
       {"cluster-join", When::kAtStart, "", JoinValue(),
        "Members that a new node asks for admission: `host:port,...`, with their ports for "
        "clients."},
@@ -46,7 +47,8 @@ std::vector<Setting> ClusterRows() {
        "`CONFIG GET` shows the present number."},
       {"partition-size-max", When::kShared, "1gb",
        MemoryKind{&Settings::partition_size_max, 1 << 20, INT64_MAX},
-       "With `partitions auto`, a larger partition is split."},
+       "With `partitions auto`, a larger partition is split. One Redis splits only if that lowers "
+       "the memory of a node."},
       {"replication-factor", When::kAtStart, "3", IntegerKind{&Settings::replication_factor, 1, 9},
        "Replicas of each partition. Read when the cluster forms; `CLUSTER REPLICATION-FACTOR` "
        "changes it later."},
@@ -171,6 +173,8 @@ std::vector<Setting> DiscoveryRows() {
       {"pod-namespace", When::kAtStart, "", TextKind{&Settings::pod_namespace},
        "With `discovery dns`, the namespace in the announced host name. If empty, "
        "`POD_NAMESPACE`."},
+      {"pod-labels-master", When::kAtStart, "no", BoolKind{&Settings::pod_labels_master},
+       "The master of one Redis keeps the label `loomcache/master` of its cluster's pods current."},
       {"cluster-announce-ip", When::kAtStartHere, "", TextKind{&Settings::cluster_announce_ip},
        "Address given to clients and peers, instead of the one that peers see."},
       {"cluster-announce-hostname", When::kAtStartHere, "",

@@ -232,6 +232,7 @@ tl::expected<void, ConfigError> Config::Settle(const Sources& sources,
   SettleThreads(sources.cores);
   if (settings_.profile == Profile::kCache) UseCacheDefaults();
   settings_.http_bind_is_given = OriginOf(*FindSetting("http-bind")) != Origin::kDefault;
+  NoteGivenWalSize();
   settings_.appendonly_is_given = OriginOf(*FindSetting("appendonly")) != Origin::kDefault;
   if (!settings_.import_file.empty()) {
     settings_.import_file =
@@ -411,6 +412,7 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   changed.hz = ClampHz(changed.hz);
   settings_ = std::move(changed);
   for (const Setting* setting : named) OriginOf(*setting) = Origin::kConfigSet;
+  NoteGivenWalSize();
   WarnOfIgnored(named);
   return named;
 }
@@ -427,6 +429,11 @@ std::string Config::Adopt(std::string_view name, const std::optional<std::string
     OriginOf(setting) = configured_origins_[IndexOf(setting)];
   }
   return {};
+}
+
+void Config::NoteGivenWalSize() {
+  settings_.checkpoint_wal_size_is_given =
+      OriginOf(*FindSetting("checkpoint-wal-size")) != Origin::kDefault;
 }
 
 void Config::FollowProfile(Profile profile) {

@@ -109,6 +109,7 @@ class Config {
   std::string SettleView();
   void SettleCluster();
   void SettleThreads(int64_t cores);
+  void NoteGivenWalSize();
   void UseCacheDefaults();
   void WarnOfIgnored(const std::vector<const Setting*>& settings);
   Origin& OriginOf(const Setting& setting);

@@ -47,7 +47,8 @@ std::vector<Setting> StorageRows() {
        "Size of one file of the write-ahead log."},
       {"checkpoint-wal-size", When::kAnyTime, "256mb",
        MemoryKind{&Settings::checkpoint_wal_size, kMegabyte, INT64_MAX},
-       "Log written since the last checkpoint, over all partitions, that triggers the next."},
+       "Log written since the last checkpoint, over all partitions, that triggers the next. Unless "
+       "it is set, it grows to twice the data, up to fourfold."},
       {"wal-memory-size", When::kAnyTime, "0", MemoryKind{&Settings::wal_memory_size, 0, INT64_MAX},
        "Memory for log entries, over all partitions and besides `maxmemory`. 0 means an eighth of "
        "`maxmemory`, from 32mb to 1gb, or 256mb without `maxmemory`, but at most an eighth of "

@@ -23,7 +23,7 @@ enum class DiscoveryKind { kStatic, kEnv, kDns };
 enum class EndpointType { kIp, kHostname, kUnknown };
 enum class LogLevel { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class TlsAuthClients { kNo, kYes, kOptional };
-enum class ClusterFeatures { kOnDemand, kAll };
+enum class ClusterFeatures { kOnDemand, kAll, kAuto };
 enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };
 enum class TieringMode { kNo, kFollowers, kYes };
@@ -241,7 +241,8 @@ struct Settings {
   bool stop_writes_on_bgsave_error = false;
   int64_t wal_segment_size = 0;
   int64_t checkpoint_wal_size = 0;  // WAL bytes since the last checkpoint that make one due.
-  int64_t wal_memory_size = 0;      // 0: derived from maxmemory.
+  bool checkpoint_wal_size_is_given = false;
+  int64_t wal_memory_size = 0;  // 0: derived from maxmemory.
 
   // Redis's replication protocol. Times are in seconds.
   std::optional<MasterAddress> replicaof;
@@ -270,6 +271,7 @@ struct Settings {
   std::vector<std::string> discovery_dns_servers;  // "address:port"; empty: the system's.
   std::string pod_name;                            // Empty: not a pod, or unknown.
   std::string pod_namespace;
+  bool pod_labels_master = false;
   int64_t bootstrap_expect = 0;  // Never 0 in a cluster: the number of seeds unless set.
   int64_t partitions = 0;
   bool partitions_auto = false;    // The cluster chooses their number.

@@ -7,11 +7,17 @@
 #include "server/memory/shard/data_budget.h"
 
 namespace server {
+namespace {
+
+constexpr uint64_t kTrafficPeriodMs = 10'000;
+
+}  // namespace
 
 void PartitionMeter::Measure() {
   if (!loop_.state().clustered() || !loop_.state().features.Has(Feature::kSlots)) return;
   measured_.threads = static_cast<uint32_t>(loop_.group().size());
   measured_.room = Room();
+  if (loop_.index() == 0 && loop_.settings().one_redis()) MeasureClients();
   measured_.partitions.clear();
   const bool is_tiered = loop_.settings().tiering != TieringMode::kNo;
   for (const auto& host : hosts_.all()) {
@@ -29,7 +35,8 @@ void PartitionMeter::Measure() {
          .bytes = host->keyspace().charged_slot_bytes(),
          .load = traffic.load,
          .overloaded = traffic.overload.overloaded(),
-         .full_bytes = is_tiered ? host->keyspace().full_slot_bytes() : 0});
+         .full_bytes = is_tiered ? host->keyspace().full_slot_bytes() : 0,
+         .underused = traffic.overload.underused()});
   }
   census_.Complete(measured_.partitions);
   if (measured_ == reported_) return;
@@ -38,7 +45,6 @@ void PartitionMeter::Measure() {
 }
 
 const PartitionMeter::Traffic& PartitionMeter::TrafficOf(PartitionHost& host) {
-  constexpr uint64_t kPeriodMs = 10'000;
   const Execution::Counts& ran = host.partition().execution().counts();
   const uint64_t changes = host.keyspace().changes();
   const OverloadWatch::Period totals{.elapsed_ms = loop_.monotonic_ms(),
@@ -49,19 +55,37 @@ const PartitionMeter::Traffic& PartitionMeter::TrafficOf(PartitionHost& host) {
   Traffic& traffic = traffic_.try_emplace(host.id(), Traffic{totals, changes}).first->second;
   const KeyCounts& counts = host.state().key_counts();
   traffic.lookups += counts.hits + counts.misses;
-  if (totals.elapsed_ms - traffic.before.elapsed_ms < kPeriodMs) return traffic;
+  if (totals.elapsed_ms - traffic.before.elapsed_ms < kTrafficPeriodMs) return traffic;
 
   const OverloadWatch::Period before = std::exchange(traffic.before, totals);
   const uint64_t keys = std::exchange(traffic.lookups, 0) + changes -
                         std::min(changes, std::exchange(traffic.changes_before, changes));
-  const OverloadWatch::Period period{.elapsed_ms = totals.elapsed_ms - before.elapsed_ms,
-                                     .busy_ms = totals.busy_ms - before.busy_ms,
-                                     .own_commands = totals.own_commands - before.own_commands,
-                                     .commands = totals.commands - before.commands,
-                                     .nested = totals.nested - before.nested};
+  const uint64_t threads = loop_.state().topology->nodes.size() * loop_.group().size();
+  const OverloadWatch::Period period{
+      .elapsed_ms = totals.elapsed_ms - before.elapsed_ms,
+      .busy_ms = totals.busy_ms - before.busy_ms,
+      .own_commands = totals.own_commands - before.own_commands,
+      .commands = totals.commands - before.commands,
+      .nested = totals.nested - before.nested,
+      .threads = std::min<uint64_t>(loop_.state().partitions(), threads)};
   traffic.load = keys * 1000 / period.elapsed_ms;
   traffic.overload.Add(period);
   return traffic;
+}
+
+void PartitionMeter::MeasureClients() {
+  if (loop_.monotonic_ms() - clients_.ms < kTrafficPeriodMs) return;
+  const ClientTotals now{loop_.monotonic_ms(), loop_.group().Sum(&ShardStats::commands),
+                         loop_.group().Sum(&ShardStats::sent_to_master)};
+  const ClientTotals before = std::exchange(clients_, now);
+  const ShardState& state = loop_.state();
+  const auto count =
+      state.Leads(kMasterPartition) ? &ClientTotals::commands : &ClientTotals::sent_to_master;
+  const bool abstains =
+      state.partitions() != 1 || (state.deposed_in != 0 && !state.Leads(kMasterPartition));
+  // CONFIG RESETSTAT lowers the counts.
+  measured_.client_rate =
+      abstains ? 0 : Excess(now.*count, before.*count) * 1000 / (now.ms - before.ms);
 }
 
 // A full node has room for a small move: a cache evicts for it, and a store exceeds its budget.

@@ -32,12 +32,19 @@ class PartitionMeter {
 
   const Traffic& TrafficOf(PartitionHost& host);
   uint64_t Room() const;
+  void MeasureClients();
 
   ShardLoop& loop_;
   HostTable& hosts_;
   ReplicaEvents& node_;
   SlotCensus census_;
   std::map<uint32_t, Traffic> traffic_;  // By partition.
+  struct ClientTotals {
+    uint64_t ms = 0;
+    uint64_t commands = 0;
+    uint64_t sent_to_master = 0;
+  };
+  ClientTotals clients_;  // At the start of this period.
   NodeMeasures reported_;
   NodeMeasures measured_;  // A member, so that an idle shard does not allocate.
 };

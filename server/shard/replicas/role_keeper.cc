@@ -11,6 +11,7 @@ namespace server {
 
 void RoleKeeper::OnTopology() {
   set_ = ReplicaSetOf(*home_.state().topology, home_.settings(), {});
+  if (set_.is_master() && set_.epoch > home_.state().deposed_in) home_.state().deposed_in = 0;
 }
 
 void RoleKeeper::Tick() {
@@ -57,6 +58,7 @@ void RoleKeeper::RequestHandOver(raft::NodeId leader, raft::Term term) {
 
 void RoleKeeper::OnHandOver(raft::Term term) {
   static_assert(kHandOverMs >= WarmHandover::kWaitMsMax + 1000);
+  home_.state().deposed_in = term;
   hand_over_term_ = term;
   hand_over_until_ms_ = home_.monotonic_ms() + kHandOverMs;
 }

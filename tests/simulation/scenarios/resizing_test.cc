@@ -105,22 +105,27 @@ TEST_CASE("resizing: one Redis stays whole when a new node replaces a dead one")
 }
 
 TEST_CASE("resizing: one Redis stays whole while each node holds all keys") {
-  Fleet fleet({.traits = {"forwarding", "one-redis"},
-               .nodes = 4,
-               .settings = {{"partitions", "auto"}, {"partition-size-max", "1mb"}}});
+  Fleet fleet(
+      {.traits = {"forwarding", "one-redis"},
+       .nodes = 4,
+       .settings = {
+           {"partitions", "auto"}, {"partition-size-max", "1mb"}, {"cluster-features", "auto"}}});
   fleet.Form(/*spare=*/1);
-  fleet.Run(10 * kSecond);
+  CHECK(fleet.registry().features.Has(server::Feature::kCommits));
+  const std::string value(50'000, 'v');
+  fleet.Write(value);
+  fleet.Run(20 * kSecond);
   REQUIRE(fleet.registry().map.groups() == 1);
-  std::string value = "first";
   uint32_t partitions = 0;
-  SUBCASE("until it is too large") {
-    value.assign(50'000, 'v');
-    fleet.Write(value);
-    partitions = 3;
-  }
-  SUBCASE("until there are more nodes than copies") {
+  SUBCASE("until there are more nodes than copies, and again after that") {
     fleet.Start({4});
-    partitions = 16;
+    REQUIRE(fleet.Until([&] { return fleet.registry().map.partitions() == 4; }));
+    fleet.AwaitWhole();
+    for (Seat seat = 1; seat <= 4; ++seat) CHECK(fleet.PartitionsOn(seat) == 3);
+    REQUIRE(fleet.Tell(1, "FORGET", 4) == "OK");
+    fleet.AwaitState(4, Fleet::State::kRemoved);
+    fleet.Shutdown(4);
+    partitions = 1;
   }
   SUBCASE("until cluster clients can connect") {
     fleet.Shutdown(2);

@@ -1,6 +1,6 @@
 """The nodes that are left keep serving, and one odd node does not change what the cluster is."""
 
-from loomtools import case
+from loomtools import case, resp
 from loomtools.server import Server
 
 
@@ -47,7 +47,9 @@ class Survivors(case.Case):
         self.eventually(lambda: may_stop(odd), True)
         for node in fleet.servers[1:]:
             node.stop()
-        self.refused("CLUSTERDOWN|UNCERTAIN|LOADING", self.connect(odd), "SET", "key", "value")
+        # One Redis closes the connection where the outcome is unknown.
+        with self.assertRaises((resp.ReplyError, resp.Incomplete)):
+            self.connect(odd).call("SET", "key", "value")
 
     def test_a_secret_that_differs_is_reported_but_not_shown(self) -> None:
         nodes = self.deploy("--cluster-secret", "the-first-long-secret", view="one-redis", partitions=1).servers

@@ -144,8 +144,34 @@ TEST_CASE("sizing: values on disk count for the size of a partition") {
     measure.full_bytes = 1100;
   }
   CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions > 12);
+  for (NodeFacts& node : cluster.facts.nodes) node.features = FeatureSet::All();
   cluster.facts.hides_partitions = true;  // Each node has all keys, so a split gains nothing.
-  CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 12);
+  CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 1);
+}
+
+TEST_CASE("sizing: one Redis with spare nodes splits for its data, evenly, and merges without it") {
+  Controlled cluster(3, 1);
+  cluster.facts.hides_partitions = true;
+  for (NodeFacts& node : cluster.facts.nodes) node.features = FeatureSet::All();
+  cluster.Add();
+  CHECK(cluster.Resize(Ask::kAutomatic) == 1);
+  cluster.at(1).room = 2 * cluster.bytes_per_slot * discovery::kSlots;
+  for (int nodes = 4; nodes <= 9; ++nodes) {
+    if (nodes > 4) cluster.Add();
+    CHECK(cluster.Settle().map.groups() == nodes);
+    for (int node = 1; node <= nodes; ++node) CHECK(cluster.PartitionsOn(node) == 3);
+  }
+  cluster.bytes_per_slot = 10;
+  CHECK(cluster.Settle().map.groups() == 9);
+  for (auto& [id, measure] : cluster.facts.measures) measure.underused = true;
+  CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 1);
+  SUBCASE("not beside an older node") { cluster.at(2).features = kAfterUpgrade; }
+  SUBCASE("not under load, even if a node has left") {
+    cluster.registry.sizing.nodes = 10;
+    cluster.facts.measures.at(0).underused = false;
+    cluster.facts.measures.at(0).load = 50'000;
+  }
+  CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 9);
 }
 
 TEST_CASE("healing: an upgraded store heals without adopting a feature") {

@@ -23,4 +23,15 @@ TEST_CASE("overload watch: only a minute of plain commands for other threads cal
   CHECK_FALSE(watch.overloaded());
 }
 
+TEST_CASE("overload watch: partitions are underused after a whole day that one thread could run") {
+  OverloadWatch watch;
+  for (int hour = 0; hour < 25; ++hour) {
+    CHECK_FALSE(watch.underused());
+    watch.Add({.elapsed_ms = 3'600'000, .busy_ms = 360'000, .threads = 6});
+  }
+  CHECK(watch.underused());
+  watch.Add({.elapsed_ms = 60'000, .busy_ms = 12'000, .threads = 6});
+  CHECK_FALSE(watch.underused());
+}
+
 }  // namespace server

@@ -84,7 +84,8 @@ SECTIONS = (
     Section("one-redis", 135, f"tools/bench one-address --rounds 3 --scale 0.125 {PEERS} --variant='--partitions auto' "
             "--only 'limiter.*|brpop.*|scan.* 2,000 keys|pipelined get|[gs]et.*'"),
     Section("sharded", 50, f"tools/bench cluster-client --rounds 3 --scale 0.25 {PEERS}"),
-    Section("zones", 50, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} --variant='--cluster-features all'",
+    Section("zones", 50, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} "
+            "--variant='--cluster-features on-demand'",
             needs=(sandbox.why_not,)),
     Section("copies", 190, "tools/bench tiering --only 'copies|failover' --data-mb 400 --seconds 12",
             "--data-mb 20 --seconds 4 --scale 0.02", (_control_groups,)),
