@@ -98,7 +98,9 @@ networkPolicy:
   extraEgress: []
 
 service:
-  # Send each client to a ready pod in its own zone, if there is one. Needs Kubernetes 1.31.
+  # In the view one-redis, add a Service that leads to the master. The pods get the right to patch each other for it.
+  master: true
+  # The Service over all pods sends each client to a ready pod in its own zone, if there is one. Needs Kubernetes 1.31.
   preferSameZone: true
 
 external:

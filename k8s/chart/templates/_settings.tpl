@@ -15,6 +15,11 @@
 {{- if regexMatch "^v?0[.][123][.]" (toString .Values.image.tag) }}yes{{ end -}}
 {{- end -}}
 
+{{/* Not empty if a Service leads to the master. */}}
+{{- define "loomcache.hasMaster" -}}
+{{- if and (.Values.service).master .Values.cluster.enabled (eq .Values.cluster.view "one-redis") }}yes{{ end -}}
+{{- end -}}
+
 {{/* Not empty if keys and the console need TLS, and so have a port of their own. */}}
 {{- define "loomcache.hasHttps" -}}
 {{- $isOff := eq (toString (get (.Values.settings | default dict) "https-port")) "0" -}}
@@ -88,6 +93,7 @@ be rolled back to 0.2.0. Images before 0.3.0 do not know the word.
   {{- $all = merge $all (dict "tls-port" 6380 "tls-auth-clients" "no" "tls-cert-file" "/etc/loomcache/tls/tls.crt"
       "tls-key-file" "/etc/loomcache/tls/tls.key" "tls-ca-cert-file" "/etc/loomcache/tls/ca.crt") -}}
 {{- end -}}
+{{- if include "loomcache.hasMaster" . }}{{ $_ := set $all "pod-labels-master" "yes" }}{{ end -}}
 {{- if .Values.tls.only }}{{ $_ := set $all "port" 0 }}{{ end -}}
 {{- if (.Values.ingress).enabled }}{{ $_ := set $all "http-data" "yes" }}{{ end -}}
 {{- if include "loomcache.hasHttps" . }}{{ $_ := set $all "https-port" 8443 }}{{ end -}}

@@ -12,9 +12,11 @@ spec:
   usages: [server auth, client auth]
   {{- $domain := get .Values.settings "discovery-dns-domain" | default "cluster.local" }}
   dnsNames:
-    - {{ $name }}
-    - {{ $name }}.{{ .Release.Namespace }}
-    - {{ $name }}.{{ .Release.Namespace }}.svc
-    - {{ $name }}.{{ .Release.Namespace }}.svc.{{ $domain }}
+    {{- range list $name (and (include "loomcache.hasMaster" .) (print $name "-master")) | compact }}
+    - {{ . }}
+    - {{ . }}.{{ $.Release.Namespace }}
+    - {{ . }}.{{ $.Release.Namespace }}.svc
+    - {{ . }}.{{ $.Release.Namespace }}.svc.{{ $domain }}
+    {{- end }}
     - "*.{{ $name }}-headless.{{ .Release.Namespace }}.svc.{{ $domain }}"
 {{- end }}

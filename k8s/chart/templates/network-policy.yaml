@@ -62,5 +62,12 @@ spec:
         - {port: 53, protocol: TCP}
         - {port: 5353, protocol: UDP}
         - {port: 5353, protocol: TCP}
+    {{- if include "loomcache.hasMaster" . }}
+    # Kubernetes' API, which no selector can name.
+    - ports:
+        - port: 443
+        - port: 6443
+        - port: 8443
+    {{- end }}
     {{- with .Values.networkPolicy.extraEgress }}{{ toYaml . | nindent 4 }}{{ end }}
 {{- end }}

@@ -1,6 +1,7 @@
 {{- $name := include "loomcache.name" . }}
 {{- /* k8s/base/stateful-set.yaml gives the reasons for these fields; a test keeps the two alike. */}}
 {{- $users := .Values.auth.existingUsersSecret | default (ternary "" (printf "%s-users" $name) (empty .Values.auth.users)) }}
+{{- $hasMaster := include "loomcache.hasMaster" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -26,6 +27,9 @@ spec:
   template:
     metadata:
       labels: {{- merge (include "loomcache.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+        {{- if $hasMaster }}
+        loomcache/master: "true"
+        {{- end }}
       annotations:
         # Other settings, users or a new password restart the pods one by one.
         checksum/configuration: {{ list (include "loomcache.settings" .) .Values.auth | toJson | sha256sum | quote }}
@@ -124,8 +128,18 @@ spec:
             {{- if $users }}
             - {name: users, mountPath: /etc/loomcache/users, readOnly: true}
             {{- end }}
-      {{- if or $users .Values.tls.enabled (not .Values.persistence.enabled) }}
+            {{- if $hasMaster }}
+            - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+            {{- end }}
+      {{- if or $users $hasMaster .Values.tls.enabled (not .Values.persistence.enabled) }}
       volumes:
+        {{- if $hasMaster }}
+        - name: token
+          projected:
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt, optional: true}
+        {{- end }}
         {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {sizeLimit: {{ quote .Values.persistence.size }}}

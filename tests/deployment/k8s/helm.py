@@ -19,7 +19,8 @@ import render
 CHART = os.path.join(image.ROOT, "k8s", "chart")
 NAMESPACE = "test"
 KINDS = {"v1": "Secret PersistentVolumeClaim ConfigMap Service ServiceAccount Pod", "apps/v1": "StatefulSet",
-         "batch/v1": "Job CronJob", "policy/v1": "PodDisruptionBudget", "networking.k8s.io/v1": "NetworkPolicy"}
+         "batch/v1": "Job CronJob", "policy/v1": "PodDisruptionBudget", "networking.k8s.io/v1": "NetworkPolicy",
+         "rbac.authorization.k8s.io/v1": "Role RoleBinding"}
 Thing = dict[str, Any]
 
 

@@ -271,9 +271,15 @@ def security(m):
     for account in m.of_kind("ServiceAccount"):
         if account.get("automountServiceAccountToken") is not False:
             yield "the ServiceAccount's token is mounted"
-    for kind in ("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"):
+    local = () if "loomcache/master" in m.labels else ("Role", "RoleBinding")
+    for kind in (*local, "ClusterRole", "ClusterRoleBinding"):
         if m.of_kind(kind):
             yield f"there is a {kind}: the ServiceAccount is to have no rights"
+    own_pod = re.compile(m.stateful_set["metadata"]["name"] + r"-\d+")
+    for rule in (rule for role in m.of_kind("Role") for rule in role.get("rules", ())):
+        is_own = all(map(own_pod.fullmatch, rule.get("resourceNames") or ["any"]))
+        if (rule["resources"], rule["verbs"], is_own) != (["pods"], ["patch"], True):
+            yield "a Role allows more than to patch the cluster's own pods"
 
 
 def network(m):

@@ -121,7 +121,7 @@ class Chart(unittest.TestCase):
         self.assertLessEqual({path.name for path in Path(image.ROOT, "k8s/overlays").iterdir()}, set(LIKE_OVERLAY))
         for overlay, values in LIKE_OVERLAY.items():
             with self.subTest(overlay):
-                things = helm.template(values)
+                things = helm.template(values | {"service": {"master": False}})
                 self.check(things)
                 self.assertEqual(essence(things), essence(render.render(FOLDERS[overlay])))
 
@@ -189,7 +189,7 @@ class Chart(unittest.TestCase):
         self.check(temporary)
         (claim,) = rules.Manifests(claimed).stateful_set["spec"]["volumeClaimTemplates"]
         self.assertEqual(claim["spec"]["resources"]["requests"], {"storage": "10Gi"})
-        self.assertEqual(rules.Manifests(temporary).pod["volumes"],
+        self.assertEqual([each for each in rules.Manifests(temporary).pod["volumes"] if each["name"] != "token"],
                          [{"name": "data", "emptyDir": {"sizeLimit": "10Gi"}}])
 
     def test_threads_are_automatic_unless_they_are_set_or_the_installation_is_older(self) -> None:

@@ -102,7 +102,7 @@ class Cluster:
 
     def _configure(self) -> None:
         STATE.mkdir()
-        make_certificate(STATE, f"IP:{NODE_ADDRESS}")
+        make_certificate(STATE, f"IP:{NODE_ADDRESS},IP:10.96.0.1")  # The second is that of the API's Service.
         access = {"apiVersion": "v1", "kind": "Config", "current-context": "test",
                   "clusters": [{"name": "test", "cluster": {"server": API, "certificate-authority": "ca.crt"}}],
                   "users": [{"name": "test", "user": {"token": self._token}}],
@@ -127,7 +127,7 @@ class Cluster:
                     "--service-account-signing-key-file tls.key --service-cluster-ip-range 10.96.0.0/16 "
                     "--authorization-mode RBAC --kubelet-preferred-address-types InternalIP")
         await_that(lambda: self.api("/api/v1/namespaces/default/services/kubernetes"), "the API server answers")
-        for program in ("kube-controller-manager", "kube-scheduler"):
+        for program in ("kube-controller-manager --root-ca-file ca.crt", "kube-scheduler"):
             self._start(f"{program} --kubeconfig {KUBECONFIG} --leader-elect=false --secure-port 0")
 
     def _start_node(self, images: list[Path]) -> None:

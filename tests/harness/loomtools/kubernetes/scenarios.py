@@ -180,6 +180,32 @@ def new_password(site: Site) -> None:
         site.fail("the old password still works")
 
 
+def master(site: Site) -> None:
+    site.install("replicas=3", "cluster.bootstrapExpect=3", "profile=cache")
+    site.host = site.host.replace("loomcache", "loomcache-master", 1)
+    site.fill(3)
+
+    def role() -> bytes:
+        with contextlib.closing(Client(site.service())) as client:
+            return bytes(client.call("ROLE")[0])
+
+    def await_master() -> str:
+        await_that(lambda: {role() for _ in range(10)} == {b"master"}, "the Service leads only to the master")
+        (pod,) = site.get("pods?labelSelector=loomcache/master=true")["items"]
+        return str(pod["metadata"]["name"])
+    await_master()
+    with site.step("restart", 3, Allow.RECONNECTS):
+        site.kubectl("rollout restart statefulset loomcache")
+    victim = await_master()
+    with site.step("kill the master", 3, Allow.ERRORS):
+        site.kill(victim)
+    victim = await_master()
+    site.kubectl("delete rolebinding loomcache")
+    with site.step("delete the master while the API refuses the pods", 3, Allow.ERRORS):
+        site.kubectl(f"delete pod {victim}")
+    assert "API answers 403" in site.kubectl("logs --selector app.kubernetes.io/name --tail 100")
+
+
 def template_twice(site: Site) -> None:
     line = (f"helm --namespace {site.name} template loomcache {site.source}/k8s/chart --skip-tests "
             f"--set resources.requests.cpu=20m,resources.requests.memory=64Mi | kubectl apply --filename -")
@@ -249,6 +275,7 @@ SCENARIOS: dict[str, Callable[[Site], None]] = {
        for play in (lifecycle, upgrade, rollback, restore) for profile in ("store", "cache")},
     "advice": advice,
     "autoscaler": autoscaler,
+    "master": master,
     "mishaps": mishaps,
     "new-password": new_password,
     "template-twice": template_twice,

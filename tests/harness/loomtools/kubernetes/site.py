@@ -114,6 +114,12 @@ class Site:
         (secret,) = [each for each in secrets if "password" in each["data"]]
         return Service(self.host, base64.b64decode(secret["data"]["password"]).decode(), self._authority)
 
+    def kill(self, pod: str) -> None:
+        """Ends its server with SIGKILL, and has the pod replaced."""
+        container = self.get(f"pods/{pod}")["status"]["containerStatuses"][0]["containerID"].partition("//")[2]
+        self.run("ctr", "--namespace", "k8s.io", "task", "kill", "--signal", "SIGKILL", container)
+        self.kubectl(f"delete pod {pod}")
+
     def await_pods(self, count: int) -> None:
         await_that(lambda: len(self.pods()) == count, f"there are {count} pods")
 
