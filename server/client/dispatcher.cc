@@ -211,7 +211,10 @@ bool Dispatcher::Redirect(const Command& command) {
                                    replies_.awaited() == 0 && keys_.sequencer().idle();
   if (!is_between_commands && !has_redirected_) return false;
   const std::string error = RedirectToMaster(state_, session_, command);
-  if (error.empty()) return false;
+  if (error.empty()) {
+    if (MayChangeKeys(command)) has_redirected_ = false;  // Later commands must follow this one.
+    return false;
+  }
   has_redirected_ = true;
   Reject(&command, error);
   return true;

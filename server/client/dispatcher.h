@@ -36,7 +36,7 @@ class Dispatcher {
  private:
   bool Admit(PreparedCommand& prepared);
   [[gnu::cold]] bool Redirect(const Command& command);
-  bool AwaitFeature(const Command& command);
+  [[gnu::cold]] bool AwaitFeature(const Command& command);
   bool MustWait(const Command& command, Args args);
   bool WaitForSubscribers(const Command& command);
   DispatchOutcome PrepareFlush(const Command& command);

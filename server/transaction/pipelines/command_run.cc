@@ -130,6 +130,7 @@ std::optional<PartitionCall> CommandRun::CallInsteadOfPieces() {
   for (size_t command = units_[taken_].first; command < EndOf(taken_); ++command) {
     commands_.Read(command, parsed_);
     const CommandList::Item& item = commands_[command];
+    has_written_ = has_written_ || item.command->Has(kWrite);
     call.steps.push_back(
         {item.command, {parsed_.args.begin(), parsed_.args.end()}, item.database, {}});
   }
@@ -352,9 +353,7 @@ CommandRun::Postponed CommandRun::FindPostponed() const {
     const Unit& unit = units_[i];
     if (unit.reply_size == 0) continue;
     const size_t wanted = resp::WantedMemoryOf({&reply_bytes_[unit.reply_begin], unit.reply_size});
-    const bool only_reads = !has_written_ && !has_separated_;
-    if (unit.is_transaction() ? !only_reads
-                              : wanted == 0 && has_written_ && unit.command->Has(kWrite))
+    if (has_written_ && (unit.is_transaction() || (wanted == 0 && unit.command->Has(kWrite))))
       break;
     if (wanted != 0) first = {i - taken_, wanted};
   }
