@@ -188,9 +188,9 @@ class Resources(Tiered):
 
     def with_many_files(self, descriptors: int) -> Server:
         node = self.wrapped(["prlimit", f"--nofile={descriptors}"], *CACHE, "--maxclients", "300",
-                            view="one-redis", nodes=1, partitions=8)
-        for first in range(0, 4000, 100):
-            self.write(node, range(first, first + 100))
+                            view="one-redis", nodes=1, partitions=16)
+        for first in range(0, 4000, 200):  # A partition merges its small files from 49 on.
+            self.write(node, range(first, first + 200))
             self.force(node)
         self.assertGreater(len(value_files(node)), 300)
         self.assert_has(node, range(4000))
