@@ -1,6 +1,7 @@
 # Three nodes on a laptop, with docker compose or podman-compose:
-#   docker compose -f tools/compose.yaml up --build
-#   redis-cli -c -p 7001 SET greeting hello
+#   LOOMCACHE_CLUSTER_VIEW=one-redis docker compose -f tools/compose.yaml up --build
+#   redis-cli -p 7001 SET greeting hello
+# Without the variable, the nodes appear as Redis Cluster.
 #
 # Nodes find each other by their services' names. Clients come from outside of the containers' network
 # and cannot reach those: they are told "localhost", where each node has a port of its own, inside as
@@ -20,6 +21,7 @@ x-node: &node
 
 x-settings: &settings
   LOOMCACHE_CLUSTER_ENABLED: "yes"
+  LOOMCACHE_CLUSTER_VIEW: ${LOOMCACHE_CLUSTER_VIEW:-redis-cluster}
   LOOMCACHE_DISCOVERY: static
   LOOMCACHE_SEEDS: node-1:17001,node-2:17002,node-3:17003
   LOOMCACHE_CLUSTER_ANNOUNCE_HOSTNAME: localhost

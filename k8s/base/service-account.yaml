@@ -1,4 +1,4 @@
-# Nothing in a pod talks to Kubernetes: no role is bound to this account, and no token is mounted.
+# Only the component `master` binds a role to this account, and mounts its token.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -20,4 +20,8 @@ configMapGenerator:
       # With the overlay `replicated`, port 26379 speaks TLS and sends its clients to 6380.
       - SENTINEL_TLS=yes
 patches:
-  - path: patches.yaml
+  - path: stateful-set.yaml
+  - path: services.yaml
+    target:
+      kind: Service
+      name: loomcache(-headless|-master)?

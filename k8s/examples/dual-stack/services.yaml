@@ -4,10 +4,3 @@ metadata:
   name: loomcache
 spec:
   ipFamilyPolicy: PreferDualStack
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: loomcache-headless
-spec:
-  ipFamilyPolicy: PreferDualStack

@@ -5,15 +5,6 @@ metadata:
 spec:
   template:
     spec:
-      affinity:
-        podAntiAffinity:
-          # Two pods on one machine would fail together, and with them a majority.
-          preferredDuringSchedulingIgnoredDuringExecution: null
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels:
-                  app.kubernetes.io/name: loomcache
       containers:
         - name: loomcache
           resources:

@@ -9,6 +9,7 @@ import copy
 import hashlib
 import json
 import os
+import re
 
 import yaml
 
@@ -16,6 +17,7 @@ import schema
 
 KNOWN = {"apiVersion", "kind", "resources", "components", "configMapGenerator", "secretGenerator",
          "images", "replicas", "patches", "configurations", "namePrefix", "labels"}
+LOCAL = "config.kubernetes.io/local-config"
 
 
 class StrictLoader(yaml.CSafeLoader):
@@ -41,7 +43,8 @@ def load(text):
 def render(folder):
     """The objects that `kubectl kustomize folder` prints, in no order that matters."""
     renderer = _Renderer(schema.Definitions())
-    things = renderer.accumulate(folder, [])
+    things = [thing for thing in renderer.accumulate(folder, [])
+              if LOCAL not in thing["metadata"].get("annotations", ())]
     # In this order, as kustomize: hashes are of what stands in ConfigMaps before names change there.
     return renderer.with_services(renderer.with_hashes(things))
 
@@ -69,7 +72,7 @@ class _Renderer:
         for name in spec.get("resources", ()):
             path = os.path.join(folder, name)
             found = self.accumulate(path, []) if os.path.isdir(path) else load(read(folder, name))
-            for thing in found:
+            for thing in (item for each in found for item in each.get("items", [each])):
                 if identity(thing) in {identity(other) for other in things}:
                     raise ValueError(f"{path}: {identity(thing)} is there already")
                 things.append(thing)
@@ -80,14 +83,7 @@ class _Renderer:
         for generator in spec.get("secretGenerator", ()):
             self.generate(folder, generator, "Secret", things)
         for patch in spec.get("patches", ()):
-            if set(patch) != {"path"}:
-                raise ValueError(f"{folder}: only patches by path are handled")
-            for change in load(read(folder, patch["path"])):
-                target = self.find(things, identity(change))
-                merged = self.merge(target, change, {"$ref": "#/definitions/" +
-                                                     self.definitions.of(target)})
-                target.clear()
-                target.update(merged)
+            self.patch(folder, patch, things)
         for replicas in spec.get("replicas", ()):
             self.find(things, ("StatefulSet", replicas["name"]))["spec"]["replicas"] = \
                 replicas["count"]
@@ -96,6 +92,9 @@ class _Renderer:
                 self.set_image(container, image)
         for name in spec.get("configurations", ()):
             for reference in load(read(folder, name))[0].get("nameReference", ()):
+                if reference["kind"] == "Pod":  # named_places has this field.
+                    assert reference["fieldSpecs"] == [{"kind": "Role", "path": "rules/resourceNames"}], reference
+                    continue
                 assert reference["kind"] == "Service", reference
                 self.service_fields += [(field["kind"], field["path"])
                                         for field in reference["fieldSpecs"]]
@@ -107,11 +106,27 @@ class _Renderer:
             self.add_prefix(things, spec["namePrefix"])
         return things
 
+    def patch(self, folder, patch, things):
+        if set(patch) - {"target"} != {"path"}:
+            raise ValueError(f"{folder}: only patches by path are handled")
+        for change in load(read(folder, patch["path"])):
+            if wanted := patch.get("target"):
+                assert set(wanted) == {"kind", "name"}, wanted
+                targets = [thing for thing in things if thing["kind"] == wanted["kind"]
+                           and re.fullmatch(wanted["name"], thing["metadata"]["name"])]
+            else:
+                targets = [self.find(things, identity(change))]
+            del change["metadata"]["name"]
+            for target in targets:
+                merged = self.merge(target, change, {"$ref": "#/definitions/" + self.definitions.of(target)})
+                target.clear()
+                target.update(merged)
+
     def add_prefix(self, things, prefix):
         there = {identity(thing) for thing in things}
         for kind, place, field in [*named_places(things),
                                    *((kind, place, "name") for kind, place in references(things))]:
-            if (kind, place.get(field)) in there:
+            if (kind, place[field]) in there:
                 place[field] = prefix + place[field]
         self.hashed = {(kind, prefix + name) for kind, name in self.hashed}
         self.services = {**{name: name for kind, name in there if kind == "Service"}, **self.services}
@@ -221,6 +236,11 @@ def named_places(things):
     for thing in things:
         if "serviceName" in thing.get("spec", {}):
             yield "Service", thing["spec"], "serviceName"
+        if thing["kind"] == "Role":
+            for names in (rule["resourceNames"] for rule in thing["rules"]):
+                yield from (("Pod", names, index) for index in range(len(names)))
+        if thing["kind"] == "RoleBinding":
+            yield from ((place["kind"], place, "name") for place in (thing["roleRef"], *thing["subjects"]))
         if thing["kind"] == "Ingress":
             for rule in thing["spec"]["rules"]:
                 for path in rule["http"]["paths"]:

@@ -26,6 +26,7 @@ HA = THREE | {"antiAffinity": "hard", "persistence": {"size": "50Gi"}, "settings
 REPLICATED = HA | {"cluster": {"bootstrapExpect": 3, "sentinel": True},
                    "settings": {"threads": 1, "cluster-standalone": True}}
 LIKE_OVERLAY: dict[str, Thing] = {
+    "one-redis": {"replicas": 3, "cluster": {"bootstrapExpect": 3}, "service": {"master": True}},
     "single": {"cluster": {"enabled": False}},
     "growing": {},
     "ha": HA,
@@ -74,6 +75,7 @@ def essence(things: list[Thing]) -> Thing:
     policies = [policy["spec"] for policy in manifests.of_kind("NetworkPolicy")
                 if policy["metadata"]["name"] != "loomcache-ingress"]
     return {"settings": settings,
+            "rights": [role["rules"] for role in manifests.of_kind("Role")],
             "specs": {render.identity(thing): plain(thing["spec"]) for thing in manifests.things
                       if thing["kind"] in ("StatefulSet", "Service", "PodDisruptionBudget")},
             "network": sorted(yaml.safe_dump([way, plain(rule.get("from") or rule.get("to")), port])
@@ -121,7 +123,7 @@ class Chart(unittest.TestCase):
         self.assertLessEqual({path.name for path in Path(image.ROOT, "k8s/overlays").iterdir()}, set(LIKE_OVERLAY))
         for overlay, values in LIKE_OVERLAY.items():
             with self.subTest(overlay):
-                things = helm.template(values | {"service": {"master": False}})
+                things = helm.template({"service": {"master": False}} | values)
                 self.check(things)
                 self.assertEqual(essence(things), essence(render.render(FOLDERS[overlay])))
 

@@ -26,6 +26,10 @@ class Compose(unittest.TestCase):
                 self.assertIn(setting, rules.known_settings(), name)
                 self.assertIsInstance(value, str, f"{variable}: YAML makes a number or a boolean of it")
 
+    def test_the_view_is_redis_cluster_unless_the_caller_names_another(self) -> None:
+        for settings in self.settings.values():
+            self.assertEqual(settings["LOOMCACHE_CLUSTER_VIEW"], "${LOOMCACHE_CLUSTER_VIEW:-redis-cluster}")
+
     def test_seeds_are_the_services_with_their_bus_ports(self):
         nodes = {f"{name}:{int(settings['LOOMCACHE_PORT']) + 10000}"
                  for name, settings in self.settings.items()}

@@ -16,8 +16,8 @@ import rules
 import schema
 
 FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name)
-           for name in ("single", "growing", "ha", "dev", "replicated", "cache")}
-for FOLDER in ("everything", "prefixed", "replicated-tls"):
+           for name in ("one-redis", "single", "growing", "ha", "dev", "replicated", "cache")}
+for FOLDER in ("everything", "prefixed", "replicated-tls", "one-redis-prefixed"):
     FOLDERS[FOLDER] = os.path.join(os.path.dirname(os.path.abspath(__file__)), FOLDER)
 
 
@@ -62,6 +62,7 @@ class Overlays(unittest.TestCase):
         always = {"StatefulSet", "Service", "PodDisruptionBudget", "NetworkPolicy", "ServiceAccount",
                   "ConfigMap"}
         self.assertEqual(kinds["single"], always)
+        self.assertEqual(kinds["one-redis"], always | {"Role", "RoleBinding"})
         self.assertEqual(kinds["ha"], always)
         self.assertEqual(kinds["cache"], always)
         self.assertEqual(kinds["dev"], always | {"Secret", "Ingress"})
@@ -77,6 +78,15 @@ class Overlays(unittest.TestCase):
                     self.assertFalse(selector.items() <= labels, (thing["kind"], selector))
         manifests = rules.Manifests(other)
         self.assertEqual(manifests.settings()["discovery-dns-service"], "second-loomcache-headless")
+
+    def test_the_masters_service_and_rights_follow_a_prefix_and_other_components(self) -> None:
+        things = by_identity(render.render(FOLDERS["one-redis-prefixed"]))
+        name = "second-loomcache"
+        for field in ("ports", "ipFamilyPolicy"):
+            self.assertEqual(things["Service", f"{name}-master"]["spec"][field], things["Service", name]["spec"][field])
+        self.assertEqual(things["Role", name]["rules"][0]["resourceNames"], [f"{name}-{i}" for i in range(19)])
+        binding = things["RoleBinding", name]
+        self.assertEqual((binding["roleRef"]["name"], binding["subjects"][0]["name"]), (name, name))
 
     def test_kube_prometheus_stack_finds_the_service_monitor(self):
         (monitor,) = rules.Manifests(render.render(FOLDERS["everything"])).of_kind("ServiceMonitor")
@@ -94,9 +104,10 @@ class Overlays(unittest.TestCase):
         self.assertIn(f"\n## {tag}\n", Path(image.ROOT, "CHANGELOG.md").read_text())
 
     def test_every_component_and_example_is_checked(self) -> None:
-        checked = render.read(FOLDERS["everything"], "kustomization.yaml")
+        checked = "".join(render.read(folder, "kustomization.yaml") for name, folder in FOLDERS.items()
+                          if name.startswith(("everything", "one-redis")))
         for folder in [*Path(image.ROOT).glob("k8s/components/*"), *Path(image.ROOT).glob("k8s/examples/*")]:
-            self.assertIn(f"{folder.relative_to(image.ROOT)}\n", checked)
+            self.assertIn(f"/{folder.parent.name}/{folder.name}\n", checked)
 
     def test_the_dashboard_is_what_its_generator_makes(self):
         generator = runpy.run_path(os.path.join(image.ROOT, "tools", "generate", "dashboard"))

@@ -91,7 +91,8 @@ class Ledger:
         self.keys.append(key)
 
     @contextlib.contextmanager
-    def writing(self, service: Service) -> Iterator[Tally]:
+    def writing(self, service: Service, reconnects: bool = False) -> Iterator[Tally]:
+        """With `reconnects`, each write has a new connection."""
         tally, stop = Tally(), threading.Event()
 
         def keep_writing() -> None:
@@ -104,6 +105,8 @@ class Ledger:
                         last = time.monotonic()
                     except (ReplyError, OSError) as error:
                         tally.errors.append(kind_of(error))
+                    if reconnects:
+                        client.close()
                     stop.wait(PAUSE_SECONDS)
 
         writers = [threading.Thread(target=keep_writing) for _ in range(WRITERS)]

@@ -1,15 +1,17 @@
 """A Kubernetes of one node. It runs in the namespaces of isolation.py, and ends with them."""
 
+import contextlib
 import json
 import os
 import secrets
 import shutil
+import signal
 import ssl
 import subprocess
 import threading
 import time
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -99,6 +101,15 @@ class Cluster:
         request = urllib.request.Request(API + path, data, headers, method=method)
         with urllib.request.urlopen(request, context=self._tls, timeout=60) as reply:
             return json.load(reply)
+
+    @contextlib.contextmanager
+    def frozen_api(self) -> Iterator[None]:
+        """The API server answers nothing during the block, in any scenario."""
+        self._processes["kube-apiserver"].send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self._processes["kube-apiserver"].send_signal(signal.SIGCONT)
 
     def _configure(self) -> None:
         STATE.mkdir()

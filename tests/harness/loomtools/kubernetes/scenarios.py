@@ -1,6 +1,7 @@
 """The manual's procedures for Helm and Kustomize, and the mistakes that it says how to undo."""
 
 import contextlib
+import dataclasses
 import json
 import re
 import time
@@ -8,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 
 from ..resp import Connection, ReplyError
-from .clients import Client
+from .clients import Client, Service
 from .cluster import await_that
 from .site import Allow, Site
 
@@ -180,26 +181,33 @@ def new_password(site: Site) -> None:
         site.fail("the old password still works")
 
 
+def use_master(site: Site) -> None:
+    site.host = site.host.replace("loomcache", "loomcache-master", 1)
+
+
+def role(service: Service) -> bytes:
+    with contextlib.closing(Client(service)) as client:
+        return bytes(client.call("ROLE")[0])
+
+
+def await_master(site: Site) -> str:
+    service = site.service()
+    await_that(lambda: {role(service) for _ in range(10)} == {b"master"}, "the Service leads only to the master")
+    (pod,) = site.get("pods?labelSelector=loomcache/master=true")["items"]
+    return str(pod["metadata"]["name"])
+
+
 def master(site: Site) -> None:
     site.install("replicas=3", "cluster.bootstrapExpect=3", "profile=cache")
-    site.host = site.host.replace("loomcache", "loomcache-master", 1)
+    use_master(site)
     site.fill(3)
-
-    def role() -> bytes:
-        with contextlib.closing(Client(site.service())) as client:
-            return bytes(client.call("ROLE")[0])
-
-    def await_master() -> str:
-        await_that(lambda: {role() for _ in range(10)} == {b"master"}, "the Service leads only to the master")
-        (pod,) = site.get("pods?labelSelector=loomcache/master=true")["items"]
-        return str(pod["metadata"]["name"])
-    await_master()
+    await_master(site)
     with site.step("restart", 3, Allow.RECONNECTS):
         site.kubectl("rollout restart statefulset loomcache")
-    victim = await_master()
+    victim = await_master(site)
     with site.step("kill the master", 3, Allow.ERRORS):
         site.kill(victim)
-    victim = await_master()
+    victim = await_master(site)
     site.kubectl("delete rolebinding loomcache")
     with site.step("delete the master while the API refuses the pods", 3, Allow.ERRORS):
         site.kubectl(f"delete pod {victim}")
@@ -217,9 +225,13 @@ def template_twice(site: Site) -> None:
     assert site.service().password == before
 
 
+def make_password(site: Site) -> None:
+    site.kubectl('create secret generic loomcache-password --from-literal=password="$(openssl rand -hex 24)"')
+
+
 def deploy(site: Site, name: str, pods: int, *components: str) -> None:
     if name != "dev":
-        site.kubectl('create secret generic loomcache-password --from-literal=password="$(openssl rand -hex 24)"')
+        make_password(site)
     site.apply(name, components)
     site.fill(pods)
 
@@ -236,6 +248,52 @@ def overlay_replicated(site: Site) -> None:
     overlay("replicated", site, "tls", "users", "dashboard")
     with Connection(6379, site.host) as connection:
         connection.call("AUTH", "shop", "secret")
+
+
+def kill_master(site: Site) -> None:
+    victim = await_master(site)
+    address = next(pod["status"]["podIP"] for pod in site.pods() if pod["metadata"]["name"] != victim)
+    with (site.step("kill the master", allow=Allow.ERRORS),
+          site.ledger.writing(site.service(), reconnects=True) as new,
+          site.ledger.writing(dataclasses.replace(site.service(), host=address)) as at_follower):
+        site.kill(victim)
+        site.settle(3)
+    site.say(f"new connections: {new}")
+    site.say(f"old connections to a follower: {at_follower}")
+
+
+def fail_over_without_api(site: Site) -> None:
+    await_master(site)
+    service = site.service()
+    with (site.step("change the master while the API is down", 3, Allow.RECONNECTS), site.cluster.frozen_api(),
+          site.ledger.writing(service, reconnects=True) as new, contextlib.closing(Client(service)) as client):
+        client.call("SENTINEL", "FAILOVER", "mymaster")
+        await_that(lambda: role(service) == b"slave", "the labelled pod is a follower")
+        time.sleep(15)  # Clients write while the new master's requests to the API time out.
+    report = site.fail if new.errors or not new.gaps else site.say
+    report(f"new connections: {new}")
+    await_master(site)
+
+
+def overlay_one_redis(site: Site) -> None:
+    use_master(site)
+    overlay("one-redis", site)
+    kill_master(site)
+    fail_over_without_api(site)
+    run_benchmark(site)
+
+
+def upgrade_overlay(site: Site) -> None:
+    """The last release's image may label no pods. The master's Service must serve all the same."""
+    (tag,) = re.findall(r'newTag: "(.*)"', (site.released / "k8s/base/kustomization.yaml").read_text())
+    use_master(site)
+    site.make_tls_secret()
+    make_password(site)
+    site.apply("one-redis", ("cache", "tls"), image_tag=tag)
+    site.fill(3)
+    with site.step("upgrade from the last release", 3, Allow.RECONNECTS):
+        site.apply("one-redis", ("cache", "tls"))
+    await_master(site)
 
 
 def overlay_single(site: Site) -> None:
@@ -263,6 +321,10 @@ def overlay_growing(site: Site) -> None:
 def benchmark(site: Site) -> None:
     site.install("replicas=3", "cluster.bootstrapExpect=3")
     site.fill(3)
+    run_benchmark(site)
+
+
+def run_benchmark(site: Site) -> None:
     with site.step("redis-benchmark through the Service", 3):
         table = site.run("redis-benchmark", "-h", site.host, "-a", site.service().password, "--csv", "-n", "10000",
                          "-r", "10000", "-t", "ping,set,get,incr,lpush,rpop,sadd,hset,zadd,lrange_100,mset")
@@ -285,5 +347,9 @@ SCENARIOS: dict[str, Callable[[Site], None]] = {
     "overlay-growing": overlay_growing,
     "overlay-replicated": overlay_replicated,
     "overlay-single": overlay_single,
+    "overlay-one-redis": overlay_one_redis,
+    "upgrade-overlay": upgrade_overlay,
     "benchmark": benchmark,
 }
+# These stop the API server or need the processors, so they run last, one at a time.
+ALONE = ("overlay-one-redis", "benchmark")

@@ -37,7 +37,7 @@ class Site:
         self.host = f"loomcache.{name}.svc.cluster.local"
         self.ledger = Ledger()
         self.faults: list[str] = []
-        self._cluster = cluster
+        self.cluster = cluster
         self._authority: Path | None = None
         self.folder.mkdir(parents=True)
         cluster.api("/api/v1/namespaces", "POST", {
@@ -82,13 +82,15 @@ class Site:
         return self.helm("upgrade", self.source / "k8s/chart", "--reuse-values", "--set", values, *options,
                          succeeds=succeeds)
 
-    def apply(self, overlay: str, components: Sequence[str] = (), options: str = "", succeeds: bool = True) -> str:
+    def apply(self, overlay: str, components: Sequence[str] = (), options: str = "", succeeds: bool = True,
+              image_tag: str = "") -> str:
         """Applies the overlay, changed only so that its pods fit on one machine."""
         k8s = os.path.relpath(self.source / "k8s", self.folder)
         patch = [{"op": "remove", "path": "/spec/template/spec/affinity"},
                  {"op": "replace", "path": "/spec/template/spec/containers/0/resources/requests", "value": REQUESTS}]
         (self.folder / "kustomization.yaml").write_text(json.dumps({
             "resources": [f"{k8s}/overlays/{overlay}"], "components": [f"{k8s}/components/{c}" for c in components],
+            "images": [{"name": "loomcache", "newTag": image_tag}] if image_tag else [],
             "patches": [{"target": {"kind": "StatefulSet"}, "patch": json.dumps(patch)}]}))
         return self.kubectl(f"apply --kustomize . {options}", succeeds)
 
@@ -101,7 +103,7 @@ class Site:
         self._authority = self.folder / "ca.crt"
 
     def get(self, path: str, group: str = "api/v1") -> Thing:
-        return self._cluster.api(f"/{group}/namespaces/{self.name}/{path}")
+        return self.cluster.api(f"/{group}/namespaces/{self.name}/{path}")
 
     def pods(self) -> list[Thing]:
         return self.get("pods?labelSelector=app.kubernetes.io/name=loomcache")["items"]
@@ -180,5 +182,5 @@ class Site:
             for previous in ("true", "false"):
                 self.kubectl("logs --selector app.kubernetes.io/name --prefix --tail 500 --ignore-errors "
                              f"--previous={previous}", None)
-        self._cluster.api(f"/api/v1/namespaces/{self.name}", "DELETE")
+        self.cluster.api(f"/api/v1/namespaces/{self.name}", "DELETE")
         self.await_pods(0)

@@ -20,23 +20,3 @@ spec:
             secretName: loomcache-tls
             # Read by the group of fsGroup, and by nobody else.
             defaultMode: 0440
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: loomcache
-spec:
-  ports:
-    - name: redis-tls
-      port: 6380
-      targetPort: redis-tls
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: loomcache-headless
-spec:
-  ports:
-    - name: redis-tls
-      port: 6380
-      targetPort: redis-tls

@@ -1,0 +1,18 @@
+# The Service loomcache-master, for an overlay that appears as one Redis. List this component before
+# `tls`, which adds its port to the Service.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+resources:
+  - service.yaml
+  - role.yaml
+  - pod-names.yaml
+  - network-policy.yaml
+configurations:
+  - names.yaml
+configMapGenerator:
+  - name: loomcache
+    behavior: merge
+    literals:
+      - LOOMCACHE_POD_LABELS_MASTER=yes
+patches:
+  - path: stateful-set.yaml
