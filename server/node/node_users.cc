@@ -132,9 +132,9 @@ void NodeUsers::OnDefinitions(const DefinitionsPtr& all) {
 
 void NodeUsers::NoteRemoved(const acl::Users& before, const acl::Users& now) {
   constexpr size_t kKeptMax = 100;
-  for (const auto& [name, user] : before.all()) {
+  for (const auto& [name, user] : before.Without(now)) {
     const acl::UserPtr same = now.Find(name);
-    if (same == nullptr || same == user) continue;
+    if (same == nullptr) continue;
     for (const std::string& hash : user->PasswordHashes()) {
       if (!same->HasPasswordHash(hash)) removed_.push_back({name, hash});
     }
@@ -259,11 +259,10 @@ void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
           if (!EditWithRemoved(users, edit)) return tl::unexpected(std::move(error));
         }
         std::vector<DefinitionChange> changes;
-        for (const auto& [name, user] : users.all()) {
-          if (before.Find(name) == user) continue;
+        for (const auto& [name, user] : users.Without(before)) {
           changes.push_back({std::string(kUserDefinitions) + name, user->Text()});
         }
-        for (const auto& [name, user] : before.all()) {
+        for (const auto& [name, user] : before.Without(users)) {
           // An empty definition also hides a user in a node's configuration.
           if (users.Find(name) == nullptr)
             changes.push_back({std::string(kUserDefinitions) + name, ""});

@@ -31,10 +31,12 @@ using Hashes = std::set<std::string>;
 
 // Those of `default` if it is an administrator, and otherwise those of all administrators.
 Hashes AdministratorHashes(const acl::Users& users) {
-  const bool needs_others = !MayChangeUsers(*users.default_user());
+  const acl::UserPtr& usual = users.default_user();
+  const auto candidates =
+      MayChangeUsers(*usual) ? acl::Users::ByName{{usual->name(), usual}} : users.all();
   Hashes hashes;
-  for (const auto& [name, user] : users.all()) {
-    if (needs_others ? !MayChangeUsers(*user) : name != acl::kDefaultUser) continue;
+  for (const auto& [name, user] : candidates) {
+    if (!MayChangeUsers(*user)) continue;
     for (std::string& hash : user->PasswordHashes()) hashes.insert(std::move(hash));
   }
   return hashes;

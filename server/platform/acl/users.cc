@@ -26,15 +26,47 @@ Users::Users(CataloguePtr commands, bool all_channels_by_default)
   Put(std::move(user));
 }
 
+size_t Users::BucketOf(std::string_view name) {
+  return std::hash<std::string_view>()(name) % kBuckets;
+}
+
+Users::ByName& Users::CopyBucketOf(std::string_view name) {
+  std::shared_ptr<const ByName>& bucket = buckets_[BucketOf(name)];
+  const auto copy = std::make_shared<ByName>(bucket ? *bucket : ByName());
+  bucket = copy;
+  return *copy;
+}
+
+Users::ByName Users::all() const {
+  ByName users;
+  for (const auto& bucket : buckets_) {
+    if (bucket) users.insert(bucket->begin(), bucket->end());
+  }
+  return users;
+}
+
+Users::ByName Users::Without(const Users& other) const {
+  ByName users;
+  for (size_t i = 0; i < kBuckets; ++i) {
+    if (!buckets_[i] || buckets_[i] == other.buckets_[i]) continue;
+    for (const auto& [name, user] : *buckets_[i]) {
+      if (other.Find(name) != user) users.emplace(name, user);
+    }
+  }
+  return users;
+}
+
 void Users::Put(User user) {
   auto shared = std::make_shared<const User>(std::move(user));
   if (shared->name() == kDefaultUser) default_ = shared;
-  all_[shared->name()] = std::move(shared);
+  CopyBucketOf(shared->name())[shared->name()] = shared;
 }
 
 UserPtr Users::Find(std::string_view name) const {
-  const auto found = all_.find(name);
-  return found == all_.end() ? nullptr : found->second;
+  const auto& bucket = buckets_[BucketOf(name)];
+  if (!bucket) return nullptr;
+  const auto found = bucket->find(name);
+  return found == bucket->end() ? nullptr : found->second;
 }
 
 UserPtr Users::Authenticate(std::string_view name, std::string_view password) const {
@@ -61,9 +93,8 @@ std::string Users::Set(std::string_view name, std::span<const std::string_view> 
 }
 
 bool Users::Delete(std::string_view name) {
-  const auto found = all_.find(name);
-  if (found == all_.end() || name == kDefaultUser) return false;
-  all_.erase(found);
+  if (Find(name) == nullptr || name == kDefaultUser) return false;
+  CopyBucketOf(name).erase(std::string(name));
   return true;
 }
 

@@ -2,6 +2,7 @@
 // users.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -29,7 +30,10 @@ class Users {
   // Starts with only the default user, which has all permissions and no password.
   explicit Users(CataloguePtr commands, bool all_channels_by_default);
 
-  const std::map<std::string, UserPtr, std::less<>>& all() const { return all_; }
+  using ByName = std::map<std::string, UserPtr, std::less<>>;
+  ByName all() const;  // A copy.
+  // Returns the users that `other` lacks or has in another version. It is fast for an edited copy.
+  ByName Without(const Users& other) const;
   const UserPtr& default_user() const { return default_; }
   UserPtr Find(std::string_view name) const;  // Null if unknown.
   // Returns null unless the user is enabled and the password matches.
@@ -48,9 +52,15 @@ class Users {
   bool all_channels_by_default() const { return all_channels_by_default_; }
 
  private:
+  static constexpr size_t kBuckets = 256;
+
+  static size_t BucketOf(std::string_view name);
+  ByName& CopyBucketOf(std::string_view name);
+
   CataloguePtr commands_;
   bool all_channels_by_default_;
-  std::map<std::string, UserPtr, std::less<>> all_;
+  // By the hash of the name; null if empty. A change copies only its bucket.
+  std::array<std::shared_ptr<const ByName>, kBuckets> buckets_;
   UserPtr default_;
 };
 using UsersPtr = std::shared_ptr<const Users>;
