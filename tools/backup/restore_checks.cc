@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/commands/acl_catalogue.h"
+#include "server/memory/cluster/memory_shares.h"
 #include "server/platform/acl/users.h"
 #include "server/platform/config/config.h"
 #include "server/scripting/functions.h"
@@ -18,6 +19,11 @@ namespace {
 
 Status Refuse(const std::string& cause, const std::string& remedy) {
   return Fail(cause + ". Nothing was changed. " + remedy + ".");
+}
+
+// Half of the margin is left for the error of the estimate.
+bool Fits(uint64_t bytes, uint64_t limit) {
+  return bytes <= limit || bytes - limit <= server::RestoreMarginOf(limit) / 2;
 }
 
 // Returns the first number in the text, or 0.
@@ -101,7 +107,7 @@ Status CheckMemory(const SourceFile& source, const client::Reply& overview) {
   const uint64_t movable = disk_limit != UINT64_MAX ? source.movable_bytes : 0;
   // Value files are compressed about as well as the backup.
   if (const uint64_t on_disk = share_of(std::min(movable, source.value_bytes));
-      on_disk > disk_limit) {
+      !Fits(on_disk, disk_limit)) {
     return Refuse("the values need about " + administration::Bytes(on_disk) +
                       " on a node whose disk has " + administration::Bytes(disk_limit) +
                       " for them",
@@ -109,7 +115,7 @@ Status CheckMemory(const SourceFile& source, const client::Reply& overview) {
   }
   const uint64_t share =
       share_of(source.memory_bytes - movable) + (keeps_led_values ? movable / nodes : 0);
-  if (share <= limit) return {};
+  if (Fits(share, limit)) return {};
   return Refuse("the keys need about " + administration::Bytes(share) + " on a node that has " +
                     administration::Bytes(limit) + " for them, so it would evict or refuse some",
                 "Raise maxmemory or maxmemory-process, or use --no-memory-check");

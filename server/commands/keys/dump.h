@@ -24,9 +24,9 @@ std::string PayloadOf(const storage::Item& item, size_t capacity = 0);
 inline constexpr Command kDumpCommands[] = {
     {"dump", 2, kRead, {1, 1, 1}, Dump, nullptr,
      "generic", "2.6.0", "Serialises a value for RESTORE"},
-    {"restore", -4, kWrite | kGrows | kDangerous | Verb::kSparesValue, {1, 1, 1}, Restore, nullptr,
+    {"restore", -4, kWrite | kGrows | kDangerous | Verb::kRestore, {1, 1, 1}, Restore, nullptr,
      "generic", "2.6.0", "Stores a value that DUMP has serialised"},
-    {"restore-asking", -4, kWrite | kGrows | kDangerous | kAsking | Verb::kSparesValue, {1, 1, 1}, Restore, nullptr,
+    {"restore-asking", -4, kWrite | kGrows | kDangerous | kAsking | Verb::kRestore, {1, 1, 1}, Restore, nullptr,
      "server", "3.0.0", "Like RESTORE, as MIGRATE of a Redis Cluster sends it"},
     {"migrate", -6, kWrite | kMovableKeys | kDangerous | kNeedsLoop, {3, 3, 1, 0, FindMigrateKeys},
      nullptr, Migrate, "generic", "2.6.0", "Moves or copies keys to another server"},

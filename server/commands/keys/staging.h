@@ -22,7 +22,7 @@ inline constexpr Flags kStagingEffect = kWrite | kInternal | kOwnEffect;
 
 // clang-format off
 inline constexpr Command kStagingCommands[] = {
-    {"restore.piece", 6, kStagingCommand | kGrows, {1, 1, 1}, RestorePiece, nullptr,
+    {"restore.piece", 6, kStagingCommand | kGrows | Verb::kRestore, {1, 1, 1}, RestorePiece, nullptr,
      "generic", "", "Stages the next piece of a large value", {}, Feature::kPieces},
     {"restore.finish", 4, kStagingCommand, {1, 1, 1}, RestoreFinish, nullptr,
      "generic", "", "Stores a value that RESTORE.PIECE has staged", {}, Feature::kPieces},

@@ -18,6 +18,8 @@ struct ReplicaMemory {
 
 // Keys that are stored twice while they move may exceed a node's budget by this much.
 constexpr uint64_t OverdraftOf(uint64_t budget) { return budget / 16; }
+// A full store is a little above its budget, which also varies. It must still take its own backup.
+constexpr uint64_t RestoreMarginOf(uint64_t budget) { return budget / 32; }
 
 struct MemoryShares {
   uint64_t budget = 0;  // For all its replicas together. 0 means no limit.

@@ -20,6 +20,7 @@ class Eviction {
     uint64_t cut = 0;                  // The bytes to evict for other partitions.
     bool others_make_room = false;     // So writes go on if nothing here can be evicted.
     uint64_t growth_max = UINT64_MAX;  // What all replicas can take from one command.
+    uint64_t restored_bytes_max = 0;   // Up to this size it accepts RESTORE although it is full.
   };
 
   Eviction(PartitionState& state, OpenEntry& entry, KeyNotifier& notifier)
@@ -50,6 +51,9 @@ class Eviction {
   bool exhausted() const { return exhausted_; }
 
   bool over_memory() const { return state_.keyspace().charged_bytes() > allowance_.bytes_max; }
+  bool MayRestore() const {
+    return !exhausted_ && state_.keyspace().charged_bytes() < allowance_.restored_bytes_max;
+  }
   // Call it on a leader that is over its limit. Returns false if no room can be made.
   bool EvictSome();
   // Evicts a few keys towards the cut, and lowers the limit by as much. False if it cannot.

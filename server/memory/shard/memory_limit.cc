@@ -112,7 +112,9 @@ void MemoryLimit::SetAllowances() {
     const uint64_t limit = FixedLimitOf(*host);
     const uint64_t free_bytes = limit - std::min(limit, host->keyspace().charged_bytes());
     host->partition().eviction().SetAllowance(
-        {.bytes_max = limit, .growth_max = GrowthMax(limit, free_bytes)});
+        {.bytes_max = limit,
+         .growth_max = GrowthMax(limit, free_bytes),
+         .restored_bytes_max = limit == UINT64_MAX ? limit : limit + RestoreMarginOf(limit)});
   }
 }
 
@@ -266,10 +268,14 @@ void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has
   account.plan = plan;
   const uint64_t bytes = partition.keyspace().charged_bytes();
   const uint64_t before = partition.eviction().allowance().bytes_max;
+  // The budget of a process always has room for some keys. If any key may be evicted, a plan that
+  // finds too few has outdated surveys.
+  const bool finds_room =
+      loop_.settings().maxmemory == 0 && partition.eviction().policy().evicts_any();
   uint64_t limit = bytes;
   if (plan.growth == UINT64_MAX) {
     limit = UINT64_MAX;
-  } else if (plan.hopeless) {
+  } else if (plan.hopeless && !finds_room) {
     limit = 0;
   } else if (plan.room > 0 || before == 0 || !partition.serving()) {
     account.overdrawn = false;
@@ -277,13 +283,19 @@ void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has
   } else if (!IsFarOver(partition, before, plan) || std::exchange(account.overdrawn, true)) {
     limit = std::min(before, bytes);
   }
+  const int64_t restorable =
+      std::min(plan.room, plan.reserve) + static_cast<int64_t>(RestoreMarginOf(least_budget_));
+  // Many partitions must not each take the whole margin before the next plan.
+  const uint64_t sharers = 1 + own_.replicas.size() / 4;
   const uint64_t cut = std::min(plan.cut, bytes - std::min(bytes, account.bytes_min));
   partition.eviction().SetAllowance(
       {.bytes_max = limit,
        .cut = cut,
-       .others_make_room = plan.restores_reserve,
+       .others_make_room = plan.restores_reserve || finds_room,
        .growth_max =
-           GrowthMax(least_budget_, static_cast<uint64_t>(std::max<int64_t>(plan.room, 0)))});
+           GrowthMax(least_budget_, static_cast<uint64_t>(std::max<int64_t>(plan.room, 0))),
+       .restored_bytes_max = std::max(
+           limit, bytes + static_cast<uint64_t>(std::max<int64_t>(restorable, 0)) / sharers)});
 }
 
 // Lets a partition grow at the cost of colder ones, as fast as its clients write.

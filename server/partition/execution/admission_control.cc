@@ -12,12 +12,14 @@ int64_t ActiveReplicas(const raft::Core& core) {
   });
 }
 
-// Keys keep an eighth of the limit, whatever else takes the memory.
+// Keys keep an eighth of the limit, whatever else takes the memory. One of several partitions
+// cannot tell what the others hold.
 bool CanFreeMemory(const PartitionState& state, const Eviction& eviction) {
   const storage::Keyspace& keyspace = state.keyspace();
   const bool may_free = eviction.policy().order != storage::EvictionPolicy::Order::kNone ||
                         keyspace.tally().record_bytes != 0;
-  return may_free && keyspace.memory_bytes() > state.options().memory.limit_bytes() / 6;
+  return may_free && ((state.map().partitions() > 1 && eviction.policy().evicts_any()) ||
+                      keyspace.memory_bytes() > state.options().memory.limit_bytes() / 6);
 }
 
 // Whether a follower may serve reads. A cache's partition may continue without this replica.
@@ -68,6 +70,7 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
     if (!nested)
       could_evict_ =
           eviction_.EvictSome() && (!eviction_.exhausted() || CanFreeMemory(state_, eviction_));
+    if (command.verb() == Verb::kRestore && eviction_.MayRestore()) return Admission::kYes;
     if ((command.flags & kGrows) != 0 && !could_evict_) return Admission::kOutOfMemory;
   }
   return Admission::kYes;

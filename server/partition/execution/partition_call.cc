@@ -20,7 +20,7 @@ namespace {
 
 int DemandOf(const Command* command) {
   if (command == nullptr) return 0;
-  if ((command->flags & kGrows) != 0) return 4;
+  if ((command->flags & kGrows) != 0) return command->verb() == Verb::kRestore ? 4 : 5;
   if ((command->flags & kWrite) != 0) return 3;
   return (command->flags & kMayWrite) != 0 ? 2 : 1;
 }

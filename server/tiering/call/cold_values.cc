@@ -24,6 +24,7 @@ bool UsesValues(const Command& command, std::span<const std::string_view> args) 
     case Verb::kHideKey:
     case Verb::kNoteKey:
     case Verb::kSparesValue:
+    case Verb::kRestore:
     case Verb::kMoveKey:
     case Verb::kMeasure:
       return false;
@@ -69,7 +70,9 @@ std::span<const std::string_view> TargetsAmong(std::span<const std::string_view>
                                                const Command& command) {
   const Verb verb = command.verb();
   if (verb == Verb::kMoveKey || command.Has(kNamesDatabase)) return keys.last(1);
-  return keys.first(verb == Verb::kSparesValue || verb == Verb::kSetIfAllAbsent ? keys.size() : 0);
+  const bool are_all =
+      verb == Verb::kSparesValue || verb == Verb::kRestore || verb == Verb::kSetIfAllAbsent;
+  return keys.first(are_all ? keys.size() : 0);
 }
 
 // PERSIST may change nothing here. A repair under way must still see that the key has changed.

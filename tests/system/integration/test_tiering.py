@@ -385,6 +385,15 @@ class Copies(Tiered):
         self.run_tool(admin(self.node, "backup", self.folder / "damaged.rdb"), code=1)
         self.assertEqual([path.name for path in self.folder.glob("damaged*")], ["damaged.rdb.incomplete"])
 
+    def test_a_full_store_takes_its_own_backup(self) -> None:
+        node = self.single("--maxmemory", "8mb", "--tiering-max-disk", "30mb")
+        with self.assertRaisesRegex(resp.ReplyError, "OOM"):
+            self.write(node, range(10_000))
+        keys, admin = node.call("DBSIZE"), [sys.argv[2], "--address", f"127.0.0.1:{node.port}"]
+        self.run_tool([*admin, "backup", self.folder / "full.rdb"])
+        self.run_tool([*admin, "restore", self.folder / "full.rdb", "--overwrite", "--yes"])
+        self.assertEqual(node.call("DBSIZE"), keys)
+
     def test_inspect_verifies_the_value_files_and_changes_nothing(self) -> None:
         def inspect(code: int) -> Any:
             return json.loads(self.run_tool([sys.argv[3], self.node.directory, "--verify", "--json"], code))
