@@ -15,7 +15,7 @@ constexpr size_t kIntegerCharsMax = 20;  // "-9223372036854775808"
 
 constexpr size_t kSmallBulkBytes = 128;
 // A borrowed value takes a system call of its own. At 16 kB, that costs as much as the copy.
-constexpr size_t kBorrowedBytesMin = 64'000;
+constexpr size_t kBorrowedBytesMin = 24'000;
 constexpr size_t kTouchedBytesMin = 4 << 20;
 
 [[gnu::noinline]] size_t FormatLongInteger(int64_t value, char* out) {

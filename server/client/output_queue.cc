@@ -223,12 +223,15 @@ std::string_view OutputQueue::Ready() {
 
 void OutputQueue::Consume(size_t size) {
   head_ = std::min(head_ + size, ready_);
+  // The awaited reply may need the memory that the sent bytes before it take.
+  const bool frees = head_ == ready_ && head_ >= kKeptCapacity;
   if (head_ == bytes_.size()) {
     bytes_.clear();
     if (bytes_.capacity() > kKeptCapacity) bytes_.shrink_to_fit();
     head_ = ready_ = closed_ = 0;
-  } else if (head_ >= kSentBytesMax && head_ >= bytes_.size() / 2) {  // Each byte moves once.
-    bytes_.erase(0, head_);
+  } else if ((frees || head_ >= kSentBytesMax) && head_ >= bytes_.size() / 2) {
+    bytes_.erase(0, head_);  // Each byte moves once.
+    if (frees) bytes_.shrink_to_fit();
     ready_ -= head_;
     closed_ -= head_;
     head_ = 0;

@@ -23,6 +23,19 @@ class Overload(Case):
         self.assertEqual(counts, [sorted(each) for each in counts])
         self.assertLess(max(each[0] for each in counts), 40)
 
+    def test_forwarded_readers_that_have_quit_hold_no_memory(self) -> None:
+        fleet = self.deploy("--maxmemory-process", "100mb", *STEADY, view="one-redis", profile="cache")
+        writer, follower = self.connect(fleet.master()), fleet.replicas()[0]
+        for first in range(0, 18_000, 100):
+            writer.call_all([("SET", key, "x" * 4000) for key in range(first, first + 100)])
+        writer.call("SET", "page", "x" * 100_000)
+        keys = writer.call("DBSIZE")
+        for _ in range(50):
+            with resp.Connection(follower.port) as reader:
+                reader.send_all([*[("GET", "page")] * 30, ("QUIT",)])
+        self.eventually(lambda: int(follower.info()["connected_clients"]) < 5, True)
+        self.assertGreater(writer.call("DBSIZE"), keys / 2)
+
     def test_the_output_limit_counts_a_collection_by_its_reply(self) -> None:
         [node] = self.deploy(threads=1).servers
         client = self.connect(node)
