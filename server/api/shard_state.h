@@ -88,6 +88,14 @@ struct ShardState {
   bool transactions() const { return features.Has(Feature::kTransactions); }
   bool clustered() const { return topology->cluster_enabled; }
   uint32_t partitions() const { return partition_map.partitions(); }
+  // Whether connections belong on shard 0, because most commands would cross to that thread.
+  bool ServesOnHomeShard() const {
+    if (!clustered()) return true;
+    if (!topology->formed)
+      return settings->partitions_auto ? settings->prefers_one_partition()
+                                       : settings->partitions == 1;
+    return partitions() == 1 || (settings->one_redis() && partitions() <= topology->nodes.size());
+  }
   // Null if the partition is unknown.
   const PartitionPlacement* PlacementOf(uint32_t partition) const;
   bool Leads(uint32_t partition) const;

@@ -53,6 +53,7 @@ struct ShardStats {
   Counter forwarded_hits;    // The share of keyspace_hits that other nodes have reported.
   Counter expiry_cut_short;  // Expiry cycles that ran out of time.
   Counter moved;             // Replies that sent a client elsewhere.
+  Counter helped_writes;     // See SendHelpers.
   Counter sent_to_master;    // Commands, in one Redis with one partition.
   Counter log_writes;
   Counter elections_won;  // Includes leaderships that were handed over.
@@ -101,6 +102,7 @@ struct ShardStats {
                              &forwarded_hits,
                              &expiry_cut_short,
                              &moved,
+                             &helped_writes,
                              &sent_to_master,
                              &log_writes,
                              &checkpoints,

@@ -151,7 +151,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
   if (shutdown_.irrevocable()) replication_->StopFollowing();
   replication_->Tick(monotonic_ms);
   if (!listen_gate_.open() && !stopping() && listen_gate_.Opens(StartStage(), monotonic_ms))
-    shards_.On(shards_.first_with_tcp_clients(), std::bind_front(&Node::ListenFirst, this));
+    ListenFirst(shards_[0]);
   probes_.Tick();
   if (!stopping()) start_watch_.Tick(monotonic_ms);
   overview_.Tick(monotonic_ms);

@@ -48,7 +48,6 @@ void Router::SubmitNow(uint32_t partition, Deferred&& command) {
 }
 
 void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
-  const bool may_run_script = !command.call || command.call->has_script();
   command.answer = [&owner, home = loop_.index(),
                     answer = std::move(command.answer)](Outcome outcome) mutable {
     owner.exchange().PostOutcome(home, std::move(answer), std::move(outcome));
@@ -56,7 +55,7 @@ void Router::PostTo(Shard& owner, uint32_t partition, Deferred command) {
   auto run = [&owner, partition, command = std::move(command)]() mutable {
     owner.router().OnPosted(partition, std::move(command));
   };
-  loop_.group()[loop_.index()].exchange().PostCall(owner.index(), std::move(run), may_run_script);
+  loop_.group()[loop_.index()].exchange().PostCall(owner.index(), std::move(run));
 }
 
 // As in Redis, a long script refuses the commands of other clients only.

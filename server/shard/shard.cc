@@ -123,25 +123,10 @@ void Shard::Run() {
   assert(group().IsCurrent(index()));
   loop_.UpdateTime();
   KeepAwake();
-  const auto end_iteration = [this] { return EndIteration(); };
-  if (index() == 0 && group().lends_home()) return loop_.events().RunLending(end_iteration);
   StandIn* const stand_in = group().stand_in();
   if (stand_in != nullptr) stand_in->OnShardStarted(index());
-  loop_.events().Run(end_iteration);
+  loop_.events().Run([this] { return EndIteration(); });
   if (stand_in != nullptr) stand_in->OnShardStopped(index());
-}
-
-// A borrower must not start a script. It therefore leaves the clients to this shard's thread, and
-// does nothing while commands may be waiting for the data to load.
-bool Shard::RunForBorrower() {
-  if (state().loading()) return true;
-  exchange_.BeginIteration();
-  const bool has_messages = loop_.mailbox().DeliverPortable();
-  KeepAwake();
-  replicas_.Flush();
-  tracking_.EndIteration();
-  return has_messages || hosts_.has_work() || clients_.has_work() || loop_.has_deferred() ||
-         loop_.background().woken();
 }
 
 // Each step may open gates for the next. Returns true if work is left for another iteration.
@@ -311,6 +296,7 @@ void Shard::SetTopology(TopologyPtr topology) {
     }
     if (state().partitions() != partitions) replicas_.ApplySettings();
   }
+  ports_.Steer();
   channels_.OnTopology(*before);
   coordinator_.workspace_options() = WorkspaceOptionsOf(loop_);
 }

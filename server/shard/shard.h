@@ -42,9 +42,6 @@ class Shard {
   void SetSettings(std::shared_ptr<const Settings> settings);
   void SetTopology(TopologyPtr topology);
   void ResetStats();
-  // Runs the commands that other shards have sent, and logs them. Returns true if work is left for
-  // this shard's own thread.
-  bool RunForBorrower();
 
   ShardLoop& loop() { return loop_; }
   ShardGroup& group() { return loop_.group(); }

@@ -64,7 +64,6 @@ bool ShardExchange::Send(ShardAddress to, BatchPart part, std::string& bytes) {
   parcel->part = part;
   parcel->bytes.swap(bytes);
   parcel->urgent = part == BatchPart::kCommands;  // A busy shard must still decline it.
-  parcel->portable = true;
   to.shard == loop_.index() ? own_.push_back(std::move(parcel)) : Post(std::move(parcel), to.shard);
   return true;
 }
@@ -106,11 +105,9 @@ void ShardExchange::Receive(std::unique_ptr<Parcel> parcel) {
     spare_.push_back(std::move(parcel));
 }
 
-// Scripts are not portable: a borrower could not answer its own clients while one runs for long.
-void ShardExchange::PostCall(uint32_t shard, std::function<void()> submit, bool may_run_script) {
+void ShardExchange::PostCall(uint32_t shard, std::function<void()> submit) {
   std::unique_ptr<Mailbox::Message> message = Mailbox::MessageOf(std::move(submit));
   message->urgent = true;
-  message->portable = !may_run_script;
   Post(std::move(message), shard);
 }
 
@@ -130,25 +127,13 @@ void ShardExchange::Post(std::unique_ptr<Mailbox::Message> message, uint32_t sha
 // A batch adds its results to the list.
 void ShardExchange::DeliverOwn() {
   if (own_.empty()) return;
-  if (!loop_.group().lends_home()) Flush();  // The other threads can work meanwhile.
+  Flush();  // The other threads can work meanwhile.
   for (size_t i = 0; i < own_.size(); ++i) Receive(std::move(own_[i]));
   own_.clear();
 }
 
 void ShardExchange::Exchange() {
   DeliverOwn();
-  if (to_wake_.empty()) return;
-  ShardGroup& group = loop_.group();
-  if (!group.lends_home() || std::erase(to_wake_, &group[0].loop().mailbox()) == 0) return Flush();
-  Mailbox& own = loop_.mailbox();
-  bool has_replies = false;
-  group.BorrowHome([&](Shard& home) {
-    const bool has_work = home.RunForBorrower();
-    has_replies = std::erase(home.exchange().to_wake_, &own) != 0;
-    home.exchange().Flush();
-    return has_work;
-  });
-  if (has_replies && own.DeliverPortable()) own.Wake();
   Flush();
 }
 

@@ -29,15 +29,14 @@ class ShardExchange final : public CommandBatchTransport {
   ReplicaUse ReplicaUseFor(raft::NodeId leader) const override;
 
   void OnFrame(raft::NodeId from, BatchPart part, std::string_view bytes);
-  void PostCall(uint32_t shard, std::function<void()> submit, bool may_run_script);
+  void PostCall(uint32_t shard, std::function<void()> submit);
   void PostOutcome(uint32_t shard, OnOutcome answer, Outcome outcome);
 
   // Handles the batches and results that this shard has sent to itself.
   void DeliverOwn();
   void BeginIteration() { runner_.BeginIteration(); }
   bool has_work() const { return !own_.empty() || !to_wake_.empty(); }
-  // DeliverOwn and Flush. It runs the messages for the home shard on this thread if that shard can
-  // be borrowed.
+  // DeliverOwn and Flush.
   void Exchange();
   // Wakes the shards that were sent messages since the last call.
   void Flush();

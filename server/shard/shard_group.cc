@@ -26,14 +26,13 @@ ShardGroup::~ShardGroup() = default;
 void ShardGroup::Create(const Options& options, const NodeEvents& node) {
   const Settings& settings = *options.settings;
   logs_ = options.logs;
-  lends_home_ = !settings.cluster_enabled && settings.threads > 1;
-  const uint32_t threads = std::max(static_cast<uint32_t>(settings.threads), logs_);
+  const uint32_t loops = settings.cluster_enabled ? static_cast<uint32_t>(settings.threads) : 1;
   ShardState state{.counters = shared_.counters,
                    .command_names = shared_.command_names,
                    .settings = options.settings,
                    .topology = options.topology,
                    .users = options.users,
-                   .shards = threads + first_with_tcp_clients(),
+                   .shards = std::max(loops, logs_),
                    .memory = shared_.memory.reserved};
   if (settings.cluster_enabled) {
     const auto kill = [this](scripting::Kind kind) {
@@ -99,23 +98,8 @@ uint64_t ShardGroup::Max(Counter ShardStats::*counter) const {
   return max;
 }
 
-void ShardGroup::BorrowHome(base::FunctionRef<bool(Shard& home)> work) {
-  Shard& home = *shards_[0];
-  ShardLoop& loop = home.loop();
-  const bool done = loop.events().Borrow([&] {
-    borrower_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-    const bool has_work = work(home);
-    borrower_.store({}, std::memory_order_relaxed);
-    return has_work;
-  });
-  if (!done) loop.mailbox().Wake();
-}
-
-// A borrower posts to its own shard, too. Otherwise it would overtake the home shard's messages.
 bool ShardGroup::IsCurrent(size_t index) const {
-  if (!running_) return true;
-  const std::thread::id self = std::this_thread::get_id();
-  return borrower_.load(std::memory_order_relaxed) == self ? index == 0 : threads_[index] == self;
+  return !running_ || threads_[index] == std::this_thread::get_id();
 }
 
 void ShardGroup::On(size_t index, Task task) const {

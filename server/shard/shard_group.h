@@ -177,13 +177,7 @@ class ShardGroup {
   uint64_t Sum(Counter ShardStats::*counter) const;
   uint64_t Max(Counter ShardStats::*counter) const;
 
-  bool lends_home() const { return lends_home_; }
-  uint32_t first_with_tcp_clients() const { return lends_home_ ? 1 : 0; }
-  // Runs `work` in place of the home shard's thread. It wakes that thread if the shard is busy, or
-  // if `work` returns true.
-  void BorrowHome(base::FunctionRef<bool(Shard& home)> work);
-
-  // True on the thread that runs the shard now. Before and after Run, that is the main thread.
+  // True on the thread that runs the shard. Before and after Run, that is the main thread.
   bool IsCurrent(size_t index) const;
   // Runs `task` on the shard's thread: at once if that is the calling thread.
   void On(size_t index, Task task) const;
@@ -196,14 +190,12 @@ class ShardGroup {
  private:
   SharedState shared_;
   uint32_t logs_ = 1;
-  bool lends_home_ = false;
   std::atomic<bool> running_ = false;
   std::unique_ptr<StandIn> stand_in_;
   std::unique_ptr<NodeRelay> relay_;
   ExportInbox export_inbox_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::thread::id> threads_;  // By shard, while they run.
-  alignas(64) std::atomic<std::thread::id> borrower_;
 };
 
 template <typename Part>

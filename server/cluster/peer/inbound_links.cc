@@ -213,13 +213,23 @@ bool InboundLinks::Start(const std::vector<std::string>& hosts, int bus_port) {
       !listeners_.empty();
   for (const auto& listener : listeners_) listens = listens && listener->Listen(kBacklog, error);
   if (!listens) logging::Error("cannot listen for peers: {}", error);
+  Steer();
   return listens;
+}
+
+void InboundLinks::Steer() {
+  const ShardState& state = env_.state;
+  if (state.shards == 1) return;
+  const bool has_several = state.topology->formed && state.partitions() > 1;
+  for (const auto& listener : listeners_)
+    listener->PreferFirst(state.ServesOnHomeShard() && !has_several);
 }
 
 void InboundLinks::Tick(uint64_t slow_ms) {
   clock_.Tick(slow_ms);
   if (clock_.now_ms() - checked_ms_ < kTimeoutCheckEveryMs) return;
   checked_ms_ = clock_.now_ms();
+  Steer();
   for (size_t i = links_.size(); i > 0; --i) {
     if (links_[i - 1]->timed_out()) links_[i - 1]->Close();
   }

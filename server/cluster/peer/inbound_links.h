@@ -102,6 +102,7 @@ class InboundLinks {
 
  private:
   void LimitUnidentified();
+  void Steer();
   void OnClosed(InboundLink& link);
 
   const PeerEnvironment& env_;

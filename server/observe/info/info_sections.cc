@@ -43,16 +43,9 @@ constexpr IdleField kIdleRewrite[] = {
 // MIGRATE caches no connection, RESTORE validates while it reads, no timer resizes buffers, and
 // there are no separate I/O threads.
 constexpr IdleField kIdleStats[] = {
-    {"slave_expires_tracked_keys"},
-    {"latest_fork_usec"},
-    {"total_forks"},
-    {"migrate_cached_sockets"},
-    {"unexpected_error_replies"},
-    {"dump_payload_sanitizations"},
-    {"io_threaded_reads_processed"},
-    {"io_threaded_writes_processed"},
-    {"reply_buffer_shrinks"},
-    {"reply_buffer_expands"},
+    {"slave_expires_tracked_keys"},  {"latest_fork_usec"},         {"total_forks"},
+    {"migrate_cached_sockets"},      {"unexpected_error_replies"}, {"dump_payload_sanitizations"},
+    {"io_threaded_reads_processed"}, {"reply_buffer_shrinks"},     {"reply_buffer_expands"},
 };
 
 void Add(InfoSection& section, std::span<const IdleField> fields) {
@@ -386,6 +379,7 @@ std::string StatsSection(const InfoParts& parts) {
   section.Add("keyspace_forwarded_hits", parts.Sum(&ShardInfo::forwarded_hits));
   AddReplicaReads(parts, section);
   section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
+  section.Add("io_threaded_writes_processed", parts.Sum(&ShardInfo::helped_writes));
   section.Add("total_commands_sent_to_master", parts.Sum(&ShardInfo::sent_to_master));
   AddBackground(background, section);
   return section.text();

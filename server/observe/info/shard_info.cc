@@ -34,6 +34,7 @@ void CopyCounters(const ShardStats& stats, ShardInfo& info) {
   info.keyspace_misses = stats.keyspace_misses.get();
   info.forwarded_hits = stats.forwarded_hits.get();
   info.moved = stats.moved.get();
+  info.helped_writes = stats.helped_writes.get();
   info.sent_to_master = stats.sent_to_master.get();
   info.log_writes = stats.log_writes.get();
   info.checkpoints = stats.checkpoints.get();

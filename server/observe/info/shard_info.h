@@ -50,6 +50,7 @@ struct ShardInfo {
   uint64_t keyspace_misses = 0;
   uint64_t forwarded_hits = 0;
   uint64_t moved = 0;
+  uint64_t helped_writes = 0;
   uint64_t sent_to_master = 0;
   uint64_t log_writes = 0;
   uint64_t checkpoints = 0;

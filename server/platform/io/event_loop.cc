@@ -1,19 +1,9 @@
 #include "server/platform/io/event_loop.h"
 
-#include <poll.h>
-
 #include <cassert>
 #include <utility>
 
 namespace server {
-namespace {
-
-// `timeout_ms` is a result of uv_backend_timeout.
-uint64_t WakeMs(uint64_t now_ms, int timeout_ms) {
-  return timeout_ms < 0 ? UINT64_MAX : now_ms + static_cast<uint64_t>(timeout_ms);
-}
-
-}  // namespace
 
 EventLoop::EventLoop() : read_buffer_(64 << 10) {
   uv_loop_init(&loop_);
@@ -39,43 +29,7 @@ void EventLoop::Run(std::function<bool()> end_iteration) {
   uv_run(&loop_, UV_RUN_DEFAULT);
 }
 
-// The thread waits outside libuv, so a borrower may use timers and sockets.
-void EventLoop::RunLending(const std::function<bool()>& end_iteration) {
-  lends_ = true;
-  do {
-    uv_run(&loop_, UV_RUN_NOWAIT);
-    const bool has_setups = setups_.NextIteration();
-    if (!end_iteration() && !has_setups && !stopped_) WaitLending();
-  } while (!stopped_);
-}
-
-void EventLoop::WaitLending() {
-  uv_update_time(&loop_);
-  const int timeout_ms = uv_backend_timeout(&loop_);  // Zero while epoll lacks a new descriptor.
-  if (timeout_ms == 0) return;
-  pollfd events{.fd = uv_backend_fd(&loop_), .events = POLLIN, .revents = 0};
-  std::unique_lock lock(loan_);
-  wake_ms_ = WakeMs(now_ms(), timeout_ms);
-  lock.unlock();
-  poll(&events, 1, timeout_ms);
-  lock.lock();
-  wake_ms_ = 0;
-}
-
-bool EventLoop::Borrow(base::FunctionRef<bool()> work) {
-  const std::unique_lock lock(loan_, std::try_to_lock);
-  if (!lock || wake_ms_ == 0) return false;
-  uv_update_time(&loop_);
-  // Borrowers must not keep taking the lock from a thread whose timers are due.
-  if (now_ms() >= wake_ms_) return false;
-  return !work() && !stopped_ && WakeMs(now_ms(), uv_backend_timeout(&loop_)) >= wake_ms_;
-}
-
-// Outside uv_run, libuv's flag would stay set and keep the destructor from closing the handles.
-void EventLoop::Stop() {
-  stopped_ = true;
-  if (!lends_) uv_stop(&loop_);
-}
+void EventLoop::Stop() { uv_stop(&loop_); }
 
 void EventLoop::EndIteration() {
   const bool has_setups = setups_.NextIteration();

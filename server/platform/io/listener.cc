@@ -1,5 +1,6 @@
 #include "server/platform/io/listener.h"
 
+#include <linux/filter.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -291,7 +292,20 @@ bool Listener::Listen(int backlog, std::string& error) {
   // A server that started at the same time may have taken the path while nothing listened there.
   if (result == 0 && file_ && !file_->IsOurs()) result = UV_EADDRINUSE;
   if (result != 0) error = (file_ ? file_->path() + ": " : "") + uv_strerror(result);
-  return result == 0;
+  listening_ = result == 0;
+  return listening_;
+}
+
+// The program returns the index of a socket. For an invalid index, the kernel chooses as usual. It
+// also does so if it refuses the program, which costs only speed.
+void Listener::PreferFirst(bool prefers_first) {
+  if (!listening_ || closing_ || file_ || prefers_first == prefers_first_) return;
+  sock_filter instruction{
+      .code = BPF_RET | BPF_K, .jt = 0, .jf = 0, .k = prefers_first ? 0 : UINT32_MAX};
+  const sock_fprog program{.len = 1, .filter = &instruction};
+  if (setsockopt(FileDescriptorOf(server_), SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program,
+                 sizeof program) == 0)
+    prefers_first_ = prefers_first;
 }
 
 bool Listener::Close() {

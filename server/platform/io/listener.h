@@ -39,6 +39,9 @@ class Listener {
                                             int permissions, OnAccept on_accept,
                                             std::string& error);
   bool Listen(int backlog, std::string& error);
+  // Whether the port's first socket gets all new connections. Call it on each of its sockets after
+  // Listen, because the kernel refuses it until a second one listens.
+  void PreferFirst(bool prefers_first);
   // Accepts the connections in the backlog, without the event loop.
   void AcceptPending();
   // Takes no new clients from the first call on, and returns whether the listener is closed. It
@@ -59,6 +62,8 @@ class Listener {
   SetupQueue& setups_;
   OnAccept on_accept_;
   bool announced_ = false;  // libuv holds a connection, and leaves the others in the backlog.
+  bool listening_ = false;
+  bool prefers_first_ = false;
   bool closing_ = false;
   Timer close_timer_;
   base::Lifetime lifetime_;

@@ -67,16 +67,6 @@ void Mailbox::DeliverAll() {
   delivered_ = 0;
 }
 
-bool Mailbox::DeliverPortable() {
-  TakeAll();
-  on_taken_();
-  while (delivered_ < taken_.size() && taken_[delivered_]->portable)
-    Deliver(std::move(taken_[delivered_++]));
-  taken_.erase(taken_.begin(), taken_.begin() + static_cast<ptrdiff_t>(delivered_));
-  delivered_ = 0;
-  return !taken_.empty();
-}
-
 void Mailbox::DeliverUrgent() {
   TakeAll();
   size_t kept = delivered_;

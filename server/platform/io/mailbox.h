@@ -20,7 +20,6 @@ class Mailbox {
     virtual void Deliver(std::unique_ptr<Message> self) = 0;
 
     bool urgent = false;      // See DeliverUrgent.
-    bool portable = false;    // See DeliverPortable.
     Message* next = nullptr;  // For the mailbox.
   };
 
@@ -40,9 +39,6 @@ class Mailbox {
 
   // For the loop's thread while a script blocks the loop. The other messages stay.
   void DeliverUrgent();
-  // Delivers the messages up to the first that is not portable, without waiting for a wake-up.
-  // Returns true if it has left some. It needs the loop's thread or a borrower, between events.
-  [[nodiscard]] bool DeliverPortable();
 
  private:
   void TakeAll();

@@ -88,7 +88,7 @@ void SocketBatch::Receive() {
 }
 
 void SocketBatch::Send(Socket& socket, std::string_view bytes) {
-  if (!ring_ || socket.stream_->write_queue_size != 0 || bytes.size() > socket.piece_bytes_) return;
+  if (!ring_ || socket.HasQueuedOutput() || bytes.size() > socket.piece_bytes_) return;
   if (std::ranges::find(sending_, &socket, &Sending::socket) != sending_.end()) return;
   std::string encrypted = socket.encrypted() ? socket.EncryptForBatch(bytes) : std::string();
   if (socket.encrypted() && encrypted.empty()) return;

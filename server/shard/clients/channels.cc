@@ -142,7 +142,7 @@ void Channels::SendToPeers(const MessageStamp& stamp, const Message& message) {
     channels.CountPosted(-bytes);
     channels.SendOnOwnLinks(stamp, std::move(body));
   };
-  group[loop_.index()].exchange().PostCall(sender, std::move(send), /*may_run_script=*/false);
+  group[loop_.index()].exchange().PostCall(sender, std::move(send));
 }
 
 void Channels::SendOnOwnLinks(MessageStamp stamp, std::string body) {

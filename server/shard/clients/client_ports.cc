@@ -36,14 +36,13 @@ bool ClientPorts::Bind() {
 
 // Port 0 is switched off.
 bool ClientPorts::BindPort(int64_t port, const ClientOrigin& origin) {
-  const uint32_t first = loop_.group().first_with_tcp_clients();
-  if (port == 0 || loop_.index() < first) return true;
+  if (port == 0) return true;
   const Settings& settings = loop_.settings();
   std::string error;
   const bool bound = Listener::Bind(
       loop_.events(), settings.bind,
       {.number = static_cast<int>(port),
-       .first = loop_.index() == first,
+       .first = loop_.index() == 0,
        .mark = settings.socket_mark_id},
       [this, origin](Stream stream) { Accept(std::move(stream), origin); }, listeners_, error);
   if (!bound) logging::Error("cannot listen on {}", error);
@@ -57,7 +56,13 @@ bool ClientPorts::Listen() {
     logging::Error("cannot listen for clients: {}", error);
     return false;
   }
+  Steer();
   return true;
+}
+
+void ClientPorts::Steer() {
+  if (loop_.state().shards == 1) return;
+  for (const auto& listener : listeners_) listener->PreferFirst(loop_.state().ServesOnHomeShard());
 }
 
 void ClientPorts::AcceptPending() {

@@ -19,6 +19,8 @@ class ClientPorts {
   // Both log the cause if they return false.
   bool Bind();
   bool Listen();
+  // Chooses the shards that get new connections. Call it when the topology has changed.
+  void Steer();
   // Accepts the connections that the kernel has completed, without the event loop.
   void AcceptPending();
   // Begins to close the ports, and returns whether all are closed. See Listener::Close.

@@ -42,10 +42,20 @@ std::unique_ptr<SocketBatch> OpenBatch(ShardLoop& loop) {
   return nullptr;
 }
 
+std::unique_ptr<SendHelpers> StartHelpers(ShardLoop& loop) {
+  const auto spare = static_cast<size_t>(loop.settings().threads - 1);
+  if (loop.index() != 0 || spare == 0) return nullptr;
+  return std::make_unique<SendHelpers>(loop.mailbox(), spare);
+}
+
 }  // namespace
 
 Clients::Clients(ShardLoop& loop, const SessionContext& context, Events events)
-    : loop_(loop), context_(context), events_(std::move(events)), batch_(OpenBatch(loop)) {}
+    : loop_(loop),
+      context_(context),
+      events_(std::move(events)),
+      batch_(OpenBatch(loop)),
+      helpers_(StartHelpers(loop)) {}
 
 bool Clients::Add(Stream stream, ClientOrigin origin) {
   origin.file_descriptor = FileDescriptorOf(stream);
@@ -136,6 +146,15 @@ void Clients::Flush() {
     for (const uint64_t connection : std::exchange(yielded_, {})) {
       if (ClientSession* session = Find(connection)) session->Resume();
     }
+  }
+  const bool is_helped =
+      helpers_ && active_.size() >= SendHelpers::kRepliesMin && loop_.state().ServesOnHomeShard();
+  // The list may have a connection twice, so the helpers end before the batch refers to any output.
+  if (is_helped) {
+    for (const uint64_t number : active_) {
+      if (Connection* connection = connections_.Find(number)) connection->SendThrough(*helpers_);
+    }
+    helpers_->Flush();
   }
   if (batch_ && active_.size() > 1) {
     for (const uint64_t number : active_) {

@@ -99,7 +99,8 @@ class Clients final : public SessionOwner, public ClientsApi {
   ShardLoop& loop_;
   const SessionContext& context_;
   const Events events_;
-  const std::unique_ptr<SocketBatch> batch_;  // Null without io_uring.
+  const std::unique_ptr<SocketBatch> batch_;    // Null without io_uring.
+  const std::unique_ptr<SendHelpers> helpers_;  // Null with one thread, and on the other shards.
   SlotTable<Connection> connections_;
   uint64_t newest_ = 0;
   MessageBacklog backlog_{loop_, connections_};

@@ -39,9 +39,25 @@ void Connection::EndThrottle() {
 }
 
 void Connection::OnEnded(Socket::End end) {
+  constexpr int64_t kDrainMsMax = 60'000;
+  if (!is_draining_) received_ms_ = loop_.state().time.wall_ms;
   reading_ = false;
+  // The session counts those replies as sent, so it would close the socket at once.
+  is_draining_ = end == Socket::End::kEndOfInput && !session_.owes_replies() &&
+                 socket_->HasQueuedOutput() &&
+                 loop_.state().time.wall_ms - received_ms_ < kDrainMsMax;
+  if (is_draining_) return;
   if (end != Socket::End::kEndOfInput) session_.OnOutputFailed();
   session_.OnInputEnded();
+}
+
+void Connection::SendThrough(SendHelpers& helpers) {
+  if (!socket_ || session_.status().input_ended() || session_.status().ended()) return;
+  const ClientSession::Output output = session_.Take();
+  if (output.bytes.empty() || output.close || output.continues) return;
+  if (!helpers.Send(*socket_, output.bytes)) return;
+  loop_.stats().helped_writes.Add();
+  session_.OnSent(output.bytes.size());
 }
 
 void Connection::SendInBatch() {
@@ -131,7 +147,7 @@ size_t Connection::SendNow(std::span<const std::string_view> parts) {
 }
 
 void Connection::UpdateReading() {
-  if (!socket_ || (session_.wants_input() && !throttled_) == reading_) return;
+  if (!socket_ || (session_.wants_input() && !throttled_ && !is_draining_) == reading_) return;
   if (reading_) {
     socket_->StopReading();
     reading_ = false;
@@ -149,6 +165,7 @@ void Connection::ServeNow(std::span<char> buffer) {
 }
 
 void Connection::OnSecond() {
+  if (is_draining_ && socket_) OnEnded(Socket::End::kEndOfInput);
   session_.OnSecond(session_.sending() ? socket_->unsent_bytes() : 0);
   UpdateReading();
 }
@@ -156,7 +173,7 @@ void Connection::OnSecond() {
 void Connection::CloseIfSilent(int64_t silent_ms) {
   if (session_.owes_replies() || loop_.state().time.wall_ms - received_ms_ < silent_ms) return;
   // A delayed event loop may not have read the client's last bytes yet.
-  if (!socket_->HasUnreadInput()) session_.CloseAfterReply();
+  if (!socket_->HasUnreadInput() && !socket_->HasQueuedOutput()) session_.CloseAfterReply();
 }
 
 }  // namespace server

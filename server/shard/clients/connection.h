@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "server/client/client_session.h"
+#include "server/platform/io/send_helpers.h"
 #include "server/platform/io/socket.h"
 #include "server/platform/io/socket_batch.h"
 #include "server/platform/io/stream.h"
@@ -29,6 +30,8 @@ class Connection final : public Socket::User {
   void Start();
   // Returns false if a Flush is scheduled already.
   bool ScheduleFlush() { return !std::exchange(flush_scheduled_, true); }
+  // Gives the session's output to the helpers, if it is short and they have time.
+  void SendThrough(SendHelpers& helpers);
   // Adds the session's output to the batch. No command may run until the batch has been sent.
   void SendInBatch();
   // Sends the session's output and lets it continue. Closes the socket if the session is closed.
@@ -63,6 +66,7 @@ class Connection final : public Socket::User {
   int64_t received_ms_;
   size_t share_bytes_ = 0;
   bool throttled_ = false;
+  bool is_draining_ = false;  // The input has ended, and the socket still has replies.
   bool reading_ = false;
   bool flush_scheduled_ = false;
   ClientSession session_;

@@ -29,10 +29,10 @@ TEST_CASE("session: large requests take turns, and one that never fits is skippe
 
 TEST_CASE("session: a read from another thread waits for the memory of its reply") {
   FixedBudget budget(8 << 20);
-  SessionRig rig({.threads = 2});
+  SessionRig rig({.mode = ServerMode::kOneRedis, .threads = 2});
   REQUIRE(rig.Ask("SETRANGE k 199999 x") == ":200000|");
   rig.shard(1).state().memory = budget;
-  auto& client = rig.Connect();
+  auto& client = rig.Connect(1);
   base::Reservation all(budget, base::MemoryUse::kWork);
   REQUIRE(all.Grow(budget.bytes_max));
   CHECK(rig.Ask(client, "GET k;STRLEN k") == "");

@@ -61,13 +61,12 @@ void SessionRig::GatherLeaders() {
 
 // The network chooses among the threads' listeners.
 RawConnection& SessionRig::Connect(uint32_t thread) {
-  const uint32_t wanted = shard(0).group().first_with_tcp_clients() + thread;
-  REQUIRE(wanted < node().shards().size());
+  REQUIRE(thread < node().shards().size());
   while (true) {
     RawConnection& client = connections_.emplace_back(cluster, 1);
     Run(1);
     REQUIRE(RunUntil([&] { return SessionOf(client) != nullptr; }));
-    if (SessionOf(client)->address.shard == wanted) return client;
+    if (SessionOf(client)->address.shard == thread) return client;
     connections_.pop_back();
   }
 }

@@ -29,7 +29,7 @@ class SessionRig {
   explicit SessionRig(const RigShape& shape = {});
   ~SessionRig();  // Shuts the nodes down, and checks that nothing has gone wrong.
 
-  RawConnection& Connect(uint32_t thread = 0);  // Counts the threads that take clients.
+  RawConnection& Connect(uint32_t thread = 0);
   static void Send(RawConnection& client, std::string_view commands);
   static std::string Output(RawConnection& client);  // Errors are cut after their first word.
   std::string Ask(RawConnection& client, std::string_view commands);

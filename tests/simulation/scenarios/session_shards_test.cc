@@ -64,7 +64,7 @@ TEST_CASE("session: its commands on another shard outlive it") {
 }
 
 TEST_CASE("session: a message from another shard is dropped after the last UNSUBSCRIBE") {
-  SessionRig rig({.threads = 2});
+  SessionRig rig({.mode = ServerMode::kOneRedis, .threads = 2});
   auto& client = rig.Connect(1);
   rig.Ask(client, "SUBSCRIBE c");
   auto& publisher = rig.Connect(0);
@@ -78,7 +78,7 @@ TEST_CASE("session: a message from another shard is dropped after the last UNSUB
 }
 
 TEST_CASE("session: an EXEC that WATCH aborts on another shard answers in RESP3") {
-  SessionRig rig({.threads = 2});
+  SessionRig rig({.mode = ServerMode::kOneRedis, .threads = 2});
   auto& client = rig.Connect(1);
   rig.Ask(client, "HELLO 3;WATCH k");
   CHECK(rig.Ask(client, "INCR k;MULTI;CONFIG SET timeout 0;GET k;EXEC") ==
@@ -86,7 +86,7 @@ TEST_CASE("session: an EXEC that WATCH aborts on another shard answers in RESP3"
 }
 
 TEST_CASE("session: SCRIPT FLUSH does not overtake an EVALSHA on another shard") {
-  SessionRig rig({.threads = 2});
+  SessionRig rig({.mode = ServerMode::kOneRedis, .threads = 2});
   auto& client = rig.Connect(1);
   for (const std::string flush : {"SCRIPT FLUSH", "MULTI;SCRIPT FLUSH;EXEC"}) {
     const std::string sha = rig.Ask(client, "SCRIPT LOAD 'return 1'").substr(4, 40);
@@ -173,7 +173,7 @@ TEST_CASE("session: scripts for one partition share a commit, and keep their ord
 }
 
 TEST_CASE("session: commands keep their order between runs and calls for another shard") {
-  SessionRig rig({.threads = 2});
+  SessionRig rig({.mode = ServerMode::kOneRedis, .threads = 2});
   const std::string script = "EVAL \"return redis.call('incr', 'k')\" 0;";
   CHECK(rig.Ask(rig.Connect(1), "INCR k;" + script + "INCR k;MULTI;INCR k;EXEC;INCR k;DBSIZE;" +
                                     script + "INCR k;FLUSHALL;INCR k") ==

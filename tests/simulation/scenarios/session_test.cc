@@ -66,8 +66,9 @@ TEST_CASE("session: RESET restores the state of a new connection") {
 
 TEST_CASE("session: CLIENT REPLY also drops replies that arrive later") {
   for (const uint32_t threads : {1u, 2u}) {
-    SessionRig rig({.threads = threads});
-    auto& client = rig.Connect();
+    SessionRig rig(
+        {.mode = threads == 1 ? ServerMode::kSingle : ServerMode::kOneRedis, .threads = threads});
+    auto& client = rig.Connect(threads - 1);
     CHECK(rig.Ask(client, "INCR k;CLIENT REPLY SKIP;INCR k;INCR k") == ":1|:3|");
     CHECK(rig.Ask(client, "CLIENT REPLY OFF;INCR k;INFO;RPUSH l x;BLPOP l 0;NOSUCH") == "");
     CHECK(rig.Ask(client, "CLIENT REPLY ON;INCR k") == "+OK|:5|");
@@ -107,7 +108,7 @@ TEST_CASE("session: a paused command runs before the protocol error behind it") 
 }
 
 TEST_CASE("session: CLIENT KILL closes others at once and its own client after the reply") {
-  SessionRig rig({.threads = 2});
+  SessionRig rig({.mode = ServerMode::kOneRedis, .threads = 2});
   auto& blocked = rig.Connect(1);
   auto& client = rig.Connect();
   rig.Ask(blocked, "BLPOP l 0");
@@ -133,8 +134,9 @@ TEST_CASE("session: a blocked command holds the commands behind it") {
 
 TEST_CASE("session: a client that half-closes gets its replies") {
   for (const uint32_t threads : {1u, 2u}) {
-    SessionRig rig({.threads = threads});
-    auto& client = rig.Connect();
+    SessionRig rig(
+        {.mode = threads == 1 ? ServerMode::kSingle : ServerMode::kOneRedis, .threads = threads});
+    auto& client = rig.Connect(threads - 1);
     rig.Send(client, "SAVE;RPUSH l x;BLPOP l 0;WAIT 0 0;PING");
     client.EndInput();
     rig.Run(200);
@@ -145,8 +147,9 @@ TEST_CASE("session: a client that half-closes gets its replies") {
 
 TEST_CASE("session: a command that blocks after its client has left takes no element") {
   for (const uint32_t threads : {1u, 2u}) {
-    SessionRig rig({.threads = threads});
-    auto& client = rig.Connect();
+    SessionRig rig(
+        {.mode = threads == 1 ? ServerMode::kSingle : ServerMode::kOneRedis, .threads = threads});
+    auto& client = rig.Connect(threads - 1);
     rig.Ask("CLIENT PAUSE 100");
     rig.Send(client, "BLPOP l 0;INCR k");
     client.EndInput();

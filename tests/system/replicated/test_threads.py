@@ -1,13 +1,16 @@
-"""Restarts with another number of threads. It takes the program, and the program with failpoints."""
+"""Threads that help, and restarts with another number. It takes the program, and the program with failpoints."""
 
 import os
 import pathlib
 import signal
+import ssl
 import sys
+import tempfile
 import unittest
 
 from loomtools import case, growing, server
 from loomtools.deployment import Deployment
+from loomtools.kubernetes.cluster import make_certificate
 from released import RELEASED
 
 KEYS = [f"key{number}" for number in range(12)]  # They cover all four partitions.
@@ -50,6 +53,28 @@ class Threads(case.Case):
             node = self.restart(fleet, threads)
             self.assertEqual(logs_of(node), threads)
         self.check_and_write(node)
+
+    def test_spare_threads_send_the_replies_of_a_crowd_in_order(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        make_certificate(folder, "IP:127.0.0.1")
+        tls = ("--tls-cert-file", f"{folder}/tls.crt", "--tls-key-file", f"{folder}/tls.key")
+        context = ssl.create_default_context(cafile=folder / "ca.crt")
+        for view in "single", "one-redis":
+            [node] = self.deploy(*tls, "--tls-auth-clients", "no", view=view, nodes=1, threads=4,
+                                 serves=["tls"]).servers
+            clients = [self.connect(node, port) for port in ("", "tls") * 5]
+            for client in clients[1::2]:
+                client.socket = context.wrap_socket(client.socket, server_hostname="127.0.0.1")
+                client.file = client.socket.makefile("rb")
+            for client in clients:
+                client.call("SUBSCRIBE", "news")
+            self.assertEqual(node.info("stats")["io_threaded_writes_processed"], "0")
+            publisher, messages = self.connect(node), [os.urandom(5000) for _ in range(1200)]
+            for message in messages:  # They fill the sockets.
+                publisher.call("PUBLISH", "news", message)
+            for client in clients:
+                self.assertTrue([client.read()[2] for _ in messages] == messages)
+            self.assertGreater(int(node.info("stats")["io_threaded_writes_processed"]), 0)
 
     def test_a_kill_during_the_change_loses_nothing(self) -> None:
         fleet = self.form(1, 2)
