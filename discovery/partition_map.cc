@@ -31,8 +31,12 @@ bool AreMovesPossible(const PartitionMap::Contents& contents) {
       if (id >= contents.groups || !busy.insert(id).second) return false;
       if (contents.shares[id].epoch >= move.epoch) return false;
     }
-    return move.epoch <= contents.last_epoch && epochs.insert(move.epoch).second &&
-           !move.slots.empty() && move.slots.Without(contents.shares[move.from].slots).empty();
+    if (move.epoch > contents.last_epoch || !epochs.insert(move.epoch).second) return false;
+    if (move.home) {
+      return contents.moves.size() == 1 && move.slots.empty() &&
+             !contents.shares[move.from].slots.empty() && !contents.shares[move.to].slots.empty();
+    }
+    return !move.slots.empty() && move.slots.Without(contents.shares[move.from].slots).empty();
   });
 }
 
@@ -87,6 +91,29 @@ const SlotMove* PartitionMap::MoveOf(uint32_t partition) const {
   return found == moves().end() ? nullptr : &*found;
 }
 
+KeySet PartitionMap::KeysOf(SlotSet slots) const {
+  KeySet keys{std::move(slots)};
+  if (!home().rules.empty()) keys.homes.push_back(home());
+  return keys;
+}
+
+KeySet PartitionMap::LeavingKeys(const SlotMove& move) const {
+  return move.home ? KeySet{SlotsOf(move.to), {*move.home}} : KeysOf(move.slots);
+}
+
+KeySet PartitionMap::ArrivingKeys(const SlotMove& move) const {
+  return KeysOf(move.home ? SlotsOf(move.from) : move.slots);
+}
+
+void PartitionMap::ClearHome() {
+  assert(partitions() == 1 && moves().empty());  // So no key changes its owner.
+  if (home().rules.empty()) return;
+  Contents next = contents();
+  next.home = {};
+  next.home_epoch = 0;
+  Set(std::move(next));
+}
+
 uint32_t PartitionMap::AddGroup() {
   assert(groups() < kSlots);
   Contents next = contents();
@@ -104,9 +131,10 @@ void PartitionMap::RetireLastGroup() {
   Set(std::move(next));
 }
 
-SlotEpoch PartitionMap::Plan(uint32_t from, uint32_t to, SlotSet slots) {
+SlotEpoch PartitionMap::Plan(uint32_t from, uint32_t to, SlotSet slots,
+                             std::optional<HomeKeys> home) {
   Contents next = contents();
-  next.moves.push_back({++next.last_epoch, from, to, std::move(slots)});
+  next.moves.push_back({++next.last_epoch, from, to, std::move(slots), std::move(home)});
   assert(AreMovesPossible(next));
   Set(std::move(next));
   return last_epoch();
@@ -124,6 +152,10 @@ bool PartitionMap::Complete(SlotEpoch epoch) {
   Contents next = contents();
   next.shares[found->from] = {epoch, SlotsOf(found->from).Without(found->slots)};
   next.shares[found->to] = {epoch, SlotsOf(found->to).With(found->slots)};
+  if (const std::optional<HomeKeys>& home = found->home) {
+    next.home = *home;
+    next.home_epoch = home->rules.empty() ? 0 : epoch;
+  }
   next.moves.erase(next.moves.begin() + (found - moves().begin()));
   Set(std::move(next));
   return true;

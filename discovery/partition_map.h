@@ -8,13 +8,14 @@
 #include <optional>
 #include <vector>
 
+#include "discovery/home_keys.h"
 #include "discovery/slot_set.h"
 #include "discovery/slots.h"
 
 namespace discovery {
 
 // Numbers the changes of a map. A partition's epoch is that of the last move that has changed its
-// slots, or 0. So two maps that agree on a partition's epoch agree on its slots.
+// slots, or 0. So two maps that agree on a partition's epoch agree on its keys.
 using SlotEpoch = uint32_t;
 
 struct SlotMove {
@@ -22,6 +23,9 @@ struct SlotMove {
   uint32_t from = 0;
   uint32_t to = 0;
   SlotSet slots = {};
+  // A regrouping moves no slots. It replaces the map's HomeKeys with these, which changes the owner
+  // of keys only from `from` to `to`.
+  std::optional<HomeKeys> home = {};
   bool operator==(const SlotMove&) const = default;
 };
 
@@ -40,6 +44,8 @@ class PartitionMap {
     uint32_t groups = 0;
     SlotEpoch last_epoch = 0;
     std::vector<SlotMove> moves = {};
+    HomeKeys home = {};
+    SlotEpoch home_epoch = 0;  // That of the last regrouping; 0 while `home` is empty.
     bool operator==(const Contents&) const = default;
   };
 
@@ -58,6 +64,15 @@ class PartitionMap {
     assert(slot < kSlots);
     return owners_[slot];
   }
+  const HomeKeys& home() const { return contents().home; }
+  // A key's slot is valid only for this version of the map.
+  uint16_t SlotOf(std::string_view key) const { return home().SlotOf(key); }
+  uint32_t OwnerOf(std::string_view key) const { return PartitionOf(SlotOf(key)); }
+  KeySet KeysOf(SlotSet slots) const;
+  // Tell the keys of a planned move from the others of its source, and of its target.
+  KeySet LeavingKeys(const SlotMove& move) const;
+  KeySet ArrivingKeys(const SlotMove& move) const;
+
   // The partitions from this id on own no slots.
   uint32_t partitions() const { return partitions_; }
   // Also counts those that wait for their first slots, or for their retirement.
@@ -81,8 +96,10 @@ class PartitionMap {
 
   uint32_t AddGroup();     // Returns its id.
   void RetireLastGroup();  // It must have neither slots nor a move.
-  // `from` must own the slots, and both partitions must be free of moves.
-  SlotEpoch Plan(uint32_t from, uint32_t to, SlotSet slots);
+  // `from` must own the slots, and both partitions must be free of moves. A regrouping must be
+  // the only move.
+  SlotEpoch Plan(uint32_t from, uint32_t to, SlotSet slots, std::optional<HomeKeys> home = {});
+  void ClearHome();                // There must be one partition, and no move.
   bool Complete(SlotEpoch epoch);  // Returns false if no such move is planned.
   // Leaves `count` epochs unused, because a map that was lost may have used them.
   void SkipEpochs(SlotEpoch count);

@@ -34,4 +34,14 @@ void SubmitToSlot(Services& services, const Deferred& command) {
   UntilRouted(services, attempt, command.answer);
 }
 
+void SubmitToKey(Services& services, const std::string& key, const Deferred& command) {
+  const auto attempt = [&services, key, command](OnOutcome answer) {
+    Deferred copy = command;
+    copy.answer = std::move(answer);
+    copy.slot = services.state.partition_map.SlotOf(key);
+    SubmitByMap(services, services.state.partition_map.OwnerOf(key), std::move(copy));
+  };
+  UntilRouted(services, attempt, command.answer);
+}
+
 }  // namespace server

@@ -25,5 +25,7 @@ void SubmitByMap(Services& services, uint32_t partition, Deferred command);
 
 // Submits the command to the owner of its slot, and to the next owner if the slot has moved.
 void SubmitToSlot(Services& services, const Deferred& command);
+// The same for a key, whose slot may change too.
+void SubmitToKey(Services& services, const std::string& key, const Deferred& command);
 
 }  // namespace server

@@ -74,8 +74,9 @@ struct Topology {
   discovery::PartitionMap map;  // It has one group for each of `partitions`.
   PartitionPlacement control;   // The control group's.
   std::string cluster_id;
-  bool wants_census = false;       // Slots are to move; see SlotCensus.
-  bool heals_with_misses = false;  // All connected members have heal-with-misses.
+  std::vector<std::string> weighed_patterns;  // See PatternsToWeigh.
+  bool wants_census = false;                  // Slots are to move; see SlotCensus.
+  bool heals_with_misses = false;             // All connected members have heal-with-misses.
 
   const ClusterNode* Find(raft::NodeId id) const {
     for (const ClusterNode& node : nodes) {

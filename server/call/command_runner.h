@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "discovery/slots.h"
 #include "resp/writer.h"
 #include "server/call/subscriptions.h"
 
@@ -40,6 +41,7 @@ class CommandRunner {
   virtual std::string_view WhyTooLarge(std::span<const std::string_view> args) = 0;
   // A script calls this regularly, so that IsAbandoned can limit its work.
   virtual void OnProgress() {}
+  virtual uint16_t SlotOf(std::string_view key) const { return discovery::SlotOf(key); }
   // In a cluster, whether this partition holds the slot.
   virtual bool HasSlot(uint16_t slot) const = 0;
   // Asks to rerun the outer command on the slot's partition. Used by scripts that declare no keys.

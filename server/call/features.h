@@ -24,12 +24,13 @@ enum class Feature : uint8_t {
   kPieces,        // Large values are staged in pieces (storage/keyspace/staged_value.h).
   kCommits,       // Transactions commit in one round, and their values are logged once.
   kUnreadable,    // Snapshots and moves of slots may carry keys whose values are lost.
+  kTogether,      // Keys may be kept together in the home slot.
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
 inline constexpr std::string_view kFeatureNames[] = {
-    "",      "drain",   "calls",    "transactions", "streams", "databases", "cache",
-    "slots", "healing", "families", "pieces",       "commits", "unreadable"};
+    "",      "drain",   "calls",    "transactions", "streams", "databases",  "cache",
+    "slots", "healing", "families", "pieces",       "commits", "unreadable", "together"};
 
 class FeatureSet {
  public:
@@ -66,9 +67,11 @@ class FeatureSet {
 inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
 // What an upgraded cluster adopts only once a client has tried to use it, or a setting needs it.
 inline constexpr FeatureSet kFeaturesOnDemand = {
-    Feature::kStreams, Feature::kDatabases, Feature::kCache,
-    Feature::kSlots,   Feature::kHealing,   Feature::kFamilies,
-    Feature::kPieces,  Feature::kCommits,   Feature::kUnreadable};
+    Feature::kStreams,    Feature::kDatabases, Feature::kCache,  Feature::kSlots,
+    Feature::kHealing,    Feature::kFamilies,  Feature::kPieces, Feature::kCommits,
+    Feature::kUnreadable, Feature::kTogether};
+// No client waits for these, so even `cluster-features all` adopts them only once they are needed.
+inline constexpr FeatureSet kFeaturesOnNeed = {Feature::kUnreadable, Feature::kTogether};
 
 // Formats the lines of an announcement or a registry that list features:
 //   features=<level>  feature-names=<name>,...

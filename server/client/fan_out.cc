@@ -159,8 +159,7 @@ CommandParts SplitScan(const Services& services, const Coverage& coverage,
     const std::optional<uint64_t> position = range.Accept(replies[0], keys);
     if (!position) return replies[0];
     const std::optional<uint16_t> slot = *position != 0 ? range.slots().first : next;
-    return commands::ScanReply(std::to_string(slot ? RangeScan::CursorOf(*slot, *position) : 0),
-                               keys);
+    return commands::ScanReply(std::to_string(slot ? range.CursorOf(*slot, *position) : 0), keys);
   };
   return {{partition}, std::move(calls), range.slots().first, join};
 }

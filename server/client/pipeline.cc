@@ -170,7 +170,7 @@ inline void Pipeline::Prepare(PreparedCommand& prepared) {
   if (state.clustered()) {
     // A client that never gets MOVED needs no slot to find the only partition.
     const bool has_all = ScopeOf(state, session_) == KeyScope::kAll;
-    const uint16_t slot = has_all ? uint16_t{0} : discovery::SlotOf(args[1]);
+    const uint16_t slot = has_all ? uint16_t{0} : state.partition_map.SlotOf(args[1]);
     prepared.first = {state.partition_map.PartitionOf(slot), slot, /*has_keys=*/true};
   }
   prepared.host = context_.hosts.Find(prepared.first.partition);

@@ -22,7 +22,7 @@ std::optional<Destination> DestinationOf(const ShardState& state, const HostTabl
   if (scope == KeyScope::kAll) return to;
   bool combinable = true;
   (void)ForEachKey(command, args, [&](std::string_view key) {
-    const uint16_t slot = discovery::SlotOf(key);
+    const uint16_t slot = state.partition_map.SlotOf(key);
     if (to.has_keys && !MayCombine(scope, state.partition_map, slot, to.slot)) combinable = false;
     to.slot = slot;
     to.has_keys = true;
@@ -69,9 +69,9 @@ std::optional<Destination> Reroute(const ShardState& state, const HostTable& hos
   const discovery::PartitionMap& map = state.partition_map;
   const KeyScope scope = ScopeOf(state, session);
   Destination to = before;
-  if (command.call) {
+  if (auto& rerouted = command.call ? command.call : command.local_call) {
     to = {};
-    PartitionCall call = *command.call;
+    PartitionCall call = *rerouted;
     for (const PartitionCall::Step& step : call.steps) {
       if (step.command == nullptr) continue;
       const auto its = DestinationOf(state, hosts, scope, *step.command, step.views());
@@ -81,8 +81,10 @@ std::optional<Destination> Reroute(const ShardState& state, const HostTable& hos
       if (!to.has_keys) to = *its;
       to.spans = spans;
     }
-    call.may_span = MaySpan(state, scope) && call.has_script();
-    command.call = std::make_shared<const PartitionCall>(std::move(call));
+    if (!command.call && !to.has_keys) to = before;  // Its watched keys decide.
+    if (!command.call && to.spans) return std::nullopt;
+    call.may_span = command.call && MaySpan(state, scope) && call.has_script();
+    rerouted = std::make_shared<const PartitionCall>(std::move(call));
   }
   to.partition = to.has_keys ? map.PartitionOf(to.slot) : OwnPartition(state, hosts);
   if (to.spans && !MaySpan(state, scope)) return std::nullopt;

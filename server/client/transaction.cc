@@ -159,7 +159,7 @@ bool Transaction::WatchedChanged(Partition& partition) const {
   const discovery::PartitionMap& map = partition.state().map();
   for (const WatchedKey& key : watched_) {
     // The replica that watches a moved key may not know yet that it has lost it.
-    if (key.partition != map.PartitionOf(discovery::SlotOf(key.key))) return true;
+    if (key.partition != map.OwnerOf(key.key)) return true;
     has_expired = partition.execution().ExpireIfDue(key.database, key.key) || has_expired;
   }
   return has_expired || watch_->dirty.load(std::memory_order_acquire);

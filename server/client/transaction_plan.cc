@@ -73,12 +73,12 @@ std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,
 
   // Watched keys are checked where the transaction runs. If it has no keys, the first one decides.
   if (!to_.has_keys && !watched.empty()) {
-    to_.slot = discovery::SlotOf(watched.front().key);
+    to_.slot = map.SlotOf(watched.front().key);
     to_.partition = map.PartitionOf(to_.slot);
     to_.has_keys = true;
   }
   for (const WatchedKey& key : watched) {
-    spans = spans || (key.state && map.PartitionOf(discovery::SlotOf(key.key)) != to_.partition);
+    spans = spans || (key.state && map.OwnerOf(key.key) != to_.partition);
   }
   to_.spans = spans;
   const bool has_tokens =

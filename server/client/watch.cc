@@ -52,9 +52,8 @@ Deferred WatchLocally(const SessionCall& call, const WatchedKey& key,
 Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
                        const std::shared_ptr<WatchReply>& result, Coordinator& coordinator) {
   key.state->end_at_leader = [&coordinator, &map = call.node.state.partition_map,
-                              slot = discovery::SlotOf(key.key)](std::string_view reply) {
-    if (const uint64_t token = WatchTokenIn(reply))
-      coordinator.EndWatch(map.PartitionOf(slot), token);
+                              name = key.key](std::string_view reply) {
+    if (const uint64_t token = WatchTokenIn(reply)) coordinator.EndWatch(map.OwnerOf(name), token);
   };
   PartitionCall question;
   question.caller.client = call.session.id;
@@ -94,7 +93,7 @@ void WatchKeys(SessionCall& call, SessionStatus& status, Coordinator& coordinato
   }
 
   for (const std::string_view arg : call.args.subspan(1)) {
-    const uint16_t slot = state.clustered() ? discovery::SlotOf(arg) : uint16_t{0};
+    const uint16_t slot = state.clustered() ? state.partition_map.SlotOf(arg) : uint16_t{0};
     const uint32_t partition = state.partition_map.PartitionOf(slot);
     const WatchedKey key{session.database, std::string(arg),
                          on_leader ? std::make_shared<RemoteWatch>() : nullptr, partition};
@@ -105,7 +104,7 @@ void WatchKeys(SessionCall& call, SessionStatus& status, Coordinator& coordinato
     deferred.caller.redirects = session.origin.redis_cluster;
     deferred.caller.encrypted = session.origin.encrypted;
     deferred.slot = slot;
-    follows_moves ? SubmitToSlot(call.node, deferred)
+    follows_moves ? SubmitToKey(call.node, key.key, deferred)
                   : SubmitByMap(call.node, partition, std::move(deferred));
   }
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/cluster/healing/absent_members.h"
+#include "server/cluster/placement/home_rules.h"
 #include "server/cluster/placement/sizing.h"
 #include "server/memory/cluster/memory_level.h"
 #include "server/platform/logging/logging.h"
@@ -134,8 +135,7 @@ void Cluster::RunRound() {
   requests_.DropFinished(*registry(), now_ms_);
   if (settings_.cluster_features == ClusterFeatures::kAll) {
     for (size_t each = 1; each < std::size(kFeatureNames); ++each) {
-      // No client waits for kUnreadable, so it need not close the way back early.
-      if (kFeaturesOnDemand.Without({Feature::kUnreadable}).Has(static_cast<Feature>(each)))
+      if (kFeaturesOnDemand.Without(kFeaturesOnNeed).Has(static_cast<Feature>(each)))
         WantFeature(static_cast<Feature>(each));
     }
   }
@@ -144,8 +144,24 @@ void Cluster::RunRound() {
     const ClusterNode* node = nodes_.Find(*NodeIdOf(name));
     if (node != nullptr && node->connected) requests_.Cancel(RequestKind::kGiveUp, name);
   }
+  ChooseWeighedPatterns();
   control_.Tick(now_ms_);
   sync_.SendToOutdated(nodes_);
+}
+
+void Cluster::ChooseWeighedPatterns() {
+  const bool may_weigh = (settings_.one_redis() && slots_.map().partitions() > 1) ||
+                         !slots_.map().home().rules.empty();
+  std::vector<std::string> patterns;
+  if (may_weigh) patterns = PatternsToWeigh(*registry(), Facts());
+  const bool is_asked_for =
+      !settings_.keep_together.named.empty() || settings_.cluster_features == ClusterFeatures::kAll;
+  if (!patterns.empty() && is_asked_for) {
+    WantFeature(Feature::kSlots);
+    WantFeature(Feature::kTogether);
+  }
+  if (patterns != weighed_patterns_) topology_changed_ = true;
+  weighed_patterns_ = std::move(patterns);
 }
 
 void Cluster::FormIfAgreed(const std::optional<Registry>& agreed) {
@@ -208,6 +224,7 @@ void Cluster::PublishTopology() {
   topology->partitions = leaders_.partitions();
   topology->map = slots_.map();
   topology->wants_census = formed() && WantsCensus(*registry());
+  topology->weighed_patterns = weighed_patterns_;
   topology->heals_with_misses = nodes_.healing_policy().with_misses;
   topology->control = leaders_.control();
   // Hide a suspected leader, so that commands wait until it returns or another is elected.

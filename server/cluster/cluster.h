@@ -115,6 +115,7 @@ class Cluster {
   void PublishTopology();
   bool CompleteMoves(const Announcement& announcement);
   void WarnOfIdleNodes();
+  void ChooseWeighedPatterns();
   std::optional<std::string> AddRequest(RequestKind kind, std::string_view name);
   std::optional<std::string> AddUnlessRefused(RequestKind kind, std::string_view name,
                                               std::optional<std::string> refusal);
@@ -137,6 +138,7 @@ class Cluster {
   mutable ResizeProgress slot_progress_;
   mutable uint64_t slot_progress_version_ = 0;  // That of the facts.
   size_t idle_nodes_ = 0;                       // As last logged.
+  std::vector<std::string> weighed_patterns_;
   uint64_t now_ms_ = 0;
   uint64_t last_round_ms_ = 0;
   bool topology_changed_ = true;

@@ -125,6 +125,10 @@ void ReplicaReports::OnMeasured(uint32_t shard, const NodeMeasures& measures) {
                      .room = measures.room,
                      .client_rate = measures_[0].client_rate};
     for (const NodeMeasures& each : measures_) {
+      for (const std::string& pattern : each.joined) {
+        if (all.joined.size() < kJoinedPatternsMax && std::ranges::count(all.joined, pattern) == 0)
+          all.joined.push_back(pattern);
+      }
       for (const PartitionMeasure& measure : each.partitions) {
         if (ClusterFor(measure.partition) != nullptr) all.partitions.push_back(measure);
       }

@@ -30,7 +30,7 @@ std::string_view WhyElsewhere(Run& run, const Command& command,
   bool local = !run.elsewhere;
   bool same = true;
   (void)ForEachKey(command, args, [&](std::string_view key) {
-    const uint16_t slot = discovery::SlotOf(key);
+    const uint16_t slot = here.SlotOf(key);
     if (!here.HasSlot(slot)) {
       // A rerun would publish the script's messages twice.
       if (local && !run.slot && !run.has_published) {

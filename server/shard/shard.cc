@@ -189,7 +189,7 @@ void Shard::OnTick() {
   health_.MeasureFitness(TickSchedule::kTickMs + schedule_.delay_ms(),
                          maintenance_.tiering().slow_read_ms());
   if (schedule_.Every(100)) {
-    if (walks) replica_dispatch_.meter().Measure();
+    if (walks) replica_dispatch_.meter().Measure(coordinator_);
     if (walks) health_.PublishStats();
     health_.CheckCoverage();
     maintenance_.hints().Send(*this);

@@ -111,8 +111,10 @@ std::string LostText(const std::vector<LostReplica>& lost) {
 // These lines follow the measures that they add to:
 //   lacks-census=<partition>,...  heavy-slots=<partition>:<slot>:<bytes>,...
 //   overloaded=<partition>  underused=<partition>  full-bytes=<partition>:<bytes>
+//   pattern=<pattern in hexadecimal> <partition>:<bytes>:<largest>
 // Each partition with heavy slots has a line of its own.
 std::string CensusText(const NodeMeasures& node) {
+  constexpr size_t kPatternTextBytesMax = 512 << 10;  // Half of the largest announcement.
   std::string text;
   std::string lacking;
   for (const PartitionMeasure& each : node.partitions) {
@@ -122,6 +124,11 @@ std::string CensusText(const NodeMeasures& node) {
     if (each.underused) text += "underused=" + id + "\n";
     if (each.full_bytes != 0)
       text += "full-bytes=" + id + ":" + std::to_string(each.full_bytes) + "\n";
+    for (const auto& [pattern, bytes, largest] : each.patterns) {
+      if (text.size() > kPatternTextBytesMax) break;
+      text += "pattern=" + base::ToHex(pattern) + " " + id + ":" + std::to_string(bytes) + ":" +
+              std::to_string(largest) + "\n";
+    }
     if (each.heavy.empty()) continue;
     text += "heavy-slots=";
     for (const HeavySlot& heavy : each.heavy)
@@ -153,6 +160,14 @@ void DecodeCensusLine(std::string_view key, std::string_view value, NodeMeasures
         measure->full_bytes = std::min(row[1], kReplicaBytesMax);
     });
   }
+  if (key == "pattern") {
+    const std::optional<std::string> pattern = discovery::ParsePattern(base::TakePart(value, ' '));
+    ForEachRow<3>(value, [&](const auto& row) {
+      PartitionMeasure* measure = find(row[0]);
+      if (pattern && measure != nullptr && measure->patterns.size() < kWeighedPatternsMax)
+        measure->patterns.push_back({*pattern, std::min(row[1], kReplicaBytesMax), row[2]});
+    });
+  }
   if (key == "heavy-slots") {
     ForEachRow<3>(value, [&](const auto& row) {
       PartitionMeasure* measure = find(row[0]);
@@ -177,6 +192,7 @@ std::string SlotsText(const Announcement& announcement) {
               std::to_string(each.load) + ",";
     }
     text += '\n' + CensusText(node);
+    for (const std::string& pattern : node.joined) text += "joined=" + base::ToHex(pattern) + "\n";
     if (node.client_rate != 0) text += "client-rate=" + std::to_string(node.client_rate) + "\n";
   }
   if (!announcement.moved.empty()) {
@@ -196,6 +212,9 @@ void DecodeSlotsLine(std::string_view key, std::string_view value, Announcement&
   if (key == "threads") node.threads = base::ParseNumber<uint16_t>(value).value_or(0);
   if (key == "room") node.room = base::ParseNumber<uint64_t>(value).value_or(0);
   if (key == "client-rate") node.client_rate = base::ParseNumber<uint32_t>(value).value_or(0);
+  if (key == "joined" && node.joined.size() < kJoinedPatternsMax) {
+    if (auto pattern = discovery::ParsePattern(value)) node.joined.push_back(std::move(*pattern));
+  }
   if (key == "measures") {
     node.partitions.clear();
     ForEachRow<5>(value, [&](const auto& row) {

@@ -11,11 +11,11 @@ namespace server {
 namespace {
 
 std::string SlotLine(std::string_view key, std::initializer_list<uint64_t> numbers,
-                     const discovery::SlotSet& slots = {}) {
+                     const std::string& rest = "") {
   std::string line = std::string(key) + "=";
   for (const uint64_t number : numbers) line += std::to_string(number) + " ";
-  line += slots.ToString();
-  if (slots.empty()) line.pop_back();
+  line += rest;
+  if (rest.empty()) line.pop_back();
   return line + "\n";
 }
 
@@ -32,10 +32,11 @@ class SlotFields {
     valid_ = valid_ && number;
     return number.value_or(0);
   }
-  discovery::SlotSet Slots() {
-    const std::optional<discovery::SlotSet> slots = discovery::SlotSet::Parse(rest_);
-    valid_ = valid_ && slots;
-    return slots.value_or(discovery::SlotSet());
+  template <typename Value>
+  Value Rest() {
+    const std::optional<Value> value = Value::Parse(rest_);
+    valid_ = valid_ && value;
+    return value.value_or(Value());
   }
 
  private:
@@ -68,15 +69,19 @@ std::string EncodeSlotLines(const Registry& registry) {
   if (const Sizing& sizing = registry.sizing; sizing != Sizing()) {
     text += SlotLine("sizing",
                      {sizing.partitions, sizing.automatic ? 1U : 0U, sizing.nodes, sizing.serial},
-                     sizing.isolated);
+                     sizing.isolated.ToString());
   }
   const discovery::PartitionMap& map = registry.map;
   if (map.last_epoch() == 0) return text;
   text += SlotLine("map", {map.last_epoch(), registry.retired_generation});
   for (const auto& share : map.contents().shares)
-    text += SlotLine("share", {share.epoch}, share.slots);
-  for (const discovery::SlotMove& move : map.moves())
-    text += SlotLine("move", {move.epoch, move.from, move.to}, move.slots);
+    text += SlotLine("share", {share.epoch}, share.slots.ToString());
+  for (const discovery::SlotMove& move : map.moves()) {
+    text += SlotLine(move.home ? "regroup" : "move", {move.epoch, move.from, move.to},
+                     move.home ? move.home->ToString() : move.slots.ToString());
+  }
+  if (!map.home().rules.empty())
+    text += SlotLine("home", {map.contents().home_epoch}, map.home().ToString());
   for (size_t id = 0; id < registry.placements.size(); ++id) {
     const auto& [revision, generation, epoch] = registry.placements[id].founding;
     if (revision != 0) text += SlotLine("founded", {id, revision, generation, epoch});
@@ -98,16 +103,26 @@ bool DecodeSlotLines(std::string_view text, Registry& registry) {
                          .automatic = in.Next<uint32_t>() != 0,
                          .nodes = in.Next<uint32_t>()};
       registry.sizing.serial = in.Next<uint64_t>();
-      registry.sizing.isolated = in.Slots();
+      registry.sizing.isolated = in.Rest<discovery::SlotSet>();
     } else if (key == "map") {
       contents.last_epoch = in.Next<uint32_t>();
       registry.retired_generation = in.Next<Generation>();
       valid = valid && contents.last_epoch != 0 && registry.features.Has(Feature::kSlots);
     } else if (key == "share") {
-      contents.shares.push_back({in.Next<uint32_t>(), in.Slots()});
+      contents.shares.push_back({in.Next<uint32_t>(), in.Rest<discovery::SlotSet>()});
     } else if (key == "move") {
-      contents.moves.push_back(
-          {in.Next<uint32_t>(), in.Next<uint32_t>(), in.Next<uint32_t>(), in.Slots()});
+      contents.moves.push_back({in.Next<uint32_t>(), in.Next<uint32_t>(), in.Next<uint32_t>(),
+                                in.Rest<discovery::SlotSet>()});
+    } else if (key == "regroup") {
+      contents.moves.push_back({in.Next<uint32_t>(),
+                                in.Next<uint32_t>(),
+                                in.Next<uint32_t>(),
+                                {},
+                                in.Rest<discovery::HomeKeys>()});
+    } else if (key == "home") {
+      contents.home_epoch = in.Next<uint32_t>();
+      contents.home = in.Rest<discovery::HomeKeys>();
+      valid = valid && contents.home_epoch != 0 && !contents.home.rules.empty();
     } else if (key == "founded") {
       const auto id = in.Next<uint32_t>();
       valid = valid && id < groups;

@@ -47,6 +47,9 @@ void LocalIdentity::EncodeAnnouncement() {
 std::string LocalIdentity::NewGreeting() const {
   Announcement greeting = WholeAnnouncement();
   if (has_cluster()) greeting.knows.clear();  // The other side has proved nothing yet.
+  // A first frame must be short, and these name keys. The next announcement has them.
+  greeting.measures.joined.clear();
+  for (PartitionMeasure& measure : greeting.measures.partitions) measure.patterns.clear();
   const std::string text = Encode(greeting);
   return secrets().empty() ? text : WithChallenge(text);
 }

@@ -5,6 +5,7 @@
 
 #include "server/cluster/healing/repair_rules.h"
 #include "server/cluster/placement/control_ring.h"
+#include "server/cluster/placement/home_rules.h"
 #include "server/cluster/placement/resize_rules.h"
 #include "server/cluster/placement/round.h"
 
@@ -250,6 +251,7 @@ Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache
   WeighPlacement(round, cache);
   Move(round, cache.Of(round.next()));
   StartSlotMoves(round);
+  StartRegrouping(round);
   MoveControl(round);
   FinishLeaving(round);
   return round.Finish(registry.revision + 1);

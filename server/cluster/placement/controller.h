@@ -13,6 +13,7 @@
 #include "discovery/ring.h"
 #include "server/cluster/membership/registry.h"
 #include "server/cluster/placement/replica_keeper.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 
@@ -68,6 +69,8 @@ struct ControlFacts {
   // All connected members have had the registry's owners of the slots for seconds.
   bool map_is_known = false;
   Calm calm = Calm::kNo;
+  KeepTogether together = {};         // Empty if any client may need the usual slots of keys.
+  std::set<std::string> joined = {};  // See NodeMeasures.
   bool operator==(const ControlFacts&) const = default;
 };
 

@@ -36,7 +36,8 @@ const FactCollector::Collected& FactCollector::Collect(const Registry& registry,
       .stranded = events_.stranded ? events_.stranded() : std::vector<StrandedReplica>(),
       .partition_size_max = settings_.partition_size_max,
       .map_is_known = IsMapKnown(registry, now_ms),
-      .calm = CalmOf(registry, now_ms)};
+      .calm = CalmOf(registry, now_ms),
+      .together = settings_.one_redis() ? settings_.keep_together : KeepTogether()};
   if (!timeout_pending_ && sources == sources_) return collected_;
   sources_ = std::move(sources);
   timeout_pending_ = false;
@@ -122,16 +123,23 @@ void FactCollector::AddSlots(ControlFacts& facts, const Registry& registry) cons
   facts.map_is_known = sources_.map_is_known;
   facts.calm = sources_.calm;
   facts.hides_partitions = settings_.prefers_one_partition();
+  facts.together = sources_.together;
   for (const auto& [name, entry] : nodes_.entries()) {
-    if (entry.node.redis_cluster_port != 0 && registry.IsMember(name))
+    if (entry.node.redis_cluster_port != 0 && registry.IsMember(name)) {
       facts.hides_partitions = false;
+      facts.together = {};
+    }
     if (!entry.node.connected || !registry.IsMember(name)) continue;
     const bool own = name == nodes_.self().name;
     const std::optional<ResizeRequest>& resize = own ? requests_.resize() : entry.announced.resize;
     if (resize) facts.resize.push_back(*resize);
     const uint64_t revision = own ? registry.revision : entry.announced.registry;
-    for (const PartitionMeasure& measure :
-         (own ? slots_.measures() : entry.announced.measures).partitions) {
+    if (!own && !entry.announced.node.empty() && !entry.announced.forwards) facts.together = {};
+    const NodeMeasures& measures = own ? slots_.measures() : entry.announced.measures;
+    for (const std::string& pattern : measures.joined) {
+      if (facts.joined.size() < kJoinedPatternsMax) facts.joined.insert(pattern);
+    }
+    for (const PartitionMeasure& measure : measures.partitions) {
       const uint32_t id = measure.partition;
       if (id == kControlGroup || !registry.IsKnownAt(id, revision)) continue;
       if (leaders_.Find(id)->leader == entry.node.id) facts.measures[id] = measure;

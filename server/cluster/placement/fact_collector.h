@@ -50,6 +50,7 @@ class FactCollector {
     int64_t partition_size_max = 0;
     bool map_is_known = false;
     Calm calm = Calm::kNo;
+    KeepTogether together = {};
     bool operator==(const Sources&) const = default;
   };
 

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "discovery/partition_map.h"
@@ -17,6 +18,16 @@ struct HeavySlot {
 };
 inline constexpr size_t kHeavySlotsMax = 32;  // Of one partition.
 
+// The keys of a partition that match a pattern of discovery::HomeKeys.
+struct PatternBytes {
+  std::string pattern;
+  uint64_t bytes = 0;
+  uint64_t largest = 0;  // The bytes of the largest key.
+  bool operator==(const PatternBytes&) const = default;
+};
+inline constexpr size_t kJoinedPatternsMax = 64;
+inline constexpr size_t kWeighedPatternsMax = 256;
+
 // A leader's report.
 struct PartitionMeasure {
   uint32_t partition = 0;
@@ -28,9 +39,10 @@ struct PartitionMeasure {
   uint64_t load = 0;          // Keys read or changed per second.
   bool lacks_census = false;  // `heavy` is not known yet.
   std::vector<HeavySlot> heavy = {};
-  bool overloaded = false;  // See OverloadWatch.
-  uint64_t full_bytes = 0;  // With tiering: the size with the values on disk.
-  bool underused = false;   // See OverloadWatch.
+  bool overloaded = false;                  // See OverloadWatch.
+  uint64_t full_bytes = 0;                  // With tiering: the size with the values on disk.
+  bool underused = false;                   // See OverloadWatch.
+  std::vector<PatternBytes> patterns = {};  // Those that a census has weighed in this epoch.
 
   uint64_t data_bytes() const { return full_bytes != 0 ? full_bytes : bytes; }
   bool operator==(const PartitionMeasure&) const = default;
@@ -44,6 +56,7 @@ struct NodeMeasures {
   std::vector<PartitionMeasure> partitions = {};  // Those that it leads, in ascending order.
   // Commands a second: all on the master of one Redis, and elsewhere those sent to the master.
   uint64_t client_rate = 0;
+  std::vector<std::string> joined = {};  // See JoinedKeys.
   bool operator==(const NodeMeasures&) const = default;
 };
 

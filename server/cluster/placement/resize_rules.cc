@@ -145,7 +145,10 @@ class RoomLedger {
     const uint64_t room = RoomOf(fullest);
     const SlotBytes bytes(round_, offered.from);
     if (!bytes.is_known() && bytes.Of(offered.slots) > room) return {};
-    const discovery::SlotSet movable = offered.slots.Without(bytes.HeavierThan(room));
+    discovery::SlotSet movable = offered.slots.Without(bytes.HeavierThan(room));
+    // The keys that are kept together should stay with the master, where their clients are.
+    if (!next.map.home().rules.empty() && movable.size() > count)
+      movable = movable.Without({discovery::kHomeSlot, discovery::kHomeSlot});
     const uint64_t fitting = std::min<uint64_t>(count, room / bytes.usual());
     const discovery::SlotSet alone =
         offered.slots.Without(bytes.HeavierThan(RoomForOneSlot(offered)));
@@ -198,17 +201,6 @@ class RoomLedger {
   std::string refusal_;
 };
 
-// Without transactions, a command for all partitions visits them one by one, and could miss keys
-// that move meanwhile.
-bool AllUseTransactions(const Round& round) {
-  const Registry& registry = round.registry();
-  if (!registry.features.Has(Feature::kTransactions)) return false;
-  if (registry.map.version() != 0) return true;
-  return std::ranges::none_of(round.facts().nodes, [&](const NodeFacts& node) {
-    return node.connected && node.registry < registry.revision && registry.IsMember(node.name);
-  });
-}
-
 struct PlannedSlots {
   std::vector<discovery::SlotMove> moves;
   std::string refusal;
@@ -244,6 +236,15 @@ bool IsStalled(const Round& round, uint32_t id) {
 }
 
 }  // namespace
+
+bool AllUseTransactions(const Round& round) {
+  const Registry& registry = round.registry();
+  if (!registry.features.Has(Feature::kTransactions)) return false;
+  if (registry.map.version() != 0) return true;
+  return std::ranges::none_of(round.facts().nodes, [&](const NodeFacts& node) {
+    return node.connected && node.registry < registry.revision && registry.IsMember(node.name);
+  });
+}
 
 bool NeverHadSlots(const Registry& registry, uint32_t id) {
   return registry.map.EpochOf(id) < registry.placements[id].founding.epoch &&

@@ -12,6 +12,10 @@ namespace server {
 // is founded again.
 bool NeverHadSlots(const Registry& registry, uint32_t id);
 
+// Without transactions, a command for all partitions visits them one by one, and could miss keys
+// that move meanwhile.
+bool AllUseTransactions(const Round& round);
+
 // Runs first, because all other rules must see the present owners of the slots.
 void CompleteSlotMoves(Round& round);
 // Grants a request or chooses a number, and retires the groups that are no longer needed. Runs

@@ -239,6 +239,7 @@ SlotSet PickSlots(const SlotSet& offered, const SlotSet& receiver, uint32_t coun
 std::vector<discovery::SlotMove> PlanSlotMoves(const discovery::PartitionMap& map,
                                                const SlotGoal& goal, const SlotLimits& limits) {
   if (map.moves().size() >= limits.moves_max) return {};
+  if (!map.moves().empty() && map.moves().front().home) return {};  // A regrouping runs alone.
   return SlotLayout(map, goal).Plan(limits.moves_max - map.moves().size(), limits);
 }
 

@@ -51,9 +51,11 @@ void Resize(SessionCall& call, ResizeRequest::Kind kind) {
 
 bool RequireCluster(SessionCall& call) {
   // Clients switch to their cluster mode if CLUSTER INFO, NODES or SLOTS succeeds.
-  if (call.sees_cluster()) return true;
   if (call.node.settings().cluster_enabled && call.command.Has(kAllowOneRedis)) return true;
-  call.reply.Error("ERR This instance has cluster support disabled");
+  if (call.sees_cluster() && call.node.state.partition_map.home().rules.empty()) return true;
+  call.reply.Error(call.sees_cluster()
+                       ? "TRYAGAIN The keys of keep-together are returning to their slots"
+                       : "ERR This instance has cluster support disabled");
   return false;
 }
 

@@ -97,7 +97,7 @@ void ClusterScan(SessionCall& call) {
   const auto attempt = [&node = call.node, scan = OwnCallOf(call, args), cursor = *cursor, slot,
                         is_alone = options->slot.has_value()](const OnOutcome& answer) {
     const discovery::PartitionMap& map = node.state.partition_map;
-    const RangeScan range = is_alone ? RangeScan({slot, slot}, cursor.position)
+    const RangeScan range = is_alone ? RangeScan(map, {slot, slot}, cursor.position)
                                      : RangeScan::From(map, slot, cursor.position);
     PartitionCall step = scan;
     step.steps[0].args[1] = std::to_string(range.partitions_cursor());

@@ -245,8 +245,7 @@ void AskKey(SessionCall& call, const Command& command, std::string_view key, OnO
     deferred = DeferredOf(CallOf(command, args, call.session.database, 2), /*slot=*/0);
   }
   deferred.answer = std::move(answer);
-  deferred.slot = discovery::SlotOf(key);
-  server::SubmitToSlot(call.node, deferred);
+  server::SubmitToKey(call.node, std::string(key), deferred);
 }
 
 }  // namespace server::commands

@@ -149,12 +149,12 @@ class Migration : public std::enable_shared_from_this<Migration> {
   };
 
   void Ask(PartitionCall call, OnOutcome answer) {
-    const uint16_t slot = discovery::SlotOf(call.steps.front().args[1]);
-    Deferred deferred = DeferredOf(std::move(call), slot);
+    const std::string key = call.steps.front().args[1];
+    Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     deferred.caller.encrypted = encrypted_;
     deferred.caller.redirects = redirects_;
     deferred.answer = std::move(answer);
-    server::SubmitToSlot(node_, deferred);
+    server::SubmitToKey(node_, key, deferred);
   }
 
   // Sends the requests for all keys concurrently, and calls `next` once all have succeeded.

@@ -1,6 +1,7 @@
 #include "server/commands/keys/scan_cursor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/parse_number.h"
 #include "resp/reply_size.h"
@@ -19,6 +20,11 @@ static_assert(discovery::kSlots == kCursorHasSlot);
 uint64_t CursorCheckOf(uint64_t hash_seed) {
   return (storage::KeyHash("cursor", hash_seed) << kCursorCheckShift & kBelowPosition) |
          kCursorIsChecked;
+}
+
+// Ranges often differ by a few slots, so successive shifts are further apart.
+uint64_t ShiftOf(const discovery::PartitionMap& map) {
+  return uint64_t{37} * map.contents().home_epoch;
 }
 
 // Removes a bulk string from the front of this server's own reply.
@@ -47,8 +53,9 @@ uint64_t ScanChecked(const storage::Database& database, uint64_t hash_seed, uint
   return cursor == 0 ? 0 : cursor | check;
 }
 
-RangeScan::RangeScan(discovery::SlotSet::Range slots, uint64_t position)
-    : slots_(slots), cursor_(Salted(position)) {}
+RangeScan::RangeScan(discovery::PartitionMap map, discovery::SlotSet::Range slots,
+                     uint64_t position)
+    : map_(std::move(map)), slots_(slots), cursor_(Salted(position)) {}
 
 // Spoils the check if the range has another end, since slots may then have been left out.
 uint64_t RangeScan::Salted(uint64_t cursor) const {
@@ -61,10 +68,19 @@ RangeScan RangeScan::From(const discovery::PartitionMap& map, uint16_t slot, uin
   const auto range = std::ranges::lower_bound(ranges, slot, {}, &discovery::SlotSet::Range::last);
   // A cursor that a client has got from 0.1.0 has no check. It holds until a slot moves.
   const bool holds = (position & kCursorIsChecked) != 0 || map.version() == 0;
-  return {{slot, range->last}, holds ? position : 0};
+  return {map, {slot, range->last}, holds ? position : 0};
 }
 
 RangeScan RangeScan::At(const discovery::PartitionMap& map, uint64_t cursor) {
+  const bool is_shifted = (cursor & (kCursorHasSlot | kCursorIsChecked)) == kCursorIsChecked;
+  if (ShiftOf(map) != 0) {
+    const auto slot = static_cast<uint16_t>((cursor - ShiftOf(map)) & kCursorSlotMask);
+    const bool begins_range =
+        slot == 0 || map.PartitionOf(slot) != map.PartitionOf(static_cast<uint16_t>(slot - 1));
+    if (!is_shifted || !begins_range) return From(map, 0, 0);
+    return From(map, slot, cursor > kBelowPosition ? cursor & ~(kCursorIsChecked - 1) : 0);
+  }
+  if (is_shifted && NamesSlot(cursor)) return From(map, 0, 0);
   if ((cursor & (kCursorHasSlot | kCursorIsChecked)) != 0) {
     return From(map, static_cast<uint16_t>(cursor & kCursorSlotMask),
                 cursor & ~(kCursorIsChecked - 1));
@@ -75,8 +91,14 @@ RangeScan RangeScan::At(const discovery::PartitionMap& map, uint64_t cursor) {
   return From(map, map.FirstSlot(partition), cursor / map.partitions());
 }
 
-uint64_t RangeScan::CursorOf(uint16_t first_slot, uint64_t position) {
-  return position | kCursorHasSlot | first_slot;
+uint64_t RangeScan::CursorOf(uint16_t first_slot, uint64_t position) const {
+  if (ShiftOf(map_) == 0) return position | kCursorHasSlot | first_slot;
+  return position | kCursorIsChecked | ((first_slot + ShiftOf(map_)) & kCursorSlotMask);
+}
+
+bool RangeScan::NamesSlot(uint64_t cursor) {
+  return (cursor & kCursorHasSlot) != 0 ||
+         ((cursor & kCursorIsChecked) != 0 && (cursor & kCursorSlotMask) != 0);
 }
 
 std::optional<uint64_t> RangeScan::Accept(std::string_view reply, CountedBulks& keys) const {
@@ -87,7 +109,7 @@ std::optional<uint64_t> RangeScan::Accept(std::string_view reply, CountedBulks& 
   reply.remove_prefix(reply.find('\n') + 1);
   while (!reply.empty()) {
     const std::string_view key = TakeScanBulk(reply);
-    const uint16_t slot = discovery::SlotOf(key);
+    const uint16_t slot = map_.SlotOf(key);
     if (slot >= slots_.first && slot <= slots_.last) keys.Add(key);
   }
   return Salted(next);

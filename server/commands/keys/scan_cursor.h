@@ -7,6 +7,10 @@
 //   position 20 bits | check 17 | is checked 1 | has a slot 1 | first slot of the range 14
 //
 // That is below 2^53, because clients keep it in a double. The cursors of 0.1.0 have neither flag.
+//
+// A regrouping may move keys into slots that a scan has passed. While any keys are kept together, a
+// cursor therefore has only the flag "is checked", and its slot is shifted by an amount that
+// changes with each regrouping. The whole scan starts again unless the slot then begins a range.
 #pragma once
 
 #include <cstdint>
@@ -28,12 +32,14 @@ uint64_t ScanChecked(const storage::Database& database, uint64_t hash_seed, uint
 class RangeScan {
  public:
   // `position` is 0 or a result of Accept, also for another last slot.
-  RangeScan(discovery::SlotSet::Range slots, uint64_t position);
+  RangeScan(discovery::PartitionMap map, discovery::SlotSet::Range slots, uint64_t position);
   // From `slot` to the end of its owner's range.
   static RangeScan From(const discovery::PartitionMap& map, uint16_t slot, uint64_t position);
   // Reads a cluster's cursor. Returns the start if the cursor has no meaning any more.
   static RangeScan At(const discovery::PartitionMap& map, uint64_t cursor);
-  static uint64_t CursorOf(uint16_t first_slot, uint64_t position);
+  uint64_t CursorOf(uint16_t first_slot, uint64_t position) const;
+  // False for the cursors of ScanChecked.
+  static bool NamesSlot(uint64_t cursor);
 
   const discovery::SlotSet::Range& slots() const { return slots_; }
   uint64_t partitions_cursor() const { return cursor_; }
@@ -45,6 +51,7 @@ class RangeScan {
  private:
   uint64_t Salted(uint64_t cursor) const;
 
+  discovery::PartitionMap map_;
   discovery::SlotSet::Range slots_;
   uint64_t cursor_;
 };

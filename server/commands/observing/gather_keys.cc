@@ -90,15 +90,20 @@ void GatherKeyReport(Services& services, const ReportRequest& request,
   });
 }
 
+bool IsForbiddenName(const acl::User* user, const Command& command, std::string_view name,
+                     bool is_cut) {
+  if (user == nullptr) return false;
+  const std::string_view args[] = {command.name, command.name, name};
+  const acl::KeyUse use[] = {{.index = 2, .access = acl::kReads}};
+  const acl::Attempt attempt{user->commands().IdOf(command), args, use};
+  // A pattern may allow the beginning of a name, and not the whole.
+  if (is_cut) return !user->AllowsWithAllKeys(attempt, acl::kReads);
+  return user->Check(attempt).denied != acl::Denied::kNo;
+}
+
 void HideForbiddenNames(const acl::User* user, const Command& command, KeyReport& report) {
-  if (user == nullptr) return;
   const auto is_forbidden = [&](const Tally& tally) {
-    const std::string_view args[] = {command.name, command.name, tally.name};
-    const acl::KeyUse use[] = {{.index = 2, .access = acl::kReads}};
-    const acl::Attempt attempt{user->commands().IdOf(command), args, use};
-    // A pattern may allow the beginning of a name, and not the whole.
-    if (tally.is_cut) return !user->AllowsWithAllKeys(attempt, acl::kReads);
-    return user->Check(attempt).denied != acl::Denied::kNo;
+    return IsForbiddenName(user, command, tally.name, tally.is_cut);
   };
   for (std::vector<Tally>* rows : {&report.hot, &report.large, &report.prefixes})
     std::erase_if(*rows, is_forbidden);

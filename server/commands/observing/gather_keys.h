@@ -34,5 +34,7 @@ void GatherKeyReport(Services& services, const ReportRequest& request,
 
 // Removes the keys and prefixes that `user` may not read through `command`. Null is unrestricted.
 void HideForbiddenNames(const acl::User* user, const Command& command, KeyReport& report);
+bool IsForbiddenName(const acl::User* user, const Command& command, std::string_view name,
+                     bool is_cut = false);
 
 }  // namespace server

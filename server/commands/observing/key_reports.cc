@@ -88,6 +88,19 @@ struct SpanningFields {
   std::string_view calls;
 };
 
+void WriteTogether(const std::vector<discovery::HomeRule>& rules, resp::Writer& reply) {
+  reply.Bulk("together");
+  reply.Array(rules.size());
+  for (const discovery::HomeRule& rule : rules) {
+    reply.Map(2);
+    reply.Bulk("pattern");
+    reply.Bulk(rule.pattern);
+    reply.Bulk("state");
+    const std::string_view unfinished = rule.leaves ? "spreading" : "gathering";
+    reply.Bulk(rule.is_complete() ? "together" : unfinished);
+  }
+}
+
 void WriteSpanningRows(const SpanningFields& fields, std::span<const SpanningTally> rows,
                        double all_steps, resp::Writer& reply) {
   reply.Bulk(fields.list);
@@ -366,17 +379,23 @@ void ReportPrefixes(SessionCall& call) {
 void ReportSpanning(SessionCall& call) {
   const std::optional<size_t> count = ParseRowCount(call);
   if (!count) return;
-  ReplyWithKeyReport(call, Topic::kSpanning,
-                     [count = *count](const ClusterKeyReport& report, resp::Writer& reply) {
-                       const SpanningReport sum = report.sum.spanning.value_or(SpanningReport());
-                       BeginKeyReport(report, 4, reply);
-                       WriteFigure("transactions", sum.transactions, reply);
-                       WriteFigure("steps", sum.steps, reply);
-                       WriteSpanningRows({"scripts", "script", "calls"},
-                                         FirstRows(sum.scripts, count), sum.steps, reply);
-                       WriteSpanningRows({"prefixes", "prefix", "transactions"},
-                                         FirstRows(sum.prefixes, count), sum.steps, reply);
-                     });
+  std::vector<discovery::HomeRule> together = call.node.state.partition_map.home().rules;
+  std::erase_if(together, [&](const discovery::HomeRule& rule) {
+    return IsForbiddenName(call.session.login.rights.get(), call.command, rule.pattern);
+  });
+  ReplyWithKeyReport(
+      call, Topic::kSpanning,
+      [count = *count, together](const ClusterKeyReport& report, resp::Writer& reply) {
+        const SpanningReport sum = report.sum.spanning.value_or(SpanningReport());
+        BeginKeyReport(report, 5, reply);
+        WriteFigure("transactions", sum.transactions, reply);
+        WriteFigure("steps", sum.steps, reply);
+        WriteSpanningRows({"scripts", "script", "calls"}, FirstRows(sum.scripts, count), sum.steps,
+                          reply);
+        WriteSpanningRows({"prefixes", "prefix", "transactions"}, FirstRows(sum.prefixes, count),
+                          sum.steps, reply);
+        WriteTogether(together, reply);
+      });
 }
 
 void HotKeysGet(SessionCall& call) { ReplyWithKeyReport(call, Topic::kTracking, WriteTracking); }

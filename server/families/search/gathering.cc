@@ -79,7 +79,7 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
   // Returns the partitions that have any of them.
   std::vector<uint32_t> AssignKeys(std::vector<std::string> all) {
     for (std::string& key : all) {
-      const uint32_t partition = map().PartitionOf(discovery::SlotOf(key));
+      const uint32_t partition = map().OwnerOf(key);
       keys_[partition].push_back(std::move(key));
     }
     std::vector<uint32_t> partitions;

@@ -42,6 +42,7 @@ interface ReportedKey { key: Bytes; db: number; bytes: number; share: number; 'p
 interface Prefix { prefix: Bytes; hits: number; misses: number; keys: number; bytes: number }
 interface SpanningCost { 'per-second': number; 'mean-steps': number; 'mean-ms': number; share: number }
 interface Spanning {
+  together?: { pattern: Bytes; state: string }[];
   'missing-nodes': Bytes[]; scripts: (SpanningCost & { script: Bytes })[]; prefixes: (SpanningCost & { prefix: Bytes })[];
 }
 type Curve<Ratio extends string> = Record<Ratio, number> & {

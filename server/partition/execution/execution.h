@@ -103,6 +103,7 @@ class Execution final : private CommandRunner, private EffectLog {
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
   std::string_view RefusalOf(const Command& command) override;
   std::string_view WhyTooLarge(std::span<const std::string_view> args) override;
+  uint16_t SlotOf(std::string_view key) const override { return state_.map().SlotOf(key); }
   bool HasSlot(uint16_t slot) const override;
   void WantSlot(uint16_t slot) override { wanted_slot_ = slot; }
   bool MayRun(const Command& command, std::span<const std::string_view> args) override;

@@ -45,7 +45,7 @@ bool Savepoint::lacks_memory() const {
 }
 
 bool Savepoint::IsHere(std::string_view key) {
-  const uint16_t slot = discovery::SlotOf(key);
+  const uint16_t slot = partition_.state().map().SlotOf(key);
   const bool here = partition_.state().map().PartitionOf(slot) == partition_.id();
   if (!std::exchange(has_used_key_, true) && !here) wanted_slot_ = slot;
   return here;

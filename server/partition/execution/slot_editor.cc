@@ -97,10 +97,10 @@ void SlotEditor::OnKeyspaceReplaced() {
 }
 
 void SlotEditor::MarkForeign() {
-  discovery::SlotSet slots = state_.slot_record().foreign_slots();
-  if (slots.empty()) return state_.keyspace().SetForeign(nullptr);
+  discovery::KeySet keys = state_.slot_record().foreign_keys();
+  if (keys.empty()) return state_.keyspace().SetForeign(nullptr);
   state_.keyspace().SetForeign(
-      [slots = std::move(slots)](std::string_view key) { return slots.ContainsKey(key); });
+      [keys = std::move(keys)](std::string_view key) { return keys.ContainsKey(key); });
 }
 
 void SlotEditor::CountForeign() {

@@ -17,10 +17,10 @@ std::vector<ForeignTally> ForeignTalliesOf(const storage::Keyspace& keyspace) {
   return tallies;
 }
 
-discovery::SlotSet SlotRecord::foreign_slots() const {
-  std::optional<discovery::SlotSet> slots = discovery::SlotSet::Parse(foreign);
-  assert(slots && "the slots in the log do not parse");  // They have passed the checksums.
-  return std::move(*slots);
+discovery::KeySet SlotRecord::foreign_keys() const {
+  std::optional<discovery::KeySet> keys = discovery::KeySet::Parse(foreign);
+  assert(keys && "the slots in the log do not parse");  // They have passed the checksums.
+  return std::move(*keys);
 }
 
 SlotRecord SlotRecord::Of(const storage::Keyspace& keyspace) {

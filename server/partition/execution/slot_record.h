@@ -36,7 +36,7 @@ struct SlotRecord {
   discovery::SlotEpoch epoch = 0;
   // The partition has missed changes of its slots, and serves nothing until it has no foreign keys.
   bool adopting = false;
-  // The slots, as text, whose keys it may hold but does not own. Unless they are arriving, they are
+  // The KeySet, as text, that it may hold but does not own. Unless the keys are arriving, they are
   // being deleted.
   std::string foreign = {};
   discovery::SlotEpoch arriving = 0;       // The move that they belong to, or 0.
@@ -45,7 +45,7 @@ struct SlotRecord {
   bool complete = false;                   // The last chunk has left no change behind.
   std::vector<ForeignTally> tallies = {};  // After that chunk. A difference reveals a FLUSHDB.
 
-  discovery::SlotSet foreign_slots() const;
+  discovery::KeySet foreign_keys() const;
   static SlotRecord Of(const storage::Keyspace& keyspace);
   static auto Fields(auto& self) {
     return std::tie(self.epoch, self.adopting, self.foreign, self.arriving, self.attempt,

@@ -40,7 +40,7 @@ bool Watches::IsUnchanged(int database, std::string_view key, uint64_t token) {
   return remote_.IsUnchanged(token) && !has_expired;
 }
 
-std::vector<WatchToken> Watches::ListUnchanged(const discovery::SlotSet& slots) const {
+std::vector<WatchToken> Watches::ListUnchanged(const discovery::KeySet& keys) const {
   constexpr size_t kBytesMax = 1 << 20;
   std::vector<WatchToken> watches;
   size_t bytes = 0;
@@ -48,7 +48,7 @@ std::vector<WatchToken> Watches::ListUnchanged(const discovery::SlotSet& slots) 
   for (const bool owned : {true, false}) {
     list_.ForEach([&](int database, std::string_view key, const WatchState& state) {
       if (state.token == 0 || remote_.IsOwned(state.token) != owned) return;
-      if (!slots.ContainsKey(key)) return;
+      if (!keys.ContainsKey(key)) return;
       bytes += key.size() + sizeof(WatchToken);
       if (bytes <= kBytesMax) watches.push_back({database, std::string(key), state.token});
     });
@@ -56,8 +56,8 @@ std::vector<WatchToken> Watches::ListUnchanged(const discovery::SlotSet& slots) 
   return watches;
 }
 
-void Watches::Adopt(const discovery::SlotSet& slots, const std::vector<WatchToken>& watches) {
-  list_.ChangedIf([&slots](std::string_view key) { return slots.ContainsKey(key); });
+void Watches::Adopt(const discovery::KeySet& keys, const std::vector<WatchToken>& watches) {
+  list_.ChangedIf([&keys](std::string_view key) { return keys.ContainsKey(key); });
   Continue(watches, /*owned=*/true);
 }
 

@@ -27,10 +27,10 @@ class Watches {
   uint64_t WatchRemotely(int database, std::string_view key, bool owned = false);
   bool IsUnchanged(int database, std::string_view key, uint64_t token);
   void End(uint64_t token) { remote_.End(token); }
-  // Returns the remote watches on these slots whose keys are unchanged, up to a megabyte.
-  std::vector<WatchToken> ListUnchanged(const discovery::SlotSet& slots) const;
+  // Returns the remote watches on those of the keys that are unchanged, up to a megabyte.
+  std::vector<WatchToken> ListUnchanged(const discovery::KeySet& keys) const;
   // Continues the watches on arriving keys. Those of an earlier call count as changed.
-  void Adopt(const discovery::SlotSet& slots, const std::vector<WatchToken>& watches);
+  void Adopt(const discovery::KeySet& keys, const std::vector<WatchToken>& watches);
 
   // Logs the watches that have a token and an unchanged key, for the replica that is to lead next.
   void LogHandover(raft::NodeId successor, OpenEntry& entry) const;

@@ -289,7 +289,7 @@ void BlockedCalls::Tick(uint64_t monotonic_ms) {
 
 void BlockedCalls::EndMisrouted() {
   const auto is_owned = [this](const std::string& key) {
-    return partition_.state().map().PartitionOf(discovery::SlotOf(key)) == partition_.id();
+    return partition_.state().map().OwnerOf(key) == partition_.id();
   };
   for (auto entry = blocked_.begin(); entry != blocked_.end();) {
     const auto here = entry++;

@@ -1,4 +1,5 @@
 // The settings of clusters.
+#include "server/platform/config/key_lists.h"
 #include "server/platform/config/setting_rows.h"
 #include "server/platform/config/special_values.h"
 
@@ -49,6 +50,10 @@ std::vector<Setting> ClusterRows() {
        MemoryKind{&Settings::partition_size_max, 1 << 20, INT64_MAX},
        "With `partitions auto`, a larger partition is split. One Redis splits only if that lowers "
        "the memory of a node."},
+      {"keep-together", When::kShared, "auto", KeepTogetherValue(),
+       "The keys that share the master's partition after one Redis has split: `no`, or a list of "
+       "up to 32 keys and prefixes such as `bull:*`. With `auto` in the list and `partitions "
+       "auto`, the cluster also learns them."},
       {"replication-factor", When::kAtStart, "3", IntegerKind{&Settings::replication_factor, 1, 9},
        "Replicas of each partition. Read when the cluster forms; `CLUSTER REPLICATION-FACTOR` "
        "changes it later."},

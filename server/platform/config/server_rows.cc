@@ -1,7 +1,7 @@
 // The settings of listeners, clients, access, the process and its messages.
+#include "server/platform/config/key_lists.h"
 #include "server/platform/config/notify_events.h"
 #include "server/platform/config/process_values.h"
-#include "server/platform/config/report_prefixes.h"
 #include "server/platform/config/setting_rows.h"
 #include "server/platform/config/special_values.h"
 
@@ -181,8 +181,8 @@ std::vector<Setting> ProcessRows() {
        "`cache` changes the defaults of other settings: the server fits its container, evicts, and "
        "keeps nothing on disk."},
       {"threads", When::kAtStart, "1", ThreadsValue(),
-       "Number of event loops that serve clients. In a cluster they run their partitions in "
-       "parallel; a single server still runs one command at a time. `auto` follows the CPU limit "
+       "In a cluster, the threads run their partitions in parallel. Threads without a partition "
+       "encrypt and send replies while the first one is busy. `auto` follows the CPU limit "
        "in a cluster, up to 8, and is 1 on a single server. Any restart may change it.",
        "io-threads"},
       {"io-uring", When::kAtStart, "yes", BoolKind{&Settings::io_uring},

@@ -96,6 +96,12 @@ struct OutputBufferLimit {
 };
 enum ClientClass { kNormalClient, kReplicaClient, kPubSubClient, kClientClasses };
 
+struct KeepTogether {
+  bool learns = false;
+  std::vector<std::string> named = {};  // See discovery::MatchesPattern.
+  bool operator==(const KeepTogether&) const = default;
+};
+
 struct Settings {
   // Network.
   int64_t port = 0;
@@ -274,7 +280,8 @@ struct Settings {
   bool pod_labels_master = false;
   int64_t bootstrap_expect = 0;  // Never 0 in a cluster: the number of seeds unless set.
   int64_t partitions = 0;
-  bool partitions_auto = false;    // The cluster chooses their number.
+  bool partitions_auto = false;  // The cluster chooses their number.
+  KeepTogether keep_together;
   int64_t partition_size_max = 0;  // Bytes.
   int64_t replication_factor = 0;
   std::vector<std::string> cluster_join;  // Members that a new node asks for admission.

@@ -5,6 +5,7 @@
 
 #include "server/memory/cluster/memory_shares.h"
 #include "server/memory/shard/data_budget.h"
+#include "server/transaction/coordinator/coordinator.h"
 
 namespace server {
 namespace {
@@ -13,11 +14,14 @@ constexpr uint64_t kTrafficPeriodMs = 10'000;
 
 }  // namespace
 
-void PartitionMeter::Measure() {
+void PartitionMeter::Measure(Coordinator& coordinator) {
   if (!loop_.state().clustered() || !loop_.state().features.Has(Feature::kSlots)) return;
   measured_.threads = static_cast<uint32_t>(loop_.group().size());
   measured_.room = Room();
   if (loop_.index() == 0 && loop_.settings().one_redis()) MeasureClients();
+  const bool learns = loop_.settings().one_redis() && loop_.settings().keep_together.learns;
+  coordinator.set_joined(learns ? &joined_ : nullptr);
+  measured_.joined = joined_.Frequent(loop_.state().partition_map.home(), loop_.monotonic_ms());
   measured_.partitions.clear();
   const bool is_tiered = loop_.settings().tiering != TieringMode::kNo;
   for (const auto& host : hosts_.all()) {

@@ -9,8 +9,11 @@
 #include "server/shard/replicas/overload_watch.h"
 #include "server/shard/replicas/slot_census.h"
 #include "server/shard/shard_loop.h"
+#include "server/transaction/coordinator/joined_keys.h"
 
 namespace server {
+
+class Coordinator;
 
 class PartitionMeter {
  public:
@@ -19,7 +22,7 @@ class PartitionMeter {
 
   // Reports what has changed. Call it just before ShardHealth::PublishStats, which resets the
   // counts.
-  void Measure();
+  void Measure(Coordinator& coordinator);
 
  private:
   struct Traffic {
@@ -38,6 +41,7 @@ class PartitionMeter {
   HostTable& hosts_;
   ReplicaEvents& node_;
   SlotCensus census_;
+  JoinedKeys joined_;
   std::map<uint32_t, Traffic> traffic_;  // By partition.
   struct ClientTotals {
     uint64_t ms = 0;

@@ -47,7 +47,10 @@ void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
   const bool is_limited = std::ranges::any_of(
       topology.nodes, [](const ClusterNode& node) { return node.memory_level != 0; });
   due_.clear();
-  if (!is_limited || !topology.wants_census) {
+  const bool wants_slots = is_limited && topology.wants_census;
+  const bool wants_patterns =
+      !topology.weighed_patterns.empty() && loop_.state().features.Has(Feature::kTogether);
+  if (!wants_slots && !wants_patterns) {
     results_.clear();
     walk_.reset();
     for (PartitionMeasure& measure : measures) measure.lacks_census = is_limited;
@@ -59,16 +62,36 @@ void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
     const discovery::SlotSet& slots = loop_.state().partition_map.SlotsOf(id);
     if (slots.empty()) continue;
     const Result& result = results_[id] = std::move(known[id]);
-    measure.lacks_census = !slots.Without(result.slots).empty();
+    measure.lacks_census = is_limited && !slots.Without(result.slots).empty();
     for (const HeavySlot& heavy : result.heavy) {
       if (!slots.Contains(heavy.slot)) continue;
       measure.heavy.push_back({heavy.slot, ChargeFor(heavy.bytes, hosts_.Find(id)->keyspace())});
     }
-    const bool is_due = measure.lacks_census || loop_.monotonic_ms() >= result.repeat_ms;
+    const storage::Keyspace& keyspace = hosts_.Find(id)->keyspace();
+    for (const auto& [pattern, bytes, largest] : result.patterns) {
+      if (result.epoch == measure.epoch)
+        measure.patterns.push_back(
+            {pattern, ChargeFor(bytes, keyspace), ChargeFor(largest, keyspace)});
+    }
+    const bool is_outdated = result.epoch != measure.epoch && wants_patterns;
+    const bool is_due =
+        measure.lacks_census || is_outdated || loop_.monotonic_ms() >= result.repeat_ms;
     if (is_due && !(walk_ && walk_->partition == id))
       due_.insert(measure.lacks_census ? due_.end() : due_.begin(), id);
   }
   if (!due_.empty()) loop_.background().Wake(BackgroundTask::kCensus);
+}
+
+void SlotCensus::Walk::Add(const discovery::PartitionMap& map, const storage::ItemHead& item) {
+  const uint16_t slot = map.SlotOf(item.key());
+  bytes[slot] += item.full_bytes();
+  if (map.PartitionOf(slot) != partition) return;
+  const std::string_view hashed = discovery::HashedPart(item.key());
+  for (PatternBytes& each : patterns) {
+    if (!discovery::MatchesPattern(each.pattern, hashed)) continue;
+    each.bytes += item.full_bytes();
+    each.largest = std::max<uint64_t>(each.largest, item.full_bytes());
+  }
 }
 
 void SlotCensus::Advance() {
@@ -78,21 +101,29 @@ void SlotCensus::Advance() {
   const uint64_t now_ms = loop_.monotonic_ms();
   if (!walk_) {
     if (due_.empty()) return;
-    walk_ = Walk{due_.back(), loop_.state().partition_map.SlotsOf(due_.back()), now_ms, KeyWalk(),
-                 std::vector<uint64_t>(discovery::kSlots)};
+    walk_ = Walk{due_.back(),
+                 loop_.state().partition_map.SlotsOf(due_.back()),
+                 now_ms,
+                 KeyWalk(),
+                 std::vector<uint64_t>(discovery::kSlots),
+                 loop_.state().partition_map.EpochOf(due_.back())};
+    for (const std::string& pattern : loop_.state().topology->weighed_patterns)
+      walk_->patterns.push_back({pattern});
     due_.pop_back();
   }
   PartitionHost* host = hosts_.Find(walk_->partition);
   if (host == nullptr || !host->partition().serving()) return walk_.reset();
-  walk_->keys.Next(host->keyspace(), kSliceKeys, [this](int, const storage::ItemHead& item) {
-    walk_->bytes[discovery::SlotOf(item.key())] += item.full_bytes();
+  walk_->keys.Next(host->keyspace(), kSliceKeys, [&](int, const storage::ItemHead& item) {
+    walk_->Add(loop_.state().partition_map, item);
   });
   if (!walk_->keys.done()) return;
   results_[walk_->partition] = {
       .slots = std::move(walk_->slots),
       .repeat_ms =
           now_ms + kPauseMsMin + kPausePerWalk * results_.size() * (now_ms - walk_->began_ms),
-      .heavy = HeaviestSlots(walk_->bytes, host->keyspace().full_slot_bytes())};
+      .heavy = HeaviestSlots(walk_->bytes, host->keyspace().full_slot_bytes()),
+      .epoch = walk_->epoch,
+      .patterns = std::move(walk_->patterns)};
   walk_.reset();
 }
 

@@ -1,6 +1,7 @@
 // Finds the heavy slots of the partitions that a shard leads, so that the controller plans no move
 // for which a node lacks the memory. Counting bytes by slot would slow every write, so the census
 // walks the keys instead: in slices, and only while slots are to move and some node has a budget.
+// The same walk weighs the patterns of keys that are kept together, or may be.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +28,8 @@ class SlotCensus {
     discovery::SlotSet slots;  // Those that the partition had when the walk began.
     uint64_t repeat_ms = 0;    // When the next walk is due.
     std::vector<HeavySlot> heavy = {};
+    discovery::SlotEpoch epoch = 0;  // When the walk began.
+    std::vector<PatternBytes> patterns = {};
   };
   struct Walk {
     uint32_t partition;
@@ -34,6 +37,10 @@ class SlotCensus {
     uint64_t began_ms;
     KeyWalk keys;
     std::vector<uint64_t> bytes;  // By slot.
+    discovery::SlotEpoch epoch;
+    std::vector<PatternBytes> patterns = {};
+
+    void Add(const discovery::PartitionMap& map, const storage::ItemHead& item);
   };
 
   void Advance();

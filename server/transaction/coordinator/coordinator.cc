@@ -43,6 +43,28 @@ void MeterScripts(SpanningCall& client, const CoordinatorEnvironment& env) {
   };
 }
 
+// Commands such as MGET and MSET do not count. They combine any keys of a cache.
+void CountJoined(const PartitionCall& call, JoinedKeys& joined) {
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command == nullptr || (step.command->Has(kEachKey) && !call.transaction)) continue;
+    (void)ForEachKey(*step.command, step.views(), [&](std::string_view key) { joined.Add(key); });
+  }
+}
+
+// A long pipeline is a bulk load, whose commands share the cost of their transaction.
+void CountJoined(CommandRun& run, JoinedKeys& joined) {
+  constexpr size_t kPiecesMax = 32;
+  const auto& pieces = run.pieces();
+  const auto is_with_first = [&](const auto& piece) {
+    return piece.partition == pieces[0].partition;
+  };
+  if (pieces.size() > kPiecesMax || std::ranges::all_of(pieces, is_with_first)) return;
+  for (const CommandRun::Piece& piece : pieces) {
+    if (piece.key == 0 && run.CommandOf(piece).keys.first == 1)
+      joined.Add(run.commands().Arg(piece.command, 1));
+  }
+}
+
 // A partition is retired only when its ledger has no transactions.
 bool HasRetired(const WritingPartition& writer, const discovery::PartitionMap& map) {
   return map.IsRetired(writer.partition) && map.EpochOf(writer.partition) > writer.epoch;
@@ -71,6 +93,7 @@ void Coordinator::Serve(const RunPtr& run) {
   }
   const bool may_batch = run->way() == CommandRun::Way::kBatches;
   if (!run->needs_one_instant()) return may_batch ? batcher_.Add(run) : batcher_.AddAsCalls(run);
+  if (context_.env.joined != nullptr && run->writes()) CountJoined(*run, *context_.env.joined);
   // A read without locks may have to run again, which would repeat its notifications.
   const bool has_effects =
       run->writes() || (context_.env.notifies_misses && context_.env.notifies_misses());
@@ -80,6 +103,7 @@ void Coordinator::Serve(const RunPtr& run) {
 
 void Coordinator::Run(SpanningCall call) {
   MeterScripts(call, context_.env);
+  if (context_.env.joined != nullptr) CountJoined(*call.call, *context_.env.joined);
   context_.sender.Post([this, call = std::move(call)]() mutable { Start(std::move(call)); });
 }
 

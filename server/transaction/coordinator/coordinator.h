@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/transaction/coordinator/call_groups.h"
+#include "server/transaction/coordinator/joined_keys.h"
 #include "server/transaction/coordinator/spanning_wait.h"
 #include "server/transaction/pipelines/combiner.h"
 #include "server/transaction/pipelines/command_batcher.h"
@@ -44,6 +45,7 @@ class Coordinator {
   void Tick();
   bool idle() const { return context_.sender.idle() && batcher_.idle() && waits_.empty(); }
 
+  void set_joined(JoinedKeys* joined) { context_.env.joined = joined; }
   CommandBatcher& batcher() { return batcher_; }
   void WantFeature(Feature feature) { context_.env.services.WantFeature(feature); }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }

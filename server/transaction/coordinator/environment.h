@@ -17,6 +17,7 @@ namespace server {
 inline constexpr std::string_view kNoMemoryToReadError =
     "OOM The server lacks the memory to read so much from other partitions";
 
+class JoinedKeys;
 class KeySampler;
 
 // The settings for commands that run in a Workspace.
@@ -52,10 +53,9 @@ struct CoordinatorEnvironment {
   std::function<bool(uint32_t partition)> may_restart_empty = nullptr;
   // Optional. Whether a read of an absent key causes a notification.
   std::function<bool()> notifies_misses = nullptr;
+  JoinedKeys* joined = nullptr;  // Null unless the cluster learns which keys to keep together.
 
-  uint32_t PartitionOf(std::string_view key) const {
-    return map.PartitionOf(discovery::SlotOf(key));
-  }
+  uint32_t PartitionOf(std::string_view key) const { return map.OwnerOf(key); }
 };
 
 }  // namespace server

@@ -34,7 +34,7 @@ std::vector<KeyPart> SplitKeys(const Command& command, std::span<const std::stri
     return parts;
   }
   for (size_t i = 1; i < keys_end; i += step) {
-    const uint32_t partition = map.PartitionOf(discovery::SlotOf(args[i]));
+    const uint32_t partition = map.OwnerOf(args[i]);
     auto part = std::ranges::find(parts, partition, &KeyPart::partition);
     if (part == parts.end()) {
       parts.push_back({.partition = partition, .args = {args[0]}, .positions = {}});

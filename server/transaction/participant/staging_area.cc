@@ -55,8 +55,7 @@ void StagingArea::DropAbandoned() {
           before[name].bytes == bytes ? before[name] : Progress{bytes, now_ms};
       // After a move, the client starts again at the new owner, which may be on this node too.
       const bool has_moved =
-          partition_.state().in_step() &&
-          partition_.state().map().PartitionOf(discovery::SlotOf(key)) != partition_.id();
+          partition_.state().in_step() && partition_.state().map().OwnerOf(key) != partition_.id();
       if (!has_moved && now_ms < progress.since_ms + kIdleMsMax) {
         of_clients_[name] = progress;
       } else {

@@ -34,7 +34,7 @@ std::optional<uint16_t> CommandRun::SlotFor(const Command& command,
   std::optional<uint16_t> slot;
   (void)ForEachKey(command, args, [&](std::string_view key) {
     if (slot == kSeveralSlots) return;
-    const uint16_t its = discovery::SlotOf(key);
+    const uint16_t its = map.SlotOf(key);
     slot = !slot || map.PartitionOf(*slot) == map.PartitionOf(its) ? its : kSeveralSlots;
   });
   if (slot != kSeveralSlots) return slot;
@@ -107,8 +107,7 @@ size_t CommandRun::EndOf(size_t unit) const {
 // computed their slots.
 void CommandRun::FollowMap() {
   map_version_ = env_.map.version();
-  if (!options.caller.any_slot) return;  // The keys of each unit share a slot.
-  if (!options.caller.stale) options.ordered = true;
+  if (options.caller.any_slot && !options.caller.stale) options.ordered = true;
   for (size_t command = units_[taken_].first; command < commands_.size(); ++command) {
     commands_.Read(command, parsed_);
     const uint16_t slot =

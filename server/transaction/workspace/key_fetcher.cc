@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "server/transaction/coordinator/joined_keys.h"
+
 namespace server {
 namespace {
 
@@ -55,6 +57,7 @@ void KeyFetcher::Request(const CopyNeeds& needs) {
 
 // The key counts as absent until Accept gets its copy.
 void KeyFetcher::RequestCopy(const KeyName& name, bool whole) {
+  if (env_.joined != nullptr) env_.joined->Add(name.second);  // A script need not declare it.
   LockRequest& lock = requests_[env_.PartitionOf(name.second)];
   lock.claim.keys.push_back(name.second);
   lock.copies.push_back({name.first, name.second, whole});

@@ -128,7 +128,7 @@ size_t PageFetcher::AcceptPage(const PageName& name, std::string_view reply) {
   page = {.keys = StringsOf(keys), .ends_range = *position == 0};
   const uint32_t slot = page.ends_range ? range.slots().last + 1U : range.slots().first;
   if (slot < discovery::kSlots)
-    page.next_cursor = RangeScan::CursorOf(static_cast<uint16_t>(slot), *position);
+    page.next_cursor = range.CursorOf(static_cast<uint16_t>(slot), *position);
   for (const std::string& key : page.keys) page_of_key_[{name.database, key}] = &page;
   new_pages_.emplace_back(name.database, &page);
   return kReplyCopies * reply.size() + kBytesPerKey * (1 + page.keys.size());

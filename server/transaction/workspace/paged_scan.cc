@@ -13,9 +13,6 @@ namespace {
 // Listing so few names costs less than a page from each partition.
 constexpr uint64_t kFewKeys = 128;
 
-// The other cursors are positions in the list of all names.
-bool NamesSlot(uint64_t cursor) { return (cursor & commands::RangeScan::CursorOf(0, 0)) != 0; }
-
 // The partition judges by its own clock, at the time of its lock.
 bool MayHaveExpired(const KeyCopy& copy, int64_t now_ms) {
   constexpr int64_t kClockDifferenceMs = 60'000;
@@ -42,7 +39,9 @@ std::optional<std::string> PagedScan::Reply(const Command& command,
   }
   const auto options = commands::ParseScanOptions(call, 2, commands::Scanned::kKeys);
   if (!options) return error;
-  if (*cursor == 0 ? keys_.HasNames(origin) : !NamesSlot(*cursor)) return std::nullopt;
+  // A cursor without a slot is a position in the list of all names.
+  if (*cursor == 0 ? keys_.HasNames(origin) : !commands::RangeScan::NamesSlot(*cursor))
+    return std::nullopt;
   return Answer({call,
                  *options,
                  {origin, *cursor, options->count, std::string(options->pattern),
@@ -95,7 +94,7 @@ void PagedScan::FindOwnKeys(const Query& query) {
     const bool is_new = copy == nullptr || (MayHaveExpired(*copy, now_ms_) &&
                                             copy->expire_at_ms != item.expire_at_ms());
     if (is_new || copy->type != item.type() || item.type() == storage::Type::kFamily)
-      own.emplace(discovery::SlotOf(item.key()), OwnKey{name.second, !is_new});
+      own.emplace(map_.SlotOf(item.key()), OwnKey{name.second, !is_new});
   };
   uint64_t cursor = 0;
   do {

@@ -77,7 +77,12 @@ bool EntryMerger::FollowMarkers(const raft::Entry& entry, Log& log) {
   if (edits.size() > 1 || edits[0].kind == SlotEdit::Kind::kRecount) {
     failed_ = true;
   } else if (edits[0].kind == SlotEdit::Kind::kLeave) {
-    const discovery::SlotSet& slots = in_transit_[record.epoch] = record.foreign_slots();
+    // A regrouping names the slots of its target, and moves none.
+    const discovery::KeySet keys = record.foreign_keys();
+    const bool regroups =
+        !keys.homes.empty() && !log.slots.empty() && log.slots.Without(keys.slots) == log.slots;
+    const discovery::SlotSet& slots = in_transit_[record.epoch] =
+        regroups ? discovery::SlotSet() : keys.slots;
     failed_ = failed_ || !slots.Without(log.slots).empty();
     log.slots = log.slots.Without(slots);
   } else if (const auto arrived = in_transit_.extract(record.epoch)) {

@@ -30,7 +30,7 @@ class OwnRows final : public storage::CheckpointReader {
  private:
   const std::unique_ptr<storage::CheckpointReader> checkpoint_;
   const SlotRecord record_;
-  const discovery::SlotSet foreign_ = record_.foreign_slots();
+  const discovery::KeySet foreign_ = record_.foreign_keys();
 };
 
 }  // namespace server

@@ -190,7 +190,7 @@ NodeMachine* SimCluster::LeaderOf(uint32_t partition) const {
 
 uint32_t SimCluster::PartitionOf(const std::string& key) const {
   const server::Registry* registry = NewestRegistry();
-  return registry == nullptr ? 0 : registry->map.PartitionOf(discovery::SlotOf(key));
+  return registry == nullptr ? 0 : registry->map.OwnerOf(key);
 }
 
 void SimCluster::HandOverAll(Seat from) {

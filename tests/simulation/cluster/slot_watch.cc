@@ -62,12 +62,12 @@ std::string SlotWatch::FindSecondOwner(const NodeMachine& node,
 }
 
 // Covers no record of the ledger, whatever its name. Nothing is known once a value is damaged.
-storage::KeyspaceDigest SlotWatch::DigestOfSlots(const server::PartitionHost& host,
-                                                 const discovery::SlotSet& slots) {
+storage::KeyspaceDigest SlotWatch::DigestOfKeys(const server::PartitionHost& host,
+                                                const discovery::KeySet& keys) {
   const auto node = std::ranges::find_if(nodes_, [&](const auto& each) {
     return each->replica(host.id()) != nullptr && each->replica(host.id())->host == &host;
   });
-  const auto is_counted = [&slots](std::string_view key) { return slots.ContainsKey(key); };
+  const auto is_counted = [&keys](std::string_view key) { return keys.ContainsKey(key); };
   const auto digest = PeekDigest((*node)->disk(), host.keyspace(),
                                  base::FunctionRef<bool(std::string_view)>(is_counted));
   has_met_damage_ = has_met_damage_ || !digest;
@@ -80,7 +80,7 @@ void SlotWatch::NoteArrivals(WatchedReplica& replica) {
   world_.Count("moves: attempts", attempts_.insert(record.attempt).second ? 1 : 0);
   const std::pair chunk(record.attempt, record.chunks);
   if (!record.complete || std::exchange(replica.checked_chunk, chunk) == chunk) return;
-  arrivals_[record.arriving].push_back(DigestOfSlots(*replica.host, record.foreign_slots()));
+  arrivals_[record.arriving].push_back(DigestOfKeys(*replica.host, record.foreign_keys()));
 }
 
 // The first report of a move comes from its source, before any key of it is deleted.
@@ -91,10 +91,11 @@ std::string SlotWatch::OnDecided(const server::PartitionHost& source, discovery:
   const std::string name = "move " + std::to_string(epoch);
   if (move == nullptr || move->epoch != epoch || move->from != source.id())
     return name + " is reported by partition " + std::to_string(source.id()) + ", not its source";
-  const storage::KeyspaceDigest left = DigestOfSlots(source, move->slots);
+  const storage::KeyspaceDigest left = DigestOfKeys(source, map.LeavingKeys(*move));
   world_.Count("moves: decided");
   world_.Count("moves: splits", map.SlotsOf(move->to).empty() ? 1 : 0);
   world_.Count("moves: merges", map.SlotsOf(move->from) == move->slots ? 1 : 0);
+  world_.Count("moves: regroupings", move->home ? 1 : 0);
   world_.Count("moves: keys", left.keys);
   std::vector<storage::KeyspaceDigest> arrived = std::exchange(arrivals_[epoch], {});
   // A sole voter may answer the last chunk before its next flush.
@@ -102,7 +103,7 @@ std::string SlotWatch::OnDecided(const server::PartitionHost& source, discovery:
     if (!node->Leads(move->to)) continue;
     const server::PartitionState& target = node->replica(move->to)->host->state();
     if (target.slot_record().arriving == epoch && target.slot_record().complete)
-      arrived.push_back(DigestOfSlots(*node->replica(move->to)->host, move->slots));
+      arrived.push_back(DigestOfKeys(*node->replica(move->to)->host, map.ArrivingKeys(*move)));
   }
   if (has_met_damage_ || std::ranges::find(arrived, left) != arrived.end()) return "";
   return "a lost change: " + name + " takes " + std::to_string(left.keys) +
@@ -125,8 +126,7 @@ std::string SlotWatch::CheckKeys(const WatchedReplica& replica) {
     std::string stray;
     database.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       if (!keyspace.IsForeign(item.key())) {
-        if (state.in_step() && state.map().PartitionOf(discovery::SlotOf(item.key())) != state.id())
-          stray = item.key();
+        if (state.in_step() && state.map().OwnerOf(item.key()) != state.id()) stray = item.key();
       } else if (!item.hidden()) {
         foreign.Add({.keys = 1, .expiring = item.expires() ? 1U : 0U});
       }

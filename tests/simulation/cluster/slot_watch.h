@@ -31,8 +31,8 @@ class SlotWatch {
 
  private:
   bool ServesSlots(const WatchedReplica& replica) const;
-  storage::KeyspaceDigest DigestOfSlots(const server::PartitionHost& host,
-                                        const discovery::SlotSet& slots);
+  storage::KeyspaceDigest DigestOfKeys(const server::PartitionHost& host,
+                                       const discovery::KeySet& keys);
   void NoteArrivals(WatchedReplica& replica);
   std::string FindSecondOwner(const NodeMachine& node, const WatchedReplica& replica) const;
 

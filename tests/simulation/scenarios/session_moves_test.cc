@@ -80,12 +80,19 @@ class RandomMoves {
 
   uint64_t moves() { return rig_.cluster.tally.sums["moves: decided"]; }
 
+  // From now on only the controller plans moves.
+  void KeepTogether(const std::string& patterns) {
+    moves_slots_ = false;
+    REQUIRE(AskUntilEnd(rig_, client_, "config set keep-together '" + patterns + "';echo end")
+                .starts_with("+OK"));
+  }
+
   void ComparePipeline(bool spans) {
     std::string pipeline;
     for (size_t i = Below(12); i > 0; --i) pipeline += Expand(spans) + ";";
     pipeline += "echo end";
     CAPTURE(pipeline);
-    if (!rig_.moving()) PlanMove();
+    if (moves_slots_ && !rig_.moving()) PlanMove();
     rig_.Run(static_cast<int64_t>(Below(5)));
     REQUIRE(AskUntilEnd(rig_, client_, pipeline) == AskUntilEnd(single_, reference_, pipeline));
   }
@@ -147,6 +154,7 @@ class RandomMoves {
 
   Random random_;
   int plans_ = 0;
+  bool moves_slots_ = true;
   MovingRig rig_;
   SessionRig single_;
   RawConnection& client_ = rig_.Connect();
@@ -162,6 +170,18 @@ TEST_CASE("moves: pipelines get a single server's replies while slots keep movin
     for (int i = 0; i < 5000 && test.moves() < 15; ++i)
       test.ComparePipeline(/*spans=*/mode == ServerMode::kOneRedis);
     CHECK(test.moves() >= 15);
+  }
+}
+
+TEST_CASE("moves: pipelines get a single server's replies while keys gather and spread") {
+  const uint64_t seed = tests::Seed();
+  CAPTURE(seed);
+  RandomMoves test(seed, ServerMode::kOneRedis);
+  for (const auto& [patterns, moves] : {std::pair("n* l1", 2U), {"l* s*", 4U}, {"no", 2U}}) {
+    const uint64_t wanted = test.moves() + moves;
+    test.KeepTogether(patterns);
+    for (int i = 0; i < 5000 && test.moves() < wanted; ++i) test.ComparePipeline(/*spans=*/true);
+    CHECK(test.moves() >= wanted);
   }
 }
 

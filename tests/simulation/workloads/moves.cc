@@ -1,5 +1,6 @@
 // An operator keeps asking any node for another number of partitions, for a slot's own partition,
-// or for another replication factor, and does not wait for the results. SlotWatch checks the moves.
+// for other keys to keep together, or for another replication factor, and does not wait for the
+// results. SlotWatch checks the moves.
 #include <algorithm>
 
 #include "discovery/slots.h"
@@ -17,7 +18,17 @@ bool PrepareMoves(Plan& plan, Random& random) {
   return true;
 }
 
+// The patterns cover about half of the other workloads' keys.
+Words DrawKeptKeys(Random& random) {
+  std::string patterns = "register:" + std::to_string(random.Below(3));
+  for (char first = 'a'; first <= 'z'; ++first) {
+    if (random.Percent(50)) patterns += {' ', first, '*'};
+  }
+  return {"CONFIG", "SET", "keep-together", random.Percent(25) ? "no" : patterns};
+}
+
 Words DrawResize(const Plan& plan, Random& random, uint64_t partitions_max) {
+  if (plan.Has("one-redis") && random.Percent(40)) return DrawKeptKeys(random);
   if (random.Percent(20)) {
     const uint16_t slot = discovery::SlotOf(random.Percent(50) ? "register:0" : "{hard:0}");
     Words command = {"CLUSTER", "ISOLATE", std::to_string(slot)};

@@ -47,7 +47,7 @@ class ScannedCluster {
       CountedBulks all(2);
       const uint64_t own = ScanPartition(map.PartitionOf(first), range.partitions_cursor(), all);
       const uint64_t next = range.Accept(ScanReply(std::to_string(own), all), keys).value_or(0);
-      cursor = RangeScan::CursorOf(next != 0 ? first : static_cast<uint16_t>(last + 1), next);
+      cursor = range.CursorOf(next != 0 ? first : static_cast<uint16_t>(last + 1), next);
       if (next == 0 && last + 1 == discovery::kSlots) cursor = 0;
     }
     const std::string reply = ScanReply("0", keys);
@@ -125,7 +125,8 @@ TEST_CASE("scan: it continues from a cursor of 0.1.0 until a slot moves") {
   CHECK(RangeScan::At(map, inner * 16 + 3).slots() == map.SlotsOf(3).ranges()[0]);
   CHECK(RangeScan::At(map, inner * 16 + 3).partitions_cursor() == inner);
   CHECK(RangeScan::At(map, 3).slots().first == 3072);
-  CHECK(RangeScan::At(map, RangeScan::CursorOf(3072, inner)).partitions_cursor() == inner);
+  CHECK(RangeScan::At(map, RangeScan::At(map, 0).CursorOf(3072, inner)).partitions_cursor() ==
+        inner);
   map.Complete(map.Plan(15, 0, map.SlotsOf(15)));
   CHECK(RangeScan::At(map, inner * 16 + 3).slots().first == 0);
   CHECK(RangeScan::At(map, inner * 16 + 3).partitions_cursor() == 0);

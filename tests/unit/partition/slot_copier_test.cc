@@ -72,7 +72,7 @@ TEST_CASE("slot copier: the target ends with the source's keys, whatever is writ
     for (int i = 0; i < 100 && target.Receive(begin) != ChunkResult::kStored; ++i) continue;
     source.owner.adopted =
         attempt % 4 == 0 ? FeatureSet::All().Without({Feature::kPieces}) : FeatureSet::All();
-    SlotCopier copier(source.host->partition(), target.slots,
+    SlotCopier copier(source.host->partition(), {target.slots},
                       {.slice_bytes = 64,
                        .large_bytes = generator.Below(60),
                        .piece_bytes_min = generator.Below(150),
@@ -102,7 +102,7 @@ TEST_CASE("slot copier: a large value is not copied again for a moved element or
   const std::string large(100, 'x');
   source.Submit({"rpush", "{a}list", large, "1", "2", "3"});
   source.Submit({"sadd", "{a}set", large, "1"});
-  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(), {.large_bytes = 50});
+  SlotCopier copier(source.host->partition(), {discovery::SlotSet::All()}, {.large_bytes = 50});
   copier.Next(/*walks=*/true);
   for (const Words& command :
        {Words{"lmove", "{a}list", "{a}active", "right", "left"},
@@ -124,7 +124,7 @@ TEST_CASE("slot copier: a flush of copied keys is passed on, and a swap breaks t
   HostFixture source;
   source.Lead();
   source.Submit({"flushdb"});
-  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(), {});
+  SlotCopier copier(source.host->partition(), {discovery::SlotSet::All()}, {});
   source.Submit({"set", "a", "1"});
   source.Submit({"flushdb"});
   source.Submit({"set", "a", "2"});
@@ -145,7 +145,7 @@ TEST_CASE("slot copier: changes that nobody takes need a bounded memory") {
   HostFixture source;
   source.Lead();
   source.Submit({"set", "large", std::string(100, 'x')});
-  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(),
+  SlotCopier copier(source.host->partition(), {discovery::SlotSet::All()},
                     {.large_bytes = 50, .effect_bytes_max = 200, .changed_keys_max = 10});
   copier.Next(/*walks=*/true);
   for (int i = 0; i < 100; ++i) {
@@ -162,7 +162,7 @@ TEST_CASE("slot copier: the effects that have waited for a value follow a few at
   HostFixture source;
   source.Lead();
   source.Submit({"set", "a", std::string(400'000, 'x')});
-  SlotCopier copier(source.host->partition(), discovery::SlotSet::All(), {.slice_bytes = 4096});
+  SlotCopier copier(source.host->partition(), {discovery::SlotSet::All()}, {.slice_bytes = 4096});
   int written = 0;
   int64_t passed = 0;
   int paced_chunks = 0;
@@ -190,7 +190,7 @@ TEST_CASE("slot copier: a value under constant writes is copied once, in small p
     source.Acknowledge();
   };
   for (int field = 0; field < 2000; ++field) writer(field);
-  SlotCopier copier(source.host->partition(), target.slots,
+  SlotCopier copier(source.host->partition(), {target.slots},
                     {.slice_bytes = 4096, .effect_bytes_max = 100'000});
   int64_t copies = 0;
   int holds = 0;

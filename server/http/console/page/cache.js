@@ -168,6 +168,10 @@ function spanning({scripts, prefixes}) {
     ...prefixes.length === 0 ? [] : [table(['Prefix', ...costs], prefixes.map((row) => [prefixName(row.prefix), ...spanningCost(row)]))]];
 }
 
+/** @param {Spanning} report */
+const keptTogether = ({together = []}) => together.length === 0 ? [] :
+  [table(['Keys kept together', 'State'], together.map((row) => [prefixName(row.pattern), row.state]))];
+
 /** @returns {import('./dom.js').Page} */
 export function cachePage() {
   const head = sizing();
@@ -183,7 +187,7 @@ export function cachePage() {
     await show(hot, async () => [hotKeys(await top('HOT'))]);
     await show(across, async () => {
       const report = await call('CACHE.REPORT', 'SPANNING');
-      return [missingNodes(await namesOf(report['missing-nodes'])), ...spanning(report)];
+      return [missingNodes(await namesOf(report['missing-nodes'])), ...spanning(report), ...keptTogether(report)];
     });
     if (performance.now() - surveyedMs < SURVEY_MS) return;
     const isFirst = surveyedMs === -Infinity;

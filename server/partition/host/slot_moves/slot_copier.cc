@@ -7,15 +7,15 @@
 
 namespace server {
 
-SlotCopier::SlotCopier(Partition& partition, discovery::SlotSet slots, const Options& options)
-    : partition_(partition), slots_(std::move(slots)), options_(options) {
+SlotCopier::SlotCopier(Partition& partition, discovery::KeySet moving, const Options& options)
+    : partition_(partition), moving_(std::move(moving)), options_(options) {
   partition.entry().set_listener(this);
 }
 
 void SlotCopier::OnChange(int database, const storage::HashedKey& key) {
   ++recent_changes_;
   broken_ = broken_ || changed_.size() > options_.changed_keys_max;
-  if (broken_ || !slots_.ContainsKey(key.key)) return;
+  if (broken_ || !moving_.ContainsKey(key.key)) return;
   Key changed(key.key, database);
   if (!followed_.contains(changed)) {
     if (walk_.HasPassed(database, key)) changed_.insert(std::move(changed));
@@ -46,7 +46,7 @@ void SlotCopier::AddFlushes(std::vector<KeyChange>& unconfirmed) {
     broken_ = broken_ || database.size() > kKeysLeftMax;
     if (broken_) return;
     database.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
-      if (slots_.ContainsKey(item.key()) &&
+      if (moving_.ContainsKey(item.key()) &&
           walk_.HasPassed(index, partition_.keyspace().Hash(item.key())))
         names.emplace(item.key());
     });
@@ -338,7 +338,7 @@ std::vector<KeyChange> SlotCopier::Next(bool walks) {
     passed += kBytesPerKey;
     walk_.Next(keyspace, kKeysAtOnce, [&](int database, const storage::ItemHead& item) {
       passed += kBytesPerKey;
-      if (slots_.ContainsKey(item.key())) CopyOrPostpone(database, item, /*is_walked=*/true);
+      if (moving_.ContainsKey(item.key())) CopyOrPostpone(database, item, /*is_walked=*/true);
     });
   }
   if (walk_.done() && begin < 2 * bytes_max) ReadLarge(walks);

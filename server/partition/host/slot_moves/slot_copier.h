@@ -18,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "discovery/home_keys.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/execution/slot_record.h"
 #include "server/partition/host/slot_moves/key_walk.h"
@@ -39,7 +40,7 @@ class SlotCopier final : private ChangeListener {
   };
 
   // The partition must lead, and have no other copier.
-  SlotCopier(Partition& partition, discovery::SlotSet slots, const Options& options);
+  SlotCopier(Partition& partition, discovery::KeySet moving, const Options& options);
   ~SlotCopier() override { partition_.entry().set_listener(nullptr); }
 
   // Returns the changes of clients since the last call, and with `walks` the next keys. It seals
@@ -126,7 +127,7 @@ class SlotCopier final : private ChangeListener {
   std::vector<KeyChange> TakeReady(size_t bytes_max);
 
   Partition& partition_;
-  const discovery::SlotSet slots_;
+  const discovery::KeySet moving_;
   const Options options_;
   const uint64_t swaps_ = partition_.keyspace().swaps();
   KeyWalk walk_;

@@ -88,13 +88,17 @@ void SlotKeeper::CatchUp() {
     (void)storage::Failpoint("slots.arriving");
     env_.partition.slots().Log(
         {SlotEdit::Kind::kRecord, {.epoch = epoch, .attempt = record.attempt}});
-    return env_.status.Report("has received slots " + record.foreign +
+    const discovery::SlotSet slots = record.foreign_keys().slots;
+    const bool owns_slots = slots.Without(map.SlotsOf(state().id())).empty();
+    return env_.status.Report("has received " +
+                              (owns_slots ? "slots " + slots.ToString() : "keys") +
                               " epoch=" + std::to_string(epoch));
   }
   // The partition is new, or has lost entries with a majority of its replicas. The keys of an
   // incomplete move may be outdated.
-  const discovery::SlotSet foreign =
-      discovery::SlotSet::All().Without(map.SlotsOf(state().id())).With(record.foreign_slots());
+  const discovery::KeySet foreign =
+      map.KeysOf(discovery::SlotSet::All().Without(map.SlotsOf(state().id())))
+          .With(record.foreign_keys());
   env_.partition.slots().Log({SlotEdit::Kind::kRecount,
                               {.epoch = epoch,
                                .adopting = true,

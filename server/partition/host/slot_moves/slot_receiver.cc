@@ -20,10 +20,11 @@ ChunkStatus BeginAttempt(Partition& partition, const SlotChunk& chunk,
     return ChunkStatus::kStartAgain;
   const bool is_clean = record.foreign.empty();
   if (!is_clean && record.attempt == chunk.attempt) return ChunkStatus::kNotYet;
-  record = {.epoch = record.epoch,
-            .foreign = is_clean ? move.slots.ToString() : record.foreign,
-            .arriving = is_clean ? move.epoch : 0,
-            .attempt = chunk.attempt};
+  record = {
+      .epoch = record.epoch,
+      .foreign = is_clean ? partition.state().map().ArrivingKeys(move).ToString() : record.foreign,
+      .arriving = is_clean ? move.epoch : 0,
+      .attempt = chunk.attempt};
   partition.slots().Log({SlotEdit::Kind::kRecord, std::move(record)});
   return is_clean ? ChunkStatus::kStored : ChunkStatus::kNotYet;
 }
@@ -109,7 +110,7 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreada
   if (!loaded) on_unreadable(loaded.error());
   // Even without changes, this ends the watches of an earlier last chunk on every replica.
   if (!loaded || !partition.slots().Log(edit)) record.arriving = 0;
-  if (chunk.is_last) partition.watches().Adopt(move->slots, chunk.watches);
+  if (chunk.is_last) partition.watches().Adopt(record.foreign_keys(), chunk.watches);
   record.chunks = chunk.number;
   record.complete = chunk.is_last;
   record.tallies = ForeignTalliesOf(partition.keyspace());

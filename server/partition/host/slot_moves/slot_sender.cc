@@ -29,9 +29,10 @@ SlotSender::SlotSender(const Environment& env, const discovery::SlotMove& move, 
                        const SlotCopier::Options& options)
     : env_(env),
       move_(move),
+      leaving_(env.partition.state().map().LeavingKeys(move)),
       attempt_(base::NextRandom(env.partition.state().random_state()) | 1),
       replaces_(replaces),
-      copier_(env.partition, move.slots, options) {}
+      copier_(env.partition, leaving_, options) {}
 
 template <typename Handle>
 OnOutcome SlotSender::Await(Handle handle) {
@@ -83,7 +84,7 @@ void SlotSender::Continue() {
     if (copier_.reads_huge_value() && std::exchange(ticket_, 0) != 0) Unlock();
   }
   is_last_ = chunk.is_last = ticket_ != 0 && copier_.backlog() == 0;
-  if (is_last_) chunk.watches = env_.partition.watches().ListUnchanged(move_.slots);
+  if (is_last_) chunk.watches = env_.partition.watches().ListUnchanged(leaving_);
   unsent_ = std::make_shared<const PartitionCall>(
       PeerCallOf(commands::kSlotChunk, base::EncodeFields(chunk)));
   SendChunk();
@@ -234,7 +235,7 @@ void SlotSender::Leave() {
   const SlotRecord& before = env_.partition.state().slot_record();
   env_.partition.slots().Log({SlotEdit::Kind::kLeave,
                               {.epoch = move_.epoch,
-                               .foreign = move_.slots.ToString(),
+                               .foreign = leaving_.ToString(),
                                .attempt = before.attempt,
                                .tallies = tallies_}});
   env_.status.RequestFlush();

@@ -60,6 +60,7 @@ class SlotSender {
 
   const Environment env_;
   const discovery::SlotMove move_;
+  const discovery::KeySet leaving_;
   const uint64_t attempt_;
   uint64_t replaces_;
   SlotCopier copier_;

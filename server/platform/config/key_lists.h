@@ -1,4 +1,4 @@
-// The value of report-prefixes. Each prefix becomes a label of metrics, so both are bounded.
+// The values of the settings that list names of keys. The lists and the names are bounded.
 #pragma once
 
 #include "server/platform/config/setting_table.h"
@@ -6,5 +6,6 @@
 namespace server {
 
 SpecialKind ReportPrefixesValue();
+SpecialKind KeepTogetherValue();
 
 }  // namespace server
