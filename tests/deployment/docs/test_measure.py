@@ -15,7 +15,7 @@ from loomtools.measurements.sections import SECTIONS
 from loomtools.server import ROOT
 from loomtools.wait import wait_until
 
-PAGE = "Before.\n\n<!-- measured: sharded -->\nold\n<!-- end -->\n\nAfter.\n"
+PAGE = "Before.\n\n<!-- measured: applications -->\nold\n<!-- end -->\n\nAfter.\n"
 
 
 def printed(*systems: tuple[str, float, float]) -> dict[str, results.Result]:
@@ -26,7 +26,8 @@ def printed(*systems: tuple[str, float, float]) -> dict[str, results.Result]:
         for name, rate, cpu in systems:
             table.line({"work": "SET", "system": name, "ops/s": rate, "CPU us/op": cpu, "goal": ""})
             print("a remark")
-    return {"sharded": results.Result("tools/bench x", "loomcache 1.2.3", "2030-01-02", "2 cores", output.getvalue())}
+    return {"applications": results.Result("tools/bench x", "loomcache 1.2.3", "2030-01-02", "2 cores",
+                                           output.getvalue())}
 
 
 class Rendering(unittest.TestCase):
@@ -49,7 +50,7 @@ class Rendering(unittest.TestCase):
     def test_a_result_that_lacks_a_system_is_a_fault_and_changes_nothing(self) -> None:
         page, [fault] = pages.render(PAGE, tables.TABLES, printed(("LoomCache", 1, 1), ("Redis 8.8", 1, 1)))
         self.assertEqual(page, PAGE)
-        self.assertRegex(fault, "sharded.*Valkey 9.1")
+        self.assertRegex(fault, "applications.*Valkey 9.1")
 
     def test_figures_have_two_digits_and_texts_stay(self) -> None:
         shown = {"1.31 (missed)": "1.3", "0.0456": "0.046", "1e+03": "1,000", "12,345": "12,345", "0": "0", "-": "",

@@ -184,6 +184,15 @@ class Aged(Filled):
             raise AssertionError(f"{len(self.refusals)} writes of the filler failed: {self.refusals[0]}")
 
 
+def age_peer(peer: Deployment, role: str, limit_mb: int) -> None:
+    """Gives a running Redis the filler of an aged server, and as a cache about the same limit for it."""
+    if ROLES[role].may_evict:
+        peer.servers[0].call("CONFIG", "SET", "maxmemory", limit_mb * MB * 3 // 4, "maxmemory-policy", "allkeys-lru")
+    filler = Filled(peer.program, (), int(limit_mb * MB * ROLES[role].filler_share), port=peer.first_port,
+                    directory=peer.directory)
+    filler.overwrite(2 * filler.filler_bytes)
+
+
 def deployment_class(options: argparse.Namespace) -> type[Deployment]:
     """Deployment, or a class with the same constructors whose servers are aged as `add_options` asks."""
     class Chosen(Aged):

@@ -23,9 +23,12 @@ class Sample(dict):
 
 
 def median(samples):
-    """Of each figure, over all samples."""
-    return Sample({name: statistics.median(sample[name] for sample in samples)
-                   for name in samples[0]})
+    """Of each figure, over all samples. It adds the range of the CPU."""
+    found = Sample({name: statistics.median(sample[name] for sample in samples) for name in samples[0]})
+    if "cpu_us" in found:
+        times = [sample["cpu_us"] for sample in samples]
+        found.update(cpu_us_min=min(times), cpu_us_max=max(times))
+    return found
 
 
 def cpu_seconds(system: Fleet | Server) -> float:

@@ -33,8 +33,8 @@ def one_address(options: argparse.Namespace, table: Table) -> None:
     few_keys = _page(FEW_KEYS)
     gets = Row("pipelined GET", CACHE, Load(GET, HITS, SET))
     side_by_side.compare(options, table, [
-        _limiter(500, connections=60),
-        _limiter(5000, connections=300),
+        limiter(500, connections=60),
+        limiter(5000, connections=300),
         one_queue,
         Row("BRPOP on three queues", STORE, _pop(f"queue:critical queue:low {QUEUE}", jobs), 2, one_queue),
         few_keys,
@@ -53,7 +53,7 @@ def _call(script: str) -> str:
     return f"EVALSHA {hashlib.sha1(script.encode()).hexdigest()}"
 
 
-def _limiter(rate: int, connections: int) -> Row:
+def limiter(rate: int, connections: int) -> Row:
     load = {"rate": rate, "keys": 500, "connections": connections}
     return Row(f"limiter, {rate:,} a second", STORE,
                Load(f"{_call(LIMITER)} 2 team user:__key__", load, script=LIMITER))

@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import tempfile
 import time
+from collections.abc import Sequence
 
 from .. import applications, forwarding, real_redis
 from ..deployment import Deployment
@@ -45,10 +46,10 @@ class Program:
         applications.install_for([self.file])
 
     def __call__(self, options: argparse.Namespace, fleet: Deployment) -> measure.Sample:
-        ports = fleet.ports[:1] * len(fleet.ports) if isinstance(fleet, real_redis.Replicated) else fleet.ports
+        ports = side_by_side.client_ports(options, fleet)
         share = max(10, int(self.count * options.scale) // len(ports))
         seconds_max = STARTUP_SECONDS_MAX + RUN_SECONDS_MAX * options.scale
-        fleet.servers[0].call("FLUSHALL")
+        fleet.servers[0].call("FLUSHDB")
         with tempfile.TemporaryFile("w+") as log, applications.running(
                 self.file, *self.arguments, share, *ports, stdout=subprocess.PIPE, stderr=log, bufsize=0) as process:
             def reach(mark: bytes) -> tuple[float, float]:
@@ -88,8 +89,12 @@ ROWS = (
 )
 
 
+def require(options: argparse.Namespace, rows: Sequence[Row]) -> None:
+    for row in side_by_side.wanted(options, rows):
+        if isinstance(row.run, Program):
+            row.run.require(row.name)
+
+
 def real_programs(options: argparse.Namespace, table: Table) -> None:
-    for row in side_by_side.wanted(options, ROWS):
-        assert isinstance(row.run, Program)
-        row.run.require(row.name)
+    require(options, ROWS)
     side_by_side.compare(options, table, ROWS)

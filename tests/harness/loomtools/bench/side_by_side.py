@@ -11,13 +11,15 @@ import tempfile
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from .. import real_redis, resp
+from .. import forwarding, real_redis, resp
+from ..aged.servers import Aged, age_peer
 from ..deployment import Deployment
 from . import measure, peers, profile
 from .overhead import Contestants, Fleets, Samples
 from .table import Table, show_goal, show_ratio
 
 SECONDS = 4.0  # Of one run.
+AGED_MB = 256
 DATA_BYTES, KEYS_MAX = 30_000_000, 100_000
 
 
@@ -32,6 +34,8 @@ class Setup:
     shape: dict[str, Any]
     peer: Callable[..., Deployment]
     peer_settings: Sequence[str] = ()
+    at_master: bool = False  # Otherwise the clients spread over LoomCache's nodes.
+    aged: str = ""  # A role of Aged. The peer gets the same filler.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,7 +49,7 @@ class Row:
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    """A run of bench_client on an emptied system. It lasts SECONDS unless it has a number of requests."""
+    """A run of bench_client on a system that is emptied, unless it is aged. It lasts SECONDS, or its requests."""
     commands: str
     options: measure.Options
     prepare: str = ""  # Is sent once for each key before the run.
@@ -54,8 +58,9 @@ class Load:
 
     def __call__(self, options: argparse.Namespace, fleet: Deployment) -> measure.Sample:
         is_replicated = isinstance(fleet, real_redis.Replicated)
-        nodes = fleet.nodes().split(",")[0] if is_replicated else fleet.nodes()
-        fleet.servers[0].call("FLUSHALL")
+        nodes = ",".join(f"127.0.0.1:{port}" for port in dict.fromkeys(client_ports(options, fleet)))
+        if not options.setup.aged:
+            fleet.servers[0].call("FLUSHDB")
         if self.script:
             fleet.servers[0].call("SCRIPT", "LOAD", self.script)
         if self.prepare:
@@ -65,6 +70,13 @@ class Load:
         commands = self.peer_commands if is_replicated and self.peer_commands else self.commands
         return measure.with_all_cpu(fleet, lambda: measure.bench_client(
             nodes, tolerated=("-TRYAGAIN",), commands=commands, **load))
+
+
+def client_ports(options: argparse.Namespace, fleet: Deployment) -> list[int]:
+    """A port for each group of clients."""
+    if options.setup.at_master or isinstance(fleet, real_redis.Replicated):
+        return [fleet.master().port] * forwarding.NODES
+    return list(fleet.ports)
 
 
 def values(size: int) -> measure.Options:
@@ -109,11 +121,16 @@ def _start(systems: Contestants, setup: Setup, others: dict[str, str]) -> None:
         return tempfile.mkdtemp(dir=systems.options.dir)
 
     builds = systems.with_variants()
+    deploy: Callable[..., Deployment] = functools.partial(Deployment, until="started")
+    if setup.aged:
+        deploy = functools.partial(Aged, role=setup.aged, limit_mb=AGED_MB)
     for name, (program, *settings) in builds.items():
-        systems.fleets[name] = systems.enter_context(Deployment(
-            program, [*setup.settings, *settings], until="started", directory=folder(), **setup.shape))
+        systems.fleets[name] = systems.enter_context(deploy(
+            program, [*setup.settings, *settings], directory=folder(), **setup.shape))
     for name, program in others.items():
         systems.fleets[name] = systems.enter_context(setup.peer(folder(), *setup.peer_settings, program=program))
+        if setup.aged:
+            age_peer(systems.fleets[name], setup.aged, AGED_MB)
     for name in builds:
         systems.fleets[name].wait_for("complete")
 
@@ -122,7 +139,7 @@ def _run(options: argparse.Namespace, row: Row, system: str, fleet: Deployment) 
     try:
         is_profiled = options.profile and re.search(options.profile, system, re.IGNORECASE)
         with profile.profiled(fleet, f"{row.name} on {system}") if is_profiled else contextlib.nullcontext():
-            return row.run(options, fleet)
+            return row.run(argparse.Namespace(**vars(options), setup=row.setup), fleet)
     except (OSError, RuntimeError, subprocess.SubprocessError, resp.ReplyError) as error:
         raise RunFailed(f"{row.name} has failed on {system}: {error}") from error
 
@@ -136,6 +153,7 @@ def _show(table: Table, row: Row, found: dict[str, Samples], fleets: Fleets, oth
         table.line({"work": row.name, "system": name, "partitions": partitions_of(fleets[name]),
                     "ops/s": sample["rps"], "p99 ms": sample.get("p99"), "worst ms": sample.get("max"),
                     "errors": sample.get("errors"), "CPU us/op": sample["cpu_us"],
+                    "least": sample["cpu_us_min"], "most": sample["cpu_us_max"],
                     "in the kernel": sample.get("kernel_us"),
                     f"against {others[-1]}": show_ratio(to_peer, None if row.against else goal),
                     "against its own": f"{row.against.name}: {show_ratio(ratio, goal)}" if row.against else "",

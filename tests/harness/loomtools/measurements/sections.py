@@ -15,6 +15,7 @@ PROGRAMS = (SERVER, ADMIN, *(f"build/release/tests/drivers/{name}" for name in T
 REDIS = "build/peers/redis-server-8.8/bin/redis-server"
 WEB07 = "build/traces/web07.u32.xz"
 PEERS = "--peer '8.8|valkey'"
+AS_IN_CONTAINERS = "--variant='--io-uring no'"
 BRIEFLY = "--rounds 1 --scale 0.02"
 DEADLINE_FACTOR, DEADLINE_EXTRA_SECONDS = 3, 60
 
@@ -79,11 +80,15 @@ EVICTION = f"tests/drivers/eviction-hit-rate --trace {WEB07}"
 # README's figures come first.
 SECTIONS = (
     Section("commands", 65, f"tools/bench commands --pin --rounds 5 --scale 0.1 {PEERS} --only '{COMMANDS}'"),
-    Section("one-server", 80, f"tools/bench one-server --rounds 3 --scale 0.15 {PEERS}"),
+    Section("defaults", 700, f"tools/bench defaults --rounds 5 --scale 0.3 {PEERS} {AS_IN_CONTAINERS}",
+            needs=(_applications, _control_groups)),
+    Section("grown", 240, "tools/bench grown --rounds 5 --scale 0.3 --peer valkey --variant='--partitions 1' "
+            "--variant='--keep-together no'", needs=(_applications,)),
+    Section("one-server", 160, f"tools/bench one-server --rounds 5 --scale 0.15 {PEERS} {AS_IN_CONTAINERS}"),
     Section("applications", 145, f"tools/bench applications --rounds 2 --scale 0.25 {PEERS}", needs=(_applications,)),
     Section("one-redis", 135, f"tools/bench one-address --rounds 3 --scale 0.125 {PEERS} --variant='--partitions auto' "
             "--only 'limiter.*|brpop.*|scan.* 2,000 keys|pipelined get|[gs]et.*'"),
-    Section("sharded", 50, f"tools/bench cluster-client --rounds 3 --scale 0.25 {PEERS}"),
+    Section("sharded", 100, f"tools/bench cluster-client --rounds 5 --scale 0.25 {PEERS} {AS_IN_CONTAINERS}"),
     Section("zones", 50, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} "
             "--variant='--cluster-features on-demand'",
             needs=(sandbox.why_not,)),
@@ -101,9 +106,9 @@ SECTIONS = (
     Section("failover", 45, "tools/bench failover handover --rounds 1"),
     Section("sentinel", 20, "tests/drivers/sentinel-clients --failovers 3 ioredis node-redis redis-py",
             "--failovers 1", (_node_js,)),
-    Section("any-node", 45, "tools/bench any-node --rounds 3 --scale 0.12"),
+    Section("any-node", 75, "tools/bench any-node --rounds 5 --scale 0.12"),
     Section("log", 25, "tools/bench log --pin --rounds 3 --scale 0.4 --only '100000 full'"),
-    Section("threads", 35, "tools/bench threads --rounds 2 --scale 0.08"),
+    Section("threads", 90, "tools/bench threads --rounds 5 --scale 0.1"),
     Section("background", 15, f"python3 tests/bench/measure_background.py {SERVER} --count 50000", "--count 10000"),
     Section("large-value", 40, f"python3 tests/system/limits/carry_values.py {SERVER} {ADMIN} --types hash "
             "--limit-mb 256 --value-mb 64 --pauses", "--value-mb 10", (_control_groups,)),

@@ -7,7 +7,7 @@ from .pages import Rows, Table
 from .results import Line, Result
 
 OURS, REDIS, VALKEY = SYSTEMS = ("LoomCache", "Redis 8.8", "Valkey 9.1")
-UNSPLIT = "--partitions auto"
+UNSPLIT, ONE_PARTITION, NO_URING = "--partitions auto", "--partitions 1", "--io-uring no"
 CPU = "CPU us/op"
 
 
@@ -65,6 +65,25 @@ def side_by_side(result: Result) -> Rows:
         rows.append([work, *(show(lines[name][CPU]) for name in SYSTEMS),
                      *(ratio(lines[OURS][figure], lines[VALKEY][figure]) for figure in (CPU, "ops/s"))])
     return rows
+
+
+def _with_range(line: Line) -> str:
+    return f"{show(line[CPU])} ({show(line['least'])} to {show(line['most'])})"
+
+
+def with_and_without_io_uring(result: Result) -> Rows:
+    return [["work", OURS, "without io_uring", REDIS, VALKEY, "÷ Valkey", "without ÷ Valkey"],
+            *([work, *(_with_range(lines[name]) for name in (OURS, NO_URING, REDIS, VALKEY)),
+               *(ratio(lines[name][CPU], lines[VALKEY][CPU]) for name in (OURS, NO_URING))]
+              for work, lines in by_system(result, "work").items())]
+
+
+def grown(result: Result) -> Rows:
+    systems = {"one partition": ONE_PARTITION, "split": OURS, "split, `keep-together no`": "--keep-together no"}
+    return [["work", *systems, "split ÷ one partition"],
+            *([work, *(_with_range(lines[name]) for name in systems.values()),
+               ratio(lines[OURS][CPU], lines[ONE_PARTITION][CPU])]
+              for work, lines in by_system(result, "work").items())]
 
 
 def one_redis(result: Result) -> Rows:
@@ -317,11 +336,11 @@ def _cpu_ratios(result: Result, system: str = OURS) -> dict[str, float]:
             for work, lines in by_system(result, "work").items()}
 
 
-def summary(in_memory: Result, one_server: Result, applications: Result, one_address: Result, across_zones: Result,
+def summary(in_memory: Result, one_server: Result, defaults: Result, after_split: Result, across_zones: Result,
             sharded: Result, held: Result) -> Rows:
     """For README."""
-    single, programs = _cpu_ratios(one_server), _cpu_ratios(applications)
-    tagged, untagged = (show(programs.pop(f"BullMQ {how} a hash tag")) for how in ("with", "without"))
+    single, programs = _cpu_ratios(one_server), _cpu_ratios(defaults)
+    plain = [programs.pop(work) for work in list(programs) if work.startswith(("GET", "SET"))]
     write = by_system(across_zones, "across zones")["SET"]
     [sizes] = by_system(held, "copies").values()
     whole, tiered = (ratio(sizes[name]["resident / data"], sizes[VALKEY]["resident / data"])
@@ -334,10 +353,10 @@ def summary(in_memory: Result, one_server: Result, applications: Result, one_add
          f"CPU {show(single['all of redis-benchmark'])}; {show(single['SET of 30 kB, one server'])}"],
         ["three nodes as one Redis", "two replicas; both systems sync each write",
          "five applications, from BullMQ to Django's cache", f"CPU {span(programs.values())}"],
-        ["the same, split into 16 partitions", "the same", "BullMQ",
-         f"CPU {tagged} with a hash tag, {untagged} without"],
-        ["three nodes as one Redis", "two replicas, no log", "single commands and scripts",
-         f"CPU {span(_cpu_ratios(one_address, UNSPLIT).values())}"],
+        ["six nodes, after a split", "the same three servers", "BullMQ without a hash tag",
+         f"CPU {show(_cpu_ratios(after_split)['BullMQ'])}"],
+        ["three nodes as one Redis, a full cache", "two replicas, no log", "`GET` and `SET` up to 30 kB",
+         f"CPU {span(plain)}"],
         ["three nodes in three zones", "answers before it replicates", "a `SET`",
          f"latency {ratio(write[f'{OURS}, default']['mean ms'], write[VALKEY]['mean ms'])}"],
         ["a sharded cache, three copies", "two copies", "a `SET` of 4 kB",
@@ -348,10 +367,12 @@ def summary(in_memory: Result, one_server: Result, applications: Result, one_add
 
 TABLES = {
     "commands": Table(commands, ["commands"]),
-    "one-server": Table(side_by_side, ["one-server"]),
+    "one-server": Table(with_and_without_io_uring, ["one-server"]),
+    "defaults": Table(with_and_without_io_uring, ["defaults"]),
+    "grown": Table(grown, ["grown"]),
     "applications": Table(side_by_side, ["applications"]),
     "one-redis": Table(one_redis, ["one-redis"]),
-    "sharded": Table(side_by_side, ["sharded"]),
+    "sharded": Table(with_and_without_io_uring, ["sharded"]),
     "zones": Table(zones, ["zones"]),
     "any-node": Table(any_node, ["any-node"]),
     "log": Table(log, ["log"]),
@@ -380,6 +401,6 @@ TABLES = {
     "vector-sets": Table(vector_sets, ["vector-sets"]),
     "json-memory": Table(json_memory, ["json"], has_caption=False),
     "json-changes": Table(json_changes, ["json"]),
-    "summary": Table(summary, ["commands", "one-server", "applications", "one-redis", "zones", "sharded", "copies"],
+    "summary": Table(summary, ["commands", "one-server", "defaults", "grown", "zones", "sharded", "copies"],
                      has_caption=False),
 }
