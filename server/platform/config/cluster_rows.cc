@@ -51,9 +51,8 @@ std::vector<Setting> ClusterRows() {
        "With `partitions auto`, a larger partition is split. One Redis splits only if that lowers "
        "the memory of a node."},
       {"keep-together", When::kShared, "auto", KeepTogetherValue(),
-       "The keys that share the master's partition after one Redis has split: `no`, or a list of "
-       "up to 32 keys and prefixes such as `bull:*`. With `auto` in the list and `partitions "
-       "auto`, the cluster also learns them."},
+       "Keys that share a partition after one Redis has split: `no`, or up to 32 keys and prefixes "
+       "such as `bull:*`. With `auto` among them and `partitions auto`, the cluster learns more."},
       {"replication-factor", When::kAtStart, "3", IntegerKind{&Settings::replication_factor, 1, 9},
        "Replicas of each partition. Read when the cluster forms; `CLUSTER REPLICATION-FACTOR` "
        "changes it later."},
@@ -79,8 +78,7 @@ std::vector<Setting> ClusterRows() {
       {"redis-cluster-port", When::kAtStart, "0",
        IntegerKind{&Settings::redis_cluster_port, 0, 65535},
        "Second port for clients, which shows Redis Cluster and answers `MOVED`. 0 means none. "
-       "Needs "
-       "`cluster-view one-redis`."},
+       "Needs `cluster-view one-redis`."},
       {"redis-cluster-announce-port", When::kAtStart, "0",
        IntegerKind{&Settings::redis_cluster_announce_port, 0, 65535},
        "Port given to the clients of `redis-cluster-port`. 0 means that port."},
@@ -94,8 +92,7 @@ std::vector<Setting> ClusterRows() {
       {"pipeline-order", When::kShared, "connection",
        Enum<&Settings::pipeline_order>(kPipelineOrders),
        "Where commands are forwarded: all commands of a connection take effect in order, or only "
-       "those "
-       "within each partition, which is cheaper for writes."},
+       "those within each partition, which is cheaper for writes."},
       {"cluster-share-notifications", When::kShared, "no",
        BoolKind{&Settings::cluster_share_notifications},
        "Send keyspace notifications to the subscribers of all nodes, for clients that subscribe on "
