@@ -81,7 +81,7 @@ def _prepare(fleet: Deployment) -> None:
 def _run(options: argparse.Namespace, row: Row, name: str, fleet: Deployment) -> measure.Sample:
     nodes = fleet.nodes()
     if name.endswith(ONE):
-        [(_, _, (leader, *_))] = resp.slot_ranges(fleet.servers[0].port)
+        _, _, (leader, *_) = resp.slot_ranges(fleet.servers[0].port)[-1]  # The first entries list every node.
         nodes = f"127.0.0.1:{leader}"
     return measure.for_seconds(fleet, nodes, SECONDS * options.scale, commands=row.commands, pipeline=row.pipeline,
                                keys=KEYS)

@@ -139,7 +139,7 @@ def _run(options: argparse.Namespace, row: Row, system: str, fleet: Deployment) 
     try:
         is_profiled = options.profile and re.search(options.profile, system, re.IGNORECASE)
         with profile.profiled(fleet, f"{row.name} on {system}") if is_profiled else contextlib.nullcontext():
-            return row.run(argparse.Namespace(**vars(options), setup=row.setup), fleet)
+            return row.run(type(options)(**vars(options), setup=row.setup), fleet)
     except (OSError, RuntimeError, subprocess.SubprocessError, resp.ReplyError) as error:
         raise RunFailed(f"{row.name} has failed on {system}: {error}") from error
 
