@@ -1,12 +1,8 @@
 // libuv's loop, and all of its handles but streams.
 #include "tests/simulation/machine/uv_loop.h"
 
-#include <poll.h>
-
 #include <algorithm>
 #include <climits>
-
-#include "tests/simulation/machine/wrap.h"
 
 namespace sim {
 namespace {
@@ -96,13 +92,6 @@ void UvHandle::MarkReady() {
   if (loop.waiting_thread != nullptr) loop.waiting_thread->Wake(loop.machine.SchedulingDelay());
 }
 
-// The server polls only uv_backend_fd.
-WRAP(poll, int, (pollfd * files, nfds_t count, int timeout_ms), (files, count, timeout_ms)) {
-  auto& loop = Process::current()->Get<UvLoop>(files->fd);
-  loop.Wait(timeout_ms);
-  return loop.ready.empty() ? 0 : 1;
-}
-
 }  // namespace sim
 
 using sim::Process;
@@ -137,8 +126,6 @@ int uv_run(uv_loop_t* loop, uv_run_mode mode) {
 void uv_stop(uv_loop_t* loop) { UvLoop::Of(loop).stopped = true; }
 uint64_t uv_now(const uv_loop_t* loop) { return UvLoop::Of(loop).now_ms; }
 void uv_update_time(uv_loop_t* loop) { UvLoop::Of(loop).UpdateTime(); }
-int uv_backend_fd(const uv_loop_t* loop) { return UvLoop::Of(loop).file; }
-int uv_backend_timeout(const uv_loop_t* loop) { return UvLoop::Of(loop).TimeoutMs(); }
 
 void uv_close(uv_handle_t* handle, uv_close_cb close_cb) {
   UvHandle& own = UvHandle::Of(handle);
