@@ -175,7 +175,10 @@ raft::Index LogRetention::readable_after() const {
 
 // A new member or term makes the core's figure fall to 0 for a while.
 void LogRetention::FollowMembers() {
-  if (state_.keyspace().tally().record_bytes == 0 || membership_.alone()) {
+  const storage::Keyspace& keyspace = state_.keyspace();
+  const bool is_large = keyspace.tally().record_bytes != 0 ||
+                        (has_log() && keyspace.full_bytes() > held_log_bytes_max_ / 32);
+  if (!is_large || membership_.alone()) {
     everywhere_.is_held = false;
     return;
   }
@@ -260,7 +263,13 @@ void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
   if (everywhere_.last == state_.core().last().index) everywhere_.since_ms = monotonic_ms;
   if (everywhere_.is_held && monotonic_ms > everywhere_.since_ms + kAbsenceMsMax)
     everywhere_.is_held = false;
-  if (everywhere_.is_held && !MayHoldLog(everywhere_.index)) everywhere_.is_held = false;
+  if (everywhere_.is_held) {
+    const storage::Keyspace& keyspace = state_.keyspace();
+    const bool is_snapshot_cheaper =
+        has_log() && keyspace.tally().record_bytes == 0 &&
+        log_->SegmentBytesAbove(state_.id(), everywhere_.index) > 2 * keyspace.full_bytes();
+    everywhere_.is_held = !is_snapshot_cheaper && MayHoldLog(everywhere_.index);
+  }
   if (log_holds_.empty() && (had_holds || held_log_bytes_ != 0)) ReleaseLog();
 }
 

@@ -117,3 +117,27 @@ TEST_CASE("log holds: the shard's log becomes no longer than it may") {
   CHECK(longest < 400'000);  // The limit is checked once a second.
   CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
 }
+
+TEST_CASE("log holds: a large partition keeps the log for an absent member while that is cheaper") {
+  for (const auto& [absent_ms, snapshots] : {std::pair(3000U, 0U), std::pair(60'000U, 1U)}) {
+    PartitionCluster cluster({.seed = 7,
+                              .checkpoint_log_bytes = 8000,
+                              .kept_log_bytes = 1000,
+                              .held_log_bytes_max = 4 << 20,
+                              .window_bytes_max = 1000});
+    PartitionNode& leader = cluster.WaitForLeader();
+    for (int i = 0; i < 30; ++i) {
+      leader.Submit({"set", "page" + std::to_string(i), std::string(10'000, 'x')},
+                    [](const std::string&) {});
+    }
+    RunWriting(cluster, 2000);
+    const size_t before = SnapshotsSent(cluster);
+    PartitionNode& follower = cluster.node(&leader == &cluster.node(1) ? 2 : 1);
+    follower.Crash();
+    RunWriting(cluster, absent_ms);
+    follower.Start();
+    RunWriting(cluster, 10'000);
+    CHECK(SnapshotsSent(cluster) - before == snapshots);
+    CHECK(leader.host().checkpoints().log_bytes_since() < 20'000);
+  }
+}
