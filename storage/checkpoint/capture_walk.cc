@@ -7,6 +7,7 @@
 
 #include "storage/keyspace/value_codec.h"
 #include "storage/tier/keyspace/value_reference.h"
+#include "storage/types/element_buffer.h"
 
 namespace storage {
 namespace {
@@ -201,7 +202,9 @@ void CaptureWalk::Prefetch(const Table& table, const Table::SegmentRange& segmen
       if (item.type() == Type::kString) {
         prefetch(item.string().data(), std::min<size_t>(item.string().size() / kLineBytes + 1, 16));
       } else {
-        prefetch(item.pointer(), item.type() == Type::kHash ? 5 : 1);
+        const auto word = reinterpret_cast<uintptr_t>(item.pointer());
+        prefetch(reinterpret_cast<const void*>(word & ElementBuffer::kAddressMask),
+                 item.type() == Type::kHash ? 5 : 2);
       }
     });
   }

@@ -89,11 +89,6 @@ uint64_t Defragmenter::MoveValue(const KeyspaceState& state, Item& item, uint64_
                                  Mover& mover) {
   if (item.is_cold()) return 0;
   if (state.pins && state.pins->Has(item)) return 0;  // Views point into it.
-  const auto move = [&](auto& collection) {
-    auto* moved = cursor == 0 ? mover.Object(&collection) : &collection;
-    item.Store<void*>(item.pointer_offset(), moved);
-    return moved->Defragment(cursor, mover);
-  };
   switch (item.type()) {
     case Type::kString:
       if (item.has_flag(Item::kExternal) && !IsMappedBuffer(item.external_capacity())) {
@@ -102,11 +97,11 @@ uint64_t Defragmenter::MoveValue(const KeyspaceState& state, Item& item, uint64_
       }
       break;
     case Type::kList:
-      return move(item.list());
+      return item.list().Defragment(cursor, mover);
     case Type::kSet:
-      return move(item.set());
+      return item.set().Defragment(cursor, mover);
     case Type::kSortedSet:
-      return move(item.sorted_set());
+      return item.sorted_set().Defragment(cursor, mover);
     case Type::kHash:
       return item.hash().Defragment(cursor, mover);
     case Type::kStream:

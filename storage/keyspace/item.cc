@@ -42,6 +42,12 @@ char* NewNote(std::string_view packed) {
   return note;
 }
 
+template <typename Value>
+Value& Embedded(char* word) {
+  static_assert(sizeof(Value) == sizeof(void*) && alignof(Value) == 1);
+  return *reinterpret_cast<Value*>(word);
+}
+
 // Calls `visit` with the value of an item that is no string.
 size_t MeasureValue(const Item& item, const auto& visit) {
   switch (item.type()) {
@@ -88,20 +94,19 @@ int64_t ItemHead::NoteEndMs() const {
 
 Hash& Item::hash() {
   assert(type_ == Type::kHash && !is_cold());
-  static_assert(sizeof(Hash) == sizeof(void*) && alignof(Hash) == 1);
-  return *reinterpret_cast<Hash*>(bytes() + kCollectionOffset);
+  return Embedded<Hash>(bytes() + kCollectionOffset);
 }
 List& Item::list() {
   assert(type_ == Type::kList && !is_cold());
-  return *static_cast<List*>(pointer());
+  return Embedded<List>(bytes() + kCollectionOffset);
 }
 Set& Item::set() {
   assert(type_ == Type::kSet && !is_cold());
-  return *static_cast<Set*>(pointer());
+  return Embedded<Set>(bytes() + kCollectionOffset);
 }
 SortedSet& Item::sorted_set() {
   assert(type_ == Type::kSortedSet && !is_cold());
-  return *static_cast<SortedSet*>(pointer());
+  return Embedded<SortedSet>(bytes() + kCollectionOffset);
 }
 Stream& Item::stream() {
   assert(type_ == Type::kStream);
@@ -238,42 +243,26 @@ Item* ItemFactory::AdoptCollection(std::string_view key, Type type, void* collec
   const uint8_t flags = expire_at_ms == kNoExpiry ? uint8_t{0} : uint8_t{Item::kExpirySlot};
   Item* item = NewShell(key, type, flags, 0);
   if (flags != 0) item->set_expiry(expire_at_ms);
-  if (type == Type::kHash) {
-    const std::unique_ptr<Hash> hash(static_cast<Hash*>(collection));
-    new (&item->hash()) Hash(std::move(*hash));
-  } else {
-    item->Store<void*>(item->pointer_offset(), collection);
-  }
+  GiveCollection(item, collection);
   return item;
 }
 
+void ItemFactory::GiveCollection(Item* item, void* owned) {
+  if (item->type_ >= Type::kFamily) return item->Store(item->pointer_offset(), owned);
+  std::memcpy(item->bytes() + Item::kCollectionOffset, owned, sizeof(void*));
+  ::operator delete(owned);
+}
+
 Item* ItemFactory::NewCollection(std::string_view key, Type type, uint64_t hash_seed) {
-  void* collection = nullptr;
-  switch (type) {
-    case Type::kString:
-      break;
-    case Type::kList:
-      collection = new List;
-      break;
-    case Type::kSet:
-      collection = new Set(hash_seed);
-      break;
-    case Type::kSortedSet:
-      collection = new SortedSet(hash_seed);
-      break;
-    case Type::kHash: {
-      Item* item = NewShell(key, type, 0, 0);
-      new (&item->hash()) Hash(hash_seed);
-      return item;
-    }
-    case Type::kStream:
-      collection = new Stream;
-      break;
-    case Type::kFamily:
-      return NewFamily(key, new StandInValue, kNoExpiry);
-  }
-  assert(collection != nullptr);
-  return AdoptCollection(key, type, collection, kNoExpiry);
+  assert(type != Type::kString);
+  if (type == Type::kFamily) return NewFamily(key, new StandInValue, kNoExpiry);
+  if (type == Type::kStream) return AdoptCollection(key, type, new Stream, kNoExpiry);
+  Item* item = NewShell(key, type, 0, 0);
+  if (type == Type::kList) new (&item->list()) List;
+  if (type == Type::kSet) new (&item->set()) Set(hash_seed);
+  if (type == Type::kSortedSet) new (&item->sorted_set()) SortedSet(hash_seed);
+  if (type == Type::kHash) new (&item->hash()) Hash(hash_seed);
+  return item;
 }
 
 Item* ItemFactory::CloneShell(const Item& item) {
@@ -287,12 +276,12 @@ Item* ItemFactory::CloneShell(const Item& item) {
 Item* ItemFactory::CloneSmall(const Item& item) {
   assert(item.is_inline() || item.is_packed());
   Item* clone = CloneShell(item);
-  const auto point_to = [clone](void* value) { clone->Store(clone->pointer_offset(), value); };
-  if (item.type_ == Type::kList) point_to(new List(item.list().Clone()));
-  if (item.type_ == Type::kSet) point_to(item.set().ClonePacked().release());
-  if (item.type_ == Type::kSortedSet) point_to(item.sorted_set().ClonePacked().release());
+  if (item.type_ == Type::kList) new (&clone->list()) List(item.list().Clone());
+  if (item.type_ == Type::kSet) GiveCollection(clone, item.set().ClonePacked().release());
+  if (item.type_ == Type::kSortedSet)
+    GiveCollection(clone, item.sorted_set().ClonePacked().release());
   if (item.type_ == Type::kHash) new (&clone->hash()) Hash(item.hash().ClonePacked());
-  if (item.type_ == Type::kFamily) point_to(item.family().Clone().release());
+  if (item.type_ == Type::kFamily) GiveCollection(clone, item.family().Clone().release());
   return clone;
 }
 
@@ -304,17 +293,13 @@ void ItemFactory::FreeValue(Item* item) {
       if (!IsMappedBuffer(item->external_capacity())) return std::free(item->pointer());
       return UnmapBuffer(MutableString(item), item->external_capacity());
     case Type::kList:
-      delete &item->list();
-      return;
+      return std::destroy_at(&item->list());
     case Type::kSet:
-      delete &item->set();
-      return;
+      return std::destroy_at(&item->set());
     case Type::kSortedSet:
-      delete &item->sorted_set();
-      return;
+      return std::destroy_at(&item->sorted_set());
     case Type::kHash:
-      item->hash().~Hash();
-      return;
+      return std::destroy_at(&item->hash());
     case Type::kStream:
       delete &item->stream();
       return;
@@ -450,7 +435,7 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, u
   if (shaped->has_flag(Item::kNoteSlot))
     shaped->set_note_pointer(item->has_note() ? item->note_pointer() : nullptr);
   if (item->type_ != Type::kString) {
-    // This also relocates an embedded Hash, which consists of one pointer.
+    // This also relocates an embedded collection, which is one word.
     shaped->Store<void*>(shaped->pointer_offset(), item->pointer());
     std::free(item);
     return shaped;

@@ -1,5 +1,5 @@
 // One key with its value; table slots point to items. A short string is stored in the item. A
-// collection is a pointer, except that a Hash is itself one pointer and is embedded.
+// list, set, sorted set or hash is one word, and is embedded. Other values are pointers.
 //
 // An item is one allocation, so that reading a short string costs one cache miss:
 //   header (16 bytes) | expiry i64, if it ever had one | value pointer, unless inline |
@@ -272,7 +272,7 @@ class ItemFactory {
   static Item* AppendPiece(Item* item, std::string_view bytes, size_t final_size);
 
   // Change the key or expiry and keep the value, access bits and flags. The old item is freed
-  // unless it is changed in place. That invalidates references to an inline string or a Hash.
+  // unless it is changed in place. That invalidates references to an embedded value.
   static Item* Rekey(Item* item, std::string_view key);
   static Item* WithExpiry(Item* item, int64_t expire_at_ms);
   // Takes the result of Note::Pack. The item moves only when it gets its first note.
@@ -307,6 +307,7 @@ class ItemFactory {
   static Item* Reshape(Item* item, std::string_view key, bool expiry_slot, uint8_t more_slots = 0);
   static size_t CapacityOf(const Item& string);
   static Item* Reserve(Item* item, size_t capacity, bool owns_buffer);
+  static void GiveCollection(Item* item, void* owned);
   static void FreeValue(Item* item);
 };
 

@@ -1,132 +1,96 @@
 #include "storage/types/intset.h"
 
+#include <algorithm>
 #include <cassert>
-#include <cstdlib>
 #include <cstring>
-
-#include "storage/types/mover.h"
-#include "storage/types/size_class.h"
 
 namespace storage {
 
 namespace {
 
-uint8_t WidthOf(int64_t value) {
+size_t WidthOf(int64_t value) {
   if (value == static_cast<int16_t>(value)) return 2;
   return value == static_cast<int32_t>(value) ? 4 : 8;
 }
 
+struct IntegerArray {
+  explicit IntegerArray(const ElementBuffer::Extent& extent)
+      : data(extent.data), count(extent.count) {
+    while (count * width < extent.bytes) width *= 2;
+  }
+
+  int64_t At(size_t index) const {
+    const char* from = data + index * width;
+    if (width == 2) return base::GetInteger<int16_t>(from);
+    return width == 4 ? base::GetInteger<int32_t>(from) : base::GetInteger<int64_t>(from);
+  }
+  size_t LowerBound(int64_t value) const {
+    size_t low = 0;
+    for (size_t high = count; low < high;) {
+      const size_t middle = (low + high) / 2;
+      if (At(middle) < value) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
+    }
+    return low;
+  }
+  bool HasAt(size_t index, int64_t value) const { return index < count && At(index) == value; }
+
+  const char* data;
+  size_t count;
+  size_t width = 2;
+};
+
 }  // namespace
 
-IntSet::~IntSet() { std::free(data_); }
-
-void IntSet::Clear() {
-  std::free(data_);
-  data_ = nullptr;
-  size_ = capacity_ = 0;
-  width_ = 2;
-}
-
-void IntSet::CopyFrom(const IntSet& other) {
-  Clear();
-  if (other.size_ == 0) return;
-  data_ = static_cast<char*>(std::malloc(other.capacity_));
-  assert(data_ != nullptr);
-  std::memcpy(data_, other.data_, size_t{other.size_} * other.width_);
-  size_ = other.size_;
-  capacity_ = other.capacity_;
-  width_ = other.width_;
-}
-
 int64_t IntSet::At(size_t index) const {
-  assert(index < size_);
-  const char* from = data_ + index * width_;
-  if (width_ == 2) {
-    int16_t value;
-    std::memcpy(&value, from, sizeof(value));
-    return value;
-  }
-  if (width_ == 4) {
-    int32_t value;
-    std::memcpy(&value, from, sizeof(value));
-    return value;
-  }
-  int64_t value;
-  std::memcpy(&value, from, sizeof(value));
-  return value;
-}
-
-void IntSet::Put(size_t index, int64_t value) {
-  std::memcpy(data_ + index * width_, &value, width_);  // Little-endian: the low bytes come first.
-}
-
-size_t IntSet::LowerBound(int64_t value) const {
-  size_t low = 0;
-  size_t high = size_;
-  while (low < high) {
-    const size_t middle = (low + high) / 2;
-    if (At(middle) < value) {
-      low = middle + 1;
-    } else {
-      high = middle;
-    }
-  }
-  return low;
+  assert(index < size());
+  return IntegerArray(buffer_.extent()).At(index);
 }
 
 bool IntSet::Contains(int64_t value) const {
-  if (WidthOf(value) > width_) return false;
-  const size_t index = LowerBound(value);
-  return index < size_ && At(index) == value;
-}
-
-void IntSet::Reserve(size_t bytes) {
-  const size_t capacity = AllocatedSize(bytes);
-  data_ = static_cast<char*>(std::realloc(data_, capacity));
-  assert(data_ != nullptr);
-  capacity_ = static_cast<uint32_t>(capacity);
-}
-
-void IntSet::Widen(uint8_t width) {
-  if (size_t{size_} * width > capacity_) Reserve(size_t{size_} * width);
-  // Copy backwards, so that no value is overwritten before it is read.
-  const uint8_t old_width = width_;
-  for (size_t i = size_; i-- > 0;) {
-    width_ = old_width;
-    const int64_t value = At(i);
-    width_ = width;
-    Put(i, value);
-  }
-  width_ = width;
+  const IntegerArray array(buffer_.extent());
+  return array.HasAt(array.LowerBound(value), value);
 }
 
 bool IntSet::Add(int64_t value) {
-  if (WidthOf(value) > width_) Widen(WidthOf(value));
-  const size_t index = LowerBound(value);
-  if (index < size_ && At(index) == value) return false;
-  if ((size_t{size_} + 1) * width_ > capacity_) Reserve((size_t{size_} + 1) * width_);
-  char* at = data_ + index * width_;
-  std::memmove(at + width_, at, (size_ - index) * width_);
-  Put(index, value);
-  ++size_;
+  ElementBuffer::Extent extent = buffer_.extent();
+  IntegerArray old(extent);
+  const size_t index = old.LowerBound(value);
+  if (old.HasAt(index, value)) return false;
+  const size_t width = std::max(old.width, WidthOf(value));
+  const size_t bytes = (old.count + 1) * width;
+  if (bytes > extent.capacity) buffer_.MoveTo(extent, buffer_.CapacityFor(bytes), 0);
+  old.data = extent.data;
+  // Little-endian: the low bytes come first.
+  const auto put = [&](size_t at, int64_t number) {
+    std::memcpy(extent.data + at * width, &number, width);
+  };
+  // Widen backwards, so that no value is overwritten before it is read.
+  for (size_t i = width > old.width ? old.count : 0; i-- > 0;) put(i, old.At(i));
+  char* const gap = extent.data + index * width;
+  std::memmove(gap + width, gap, (old.count - index) * width);
+  put(index, value);
+  extent.bytes = bytes;
+  ++extent.count;
+  buffer_.Store(extent);
   return true;
 }
 
 bool IntSet::Remove(int64_t value) {
-  if (WidthOf(value) > width_) return false;
-  const size_t index = LowerBound(value);
-  if (index == size_ || At(index) != value) return false;
-  char* at = data_ + index * width_;
-  std::memmove(at, at + width_, (size_ - index - 1) * width_);
-  --size_;
-  if (size_ == 0) {
-    Clear();
-  } else if (AllocatedSize(size_t{size_} * width_) <= capacity_ / 2) {
-    Reserve(size_t{size_} * width_);
-  }
+  ElementBuffer::Extent extent = buffer_.extent();
+  const IntegerArray old(extent);
+  const size_t index = old.LowerBound(value);
+  if (!old.HasAt(index, value)) return false;
+  char* const gap = extent.data + index * old.width;
+  std::memmove(gap, gap + old.width, (old.count - index - 1) * old.width);
+  extent.bytes -= old.width;
+  --extent.count;
+  buffer_.ShrinkIfSparse(extent);
+  buffer_.Store(extent);
   return true;
 }
-
-void IntSet::Defragment(Mover& mover) { data_ = mover.Block(data_, capacity_); }
 
 }  // namespace storage

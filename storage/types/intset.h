@@ -2,40 +2,27 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
-#include <string_view>
+
+#include "storage/types/element_buffer.h"
 
 namespace storage {
 
-class Mover;
-
 class IntSet {
  public:
-  IntSet() = default;
-  IntSet(const IntSet&) = delete;
-  IntSet& operator=(const IntSet&) = delete;
-  ~IntSet();
+  explicit IntSet(uint32_t seed) : buffer_(WordTag::kIntegers, seed) {}
 
   bool Add(int64_t value);     // True if it is new.
   bool Remove(int64_t value);  // True if it was there.
   bool Contains(int64_t value) const;
   int64_t At(size_t index) const;
-  size_t size() const { return size_; }
-  size_t memory_bytes() const { return capacity_; }
-  void Clear();
-  void CopyFrom(const IntSet& other);  // With the same capacity.
-  void Defragment(Mover& mover);
+  size_t size() const { return buffer_.count(); }
+  uint32_t seed() const { return *buffer_.seed(); }
+  size_t memory_bytes() const { return buffer_.memory_bytes(); }
+  void CopyFrom(const IntSet& other) { buffer_ = other.buffer_.Clone(); }
+  void Defragment(Mover& mover) { buffer_.Defragment(mover); }
 
  private:
-  size_t LowerBound(int64_t value) const;
-  void Put(size_t index, int64_t value);
-  void Widen(uint8_t width);
-  void Reserve(size_t bytes);
-
-  char* data_ = nullptr;
-  uint32_t size_ = 0;
-  uint32_t capacity_ = 0;  // Bytes.
-  uint8_t width_ = 2;
+  ElementBuffer buffer_;
 };
 
 }  // namespace storage

@@ -28,15 +28,35 @@ struct List::Full {
   Journal<List>* journal = nullptr;
 };
 
-List::List() = default;
-List::~List() = default;
-List::List(List&& other) noexcept = default;
+List::List() : packed_() {}
+List::List(List&& other) noexcept : packed_() { *this = std::move(other); }
+
+List::~List() {
+  if (!packed()) TakeFull();
+  packed_.~Packed();
+}
+
+std::unique_ptr<List::Full> List::TakeFull() {
+  std::unique_ptr<Full> full(full_.get());
+  new (&packed_) Packed();
+  return full;
+}
+
+void List::SetFull(std::unique_ptr<Full> full) {
+  if (!packed()) TakeFull();
+  packed_.~Packed();
+  new (&full_) FullPointer(full.release());
+}
 
 List& List::operator=(List&& other) noexcept {
   assert(packed() || full_->journal == nullptr);  // This could not be undone.
   assert(packed() || full_->list.views().empty());
-  packed_ = std::move(other.packed_);
-  full_.swap(other.full_);
+  if (!packed()) TakeFull();
+  if (other.packed()) {
+    packed_ = std::move(other.packed_);
+  } else {
+    SetFull(other.TakeFull());
+  }
   return *this;
 }
 
@@ -57,8 +77,9 @@ void List::ConvertFor(std::span<const std::string_view> elements, const Threshol
 }
 
 void List::ConvertToBlocks() {
-  full_ = std::make_unique<Full>();
-  if (packed_.count() > 0) full_->list.AppendBlock(std::exchange(packed_, {}));
+  auto full = std::make_unique<Full>();
+  if (packed_.count() > 0) full->list.AppendBlock(std::exchange(packed_, {}));
+  SetFull(std::move(full));
 }
 
 void List::PackIfSmall(const Thresholds& thresholds) {
@@ -67,14 +88,11 @@ void List::PackIfSmall(const Thresholds& thresholds) {
   BlockLimits half = LimitsOf(thresholds);
   (half.entries == SIZE_MAX ? half.bytes : half.entries) /= 2;
   if (!half.Allow(blocks().front(), 0, 0)) return;
-  packed_.Append(blocks().front());
-  std::unique_ptr<Full> full = std::move(full_);
+  std::unique_ptr<Full> full = TakeFull();
+  packed_.Append(full->list.blocks().front());
   // This step also takes back whatever happens to the packed list afterwards.
   if (Journal<List>* journal = std::exchange(full->journal, nullptr)) {
-    journal->Add([full = std::move(full)](List& list) mutable {
-      list.packed_ = Packed();
-      list.full_ = std::move(full);
-    });
+    journal->Add([full = std::move(full)](List& list) mutable { list.SetFull(std::move(full)); });
   }
 }
 
@@ -183,13 +201,16 @@ void List::ForRangeWhile(size_t first, size_t last, bool reverse,
   const BlockList::Spot spot = BlockList::Find(blocks(), size(), reverse ? last : first);
   const Packed* block = &blocks()[spot.block];
   Packed::Position position = block->At(spot.index);
+  Packed::Position end = block->end();
   for (; visit(Packed::Read(position, digits)) && --left > 0;) {
     if (reverse) {
       if (position == block->begin()) position = (--block)->end();
       position = Packed::Previous(position);
     } else {
       position = Packed::Next(position);
-      if (position == block->end()) position = (++block)->begin();
+      if (position != end) continue;
+      position = (++block)->begin();
+      end = block->end();
     }
   }
 }
@@ -212,9 +233,8 @@ List List::Clone() const {
 size_t List::longest_record_bytes() const { return full_->list.longest_block_bytes(); }
 
 size_t List::memory_bytes() const {
-  const size_t own = AllocatedSize(sizeof(*this));
-  if (packed()) return own + packed_.memory_bytes();
-  return own + AllocatedSize(sizeof(Full)) + full_->list.memory_bytes();
+  if (packed()) return packed_.memory_bytes();
+  return AllocatedSize(sizeof(Full)) + full_->list.memory_bytes();
 }
 
 // blocks varint, then of each: elements varint | bytes varint | the bytes
@@ -249,7 +269,7 @@ uint64_t List::Defragment(uint64_t cursor, Mover& mover) {
     packed_.Defragment(mover);
     return 0;
   }
-  if (cursor == 0) mover.Owned(full_);
+  if (cursor == 0) full_ = FullPointer(mover.Object(full_.get()));
   return full_->list.Defragment(cursor, mover);
 }
 

@@ -59,9 +59,9 @@ class List {
   // Visits the blocks in order.
   void ForEachBlock(base::FunctionRef<void(const Packed&)> visit) const;
   List Clone() const;
-  size_t memory_bytes() const;          // O(1), the object itself included.
+  size_t memory_bytes() const;          // O(1), without the object itself.
   size_t longest_record_bytes() const;  // See RecordSizes. It must not be packed.
-  bool packed() const { return full_ == nullptr; }
+  bool packed() const { return TagOf(this) == WordTag::kPacked; }
   const char* encoding() const { return packed() ? "listpack" : "quicklist"; }
   void set_journal(Journal<List>* journal);  // See journal.h. The list must not be packed.
 
@@ -81,13 +81,16 @@ class List {
   std::string Take(size_t index);
   void ConvertFor(std::span<const std::string_view> elements, const Thresholds& thresholds);
   void ConvertToBlocks();
+  std::unique_ptr<Full> TakeFull();  // It leaves an empty, packed list.
+  void SetFull(std::unique_ptr<Full> full);
   void Insert(size_t index, std::string_view element, const Thresholds& thresholds);
   void RecordErase(size_t first, size_t count);
 
-  // A keyspace may hold millions of small lists, so each is kept to 32 bytes besides its contents.
-  Packed packed_;               // Empty if there is a Full.
-  std::unique_ptr<Full> full_;  // Null while the list is packed.
+  // A keyspace may hold millions of small lists, so an Item embeds this word.
+  union {
+    Packed packed_;
+    FullPointer<Full> full_;
+  };
 };
-static_assert(sizeof(List) == 32);
 
 }  // namespace storage

@@ -1,11 +1,6 @@
 #include "storage/types/packed.h"
 
 #include <cassert>
-#include <cstdlib>
-#include <utility>
-
-#include "storage/types/mover.h"
-#include "storage/types/size_class.h"
 
 namespace storage {
 
@@ -131,16 +126,6 @@ char* Packed::WriteBack(char* to, size_t size) {
   return to;
 }
 
-Packed::~Packed() { std::free(data_); }
-
-void Packed::Swap(Packed& other) {
-  std::swap(data_, other.data_);
-  std::swap(capacity_, other.capacity_);
-  std::swap(start_, other.start_);
-  std::swap(bytes_, other.bytes_);
-  std::swap(count_, other.count_);
-}
-
 size_t Packed::SizeOfLong(Position position) {
   const Shape shape = ShapeOf(position);
   return shape.head + shape.data;
@@ -164,13 +149,13 @@ Packed::Position Packed::Previous(Position position) {
 }
 
 Packed::Position Packed::At(size_t index) const {
-  if (index < count_ - index) {
+  if (index < count() - index) {
     Position position = begin();
     for (; index > 0; --index) position = Next(position);
     return position;
   }
   Position position = end();
-  for (size_t i = count_; i > index; --i) position = Previous(position);
+  for (size_t i = count(); i > index; --i) position = Previous(position);
   return position;
 }
 
@@ -194,83 +179,62 @@ std::string_view Packed::Read(Position position, IntegerBuffer& buffer) {
   return {position + shape.head, shape.data};
 }
 
-void Packed::MoveTo(size_t capacity, size_t start) {
-  assert(start + bytes_ <= capacity);
-  assert(capacity <= UINT32_MAX);
-  char* data = static_cast<char*>(std::malloc(capacity));
-  assert(data != nullptr);
-  if (bytes_ > 0) std::memcpy(data + start, data_ + start_, bytes_);
-  std::free(data_);
-  data_ = data;
-  capacity_ = static_cast<uint32_t>(capacity);
-  start_ = static_cast<uint32_t>(start);
-}
-
-char* Packed::Open(size_t offset, size_t gap) {
-  assert(offset <= bytes_);
-  assert(bytes_ + gap <= kBytesMax);
-  const bool towards_front = offset < bytes_ / 2 || (offset == 0 && bytes_ > 0);
-  const size_t slack = capacity_ - bytes_;
-  if (slack < gap) {
-    const size_t capacity = AllocatedSize(bytes_ + gap);
-    MoveTo(capacity, towards_front ? capacity - bytes_ : 0);
+char* Packed::Open(size_t offset, size_t gap, size_t count) {
+  ElementBuffer::Extent extent = buffer_.extent();
+  const size_t bytes = extent.bytes;
+  assert(offset <= bytes);
+  assert(bytes + gap <= kBytesMax);
+  const bool towards_front = offset < bytes / 2 || (offset == 0 && bytes > 0);
+  if (extent.capacity - bytes < gap) {
+    const size_t capacity = buffer_.CapacityFor(bytes + gap);
+    buffer_.MoveTo(extent, capacity, towards_front ? capacity - bytes : 0);
   }
-  const size_t back_slack = capacity_ - bytes_ - start_;
+  const size_t back_slack = extent.capacity - bytes - extent.start;
   // An end without slack gets it from the other: all it needs, and half of what is left over.
-  if (towards_front ? start_ < gap : back_slack < gap) {
-    const size_t half = (capacity_ - bytes_ - gap) / 2;
+  if (towards_front ? extent.start < gap : back_slack < gap) {
+    const size_t half = (extent.capacity - bytes - gap) / 2;
     const size_t start = towards_front ? gap + half : half;
-    std::memmove(data_ + start, data_ + start_, bytes_);
-    start_ = static_cast<uint32_t>(start);
+    std::memmove(extent.data + start, extent.begin(), bytes);
+    extent.start = start;
   }
   if (towards_front) {
-    std::memmove(data_ + start_ - gap, data_ + start_, offset);
-    start_ -= static_cast<uint32_t>(gap);
-  } else if (offset < bytes_) {
-    char* at = data_ + start_ + offset;
-    std::memmove(at + gap, at, bytes_ - offset);
+    std::memmove(extent.begin() - gap, extent.begin(), offset);
+    extent.start -= gap;
+  } else if (offset < bytes) {
+    std::memmove(extent.begin() + offset + gap, extent.begin() + offset, bytes - offset);
   }
-  bytes_ += static_cast<uint32_t>(gap);
-  return data_ + start_ + offset;
+  extent.bytes += gap;
+  extent.count += count;
+  buffer_.Store(extent);
+  return extent.begin() + offset;
 }
 
 Packed::Position Packed::Insert(Position before, const PackedElement& element) {
-  const size_t offset = data_ == nullptr ? 0 : static_cast<size_t>(before - begin());
-  char* to = Open(offset, element.stored_size());
+  char* to = Open(static_cast<size_t>(before - begin()), element.stored_size(), 1);
   element.WriteTo(to);
-  ++count_;
   return to;
 }
 
 void Packed::PushFront(const PackedElement& element) { Insert(begin(), element); }
 
 Packed::Position Packed::Erase(Position first, Position last, size_t count) {
-  assert(count <= count_);
-  const size_t offset = static_cast<size_t>(first - begin());
-  const size_t gap = static_cast<size_t>(last - first);
-  const size_t behind = bytes_ - offset - gap;
-  char* at = data_ + start_ + offset;
+  if (first == last) return first;
+  ElementBuffer::Extent extent = buffer_.extent();
+  assert(count <= extent.count);
+  const auto offset = static_cast<size_t>(first - extent.begin());
+  const auto gap = static_cast<size_t>(last - first);
+  const size_t behind = extent.bytes - offset - gap;
   if (offset < behind) {
-    std::memmove(data_ + start_ + gap, data_ + start_, offset);
-    start_ += static_cast<uint32_t>(gap);
+    std::memmove(extent.begin() + gap, extent.begin(), offset);
+    extent.start += gap;
   } else {
-    std::memmove(at, at + gap, behind);
+    std::memmove(extent.begin() + offset, last, behind);
   }
-  bytes_ -= static_cast<uint32_t>(gap);
-  count_ -= static_cast<uint32_t>(count);
-  ShrinkIfSparse();
-  return begin() + offset;
-}
-
-void Packed::ShrinkIfSparse() {
-  // Shrink once half of the buffer is unused. The removals amortise the copy.
-  if (bytes_ == 0) {
-    std::free(data_);
-    data_ = nullptr;
-    capacity_ = start_ = 0;
-  } else if (const size_t capacity = AllocatedSize(bytes_); capacity <= capacity_ / 2) {
-    MoveTo(capacity, 0);
-  }
+  extent.bytes -= gap;
+  extent.count -= count;
+  buffer_.ShrinkIfSparse(extent);
+  buffer_.Store(extent);
+  return extent.begin() + offset;
 }
 
 Packed::Position Packed::Replace(Position position, const PackedElement& element) {
@@ -278,45 +242,34 @@ Packed::Position Packed::Replace(Position position, const PackedElement& element
   const size_t new_size = element.stored_size();
   size_t offset = static_cast<size_t>(position - begin());
   if (new_size > old_size) {
-    Open(offset, new_size - old_size);
+    Open(offset, new_size - old_size, 0);
   } else if (new_size < old_size) {
     Erase(position, position + (old_size - new_size), 0);
   }
-  char* to = data_ + start_ + offset;
+  char* to = buffer_.extent().begin() + offset;
   element.WriteTo(to);
   return to;
 }
 
 Packed Packed::SplitOff(Position from, size_t count) {
   Packed tail;
-  const size_t bytes = static_cast<size_t>(end() - from);
-  if (bytes == 0) return tail;
-  tail.MoveTo(AllocatedSize(bytes), 0);
-  std::memcpy(tail.data_, from, bytes);
-  tail.bytes_ = static_cast<uint32_t>(bytes);
-  tail.count_ = static_cast<uint32_t>(count);
+  tail.AppendRaw({from, end()}, count);
   Erase(from, end(), count);
   return tail;
 }
 
-void Packed::Append(const Packed& other) {
-  if (other.bytes_ == 0) return;
-  char* to = Open(bytes_, other.bytes_);
-  std::memcpy(to, other.begin(), other.bytes_);
-  count_ += other.count_;
+void Packed::AppendRaw(std::string_view elements, size_t count) {
+  if (!elements.empty()) elements.copy(Open(bytes(), elements.size(), count), elements.size());
 }
 
 Packed Packed::Clone() const {
   Packed clone;
-  if (bytes_ == 0) return clone;
-  clone.MoveTo(capacity_, start_);
-  std::memcpy(clone.data_ + start_, begin(), bytes_);
-  clone.bytes_ = bytes_;
-  clone.count_ = count_;
+  clone.buffer_ = buffer_.Clone();
   return clone;
 }
 
-std::optional<Packed> Packed::FromRaw(std::string_view raw, size_t count, bool odd_verbatim) {
+std::optional<Packed> Packed::FromRaw(std::string_view raw, size_t count, bool odd_verbatim,
+                                      std::optional<uint32_t> seed) {
   if (raw.size() > kBytesMax || count > raw.size()) return std::nullopt;
   std::string_view rest = raw;
   for (size_t i = 0; i < count; ++i) {
@@ -343,15 +296,9 @@ std::optional<Packed> Packed::FromRaw(std::string_view raw, size_t count, bool o
     rest.remove_prefix(size + BackSize(size));
   }
   if (!rest.empty()) return std::nullopt;
-  Packed packed;
-  if (raw.empty()) return packed;
-  packed.MoveTo(AllocatedSize(raw.size()), 0);
-  std::memcpy(packed.data_, raw.data(), raw.size());
-  packed.bytes_ = static_cast<uint32_t>(raw.size());
-  packed.count_ = static_cast<uint32_t>(count);
+  Packed packed = seed ? Packed(*seed) : Packed();
+  packed.AppendRaw(raw, count);
   return packed;
 }
-
-void Packed::Defragment(Mover& mover) { data_ = mover.Block(data_, capacity_); }
 
 }  // namespace storage

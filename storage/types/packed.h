@@ -12,7 +12,7 @@
 //   back  the size of head and data, in seven-bit groups that are read backwards. The last byte
 //         holds the lowest group. The top bit means that more groups precede it.
 //
-// It costs what Redis's listpack costs, less its header. Text that FormatInteger could have written
+// It costs what Redis's listpack costs. Text that FormatInteger could have written
 // is always stored as an integer, in the shortest form, so equal strings have equal bytes.
 //
 // A Position is a pointer to an element, or end(). Every change invalidates all positions except
@@ -24,11 +24,10 @@
 #include <optional>
 #include <string_view>
 
+#include "storage/types/element_buffer.h"
 #include "storage/types/number.h"
 
 namespace storage {
-
-class Mover;
 
 // An element with a precomputed head, for searching or storing.
 class PackedElement {
@@ -67,15 +66,10 @@ class Packed {
   static constexpr size_t kBytesMax = size_t{1} << 31;
 
   Packed() = default;
-  Packed(Packed&& other) noexcept { Swap(other); }
-  Packed& operator=(Packed&& other) noexcept {
-    Swap(other);
-    return *this;
-  }
-  ~Packed();
+  explicit Packed(uint32_t seed) : buffer_(WordTag::kPacked, seed) {}  // See ElementBuffer.
 
-  Position begin() const { return data_ + start_; }
-  Position end() const { return data_ + start_ + bytes_; }
+  Position begin() const { return raw().data(); }
+  Position end() const { return raw().data() + raw().size(); }
   static Position Next(Position position) {
     const uint8_t first = static_cast<uint8_t>(*position);
     if (first < 0x80) return position + 2;
@@ -98,9 +92,10 @@ class Packed {
   static std::string_view Read(Position position, IntegerBuffer& buffer);
   static std::optional<int64_t> ReadInteger(Position position);  // Empty for a string.
 
-  size_t count() const { return count_; }
-  size_t bytes() const { return bytes_; }
-  size_t memory_bytes() const { return capacity_; }
+  size_t count() const { return buffer_.count(); }
+  size_t bytes() const { return raw().size(); }
+  size_t memory_bytes() const { return buffer_.memory_bytes(); }
+  uint32_t seed() const { return *buffer_.seed(); }
 
   Position Insert(Position before, const PackedElement& element);  // Returns the new element.
   Position Erase(Position first, Position last, size_t count);     // Returns the next element.
@@ -109,30 +104,29 @@ class Packed {
   void PushBack(const PackedElement& element) { Insert(end(), element); }
   // Moves the `count` elements from `from` to the end into a new Packed.
   Packed SplitOff(Position from, size_t count);
-  void Append(const Packed& other);
+  void Append(const Packed& other) { AppendRaw(other.raw(), other.count()); }
   Packed Clone() const;  // With the same capacity.
-  void Defragment(Mover& mover);
+  void Defragment(Mover& mover) { buffer_.Defragment(mover); }
 
-  std::string_view raw() const { return {data_ + start_, bytes_}; }
+  std::string_view raw() const {
+    const ElementBuffer::Extent extent = buffer_.extent();
+    return {extent.begin(), extent.bytes};
+  }
   // Returns nullopt unless `raw` is exactly `count` elements in canonical encoding. With
   // `odd_verbatim`, elements at odd indexes may be strings that look like integers.
   static std::optional<Packed> FromRaw(std::string_view raw, size_t count,
-                                       bool odd_verbatim = false);
+                                       bool odd_verbatim = false,
+                                       std::optional<uint32_t> seed = std::nullopt);
 
  private:
   static Position NextOfLong(Position position);
   static size_t SizeOfLong(Position position);
-  void Swap(Packed& other);
-  // Opens a gap at `offset` (from begin()), taking slack from whichever end moves fewer bytes.
-  char* Open(size_t offset, size_t gap);
-  void MoveTo(size_t capacity, size_t start);
-  void ShrinkIfSparse();
+  // Opens a gap for `count` elements at `offset` (from begin()), taking slack from whichever end
+  // moves fewer bytes.
+  char* Open(size_t offset, size_t gap, size_t count);
+  void AppendRaw(std::string_view elements, size_t count);
 
-  char* data_ = nullptr;
-  uint32_t capacity_ = 0;
-  uint32_t start_ = 0;  // Slack in front, which makes changes cheap at both ends.
-  uint32_t bytes_ = 0;
-  uint32_t count_ = 0;
+  ElementBuffer buffer_;  // With slack in front, which makes changes cheap at both ends.
 };
 
 }  // namespace storage

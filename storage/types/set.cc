@@ -43,30 +43,20 @@ size_t MemberNodeSize(const char* node) {
 
 }  // namespace
 
-Set::Set(uint64_t seed) : integers_(), seed_((seed ^ seed >> 30) & 0x3fffffff) {}
+Set::Set(uint64_t seed) : integers_((seed ^ seed >> 30) & 0x3fffffff) {}
 
-Set::~Set() {
-  Become(Kind::kIntegers);
-  integers_.~IntSet();
+Set::~Set() { DestroyContents(); }
+
+void Set::DestroyContents() {
+  if (kind() == Kind::kIntegers) return integers_.~IntSet();
+  if (kind() == Kind::kPacked) return packed_.~Packed();
+  full_->table.ForEach([](char* node) { std::free(node); });
+  delete full_.get();
 }
 
-void Set::Become(Kind kind) {
-  if (this->kind() == Kind::kIntegers) {
-    integers_.~IntSet();
-  } else if (this->kind() == Kind::kPacked) {
-    packed_.~Packed();
-  } else {
-    full_->table.ForEach([](char* node) { std::free(node); });
-    delete full_;
-  }
-  kind_ = static_cast<uint32_t>(kind) & 3;
-  if (kind == Kind::kIntegers) {
-    new (&integers_) IntSet();
-  } else if (kind == Kind::kPacked) {
-    new (&packed_) Packed();
-  } else {
-    full_ = new Full(seed_);
-  }
+void Set::BecomePacked(Packed packed) {
+  DestroyContents();
+  new (&packed_) Packed(std::move(packed));
 }
 
 size_t Set::size() const {
@@ -81,12 +71,11 @@ const char* Set::encoding() const {
 
 std::unique_ptr<Set> Set::ClonePacked() const {
   assert(packed());
-  auto clone = std::make_unique<Set>(uint64_t{seed_});
+  auto clone = std::make_unique<Set>(seed());
   if (kind() == Kind::kIntegers) {
     clone->integers_.CopyFrom(integers_);
   } else {
-    clone->Become(Kind::kPacked);
-    clone->packed_ = packed_.Clone();
+    clone->BecomePacked(packed_.Clone());
   }
   return clone;
 }
@@ -103,7 +92,7 @@ Packed::Position Set::FindPacked(std::string_view member) const {
 void Set::Expect(std::string_view first, size_t count, const Thresholds& thresholds) {
   if (!packed()) return;
   if (size() == 0 && (count > thresholds.set_intset_max || !ParseInteger(first)))
-    Become(Kind::kPacked);
+    BecomePacked(Packed(seed()));
   if (count > (kind() == Kind::kPacked ? thresholds.set_packed_entries : thresholds.set_intset_max))
     ConvertToTable();
 }
@@ -139,20 +128,19 @@ void Set::ConvertFor(std::string_view member, const Thresholds& thresholds) {
       longest > thresholds.set_packed_value) {
     return ConvertToTable();
   }
-  Packed packed;
+  Packed packed(seed());
   for (size_t i = 0; i < integers_.size(); ++i) packed.PushBack(PackedElement(integers_.At(i)));
-  Become(Kind::kPacked);
-  packed_ = std::move(packed);
+  BecomePacked(std::move(packed));
 }
 
 void Set::ConvertToTable() {
-  auto full = std::make_unique<Full>(uint64_t{seed_});
+  auto full = std::make_unique<Full>(seed());
   ForEach([&](std::string_view member) {
     full->table.Insert(NewNode(member), full->table.Hash(member));
     full->nodes.Add(MemberNodeBytes(member.size()));
   });
-  Become(Kind::kTable);
-  delete std::exchange(full_, full.release());
+  DestroyContents();
+  new (&full_) FullPointer(full.release());
 }
 
 bool Set::AddToTable(std::string_view member) {
@@ -222,7 +210,8 @@ void Set::ForEach(base::FunctionRef<void(std::string_view)> visit) const {
     for (size_t i = 0; i < integers_.size(); ++i) visit(FormatInteger(integers_.At(i), digits));
     return;
   }
-  for (Packed::Position at = packed_.begin(); at != packed_.end(); at = Packed::Next(at)) {
+  for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end;
+       at = Packed::Next(at)) {
     visit(Packed::Read(at, digits));
   }
 }
@@ -239,18 +228,16 @@ uint64_t Set::Scan(uint64_t cursor, size_t count,
 size_t Set::longest_record_bytes() const { return full_->nodes.longest_bytes(); }
 
 size_t Set::memory_bytes() const {
-  const size_t own = AllocatedSize(sizeof(*this));
-  if (kind() == Kind::kIntegers) return own + integers_.memory_bytes();
-  if (kind() == Kind::kPacked) return own + packed_.memory_bytes();
-  return own + AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() +
-         full_->nodes.total_bytes();
+  if (kind() == Kind::kIntegers) return integers_.memory_bytes();
+  if (kind() == Kind::kPacked) return packed_.memory_bytes();
+  return AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() + full_->nodes.total_bytes();
 }
 
 // kind u8 | members varint | integers: 8 bytes each, rising; packed: the bytes; table: length and
 // bytes each
 uint64_t Set::EncodePart(uint64_t cursor, std::string& out) const {
   if (cursor == 0) {
-    out.push_back(static_cast<char>(kind_));
+    out.push_back(static_cast<char>(kind()));
     AppendVarint(out, size());
   }
   if (kind() == Kind::kTable) {
@@ -271,7 +258,7 @@ uint64_t Set::EncodePart(uint64_t cursor, std::string& out) const {
 std::unique_ptr<ValueView> Set::OpenView() const {
   auto view = std::make_unique<TableView>(full_->table, MemberNodeSize, nullptr);
   full_->views.Add(*view);
-  std::string head(1, static_cast<char>(kind_));
+  std::string head(1, static_cast<char>(kind()));
   AppendVarint(head, size());
   view->Prepend(head);
   return view;
@@ -286,11 +273,11 @@ std::unique_ptr<Set> Set::DecodePacked(std::string_view bytes, uint64_t seed) {
   const std::optional<uint64_t> count = TakeVarint(bytes);
   if (!count || *count > bytes.size()) return nullptr;
   auto set = std::make_unique<Set>(seed);
-  set->Become(kind);
   if (kind == Kind::kIntegers) return set->DecodeIntegers(bytes, *count) ? std::move(set) : nullptr;
-  std::optional<Packed> packed = Packed::FromRaw(bytes, *count);
+  std::optional<Packed> packed =
+      Packed::FromRaw(bytes, *count, /*odd_verbatim=*/false, set->seed());
   if (!packed || !EveryNthIsUnique(*packed, 1)) return nullptr;
-  set->packed_ = *std::move(packed);
+  set->BecomePacked(*std::move(packed));
   return set;
 }
 
@@ -309,7 +296,7 @@ uint64_t Set::Defragment(uint64_t cursor, Mover& mover) {
   if (kind() == Kind::kIntegers) integers_.Defragment(mover);
   if (kind() == Kind::kPacked) packed_.Defragment(mover);
   if (packed()) return 0;
-  if (cursor == 0) full_ = mover.Object(full_);
+  if (cursor == 0) full_ = FullPointer(mover.Object(full_.get()));
   return full_->table.Defragment(
       cursor, mover, [&](char* node) { return mover.Block(node, MemberNodeSize(node)); });
 }

@@ -45,12 +45,14 @@ class Set {
   // As Database::Scan. A set in a compact encoding is visited whole.
   uint64_t Scan(uint64_t cursor, size_t count,
                 base::FunctionRef<void(std::string_view)> visit) const;
-  size_t memory_bytes() const;                            // O(1), the object itself included.
+  size_t memory_bytes() const;                            // O(1), without the object itself.
   size_t longest_record_bytes() const;                    // See RecordSizes. It must not be packed.
   bool packed() const { return kind() != Kind::kTable; }  // As integers or as strings.
   const char* encoding() const;
   std::unique_ptr<Set> ClonePacked() const;  // The set must be packed.
   void ConvertToTable();                     // Requires packed().
+  // See ItemHead::value_address.
+  const void* address() const { return packed() ? nullptr : full_.tagged(); }
   // See journal.h. The set must not be packed.
   void set_journal(Journal<Set>* journal) { full_->journal = journal; }
 
@@ -72,8 +74,13 @@ class Set {
     ViewList<TableView> views;
   };
 
-  Kind kind() const { return static_cast<Kind>(kind_); }
-  void Become(Kind kind);  // Drops the contents.
+  Kind kind() const {
+    if (TagOf(this) == WordTag::kFull) return Kind::kTable;
+    return TagOf(this) == WordTag::kPacked ? Kind::kPacked : Kind::kIntegers;
+  }
+  uint32_t seed() const { return kind() == Kind::kPacked ? packed_.seed() : integers_.seed(); }
+  void DestroyContents();
+  void BecomePacked(Packed packed);
 
   Packed::Position FindPacked(std::string_view member) const;  // Null if not there.
   bool AddToTable(std::string_view member);
@@ -81,15 +88,12 @@ class Set {
   // Converts an integer set to an encoding that can also hold `member`.
   void ConvertFor(std::string_view member, const Thresholds& thresholds);
 
-  // A keyspace may hold millions of small sets, so each is kept to 32 bytes besides its contents.
+  // A keyspace may hold millions of small sets, so an Item embeds this word.
   union {
     IntSet integers_;
     Packed packed_;
-    Full* full_;
+    FullPointer<Full> full_;
   };
-  uint32_t seed_ : 30;
-  uint32_t kind_ : 2 = 0;
 };
-static_assert(sizeof(Set) == 32);
 
 }  // namespace storage

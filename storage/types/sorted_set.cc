@@ -48,27 +48,20 @@ double ScoreOf(const char* node) {
 
 SortedSet::Full::Full(uint64_t seed) : table(seed, kScoreSize) {}
 
-SortedSet::SortedSet(uint64_t seed) : packed_(), seed_((seed ^ seed >> 31) & 0x7fffffff) {}
+SortedSet::SortedSet(uint64_t seed) : packed_((seed ^ seed >> 31) & 0x7fffffff) {}
 
 SortedSet::~SortedSet() {
-  if (!is_full_) {
+  if (packed()) {
     packed_.~Packed();
     return;
   }
   full_->table.ForEach([](char* node) { std::free(node); });
-  delete full_;
-}
-
-void SortedSet::BecomeFull() {
-  assert(!is_full_);
-  packed_.~Packed();
-  full_ = new Full(seed_);
-  is_full_ = 1;
+  delete full_.get();
 }
 
 std::unique_ptr<SortedSet> SortedSet::ClonePacked() const {
   assert(packed());
-  auto clone = std::make_unique<SortedSet>(uint64_t{seed_});
+  auto clone = std::make_unique<SortedSet>();
   clone->packed_ = packed_.Clone();
   return clone;
 }
@@ -92,7 +85,7 @@ Packed::Position SortedSet::FindPacked(std::string_view member) const {
 
 bool SortedSet::Set(std::string_view member, double score, const Thresholds& thresholds) {
   assert(!std::isnan(score));
-  if (is_full_) return SetInFull(member, score);
+  if (!packed()) return SetInFull(member, score);
   const Packed::Position at = FindPacked(member);
   if (at != nullptr) {
     const double old_score = PackedScore::Read(Packed::Next(at));
@@ -113,13 +106,13 @@ bool SortedSet::Set(std::string_view member, double score, const Thresholds& thr
 void SortedSet::Expect(size_t members, size_t longest, const Thresholds& thresholds) {
   assert(size() == 0);
   const bool fits = members <= thresholds.zset_entries_max && longest <= thresholds.zset_value_max;
-  if (!fits && is_full_ == 0) ConvertToFull();
+  if (!fits && packed()) ConvertToFull();
 }
 
 void SortedSet::InsertPacked(std::string_view member, double score) {
   Packed::Position before = packed_.begin();
   IntegerBuffer digits;
-  while (before != packed_.end()) {
+  for (const Packed::Position end = packed_.end(); before != end;) {
     const Packed::Position score_position = Packed::Next(before);
     const double other = PackedScore::Read(score_position);
     if (other > score || (other == score && Packed::Read(before, digits) > member)) break;
@@ -159,7 +152,7 @@ bool SortedSet::SetInFull(std::string_view member, double score) {
 
 void SortedSet::ConvertToFull() {
   const Packed packed = std::move(packed_);
-  BecomeFull();
+  new (&full_) FullPointer(new Full(packed.seed()));
   IntegerBuffer digits;
   for (Packed::Position at = packed.begin(); at != packed.end();) {
     const Packed::Position score = Packed::Next(at);
@@ -169,7 +162,7 @@ void SortedSet::ConvertToFull() {
 }
 
 bool SortedSet::Remove(std::string_view member) {
-  if (!is_full_) {
+  if (packed()) {
     const Packed::Position at = FindPacked(member);
     if (at == nullptr) return false;
     packed_.Erase(at, Packed::Next(Packed::Next(at)), 2);
@@ -190,7 +183,7 @@ bool SortedSet::Remove(std::string_view member) {
 }
 
 std::optional<double> SortedSet::Score(std::string_view member) const {
-  if (!is_full_) {
+  if (packed()) {
     const Packed::Position at = FindPacked(member);
     if (at == nullptr) return std::nullopt;
     return PackedScore::Read(Packed::Next(at));
@@ -201,14 +194,14 @@ std::optional<double> SortedSet::Score(std::string_view member) const {
 }
 
 std::optional<size_t> SortedSet::Rank(std::string_view member) const {
-  if (is_full_) {
+  if (!packed()) {
     const char* node = full_->table.Find(member);
     if (node == nullptr) return std::nullopt;
     return full_->tree.Rank(ScoreOf(node), member);
   }
   const PackedElement wanted(member);
   size_t rank = 0;
-  for (Packed::Position at = packed_.begin(); at != packed_.end(); ++rank) {
+  for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end; ++rank) {
     if (wanted.Equals(at)) return rank;
     at = Packed::Next(Packed::Next(at));
   }
@@ -219,7 +212,7 @@ void SortedSet::ForRange(size_t first, size_t last, bool reverse,
                          base::FunctionRef<bool(std::string_view, double)> visit) const {
   assert(first <= last && last < size());
   size_t left = last - first + 1;
-  if (is_full_) {
+  if (!packed()) {
     const size_t from = reverse ? size() - 1 - first : first;
     return full_->tree.ForRange(from, left, reverse, [&](const ScoreTree::Entry& entry) {
       return visit(entry.member(), entry.score);
@@ -239,13 +232,13 @@ void SortedSet::ForRange(size_t first, size_t last, bool reverse,
 }
 
 size_t SortedSet::CountWhile(base::FunctionRef<bool(std::string_view, double)> is_before) const {
-  if (is_full_) {
+  if (!packed()) {
     return full_->tree.CountWhile(
         [&](const ScoreTree::Entry& entry) { return is_before(entry.member(), entry.score); });
   }
   IntegerBuffer digits;
   size_t count = 0;
-  for (Packed::Position at = packed_.begin(); at != packed_.end(); ++count) {
+  for (Packed::Position at = packed_.begin(), end = packed_.end(); at != end; ++count) {
     const Packed::Position score = Packed::Next(at);
     if (!is_before(Packed::Read(at, digits), PackedScore::Read(score))) break;
     at = Packed::Next(score);
@@ -271,7 +264,7 @@ size_t SortedSet::CountAtOrBelow(std::string_view member) const {
 
 uint64_t SortedSet::Scan(uint64_t cursor, size_t count,
                          base::FunctionRef<void(std::string_view, double)> visit) const {
-  if (is_full_) {
+  if (!packed()) {
     return full_->table.Scan(cursor, count,
                              [&](char* node) { visit(full_->table.KeyOf(node), ScoreOf(node)); });
   }
@@ -286,10 +279,9 @@ uint64_t SortedSet::Scan(uint64_t cursor, size_t count,
 size_t SortedSet::longest_record_bytes() const { return full_->nodes.longest_bytes(); }
 
 size_t SortedSet::memory_bytes() const {
-  const size_t own = AllocatedSize(sizeof(*this));
-  if (!is_full_) return own + packed_.memory_bytes();
-  return own + AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() +
-         full_->tree.memory_bytes() + full_->nodes.total_bytes();
+  if (packed()) return packed_.memory_bytes();
+  return AllocatedSize(sizeof(Full)) + full_->table.memory_bytes() + full_->tree.memory_bytes() +
+         full_->nodes.total_bytes();
 }
 
 // kind u8 | members varint | packed: the bytes; full, in order: score f64 | length varint | bytes
@@ -349,7 +341,8 @@ std::unique_ptr<SortedSet> SortedSet::DecodePacked(std::string_view bytes, uint6
     last_score = score;
     return in_order;
   };
-  std::optional<Packed> packed = Packed::FromRaw(bytes, *count * 2, /*odd_verbatim=*/true);
+  std::optional<Packed> packed =
+      Packed::FromRaw(bytes, *count * 2, /*odd_verbatim=*/true, set->packed_.seed());
   if (!packed || !EveryNthIsUnique(*packed, 2)) return nullptr;
   IntegerBuffer digits;
   for (Packed::Position at = packed->begin(); at != packed->end();) {
@@ -369,7 +362,7 @@ uint64_t SortedSet::Defragment(uint64_t cursor, Mover& mover) {
     packed_.Defragment(mover);
     return 0;
   }
-  if (cursor == 0) full_ = mover.Object(full_);
+  if (cursor == 0) full_ = FullPointer(mover.Object(full_.get()));
   if (cursor < size()) {
     return full_->tree.Defragment(cursor, mover, [&](const ScoreTree::Entry& entry) {
       if (!mover.Selects(entry.node)) return entry.node;

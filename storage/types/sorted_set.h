@@ -40,7 +40,7 @@ class SortedSet {
   bool Remove(std::string_view member);
   std::optional<double> Score(std::string_view member) const;
   std::optional<size_t> Rank(std::string_view member) const;  // From 0, lowest score first.
-  size_t size() const { return is_full_ ? full_->tree.size() : packed_.count() / 2; }
+  size_t size() const { return packed() ? packed_.count() / 2 : full_->tree.size(); }
   // Visits ranks first..last (inclusive, both < size()), from the lowest score up, or with
   // `reverse` ranks counted from the highest score down. Stops when `visit` returns false. A view
   // lives until then.
@@ -56,12 +56,14 @@ class SortedSet {
                 base::FunctionRef<void(std::string_view member, double score)> visit) const;
   // Picks a rank uniformly, for use with ForRange. The set must not be empty.
   size_t RandomRank(uint64_t random) const { return random % size(); }
-  size_t memory_bytes() const;          // O(1), the object itself included.
+  size_t memory_bytes() const;          // O(1), without the object itself.
   size_t longest_record_bytes() const;  // See RecordSizes. It must not be packed.
-  bool packed() const { return is_full_ == 0; }
+  bool packed() const { return TagOf(this) == WordTag::kPacked; }
   const char* encoding() const { return packed() ? "listpack" : "skiplist"; }  // As Redis names it.
   std::unique_ptr<SortedSet> ClonePacked() const;  // The set must be packed.
   void ConvertToFull();                            // Requires packed().
+  // See ItemHead::value_address.
+  const void* address() const { return packed() ? nullptr : full_.tagged(); }
   // See journal.h. The set must not be packed.
   void set_journal(Journal<SortedSet>* journal) { full_->journal = journal; }
 
@@ -91,18 +93,13 @@ class SortedSet {
   bool SetInFull(std::string_view member, double score);
   // Call it for each change of a member in the tree. No score: the member was not there.
   void Record(std::string_view member, std::optional<double> old_score);
-  void BecomeFull();  // Drops the packed contents.
   size_t CountWhile(base::FunctionRef<bool(std::string_view member, double score)> is_before) const;
 
-  // A keyspace may hold millions of small sorted sets, so each is kept to 32 bytes besides its
-  // contents.
+  // A keyspace may hold millions of small sorted sets, so an Item embeds this word.
   union {
     Packed packed_;  // Sorted pairs of member and score.
-    Full* full_;
+    FullPointer<Full> full_;
   };
-  uint32_t seed_ : 31;
-  uint32_t is_full_ : 1 = 0;
 };
-static_assert(sizeof(SortedSet) == 32);
 
 }  // namespace storage

@@ -39,7 +39,7 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
         if (bytes <= bytes_max && memory.AddTo(members, member)) members.emplace_back(member);
       });
   bytes = std::min(bytes, bytes_max);
-  const size_t preserved = BytesToPreserve(call.keyspace(), &set, members.size());
+  const size_t preserved = BytesToPreserve(call.keyspace(), set.address(), members.size());
   if (!memory.Check({.used = 2 * bytes + preserved, .logged = bytes})) return;
   if (members.empty()) return call.reply.Error(kTooMuchAtOnce);
   if (!MayReply(call, bytes)) return;

@@ -26,7 +26,8 @@ bool MayPopMembers(Call& call, const storage::SortedSet& set, Score which, size_
   Removal removal;
   set.ForRange(0, count - 1, which == Score::kHighest,
                [&](std::string_view member, double) { return removal.Add(member); });
-  return MayReply(call, removal.bytes() + count * kScoreBytesMax) && removal.Check(call, &set);
+  return MayReply(call, removal.bytes() + count * kScoreBytesMax) &&
+         removal.Check(call, set.address());
 }
 
 // Pops `count` members, which must exist, and replies with each and its score. `pairs` wraps each

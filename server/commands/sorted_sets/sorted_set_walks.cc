@@ -64,7 +64,7 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
     Removal removal;
     found.value->ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
                           [&](std::string_view member, double) { return removal.Add(member); });
-    if (!removal.Check(call, call.applying() ? nullptr : found.value)) return;
+    if (!removal.Check(call, call.applying() ? nullptr : found.value->address())) return;
   }
   const bool emptied = ranks.size() == found.value->size();
   {

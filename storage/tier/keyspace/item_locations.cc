@@ -98,7 +98,7 @@ bool ItemFactory::MoveValue(Item* item, Item* owned_source) {
     if (source->value_size_ != item->value_size_) return false;
     item->set_external(static_cast<char*>(source->pointer()), source->external_capacity());
   } else {
-    item->Store(item->pointer_offset(), source->pointer());  // Also an embedded Hash.
+    item->Store(item->pointer_offset(), source->pointer());  // Also an embedded collection.
   }
   std::free(source.release());
   WithLocation(item, AsLoaded(item->location()));
