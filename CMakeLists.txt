@@ -23,6 +23,7 @@ pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
+pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 find_path(HTTP_PARSER_INCLUDE http_parser.h REQUIRED)  # It brings no file for pkg-config.
 find_library(HTTP_PARSER_LIBRARY http_parser REQUIRED)
 find_package(simdjson REQUIRED)
@@ -59,7 +60,7 @@ loom_library(loom_transaction FOLDERS server/transaction EXCLUDE "/transaction/p
 loom_library(loom_storage FOLDERS storage EXCLUDE "/failpoints_o(n|ff).cc$" REPLACEABLE posix_disk
              PRECOMPILE storage/keyspace/keyspace.h
              LINK loom_raft_core loom_failpoints RocksDB::rocksdb-shared PkgConfig::XXHASH
-                  PkgConfig::LZ4 ${LZF_LIBRARY} tl::expected)
+                  PkgConfig::LZ4 PkgConfig::ZSTD ${LZF_LIBRARY} tl::expected)
 loom_library(loom_cluster FOLDERS server/cluster server/memory/cluster
              EXCLUDE "/cluster/(peer|forwarding)/" LINK loom_api loom_logging)
 loom_library(loom_redis FOLDERS server/transfer/redis LINK loom_api)

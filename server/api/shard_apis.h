@@ -48,6 +48,8 @@ class MaintenanceApi {
   // DEBUG TIERING. While forced, every value leaves memory as soon as it can, however small it is.
   // `done` follows once the present ones have.
   virtual void ForceTiering(bool forces, std::function<void()> done) = 0;
+  // DEBUG COMPRESSION. From the next tick on, every value is compressed after each command.
+  virtual void ForceCompression(bool forces) = 0;
   // MIGRATE. Connects to another server, and disconnects after the outcome.
   virtual void CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> done) = 0;
 };

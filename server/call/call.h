@@ -188,7 +188,7 @@ class Call {
   // Returns the key's item, or null if it is absent or expired. With Context::may_expire, an
   // expired item is deleted and the deletion is logged. The handler's caller has loaded the values
   // of its
-  // keys; see ForEachColdValue.
+  // keys; see ForEachValueToLoad.
   storage::Item* Find(std::string_view key) { return Find(Hash(key)); }
   storage::Item* Find(const storage::HashedKey& key) { return FindIn(context_.database, key); }
   // The same in another database (COPY).

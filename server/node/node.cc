@@ -84,6 +84,7 @@ bool Node::Open(const Growth& growth) {
   rdb_worker_ = std::make_unique<RdbWorker>(shards_[0], storage_.store(), storage_.path());
   if (!rdb_worker_->RemoveLeftovers()) return false;
   replicas_.set_concluded(rdb_worker_->warm_partitions());
+  compression_watch_.emplace(settings_, shards_, storage_.path());
   tier_watch_.emplace(settings_, shards_, storage_.store(), *rdb_worker_, storage_.path()).Tick(0);
   replication_ = std::make_unique<RedisReplication>(*rdb_worker_, live_config_,
                                                     std::bind_front(&Node::OnFatal, this));
@@ -142,6 +143,7 @@ void Node::StopParts() {
 void Node::OnTick(uint64_t monotonic_ms) {
   assert(shards_.IsCurrent(0));  // The node's parts have no locks.
   memory_watch_.Tick(monotonic_ms);
+  compression_watch_->Tick(monotonic_ms);
   tier_watch_->Tick(monotonic_ms);
   membership_.Tick(monotonic_ms, tier_watch_->lacks_disk());
   rebalancing_.Tick(monotonic_ms, stopping());

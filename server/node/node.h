@@ -17,6 +17,7 @@
 #include "server/node/shard_services.h"
 #include "server/node/startup.h"
 #include "server/node/takeover.h"
+#include "server/tiering/node/compression_watch.h"
 #include "server/tiering/node/tier_watch.h"
 
 namespace server {
@@ -92,6 +93,7 @@ class Node final : ShardOwner, NodeStatus {
   std::unique_ptr<HttpServer> http_;       // Null without http-port.
   std::unique_ptr<PodLabeller> labeller_;  // Null without pod-labels-master.
   std::unique_ptr<RdbWorker> rdb_worker_;
+  std::optional<CompressionWatch> compression_watch_;
   std::optional<TierWatch> tier_watch_;
   std::unique_ptr<RedisReplication> replication_;
   ListenGate listen_gate_;

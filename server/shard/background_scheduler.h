@@ -27,6 +27,7 @@ enum class BackgroundTask {
   kQueries,
   kTags,
   kMoves,
+  kCompression,
   kTiering,
 };
 
@@ -53,6 +54,7 @@ inline constexpr auto kBackgroundPolicies = std::to_array<BackgroundPolicy>({
     {"queries", BackgroundPolicy::kEager, 50},
     {"tags", BackgroundPolicy::kEager, 50},
     {"moves", BackgroundPolicy::kEager, 50},
+    {"compression", BackgroundPolicy::kEager, 25},
     {"tiering", BackgroundPolicy::kShare, 40},
 });
 static_assert(kBackgroundPolicies.size() == static_cast<size_t>(BackgroundTask::kTiering) + 1);

@@ -17,6 +17,7 @@
 #include "server/shard/migration_client.h"
 #include "server/shard/shard_loop.h"
 #include "server/shard/upkeep_cycle.h"
+#include "server/tiering/shard/compression.h"
 #include "server/tiering/shard/tiering.h"
 
 namespace server {
@@ -57,6 +58,7 @@ class Maintenance final : public MaintenanceApi {
   void Verify(uint32_t partition, OnVerified done) override;
   void SetActiveExpiry(bool active) override { loop_.shared().expires_actively = active; }
   void ForceTiering(bool forces, std::function<void()> done) override;
+  void ForceCompression(bool forces) override { loop_.shared().forces_compression = forces; }
   void CallForeign(ForeignCall call, std::function<void(ForeignOutcome)> done) override;
 
   // The first error of each kind, or empty strings.
@@ -79,6 +81,7 @@ class Maintenance final : public MaintenanceApi {
   ShardMemory& gauges() { return gauges_; }
   DefragCycle& defrag() { return defrag_; }
   UpkeepCycle& upkeep() { return upkeep_; }
+  Compression& compression() { return compression_; }
   Tiering& tiering() { return tiering_; }
   ExpiryCycle& expiry() { return expiry_; }
   MemoryLimit& memory() { return memory_; }
@@ -113,6 +116,7 @@ class Maintenance final : public MaintenanceApi {
   ShardMemory gauges_;
   DefragCycle defrag_{loop_, hosts_, gauges_};
   UpkeepCycle upkeep_{loop_, hosts_};
+  Compression compression_{loop_, hosts_, gauges_};
   Tiering tiering_{loop_, hosts_, gauges_};
   CheckpointRound round_;
   std::vector<std::unique_ptr<MigrationClient>> migrations_;

@@ -153,6 +153,7 @@ bool Shard::EndIteration() {
   if (relay != nullptr) relay->Flush();
   peers_.Flush();
   exchange_.Exchange();
+  maintenance_.compression().KeepUp();
   if (schedule_.resting() && !IsIdle()) KeepAwake();
   if (loop_.background().has_work() && loop_.RunBackground()) {
     replicas_.Flush();  // Otherwise each search for expired keys would end a rest.
@@ -194,6 +195,7 @@ void Shard::OnTick() {
     health_.CheckCoverage();
     maintenance_.hints().Send(*this);
   }
+  maintenance_.compression().Tick();
   maintenance_.tiering().Tick();
   maintenance_.memory().Tick();
   WatchMemory(*this, schedule_);

@@ -122,7 +122,9 @@ struct SharedState {
   NodeLimits limits;
   std::atomic<size_t> http_connections_max = 0;
   std::atomic<bool> expires_actively = true;
-  std::atomic<bool> forces_tiering = false;  // DEBUG TIERING
+  std::atomic<bool> forces_tiering = false;      // DEBUG TIERING
+  std::atomic<bool> forces_compression = false;  // DEBUG COMPRESSION
+  Worker trainers{"dictionaries", Worker::OnDemand{.threads_max = 2}};
   Worker value_readers{"values", Worker::OnDemand{.threads_max = 32}};
   Worker checkpoint_worker{"checkpoints"};  // Writers may wait for it.
 

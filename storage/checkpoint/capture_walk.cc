@@ -102,11 +102,14 @@ void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   const int database = StoredNumberOf(parts_[at].database);
   // The item has the current epoch from now on, so it is preserved only once.
   item.set_flag(Item::kPersisted, true);
-  const size_t bytes = item.memory_bytes();
+  const size_t bytes = item.full_bytes();
   if (bytes <= PreservedRows::kSmallItemBytes || item.is_placed())
     return preserved_.Add(database, hash, item);
   PreservedRows::Value value;
-  if (PrefersCopy(bytes, preserved_.copied_bytes())) {
+  if (item.is_compressed()) {
+    EncodeValueHead(item, value.encoded);
+    value.compressed = item.compressed().Clone();
+  } else if (PrefersCopy(bytes, preserved_.copied_bytes())) {
     EncodeValue(item, value.encoded);
   } else {
     value.frozen = FrozenValue::Freeze(keyspace_, item);
@@ -198,7 +201,7 @@ void CaptureWalk::Prefetch(const Table& table, const Table::SegmentRange& segmen
   for (Bucket& bucket : buckets) {
     Table::ForEachIn(&bucket, [&](const Table::SlotRef& ref) {
       const Item& item = *ref.item();
-      if (item.is_placed()) return;
+      if (item.is_placed() || item.is_compressed()) return;
       if (item.type() == Type::kString) {
         prefetch(item.string().data(), std::min<size_t>(item.string().size() / kLineBytes + 1, 16));
       } else {
@@ -276,7 +279,8 @@ bool CaptureWalk::Advance(CaptureSlice& slice, uint64_t next_hash, size_t rows_b
 
 void CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted) {
   Item* item = wanted.ref.item();
-  const bool is_small = item->is_placed() || item->memory_bytes() < kLargeValueBytes;
+  const bool is_small =
+      item->is_placed() || item->is_compressed() || item->memory_bytes() < kLargeValueBytes;
   const auto encode = [&](std::string& out) {
     if (Places(part(), *item)) out.push_back(kMovableMark);
     if (is_small) EncodeRow(*item, out);
@@ -304,6 +308,7 @@ void CaptureWalk::EmitPreserved(CaptureSlice& slice) {
   }
   const std::string key(preserved_.key());
   PreservedRows::Value value = preserved_.Pop();
+  if (value.compressed) value.compressed->AppendTo(value.encoded);
   if (value.frozen) return Queue({hash, key}, std::move(value));
   EmitEncoded(slice, {hash, key}, value.encoded);
 }
@@ -328,11 +333,12 @@ bool CaptureWalk::EmitQueued(CaptureSlice& slice, size_t bytes_max) {
     if (slice.bytes() >= bytes_max) return false;
     const size_t piece_bytes = std::min(bytes_max - slice.bytes(), kCheckpointPieceBytes);
     Queued& row = queued_.front();
-    const auto& [encoded, frozen] = row.value;
-    const Kind kind = frozen || !encoded.empty() ? Kind::kPut : Kind::kDelete;
+    const std::string& encoded = row.value.encoded;
+    FrozenValue* const frozen = row.value.frozen.get();
+    const Kind kind = frozen != nullptr || !encoded.empty() ? Kind::kPut : Kind::kDelete;
     std::string& out = slice.BeginRow(kind, row.database, row.hash, row.key);
     if (row.offset == 0) out += encoded;
-    const bool continues = frozen && !frozen->Encode(piece_bytes, out);
+    const bool continues = frozen != nullptr && !frozen->Encode(piece_bytes, out);
     row.offset += slice.EndPiece(row.offset, continues);
     if (continues) return false;
   }

@@ -27,7 +27,7 @@ void PreservedRows::Add(int database, uint64_t hash, const Item& item) {
 }
 
 void PreservedRows::AddValue(int database, uint64_t hash, std::string_view key, Value value) {
-  copied_bytes_ += value.encoded.size();
+  copied_bytes_ += value.copied_bytes();
   if (value.frozen) {
     frozen_.emplace(value.frozen.get(), 0);
     unmeasured_.push_back(value.frozen.get());
@@ -74,7 +74,7 @@ PreservedRows::Value PreservedRows::Pop() {
   Value value;
   if (row.value_size == 0) {
     value = std::move(bin.values.extract(row.offset).mapped());
-    copied_bytes_ -= value.encoded.size();
+    copied_bytes_ -= value.copied_bytes();
     if (value.frozen) frozen_bytes_ -= frozen_.extract(value.frozen.get()).mapped();
   }
   if (bin.heap.empty()) {

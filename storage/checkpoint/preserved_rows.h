@@ -24,6 +24,11 @@ class PreservedRows {
   struct Value {
     std::string encoded = {};
     std::unique_ptr<FrozenValue> frozen = nullptr;
+    CompressedPtr compressed = nullptr;  // It follows `encoded`.
+
+    size_t copied_bytes() const {
+      return encoded.size() + (compressed ? compressed->memory_bytes() : 0);
+    }
   };
   // A larger value should use AddValue, or it would be copied whenever its bin grows.
   static constexpr size_t kSmallItemBytes = 1024;

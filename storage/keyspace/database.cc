@@ -16,7 +16,7 @@ constexpr size_t kElementsFreedAtOnce = 128;
 constexpr size_t kFamilyBytesFreedAtOnce = 64 << 10;
 
 bool IsSlowToFree(const Item& item) {
-  if (item.is_cold()) return false;
+  if (item.needs_load()) return false;
   if (item.type() == Type::kString) return item.string().size() > kHeapStringBytesMax;
   if (item.type() != Type::kFamily && item.value_size() > kElementsFreedAtOnce) return true;
   // The groups of a stream, like a family's value, may be many allocations.
@@ -80,6 +80,7 @@ Item* Database::AddNew(const HashedKey& key, Item* item) {
 
 Item* Database::AddUsed(const HashedKey& key, Item* item) {
   item->epoch_ = state_.epoch;
+  item->is_queued_ = false;  // The queue knows it by its former name.
   if (!in_use_) NoteUse();
   AccountItem(key.hash, *item);
   table_.Insert(key.hash, item, /*dirty=*/true);
@@ -137,19 +138,20 @@ Item* Database::PutStringAt(const Lookup& old, const HashedKey& key, std::string
   const bool expiry_fits = expire_at_ms == kNoExpiry || item->has_flag(Item::kExpirySlot);
   const bool is_kept = state_.undo != nullptr && !item->has_flag(Item::kCovered);
   if (item->is_droppable()) Unplace(item, key.hash);
-  if (expiry_fits && !is_kept && !item->is_cold() && !(state_.pins && state_.pins->Has(*item)) &&
+  if (expiry_fits && !is_kept && !item->needs_load() && !(state_.pins && state_.pins->Has(*item)) &&
       ItemFactory::Overwrite(item, value)) {
+    if (state_.compressor) OfferToCompressor(key.hash, *item);
     if (!had_expiry && expire_at_ms == kNoExpiry) return item;
     ItemFactory::WithExpiry(item, expire_at_ms);
     if (had_expiry != item->expires()) TrackExpiry(key.hash, item, had_expiry, item);
     return item;
   }
   Item* fresh = ItemFactory::NewString(key.key, value, expire_at_ms);
-  fresh->epoch_ = item->epoch_;
-  fresh->set_access(item->access());
+  fresh->InheritFrom(*item);
   fresh->set_flag(Item::kPersisted, item->has_flag(Item::kPersisted));
   AccountResize(*fresh, AccountRemoved(*item));
   slot().Replace(fresh);
+  if (state_.compressor) OfferToCompressor(key.hash, *fresh);
   TrackExpiry(key.hash, item, had_expiry, fresh);
   if (item->fields_expire()) {
     hashes_expiring_.Erase(hashes_expiring_.FindItem(key.hash, item), key.hash);
@@ -190,6 +192,7 @@ Item* Database::WriteString(const HashedKey& key, size_t offset, std::string_vie
   }
   if (frozen != nullptr) state_.pins->OnMoved(frozen, *item);
   AccountResize(*item, bytes_before);
+  if (state_.compressor) OfferToCompressor(key.hash, *item);
   if (item != before) {
     at.Replace(item);
     TrackExpiry(key.hash, before, expires, item);
@@ -286,6 +289,7 @@ void Database::BeginChange(Item* item, const HashedKey& key) {
 void Database::EndChange(Item* item, const HashedKey& key) {
   if (state_.undo != nullptr) [[unlikely]]
     UndoLog::EndChange(*item);
+  item->CountUse();  // A follower touches nothing.
   state_.access.AfterResize(*item, AccountItem(key.hash, *item));
   state_.access.OnModified(*item);
   TrackFields(key.hash, item);
@@ -322,7 +326,7 @@ void Database::OnMoved(uint64_t hash, const Item* before, bool had_expiry, Item*
 // Updates hashes_expiring_ for a new or changed item.
 void Database::TrackFields(uint64_t hash, Item* item) {
   const bool expire =
-      item->type() == Type::kHash && !item->is_cold() && item->hash().deadlines() != nullptr;
+      item->type() == Type::kHash && !item->needs_load() && item->hash().deadlines() != nullptr;
   if (expire == item->fields_expire()) return;
   item->set_flag(Item::kFieldsExpire, expire);
   if (expire) {

@@ -87,7 +87,9 @@ void Defragmenter::MoveItem(Database& database, const Table::SlotRef& ref, Mover
 
 uint64_t Defragmenter::MoveValue(const KeyspaceState& state, Item& item, uint64_t cursor,
                                  Mover& mover) {
-  if (item.is_cold()) return 0;
+  if (item.is_compressed())
+    item.Store(item.pointer_offset(), mover.Block(&item.compressed(), item.value_bytes()));
+  if (item.needs_load()) return 0;
   if (state.pins && state.pins->Has(item)) return 0;  // Views point into it.
   switch (item.type()) {
     case Type::kString:

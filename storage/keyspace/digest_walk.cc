@@ -82,6 +82,10 @@ void DigestWalk::Add(int database, const ItemHead& item, size_t& cost) {
     return cold_.push_back(std::move(cold));
   }
   const size_t range = range_of_(item.key());
+  if (item.is_compressed()) {
+    cost += kKeyCost + item.full_bytes();
+    return digests_[range].Add(Digest(database, *keyspace_.tier().Read(item, kGrantedLoad)->item));
+  }
   const size_t own_cost = CostOf(item);
   if (own_cost > kFreezeCost && cost + own_cost >= kLargeValueBytes) {
     frozen_.push_back({range, FrozenDigest::Freeze(keyspace_, database, item.loaded())});

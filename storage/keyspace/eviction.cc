@@ -35,7 +35,7 @@ void Observe(std::span<const ItemHead* const> sample, float key_ticks, HitDensit
 size_t FreedBytes(const ItemHead& item, Scarcity scarcity) {
   const bool frees_only_key = (scarcity == Scarcity::kKeyMemory && IsMovable(item)) ||
                               (scarcity == Scarcity::kUnplaced && item.is_placed());
-  return frees_only_key ? item.memory_bytes() - item.value_bytes() : item.full_bytes();
+  return frees_only_key ? item.memory_bytes() - item.value_bytes() : item.stored_bytes();
 }
 
 // Such keys go last. LHD weighs a small gain by itself, but the other orders ignore sizes.
@@ -160,7 +160,7 @@ class Evictor::Scale {
     const uint32_t age = mark.AgeAt(density_->now());
     if (age < HitDensity::kTurnoverTicks / 64) return INT64_MAX;
     const double seconds = (age + HitDensity::kTurnoverTicks / 16.0) / density_->ticks_per_second();
-    const auto bytes = static_cast<double>(item.full_bytes());
+    const auto bytes = static_cast<double>(item.stored_bytes());
     return std::lround(8 * std::log2((mark.uses() + 1) / (seconds * bytes)));
   }
 
@@ -384,7 +384,7 @@ MemoryLayers Evictor::Survey(const Keyspace& keyspace, const EvictionPolicy& pol
     // A visit ends at the end of the table. In a small table, a key may be sampled twice.
     while (sample.size() - first < std::min(count, size)) {
       VisitSome(database, policy.only_expiring, count, random, [&](const ItemHead& item) {
-        sample.push_back({scale.WarmthOf(item), item.full_bytes() + table_bytes});
+        sample.push_back({scale.WarmthOf(item), item.stored_bytes() + table_bytes});
       });
     }
     uint64_t estimated_bytes = 0;

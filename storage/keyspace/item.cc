@@ -93,19 +93,19 @@ int64_t ItemHead::NoteEndMs() const {
 }
 
 Hash& Item::hash() {
-  assert(type_ == Type::kHash && !is_cold());
+  assert(type_ == Type::kHash && !needs_load());
   return Embedded<Hash>(bytes() + kCollectionOffset);
 }
 List& Item::list() {
-  assert(type_ == Type::kList && !is_cold());
+  assert(type_ == Type::kList && !needs_load());
   return Embedded<List>(bytes() + kCollectionOffset);
 }
 Set& Item::set() {
-  assert(type_ == Type::kSet && !is_cold());
+  assert(type_ == Type::kSet && !needs_load());
   return Embedded<Set>(bytes() + kCollectionOffset);
 }
 SortedSet& Item::sorted_set() {
-  assert(type_ == Type::kSortedSet && !is_cold());
+  assert(type_ == Type::kSortedSet && !needs_load());
   return Embedded<SortedSet>(bytes() + kCollectionOffset);
 }
 Stream& Item::stream() {
@@ -113,12 +113,13 @@ Stream& Item::stream() {
   return *static_cast<Stream*>(pointer());
 }
 FamilyValue& Item::family() {
-  assert(type_ == Type::kFamily && !is_cold());
+  assert(type_ == Type::kFamily && !needs_load());
   return *static_cast<FamilyValue*>(pointer());
 }
 // A cold item keeps the type in place of the value.
 const FamilyType& ItemHead::family_type() const {
   assert(type_ == Type::kFamily);
+  if (is_compressed_) return *compressed().dictionary().family();
   return is_cold() ? *static_cast<const FamilyType*>(pointer()) : loaded().family().type();
 }
 const FamilyValue& Item::family() const { return const_cast<Item*>(this)->family(); }
@@ -170,7 +171,7 @@ bool ItemHead::is_packed() const {
 }
 
 const void* ItemHead::value_address() const {
-  if (is_cold()) return nullptr;
+  if (needs_load()) return nullptr;
   return type_ != Type::kFamily && (is_inline() || is_packed()) ? nullptr : pointer();
 }
 
@@ -187,6 +188,7 @@ size_t ItemHead::memory_bytes() const {
 }
 
 size_t ItemHead::value_bytes() const {
+  if (is_compressed_) return compressed().memory_bytes();
   if (type_ == Type::kString) return has_flag(kExternal) ? external_capacity() : 0;
   if (is_cold()) return 0;
   return MeasureValue(loaded(), [](const auto& value) { return value.memory_bytes(); });
@@ -194,12 +196,13 @@ size_t ItemHead::value_bytes() const {
 
 size_t ItemHead::value_size() const {
   if (type_ == Type::kString) return value_size_;
+  if (is_compressed_) return compressed().encoded_bytes();
   if (is_cold()) return location().value_bytes();
   return MeasureValue(loaded(), [](const auto& value) { return value.size(); });
 }
 
 bool ItemHead::is_empty_collection() const {
-  return type_ != Type::kString && type_ < Type::kFamily && !is_cold() && value_size() == 0;
+  return type_ != Type::kString && type_ < Type::kFamily && !needs_load() && value_size() == 0;
 }
 
 Item* ItemFactory::NewShell(std::string_view key, Type type, uint8_t flags, size_t inline_bytes) {
@@ -247,6 +250,7 @@ Item* ItemFactory::AdoptCollection(std::string_view key, Type type, void* collec
   return item;
 }
 
+// An embedded collection moves as bytes, so its former memory is freed without the destructor.
 void ItemFactory::GiveCollection(Item* item, void* owned) {
   if (item->type_ >= Type::kFamily) return item->Store(item->pointer_offset(), owned);
   std::memcpy(item->bytes() + Item::kCollectionOffset, owned, sizeof(void*));
@@ -287,6 +291,7 @@ Item* ItemFactory::CloneSmall(const Item& item) {
 
 void ItemFactory::FreeValue(Item* item) {
   if (item->is_cold()) return;
+  if (item->is_compressed_) return CompressedValue::Free()(&item->compressed());
   switch (item->type_) {
     case Type::kString:
       if (item->is_inline()) return;
@@ -372,8 +377,7 @@ Item* ItemFactory::Reserve(Item* item, size_t capacity, bool owns_buffer) {
     Item* moved = NewShell(item->key(), Type::kString, flags, 0);
     if (item->has_flag(Item::kExpirySlot)) moved->set_expiry(item->expire_at_ms());
     if (item->has_flag(Item::kNoteSlot)) moved->set_note_pointer(item->note_pointer());
-    moved->epoch_ = item->epoch_;
-    moved->set_access(item->access());
+    moved->InheritFrom(*item);
     moved->value_size_ = item->value_size_;
     std::free(std::exchange(item, moved));
   } else if (owns_buffer) {
@@ -418,8 +422,8 @@ Item* ItemFactory::AppendPiece(Item* item, std::string_view bytes, size_t final_
 Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, uint8_t more_slots) {
   // An inline value becomes external if the new key is too long. An external one stays external.
   const bool was_inline = item->type_ == Type::kString && !item->has_flag(Item::kExternal);
-  const bool stays_inline =
-      was_inline && key.size() <= kInlineKeyBytes && (more_slots & Item::kLocationSlot) == 0;
+  const bool stays_inline = was_inline && key.size() <= kInlineKeyBytes &&
+                            (more_slots & (Item::kLocationSlot | Item::kExternal)) == 0;
   const bool external = item->type_ == Type::kString && !stays_inline;
   auto flags = static_cast<uint8_t>(item->flags_ & ~(Item::kExpirySlot | Item::kExternal));
   if (expiry_slot) flags = static_cast<uint8_t>(flags | Item::kExpirySlot);
@@ -427,8 +431,8 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, u
   flags |= more_slots;
 
   Item* shaped = NewShell(key, item->type_, flags, stays_inline ? item->value_size_ : 0);
-  shaped->epoch_ = item->epoch_;
-  shaped->set_access(item->access());
+  shaped->InheritFrom(*item);
+  shaped->is_compressed_ = item->is_compressed_;
   if (expiry_slot) shaped->set_expiry(item->expire_at_ms());
   if (shaped->has_flag(Item::kLocationSlot))
     shaped->Store(shaped->location_offset(), item->location());

@@ -12,6 +12,7 @@
 #include <new>
 #include <string_view>
 
+#include "storage/tier/dictionary.h"
 #include "storage/tier/location.h"
 
 namespace storage {
@@ -40,7 +41,7 @@ enum class Type : uint8_t {
 inline constexpr int64_t kNoExpiry = -1;
 
 // The part of an item that is always in memory. It gives no access to the value, which may be on
-// disk.
+// disk or compressed.
 class ItemHead {
  public:
   ItemHead(const ItemHead&) = delete;
@@ -73,15 +74,22 @@ class ItemHead {
   }
   bool is_placed() const { return has_flag(kLocationSlot) && location().file != 0; }
   bool is_cold() const { return has_flag(kLocationSlot) && location().is_cold; }
+  bool is_compressed() const { return is_compressed_; }  // It is in memory then; see Compressor.
+  bool needs_load() const { return is_compressed_ || is_cold(); }
   bool is_droppable() const { return is_placed() && !is_cold(); }
   // The value is lost, or was found to be unreadable. It is cold then.
   bool lacks_value() const { return location().is_unreadable || location().is_lost(); }
   bool changes_in_place() const { return type_ != Type::kString || has_flag(kGrown); }
   const FamilyType& family_type() const;  // Requires Type::kFamily.
 
-  // For a caller that knows the value to be in memory. Others use ValueTier.
+  // For a caller that knows the value to need no load. Others use ValueTier.
   inline Item& loaded();
   inline const Item& loaded() const;
+  inline const Item& resident() const;  // It may be compressed, which only EncodeValue accepts.
+  CompressedValue& compressed() const {
+    assert(is_compressed_);
+    return *static_cast<CompressedValue*>(pointer());
+  }
 
   // 24 bits for eviction: an access clock or counter. The keyspace carries them and never reads
   // them.
@@ -97,16 +105,27 @@ class ItemHead {
   // The size of the item and its value, as the allocator rounds it.
   size_t memory_bytes() const;
   size_t value_bytes() const;  // The part of that which is the value's own allocations.
+  // The same without compression.
+  size_t plain_value_bytes() const {
+    return is_compressed_ ? compressed().plain_bytes() : value_bytes();
+  }
+  // Its share of Keyspace::full_bytes. Clients must not learn it, because the size of a compressed
+  // value depends on other keys.
+  size_t stored_bytes() const {
+    return memory_bytes() + (is_cold() ? location().value_bytes() : 0);
+  }
   // About what memory_bytes is once the value is loaded.
-  size_t full_bytes() const { return memory_bytes() + (is_cold() ? location().value_bytes() : 0); }
-  // Elements of a collection, bytes of a string or of a cold collection.
+  size_t full_bytes() const {
+    return stored_bytes() + (is_compressed_ ? plain_value_bytes() - value_bytes() : 0);
+  }
+  // Elements of a collection, bytes of a string or of a collection that needs a load.
   size_t value_size() const;
   // The same, but a cold collection gives its elements too. 0: only the value can tell.
   size_t known_length() const;
   size_t loaded_bytes() const;  // As full_bytes, but exact for most values.
   // True for a list, set, sorted set or hash without elements. A keyspace must not hold one.
   bool is_empty_collection() const;
-  // Identifies the value while the item moves. Null if it is inline, packed or cold.
+  // Identifies the value while the item moves. Null if it is inline, packed or needs a load.
   const void* value_address() const;
 
  private:
@@ -114,10 +133,13 @@ class ItemHead {
   friend class Item;
   friend class ItemFactory;
   friend class CaptureWalk;
+  friend class Compressor;
+  friend class Keyspace;
   friend class Defragmenter;
   friend class UndoLog;
 
   static constexpr size_t kHeaderBytes = 16;
+  static constexpr size_t kQueueEntryBytes = 32;
   static constexpr int64_t kHiddenExpiry = 0;
   // A collection's pointer overlays value_size_ and ends 4 bytes after the header.
   static constexpr size_t kCollectionOffset = 12;
@@ -142,6 +164,18 @@ class ItemHead {
   uint8_t epoch() const { return epoch_; }
 
   ItemHead() = default;
+
+  size_t queued_bytes() const;  // What it counts for in the Compressor's queue.
+  void CountUse() {
+    if (is_queued_ && uses_ != 3) uses_ = (uses_ + 1) & 3;
+  }
+  // For an item that takes the place of another.
+  void InheritFrom(const ItemHead& other) {
+    epoch_ = other.epoch_;
+    is_queued_ = other.is_queued_;
+    uses_ = other.uses_;
+    set_access(other.access());
+  }
 
   bool is_inline() const { return type_ == Type::kString && !has_flag(kExternal); }
   bool is_packed() const;  // A collection in a compact encoding, or a small value of a family.
@@ -192,7 +226,10 @@ class ItemHead {
   std::string_view packed_note() const;
   int64_t NoteEndMs() const;
 
-  Type type_ = Type::kString;
+  Type type_ : 4 = Type::kString;
+  bool is_compressed_ : 1 = false;  // The value's pointer is that of a CompressedValue.
+  bool is_queued_ : 1 = false;      // See Compressor, also for the next.
+  uint8_t uses_ : 2 = 0;
   uint8_t flags_ = 0;
   uint8_t epoch_ = 0;
   uint8_t key_offset_ = 0;
@@ -202,15 +239,15 @@ class ItemHead {
   uint32_t value_size_ = 0;  // Strings only.
 };
 
-// An item with its value. Only the keyspace's own code and commands that need no value meet a cold
-// one.
+// An item with its value. Only the keyspace's own code and commands that need no value meet one
+// that needs a load.
 class Item : public ItemHead {
  public:
   // Each requires the type it names.
   std::string_view string() const {
     assert(type_ == Type::kString);
     if (!has_flag(kExternal)) return {bytes() + key_offset_ + key_size_, value_size_};
-    assert(external_bytes() != nullptr);
+    assert(external_bytes() != nullptr && !is_compressed_);
     return {external_bytes(), value_size_};
   }
   Hash& hash();
@@ -237,8 +274,12 @@ class Item : public ItemHead {
 static_assert(sizeof(Item) == 16);
 
 inline Item& ItemHead::loaded() {
-  assert(!is_cold());
+  assert(!needs_load());
   return static_cast<Item&>(*this);
+}
+inline const Item& ItemHead::resident() const {
+  assert(!is_cold());
+  return static_cast<const Item&>(*this);
 }
 inline const Item& ItemHead::loaded() const { return const_cast<ItemHead*>(this)->loaded(); }
 
@@ -297,6 +338,11 @@ class ItemFactory {
   static bool FillValue(Item* item, std::string_view value, uint64_t hash_seed);
   // The same for a decoded value without a note.
   static bool MoveValue(Item* item, Item* owned_source);
+
+  // Replaces a value that is in memory. The item moves only if it has an inline string.
+  static Item* WithCompressed(Item* item, CompressedPtr value);
+  static void Expand(Item* item, uint64_t hash_seed);  // It does not free the compressed value.
+  static Item* CloneExpanded(const ItemHead& compressed, uint64_t hash_seed);
 
  private:
   friend class UndoLog;

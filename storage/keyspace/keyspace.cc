@@ -7,6 +7,7 @@
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
+#include "storage/tier/keyspace/compressor.h"
 
 namespace storage {
 
@@ -120,6 +121,7 @@ void Keyspace::Swap(int database, int other) {
   Database& second = this->database(other);
   if (state_.undo != nullptr) state_.undo->BeforeSwap(first, second);
   first.SwapWith(second);
+  if (state_.compressor) state_.compressor->OnTablesExchanged();
   first.changes_ = second.changes_ = DatabaseChanges::Rewritten();
   notify();
 }

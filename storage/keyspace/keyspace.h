@@ -192,6 +192,7 @@ class Database {
  private:
   friend class Keyspace;
   friend class CaptureWalk;
+  friend class Compressor;
   friend class Defragmenter;
   friend class Loader;
   friend class LongRecords;
@@ -237,24 +238,28 @@ class Database {
   void SwapWith(Database& other);
   void NoteUse();
   void OnMoved(uint64_t hash, const Item* before, bool had_expiry, Item* after);
+  static bool MayBeTallied(const Item& item, size_t bytes) {
+    return bytes > kResidentValueBytes || item.has_flag(Item::kLocationSlot) ||
+           item.is_compressed_ || item.is_queued_;
+  }
   // A change in place is bracketed by these. They return the item's memory.
   size_t AccountRemoved(const Item& item) {
     const size_t bytes = item.memory_bytes();
     AccountItems(0, bytes);
-    if (bytes > kResidentValueBytes || item.has_flag(Item::kLocationSlot))
-      AccountValue(item, false);
+    if (MayBeTallied(item, bytes)) AccountValue(item, false);
     return bytes;
   }
   size_t AccountAdded(const Item& item) {
     const size_t bytes = item.memory_bytes();
     AccountItems(bytes, 0);
-    if (bytes > kResidentValueBytes || item.has_flag(Item::kLocationSlot)) AccountValue(item, true);
+    if (MayBeTallied(item, bytes)) AccountValue(item, true);
     return bytes;
   }
-  size_t AccountItem(uint64_t hash, const Item& item) {  // It is new or has changed.
+  size_t AccountItem(uint64_t hash, Item& item) {  // It is new or has changed.
     const size_t bytes = AccountAdded(item);
     if (bytes >= kLongRecordBytes) [[unlikely]]
       state_.long_records.OnChanged(hash, item);
+    if (state_.compressor && !item.is_queued_) OfferToCompressor(hash, item);
     return bytes;
   }
   void AccountResize(Item& item, size_t bytes_before);
@@ -270,6 +275,12 @@ class Database {
   void DropValue(Item* item, uint64_t hash);
   bool FillValue(Item* item, uint64_t hash, base::FunctionRef<bool()> fill);
   uint64_t ScanDroppable(uint64_t cursor, size_t count, Visitor visit) const;
+
+  void AccountCompression(const Item& item, bool adds);
+  void SetQueued(Item& item, bool is_queued);
+  void OfferToCompressor(uint64_t hash, Item& item);
+  void CompressValue(Item* item, uint64_t hash, CompressedPtr value);  // The item may move.
+  CompressedPtr ExpandValue(Item* item);
 
   KeyspaceState& state_;
   const int index_;
@@ -330,6 +341,11 @@ class Keyspace {
   size_t full_bytes() const { return memory_bytes() + state_.tally.cold_bytes; }
   const TierTally& tally() const { return state_.tally; }
   bool has_cold_values() const { return state_.tally.cold_keys != 0; }
+  bool has_compressed_values() const { return state_.tally.compressed_keys != 0; }
+  bool has_values_to_load() const { return has_cold_values() || has_compressed_values(); }
+  Compressor* compressor() const { return state_.compressor.get(); }  // Null without compression.
+  // Whether compressed values are charged what they would take as plain ones.
+  void set_charges_plain(bool plain) { charges_plain_ = plain; }
   ValueTier& tier() const;  // It is created on first use.
   const TierRates& rates() const { return rates_; }
   void set_rates(const TierRates& rates) { rates_ = rates; }
@@ -366,10 +382,14 @@ class Keyspace {
   const AccessClock* access_clock() const { return state_.access.clock(); }
   AccessRecorder& access() { return state_.access; }
   const AccessRecorder& access() const { return state_.access; }
-  void Touch(ItemHead& item, int database = 0) { state_.access.OnFound(item, database); }
+  void Touch(ItemHead& item, int database = 0) {
+    item.CountUse();
+    state_.access.OnFound(item, database);
+  }
 
  private:
   friend class CaptureWalk;
+  friend class Compressor;
   friend class Defragmenter;
   friend class Loader;
   friend class UndoLog;
@@ -385,9 +405,10 @@ class Keyspace {
   size_t ledger_bytes() const { return At(kLedgerDatabase).item_bytes(); }
   // `omitted_bytes` must not include movable values.
   size_t ChargeWithout(size_t omitted_bytes) const {
-    return rates_.memory_per_disk_byte == 0 ? full_bytes() - omitted_bytes
-                                            : ChargeByRates(omitted_bytes).first;
+    if (rates_.memory_per_disk_byte != 0) return ChargeByRates(omitted_bytes).first;
+    return full_bytes() - omitted_bytes + (has_compressed_values() ? SurchargeForCompression() : 0);
   }
+  size_t SurchargeForCompression() const;
   std::pair<size_t, Scarcity> ChargeByRates(size_t omitted_bytes) const;
 
   mutable KeyspaceState state_;  // Mutable because At() hands it to new databases.
@@ -398,6 +419,7 @@ class Keyspace {
   std::function<bool(std::string_view key)> is_foreign_;
   uint64_t swaps_ = 0;
   TierRates rates_;
+  bool charges_plain_ = false;
   ValueReader* value_reader_ = nullptr;
   mutable std::unique_ptr<ValueTier, DeleteValueTier> tier_;
 };

@@ -19,6 +19,10 @@
 
 namespace storage {
 
+class Compressor;
+struct DeleteCompressor {
+  void operator()(Compressor* compressor) const;
+};
 class UndoLog;
 class ValuePins;
 struct DeleteValuePins {
@@ -83,7 +87,7 @@ struct DatabaseChanges {
   bool replaced = false;  // All keys count as dirty, whatever their epoch.
 };
 
-// Sums over the values that may leave memory.
+// Sums over the values that may leave memory, or be compressed.
 struct TierTally {
   size_t movable_bytes = 0;  // What they take in memory.
   size_t placed_bytes = 0;   // The part of that which can be dropped at once.
@@ -93,15 +97,25 @@ struct TierTally {
   size_t bulky_bytes = 0;   // A part of unplaced_bytes; see IsBulky.
   size_t keys_in_blocks = 0;
   size_t unreadable_keys = 0;  // See ItemHead::lacks_value.
+  size_t compressed_keys = 0;
+  size_t compressed_bytes = 0;
+  size_t saved_bytes = 0;             // What they would take more as plain values.
+  size_t fixed_compressed_bytes = 0;  // The parts of these two for values that are not movable.
+  size_t fixed_saved_bytes = 0;
+  size_t queued_bytes = 0;  // Plain values that wait in the Compressor.
 
+  size_t queue_room_bytes() const { return compressed_bytes / 16; }
   size_t unplaced_bytes() const { return movable_bytes - placed_bytes; }
   void Add(const TierTally& other) { Combine(other, std::plus()); }
   void Subtract(const TierTally& other) { Combine(other, std::minus()); }
   void Combine(const TierTally& other, auto by) {
-    *this = {by(movable_bytes, other.movable_bytes),   by(placed_bytes, other.placed_bytes),
-             by(cold_bytes, other.cold_bytes),         by(cold_keys, other.cold_keys),
-             by(record_bytes, other.record_bytes),     by(bulky_bytes, other.bulky_bytes),
-             by(keys_in_blocks, other.keys_in_blocks), by(unreadable_keys, other.unreadable_keys)};
+    for (size_t TierTally::*const sum :
+         {&TierTally::movable_bytes, &TierTally::placed_bytes, &TierTally::cold_bytes,
+          &TierTally::cold_keys, &TierTally::record_bytes, &TierTally::bulky_bytes,
+          &TierTally::keys_in_blocks, &TierTally::unreadable_keys, &TierTally::compressed_keys,
+          &TierTally::compressed_bytes, &TierTally::saved_bytes, &TierTally::fixed_compressed_bytes,
+          &TierTally::fixed_saved_bytes, &TierTally::queued_bytes})
+      this->*sum = by(this->*sum, other.*sum);
   }
 };
 
@@ -123,7 +137,8 @@ struct KeyspaceState {
   ChangeObserver* observer = nullptr;
   UndoLog* undo = nullptr;
   std::unique_ptr<Garbage> garbage;
-  std::unique_ptr<ValuePins, DeleteValuePins> pins;  // Null unless a value is frozen.
+  std::unique_ptr<ValuePins, DeleteValuePins> pins;          // Null unless a value is frozen.
+  std::unique_ptr<Compressor, DeleteCompressor> compressor;  // Null without compression.
   AccessRecorder access;
   LongRecords long_records;
 

@@ -8,6 +8,7 @@
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/string_buffer.h"
 #include "storage/keyspace/value_pins.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"
@@ -232,6 +233,7 @@ void UndoLog::BeforeClear(Database& database, const std::shared_ptr<Table>& tabl
     if (state_.capture != nullptr) state_.capture->OnClearUndone(*table);
     database.table_.TakeFrom(*table);
     database.slot_index_.reset();
+    if (state_.compressor) state_.compressor->OnTablesExchanged();
     database.expiring_.TakeFrom(indexes->expiring);
     database.hashes_expiring_.TakeFrom(indexes->hashes_expiring);
     database.droppable_.TakeFrom(indexes->droppable);

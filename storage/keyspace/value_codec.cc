@@ -54,6 +54,10 @@ void EncodeValue(const Item& item, std::string& out) {
 
 uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out) {
   if (cursor == 0) EncodeValueHead(item, out);
+  if (item.is_compressed()) {
+    item.compressed().AppendTo(out);
+    return 0;
+  }
   switch (item.type()) {
     case Type::kString:
       break;

@@ -19,6 +19,7 @@ constexpr uint32_t kCapacityMin = 4;
 constexpr uint32_t kCapacityMax = 64;  // Beyond it a segment splits.
 // A segment this deep grows instead of splitting, because it holds only colliding hashes.
 constexpr uint32_t kDepthMax = 32;
+constexpr size_t kSmallSizeMax = 4096;
 constexpr unsigned kCursorBits = 40;
 
 constexpr uint64_t kAddressMask = (uint64_t{1} << 48) - 1;
@@ -82,10 +83,20 @@ char* MemberTable::Find(std::string_view key, uint64_t hash) const {
   return nullptr;
 }
 
-void MemberTable::Put(Segment* segment, uint64_t slot) {
+// Robin Hood's rule makes the order independent of that of the insertions. So a value that was
+// encoded and decoded between HKEYS and HVALS gives both in the same order.
+void MemberTable::Put(Segment* segment, uint64_t slot) const {
   const uint32_t mask = segment->capacity - 1;
   uint32_t at = static_cast<uint32_t>(slot >> 48) & mask;
-  while (segment->slots[at] != 0) at = (at + 1) & mask;
+  const auto claim_of = [&](uint64_t each) {
+    return ((at - (each >> 48)) & mask) << 16 | each >> 48;
+  };
+  for (; segment->slots[at] != 0; at = (at + 1) & mask) {
+    uint64_t& other = segment->slots[at];
+    const bool comes_first = slot >> 48 != other >> 48 ? claim_of(slot) > claim_of(other)
+                                                       : KeyOf(NodeOf(slot)) < KeyOf(NodeOf(other));
+    if (comes_first) std::swap(slot, other);
+  }
   segment->slots[at] = slot;
   ++segment->used;
 }
@@ -196,17 +207,24 @@ void MemberTable::Split(size_t index) {
 }
 
 // A mostly empty segment merges with its buddy, which frees memory and keeps Random's hit rate up.
+// A small table takes the shape that its members alone would give it; see Put.
 void MemberTable::MergeOrShrink(size_t index) {
   Segment* segment = directory_[index];
-  if (segment->used >= segment->capacity / 4) return;
+  const bool is_small = size_ <= kSmallSizeMax;
+  const auto fit_into = [](uint32_t used, uint32_t capacity) {
+    return used == 0 || !IsFull(used - 1, capacity);
+  };
+  if (!is_small && segment->used >= segment->capacity / 4) return;
   if (segment->depth == 0) {
-    if (segment->capacity > kCapacityMin) Resized(segment, segment->capacity / 2, index);
+    if (segment->capacity > kCapacityMin && fit_into(segment->used, segment->capacity / 2))
+      Resized(segment, segment->capacity / 2, index);
     return;
   }
   const size_t run = size_t{1} << (depth_ - segment->depth);
   Segment* buddy = directory_[index ^ run];
   if (buddy->depth != segment->depth) return;
-  if (segment->used + buddy->used > kCapacityMax / 2) return;
+  const uint32_t used = segment->used + buddy->used;
+  if (is_small ? !fit_into(used, kCapacityMax) : used > kCapacityMax / 2) return;
   Segment* merged = NewSegment(kCapacityMax, segment->depth - 1);
   memory_bytes_ += SegmentBytes(kCapacityMax);
   for (Segment* half : {segment, buddy}) {

@@ -77,7 +77,7 @@ class MemberTable {
 
   static Segment* NewSegment(uint32_t capacity, uint32_t depth);
   static size_t SegmentBytes(uint32_t capacity);
-  static void Put(Segment* segment, uint64_t slot);
+  void Put(Segment* segment, uint64_t slot) const;
   static void Take(Segment* segment, uint32_t at);
   void FreeSegment(Segment* segment);
   size_t IndexOf(uint64_t hash) const { return depth_ == 0 ? 0 : hash >> (64 - depth_); }

@@ -81,6 +81,7 @@ std::string MemoryText(const MemoryShares& memory) {
   if (memory.capacity != 0) text = "memory-capacity=" + std::to_string(memory.capacity) + "\n";
   if (memory.work_bytes != 0) text += "memory-work=" + std::to_string(memory.work_bytes) + "\n";
   if (memory.disk_room != 0) text += "disk-room=" + std::to_string(memory.disk_room) + "\n";
+  if (memory.compresses) text += "compresses=1\n";
   if (memory.feeds_redis) text += "feeds-redis=1\n";
   text += "memory-budget=" + std::to_string(memory.budget) + "\nmemory=";
   for (const ReplicaMemory& replica : memory.replicas) {
@@ -399,6 +400,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.memory.work_bytes = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "disk-room")
       announcement.memory.disk_room = base::ParseNumber<uint64_t>(value).value_or(0);
+    if (key == "compresses") announcement.memory.compresses = true;
     if (key == "feeds-redis") announcement.memory.feeds_redis = true;
     if (key == "memory") DecodeMemory(value, announcement.memory.replicas);
     if (key == "forget") DecodeNames(value, announcement.forget);

@@ -38,6 +38,7 @@ bool Announcer::SetMemory(const MemoryShares& memory) {
   memory_ = memory;
   return DiffersMuch(announcement_.memory, memory_) ||
          announcement_.memory.feeds_redis != memory_.feeds_redis ||
+         announcement_.memory.compresses != memory_.compresses ||
          announcement_.memory.work_bytes != memory_.work_bytes ||
          announcement_.memory.disk_room != memory_.disk_room;
 }

@@ -34,6 +34,8 @@ constexpr CommandDoc kServerDocs[] = {
     {.name = "bgsave", .arguments = "[operation(SCHEDULE@3.2.2|CANCEL@8.1.0)]",
      .history = "3.2.2 New: SCHEDULE"},
     {.name = "cache.report", .complexity = "O(work of the subcommand)"},
+    {.name = "cache.report|compression", .complexity = "O(nodes)",
+     .tips = "nondeterministic_output"},
     {.name = "cache.report|disk", .complexity = "O(nodes)", .tips = "nondeterministic_output"},
     {.name = "cache.report|help"},
     {.name = "cache.report|hot", .complexity = "O(nodes)", .arguments = "[COUNT=count:integer]",

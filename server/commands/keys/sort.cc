@@ -192,7 +192,7 @@ std::vector<Entry> Elements(storage::Item& item, const SortQuery& query, Range r
 bool LoadNamed(Call& call, std::span<const std::string_view> patterns,
                std::span<const Entry> entries) {
   storage::Keyspace& keyspace = call.keyspace();
-  if (!keyspace.has_cold_values()) return true;
+  if (!keyspace.has_values_to_load()) return true;
   const storage::LoadBudget memory{call.memory(), base::MemoryUse::kWork};
   storage::Status status;
   for (const std::string_view pattern : patterns) {

@@ -29,7 +29,7 @@ std::optional<ReportRequest> ParseReportRequest(std::span<const std::string_view
   const auto topic = static_cast<Topic>(what.Take<uint8_t>());
   const auto action = static_cast<SampleAction>(what.Take<uint8_t>());
   const std::optional<KeyReport> carrier = KeyReport::Decode(args[2]);
-  if (!what.AtEnd() || topic == Topic::kMetrics || topic > Topic::kDisk ||
+  if (!what.AtEnd() || topic == Topic::kMetrics || topic > Topic::kCompression ||
       action > SampleAction::kResetTracking || !carrier || !carrier->tracking ||
       carrier->tracking->options.sample_ratio == 0)
     return std::nullopt;
@@ -107,6 +107,8 @@ void HideForbiddenNames(const acl::User* user, const Command& command, KeyReport
   };
   for (std::vector<Tally>* rows : {&report.hot, &report.large, &report.prefixes})
     std::erase_if(*rows, is_forbidden);
+  // These sizes depend on the values of other keys.
+  if (IsForbiddenName(user, command, "", /*is_cut=*/true)) report.compression.clear();
   if (report.spanning) std::erase_if(report.spanning->prefixes, is_forbidden);
   if (!report.tracking) return;
   std::erase_if(report.tracking->by_cpu, is_forbidden);

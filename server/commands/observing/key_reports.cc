@@ -376,6 +376,26 @@ void ReportPrefixes(SessionCall& call) {
                      });
 }
 
+void ReportCompression(SessionCall& call) {
+  const auto write = [is_on = call.node.settings().compression](const ClusterKeyReport& report,
+                                                                resp::Writer& reply) {
+    BeginKeyReport(report, 2, reply);
+    WriteFigure("compression", is_on ? 1 : 0, reply);
+    const std::span<const Tally> rows = FirstRows(report.sum.compression, KeyReport::kRowsMax);
+    reply.Bulk("prefixes");
+    reply.Array(rows.size());
+    for (const Tally& row : rows) {
+      reply.Map(4);
+      reply.Bulk("prefix");
+      reply.Bulk(row.name);
+      WriteFigure("keys", row.keys, reply);
+      WriteFigure("plain-bytes", row.rank, reply);
+      WriteFigure("compressed-bytes", row.bytes, reply);
+    }
+  };
+  ReplyWithKeyReport(call, Topic::kCompression, write);
+}
+
 void ReportSpanning(SessionCall& call) {
   const std::optional<size_t> count = ParseRowCount(call);
   if (!count) return;

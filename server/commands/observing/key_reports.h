@@ -7,6 +7,7 @@
 
 namespace server::commands {
 
+void ReportCompression(SessionCall& call);
 void ReportDisk(SessionCall& call);
 void ReportHot(SessionCall& call);
 void ReportLarge(SessionCall& call);
@@ -23,6 +24,8 @@ void AnswerReportRequest(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kCacheReportSubcommands[] = {
+    {"cache.report|compression", 2, kAdmin | kNoScript, {}, nullptr, ReportCompression,
+     "server", "", "Estimates the memory of the largest key prefixes without and with compression"},
     {"cache.report|disk", 2, kAdmin | kNoScript | kRevealsNoData, {}, nullptr, ReportDisk,
      "server", "", "Estimates the share of reads that go to disk, with less and with more memory"},
     {"cache.report|help", 2, kLoading | kStale, {}, nullptr, Help,

@@ -75,6 +75,14 @@ void ForceTiering(SessionCall& call) {
                                      [answer = call.session.Defer()] { answer("+OK\r\n"); });
 }
 
+void ForceCompression(SessionCall& call) {
+  const bool forces = EqualsIgnoreCase(call.args[2], "force");
+  if (!forces && !EqualsIgnoreCase(call.args[2], "auto")) return call.reply.Error(kSyntaxError);
+  if (!call.node.settings().compression) return call.reply.Error("ERR compression is off");
+  call.node.maintenance.ForceCompression(forces);
+  call.reply.Ok();
+}
+
 bool MayDebug(const SessionCall& call) {
   const EnableDebugCommand enabled = call.node.settings().enable_debug_command;
   if (enabled != EnableDebugCommand::kLocal) return enabled == EnableDebugCommand::kYes;
@@ -102,6 +110,8 @@ void DebugHelp(SessionCall& call) {
       "    Turns the background search for expired keys off or on.",
       "SLEEP <seconds>",
       "    Blocks this connection's thread.",
+      "COMPRESSION (FORCE|AUTO)",
+      "    Compresses this node's values after each command, or only when they are idle.",
       "TIERING (FORCE|AUTO)",
       "    Moves this node's values to disk now and from now on, or only as memory requires.",
   };
@@ -149,6 +159,7 @@ void Debug(SessionCall& call) {
     return AskKey(call, kDescribeObject, call.args[2], call.session.DeferOutcome());
   }
   if (EqualsIgnoreCase(name, "set-active-expire") && count == 3) return SetActiveExpire(call);
+  if (EqualsIgnoreCase(name, "compression") && count == 3) return ForceCompression(call);
   if (EqualsIgnoreCase(name, "tiering") && count == 3) return ForceTiering(call);
   if (EqualsIgnoreCase(name, "protocol") && count == 3) return Protocol(call);
   if (EqualsIgnoreCase(name, "help") && count == 2) return DebugHelp(call);

@@ -99,7 +99,7 @@ size_t LiveIndex::BytesOfKey(std::string_view key) const {
 }
 
 size_t LiveIndex::BytesOfAllKeys() const {
-  const size_t bytes = keyspace_.full_bytes();
+  const size_t bytes = keyspace_.full_bytes() + keyspace_.tally().saved_bytes;
   return bytes -
          std::min(bytes, keyspace_.database(0).table_bytes());  // These include the indexes.
 }

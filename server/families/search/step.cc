@@ -109,7 +109,7 @@ void StepRun::Describe() {
 // that is not at hand, and the result is discarded then. The last few copies stay valid.
 const storage::Item& StepRun::DocumentOf(const storage::ItemHead& item) {
   constexpr size_t kCopiesMax = 4;
-  if (!item.is_cold()) return item.loaded();
+  if (!item.needs_load()) return item.loaded();
   storage::ValueTier& tier = call_.keyspace().tier();
   storage::Result<storage::ReadItem> read;
   const storage::LoadBudget memory{BudgetOfQueries(call_), base::MemoryUse::kReplica};

@@ -40,6 +40,7 @@ interface Sample {
 interface ClusterEvent { 'time-ms': number; kind: string; severity: string; text: Bytes }
 interface ReportedKey { key: Bytes; db: number; bytes: number; share: number; 'per-second': number }
 interface Prefix { prefix: Bytes; hits: number; misses: number; keys: number; bytes: number }
+interface CompressionReport { compression: number; prefixes: { prefix: Bytes; 'plain-bytes': number; 'compressed-bytes': number }[] }
 interface SpanningCost { 'per-second': number; 'mean-steps': number; 'mean-ms': number; share: number }
 interface Spanning {
   together?: { pattern: Bytes; state: string }[];

@@ -29,6 +29,7 @@ struct MemoryShares {
   // What large work has lately held or awaited. Its entries and replies need room on followers too.
   uint64_t work_bytes = 0;
   uint64_t disk_room = 0;  // What `tiering-max-disk 0` comes to on its disk. 0 means unknown.
+  bool compresses = false;
   bool operator==(const MemoryShares&) const = default;
 };
 

@@ -4,8 +4,19 @@
 #include <string_view>
 
 #include "base/random.h"
+#include "storage/tier/keyspace/compressor.h"
 
 namespace server {
+namespace {
+
+// Returns true if it has freed some memory, and the next call may free more.
+bool CompressTowards(storage::Keyspace& keyspace, uint64_t bytes_max) {
+  if (keyspace.compressor() == nullptr) return false;
+  const uint64_t before = keyspace.charged_bytes();
+  return keyspace.compressor()->ShrinkTo(bytes_max) && keyspace.charged_bytes() < before;
+}
+
+}  // namespace
 
 void Eviction::SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_once) {
   keys_at_once_ = keys_at_once;
@@ -19,6 +30,7 @@ void Eviction::SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_o
 bool Eviction::EvictSome() {
   if (state_.paused()) return true;  // As in Redis: data does not grow during a pause.
   if (!state_.CanPropose()) return false;
+  if (CompressTowards(state_.keyspace(), allowance_.bytes_max)) return true;
   if (on_limit_) on_limit_();
   for (size_t evicted = 0; over_memory(); ++evicted) {
     if (evicted == keys_at_once_ && evicted != 0) return true;
@@ -32,6 +44,16 @@ bool Eviction::EvictSome() {
 bool Eviction::CutSome() {
   constexpr int kKeysMax = 64;
   if (state_.paused() || !state_.CanPropose()) return false;
+  const auto count_freed_since = [this](uint64_t before) {
+    const uint64_t freed = before - std::min(before, state_.keyspace().charged_bytes());
+    allowance_.cut -= std::min(allowance_.cut, freed);
+    allowance_.bytes_max -= std::min(allowance_.bytes_max, freed);
+  };
+  const uint64_t charged = state_.keyspace().charged_bytes();
+  const bool may_free_more =
+      CompressTowards(state_.keyspace(), charged - std::min(charged, allowance_.cut));
+  count_freed_since(charged);
+  if (may_free_more) return true;
   for (int i = 0; i < kKeysMax && allowance_.cut != 0; ++i) {
     const uint64_t before = state_.keyspace().charged_bytes();
     // A cut of less than a key is rounded at random, or every partition would give up a whole one.
@@ -42,9 +64,7 @@ bool Eviction::CutSome() {
     const Outcome outcome = is_rounded_off ? Outcome::kNoKey : EvictOne();
     if (outcome == Outcome::kNoKey) allowance_.cut = 0;
     if (outcome != Outcome::kEvicted) return false;
-    const uint64_t freed = before - std::min(before, state_.keyspace().charged_bytes());
-    allowance_.cut -= std::min(allowance_.cut, freed);
-    allowance_.bytes_max -= std::min(allowance_.bytes_max, freed);
+    count_freed_since(before);
   }
   return true;
 }

@@ -27,6 +27,7 @@ struct NodeMemory {
   std::atomic<uint64_t> tier_disk_room = 0;
   std::atomic<int> tier_open_files_max = 0;
   std::atomic<bool> tier_may_write = true;
+  std::atomic<bool> compresses = false;            // See CompressionWatch.
   std::shared_ptr<storage::ValueDisk> value_disk;  // Set before the shards run.
   Counter defrag_ms;                               // The time during which passes were running.
   Counter current_defrag_ms;                       // The same since the last pause between passes.
@@ -48,6 +49,8 @@ struct ShardMemory {
   Counter stored_bytes;
   Counter bulky_bytes;
   Counter unreadable_keys;
+  Counter charged_bytes;  // Only with compression, like the next.
+  Counter loading_replicas;
   Counter hits_for_peers;  // They are in the keyspace_hits of other nodes.
   Counter disk_hits;       // Values that were loaded for reads.
   Counter blocking_reads;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/commands/observing/info_selection.h"
+#include "server/observe/info/info_compression.h"
 #include "server/observe/info/info_parts.h"
 #include "server/observe/info/info_tiering.h"
 #include "server/observe/info/shard_info.h"
@@ -24,6 +25,7 @@ constexpr SectionRow kSections[] = {
     {"server", ServerSection},
     {"clients", ClientsSection},
     {"memory", MemorySection},
+    {"compression", CompressionSection},
     {"tiering", TieringSection},
     {"persistence", PersistenceSection},
     {"stats", StatsSection},

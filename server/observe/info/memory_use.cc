@@ -4,6 +4,7 @@
 #include <array>
 
 #include "server/memory/shard/data_budget.h"
+#include "server/observe/info/info_compression.h"
 #include "server/observe/info/info_tiering.h"
 #include "server/platform/io/container_account.h"
 #include "server/platform/io/process_memory.h"
@@ -93,6 +94,7 @@ void AddMemoryMetrics(const ShardGroup& group, const Settings& settings, http::E
   out.Counter("memory_refusals_total", "Reservations that were refused.", reserved.refusals);
   out.Counter("defrag_moves_total", "Allocations that defragmentation has moved.",
               SumOverShards(group, &ShardMemory::defrag_hits, &Counter::total));
+  AddCompressionMetrics(group, settings, out);
   AddTieringMetrics(group, settings, out);
 }
 

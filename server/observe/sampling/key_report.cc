@@ -109,6 +109,7 @@ void KeyReport::Add(const KeyReport& other) {
   keys += other.keys;
   sampled_keys += other.sampled_keys;
   AddRows(hot, other.hot);
+  AddRows(compression, other.compression);
   AddRows(large, other.large, KeepLarger);
   JoinByName(prefixes, other.prefixes, SumFigures);
   RankPrefixes(prefixes);
@@ -123,7 +124,8 @@ void KeyReport::Add(const KeyReport& other) {
 
 std::string KeyReport::Encode() const {
   std::string bytes = base::EncodeFields(kReportFormat, *this);
-  if (spanning) base::PutFields(spanning, bytes);
+  if (spanning || !compression.empty()) base::PutFields(spanning, bytes);
+  if (!compression.empty()) base::PutFields(compression, bytes);
   return bytes;
 }
 
@@ -133,6 +135,7 @@ std::optional<KeyReport> KeyReport::Decode(std::string_view bytes) {
   KeyReport report;
   base::TakeFields<CheckedFigures>(in, report);
   if (!in.AtEnd()) base::TakeFields<CheckedFigures>(in, report.spanning);
+  if (!report.spanning && !in.AtEnd()) base::TakeFields<CheckedFigures>(in, report.compression);
   if (!in.ok()) return std::nullopt;
   return report;  // Without what a later release has appended.
 }

@@ -22,6 +22,7 @@ enum class Topic : uint8_t {
   kMetrics,  // The misses, and the prefixes of report-prefixes with counts that never fall.
   kSpanning,
   kDisk,  // Like kMisses, for the reads that miss memory and hit the disk.
+  kCompression,
 };
 
 // The sizes for which misses are estimated, relative to the present one.
@@ -141,6 +142,8 @@ struct KeyReport {
   std::optional<TrackingResult> tracking;  // Of two sessions, the later one remains.
   // If it is set, it follows `Fields`.
   std::optional<SpanningReport> spanning;
+  // Only a report without that has it, at its end. `rank` is a prefix's size without compression.
+  std::vector<Tally> compression = {};
 
   void Add(const KeyReport& other);
 

@@ -8,6 +8,7 @@
 #include "base/parse_number.h"
 #include "base/random.h"
 #include "server/call/ticks.h"
+#include "server/observe/sampling/compression_estimate.h"
 
 namespace server {
 namespace {
@@ -284,6 +285,8 @@ KeyReport KeySampler::Report(Topic topic) {
     AddConfiguredPrefixes(report, totals);
   } else if (topic == Topic::kPrefixes) {
     AddRecentPrefixes(report);
+  } else if (topic == Topic::kCompression) {
+    report.compression = EstimateCompression(survey_, prefixes_, wall_ms_);
   } else if (topic == Topic::kHot) {
     report.requests = requests_;
     report.hot = hot_.tallies();

@@ -27,6 +27,7 @@ KeySurvey::Totals KeySurvey::Measure() const {
   keyspaces_([&totals](const storage::Keyspace& keyspace) {
     ++totals.partitions;
     totals.memory_bytes += keyspace.full_bytes();
+    totals.item_bytes += keyspace.tally().saved_bytes;
     totals.cold_bytes += keyspace.tally().cold_bytes;
     for (const int index : keyspace.databases_in_use()) {
       totals.keys += keyspace.database(index).size();

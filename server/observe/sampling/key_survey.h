@@ -22,8 +22,8 @@ class KeySurvey {
   struct Totals {
     size_t partitions = 0;
     size_t keys = 0;
-    size_t hidden_keys = 0;  // They are among `keys`.
-    size_t item_bytes = 0;
+    size_t hidden_keys = 0;   // They are among `keys`.
+    size_t item_bytes = 0;    // Without compression.
     size_t memory_bytes = 0;  // Including the tables, and like the above the cold values.
     size_t cold_bytes = 0;
   };

@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "storage/keyspace/key_prefix.h"
+
 namespace server {
 
 void PrefixCounts::Configure(const std::vector<std::string>& prefixes) {
@@ -27,8 +29,7 @@ size_t PrefixCounts::TotalOf(std::string_view key) const {
 std::string_view PrefixCounts::PrefixOf(std::string_view key) const {
   const size_t configured = totals_[TotalOf(key)].name.size();
   if (configured != 0) return key.substr(0, configured);
-  const size_t colon = key.substr(0, kPrefixBytesMax).find(':', 1);
-  return key.substr(0, colon == std::string_view::npos ? 0 : colon + 1);
+  return storage::KeyPrefixOf(key);
 }
 
 void PrefixCounts::AddLookup(std::string_view key, bool hit, double weight) {

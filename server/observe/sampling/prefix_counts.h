@@ -13,8 +13,6 @@ namespace server {
 
 class PrefixCounts {
  public:
-  static constexpr size_t kPrefixBytesMax = 64;
-
   // The totals of a prefix last for as long as it is configured.
   void Configure(const std::vector<std::string>& prefixes);
   std::string_view PrefixOf(std::string_view key) const;  // It views `key`.

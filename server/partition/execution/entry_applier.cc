@@ -16,6 +16,7 @@
 #include "server/tiering/call/cold_values.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "storage/tier/keyspace/value_tier.h"
 
 namespace server {
@@ -187,7 +188,8 @@ void EntryApplier::RunEffect(std::span<const std::string_view> effect, int datab
   storage::Keyspace& keyspace = state_.keyspace();
   const KeyUse use{*command, effect, database};
   std::optional<uint64_t> failed_loads;
-  if (keyspace.has_cold_values()) [[unlikely]] {
+  if (storage::Compressor* compressor = keyspace.compressor()) compressor->KeepUp();
+  if (keyspace.has_values_to_load()) [[unlikely]] {
     PrepareLostKeys(use, keyspace);
     const storage::Status loaded =
         LoadValuesOf(use, keyspace, {environment_.memory, base::MemoryUse::kReplica});

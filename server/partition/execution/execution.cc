@@ -13,6 +13,7 @@
 #include "server/partition/execution/savepoint.h"
 #include "server/partition/execution/split_move.h"
 #include "storage/keyspace/change_count.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "storage/tier/keyspace/value_tier.h"
 #include "storage/types/list.h"
 
@@ -194,7 +195,7 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
     status =
         LoadValue(request.database, std::string(item.key()), memory, request.command->Has(kRead));
   };
-  ForEachColdValue(state_.keyspace(), use, load);
+  ForEachValueToLoad(state_.keyspace(), use, load);
   loaded_bytes_ = tier.loaded_bytes() - loaded_before;
   if (!status) return LoadError(status.error());
   return std::string(tier.has_missed() ? kMissedValuesError : "");
@@ -231,6 +232,19 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
   if (wanted_bytes_ != 0) reply.Postpone(wanted_bytes_);
 }
 
+// Compresses what earlier commands have loaded. Returns false if this one surely needs no load.
+bool Execution::PrepareLoads(const Request& request) {
+  storage::Keyspace& keyspace = state_.keyspace();
+  const bool may_be_cold = !request.has_values && keyspace.has_cold_values();
+  if (keyspace.compressor() == nullptr) return may_be_cold;
+  keyspace.compressor()->KeepUp();
+  if (may_be_cold || !keyspace.has_compressed_values()) return may_be_cold;
+  const Command& command = *request.command;
+  if (!request.first_key || !HasOneKey(command) || command.keys.first != 1) return true;
+  const storage::ItemHead* item = keyspace.database(request.database).Find(*request.first_key);
+  return item != nullptr && item->is_compressed();
+}
+
 Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   const Flags flags = request.command->flags;
   loaded_bytes_ = 0;
@@ -246,7 +260,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
       if (environment_.tap != nullptr) environment_.tap->OnLargeWrite();
     }
   }
-  if (!request.has_values && state_.keyspace().has_cold_values()) [[unlikely]] {
+  if (PrepareLoads(request)) [[unlikely]] {
     if (const std::string error = LoadValues(request); !error.empty())
       return Refuse(request, error, reply);
   }
@@ -371,7 +385,8 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   request.database = database;
   request.first_key.reset();
   request.block = nullptr;
-  if (state_.keyspace().has_cold_values()) {
+  request.has_values = false;
+  if (PrepareLoads(request)) {
     if (const std::string error = LoadValues(request); !error.empty()) return reply.Error(error);
   }
   const Request* outer = std::exchange(running_, &request);

@@ -112,6 +112,7 @@ class Execution final : private CommandRunner, private EffectLog {
 
   Call::Context ContextFor(const Request& request, Flags flags);
   std::string_view WhyNotStored(const Request& request, size_t bytes);
+  bool PrepareLoads(const Request& request);
   std::string LoadValues(const Request& request);
   Gate Refuse(const Request& request, std::string_view error, resp::Writer& reply);
   void RunHandler(const Request& request, Call& call);

@@ -5,6 +5,7 @@
 
 #include "server/partition/execution/savepoint.h"
 #include "storage/keyspace/undo_log.h"
+#include "storage/tier/keyspace/compressor.h"
 
 namespace server {
 namespace {
@@ -42,6 +43,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   loaded->access().set_density(keyspace().access().density());
   loaded->set_rates(keyspace().rates());
   loaded->set_value_reader(keyspace().value_reader());
+  if (keyspace().compressor() != nullptr) storage::Compressor::Start(*loaded);
   state_.SwapKeyspace(loaded);
   keyspace().set_observer(this);
   slots_.OnKeyspaceReplaced();

@@ -24,8 +24,10 @@ const storage::ItemHead* ItemAt(const Partition& partition, const Request& reque
 // Only the leader knows when a stream's consumers have last polled.
 bool DiffersOnReplicas(const storage::ItemHead& item) {
   if (item.is_cold()) return true;  // Its encoding is unknown.
-  if (item.type() == storage::Type::kHash) return !item.loaded().hash().packed();
-  if (item.type() == storage::Type::kSet) return !item.loaded().set().packed();
+  if (item.type() == storage::Type::kHash)
+    return item.is_compressed() || !item.loaded().hash().packed();
+  if (item.type() == storage::Type::kSet)
+    return item.is_compressed() || !item.loaded().set().packed();
   return item.type() == storage::Type::kStream;
 }
 
@@ -105,7 +107,10 @@ bool RepeatRead(Partition& partition, const Request& request, const ReadProof& p
                 resp::Writer& reply) {
   if (!MatchesProof(partition, request, proof) || !IsAlikeOnReplicas(partition, request))
     return false;
-  if (HasColdValue(partition.keyspace(), {*request.command, request.args, request.database}))
+  const KeyUse use{*request.command, request.args, request.database};
+  if (HasColdValue(partition.keyspace(), use) ||
+      !LoadValuesOf(use, partition.keyspace(),
+                    {partition.options().memory, base::MemoryUse::kWork}))
     return false;
   if (request.command->Has(kWrite) && !IsFreshRead(partition, request, proof.wall_ms)) return false;
   PartitionState& state = partition.state();

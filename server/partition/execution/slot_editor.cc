@@ -37,7 +37,7 @@ storage::Status SlotEditor::Apply(std::span<const std::string_view> marker, raft
 
 storage::Status SlotEditor::LoadValues(const SlotEdit& edit) {
   storage::Status loaded;
-  if (!state_.keyspace().has_cold_values()) return loaded;
+  if (!state_.keyspace().has_values_to_load()) return loaded;
   ForEachEffect(edit, [&](const KeyUse& use) {
     if (loaded)
       loaded = LoadValuesOf(use, state_.keyspace(),

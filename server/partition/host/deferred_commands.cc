@@ -14,6 +14,7 @@
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/replica_read.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "storage/tier/keyspace/value_tier.h"
 
 namespace server {
@@ -210,7 +211,9 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   const bool runs_work = kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish;
   if (runs_work && !has_waited && lock_queue_.DelayForValues(command, partition_.state().slow_ms()))
     return;
+  std::optional<storage::Compressor::Pause> pause;
   if (kind == Kind::kLock) {
+    pause.emplace(partition_.keyspace());
     if (std::string error = values_.Load(*request); !error.empty()) {
       return command.answer(Outcome::Replied(
           EncodeStepReply({.status = StepReply::Status::kFailed, .error = std::move(error)})));
@@ -219,6 +222,7 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
 
   Outcome outcome;
   const Gate gate = participant_.Run(std::move(*request), *command.call, outcome.reply);
+  pause.reset();
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
   blocked_.OnUnlocked(runs_work);
   ServeBlocked();

@@ -7,6 +7,7 @@
 #include "storage/checkpoint/counted_reader.h"
 #include "storage/disk/failpoint.h"
 #include "storage/tier/checkpoint/tiered_store.h"
+#include "storage/tier/keyspace/compressor.h"
 
 namespace server {
 namespace {
@@ -24,10 +25,11 @@ class BoundedLoad {
     const uint64_t size = row.is_whole() ? row.value.size() : row.size;
     if (row.offset == 0) NoteLargeKey(out_.largest, row.database, row.key, size);
     if (!loader_) {
-      if (row.offset == 0) out_.needed_bytes += row.key.size() + size;
+      if (row.offset == 0) out_.needed_bytes += row.key.size() + size / gain_;
       return {};
     }
     if (is_dropping_ && row.offset != 0) return {};
+    if (storage::Compressor* compressor = out_.keyspace->compressor()) compressor->CatchUp();
     const uint64_t total =
         out_.keyspace->memory_bytes() + std::max<uint64_t>(size, loader_->unfinished_bytes());
     const bool may_drop = drops_keys_ && row.database != storage::kLedgerDatabase;
@@ -41,6 +43,8 @@ class BoundedLoad {
     }
     if (!fits) {
       out_.needed_bytes = total + kClientBytes;
+      if (const size_t saved = out_.keyspace->tally().saved_bytes; saved != 0)
+        gain_ = 2 + saved / total;
       loader_.reset();
       out_.keyspace.reset();
       reservation_.ShrinkTo(0);
@@ -67,6 +71,7 @@ class BoundedLoad {
   LoadedCheckpoint& out_;
   const bool drops_keys_;
   bool is_dropping_ = false;
+  size_t gain_ = 1;  // Of compression, rounded up.
   size_t refused_bytes_ = SIZE_MAX;
   std::unique_ptr<storage::Loader> loader_;
   base::Reservation reservation_;
@@ -79,6 +84,7 @@ void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done, LoadTer
   // Loaded keys count as accessed now. The executor's thread needs its own copy of the clock.
   const storage::AccessClock* clock = state_.keyspace().access_clock();
   const storage::AccessClock now = clock == nullptr ? storage::AccessClock() : *clock;
+  terms.compresses = state_.keyspace().compressor() != nullptr;
   ++shared_->loads;
   executor_.Run([loaded, store = store_, id = state_.id(), now, terms = std::move(terms),
                  shared = shared_] { *loaded = Read(*store, id, now, terms, *shared); },
@@ -101,6 +107,7 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   shared.keys_to_load.store(info.keys);
   auto keyspace = std::make_unique<storage::Keyspace>(info.hash_seed);
   keyspace->set_access_clock(&now);
+  if (terms.compresses) storage::Compressor::Start(*keyspace);
   for (const auto& [number, file] : files) keyspace->tier().AddFile(file);
   keyspace->set_master_position(info.master_position);
   LoadedCheckpoint loaded{.keyspace = std::move(keyspace), .snapshot = info.snapshot};

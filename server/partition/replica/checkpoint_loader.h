@@ -29,6 +29,7 @@ struct LoadTerms {
   base::BudgetRef memory;
   Omissions omissions = {};
   bool drops_keys = false;  // Those that do not fit, instead of failing.
+  bool compresses = false;  // Load sets it if the present keyspace does.
 };
 
 class CheckpointLoader {

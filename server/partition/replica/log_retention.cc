@@ -11,6 +11,10 @@ const raft::Progress* FindFollower(const raft::Core& core, raft::NodeId id) {
   return found == core.followers().end() ? nullptr : &*found;
 }
 
+uint64_t SnapshotBytesOf(const storage::Keyspace& keyspace) {
+  return keyspace.full_bytes() + keyspace.tally().saved_bytes;
+}
+
 }  // namespace
 
 void LogHolds::Begin(raft::NodeId follower, raft::Index index, uint64_t now_ms) {
@@ -177,7 +181,7 @@ raft::Index LogRetention::readable_after() const {
 void LogRetention::FollowMembers() {
   const storage::Keyspace& keyspace = state_.keyspace();
   const bool is_large = keyspace.tally().record_bytes != 0 ||
-                        (has_log() && keyspace.full_bytes() > held_log_bytes_max_ / 32);
+                        (has_log() && SnapshotBytesOf(keyspace) > held_log_bytes_max_ / 32);
   if (!is_large || membership_.alone()) {
     everywhere_.is_held = false;
     return;
@@ -267,7 +271,8 @@ void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
     const storage::Keyspace& keyspace = state_.keyspace();
     const bool is_snapshot_cheaper =
         has_log() && keyspace.tally().record_bytes == 0 &&
-        log_->SegmentBytesAbove(state_.id(), everywhere_.index) > 2 * keyspace.full_bytes();
+        log_->bytes_since(state_.id()) > 2 * SnapshotBytesOf(keyspace) &&
+        log_->SegmentBytesAbove(state_.id(), everywhere_.index) > 2 * SnapshotBytesOf(keyspace);
     everywhere_.is_held = !is_snapshot_cheaper && MayHoldLog(everywhere_.index);
   }
   if (log_holds_.empty() && (had_holds || held_log_bytes_ != 0)) ReleaseLog();

@@ -102,6 +102,9 @@ std::vector<Setting> MemoryRows() {
        "Resident memory of the whole process, as a size or a percentage of the container's or "
        "machine's memory. Keys get what is left, under `maxmemory-policy`. 0 means 90 to 95 % of a "
        "container, and no limit outside one."},
+      {"compression", When::kShared, "no", BoolKind{&Settings::compression},
+       "Compress values in memory while they are not in use. It costs CPU, and text then takes "
+       "about a third of the memory."},
       {"tiering", When::kShared, "no", Enum<&Settings::tiering>(kTieringModes),
        "Which values stay in memory: all, those of leaders, or the hottest that fit. The others "
        "are on disk."},

@@ -202,6 +202,7 @@ struct Settings {
   // Memory and encodings.
   int64_t maxmemory = 0;  // 0 is no limit.
   MaxmemoryPolicy maxmemory_policy = {};
+  bool compression = false;
   TieringMode tiering = {};
   int64_t tiering_max_disk = 0;        // 0: derived from the disk.
   int64_t tiering_max_write_rate = 0;  // Bytes per second; 0: no limit.

@@ -84,13 +84,13 @@ void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
 
 void SlotCensus::Walk::Add(const discovery::PartitionMap& map, const storage::ItemHead& item) {
   const uint16_t slot = map.SlotOf(item.key());
-  bytes[slot] += item.full_bytes();
+  bytes[slot] += item.stored_bytes();
   if (map.PartitionOf(slot) != partition) return;
   const std::string_view hashed = discovery::HashedPart(item.key());
   for (PatternBytes& each : patterns) {
     if (!discovery::MatchesPattern(each.pattern, hashed)) continue;
-    each.bytes += item.full_bytes();
-    each.largest = std::max<uint64_t>(each.largest, item.full_bytes());
+    each.bytes += item.stored_bytes();
+    each.largest = std::max<uint64_t>(each.largest, item.stored_bytes());
   }
 }
 

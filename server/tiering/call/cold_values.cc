@@ -93,9 +93,9 @@ bool NeedsValue(const KeyUse& use, const storage::ItemHead& cold) {
          (KeepsDeadline(use) || (verb == Verb::kMoveKey && cold.key() == use.args[1]));
 }
 
-void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
-                      base::FunctionRef<void(storage::ItemHead&)> visit) {
-  if (!keyspace.has_cold_values()) return;
+void ForEachValueToLoad(storage::Keyspace& keyspace, const KeyUse& use,
+                        base::FunctionRef<void(storage::ItemHead&)> visit) {
+  if (!keyspace.has_values_to_load()) return;
   const bool uses_values = UsesValues(use.command, use.args);
   if (!uses_values && use.command.verb() != Verb::kMeasure && keyspace.tally().unreadable_keys == 0)
     return;
@@ -104,10 +104,18 @@ void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
   (void)ForEachKey(use.command, use.args, [&](std::string_view key) {
     const bool is_hashed = use.first_key != nullptr && use.first_key->key.data() == key.data();
     storage::ItemHead* item = database.Find(is_hashed ? *use.first_key : keyspace.Hash(key));
-    if (item == nullptr || !item->is_cold()) return;
+    if (item == nullptr || !item->needs_load()) return;
     if (!uses_values && !NeedsValue(use, *item) && !AwaitsPeers(use.command, *item)) return;
     const bool has_expired = item->expires() && item->discard_at_ms() < use.expiry_ms;
     if (!skips_expired || !has_expired) visit(*item);
+  });
+}
+
+void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
+                      base::FunctionRef<void(storage::ItemHead&)> visit) {
+  if (!keyspace.has_cold_values()) return;
+  ForEachValueToLoad(keyspace, use, [visit](storage::ItemHead& item) {
+    if (item.is_cold()) visit(item);
   });
 }
 
@@ -122,7 +130,7 @@ storage::Status LoadValuesOf(const KeyUse& effect, storage::Keyspace& keyspace,
   storage::Status status;
   if (effect.command.verb() == Verb::kMoveKey) return status;  // The key has existed.
 
-  ForEachColdValue(keyspace, effect, [&](storage::ItemHead& item) {
+  ForEachValueToLoad(keyspace, effect, [&](storage::ItemHead& item) {
     if (status && NeedsValue(effect, item))
       status = keyspace.tier().Load(effect.database, item, memory, storage::Urgency::kScan);
   });

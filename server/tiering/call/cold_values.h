@@ -1,5 +1,5 @@
-// The values on disk that a command needs (docs/internals/tiering.md). A handler's caller loads
-// those of its keys first, so that handlers find only values in memory.
+// The cold or compressed values that a command needs (docs/internals/tiering.md). A handler's
+// caller loads those of its keys first, so that handlers find only plain values in memory.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +28,9 @@ struct KeyUse {
 bool NeedsValue(const KeyUse& use, const storage::ItemHead& cold);
 // A script counts as using the keys that it declares. It also visits lost values that the command
 // does not need, but should wait for.
+void ForEachValueToLoad(storage::Keyspace& keyspace, const KeyUse& use,
+                        base::FunctionRef<void(storage::ItemHead&)> visit);
+// The same without compressed values, for which nothing has to wait.
 void ForEachColdValue(storage::Keyspace& keyspace, const KeyUse& use,
                       base::FunctionRef<void(storage::ItemHead&)> visit);
 bool HasColdValue(storage::Keyspace& keyspace, const KeyUse& use);

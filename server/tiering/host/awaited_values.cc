@@ -109,7 +109,7 @@ void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
   storage::Keyspace& keyspace = partition_.keyspace();
   const auto of_key = [&](int database, std::string_view key) {
     storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key));
-    if (item != nullptr && item->is_cold()) visit(database, *item);
+    if (item != nullptr && item->needs_load()) visit(database, *item);
   };
   const auto of_commands = [&](std::span<const StoredCommand> commands) {
     for (const StoredCommand& each : commands) {
@@ -119,8 +119,8 @@ void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
       if (row == &commands::kReplySize) row = CommandOf(args = args.subspan(1));
       if (row == nullptr || row == &commands::kAwaitedKeys || !ArityFits(*row, args.size()))
         continue;
-      ForEachColdValue(keyspace, {*row, args, each.database},
-                       [&](storage::ItemHead& item) { visit(each.database, item); });
+      ForEachValueToLoad(keyspace, {*row, args, each.database},
+                         [&](storage::ItemHead& item) { visit(each.database, item); });
     }
   };
   of_commands(step.lock.probes);
@@ -136,7 +136,7 @@ void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
 }
 
 std::string AwaitedValues::Load(const StepRequest& step) {
-  if (!partition_.keyspace().has_cold_values()) return {};
+  if (!partition_.keyspace().has_values_to_load()) return {};
   std::vector<std::pair<int, std::string>> keys;  // Loading may delete a key.
   size_t largest_bytes = storage::kHugeValueBytes;
   ForEachOf(step, [&](int database, storage::ItemHead& item) {

@@ -63,7 +63,7 @@ bool WantedKeys::Encode(const storage::ItemHead& item, Request& request) {
       return false;
   }
   if (!item.is_cold()) {
-    storage::EncodeValue(item.loaded(), message.value);
+    storage::EncodeValue(item.resident(), message.value);
     return true;
   }
   if (!request.ticket || request.ticket->location.id() != item.location().id())

@@ -66,7 +66,7 @@ class Copier {
                  .type = item.type(),
                  .expire_at_ms = item.expire_at_ms(),
                  .access = item.access(),
-                 .size = item.is_cold() && item.type() != storage::Type::kString
+                 .size = item.needs_load() && item.type() != storage::Type::kString
                              ? kUnknownSize
                              : item.value_size(),
                  .memory_bytes = item.full_bytes(),
@@ -162,14 +162,15 @@ class Prober {
     has_reply = has_reply && row.Has(kRead | kReturnsValues);
     const bool may_copy =
         row.Has(kWrite) && !row.Has(kEachKey) && !HasOneKey(row) && !MovesElement(row);
-    if (!has_reply && !may_copy && !keyspace.has_cold_values()) return 0;
+    if (!has_reply && !may_copy && !keyspace.has_values_to_load()) return 0;
     args_.assign(command.args.begin(), command.args.end());
     size_t cold_bytes = 0;
     bool is_cold = false;
-    ForEachColdValue(keyspace, {row, args_, command.database}, [&](const storage::ItemHead& item) {
-      is_cold = true;
-      if (cold_.insert(&item).second) cold_bytes += item.full_bytes();
-    });
+    ForEachValueToLoad(keyspace, {row, args_, command.database},
+                       [&](const storage::ItemHead& item) {
+                         is_cold = true;
+                         if (cold_.insert(&item).second) cold_bytes += item.full_bytes();
+                       });
     size_t key_bytes = 0;
     size_t copied_bytes = 0;
     (void)ForEachKey(row, args_, [&](std::string_view key) {

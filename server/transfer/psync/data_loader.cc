@@ -5,9 +5,11 @@
 
 #include "base/system_random.h"
 #include "server/platform/logging/logging.h"
+#include "server/tiering/shard/compression.h"
 #include "server/transfer/psync/definition_edits.h"
 #include "storage/checkpoint/full_checkpoint.h"
 #include "storage/tier/checkpoint/spill.h"
+#include "storage/tier/keyspace/compressor.h"
 
 namespace server {
 namespace {
@@ -29,6 +31,16 @@ std::function<storage::Status(storage::Keyspace&)> SpillFor(const Settings& sett
     storage::Status status = storage::SpillValues(keyspace, *store, 0);
     left = keyspace.tally().movable_bytes;
     return status;
+  };
+}
+
+std::function<storage::Status(storage::Keyspace&)> ShrinkFor(ShardLoop& loop,
+                                                             storage::TieredStore* store) {
+  auto spill = SpillFor(loop.settings(), store);
+  if (!Compresses(loop)) return spill;
+  return [spill](storage::Keyspace& keyspace) {
+    storage::Compressor::Start(keyspace).CatchUp();
+    return spill ? spill(keyspace) : storage::Status();
   };
 }
 
@@ -75,7 +87,7 @@ void DataLoader::Load() {
                             .checks_checksum = loop_.settings().rdbchecksum,
                             .names = loop_.state().command_names,
                             .memory = loop_.state().memory,
-                            .spill = SpillFor(loop_.settings(), worker_.store().tiered())};
+                            .spill = ShrinkFor(loop_, worker_.store().tiered())};
   const bool may_evict = job_.may_evict && !state.follows_master() && policy.evicts_any();
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));

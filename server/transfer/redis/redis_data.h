@@ -44,7 +44,8 @@ struct LoadOptions {
   bool checks_checksum = true;          // rdbchecksum
   CommandNames names = {};
   base::BudgetRef memory;
-  // If set, it is called between keys and between commands, and may move values to disk.
+  // If set, it is called between keys and between commands, and may compress values or move them to
+  // disk.
   std::function<storage::Status(storage::Keyspace&)> spill = nullptr;
   // Leaves out the keys of an RDB file once three quarters of the memory are full, unless commands
   // follow them.

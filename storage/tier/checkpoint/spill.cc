@@ -52,7 +52,7 @@ Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& sto
     Item* item = keyspace.database(database).LookUp(key).item;
     if (item == nullptr || item->is_placed() || !IsMovable(*item)) continue;
     tier.Unplace(database, *item);  // A running capture must not refer to the new file.
-    const Item& marked = *keyspace.database(database).FindLoaded(key);
+    const Item& marked = keyspace.database(database).Find(key)->resident();
     CheckpointRow row{
         .hash = key.hash, .database = database, .key = name, .value = {}, .continues = true};
     value.assign(1, kMovableMark);

@@ -7,6 +7,7 @@
 namespace storage {
 
 void Database::AccountValue(const Item& item, bool adds) {
+  if (item.is_queued_ || item.is_compressed_) AccountCompression(item, adds);
   if (index_ == kLedgerDatabase || !IsMovable(item)) return;
   const Location location = item.location();
   const size_t resident = item.value_bytes();

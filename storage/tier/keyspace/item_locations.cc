@@ -19,12 +19,19 @@ Location AsLoaded(Location location) {
 }  // namespace
 
 size_t ItemHead::known_length() const {
-  if (type_ == Type::kFamily) return 0;
+  if (type_ == Type::kFamily || (is_compressed_ && type_ != Type::kString)) return 0;
   if (!is_cold() || type_ == Type::kString) return value_size();
   return Load<ColdSizes>(pointer_offset()).length;
 }
 
 size_t ItemHead::loaded_bytes() const {
+  constexpr size_t kExternalBytes = 16;
+  // A short string has left its item if it has once been compressed. That must not show.
+  if (type_ == Type::kString && !is_inline() && !has_flag(kGrown) && !has_flag(kLocationSlot) &&
+      value_size_ <= ItemFactory::kInlineValueBytes && key_size_ <= ItemFactory::kInlineKeyBytes) {
+    return memory_bytes() - value_bytes() - allocated_bytes() +
+           AllocationBytes(key_offset_ - kExternalBytes + key_size_ + value_size_);
+  }
   if (!is_cold() || type_ == Type::kFamily) return full_bytes();
   const size_t bytes = type_ == Type::kString ? BufferCapacity(value_size_)
                                               : Load<ColdSizes>(pointer_offset()).value_bytes;
@@ -61,8 +68,9 @@ Item* ItemFactory::NewCold(std::string_view key, const Cold& cold) {
 void ItemFactory::DropValue(Item* item) {
   const FamilyType* family = item->type_ == Type::kFamily ? &item->family_type() : nullptr;
   const Item::ColdSizes sizes{static_cast<uint32_t>(item->known_length()),
-                              static_cast<uint32_t>(item->value_bytes())};
+                              static_cast<uint32_t>(item->plain_value_bytes())};
   FreeValue(item);
+  item->is_compressed_ = false;
   item->Store(item->pointer_offset(), sizes);
   if (family != nullptr) item->Store<const void*>(item->pointer_offset(), family);
   if (item->type_ == Type::kString) item->set_external(nullptr, 0);

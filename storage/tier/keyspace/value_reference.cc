@@ -95,10 +95,10 @@ Result<ItemPtr> DecodeRow(std::string_view key, std::string_view row, uint64_t h
 // Reading a stream changes when its consumers were seen, and expiry must find the fields of a hash.
 bool IsMovable(const ItemHead& item, bool even_small) {
   if (item.is_placed()) return true;
-  const size_t bytes = item.value_bytes();
+  const size_t bytes = item.plain_value_bytes();
   if ((bytes <= kResidentValueBytes && !even_small) || bytes >= kMovableBytesMax) return false;
-  return item.type() != Type::kStream &&
-         (item.type() != Type::kHash || item.loaded().hash().deadlines() == nullptr);
+  return item.type() != Type::kStream && (item.type() != Type::kHash || item.is_compressed() ||
+                                          item.loaded().hash().deadlines() == nullptr);
 }
 
 bool IsBulky(const ItemHead& item) {

@@ -6,6 +6,7 @@
 
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_pins.h"
+#include "storage/tier/keyspace/compressor.h"
 
 namespace storage {
 namespace {
@@ -71,8 +72,15 @@ ValueTier& Keyspace::tier() const {
 // The parts are linear in the data, so that freeing bytes here frees about as many on each replica.
 std::pair<size_t, Scarcity> Keyspace::ChargeByRates(size_t omitted_bytes) const {
   const TierTally& tally = state_.tally;
-  const auto fixed = static_cast<double>(memory_bytes() - tally.movable_bytes - omitted_bytes);
-  const auto values = static_cast<double>(tally.movable_bytes + tally.cold_bytes);
+  const size_t surcharge =
+      charges_plain_ ? tally.fixed_saved_bytes : tally.fixed_compressed_bytes / 8;
+  const auto fixed =
+      static_cast<double>(memory_bytes() + surcharge - tally.movable_bytes - omitted_bytes);
+  // A follower does not know what its cold values would save, and must charge as its leader does.
+  const bool is_plain = charges_plain_ || rates_.resident_share != 0;
+  const auto values =
+      static_cast<double>(tally.movable_bytes + tally.cold_bytes +
+                          (is_plain ? tally.saved_bytes - tally.fixed_saved_bytes : 0));
   const auto unplaced = static_cast<double>(tally.unplaced_bytes());
   const auto on_disk = static_cast<double>(tally.record_bytes) + unplaced;
   // Keys leave an eighth of the memory to the values that are being read and written.
@@ -83,7 +91,7 @@ std::pair<size_t, Scarcity> Keyspace::ChargeByRates(size_t omitted_bytes) const 
        {rates_.may_write ? 0 : fixed + std::min(values, unplaced * 9 / 8), Scarcity::kUnplaced},
        {rates_.memory_per_disk_byte * on_disk, Scarcity::kDisk}});
   // What fits without tiering also fits with a small disk.
-  if (bytes > fixed + values) return {full_bytes() - omitted_bytes, Scarcity::kMemory};
+  if (bytes > fixed + values) return {static_cast<size_t>(fixed + values), Scarcity::kMemory};
   return {static_cast<size_t>(bytes), scarcity};
 }
 
@@ -178,15 +186,30 @@ tl::unexpected<Error> ValueTier::FailLoad(const ItemHead& item, const ValueRead&
   return tl::unexpected(error);
 }
 
+// The queue has its own room, so only work that loads much at once has to ask.
+Status ValueTier::Expand(int database, ItemHead& item, const LoadBudget& memory) {
+  Compressor& compressor = *keyspace_.compressor();
+  const size_t bytes = item.plain_value_bytes();
+  if (compressor.added_bytes() > 2 * kLoadStepBytes && !MayLoad(bytes, memory))
+    return NoMemoryForValue();
+  compressor.Load(database, *WholeItem(item));
+  loaded_bytes_ += bytes;
+  return {};
+}
+
+bool ValueTier::MayLoad(size_t bytes, const LoadBudget& memory) {
+  if (loaded_bytes_ + bytes <= granted_bytes_) return true;
+  if (!base::MayAllocate(memory.budget, memory.use, bytes + kLoadStepBytes)) return false;
+  granted_bytes_ = loaded_bytes_ + bytes + kLoadStepBytes;
+  return true;
+}
+
 Status ValueTier::Load(int database, ItemHead& item, const LoadBudget& memory, Urgency urgency) {
+  if (item.is_compressed()) return Expand(database, item, memory);
   if (!item.is_cold()) return {};
   const size_t read_bytes = item.location().value_bytes();
   const bool is_decoded = item.location().has_blocks && IsAtHand(item);
-  if (!is_decoded && loaded_bytes_ + read_bytes > granted_bytes_) {
-    if (!base::MayAllocate(memory.budget, memory.use, read_bytes + kLoadStepBytes))
-      return NoMemoryForValue();
-    granted_bytes_ = loaded_bytes_ + read_bytes + kLoadStepBytes;
-  }
+  if (!is_decoded && !MayLoad(read_bytes, memory)) return NoMemoryForValue();
   const ValueTicket read = ReadNow(item);
   if (!read->value) return FailLoad(item, *read);
   if (item.lacks_value()) SetUnreadable(database, item, false);
@@ -204,6 +227,10 @@ Status ValueTier::Load(int database, ItemHead& item, const LoadBudget& memory, U
 }
 
 Result<ReadItem> ValueTier::Read(const ItemHead& item, const LoadBudget& memory) {
+  if (item.is_compressed()) {
+    Item* const copy = ItemFactory::CloneExpanded(item, keyspace_.hash_seed());
+    return ReadItem{copy, ItemPtr(copy)};
+  }
   if (!item.is_cold()) return ReadItem{&item.loaded()};
   if (!IsAtHand(item) && !base::MayAllocate(memory.budget, memory.use, item.full_bytes()))
     return NoMemoryForValue();

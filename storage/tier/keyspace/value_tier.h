@@ -1,8 +1,9 @@
 // Moves a keyspace's values between memory and their files (docs/internals/tiering.md). It belongs
 // to the keyspace's thread.
 //
-// A cold item must be loaded before its value is used. Fetch only reads ahead: it changes no item.
-// Load always takes the value from the item's present location, so a late read cannot undo a write.
+// A cold or compressed item must be loaded before its value is used. Fetch only reads ahead: it
+// changes no item. Load always takes the value from the item's present location, so a late read
+// cannot undo a write.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +36,7 @@ struct LoadBudget {
 // For a caller that has asked for the memory already.
 inline constexpr LoadBudget kGrantedLoad = {base::kUnlimitedMemory, base::MemoryUse::kReplica};
 
-// A value for reading: the item itself, or a copy of a cold one with its key, deadline and note.
+// A value for reading: the item itself, or a loaded copy with its key, deadline and note.
 struct ReadItem {
   const Item* item = nullptr;  // Valid until the keyspace changes, unless it is the copy.
   ItemPtr copy = nullptr;
@@ -160,6 +161,8 @@ class ValueTier {
   std::shared_ptr<ValueRead> NewRead(const ItemHead& item) const;
   ValueTicket Start(std::shared_ptr<ValueRead> read, Urgency urgency);
   ValueTicket ReadNow(const ItemHead& item);
+  bool MayLoad(size_t bytes, const LoadBudget& memory);
+  Status Expand(int database, ItemHead& item, const LoadBudget& memory);
   bool Fill(Item* item, const ValueRead& read);
   tl::unexpected<Error> FailLoad(const ItemHead& item, const ValueRead& read);
   std::vector<FileUse> ReadableFiles() const;

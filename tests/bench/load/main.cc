@@ -7,12 +7,13 @@
 //                [--key-bytes 16] [--value-bytes 32] [--sequential 1] [--follow-up "WAIT 1 0"]
 //                [--follow-up-apart 1] [--operation transfer|transfer-script [--partitions N]]
 //                [--commands "MULTI; SET __key__ __value__; INCR count:__key__; EXEC"]
-//                [--zipf 0.99] [--hottest N]
+//                [--zipf 0.99] [--hottest N] [--text FILE]
 //                [--values keyed|random] [--write-percent 10] [--ttl S] [--memcached 1]
 //
 // With --phases, a line for each pipeline comes first: its due time, its latency and its errors.
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <sstream>
 #include <string>
 #include <string_view>
@@ -85,6 +86,10 @@ bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
       options.workload.values = load::Values::kKeyed;
     } else if (name == "--values" && std::string_view(value) == "random") {
       options.workload.values = load::Values::kRandom;
+    } else if (name == "--text") {
+      options.workload.values = load::Values::kText;
+      std::ifstream file(value);
+      std::getline(file, options.workload.text, '\0');
     } else if (name == "--write-percent") {
       options.workload.write_percent = static_cast<uint32_t>(number);
     } else if (name == "--ttl") {

@@ -56,6 +56,7 @@ bool IsValid(const WorkloadOptions& options) {
                              (options.operation == "set" || options.operation == "get");
   return options.keys > 0 && options.partitions > 0 && options.hottest <= options.keys &&
          options.zipf >= 0 && options.zipf < 1 && (is_set_or_get || !options.is_varied()) &&
+         (options.values != Values::kText || options.text.size() > options.value_bytes) &&
          Workload(options).replies() > 0;
 }
 
@@ -114,6 +115,9 @@ const std::string& Workload::NextKey() {
 const std::string& Workload::ValueFor(std::string_view key) {
   if (options_.values == Values::kKeyed) FillWithNoise(std::hash<std::string_view>()(key), value_);
   if (options_.values == Values::kRandom) FillWithNoise(random_(), value_);
+  if (options_.values == Values::kText)
+    options_.text.copy(value_.data(), value_.size(),
+                       random_() % (options_.text.size() - value_.size()));
   return value_;
 }
 

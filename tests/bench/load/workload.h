@@ -15,6 +15,7 @@ enum class Values {
   kConstant,  // One letter, repeated.
   kKeyed,     // Incompressible, and a function of the key, so that a reply can be checked.
   kRandom,    // Incompressible, and new for each write.
+  kText,      // A piece of `text`, new for each write.
 };
 
 struct WorkloadOptions {
@@ -36,6 +37,7 @@ struct WorkloadOptions {
   uint64_t hottest = 0;  // Only so many keys are used: those that `zipf` draws most often.
   // The rest is only for the operations set and get.
   Values values = Values::kConstant;
+  std::string text;
   uint32_t write_percent = 0;  // This share of the gets become sets.
   uint32_t ttl_s = 0;
   bool memcached = false;  // Its text protocol instead of RESP.

@@ -26,7 +26,7 @@ class Server:
         self.port = port
         self.directory = directory
         self.command = [*wrapper, program, "--port", str(port), "--dir", directory, *arguments]
-        self.forces_tiering = tiering.is_forced(program)
+        self.forced = tiering.forced_features(program)
         self.one_redis = "--cluster-standalone" in arguments or "one-redis" in arguments
         self.ports: dict[str, int] = {}  # Its other ports, such as "http".
         self.log_path = pathlib.Path(directory, "log")
@@ -50,9 +50,9 @@ class Server:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 self.command, stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
-                env={**os.environ, **(tiering.ENVIRONMENT if self.forces_tiering else {}), **environment})
-        if self.forces_tiering:
-            tiering.force_when_ready(self.process, self.host, self.port, self.command)
+                env={**os.environ, **tiering.environment_for(self.forced), **environment})
+        if self.forced:
+            tiering.force_when_ready(self.process, self.host, self.port, self.command, self.forced)
         return self
 
     def is_running(self):

@@ -1,4 +1,4 @@
-"""Forces values to disk. With LOOM_TIERING=force, every LoomCache that a test starts does so in the background."""
+"""Forces values to disk or compresses them: with LOOM_TIERING=force and LOOM_COMPRESSION=force in every LoomCache."""
 
 import contextlib
 import os
@@ -13,15 +13,20 @@ from .wait import POLL_SECONDS
 
 FORCE = ("DEBUG", "TIERING", "FORCE")
 FORCE_SECONDS = 120
-# A test's own arguments override these. Other programs ignore them.
-ENVIRONMENT = {"LOOMCACHE_TIERING": "yes", "LOOMCACHE_ENABLE_DEBUG_COMMAND": "yes"}
 
 
-def is_forced(program: str) -> bool:
-    return os.environ.get("LOOM_TIERING") == "force" and os.path.basename(program).startswith("loomcache")
+def forced_features(program: str) -> list[str]:
+    return [name for name in ("COMPRESSION", "TIERING")
+            if os.environ.get("LOOM_" + name) == "force" and os.path.basename(program).startswith("loomcache")]
 
 
-def force_when_ready(process: subprocess.Popen[Any], host: str, port: int, command: Sequence[str]) -> None:
+def environment_for(features: Sequence[str]) -> dict[str, str]:
+    """A test's own arguments override it."""
+    return {"LOOMCACHE_" + name: "yes" for name in (*features, "ENABLE_DEBUG_COMMAND") if features}
+
+
+def force_when_ready(process: subprocess.Popen[Any], host: str, port: int, command: Sequence[str],
+                     features: Sequence[str]) -> None:
     """Does not wait, because a test may expect the start to fail or to take long."""
     login = [("AUTH", command[command.index("--requirepass") + 1])] if "--requirepass" in command else []
 
@@ -29,7 +34,7 @@ def force_when_ready(process: subprocess.Popen[Any], host: str, port: int, comma
         # Polling the process here would reap it behind its owner's back.
         while process.returncode is None:
             with contextlib.suppress(OSError, resp.ReplyError), resp.Connection(port, host, FORCE_SECONDS) as client:
-                client.call_all([*login, FORCE])
+                client.call_all([*login, *(("DEBUG", name, "FORCE") for name in features)])
                 return
             time.sleep(POLL_SECONDS)
     threading.Thread(target=force, daemon=True).start()

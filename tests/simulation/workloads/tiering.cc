@@ -13,11 +13,6 @@ bool PrepareTiering(Plan& plan, Random& random) {
   return true;
 }
 
-uint64_t FigureOf(const std::string& info, const std::string& name) {
-  const size_t at = info.find("\n" + name + ":");
-  return at == std::string::npos ? 0 : std::stoull(info.substr(at + name.size() + 2));
-}
-
 void RunTiering(Stage& stage) {
   constexpr std::array kModes = {"no", "followers", "yes", "yes"};
   // At a memory limit, the data would not fit without the disk.
@@ -38,8 +33,8 @@ void RunTiering(Stage& stage) {
   }
   for (Seat seat = 1; seat <= stage.plan.nodes; ++seat) {
     const std::string info = Client(stage, seat).Call({"INFO", "tiering"}).text;
-    stage.Count("tiering: reads from value files", FigureOf(info, "tiering_disk_reads"));
-    stage.Count("tiering: reads that blocked", FigureOf(info, "tiering_blocking_reads"));
+    stage.Count("tiering: reads from value files", InfoFigure(info, "tiering_disk_reads"));
+    stage.Count("tiering: reads that blocked", InfoFigure(info, "tiering_blocking_reads"));
   }
 }
 

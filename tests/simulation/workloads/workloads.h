@@ -52,6 +52,7 @@ extern const Workload kObservers;
 extern const Workload kHealth;
 extern const Workload kThreadCounts;
 extern const Workload kTiering;
+extern const Workload kCompression;
 
 // Each prepares the plan that those before it have left.
 inline constexpr std::array kWorkloads = {
@@ -60,8 +61,14 @@ inline constexpr std::array kWorkloads = {
     &kChains,       &kQueues,          &kTags,        &kSessions,   &kUnnoticed, &kJobs,
     &kLimiter,      &kDefragmentation, &kMirror,      &kSearch,     &kTracking,  &kChannels,
     &kDefinitions,  &kBackups,         &kReplica,     &kObservers,  &kHealth,    &kMisses,
-    &kThreadCounts, &kTiering,
+    &kThreadCounts, &kTiering,         &kCompression,
 };
+
+// 0 if the text of INFO lacks the field.
+inline uint64_t InfoFigure(const std::string& info, const std::string& name) {
+  const size_t at = info.find("\n" + name + ":");
+  return at == std::string::npos ? 0 : std::stoull(info.substr(at + name.size() + 2));
+}
 
 inline bool NeedsNothing(Plan& /*plan*/, Random& /*random*/) { return true; }
 inline bool NeedsDataAndForwarding(Plan& plan, Random& /*random*/) {

@@ -148,7 +148,7 @@ class Model(Searching):
         self.has_fault = True
         for node in nodes:
             node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", limit,
-                      *(("tiering-max-disk", 100_000) if node.forces_tiering else ()))
+                      *(("tiering-max-disk", 100_000) if "TIERING" in node.forced else ()))
         for number in range(rounds):
             self.write(self.writes.fill()[number::rounds] + [("SET", f"large:{number}:{each}", "x" * 20_000)
                                                              for each in range(15)])

@@ -245,6 +245,7 @@ class FakeNode final : ConfigApi,
   void Defer(std::function<void()> task) override { task(); }
   void After(int64_t, std::function<void()> task) override { task(); }
   void SetActiveExpiry(bool) override {}
+  void ForceCompression(bool) override {}
   void ForceTiering(bool, std::function<void()> done) override { done(); }
   void Pause(const PauseState&) override {}
   void ShowToMonitors(const Command&, std::span<const std::string_view>, int,

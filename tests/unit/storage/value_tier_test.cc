@@ -13,6 +13,7 @@
 #include "storage/keyspace/undo_log.h"
 #include "storage/tier/checkpoint/placing_writer.h"
 #include "storage/tier/checkpoint/spill.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "storage/types/collections.h"
 #include "tests/harness/seed.h"
 #include "tests/simulation/memory_store.h"
@@ -106,6 +107,7 @@ std::string Noise(uint64_t seed, size_t size) {
 
 // The change depends only on `seed` and the contents. It loads only what it reads.
 void ChangeAKey(Keyspace& keyspace, uint64_t seed) {
+  if (Compressor* compressor = keyspace.compressor()) compressor->KeepUp();
   std::mt19937_64 random(seed);
   const int index = static_cast<int>(random() % 2);
   Database& database = keyspace.database(index);
@@ -144,12 +146,14 @@ void CheckTally(const Keyspace& keyspace) {
                .placed_bytes = item.is_placed() ? item.value_bytes() : 0,
                .cold_keys = item.is_cold() ? 1U : 0U,
                .record_bytes = item.location().size(),
-               .bulky_bytes = !item.is_placed() && IsBulky(item) ? item.value_bytes() : 0});
+               .bulky_bytes = !item.is_placed() && IsBulky(item) ? item.value_bytes() : 0,
+               .compressed_bytes = item.is_compressed() ? item.value_bytes() : 0});
     });
   }
   REQUIRE(sum.movable_bytes == keyspace.tally().movable_bytes);
   REQUIRE(sum.placed_bytes == keyspace.tally().placed_bytes);
   REQUIRE(sum.bulky_bytes == keyspace.tally().bulky_bytes);
+  REQUIRE(sum.compressed_bytes == keyspace.tally().compressed_bytes);
   REQUIRE(sum.cold_keys == keyspace.tally().cold_keys);
   REQUIRE(sum.record_bytes == keyspace.tally().record_bytes);
 }
@@ -160,7 +164,14 @@ TEST_CASE("value tier: a keyspace whose values leave memory equals one that keep
   Keyspace plain(7);
   KeyspaceDigest captured;
   size_t cold_keys = 0;
-  for (int step = 0; step < 6000; ++step) {
+  Compressor* compressor = nullptr;
+  SUBCASE("plain") {}
+  SUBCASE("compressed") { compressor = &Compressor::Start(*tiered.keyspace); }
+  for (uint64_t step = 0; step < 6000; ++step) {
+    if (compressor != nullptr) {
+      compressor->SetTerms({.is_forced = step / 500 % 2 == 0, .now_ms = step, .idle_ms = 3});
+      for (uint64_t i = random() % 8; i > 0; --i) compressor->Step();
+    }
     const uint64_t seed = random();
     ChangeAKey(plain, seed);
     ChangeAKey(*tiered.keyspace, seed);
@@ -184,6 +195,12 @@ TEST_CASE("value tier: a keyspace whose values leave memory equals one that keep
   }
   tiered.AbortSave();
   CHECK(cold_keys > 500);
+  if (compressor == nullptr) return;
+  compressor->SetTerms({.expands = true});
+  while (compressor->Step()) continue;
+  Compressor::StopIfExpanded(*tiered.keyspace);
+  CHECK(tiered.keyspace->compressor() == nullptr);  // So no sum has drifted.
+  CHECK(Digest(*tiered.keyspace) == Digest(plain));
 }
 
 TEST_CASE("value tier: a read that arrives after a write or a deletion does not undo it") {

@@ -158,7 +158,7 @@ bool Source::Fits(const queries::Schema& schema, const storage::ItemHead& item, 
     return item.type() == storage::Type::kFamily && &item.family_type() == &json::Document::kType;
   if (item.type() != storage::Type::kHash) return false;
   const storage::FieldDeadlines* deadlines =
-      item.is_cold() ? nullptr : item.loaded().hash().deadlines();
+      item.needs_load() ? nullptr : item.loaded().hash().deadlines();
   return deadlines == nullptr || deadlines->size() < item.value_size() ||
          deadlines->last() > now_ms;
 }

@@ -145,6 +145,13 @@ const prefixes = (rows) => rows.length === 0 ? empty('No keys', 'A prefix is the
     prefixName(row.prefix), format.count(row.keys), format.size(row.bytes),
     format.compact(row.hits + row.misses), format.percent(row.hits / (row.hits + row.misses))]));
 
+/** @param {CompressionReport} report */
+const compression = (report) => report.prefixes.length === 0 ? [empty('No keys', 'The gain of each prefix appears here.')] : [
+  h('p', 'lead', report.compression ? 'Values that are not in use are compressed.' : 'Compression is off. These sizes are estimates.'),
+  table(['Prefix', '>Plain', '>Compressed', '>Saved'], report.prefixes.map((row) => [
+    prefixName(row.prefix), format.size(row['plain-bytes']), format.size(row['compressed-bytes']),
+    format.percent(Math.max(1 - row['compressed-bytes'] / row['plain-bytes'], 0))]))];
+
 /** @param {SpanningCost} row */
 const spanningCost = (row) => [
   row['per-second'] < 1 ? '< 1' : format.count(row['per-second']), format.compact(row['mean-steps']),
@@ -175,7 +182,7 @@ const keptTogether = ({together = []}) => together.length === 0 ? [] :
 /** @returns {import('./dom.js').Page} */
 export function cachePage() {
   const head = sizing();
-  const [hot, large, prefix, across] = [pending(), pending(), pending(), pending()];
+  const [hot, large, prefix, across, gain] = [pending(), pending(), pending(), pending(), pending()];
   const tags = tagsCard();
   const showsData = session.showsData;
   let surveyedMs = -Infinity;
@@ -194,6 +201,7 @@ export function cachePage() {
     surveyedMs = performance.now();
     await show(large, async () => [largeKeys(await top('LARGE'))]);
     await show(prefix, async () => [prefixes((await call('CACHE.REPORT', 'PREFIXES')).prefixes)]);
+    await show(gain, async () => compression(await call('CACHE.REPORT', 'COMPRESSION')));
     if (isFirst) await tags.count();
   }
   const reports = !showsData ? card('Hot keys, large keys, prefixes and tags', null, dataIsOff()) : h('div', 'pairs',
@@ -201,7 +209,7 @@ export function cachePage() {
       tags.element);
   return {
     content: [...head.content, reports,
-      ...showsData ? [card('Across partitions', 'about the last minute', across)] : []],
+      ...showsData ? [card('Compression', 'from samples', gain), card('Across partitions', 'about the last minute', across)] : []],
     refresh,
     close: head.close,
   };

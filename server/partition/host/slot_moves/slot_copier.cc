@@ -141,6 +141,7 @@ void SlotCopier::Copy(int database, const storage::Item& item) {
 
 void SlotCopier::CopyOrPostpone(int database, const storage::ItemHead& item, bool is_walked) {
   storage::ValueTier& tier = partition_.keyspace().tier();
+  if (item.is_compressed()) return Copy(database, *tier.Read(item, storage::kGrantedLoad)->item);
   if (!item.is_cold() && item.memory_bytes() < 2 * piece_bytes())
     return Copy(database, item.loaded());
   Key key(item.key(), database);
@@ -234,8 +235,9 @@ bool SlotCopier::FreezeNext() {
   const storage::ItemHead* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
   const bool has_feature = partition_.services().features().Has(Feature::kPieces);
   base::Reservation record_memory(partition_.options().memory, base::MemoryUse::kUpkeep);
-  const size_t record_bytes =
-      item != nullptr && !item->is_cold() ? storage::RecordMemoryOf(item->loaded()).to_encode : 0;
+  const size_t record_bytes = item != nullptr && !item->needs_load()
+                                  ? storage::RecordMemoryOf(item->loaded()).to_encode
+                                  : 0;
   is_blocked_ =
       has_feature ? record_bytes != 0 && record_memory.GrowOrWait(record_bytes) != base::Grant::kYes
                   : item != nullptr && ShouldAwaitFeature(item->memory_bytes());
@@ -251,7 +253,7 @@ bool SlotCopier::FreezeNext() {
     Await({key, keyspace.tier().Suspect(*item), is_walked});
     return true;
   }
-  if (item->is_cold()) {
+  if (item->needs_load()) {
     CopyOrPostpone(key.second, *item, is_walked);
     return true;
   }

@@ -1,0 +1,47 @@
+"""Values of several kinds, made of Debian's package index and packages. No value repeats."""
+
+import email
+import gzip
+import json
+import pathlib
+import subprocess
+import tempfile
+from collections.abc import Iterable
+
+HTML_PACKAGES = ("postgresql-doc-[0-9]+", "cmake-doc", "sqlite3-doc")
+VALUE_BYTES_MAX = 200_000
+
+
+def _output(*command: str, folder: str = ".") -> str:
+    return subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout
+
+
+def _distinct(values: Iterable[bytes]) -> list[bytes]:
+    return [each for each in dict.fromkeys(values) if len(each) <= VALUE_BYTES_MAX]
+
+
+def _as_php_session(record: dict[str, str]) -> bytes:
+    names = ("Package", "Version", "Section", "Maintainer", "Size")
+    return "".join(f'{name}|s:{len(record.get(name, ""))}:"{record.get(name, "")}";' for name in names).encode()
+
+
+def _pages() -> list[bytes]:
+    with tempfile.TemporaryDirectory() as folder:
+        _output("apt-get", "download", *(f"^{name}$" for name in HTML_PACKAGES), folder=folder)
+        for package in list(pathlib.Path(folder).glob("*.deb")):
+            _output("dpkg-deb", "--extract", str(package), folder)
+        return _distinct(_files(folder, "*.html"))
+
+
+def _files(folder: str, pattern: str) -> list[bytes]:
+    return [path.read_bytes() for path in sorted(pathlib.Path(folder).rglob(pattern)) if path.is_file()]
+
+
+def kinds() -> dict[str, list[bytes]]:
+    """It downloads the packages with the HTML, and takes the other files from those that are installed."""
+    records = [dict(email.message_from_string(text)) for text in _output("apt-cache", "dumpavail").split("\n\n")]
+    return {"sessions": _distinct(map(_as_php_session, records)),
+            "JSON": _distinct(json.dumps(each).encode() for each in records),
+            "HTML": _pages(),
+            "headers": _distinct(_files("/usr/include", "*.h")),
+            "manuals": _distinct(map(gzip.decompress, _files("/usr/share/man/man1", "*.gz")[:5000]))}

@@ -1,0 +1,35 @@
+// The values of the other workloads are compressed after each command, on each node by itself.
+#include "tests/simulation/workloads/client.h"
+#include "tests/simulation/workloads/workloads.h"
+
+namespace sim {
+namespace {
+
+// The workloads that fill the memory count on the size of their values.
+bool PrepareCompression(Plan& plan, Random& /*random*/) {
+  if (plan.Has("memory") || plan.Has("heavy-slot") || plan.Has("full-nodes")) return false;
+  plan.settings["compression"] = "yes";
+  plan.settings["enable-debug-command"] = "yes";
+  return true;
+}
+
+void RunCompression(Stage& stage) {
+  const bool changes_mode = stage.random.Percent(30);
+  for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
+    Client client(stage, stage.AnySeat());
+    client.timeout = 300 * kMillisecond;
+    if (changes_mode && stage.random.Percent(10))
+      client.Call({"CONFIG", "SET", "compression", stage.random.Percent(50) ? "yes" : "no"});
+    client.Call({"DEBUG", "COMPRESSION", stage.random.Percent(90) ? "FORCE" : "AUTO"});
+  }
+  for (Seat seat = 1; seat <= stage.plan.nodes; ++seat) {
+    const std::string info = Client(stage, seat).Call({"INFO", "compression"}).text;
+    stage.Count("compression: values at the end", InfoFigure(info, "compression_keys"));
+  }
+}
+
+}  // namespace
+
+const Workload kCompression = {"compression", 15, PrepareCompression, RunCompression};
+
+}  // namespace sim

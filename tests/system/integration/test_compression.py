@@ -1,0 +1,152 @@
+"""Compression on full servers and clusters. The argument is the server. LOOM_ROUNDS sets the rounds of faults."""
+
+import functools
+import json
+import os
+import random
+import shutil
+import unittest
+from collections.abc import Iterable
+
+from loomtools import case, resp
+from loomtools.deployment import ELECTING, Deployment
+from loomtools.server import Server
+from loomtools.wait import wait_until
+
+MB = 1 << 20
+ON = ("--compression", "yes", "--save", "")
+ROUNDS = int(os.environ.get("LOOM_ROUNDS", "1"))
+BATCH = 100
+measures_memory = unittest.skipIf("LOOM_SANITIZER" in os.environ, "the sanitizer's own memory would count")
+
+
+@functools.cache
+def words_of(kind: int) -> list[str]:
+    chance = random.Random(kind)
+    return ["".join(chance.choices("abcdefghijklmnopqrstuvwxyz", k=chance.randint(5, 14))) for _ in range(400)]
+
+
+@functools.cache
+def value(number: int, kind: int = 0) -> bytes:
+    """About 2 kB that shrink to a quarter, but only with a dictionary for their kind."""
+    words = words_of(kind)
+    return json.dumps(dict(zip(words, random.Random(number).choices(words, k=75)), id=number)).encode()
+
+
+def figure(node: Server, name: str) -> int:
+    return int(node.info("compression").get("compression_" + name, 0))
+
+
+class Compressing(case.Case):
+    def start(self, *settings: str, view: str = "single") -> Deployment:
+        self.kinds: dict[int, int] = {}  # Of each acknowledged key.
+        return self.deploy(*ON, *settings, view=view, serves=["http"])
+
+    def write(self, node: Server, numbers: range, kind: int = 0) -> bool:
+        """Returns False once the server is full."""
+        with resp.Connection(node.port, timeout=120) as client:
+            for first in range(0, len(numbers), BATCH):
+                batch = numbers[first:first + BATCH]
+                client.send_all(("SET", f"doc:{each}", value(each, kind)) for each in batch)
+                replies = {each: client.read_or_error() for each in batch}
+                errors = {each: str(reply) for each, reply in replies.items() if isinstance(reply, resp.ReplyError)}
+                self.kinds |= {each: kind for each in batch if each not in errors}
+                self.assertEqual([text for text in errors.values() if not text.startswith("OOM")], [])
+                if errors:
+                    return False
+        return True
+
+    def fill(self, node: Server, kind: int = 0) -> None:
+        self.assertFalse(self.write(node, range(max(self.kinds, default=0) + 1, 10_000_000), kind))
+
+    def delete(self, node: Server, numbers: Iterable[int]) -> None:
+        with resp.Connection(node.port, timeout=120) as client:
+            client.call_all([("DEL", f"doc:{each}") for each in numbers if self.kinds.pop(each) >= 0])
+
+    def assert_has_all(self, node: Server) -> None:
+        numbers = list(self.kinds)
+        with resp.Connection(node.port, timeout=120) as client:
+            for first in range(0, len(numbers), BATCH):
+                batch = numbers[first:first + BATCH]
+                found = client.call_all([("GET", f"doc:{each}") for each in batch])
+                self.assertEqual([each for each, got in zip(batch, found) if got != value(each, self.kinds[each])], [])
+
+
+class Single(Compressing):
+    def test_a_full_cache_holds_more_and_reading_every_key_evicts_next_to_none(self) -> None:
+        node = self.start("--profile", "cache", "--maxmemory", "8mb").servers[0]
+        self.assertTrue(self.write(node, range(30_000)))
+        keys = node.call("DBSIZE")
+        self.assertGreater(keys * len(value(0)), 2 * 8 * MB)
+        script = "local n = 0 for _, key in ipairs(redis.call('keys', '*')) do n = n + #redis.call('get', key) end"
+        node.call("EVAL", script, 0)
+        self.connect(node).call_all([("GETRANGE", f"doc:{each}", 0, 0) for each in range(30_000)])
+        self.assertGreater(node.call("DBSIZE"), 0.98 * keys)
+
+    @measures_memory
+    def test_a_full_store_keeps_everything_without_the_setting_until_it_fits_plain(self) -> None:
+        node = self.start("--maxmemory-process", "80mb").servers[0]
+        self.fill(node)
+        self.assertGreater(len(self.kinds) * len(value(0)), 60 * MB)
+        node.kill()
+        node.command += ["--compression", "no"]
+        node.start().wait_ready()
+        self.assert_has_all(node)
+        self.assertLess(node.peak_rss_bytes(), 88 * MB)
+        self.assertEqual(node.info("compression")["compression_mode"], "ending")
+        self.refused("OOM", node, "SET", "more", value(0))
+        self.delete(node, list(self.kinds)[2000:])
+        self.eventually(lambda: node.info("compression")["compression_mode"], "no")
+        self.assert_has_all(node)
+
+    def test_reports_show_the_gain_and_sizes_of_keys_do_not(self) -> None:
+        node = self.start("--compression", "no", "--report-prefixes", "doc:").servers[0]
+        self.write(node, range(3000))
+        node.call("SET", "doc:short", value(0)[:300])
+
+        def sizes() -> list[int]:
+            return [node.call("MEMORY", "USAGE", key) for key in ("doc:1", "doc:short")]
+
+        def reported_ratio() -> float:
+            row = resp.fields(resp.fields(node.call("CACHE.REPORT", "COMPRESSION"))["prefixes"][0])
+            return float(row["compressed-bytes"] / row["plain-bytes"])
+
+        plain_sizes, estimate = sizes(), reported_ratio()
+        node.call("CONFIG", "SET", "compression", "yes")
+        wait_until(lambda: figure(node, "keys") == 3001 and reported_ratio() < 0.4, 60, "all have the dictionary")
+        self.assertLess(estimate, 0.45)
+        self.assertEqual(sizes(), plain_sizes)
+        self.assertIn("prefix=doc:,keys=", node.info("compression")["compression_prefix0"])
+        self.assertIn('loomcache_compression_plain_bytes{prefix="doc:"}', node.page("/metrics"))
+        node.call("FLUSHALL")
+        self.eventually(lambda: figure(node, "dictionary_bytes"), 0)
+
+
+class Cluster(Compressing):
+    @measures_memory
+    def test_a_full_store_survives_kills_and_lost_disks_while_its_data_changes(self) -> None:
+        fleet = self.start("--maxmemory-process", "80mb", *ELECTING, view="one-redis")
+        self.fill(fleet.master())
+        for kind in range(1, ROUNDS + 1):
+            self.delete(fleet.master(), list(self.kinds)[::3])
+            self.fill(fleet.master(), kind)
+            for loses_disk in False, True:
+                node = fleet.master()
+                node.kill()
+                if loses_disk:
+                    shutil.rmtree(node.directory)
+                    os.mkdir(node.directory)
+                fleet.master()
+                node.start()
+                wait_until(lambda: node.answers("PING") and figure(node, "keys") > 0.9 * len(self.kinds), 120,
+                           "it has the keys again")
+                fleet.wait_healed(120)
+            self.assert_has_all(fleet.master())
+            for node in fleet.servers:
+                self.assertLess(node.peak_rss_bytes(), 88 * MB)
+                self.assertNotIn("does not fit into memory", node.log())
+            print(f"round {kind}: {len(self.kinds)} keys", flush=True)
+
+
+if __name__ == "__main__":
+    case.main()
