@@ -37,7 +37,9 @@ std::optional<storage::KeyspaceDigest> PeekDigest(
   for (const int index : databases) {
     keyspace.database(index).Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
       if (is_counted && !(*is_counted)(item.key())) return;
-      if (!item.is_cold()) return digest.Add(storage::Digest(index, item.loaded()));
+      if (!item.is_cold())
+        return digest.Add(
+            storage::Digest(index, *keyspace.tier().Read(item, storage::kGrantedLoad)->item));
       const storage::Location location = item.location();
       std::string value;
       storage::EncodeValueHead(item, value);
