@@ -203,6 +203,14 @@ class CacheRestarts {
         return std::nullopt;
       }
     }
+    // The group may have lost its majority after its lost voters were given successors.
+    for (const auto& [replica, state] : remains.survivors) {
+      for (const auto* voters : {&state->members.voters, &state->members.outgoing}) {
+        for (const raft::NodeId voter : *voters) {
+          if (placement.ReplicaOn(voter) > voter) remains.gone.insert(voter);
+        }
+      }
+    }
     return remains;
   }
 

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "server/cluster/healing/cache_rules.h"
 #include "tests/unit/cluster/fixtures.h"
 
 namespace server {
@@ -64,6 +65,17 @@ TEST_CASE("quorum loss: the furthest replica is chosen, intact or lost") {
     cluster.IsLost(3, {});
     CHECK(cluster.Home() == (sound_is_further ? 1 : 2));
   }
+}
+
+TEST_CASE("quorum loss: a cache goes on if two lost voters have successors that cannot join") {
+  GroupOfThree cluster;
+  cluster.registry.placements[0] = {
+      .since = 9, .replicas = {cluster.At(1), cluster.At(2, 1), cluster.At(3, 1)}, .past = {}};
+  cluster.IsStranded(1, kLate, {cluster.At(1), cluster.At(2), cluster.At(3)});
+  for (const int node : {2, 3}) cluster.IsStranded(node, {}, {}, /*generation=*/1);
+  Round round(cluster.registry, cluster.facts);
+  RestartPartitions(round);
+  CHECK(round.next().healing.RestartOf(0) != nullptr);
 }
 
 TEST_CASE("quorum loss: an outgoing replica with data is preferred to empty ones") {
