@@ -113,6 +113,12 @@ class Restoration {
   }
 
   // Finds what would stop the restore halfway.
+  bool WillCompress() const {
+    const client::Words turn_on = {"CONFIG", "SET", "compression", "yes"};
+    return std::ranges::count(settings_.commands, turn_on) != 0 ||
+           (!present_settings_.empty() && present_settings_[0].Get("compression").text == "yes");
+  }
+
   Status Check() {
     if (const auto selected = target_.UseDatabase(source_.last_database); !selected)
       return Fail(selected.error().what);
@@ -124,7 +130,7 @@ class Restoration {
     if (status && !context_.arguments.Has("no-memory-check")) {
       const Result<client::Reply> overview = AskIfKnown({"OVERVIEW", "STATUS", "BRIEF"});
       if (!overview) return tl::unexpected(overview.error());
-      status = CheckMemory(source_, *overview);
+      status = CheckMemory(source_, *overview, WillCompress());
     }
     if (status) status = CheckLibraries(source_.libraries);
     if (status) status = CheckUsers(users_);

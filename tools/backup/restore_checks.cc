@@ -86,7 +86,8 @@ Status CheckValueSizes(const SourceFile& source, bool in_pieces,
 }
 
 // The nodes hold equal shares, so the smallest one decides.
-Status CheckMemory(const SourceFile& source, const client::Reply& overview) {
+Status CheckMemory(const SourceFile& source, const client::Reply& overview, bool compresses) {
+  constexpr uint64_t kGainMax = 16;  // Only the restore itself can tell the real one.
   uint64_t nodes = 0;
   uint64_t limit = UINT64_MAX;
   uint64_t disk_limit = UINT64_MAX;
@@ -113,8 +114,8 @@ Status CheckMemory(const SourceFile& source, const client::Reply& overview) {
                       " for them",
                   "Raise tiering-max-disk, or use --no-memory-check");
   }
-  const uint64_t share =
-      share_of(source.memory_bytes - movable) + (keeps_led_values ? movable / nodes : 0);
+  const uint64_t share = share_of(source.memory_bytes - movable) / (compresses ? kGainMax : 1) +
+                         (keeps_led_values ? movable / nodes : 0);
   if (Fits(share, limit)) return {};
   return Refuse("the keys need about " + administration::Bytes(share) + " on a node that has " +
                     administration::Bytes(limit) + " for them, so it would evict or refuse some",

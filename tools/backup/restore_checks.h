@@ -14,7 +14,7 @@ Status CheckValueSizes(const SourceFile& source, bool in_pieces,
                        const std::vector<client::Reply>& settings,
                        const std::vector<client::Reply>& memory);
 // `overview` is the reply to OVERVIEW STATUS, or null.
-Status CheckMemory(const SourceFile& source, const client::Reply& overview);
+Status CheckMemory(const SourceFile& source, const client::Reply& overview, bool compresses);
 
 // These three use the server's own code.
 Status CheckLibraries(const std::vector<std::string>& libraries);
