@@ -134,7 +134,7 @@ loom_test(differential.one_redis 300 tests/drivers/diff-test --binary ${server} 
 loom_test(nightly.one_redis 3600 tests/drivers/diff-test --binary ${server} --one-redis 16 --minutes 10)
 loom_test(nightly.forward 3600 tests/drivers/diff-test --binary ${server} --forward --minutes 10)
 
-set(test_compression ${python} tests/system/integration/test_compression.py ${server})
+set(test_compression ${python} tests/system/integration/test_compression.py ${server} $<TARGET_FILE:loomcache_admin>)
 set(compressed env LOOM_COMPRESSION=force)
 set(compressed_diff ${compressed} tests/drivers/diff-test --binary ${server})
 loom_test(integration.compression 600 ${test_compression})
@@ -142,7 +142,7 @@ loom_test(differential.compression 300 ${compressed_diff} --rounds 22 --seed 3)
 loom_test(nightly.compression_rounds 3600 env LOOM_ROUNDS=10 ${test_compression} Cluster)
 loom_test(nightly.compressed_diff_one_redis 3600 ${compressed_diff} --one-redis 16 --minutes 5)
 loom_test(nightly.compressed_diff_tiered 3600 ${compressed_diff} --tiering --forward --moves --minutes 5)
-loom_test(nightly.compressed_search 900 ${compressed} ${python} tests/system/replicated/test_search.py ${server})
+loom_test(nightly.compressed_search 900 ${compressed} ${python} tests/system/replicated/test_search_commands.py ${server})
 
 # Tiering. The nightly runs keep their files on a real disk, except those that flush before each command.
 set(tiering_programs ${server} $<TARGET_FILE:loomcache_admin> $<TARGET_FILE:loomcache_inspect>)

@@ -147,8 +147,10 @@ void UndoLog::Attach(const Key& key, Item& item, Value& (Item::*value_of)()) {
   std::unique_ptr<Journal<Value>, DestroyInArena> journal(
       std::pmr::polymorphic_allocator<>(&arena_).new_object<Journal<Value>>(arena_));
   (item.*value_of)().set_journal(journal.get());
-  steps_.Add([at = Copy(key), value_of, journal = std::move(journal)](Keyspace&) {
+  steps_.Add([at = Copy(key), value_of, journal = std::move(journal)](Keyspace& keyspace) {
     Item* changed = at.database->LookUp(at.name).item;
+    if (Compressor* const compressor = keyspace.compressor(); changed->is_compressed())
+      compressor->Load(at.database->index_, *changed);
     at.database->BeginChange(changed, at.name);
     journal->Undo((changed->*value_of)());
     at.database->EndChange(changed, at.name);

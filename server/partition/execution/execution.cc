@@ -113,6 +113,16 @@ inline void Execution::RunHandler(const Request& request, Call& call) {
 
 namespace {
 
+// Without what fits into the compressor's own room.
+size_t BytesToExpand(storage::Keyspace& keyspace, const KeyUse& use) {
+  if (!keyspace.has_compressed_values()) return 0;
+  size_t bytes = 0;
+  ForEachValueToLoad(keyspace, use, [&bytes](const storage::ItemHead& item) {
+    bytes += item.plain_value_bytes();
+  });
+  return bytes - std::min(bytes, 2 * storage::CompressedValue::kPlainBytesMax);
+}
+
 // Each argument may change one element of a frozen value.
 bool MayPreserve(const Request& request, const storage::Keyspace& keyspace,
                  base::BudgetRef memory) {
@@ -184,6 +194,10 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
   size_t fetched_bytes = 0;
   storage::Status status;
   const KeyUse use{*request.command, request.args, request.database, nullptr, ExpiryMs(state_)};
+  // Loading one by one would evict for a command that can never fit.
+  if (!HasOneKey(use.command) &&
+      !base::MayAllocate(memory, base::MemoryUse::kWork, BytesToExpand(state_.keyspace(), use)))
+    return std::string(commands::kNoMemoryForCommand);
   const auto load = [&](storage::ItemHead& item) {
     if (item.location().is_lost() && !NeedsValue(use, item)) return;
     if (!tier.IsAtHand(item) && tier.expects_misses())

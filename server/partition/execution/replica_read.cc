@@ -105,13 +105,13 @@ std::optional<ReadProof> ProveRead(Partition& partition, const Request& request,
 
 bool RepeatRead(Partition& partition, const Request& request, const ReadProof& proof,
                 resp::Writer& reply) {
-  if (!MatchesProof(partition, request, proof) || !IsAlikeOnReplicas(partition, request))
-    return false;
+  if (!MatchesProof(partition, request, proof)) return false;
   const KeyUse use{*request.command, request.args, request.database};
   if (HasColdValue(partition.keyspace(), use) ||
       !LoadValuesOf(use, partition.keyspace(),
                     {partition.options().memory, base::MemoryUse::kWork}))
     return false;
+  if (!IsAlikeOnReplicas(partition, request)) return false;
   if (request.command->Has(kWrite) && !IsFreshRead(partition, request, proof.wall_ms)) return false;
   PartitionState& state = partition.state();
   const Call::Environment environment{.random = &state.random_state(),

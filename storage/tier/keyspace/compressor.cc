@@ -105,11 +105,13 @@ bool Compressor::Exceeds(size_t spare_bytes) const {
          queue_.size() * kBytesPerEntryMin > tally.queued_bytes + kRoomBytesMin;
 }
 
-// An undo log may have to change a value in place.
+// An undo log may have to change a value in place. Its journals name the members of hashes and
+// sets, but refer to the very buffers and blocks of other values.
 bool Compressor::MayCompressNow(const Item& item) const {
   if (state_.pins && state_.pins->Has(item)) return false;
   return state_.undo == nullptr || state_.undo->empty() || !item.changes_in_place() ||
-         item.needs_load() || (item.type() == Type::kHash && item.is_packed());
+         item.needs_load() || item.has_flag(Item::kCovered) || item.type() == Type::kHash ||
+         item.type() == Type::kSet || item.type() == Type::kSortedSet;
 }
 
 void Compressor::WorkOffAdded() {

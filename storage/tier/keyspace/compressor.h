@@ -69,7 +69,7 @@ class Compressor {
   void Load(int database, Item& compressed);              // The item does not move.
 
  private:
-  static constexpr size_t kRoomBytesMin = 64 << 10;
+  static constexpr size_t kRoomBytesMin = 16 << 10;  // It is not charged.
 
   // Items move and vanish, so an entry names no item, and may be outdated.
   struct Entry {

@@ -1,14 +1,16 @@
-"""Compression on full servers and clusters. The argument is the server. LOOM_ROUNDS sets the rounds of faults."""
+"""Compression on full servers and clusters. The arguments are the server and loomcache-admin."""
 
 import functools
 import json
 import os
 import random
 import shutil
+import subprocess
+import sys
 import unittest
 from collections.abc import Iterable
 
-from loomtools import case, resp
+from loomtools import case, growing, resp
 from loomtools.deployment import ELECTING, Deployment
 from loomtools.server import Server
 from loomtools.wait import wait_until
@@ -40,7 +42,7 @@ def figure(node: Server, name: str) -> int:
 class Compressing(case.Case):
     def start(self, *settings: str, view: str = "single") -> Deployment:
         self.kinds: dict[int, int] = {}  # Of each acknowledged key.
-        return self.deploy(*ON, *settings, view=view, serves=["http"])
+        return self.deploy(*ON, *settings, view=view, serves=["http"], spare=1)
 
     def write(self, node: Server, numbers: range, kind: int = 0) -> bool:
         """Returns False once the server is full."""
@@ -99,6 +101,24 @@ class Single(Compressing):
         self.eventually(lambda: node.info("compression")["compression_mode"], "no")
         self.assert_has_all(node)
 
+    @measures_memory
+    def test_work_on_many_keys_does_not_empty_a_cache(self) -> None:
+        node = self.start("--profile", "cache", "--maxmemory-process", "80mb").servers[0]
+        client, names = self.connect(node), [f"doc:{each}" for each in range(3000)]
+        for number, name in enumerate(names):
+            client.call_all([("SET", name, value(number) * 30), ("HSET", "h" + name, "text", value(number) * 15)])
+        self.refused("OOM", client, "MGET", *names)
+        client.call("EVAL", "for i = 0, 2999 do redis.call('hincrby', 'hdoc:' .. i, 'reads', 1) end", 0)
+        self.assertEqual(node.call("DBSIZE"), 2 * len(names))
+
+    def test_a_backup_that_fits_only_compressed_is_restored(self) -> None:
+        source, target = (self.start("--maxmemory", "8mb", "--compression", mode).servers[0] for mode in ("yes", "no"))
+        self.assertTrue(self.write(source, range(8000)))
+        for node, command in (source, "backup"), (target, "restore"):
+            subprocess.run([sys.argv[2], "--address", f"127.0.0.1:{node.port}", command, source.directory + "/backup"],
+                           check=True, capture_output=True, stdin=subprocess.DEVNULL)
+        self.assert_has_all(target)
+
     def test_reports_show_the_gain_and_sizes_of_keys_do_not(self) -> None:
         node = self.start("--compression", "no", "--report-prefixes", "doc:").servers[0]
         self.write(node, range(3000))
@@ -147,6 +167,15 @@ class Cluster(Compressing):
                 self.assertNotIn("does not fit into memory", node.log())
             print(f"round {kind}: {len(self.kinds)} keys", flush=True)
 
+    def test_a_full_store_splits_onto_a_fourth_node(self) -> None:
+        fleet = self.start("--maxmemory", "24mb", *ELECTING, view="one-redis")
+        self.fill(fleet.master())
+        node = fleet.make(3).start().wait_ready()
+        wait_until(lambda: figure(node, "keys") > len(self.kinds) / 2 and growing.is_at_rest(fleet.servers), 240,
+                   "the new node has its share")
+        self.assertTrue(self.write(fleet.master(), range(1_000_000, 1_002_000)))
+        self.assert_has_all(node)
+
 
 if __name__ == "__main__":
-    case.main()
+    case.main(programs=2)

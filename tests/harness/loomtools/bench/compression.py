@@ -84,6 +84,9 @@ def _cpu(options: argparse.Namespace, table: Table, values: Sequence[bytes]) -> 
             measure.bench_client(fleet.nodes(), requests=ZIPF_KEYS // 3, sequential=1, pipeline=16, **shape)
             measure.bench_client(fleet.nodes(), requests=ZIPF_KEYS, zipf=0.99, pipeline=16, **shape)
         for name in filter(options.wants, LOADS):
+            for fleet in fleets.values():  # The cache turns over to this work.
+                measure.bench_client(fleet.nodes(), requests=ZIPF_KEYS // 3, **shape, **LOADS[name] | {"pipeline": 16})
+
             def run(_: str, fleet: Deployment) -> measure.Sample:
                 return measure.with_all_cpu(fleet, lambda: measure.bench_client(
                     fleet.nodes(), seconds=SECONDS * options.scale, **shape, **LOADS[name]))
