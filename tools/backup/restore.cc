@@ -112,13 +112,13 @@ class Restoration {
     return Fail(words[0] + " " + words[1] + " failed: " + reply.error().what);
   }
 
-  // Finds what would stop the restore halfway.
   bool WillCompress() const {
     const client::Words turn_on = {"CONFIG", "SET", "compression", "yes"};
     return std::ranges::count(settings_.commands, turn_on) != 0 ||
            (!present_settings_.empty() && present_settings_[0].Get("compression").text == "yes");
   }
 
+  // Finds what would stop the restore halfway.
   Status Check() {
     if (const auto selected = target_.UseDatabase(source_.last_database); !selected)
       return Fail(selected.error().what);

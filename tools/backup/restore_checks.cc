@@ -87,7 +87,6 @@ Status CheckValueSizes(const SourceFile& source, bool in_pieces,
 
 // The nodes hold equal shares, so the smallest one decides.
 Status CheckMemory(const SourceFile& source, const client::Reply& overview, bool compresses) {
-  constexpr uint64_t kGainMax = 16;  // Only the restore itself can tell the real one.
   uint64_t nodes = 0;
   uint64_t limit = UINT64_MAX;
   uint64_t disk_limit = UINT64_MAX;
@@ -114,7 +113,9 @@ Status CheckMemory(const SourceFile& source, const client::Reply& overview, bool
                       " for them",
                   "Raise tiering-max-disk, or use --no-memory-check");
   }
-  const uint64_t share = share_of(source.memory_bytes - movable) / (compresses ? kGainMax : 1) +
+  const uint64_t saved =
+      source.fixed_gain.saved_bytes() + (movable == 0 ? source.movable_gain.saved_bytes() : 0);
+  const uint64_t share = share_of(source.memory_bytes - movable - (compresses ? saved : 0)) +
                          (keeps_led_values ? movable / nodes : 0);
   if (Fits(share, limit)) return {};
   return Refuse("the keys need about " + administration::Bytes(share) + " on a node that has " +

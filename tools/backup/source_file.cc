@@ -72,6 +72,7 @@ storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& th
   if (key.expire_at_ms == 0 || key.expire_at_ms / 1000 > std::time(nullptr)) {
     source.memory_bytes += item->memory_bytes() + kTableBytesPerKey;
     if (storage::IsMovable(*item)) source.movable_bytes += item->value_bytes();
+    (storage::IsMovable(*item) ? source.movable_gain : source.fixed_gain).Add(*item);
   }
   source.last_database = std::max(source.last_database, key.database);
   source.largest_value_bytes =
