@@ -112,6 +112,7 @@ bool UndoLog::BeforeWrite(const Key& key, Item& item, size_t offset, size_t size
     CoverBy(ItemFactory::CloneShell(item), key, item);
     return true;
   }
+  referred_types_ |= 1U << static_cast<int>(Type::kString);
   const std::string_view value = item.string();
   const size_t begin = std::min(offset, value.size());
   steps_.Add([at = Copy(key), begin, bytes = steps_.Copy(value.substr(begin, size)),
@@ -160,6 +161,8 @@ void UndoLog::Attach(const Key& key, Item& item, Value& (Item::*value_of)()) {
 void UndoLog::BeginChange(const Key& key, Item& item) {
   if (item.has_flag(Item::kCovered)) return;
   if (item.is_packed()) return CoverBy(ItemFactory::CloneSmall(item), key, item);
+  if (item.type() == Type::kList || item.type() == Type::kFamily)
+    referred_types_ |= 1U << static_cast<int>(item.type());
   switch (item.type()) {
     case Type::kString:
       return;  // Only WriteString changes one in place.

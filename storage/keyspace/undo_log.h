@@ -27,6 +27,9 @@ class UndoLog {
   UndoLog& operator=(const UndoLog&) = delete;
 
   bool empty() const { return steps_.empty(); }  // True if there is nothing to undo.
+  // Whether a step needs the very buffers or blocks of some value of this type. Those for hashes
+  // and sets only name members.
+  bool RefersInto(Type type) const { return (referred_types_ >> static_cast<int>(type) & 1) != 0; }
   // Restores the state at construction, and goes on recording. It invalidates pointers to items.
   // The observer is not called: it has heard of each of these keys before its change. The tables
   // and blocks of a large value may keep another capacity than they had.
@@ -67,6 +70,7 @@ class UndoLog {
   Keyspace& keyspace_;
   KeyspaceState& state_;
   const uint64_t changes_;
+  unsigned referred_types_ = 0;
   std::array<std::byte, 2048> buffer_;  // Enough for a few commands.
   std::pmr::monotonic_buffer_resource arena_{buffer_.data(), buffer_.size()};
   Journal<Keyspace> steps_{arena_};

@@ -207,10 +207,11 @@ void MemberTable::Split(size_t index) {
 }
 
 // A mostly empty segment merges with its buddy, which frees memory and keeps Random's hit rate up.
-// A small table takes the shape that its members alone would give it; see Put.
+// A small table takes the shape that its members alone would give it; see Put. A sorted set, whose
+// nodes begin with a score, has its order elsewhere.
 void MemberTable::MergeOrShrink(size_t index) {
   Segment* segment = directory_[index];
-  const bool is_small = size_ <= kSmallSizeMax;
+  const bool is_small = size_ <= kSmallSizeMax && key_offset_ == 0;
   const auto fit_into = [](uint32_t used, uint32_t capacity) {
     return used == 0 || !IsFull(used - 1, capacity);
   };

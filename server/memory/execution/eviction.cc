@@ -9,11 +9,17 @@
 namespace server {
 namespace {
 
-// Returns true if it has freed some memory, and the next call may free more.
+// Returns true if compressing has more to do, and the rest of the keyspace is near enough to
+// `bytes_max` for eviction to wait.
 bool CompressTowards(storage::Keyspace& keyspace, uint64_t bytes_max) {
-  if (keyspace.compressor() == nullptr) return false;
-  const uint64_t before = keyspace.charged_bytes();
-  return keyspace.compressor()->ShrinkTo(bytes_max) && keyspace.charged_bytes() < before;
+  storage::Compressor* const compressor = keyspace.compressor();
+  if (compressor == nullptr) return false;
+  compressor->KeepUp();
+  if (!compressor->ShrinkTo(bytes_max)) return false;
+  const storage::TierTally& tally = keyspace.tally();
+  const size_t overflow =
+      tally.queued_bytes - std::min(tally.queued_bytes, tally.queue_room_bytes());
+  return keyspace.charged_bytes() <= bytes_max + bytes_max / 64 + overflow;
 }
 
 }  // namespace

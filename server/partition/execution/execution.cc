@@ -113,14 +113,13 @@ inline void Execution::RunHandler(const Request& request, Call& call) {
 
 namespace {
 
-// Without what fits into the compressor's own room.
 size_t BytesToExpand(storage::Keyspace& keyspace, const KeyUse& use) {
   if (!keyspace.has_compressed_values()) return 0;
   size_t bytes = 0;
   ForEachValueToLoad(keyspace, use, [&bytes](const storage::ItemHead& item) {
     bytes += item.plain_value_bytes();
   });
-  return bytes - std::min(bytes, 2 * storage::CompressedValue::kPlainBytesMax);
+  return storage::Compressor::BeyondOwnRoom(bytes);
 }
 
 // Each argument may change one element of a frozen value.

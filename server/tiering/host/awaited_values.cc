@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <unordered_set>
 #include <utility>
 
 #include "resp/memory_errors.h"
@@ -9,6 +10,7 @@
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/tiering/call/cold_values.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "storage/tier/keyspace/value_tier.h"
 
 namespace server {
@@ -139,11 +141,18 @@ std::string AwaitedValues::Load(const StepRequest& step) {
   if (!partition_.keyspace().has_values_to_load()) return {};
   std::vector<std::pair<int, std::string>> keys;  // Loading may delete a key.
   size_t largest_bytes = storage::kHugeValueBytes;
+  size_t expanded_bytes = 0;
+  std::unordered_set<const storage::ItemHead*> seen;
   ForEachOf(step, [&](int database, storage::ItemHead& item) {
+    if (!seen.insert(&item).second) return;
+    expanded_bytes += item.plain_value_bytes();
     keys.emplace_back(database, item.key());
     largest_bytes = std::max(largest_bytes, item.location().load_bytes());
   });
   const base::BudgetRef budget = partition_.options().memory;
+  if (!base::MayAllocate(budget, base::MemoryUse::kWork,
+                         storage::Compressor::BeyondOwnRoom(expanded_bytes)))
+    return resp::LackError(budget.PlanRetry(expanded_bytes, /*kept_bytes=*/0));
   const storage::ValueTier& tier = partition_.keyspace().tier();
   const uint64_t loaded_before = tier.loaded_bytes();
   for (const auto& [database, key] : keys) {

@@ -69,7 +69,8 @@ void Compression::WatchPeers() {
         return HasSlots(*host) && HasPlainPeer(*host);
       });
   if (!has_plain_peer || agreed_ms_ == 0) agreed_ms_ = loop_.monotonic_ms();
-  const bool lasts = loop_.monotonic_ms() - agreed_ms_ > kLastingMs;
+  const bool evicts = loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;
+  const bool lasts = evicts ? loop_.monotonic_ms() - agreed_ms_ > kLastingMs : has_plain_peer;
   if (lasts && !has_plain_peer_)
     logging::Warn("another node does not compress, so values count with their plain size");
   has_plain_peer_ = lasts;

@@ -105,13 +105,10 @@ bool Compressor::Exceeds(size_t spare_bytes) const {
          queue_.size() * kBytesPerEntryMin > tally.queued_bytes + kRoomBytesMin;
 }
 
-// An undo log may have to change a value in place. Its journals name the members of hashes and
-// sets, but refer to the very buffers and blocks of other values.
 bool Compressor::MayCompressNow(const Item& item) const {
   if (state_.pins && state_.pins->Has(item)) return false;
-  return state_.undo == nullptr || state_.undo->empty() || !item.changes_in_place() ||
-         item.needs_load() || item.has_flag(Item::kCovered) || item.type() == Type::kHash ||
-         item.type() == Type::kSet || item.type() == Type::kSortedSet;
+  return state_.undo == nullptr || !state_.undo->RefersInto(item.type()) ||
+         !item.changes_in_place() || item.needs_load() || item.has_flag(Item::kCovered);
 }
 
 void Compressor::WorkOffAdded() {
@@ -131,7 +128,7 @@ size_t Compressor::TakeOldest(bool is_idle) {
   Entry entry = Pop();
   Item* const item = Find(entry);
   if (item == nullptr || !item->is_queued_) return sizeof(Entry);
-  const bool is_wanted = !terms_.expands && IsCompressible(*item, terms_.is_forced);
+  const bool is_wanted = !terms_.expands && IsCompressible(*item, /*even_small=*/true);
   const bool is_hot = item->uses_ > 1 && !terms_.is_forced;
   if (is_wanted && (is_hot || !MayCompressNow(*item))) {
     if (is_hot) item->uses_ = is_idle || item->uses_ == 2 ? 1 : 2;

@@ -5,6 +5,7 @@
 // meanwhile. Compressing invalidates pointers to items, as a change does.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -45,6 +46,11 @@ class Compressor {
   // Returns the keyspace's compressor. A new one goes through the present values too.
   static Compressor& Start(Keyspace& keyspace);
   static void StopIfExpanded(Keyspace& keyspace);
+
+  // What work must ask its budget for if it loads that much at once.
+  static size_t BeyondOwnRoom(size_t bytes) {
+    return bytes - std::min(bytes, 2 * CompressedValue::kPlainBytesMax);
+  }
 
   const Terms& terms() const { return terms_; }
   void SetTerms(const Terms& terms);

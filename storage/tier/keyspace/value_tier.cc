@@ -186,11 +186,10 @@ tl::unexpected<Error> ValueTier::FailLoad(const ItemHead& item, const ValueRead&
   return tl::unexpected(error);
 }
 
-// The queue has its own room, so only work that loads much at once has to ask.
 Status ValueTier::Expand(int database, ItemHead& item, const LoadBudget& memory) {
   Compressor& compressor = *keyspace_.compressor();
   const size_t bytes = item.plain_value_bytes();
-  if (compressor.added_bytes() > 2 * kLoadStepBytes && !MayLoad(bytes, memory))
+  if (Compressor::BeyondOwnRoom(compressor.added_bytes()) != 0 && !MayLoad(bytes, memory))
     return NoMemoryForValue();
   compressor.Load(database, *WholeItem(item));
   loaded_bytes_ += bytes;

@@ -111,6 +111,17 @@ class Single(Compressing):
         client.call("EVAL", "for i = 0, 2999 do redis.call('hincrby', 'hdoc:' .. i, 'reads', 1) end", 0)
         self.assertEqual(node.call("DBSIZE"), 2 * len(names))
 
+    def test_reads_between_writes_do_not_lift_the_limit_of_a_store(self) -> None:
+        node = self.start("--maxmemory", "8mb").servers[0]
+        self.fill(node)
+        client = self.connect(node)
+        for number in range(100):
+            names = [f"doc:{each}" for each in range(number % 10 * 500, number % 10 * 500 + 500)]
+            client.send_all([("SUNION", *names), ("SET", number, random.Random(number).randbytes(30_000))])
+            for _ in range(2):
+                client.read_or_error()
+        self.assertLess(node.call("EXISTS", *range(100)), 30)
+
     def test_a_backup_that_fits_only_compressed_is_restored(self) -> None:
         source, target = (self.start("--maxmemory", "8mb", "--compression", mode).servers[0] for mode in ("yes", "no"))
         self.assertTrue(self.write(source, range(8000)))

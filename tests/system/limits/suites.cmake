@@ -54,6 +54,10 @@ loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --case 0 1 3 4 5 6 7 8)
 loom_test(nightly.aged_senders 900 ${aged} --roles cache --seed 1 --case 2)
 # A large MULTI, scripts and an MGET over cold values, and lists that are read and deleted.
 loom_test(aged.tiered_store 900 ${aged} --roles tiered-store --seed 1 --case 1 8 20 88 608)
+foreach(role cache tiered-store)
+  string(REPLACE - _ name nightly.compressed_aged_${role})
+  loom_test(${name} 3600 env LOOM_COMPRESSION=force ${aged_diff} ${role} --rounds 100)
+endforeach()
 loom_test(aged.differential 900 ${aged_diff} cache --rounds 15 --seed 2)
 
 foreach(role cache tiered-cache tiered-store store)

@@ -103,6 +103,8 @@ SECTIONS = (
     Section("tiering", 90, "tools/bench tiering --only 'load|cold' --container-mb 200 --data-mb 800 "
             "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
     Section("memory", 60, f"tools/bench bytes-per-key bytes-per-collection --scale 0.4 {PEERS}"),
+    Section("compression", 450, f"tools/bench compression --rounds 5 --scale 0.3 --peer valkey --trace {WEB07}",
+            needs=(_control_groups, _trace)),
     Section("failover", 45, "tools/bench failover handover --rounds 1"),
     Section("sentinel", 20, "tests/drivers/sentinel-clients --failovers 3 ioredis node-redis redis-py",
             "--failovers 1", (_node_js,)),

@@ -86,6 +86,24 @@ def grown(result: Result) -> Rows:
               for work, lines in by_system(result, "work").items())]
 
 
+def compressed_memory(result: Result) -> Rows:
+    return [["values", "mean bytes", *COMPRESSING, "÷ Valkey", "whole process ÷ Valkey"],
+            *([name, show(lines[VALKEY]["mean bytes"]), *(show(lines[each]["growth MB"]) for each in COMPRESSING),
+               *(ratio(lines[COMPRESSING[0]][size], lines[VALKEY][size]) for size in ("growth MB", "resident MB"))]
+              for name, lines in by_system(result, "values").items())]
+
+
+def compressed_cpu(result: Result) -> Rows:
+    return [["work", *COMPRESSING, "p99, yes ÷ no"],
+            *([work, *(_with_range(lines[name]) for name in COMPRESSING),
+               ratio(*(lines[name]["p99 ms"] for name in COMPRESSING[:2]))]
+              for work, lines in by_system(result, "work").items())]
+
+
+def compressed_misses(result: Result) -> Rows:
+    return pick(result.lines("trace"), {name: name for name in ("system", "misses %", "resident MB")})
+
+
 def one_redis(result: Result) -> Rows:
     rows = [["work", "one partition", "16 partitions", REDIS, VALKEY, "one ÷ Valkey", "16 ÷ Valkey"]]
     for work, lines in by_system(result, "work").items():
@@ -379,6 +397,9 @@ TABLES = {
     "threads": Table(threads, ["threads"], has_caption=False),
     "computing-script": Table(computing_script, ["threads"]),
     "memory": Table(memory, ["memory"]),
+    "compressed-memory": Table(compressed_memory, ["compression"], has_caption=False),
+    "compressed-cpu": Table(compressed_cpu, ["compression"], has_caption=False),
+    "compressed-misses": Table(compressed_misses, ["compression"]),
     "large-value": Table(large_value, ["large-value"]),
     "tiering": Table(tiering, ["tiering"]),
     "zipf": Table(zipf, ["zipf"]),
