@@ -23,7 +23,15 @@ constexpr size_t kEmbeddedStringBytes = 44;
 // The kernel provides large zeroed blocks lazily, so a SETBIT far beyond the end of a value does
 // not stall the thread.
 char* Allocate(size_t bytes, bool zeros = false) {
-  void* memory = zeros ? std::calloc(1, bytes) : std::malloc(bytes);
+  constexpr size_t kPageBytes = 4096;
+  void* memory = nullptr;
+  if (zeros) {
+    memory = std::calloc(1, bytes);
+  } else if (bytes >= 4 * kPageBytes && bytes % kPageBytes == 0) {
+    memory = std::aligned_alloc(kPageBytes, bytes);  // jemalloc would begin within a page.
+  } else {
+    memory = std::malloc(bytes);
+  }
   if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
   return static_cast<char*>(memory);
 }

@@ -24,12 +24,11 @@
 // environment variable MALLOC_CONF overrides this.
 //
 // A slab has 128 bytes of metadata, which is 3 % of the single 4 KiB page that these sizes get.
-// With cache_oblivious, each allocation above 14 KiB would take one more page.
 const char* malloc_conf =
 #ifdef __x86_64__
     "slab_sizes:64-64:4|128-128:4|256-256:4|512-512:4|1024-1024:4|2048-2048:4|4096-4096:4,"
 #endif
-    "dirty_decay_ms:1000,cache_oblivious:false";
+    "dirty_decay_ms:1000";
 #endif
 
 namespace server {
