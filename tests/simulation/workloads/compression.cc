@@ -1,4 +1,5 @@
 // The values of the other workloads are compressed after each command, on each node by itself.
+#include "storage/tier/dictionary.h"
 #include "tests/simulation/workloads/client.h"
 #include "tests/simulation/workloads/workloads.h"
 
@@ -8,6 +9,9 @@ namespace {
 // The workloads that fill the memory count on the size of their values.
 bool PrepareCompression(Plan& plan, Random& /*random*/) {
   if (plan.Has("memory") || plan.Has("heavy-slot") || plan.Has("full-nodes")) return false;
+  // All nodes and runs share a thread, whose buffer would otherwise count for the first user.
+  storage::Dictionary::Make("", nullptr)
+      ->CompressedBytesOf(std::string(storage::CompressedValue::kPlainBytesMax, 'x'));
   plan.settings["compression"] = "yes";
   plan.settings["enable-debug-command"] = "yes";
   return true;

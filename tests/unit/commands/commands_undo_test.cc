@@ -228,9 +228,7 @@ TEST_CASE("undo: the random commands include every write command") {
 
 const void* ValueAddress(const storage::Item& item) {
   if (item.type() == storage::Type::kString) return item.string().data();
-  if (item.type() == storage::Type::kList) return &item.list();
-  if (item.type() == storage::Type::kSet) return &item.set();
-  if (item.type() == storage::Type::kSortedSet) return &item.sorted_set();
+  if (item.type() != storage::Type::kHash) return item.value_address();
   storage::IntegerBuffer digits;
   return item.hash().Get("e9", digits)->data();
 }

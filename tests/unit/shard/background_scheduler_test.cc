@@ -23,8 +23,8 @@ struct ScheduledShard {
   }
 
   void StartAll() {
-    for (const auto task :
-         {kExpiry, kEviction, kDefrag, kCheckpoints, kIndexing, kQueries, kTags, kMoves, kTiering})
+    for (const auto task : {kExpiry, kEviction, kDefrag, kCheckpoints, kIndexing, kQueries, kTags,
+                            kMoves, kCompression, kTiering})
       Start(task);
     for (const auto task : {kDigests, kCensus}) Start(task, kStepNs / 8);
     scheduler.SetPercent(kTiering, 1);

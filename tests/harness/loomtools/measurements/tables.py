@@ -9,6 +9,7 @@ from .results import Line, Result
 OURS, REDIS, VALKEY = SYSTEMS = ("LoomCache", "Redis 8.8", "Valkey 9.1")
 UNSPLIT, ONE_PARTITION, NO_URING = "--partitions auto", "--partitions 1", "--io-uring no"
 CPU = "CPU us/op"
+COMPRESSING = ("compression yes", "compression no", VALKEY)
 
 
 def number(cell: str) -> float:
