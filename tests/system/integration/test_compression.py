@@ -171,7 +171,7 @@ class Cluster(Compressing):
                 node.start()
                 wait_until(lambda: node.answers("PING") and figure(node, "keys") > 0.9 * len(self.kinds), 120,
                            "it has the keys again")
-                fleet.wait_healed(120)
+                wait_until(lambda: growing.is_at_rest(fleet.servers), 120, "it votes")
             self.assert_has_all(fleet.master())
             for node in fleet.servers:
                 self.assertLess(node.peak_rss_bytes(), 88 * MB)
