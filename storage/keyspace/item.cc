@@ -20,22 +20,6 @@ namespace {
 // Redis reports strings up to this length as "embstr".
 constexpr size_t kEmbeddedStringBytes = 44;
 
-// The kernel provides large zeroed blocks lazily, so a SETBIT far beyond the end of a value does
-// not stall the thread.
-char* Allocate(size_t bytes, bool zeros = false) {
-  constexpr size_t kPageBytes = 4096;
-  void* memory = nullptr;
-  if (zeros) {
-    memory = std::calloc(1, bytes);
-  } else if (bytes >= 4 * kPageBytes && bytes % kPageBytes == 0) {
-    memory = std::aligned_alloc(kPageBytes, bytes);  // jemalloc would begin within a page.
-  } else {
-    memory = std::malloc(bytes);
-  }
-  if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
-  return static_cast<char*>(memory);
-}
-
 constexpr size_t kZeroedBufferBytes = 1 << 20;  // A string that grows to this gets zeroed memory.
 
 using NoteSize = uint16_t;
@@ -44,7 +28,7 @@ static_assert(kTagsMax * (kTagBytesMax + 2) + 64 <= UINT16_MAX);
 char* NewNote(std::string_view packed) {
   if (packed.empty()) return nullptr;
   const auto size = static_cast<NoteSize>(packed.size());
-  char* note = Allocate(AllocationBytes(sizeof size + size));
+  char* note = AllocateBuffer(AllocationBytes(sizeof size + size));
   std::memcpy(note, &size, sizeof size);
   std::memcpy(note + sizeof size, packed.data(), size);
   return note;
@@ -220,7 +204,7 @@ Item* ItemFactory::NewShell(std::string_view key, Type type, uint8_t flags, size
                             ((flags & Item::kLocationSlot) ? sizeof(Location) : 0) +
                             ((flags & Item::kNoteSlot) ? 8 : 0);
   const size_t bytes = AllocationBytes(key_offset + key.size() + inline_bytes);
-  Item* item = new (Allocate(bytes)) Item;
+  Item* item = new (AllocateBuffer(bytes)) Item;
   item->type_ = type;
   item->flags_ = flags;
   item->key_offset_ = static_cast<uint8_t>(key_offset);
@@ -240,7 +224,7 @@ Item* ItemFactory::NewString(std::string_view key, std::string_view value, int64
   if (expiry_flag != 0) item->set_expiry(expire_at_ms);
   if (!is_inline) {
     const size_t capacity = BufferCapacity(value.size());
-    item->set_external(IsMappedBuffer(capacity) ? MapBuffer(capacity) : Allocate(capacity),
+    item->set_external(IsMappedBuffer(capacity) ? MapBuffer(capacity) : AllocateBuffer(capacity),
                        capacity);
   }
   item->value_size_ = static_cast<uint32_t>(value.size());
@@ -278,7 +262,7 @@ Item* ItemFactory::NewCollection(std::string_view key, Type type, uint64_t hash_
 }
 
 Item* ItemFactory::CloneShell(const Item& item) {
-  char* clone = Allocate(item.allocated_bytes());
+  char* clone = AllocateBuffer(item.allocated_bytes());
   std::memcpy(clone, item.bytes(), item.allocated_bytes());
   Item* shell = reinterpret_cast<Item*>(clone);
   if (item.has_note()) shell->set_note_pointer(NewNote(item.packed_note()));
@@ -378,7 +362,7 @@ Item* ItemFactory::Reserve(Item* item, size_t capacity, bool owns_buffer) {
     return item;
   }
   char* grown = IsMappedBuffer(capacity) ? MapBuffer(capacity)
-                                         : Allocate(capacity, capacity >= kZeroedBufferBytes);
+                                         : AllocateBuffer(capacity, capacity >= kZeroedBufferBytes);
   std::memcpy(grown, MutableString(item), item->value_size_);
   if (item->is_inline()) {
     const auto flags = static_cast<uint8_t>(item->flags_ | Item::kExternal);
@@ -459,7 +443,7 @@ Item* ItemFactory::Reshape(Item* item, std::string_view key, bool expiry_slot, u
     shaped->set_external(static_cast<char*>(item->pointer()), item->external_capacity());
   } else {
     const size_t capacity = AllocationBytes(item->value_size_);
-    shaped->set_external(Allocate(capacity), capacity);
+    shaped->set_external(AllocateBuffer(capacity), capacity);
     std::memcpy(MutableString(shaped), MutableString(item), item->value_size_);
   }
   std::free(item);

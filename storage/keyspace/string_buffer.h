@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 
 #include "storage/keyspace/allocation.h"
 
@@ -21,6 +22,22 @@ constexpr size_t BufferCapacity(size_t size) {
 // A buffer on the heap grows by half, so that appending n bytes one by one copies O(n) bytes.
 constexpr size_t GrownCapacity(size_t size) {
   return BufferCapacity(std::max(size, std::min(size + size / 2, kHeapStringBytesMax)));
+}
+
+// The kernel provides large zeroed blocks lazily, so a SETBIT far beyond the end of a value does
+// not stall the thread.
+inline char* AllocateBuffer(size_t bytes, bool zeros = false) {
+  constexpr size_t kPageBytes = 4096;
+  void* memory = nullptr;
+  if (zeros) {
+    memory = std::calloc(1, bytes);
+  } else if (bytes >= 4 * kPageBytes && bytes % kPageBytes == 0) {
+    memory = std::aligned_alloc(kPageBytes, bytes);  // jemalloc would begin within a page.
+  } else {
+    memory = std::malloc(bytes);
+  }
+  if (memory == nullptr) std::abort();  // No correct reply is possible without memory.
+  return static_cast<char*>(memory);
 }
 
 // The new bytes are zero, and the kernel provides them lazily.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "storage/keyspace/allocation.h"
+#include "storage/keyspace/string_buffer.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/tier/keyspace/compressor.h"
 #include "storage/tier/keyspace/value_reference.h"
@@ -30,8 +31,7 @@ void ItemFactory::Expand(Item* item, uint64_t hash_seed) {
   item->is_compressed_ = false;
   if (item->type_ == Type::kString) {
     const size_t capacity = AllocationBytes(value.encoded_bytes());
-    auto* bytes = static_cast<char*>(std::malloc(capacity));
-    if (bytes == nullptr) std::abort();
+    char* const bytes = AllocateBuffer(capacity);
     value.ExpandTo(bytes);
     return item->set_external(bytes, capacity);
   }

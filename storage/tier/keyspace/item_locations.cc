@@ -89,8 +89,7 @@ bool ItemFactory::FillValue(Item* item, std::string_view value, uint64_t hash_se
   if (value.size() - 1 != item->value_size_) return false;
   const size_t capacity = BufferCapacity(value.size() - 1);
   assert(!IsMappedBuffer(capacity));  // Such a value has blocks.
-  auto* bytes = static_cast<char*>(std::malloc(capacity));
-  if (bytes == nullptr) std::abort();
+  char* const bytes = AllocateBuffer(capacity);
   value.copy(bytes, value.size(), 1);
   item->set_external(bytes, capacity);
   WithLocation(item, AsLoaded(item->location()));
