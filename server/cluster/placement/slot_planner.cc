@@ -66,6 +66,7 @@ class SlotLayout {
   struct Part {
     SlotSet slots;
     bool busy = false;
+    bool has_refused = false;  // It has no room for slots of the present giver.
     Role role = Role::kEven;
     SlotSet kept = {};  // Its isolated slots, which only special_ moves.
   };
@@ -176,22 +177,37 @@ class SlotLayout {
     for (uint32_t id = 0; id < parts_.size(); ++id) {
       const Part& part = parts_[id];
       surplus_max = std::max(surplus_max, Surplus(part));
-      deficit_max = std::max(deficit_max, Deficit(part));
+      if (!part.has_refused) deficit_max = std::max(deficit_max, Deficit(part));
       if (part.busy) continue;
       if (Surplus(part) != 0 && (!from || urgency(part) >= urgency(parts_[*from]))) from = id;
-      if (Deficit(part) > (to ? Deficit(parts_[*to]) : 0)) to = id;
+      if (!part.has_refused && Deficit(part) > (to ? Deficit(parts_[*to]) : 0)) to = id;
     }
-    if (!from || !to) return false;
+    if (!from) return false;
+    if (!to) return PassOverIfRefused(*from);
     const Part& giver = parts_[*from];
-    if (!MustGive(giver) && !MustTake(parts_[*to])) return false;
+    if (!MustGive(giver) && !MustTake(parts_[*to])) return PassOverIfRefused(*from);
     uint32_t count = std::min(Surplus(giver), Deficit(parts_[*to]));
     // A few slots more save a move.
     if (GivesAll(giver) && Surplus(giver) - count <= tolerance_) count = Surplus(giver);
     // A busy partition is a much better partner, so wait for it.
     const bool empties = GivesAll(giver) && count == Surplus(giver);
-    if (!empties && count * 4 < std::min(surplus_max, deficit_max)) return false;
-    if (!TryMove(*from, *to, giver.slots.Without(giver.kept), count, limits))
-      parts_[*from].busy = true;
+    if (!empties && count * 4 < std::min(surplus_max, deficit_max)) return PassOverIfRefused(*from);
+    // A full node may block this move, while another one would relieve it.
+    constexpr int kRefusalsMax = 8;
+    if (TryMove(*from, *to, giver.slots.Without(giver.kept), count, limits) ||
+        ++refusals_ == kRefusalsMax) {
+      PassOverIfRefused(*from);
+    } else {
+      parts_[*to].has_refused = true;
+    }
+    return true;
+  }
+
+  // Returns true if the next giver gets its turn.
+  bool PassOverIfRefused(uint32_t giver) {
+    if (std::exchange(refusals_, 0) == 0) return false;
+    for (Part& part : parts_) part.has_refused = false;
+    parts_[giver].busy = true;
     return true;
   }
 
@@ -213,6 +229,7 @@ class SlotLayout {
   uint32_t quota_low_ = 0;
   uint32_t quota_high_ = 0;
   uint32_t tolerance_ = 0;
+  int refusals_ = 0;      // For the present giver.
   bool halving_ = false;  // Each halving changes the quota, so evening out waits for the last.
 };
 

@@ -49,10 +49,11 @@ struct ShardMemory {
   Counter stored_bytes;
   Counter bulky_bytes;
   Counter unreadable_keys;
-  Counter charged_bytes;  // Only with compression, like the next.
+  Counter charged_bytes;  // Only with compression, like the next two.
   Counter loading_replicas;
-  Counter hits_for_peers;  // They are in the keyspace_hits of other nodes.
-  Counter disk_hits;       // Values that were loaded for reads.
+  Counter dictionary_margin_bytes;  // Charged, but free: it is for a worse dictionary.
+  Counter hits_for_peers;           // They are in the keyspace_hits of other nodes.
+  Counter disk_hits;                // Values that were loaded for reads.
   Counter blocking_reads;
   Counter defrag_pass_done;
   Counter defrag_hits;  // Allocations that were moved.

@@ -17,8 +17,10 @@ MemoryShares OwnMemoryShares(ShardLoop& loop) {
   own.work_bytes = loop.shared().memory.work_bytes;
   own.disk_room = loop.shared().memory.tier_disk_room;
   const uint64_t exact = loop.shared().memory.data_budget.load(std::memory_order_relaxed);
-  const uint64_t step = std::bit_floor(exact / 16 + 1);  // Every change is sent to all nodes.
-  own.capacity = exact == 0 ? kUnlimited : exact / step * step;
+  const uint64_t margin = SumOverShards(loop.group(), &ShardMemory::dictionary_margin_bytes);
+  // Every change is sent to all nodes.
+  const uint64_t step = std::bit_floor(exact / (margin == 0 ? 16 : 128) + 1);
+  own.capacity = exact == 0 ? kUnlimited : (exact + margin) / step * step;
   return own;
 }
 

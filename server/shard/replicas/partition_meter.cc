@@ -98,8 +98,10 @@ uint64_t PartitionMeter::Room() const {
   if (budget == 0) return kUnlimitedRoom;
   const uint64_t used = loop_.group().Sum(&ShardStats::keyspace_bytes);
   const bool evicts = loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;
+  // New partitions compress less well at first.
+  const uint64_t margin = SumOverShards(loop_.group(), &ShardMemory::dictionary_margin_bytes);
   const uint64_t overdrawn =
-      evicts ? 0 : std::min(used - std::min(used, budget), OverdraftOf(budget));
+      evicts ? 0 : std::min(Excess(used, budget + margin), OverdraftOf(budget));
   return std::max(budget - std::min(budget, used), OverdraftOf(budget) - overdrawn);
 }
 

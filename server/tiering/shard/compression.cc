@@ -128,11 +128,13 @@ void Compression::Publish() {
   published_ms_ = loop_.monotonic_ms();
   Gains gains;
   uint64_t charged_bytes = 0;
+  uint64_t margin_bytes = 0;
   uint64_t loading = 0;
   for (const auto& host : hosts_.all()) {
     storage::Compressor* const compressor = host->keyspace().compressor();
     if (compressor == nullptr) continue;
     charged_bytes += host->keyspace().charged_bytes();
+    margin_bytes += host->keyspace().tally().queue_room_bytes();
     loading += IsStillLoading(*host) ? 1 : 0;
     compressor->dictionaries().ForEach(
         [&](std::string_view prefix, const storage::Dictionary& each) {
@@ -141,6 +143,7 @@ void Compression::Publish() {
         });
   }
   gauges_.charged_bytes.Set(charged_bytes);
+  gauges_.dictionary_margin_bytes.Set(margin_bytes);
   gauges_.loading_replicas.Set(loading);
   const std::lock_guard lock(mutex_);
   gains_.swap(gains);

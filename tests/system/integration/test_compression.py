@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from loomtools import case, growing, resp
 from loomtools.deployment import ELECTING, Deployment
 from loomtools.server import Server
-from loomtools.wait import wait_until
+from loomtools.wait import poll, wait_until
 
 MB = 1 << 20
 ON = ("--compression", "yes", "--save", "")
@@ -179,11 +179,19 @@ class Cluster(Compressing):
             print(f"round {kind}: {len(self.kinds)} keys", flush=True)
 
     def test_a_full_store_splits_onto_a_fourth_node(self) -> None:
-        fleet = self.start("--maxmemory", "24mb", *ELECTING, view="one-redis")
+        self.split("--maxmemory", "24mb")
+
+    @measures_memory
+    def test_a_store_of_full_processes_splits_onto_a_fourth_node(self) -> None:
+        self.split("--maxmemory-process", "80mb")
+
+    def split(self, *limit: str) -> None:
+        fleet = self.start(*limit, *ELECTING, view="one-redis")
         self.fill(fleet.master())
         node = fleet.make(3).start().wait_ready()
-        wait_until(lambda: figure(node, "keys") > len(self.kinds) / 2 and growing.is_at_rest(fleet.servers), 240,
-                   "the new node has its share")
+        has_share = poll(lambda: figure(node, "keys") > len(self.kinds) / 2 and growing.is_at_rest(fleet.servers),
+                         bool, 240)
+        self.assertTrue(has_share, growing.fields(node, "CLUSTER", "REBALANCE", "STATUS"))
         self.assertTrue(self.write(fleet.master(), range(1_000_000, 1_002_000)))
         self.assert_has_all(node)
 

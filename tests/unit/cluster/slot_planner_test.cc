@@ -89,6 +89,19 @@ TEST_CASE("slot planner: any goal is reached, with even partitions and isolated 
   }
 }
 
+TEST_CASE("slot planner: a partition without room does not keep the others from taking slots") {
+  discovery::PartitionMap map(1);
+  while (map.groups() < 4) map.AddGroup();
+  const auto reserve = [](const discovery::SlotMove& offered, uint32_t count) {
+    return PickSlots(offered.slots, {}, offered.to == 3 ? count : 0);
+  };
+  const std::vector<discovery::SlotMove> moves = PlanSlotMoves(
+      map, {.partitions = 4},
+      {.moves_max = 3, .is_ready = [](uint32_t) { return true; }, .reserve = reserve});
+  REQUIRE(moves.size() == 1);
+  CHECK(moves[0].to == 3);
+}
+
 TEST_CASE("slot planner: isolating a slot moves only that slot") {
   discovery::PartitionMap map(16);
   CHECK(Reach(map, {.partitions = 17, .isolated = {77, 77}}).slots == 1);
