@@ -65,6 +65,10 @@ class Compressor {
   // Works on what may spare an eviction, until the keyspace is charged at most `bytes_max`. Returns
   // false unless it has stopped only to bound the pause.
   bool ShrinkTo(size_t bytes_max);
+  // For a node that is short of memory. Returns true if the background may soon free some.
+  bool Hasten() {
+    return !terms_.expands && (dictionaries_.Hasten() || sweep_ || wanted_sweep_ != Scope::kNone);
+  }
   bool Step();  // One piece of background work, apart from trainings. False: there is none.
   // Does all work at once, trainings too. It is for a thread that loads a keyspace.
   void CatchUp();

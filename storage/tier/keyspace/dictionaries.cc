@@ -79,6 +79,7 @@ void Dictionaries::OnCompressed(const ItemHead& item, const CompressedValue& val
   Kind& kind = KindOf(item);
   if (kind.prefix.empty()) VoteForPrefixOf(item, value.encoded_bytes());
   kind.encoded_bytes += value.encoded_bytes();
+  kind.untrained_bytes += value.encoded_bytes();
   kind.compressed_bytes += value.memory_bytes();
   // The sample of a rare kind takes a walk over all keys.
   if (kind.encoded_bytes < kind.period_bytes || kind.encoded_bytes < keyspace_.size()) return;
@@ -89,11 +90,20 @@ void Dictionaries::OnCompressed(const ItemHead& item, const CompressedValue& val
   if (kind.periods_left != 0) --kind.periods_left;
 }
 
+bool Dictionaries::Hasten() {
+  for (Kind& kind : kinds_) {
+    if (kind.untrained_bytes > std::max({kind.period_bytes / 4, kPeriodBytesMin, keyspace_.size()}))
+      kind.periods_left = 0;
+  }
+  return is_training() || std::ranges::count(kinds_, 0U, &Kind::periods_left) != 0;
+}
+
 bool Dictionaries::Sample() {
   if (!training_) {
     const auto due = std::ranges::find(kinds_, 0U, &Kind::periods_left);
     if (due == kinds_.end()) return false;
     trained_ = &*due;
+    trained_->untrained_bytes = 0;
     kinds_.splice(kinds_.end(), kinds_, due);  // The other kinds come first next time.
     training_ = std::make_shared<Training>(trained_->dictionary);
     walk_.emplace(keyspace_, base::NextRandom(random_));

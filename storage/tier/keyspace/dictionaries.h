@@ -35,6 +35,8 @@ class Dictionaries {
   bool is_training() const { return training_ != nullptr; }
   std::shared_ptr<Training> TakeTraining();  // Null unless a sample has become complete.
   bool Conclude();                           // Returns true if a kind has a new dictionary.
+  // Makes a training due for each kind that has changed notably. False: none is due or under way.
+  bool Hasten();
 
   void DropUnused();  // Those without a value. Call it about once a second.
   size_t memory_bytes() const;
@@ -52,6 +54,7 @@ class Dictionaries {
     size_t period_bytes = kPeriodBytesMin;
     size_t encoded_bytes = 0;  // In this period, like the next.
     size_t compressed_bytes = 0;
+    size_t untrained_bytes = 0;  // Written since the last sample.
     double last_ratio = 0;
     uint32_t periods_left = 1;  // Until the next training.
     uint32_t pause_periods = 1;
