@@ -1,5 +1,6 @@
 #include "server/client/replies.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -178,6 +179,8 @@ size_t Replies::TakeFrom(CommandRun& run) {
     if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax && !has_failed) {
       joined_ = run.TakeReply(unit);
     } else if (!unit.discards) {
+      if (joined_.size() + reply.size() > std::max(joined_.capacity(), kCopiedBytesMax))
+        joined_.reserve(joined_.size() + run.AnsweredBytesFrom(unit));
       joined_ += reply;
     }
     if (!ends) return;

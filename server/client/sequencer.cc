@@ -238,7 +238,7 @@ void Sequencer::OnRoundEnded() {
     const size_t bytes = run.pieces().back().reply_begin + run.pieces().back().reply_size;
     if (bytes >= CommandStats::kNotableReplyBytes) ReopenIfNoMemory(run, replies_, bytes);
   }
-  replies_.retry().End();
+  if (run.has_answer()) replies_.retry().End();  // An attempt may take several rounds.
   reserved_ -= replies_.TakeFrom(run);
   if (!run.complete()) return status_.Activate();
   context_.coordinator.Reuse(std::move(first.run));

@@ -106,13 +106,21 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   const bool may_drop = is_call || is(PeerFrame::kBatchResults) || is(PeerFrame::kPublish);
   const bool is_reply = is(PeerFrame::kCallReply) || is(PeerFrame::kBatchResults);  // It has run.
   // The frame is copied when it grows, and when it is decoded.
-  if (may_drop && payload_.size() > kUnaskedBytes &&
+  const size_t unasked =
+      is_reply ? std::min(kUnaskedBytes, memory.limit_bytes() / 16) : kUnaskedBytes;
+  if (may_drop && payload_.size() > unasked &&
       base::Reservation(memory, is_reply ? base::MemoryUse::kReplica : base::MemoryUse::kWrite)
               .GrowOrWait(payload_.size()) != base::Grant::kYes) {
     std::string_view rest = payload_;
     if (CallHeader header; is_call) (void)TakeCallHeader(rest, header);
     payload_.substr(0, payload_.size() - rest.size()).swap(payload_);
     drops_ = true;
+  }
+  if (const size_t size = payload_.size() + part.payload.size();
+      is_reply && size > payload_.capacity() && size > memory.limit_bytes() / 32) {
+    std::string grown;  // Doubling would allocate far more than was granted.
+    grown.reserve(size + size / 4);
+    payload_.swap(grown.append(payload_));
   }
   if (!drops_) payload_.append(part.payload.substr(kHeadBytes));
   if (!last || (std::exchange(drops_, false) && !is_call)) return std::nullopt;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "resp/memory_errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/replies.h"
 #include "server/transaction/coordinator/key_split.h"
@@ -56,7 +57,13 @@ class SplitPlan final : public Plan {
   std::string Reply(ByPartition<std::vector<std::string>> replies) override {
     if (!needs_replies()) return commands::OkReply();
     if (!call_.transaction) return Join(steps_.front(), replies);
+    size_t bytes = resp::kShortReplyBytes;  // For the header.
+    for (const SplitCommand& each : steps_) {
+      bytes += each.reply.size();
+      for (const auto& [partition, index] : each.parts) bytes += replies[partition][index].size();
+    }
     std::string out;
+    out.reserve(bytes);
     resp::Writer(out, call_.caller.resp_version).Array(steps_.size());
     for (const SplitCommand& each : steps_) {
       const std::string reply = Join(each, replies);

@@ -1,5 +1,6 @@
 #include "server/transaction/coordinator/step_sender.h"
 
+#include <algorithm>
 #include <cassert>
 
 #include "resp/memory_errors.h"
@@ -73,13 +74,15 @@ void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t un
                            const std::shared_ptr<Round>& round) {
   SubmitOwn(partition, step, [=, this, call = step.call](const Outcome& outcome) {
     StepReply reply = DecodeStepReply(outcome);
+    const size_t bytes = round->joined_bytes + outcome.reply.size();
+    for (const std::string& each : reply.replies) round->joined_bytes += each.size();
     // A reply waits for the other steps, and many transactions may wait at once. The memory for
     // pieces was reserved before they were requested, unless they are only passed on.
     if (round->may_refuse && reply.pieces.empty() &&
-        !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, outcome.reply.size())) {
+        !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, bytes)) {
       // The replies will be freed, so they count as room that was not enough.
       const size_t wanted = env_.workspace.memory.PlanRetry(
-          outcome.reply.size(), (round->replies.size() + 2) * outcome.reply.size());
+          bytes, std::max(bytes, (round->replies.size() + 2) * outcome.reply.size()));
       reply = DecodeStepReply(Outcome::Refused(resp::LackError(wanted)));
     }
     if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {

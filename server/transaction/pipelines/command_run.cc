@@ -85,13 +85,26 @@ void CommandRun::TakeAnswered(base::FunctionRef<void(const Unit&, std::string_vi
           complete() || units_[taken_].reservation != unit.reservation);
   }
   if (complete()) return;
-  // Only the replies that wait for an earlier unit stay.
+  // Only the replies that wait for an earlier unit must stay. Nobody has asked for their copy.
+  size_t kept_bytes = 0;
+  for (const Unit& unit : std::span(units_).subspan(taken_)) kept_bytes += unit.reply_size;
+  if (kept_bytes > reply_bytes_.size() / 2) return;
   std::string kept;
+  kept.reserve(kept_bytes);
   for (Unit& unit : std::span(units_).subspan(taken_)) {
     if (unit.reply_size != 0) kept.append(reply_bytes_, unit.reply_begin, unit.reply_size);
     unit.reply_begin = kept.size() - unit.reply_size;
   }
   reply_bytes_.swap(kept);  // An assignment may keep the old memory.
+}
+
+size_t CommandRun::AnsweredBytesFrom(const Unit& first) const {
+  size_t bytes = 0;
+  for (const Unit& unit : std::span(&first, &units_.back() + 1)) {
+    if (unit.reply_size == 0 || unit.reservation != first.reservation) break;
+    bytes += unit.reply_size;
+  }
+  return bytes;
 }
 
 std::string CommandRun::TakeReply(const Unit& unit) {
@@ -360,9 +373,10 @@ CommandRun::Postponed CommandRun::FindPostponed() const {
 }
 
 void CommandRun::Reopen(size_t first) {
-  for (Unit& unit : std::span(units_).subspan(taken_ + first)) unit.reply_size = 0;
-  // A transaction cannot be narrowed. As a call, it asks for more memory with each attempt.
-  if (const Unit& unit = units_[taken_ + first]; unit.is_transaction()) {
+  for (Unit& each : std::span(units_).subspan(taken_ + first)) each.reply_size = 0;
+  // A unit of several pieces cannot be narrowed. As a call, it asks for more with each attempt.
+  const Unit& unit = units_[taken_ + first];
+  if (unit.is_transaction() || commands_[unit.first].slot == kSeveralSlots) {
     commands_.set_slot(unit.first, kSeparated);
     has_separated_ = true;
   }

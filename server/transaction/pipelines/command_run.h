@@ -103,6 +103,8 @@ class CommandRun {
   void TakeAnswered(base::FunctionRef<void(const Unit&, std::string_view reply, bool ends)> visit);
   std::string TakeReply(const Unit& unit);
   bool complete() const { return taken_ == units_.size(); }
+  bool has_answer() const { return units_[taken_].reply_size != 0; }  // For TakeAnswered.
+  size_t AnsweredBytesFrom(const Unit& first) const;  // Up to the end of its reservation.
 
   void BeginRound();
   // Answers the units whose pieces have all run or one has failed, and calls `on_round_ended`.
