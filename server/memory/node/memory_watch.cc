@@ -82,7 +82,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   }
   SharedState& shared = shards_.shared();
   const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
-  const uint64_t record_bytes = RecordBytesOf(shards_);
+  const uint64_t record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes);
   const bool is_copying = SumOverShards(shards_, &ShardMemory::copying) != 0;
   const ProcessBudget::Sample sample{
       .now_ms = now_ms,

@@ -51,10 +51,10 @@ uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure) {
   return limit == 0 ? 0 : std::max(limit, kLeast);
 }
 
-uint64_t RecordBytesOf(const ShardGroup& group) {
+uint64_t MostOverShards(const ShardGroup& group, Counter ShardMemory::*counter) {
   uint64_t most = 0;
   for (const auto& shard : group)
-    most = std::max(most, shard->maintenance().gauges().record_bytes.get());
+    most = std::max(most, (shard->maintenance().gauges().*counter).get());
   return most;
 }
 

@@ -23,8 +23,7 @@ size_t WaitingBytesMax(const Settings& settings);
 // The bytes that all clients may hold. 0 means no limit.
 uint64_t ClientBudget(const Settings& settings, MemoryPressure pressure);
 
-// What the node keeps free to save, verify and move its longest element.
-uint64_t RecordBytesOf(const ShardGroup& group);
+uint64_t MostOverShards(const ShardGroup& group, Counter ShardMemory::*counter);
 
 uint64_t SumOverShards(const ShardGroup& group, Counter ShardMemory::*counter,
                        uint64_t (Counter::*read)() const = &Counter::get);

@@ -97,6 +97,7 @@ size_t ReservedMemory::limit_bytes() const {
 size_t ReservedMemory::PlanRetry(size_t needed_bytes, size_t kept_bytes) {
   std::unique_lock lock(mutex_);
   loaded_bytes_ = std::max(loaded_bytes_, kept_bytes);
+  is_exact_ = false;  // The undone run has freed memory that it had not reserved.
   const size_t wanted = RoomForRetry(needed_bytes, kept_bytes);
   lock.unlock();
   return wanted != 0 && AwaitRoom(wanted) != base::Grant::kNever ? wanted : 0;

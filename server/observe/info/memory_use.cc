@@ -51,7 +51,7 @@ void AddProcessMemory(const InfoParts& parts, InfoSection& section) {
   section.AddBytes("maxmemory_data", DataBudget(group, settings));
   const ReservedMemory::Totals reserved = group.shared().memory.reserved.totals();
   section.Add("memory_reserved", reserved.held);
-  section.Add("memory_for_long_elements", RecordBytesOf(group));
+  section.Add("memory_for_long_elements", MostOverShards(group, &ShardMemory::record_bytes));
   section.Add("memory_refusals", reserved.refusals);
   const CountedBytes counted{.data = parts.memory.keyspace_bytes,
                              .clients = parts.memory.client_bytes,

@@ -204,21 +204,31 @@ bool ReplicaTier::FetchFor(const raft::Entry& entry) {
   std::unordered_set<const storage::ItemHead*> seen;
   size_t bytes = 0;
   size_t load_bytes = 0;
+  size_t arrived_bytes = 0;
   ForEachEffectOf(entry, [&](const KeyUse& use) {
     ForEachColdValue(partition_.keyspace(), use, [&](storage::ItemHead& item) {
-      if ((!entry_values_.empty() && tier.IsAtHand(item)) || !seen.insert(&item).second) return;
+      if (!seen.insert(&item).second) return;
+      if (!entry_values_.empty() && tier.IsAtHand(item)) {
+        arrived_bytes += item.location().value_bytes();
+        return;
+      }
       items.push_back(&item);
       bytes += item.location().value_bytes();
       load_bytes += item.location().load_bytes();
     });
   });
-  if (items.empty()) return true;
+  const bool takes_steps = bytes + arrived_bytes > EntryApplier::kStepBytes;
+  if (items.empty() && !takes_steps) return true;
 
   base::Reservation memory(partition_.options().memory, base::MemoryUse::kUpkeep);
-  const base::Grant grant = memory.GrowOrWait(load_bytes);
+  const base::Grant grant = items.empty() ? base::Grant::kYes : memory.GrowOrWait(load_bytes);
+  // Between its steps, an entry cannot free the values of other partitions.
+  const bool awaits_step = takes_steps && (items.empty() || grant == base::Grant::kNever) &&
+                           memory.GrowOrWait(2 * EntryApplier::kStepBytes) != base::Grant::kYes;
   const uint64_t now_ms = partition_.monotonic_ms();
-  if (grant == base::Grant::kYes) room_due_ms_.reset();
-  if (grant == base::Grant::kLater) {
+  if (grant != base::Grant::kLater && !awaits_step) {
+    room_due_ms_.reset();
+  } else {
     if (!room_due_ms_) room_due_ms_ = now_ms + kRoomWaitMs;
     if (now_ms < *room_due_ms_) return false;
   }

@@ -116,7 +116,9 @@ void Tiering::Measure() {
   // A follower cannot refuse what its leader sends, so it makes the same room beforehand.
   if (const uint64_t of_process = loop_.shared().memory.resident_budget; of_process != 0)
     budget_ = std::min(
-        budget_, std::max(of_process / 8, Excess(of_process, gauges_.leader_work_bytes.get())));
+        budget_,
+        std::max(of_process / 8,
+                 Excess(of_process, MostOverShards(group, &ShardMemory::leader_work_bytes))));
 }
 
 // During an election nobody knows who will need the values.

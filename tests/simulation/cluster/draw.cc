@@ -148,13 +148,8 @@ void DrawLoad(const PlanLimits& limits, Random& random, Plan& plan) {
   if (random.Percent(25))
     plan.burst_every =
         static_cast<Time>(random.Between(3, 6) * plan.election_timeout_ms) * kMillisecond / 2;
-  // Further workloads take nothing from `random`, so that the seeds of tests keep their plans.
-  constexpr size_t kDrawingWorkloads = 32;
-  uint64_t seed = 0;
-  size_t count = 0;
   for (const Workload* workload : kWorkloads) {
-    seed = ++count <= kDrawingWorkloads ? random.Next() : base::MixBits(seed);
-    Random own(seed);
+    Random own(random.Next());
     if (!MayJoin(plan, *workload)) continue;
     if (Wants(limits, own, workload->name, workload->percent) && workload->prepare(plan, own))
       plan.traits.emplace(workload->name);

@@ -142,6 +142,16 @@ TEST_CASE("reserved memory: the values that a run has loaded can make room for t
   CHECK(cache.memory.PlanRetry(40 * kUnit, /*kept_bytes=*/100 * kUnit) != 0);
 }
 
+TEST_CASE("reserved memory: what an undone run has freed counts for the next") {
+  constexpr uint64_t kUnit = FullProcess::kUnit;
+  FullProcess cache(/*is_cache=*/true);
+  cache.memory.Update(
+      {.limit = FullProcess::kLimit, .evicts = true, .freeable_bytes = 100 * kUnit});
+  REQUIRE_FALSE(Reservation(cache.memory, MemoryUse::kWork).Grow(60 * kUnit));
+  cache.data -= 200 * kUnit;
+  CHECK(cache.memory.PlanRetry(260 * kUnit, /*kept_bytes=*/0) != 0);
+}
+
 TEST_CASE("reserved memory: no request waits for keys that cannot be evicted") {
   FullProcess process(/*is_cache=*/false);
   for (int tick = 0; tick < 300; ++tick) process.Tick();
