@@ -10,7 +10,7 @@
 namespace storage {
 namespace {
 
-constexpr uint32_t kSplitItems = Table::kBuckets * Bucket::kSlots * 4 / 5;
+constexpr uint32_t kSplitItems = Table::kBuckets * Bucket::kSlots;
 
 void* AllocateAligned(size_t bytes) {
   void* memory = std::aligned_alloc(alignof(Bucket), bytes);
