@@ -10,11 +10,12 @@ import unittest
 from pathlib import Path
 
 from loomtools.bench import table as printing
-from loomtools.measurements import pages, results, tables
+from loomtools.measurements import pages, results, summary, tables
 from loomtools.measurements.sections import SECTIONS
 from loomtools.server import ROOT
 from loomtools.wait import wait_until
 
+README, PERFORMANCE = (Path(ROOT, page).read_text() for page in (pages.README, pages.PERFORMANCE))
 PAGE = "Before.\n\n<!-- measured: applications -->\nold\n<!-- end -->\n\nAfter.\n"
 
 
@@ -58,12 +59,26 @@ class Rendering(unittest.TestCase):
         self.assertEqual({cell: tables.show(cell) for cell in shown}, shown)
 
     def test_the_pages_the_tables_and_the_sections_match(self) -> None:
-        blocks = [name for page in pages.PAGES for _, name, _ in pages.BLOCK.findall(Path(ROOT, page).read_text())]
+        blocks = [name for _, name, _ in pages.BLOCK.findall(PERFORMANCE)]
         self.assertCountEqual(blocks, tables.TABLES)
         self.assertCountEqual({name for table in tables.TABLES.values() for name in table.sections},
                               [section.name for section in SECTIONS])
         for section in SECTIONS:
             self.assertTrue(Path(ROOT, shlex.split(section.command.removeprefix("python3 "))[0]).exists(), section.name)
+
+
+class Summary(unittest.TestCase):
+    def test_readme_has_the_figures_of_the_performance_page(self) -> None:
+        self.assertEqual(summary.render(README, PERFORMANCE), README, "run tools/measure --render")
+
+    def test_the_figure_decides_whether_a_row_is_a_saving_or_a_cost(self) -> None:
+        for figure, verdict in ("0.11", "less"), ("0.91", "similar"), ("9.1", "more"):
+            changed = re.sub(r"^(\| mixed .*) \S+ \|$", rf"\1 {figure} |", PERFORMANCE, flags=re.MULTILINE)
+            self.assertIn(f"| {verdict} memory | **{figure}** | mixed", summary.render(README, changed))
+
+    def test_a_missing_row_is_named(self) -> None:
+        with self.assertRaisesRegex(LookupError, "Celery"):
+            summary.render(README, PERFORMANCE.replace("| Celery |", "| other |"))
 
 
 class Running(unittest.TestCase):

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from .results import Result
 
-PAGES = ("docs/reference/performance.md", "README.md")
+PERFORMANCE, README = "docs/reference/performance.md", "README.md"
 BLOCK = re.compile(r"^(<!-- measured: (\S+) -->\n).*?^(<!-- end -->)$", re.MULTILINE | re.DOTALL)
 
 Rows = list[list[str]]  # The first one names the columns.
@@ -20,9 +20,13 @@ class Table:
 
     def markdown(self, results: Mapping[str, Result]) -> str:
         used = [results[name] for name in self.sections]
-        head, *body = self.rows(*used)
-        text = "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *body))
+        text = markdown_of(self.rows(*used))
         return f"{text}\n{_caption(used)}\n" if self.has_caption else text
+
+
+def markdown_of(rows: Rows) -> str:
+    head, *body = rows
+    return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *body))
 
 
 def _caption(results: Sequence[Result]) -> str:

@@ -33,8 +33,7 @@ class Result:
 
     def lines(self, first_column: str) -> list[Line]:
         """The rows of all printed tables that begin with this column. There is at least one."""
-        rows = [[cell.strip() for cell in text.strip()[1:-1].split("|")]
-                for text in self.output.splitlines() if text.startswith("|")]
+        rows = rows_of(self.output)
         found: list[Line] = []
         columns = [""]
         for row, following in zip(rows, rows[1:] + [[]]):
@@ -45,6 +44,12 @@ class Result:
         if not found:
             raise LookupError(f"no table begins with the column {first_column!r}")
         return found
+
+
+def rows_of(text: str) -> list[list[str]]:
+    """The cells of each line that belongs to a Markdown table."""
+    return [[cell.strip() for cell in line.strip()[1:-1].split("|")]
+            for line in text.splitlines() if line.startswith("|")]
 
 
 def load(folder: Path) -> dict[str, Result]:

@@ -77,7 +77,6 @@ def _trace() -> str | None:
 COMMANDS = "[gs]et( unpipelined)?|m[gs]et.*|[gs]et of.*|h[gs]et|lpush.*|zincrby|xadd|multi.*|eval"
 EVICTION = f"tests/drivers/eviction-hit-rate --trace {WEB07}"
 
-# README's figures come first.
 SECTIONS = (
     Section("commands", 65, f"tools/bench commands --pin --rounds 5 --scale 0.1 {PEERS} --only '{COMMANDS}'"),
     Section("defaults", 700, f"tools/bench defaults --rounds 5 --scale 0.3 {PEERS} {AS_IN_CONTAINERS}",

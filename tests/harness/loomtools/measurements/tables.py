@@ -33,11 +33,6 @@ def ratio(ours: str, theirs: str) -> str:
     return show(number(ours) / number(theirs))
 
 
-def span(figures: Iterable[float]) -> str:
-    ordered = sorted(figures)
-    return " to ".join(dict.fromkeys((show(ordered[0]), show(ordered[-1]))))
-
-
 def by(lines: list[Line], column: str) -> dict[str, Line]:
     return {line[column]: line for line in lines}
 
@@ -350,40 +345,6 @@ def json_changes(result: Result) -> Rows:
               for line in result.lines("JSON.SET of a random"))]
 
 
-def _cpu_ratios(result: Result, system: str = OURS) -> dict[str, float]:
-    return {work: number(lines[system][CPU]) / number(lines[VALKEY][CPU])
-            for work, lines in by_system(result, "work").items()}
-
-
-def summary(in_memory: Result, one_server: Result, defaults: Result, after_split: Result, across_zones: Result,
-            sharded: Result, held: Result) -> Rows:
-    """For README."""
-    single, programs = _cpu_ratios(one_server), _cpu_ratios(defaults)
-    plain = [programs.pop(work) for work in list(programs) if work.startswith(("GET", "SET"))]
-    write = by_system(across_zones, "across zones")["SET"]
-    [sizes] = by_system(held, "copies").values()
-    whole, tiered = (ratio(sizes[name]["resident / data"], sizes[VALKEY]["resident / data"])
-                     for name in ("tiering no", "tiering followers"))
-    return [
-        [OURS, "Valkey", "work", "LoomCache ÷ Valkey"],
-        ["one server, no log", "no log", "common commands",
-         "CPU " + span(number(line[OURS]) / number(line[VALKEY]) for line in in_memory.lines(CPU))],
-        ["one server with its log", "no log", "all of `redis-benchmark`; a `SET` of 30 kB",
-         f"CPU {show(single['all of redis-benchmark'])}; {show(single['SET of 30 kB, one server'])}"],
-        ["three nodes as one Redis", "two replicas; both systems sync each write",
-         "five applications, from BullMQ to Django's cache", f"CPU {span(programs.values())}"],
-        ["six nodes, after a split", "the same three servers", "BullMQ without a hash tag",
-         f"CPU {show(_cpu_ratios(after_split)['BullMQ'])}"],
-        ["three nodes as one Redis, a full cache", "two replicas, no log", "`GET` and `SET` up to 30 kB",
-         f"CPU {span(plain)}"],
-        ["three nodes in three zones", "answers before it replicates", "a `SET`",
-         f"latency {ratio(write[f'{OURS}, default']['mean ms'], write[VALKEY]['mean ms'])}"],
-        ["a sharded cache, three copies", "two copies", "a `SET` of 4 kB",
-         f"CPU {show(_cpu_ratios(sharded)['cluster SET of 4 kB, cache'])}"],
-        ["three copies", "two copies", "holding values of 1 kB",
-         f"resident memory {whole}, or {tiered} with `tiering followers`"]]
-
-
 TABLES = {
     "commands": Table(commands, ["commands"]),
     "one-server": Table(with_and_without_io_uring, ["one-server"]),
@@ -423,6 +384,4 @@ TABLES = {
     "vector-sets": Table(vector_sets, ["vector-sets"]),
     "json-memory": Table(json_memory, ["json"], has_caption=False),
     "json-changes": Table(json_changes, ["json"]),
-    "summary": Table(summary, ["commands", "one-server", "defaults", "grown", "zones", "sharded", "copies"],
-                     has_caption=False),
 }
