@@ -64,6 +64,28 @@ class Examples(case.Case):
                     subprocess.run(["bash", "-ec", "\n".join(script)], cwd=home, check=True, env=os.environ | {
                         "XDG_STATE_HOME": home, "PATH": f"{programs}:{os.environ['PATH']}"})
 
+    def test_the_cluster_of_readme_survives_the_kill_of_a_follower_or_the_master(self) -> None:
+        if not os.environ.get(own_network.MARK):
+            self.skipTest("its ports are fixed, so it needs a network namespace")
+        [block] = re.findall(r"^```sh\n(tools/cluster .*?)^```", Path(ROOT, "README.md").read_text(), re.M | re.S)
+        start, *steps, stop = block.splitlines()
+        links = {"tools/cluster": f"{ROOT}/tools/cluster", "build/release/loomcache": sys.argv[1]}
+        for role in "slave", "master":
+            with self.subTest(role), tempfile.TemporaryDirectory() as checkout:
+                for name, target in links.items():
+                    Path(checkout, name).parent.mkdir(parents=True)
+                    Path(checkout, name).symlink_to(Path(target).resolve())
+                # A busy machine may need longer for an election than a command waits by default.
+                run = functools.partial(subprocess.check_output, shell=True, text=True, cwd=checkout,
+                                        env=os.environ | {"LOOMCACHE_CLUSTER_ELECTION_WAIT": "60000"})
+                try:
+                    victim = int(re.findall(rf"node (\d).* {role},", run(start))[0])
+                    for step in steps:
+                        printed = run(step.replace("node-1", f"node-{victim}").replace("7002", str(7001 + victim % 3)))
+                        self.assertEqual(printed.strip(), step.partition("# ")[2])
+                finally:
+                    run(stop)
+
     def test_each_call_of_the_admin_program_has_a_command_and_options_that_exist(self) -> None:
         @functools.cache
         def help_on(*command: str) -> str:
