@@ -13,6 +13,7 @@ foreach(program loomcache loomcache-admin loomcache-cluster loomcache-copy-from-
   install(FILES completion/bash DESTINATION share/bash-completion/completions RENAME ${program})
 endforeach()
 install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/CHANGELOG.md ${PROJECT_SOURCE_DIR}/LICENSE
+              ${PROJECT_SOURCE_DIR}/CONTRIBUTING.md ${PROJECT_SOURCE_DIR}/SECURITY.md
         DESTINATION share/doc/loomcache)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/loomcache)
 install(FILES debian/copyright DESTINATION share/doc/loomcache)

@@ -29,7 +29,8 @@ def anchors_of(text: str) -> set[str]:
 class Manual:
     def __init__(self, root: Path) -> None:
         self.root = root.resolve()
-        self.pages = [self.root / "README.md", *self.root.glob("CHANGELOG.md"), *sorted(self.root.glob("docs/**/*.md"))]
+        patterns = "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "docs/**/*.md"
+        self.pages = [self.root / "README.md", *(page for each in patterns for page in sorted(self.root.glob(each)))]
         self.settings = set(re.findall(r'(?:\{|Other\()"([\w-]+)",', self._read("server/platform/config/*.cc")))
         rows = re.findall(r'\.name = "([^"]+)"',
                           self._read("server/commands/docs/*_docs.cc", "server/families/**/*.cc"))
