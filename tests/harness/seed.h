@@ -7,9 +7,15 @@
 
 namespace tests {
 
-inline uint64_t Seed(uint64_t otherwise = std::random_device{}()) {
+inline uint64_t Seed(uint64_t otherwise) {
   const char* given = std::getenv("LOOM_SEED");
   return given != nullptr ? std::strtoull(given, nullptr, 10) : otherwise;
+}
+
+// For a test that must pass with every seed. The nightly tests set LOOM_FRESH_SEEDS.
+inline uint64_t Seed() {
+  const bool is_fresh = std::getenv("LOOM_FRESH_SEEDS") != nullptr;
+  return Seed(is_fresh ? std::random_device{}() : 1);
 }
 
 }  // namespace tests

@@ -6,11 +6,13 @@
 #include <set>
 #include <vector>
 
+#include "tests/harness/seed.h"
+
 namespace storage {
 namespace {
 
 TEST_CASE("tag index: it finds what a multiset finds, and frees its memory as it shrinks") {
-  const uint64_t seed = std::random_device{}();
+  const uint64_t seed = tests::Seed();
   CAPTURE(seed);
   std::mt19937_64 random(seed);
   TagIndex index;
