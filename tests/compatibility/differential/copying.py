@@ -8,7 +8,6 @@ Exits with 1 unless all servers end up with the same data.
 
 import argparse
 import contextlib
-import random
 import signal
 import subprocess
 import sys
@@ -20,6 +19,7 @@ from cluster import Cluster
 from contents import differing
 from copying_fixture import tool_beside
 from loomtools.reference import is_comparable, series
+from loomtools.seeds import choose_seed
 from replies import show
 from servers import Pair, running
 from syntax import read_commands
@@ -92,7 +92,7 @@ def run(options, stack):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--binary", required=True)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--seed", type=int, default=choose_seed())
     parser.add_argument("--scan", dest="mode", action="store_const", const=["--scan"], default=[])
     options = parser.parse_args()
     if not is_comparable():

@@ -1,9 +1,7 @@
 """What the tests of tools/copy-from-redis share. Each takes the program, then unittest's arguments."""
 
 import contextlib
-import os
 import pathlib
-import random
 import shutil
 import signal
 import subprocess
@@ -17,11 +15,12 @@ from loomtools import own_network, resp
 from loomtools.deployment import ELECTING, Deployment
 from loomtools.forwarding import slot_of
 from loomtools.interop import PEERS
+from loomtools.seeds import choose_seed
 from loomtools.server import Server
 from loomtools.wait import wait_until
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
-SEED = int(os.environ.get("SEED", random.randrange(1 << 30)))
+SEED = choose_seed()
 WAIT_S = 90
 READ = {"string": ["GET"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"], "hash": ["HGETALL"],
         "zset": ["ZRANGE", "0", "-1", "WITHSCORES"], "stream": ["XRANGE", "-", "+"], "none": ["GET"]}

@@ -15,13 +15,13 @@ The seed is printed; it replays the calls, though not their timing. Exits with 1
 """
 
 import argparse
-import random
 import sys
 import time
 
 from calls import Calls
 from cluster import NODES, Cluster
 from contents import READ, canonical, reading
+from loomtools.seeds import choose_seed
 from replies import is_error
 from syntax import read_commands
 from wire import Connection, Lost, parse_all
@@ -57,7 +57,7 @@ class Sender:
             replies = parse_all(client.exchange(calls))
         except (OSError, Lost):
             self.clients.pop(port, None)
-            self.leader_of[tag] = self.cluster.first_port + random.randrange(NODES)
+            self.leader_of[tag] = self.cluster.first_port + (port - self.cluster.first_port + 1) % NODES
             return 0
         for reply in replies:
             if is_error(reply) and reply[1].startswith(b"MOVED"):
@@ -161,7 +161,7 @@ def main():
     parser.add_argument("--first", help="another program for the first node")
     parser.add_argument("--seconds", type=float, default=20)
     parser.add_argument("--rounds", type=int, help="instead of a time")
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--seed", type=int, default=choose_seed())
     options = parser.parse_args()
     print(f"seed {options.seed}", flush=True)
     sent = done = rounds = compared = 0

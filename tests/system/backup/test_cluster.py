@@ -11,6 +11,7 @@ import threading
 import fixture
 from loomtools import case, forwarding, real_redis, reference, resp
 from loomtools.deployment import STEADY
+from loomtools.seeds import choose_seed
 from loomtools.wait import wait_until
 
 ACCOUNTS = [f"account:{number}" for number in range(100)]
@@ -27,11 +28,14 @@ class Transfers(threading.Thread):
         self.stopping = threading.Event()
 
     def run(self) -> None:
+        seed = choose_seed()
+        print(f"SEED={seed}", flush=True)
+        chance = random.Random(seed)
         while not self.stopping.wait(0.05):
             with contextlib.suppress(OSError, resp.ReplyError), resp.Connection(self.port, timeout=60) as client:
                 while not self.stopping.is_set():
-                    payer, payee = random.sample(ACCOUNTS, 2)
-                    amount = random.randint(1, 99)
+                    payer, payee = chance.sample(ACCOUNTS, 2)
+                    amount = chance.randint(1, 99)
                     client.call_all([["MULTI"], ["DECRBY", payer, amount], ["INCRBY", payee, amount], ["EXEC"]])
                     self.done += 1
 

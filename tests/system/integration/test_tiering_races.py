@@ -1,7 +1,6 @@
 """Clients check every reply against a model while values move. tiering_fixture.py names the arguments."""
 
 import concurrent.futures
-import os
 import random
 import threading
 from collections.abc import Callable, Sequence
@@ -9,10 +8,11 @@ from collections.abc import Callable, Sequence
 from loomtools import resp, tiering
 from loomtools.case import WAIT_SECONDS
 from loomtools.deployment import STEADY
+from loomtools.seeds import choose_seed
 from loomtools.server import Server
 from tiering_fixture import SCALE, Tiered, figure, main
 
-SEED = int(os.environ.get("SEED", random.randrange(1 << 30)))
+SEED = choose_seed()
 CLIENTS = 4
 KEYS = 400  # Of each client.
 PIPELINES = 40 * SCALE

@@ -162,7 +162,7 @@ def files_in_memory(options: argparse.Namespace) -> None:
             return
         with resp.Connection(node.port, timeout=options.timeout) as client:
             for number in range(options.limit_mb * 40):
-                client.send("SET", number, random.randbytes(30_000))
+                client.send("SET", number, random.Random(number).randbytes(30_000))
                 if not str(reply := client.read_or_error()).startswith(("OK", "OOM", "MISCONF")):
                     raise RuntimeError(str(reply))
         for node in fleet.servers:

@@ -5,7 +5,6 @@ A round writes, asks, and only then reads the keys for the model. A read may del
 index must not depend on that.
 """
 
-import os
 import random
 import sys
 import threading
@@ -17,10 +16,11 @@ from fixture import ThreeNodes
 from loomtools import forwarding, resp, server
 from loomtools.case import WAIT_SECONDS, main
 from loomtools.deployment import ELECTING, STEADY, Deployment
+from loomtools.seeds import choose_seed
 from loomtools.wait import wait_until
 from search_model import PREFIXES, SYNONYMS, Command, Document, Questions, Writes, definition, document_of
 
-SEED = int(os.environ.get("SEED", random.randrange(1 << 32)))
+SEED = choose_seed()
 DEBUG = ("--enable-debug-command", "yes")
 # Random writes meet keys of other types, missing keys and paths, and scripts that fail.
 EXPECTED_ERRORS = "WRONGTYPE|no such key|not an integer|failed|must be created at the root|doesn't exist|are the same"
