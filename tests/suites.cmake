@@ -19,7 +19,10 @@ endfunction()
 
 # The deliberate faults still fit the sources, and the simulator finds each of them.
 loom_test(unit.mutations 60 tests/drivers/mutate --check)
-loom_test(nightly.mutations 14400 tests/drivers/mutate --seconds 600)
+foreach(share 1 2 3 4)
+  loom_test(nightly.mutations_${share} 7200 tests/drivers/mutate --seconds 600 --share ${share}/4)
+endforeach()
+loom_test(unit.nightly_parts 300 ${python} tests/nightly/test_parts.py)
 # MOVE of a large key that the copier follows in both databases.
 loom_test(unit.slot_copier_move 60 env LOOM_SEED=929683579 $<TARGET_FILE:partition_test> "--test-case=slot copier:*")
 # On a real file system: unit.storage may keep its files in memory.
@@ -96,8 +99,8 @@ loom_test(differential.dialogues 180 ${python} tests/compatibility/differential/
 include(${CMAKE_CURRENT_LIST_DIR}/compatibility/differential/copying.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/compatibility/upgrades/suites.cmake)
 
-# Randomised tests do a fixed amount of work, and print their seed. It is fixed where rare, unknown differences
-# would otherwise come and go. Their nightly twins run for a time, with fresh seeds.
+# Randomised tests do a fixed amount of work, and print their seed. tools/test fixes it; --seed keeps it fixed
+# at night too. Their nightly twins run for a time, with fresh seeds.
 set(crash_test tests/drivers/crash-test --preset ${preset} --built --must-have-namespaces)
 loom_test(integration.crash 300 ${crash_test} --rounds 7 --in-order --faults
           kill-majority,halves,pause-leader,deaf-leader,shuffling-links,kill-all,rolling-restart)
@@ -182,13 +185,16 @@ loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
 include(${CMAKE_CURRENT_LIST_DIR}/fuzz/replay.cmake)
 loom_test(nightly.fuzz 7200 tests/drivers/fuzz --seconds 150)
 foreach(kind thread address)
-  loom_test(nightly.sanitize_${kind} 14400 tests/drivers/sanitize ${kind} --programs ${PROJECT_BINARY_DIR})
+  foreach(share 1 2 3)
+    loom_test(nightly.sanitize_${kind}_${share} 7200 tests/drivers/sanitize ${kind} --programs ${PROJECT_BINARY_DIR}
+              --share ${share}/3)
+  endforeach()
 endforeach()
 
 loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.scenarios 600 scenarios)
 # TODO: Draw full-nodes here as at night, once no seed of it kills a node with several threads.
-loom_test(simulation.seeds 600 simulator --seeds $<IF:$<CONFIG:Debug>,10,100> --jobs 2 --without full-nodes)
+loom_test(simulation.seeds 600 simulator --first 1 --seeds $<IF:$<CONFIG:Debug>,10,100> --jobs 2 --without full-nodes)
 loom_test(simulation.full_nodes 600 simulator --with full-nodes --first 5 --seeds 9 --jobs 1)
 loom_test(nightly.sessions 3600 env LOOM_RUNS=3000 $<TARGET_FILE:scenarios> "--test-case=session fuzzer:*")
 loom_test(nightly.simulation 3600 simulator --minutes 20 --jobs 2)

@@ -1,0 +1,47 @@
+# The parts of the nightly run, in their order: name, minutes, tests.
+# The minutes are estimates for two idle cores, and include the builds that the tests start themselves.
+include(${CMAKE_CURRENT_LIST_DIR}/rules.cmake)
+
+loom_part(simulation 40 "simulation.*" sessions)
+loom_part(differential 42 differential one_leader one_redis forward)
+loom_part(replication 35 as_master as_replica replicas copying_migration)
+loom_part(clients 35 "random_clients_.*" busy other_shape)
+loom_part(crash 35 crash crash_one_leader)
+loom_part(crash_transactions 40 crash_transactions crash_one_redis)
+loom_part(moves 35 crash_moves grow grow_caches)
+loom_part(operations 35 planned persistence upgrade_from_0_2_0 log_of_0_2_0)
+loom_part(compression 45 "compress.*")
+loom_part(fuzz 45 fuzz)
+
+loom_part(tiering 35 "tiering.*")
+loom_part(tiered_diff 35 "tiered_diff.*")
+loom_part(tiered_suites 40 "tiered_(aggregations|answers|crash.*|databases|families|libraries|resizing)"
+          "tiered_(search.*|spanning.*|vector_sets)")
+loom_part(tiered_week 45 "tiered_week_.*")
+
+loom_part(memory 35 memory full_store)
+loom_part(containers 35 "buffers_.*" "making_room_.*" long_elements small_containers aged_senders)
+loom_part(large_values 30 large_values)
+loom_part(huge_value 25 huge_value)
+foreach(profile cache store)
+  loom_part(walk_${profile} 45 "walk_${profile}_.*")
+endforeach()
+foreach(role cache tiered_cache tiered_store store)
+  loom_part(aged_${role} 40 "aged_${role}_(1|3|admin)")
+  loom_part(aged_${role}_diff 40 "aged_${role}_diff_.*")
+endforeach()
+loom_part(aged_cgroup_v2 45 aged_cgroup_v2)
+
+foreach(share 1 2 3 4)
+  loom_part(mutations_${share} 40 mutations_${share})
+endforeach()
+foreach(kind thread address)
+  foreach(share 1 2 3)
+    loom_part(sanitize_${kind}_${share} 35 sanitize_${kind}_${share})
+  endforeach()
+endforeach()
+loom_part(kubernetes 30 kubernetes)
+loom_part(kubernetes_upgrades 30 kubernetes_upgrades)
+loom_part(platforms 45 arm64)
+
+loom_write_parts(26)
