@@ -22,7 +22,7 @@ loom_schedule(RUN_SERIAL ON nightly)
 loom_schedule(COST 3000 overview.servers k8s.scale "integration.(pods|repair)")
 # These take long, so they must not start last. A cost is higher than the seconds that ctest remembers of other tests.
 loom_schedule(COST 1000 limits.making_room upgrade.released_check libraries package console.browser "k8s.(server|chart|alerts)"
-              "integration.(cluster|without_log|helpers)" "interop.((whole_)?cluster|takeover|master|newer_masters)")
+              "integration.(cluster|compression|without_log|helpers)" "interop.((whole_)?cluster|takeover|master|newer_masters)")
 
 # Each new log fills its first segment with zeros. The other tests keep the default of 64 MB.
 set(about_commands admin console differential interop overview libraries upgrade.mixed

@@ -42,6 +42,7 @@ foreach(kind thread address)
 endforeach()
 loom_part(kubernetes 30 kubernetes)
 loom_part(kubernetes_upgrades 30 kubernetes_upgrades)
-loom_part(platforms 45 arm64)
+loom_part(arm64_data 20 arm64_data)
+loom_part(arm64_units 55 arm64_units)
 
 loom_write_parts(26)

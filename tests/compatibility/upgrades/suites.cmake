@@ -1,6 +1,10 @@
 # Upgrades from earlier releases.
 
-# The data that releases wrote, and the names that they offered, are kept beside the repository.
+loom_test(upgrade.fixtures 600 ${python} tests/compatibility/upgrades/fixture.py check ${server})
+loom_test(nightly.arm64_data 7200 tests/drivers/arm64 data --binary ${server})
+loom_test(nightly.arm64_units 14400 tests/drivers/arm64 units)
+
+# More data that releases wrote, and the names that they offered, are kept beside the repository.
 foreach(check IN ITEMS check surface)
   loom_test(upgrade.released_${check} 600 tests/compatibility/upgrades/released ${check}.py ${server})
 endforeach()
