@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
+#include "server/node/loaded_users.h"
 #include "server/node/shared_passwords.h"
 #include "server/platform/acl/sha256.h"
 #include "server/platform/config/text_file.h"
@@ -88,6 +89,7 @@ std::string NodeUsers::Start(const Settings& settings) {
       logging::Info("user '{}' is disabled: there is no 'on' in its rules", name);
   }
   own_ = all_ = std::make_shared<const acl::Users>(std::move(users));
+  if (!file_.empty()) unshared_file_ = own_;
   return {};
 }
 
@@ -221,6 +223,23 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
       });
 }
 
+void NodeUsers::ShareFile(const std::string& node) {
+  if (!definitions_ || !unshared_file_) return;
+  node_ = node;
+  if (sharing_) return;
+  if (FollowUserFile(*definitions_, node, *unshared_file_).empty()) return unshared_file_.reset();
+  sharing_ = true;
+  events_.change_definitions(
+      [node, file = unshared_file_](const DefinitionSet& present) -> DefinitionChanges {
+        return FollowUserFile(present, node, *file);
+      },
+      [this](const std::string& error) {
+        sharing_ = false;
+        if (error.empty())
+          logging::Info("the edits of {} since ACL LOAD apply to all nodes", file_);
+      });
+}
+
 void NodeUsers::ShareConfigured() {
   if (!definitions_ || sharing_ || definitions_->Find(kUsersSharedDefinition) != nullptr) return;
   sharing_ = true;
@@ -242,7 +261,8 @@ void NodeUsers::ShareConfigured() {
       });
 }
 
-void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
+void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer,
+                       const std::vector<DefinitionChange>& besides) {
   if (!events_.change_definitions) {
     acl::Users users = *own_;
     if (const std::string error = edit(users); !error.empty()) return answer(error);
@@ -251,14 +271,14 @@ void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
     return answer("");
   }
   events_.change_definitions(
-      [this, edit](const DefinitionSet& present) -> DefinitionChanges {
+      [this, edit, besides](const DefinitionSet& present) -> DefinitionChanges {
         acl::Users users = Joined(present);
         const acl::Users before = users;
         if (std::string error = edit(users); !error.empty()) {
           users = before;
           if (!EditWithRemoved(users, edit)) return tl::unexpected(std::move(error));
         }
-        std::vector<DefinitionChange> changes;
+        std::vector<DefinitionChange> changes = besides;
         for (const auto& [name, user] : users.Without(before)) {
           changes.push_back({std::string(kUserDefinitions) + name, user->Text()});
         }
@@ -283,6 +303,7 @@ void NodeUsers::Load(UsersApi::Answer answer) {
                   "WARNING: ACL errors detected, no change to the previously active ACL rules was "
                   "performed");
   }
+  if (!node_.empty()) unshared_file_.reset();  // It is outdated.
   Change(
       [read](acl::Users& users) {
         users = read;
@@ -291,7 +312,8 @@ void NodeUsers::Load(UsersApi::Answer answer) {
       [this, answer = std::move(answer)](const std::string& error) {
         if (error.empty()) Publish(/*reloaded=*/true);
         answer(error);
-      });
+      },
+      {RecordOfLoad(node_, read)});
 }
 
 std::string NodeUsers::Save() const {

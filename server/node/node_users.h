@@ -46,9 +46,11 @@ class NodeUsers {
   // Turns the configured users into definitions, once for each cluster, so that nodes that join
   // have them. Call it on every tick of a former single server.
   void ShareConfigured();
+  void ShareFile(const std::string& node);  // See loaded_users.h. Call it on every tick.
 
   const acl::UsersPtr& all() const { return all_; }
-  void Change(const UsersApi::Edit& edit, UsersApi::Answer answer);
+  void Change(const UsersApi::Edit& edit, UsersApi::Answer answer,
+              const std::vector<DefinitionChange>& besides = {});
   void Load(UsersApi::Answer answer);
   std::string Save() const;
   // Returns the "user" lines for CONFIG REWRITE. The default user is omitted if `requirepass`
@@ -66,6 +68,8 @@ class NodeUsers {
 
   const Events events_;
   std::string file_;
+  acl::UsersPtr unshared_file_;  // Its users at the start, until ShareFile is done.
+  std::string node_;
   std::string password_;  // requirepass
   bool sharing_ = false;  // A change of the definitions is in progress.
   // The registry revision at which SharePassword found nothing to do. Any other input resets it.

@@ -8,7 +8,6 @@
 #include "server/call/key_positions.h"
 #include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/replica/replica_id.h"
-#include "storage/tier/keyspace/compressor.h"
 
 namespace server {
 namespace {
@@ -45,15 +44,6 @@ size_t GrowthOf(const raft::Entry& entry, const Omissions& omissions,
   return bytes;
 }
 
-// A log is applied faster than it was written, so a new kind of data may outrun its dictionary.
-bool AwaitsDictionary(const storage::Keyspace& keyspace, base::BudgetRef memory) {
-  constexpr size_t kFreeBytesMin = 1 << 20;
-  return keyspace.compressor() != nullptr &&
-         base::Reservation(memory, base::MemoryUse::kUpkeep).GrowOrWait(kFreeBytesMin) !=
-             base::Grant::kYes &&
-         keyspace.compressor()->Hasten();
-}
-
 }  // namespace
 
 // The control group is exempt, because CONFIG SET needs it.
@@ -83,18 +73,6 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   const size_t bytes = state_.keyspace().memory_bytes() + saver_->preserved_bytes();
   granted_bytes_ =
       std::min(granted_bytes_ == 0 ? bytes + kStepBytes : granted_bytes_, bytes + kOverdraftBytes);
-  const uint64_t now_ms = state_.monotonic_ms();
-  const uint64_t since_ms = earlier ? earlier->since_ms : now_ms;
-  if (bytes + entry.payload_bytes() > granted_bytes_ && !is_urgent &&
-      now_ms - since_ms < kLongPauseMs && AwaitsDictionary(state_.keyspace(), memory_)) {
-    refusal_ = Refusal{.since_ms = since_ms,
-                       .next_ask_ms = now_ms + kAskEveryMs,
-                       .wanted_bytes = kStepBytes,
-                       .is_final = false,
-                       .largest = {}};
-    status_.set_quiet(false);
-    return false;
-  }
   base::Grant grant = base::Grant::kYes;
   const auto fits = [&](size_t growth) {
     if (bytes + growth <= granted_bytes_) return true;
@@ -109,6 +87,8 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   if (growth == 0 || fits(growth)) return true;
   // Applying frees the entries, and a cache's evictions follow closely in them.
   if (is_urgent && bytes + growth <= granted_bytes_ + kOverdraftBytes) return true;
+  const uint64_t now_ms = state_.monotonic_ms();
+  const uint64_t since_ms = earlier ? earlier->since_ms : now_ms;
   const bool evicts = now_ms - since_ms >= kShortPauseMs / 2 && eviction.MakeRoom(kStepBytes);
   const uint64_t pause_ms =
       evicts || (grant == base::Grant::kLater && !state_.IsLeader()) ? kLongPauseMs : kShortPauseMs;

@@ -192,6 +192,27 @@ class PeerAccess(unittest.TestCase):
         self.seeded(0, *LOCKED, program=RELEASED)
         self.settle()
 
+    def test_an_edit_of_a_loaded_aclfile_counts_at_the_next_start(self) -> None:
+        file = pathlib.Path(self.nodes.directory, "users.acl")
+        default = f"user default on >{PASSWORD} ~* &* +@all\n"
+        file.write_text(default + "user gone on >a\nuser changed on >b\nuser kept on >c\n")
+        for number in range(2):
+            self.seeded(number, "--aclfile", str(file))
+        self.settle()
+        first, other = self.nodes.servers
+        call(first, "ACL", "LOAD")
+        call(first, "ACL", "SETUSER", "kept", "+get")
+        edited = default + "user changed on >new\n"
+        for text, has_user in ("", True), (edited, False), (edited + "user gone on >a\n", True):
+            file.write_text(text)
+            first.stop()
+            first.start()
+            self.settle()
+            wait_until(lambda: (b"gone" in call(other, "ACL", "USERS")) == has_user, WAIT_SECONDS, "the edit counts")
+            self.assertIsNone(other.answers("PING"))
+        self.assertEqual(other.call("AUTH", "kept", "c"), "OK")
+        self.assertEqual(other.call("AUTH", "changed", "new"), "OK")
+
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_a_grown_cluster_upgrades(self) -> None:
         self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes", program=RELEASED).start()
