@@ -98,7 +98,8 @@ void ReplyDeadlines(Call& call, Convert convert) {
   if (!fields) return;
   call.reply.Array(fields->size());
   for (const std::string_view field : *fields) {
-    if (found.value == nullptr || !found.value->Contains(field)) {
+    if (found.value == nullptr || !found.value->Contains(field) ||
+        IsHiddenField(call, *found.value, field)) {
       call.reply.Integer(kNoField);
     } else if (const std::optional<int64_t> at_ms = found.value->Deadline(field)) {
       call.reply.Integer(convert(*at_ms));

@@ -1,7 +1,7 @@
 // Commands on the expiry of hash fields.
 //
 // The leader expires fields by its clock and logs their deletion. Until then a follower keeps them
-// and shows them to READONLY clients.
+// and hides them from its readers.
 #pragma once
 
 #include <optional>
@@ -10,6 +10,8 @@
 
 #include "server/call/call.h"
 #include "server/call/command.h"
+#include "storage/types/field_deadlines.h"
+#include "storage/types/hash.h"
 
 namespace server::commands {
 
@@ -25,6 +27,15 @@ void HPersist(Call& call);
 void HGetDel(Call& call);
 void HGetEx(Call& call);
 void HSetEx(Call& call);
+
+// Whether the hash has expired fields that this replica may not delete.
+inline bool HasHiddenFields(const Call& call, const storage::Hash& hash) {
+  return !call.may_tidy() && !call.applying() && hash.deadlines() != nullptr &&
+         hash.deadlines()->first() <= call.now_ms;
+}
+inline bool IsHiddenField(const Call& call, const storage::Hash& hash, std::string_view field) {
+  return HasHiddenFields(call, hash) && hash.Deadline(field).value_or(INT64_MAX) <= call.now_ms;
+}
 
 // Parses `FIELDS numfields field [field ...]` from all of `words`. Returns nullopt after an
 // error reply.

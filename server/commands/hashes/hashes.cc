@@ -48,6 +48,27 @@ void SetField(Call& call, const storage::HashedKey& key, storage::Item* item,
   item->hash().SetKeepingDeadline(call.args[2], value, call.thresholds());
 }
 
+std::optional<std::string_view> ReadField(const Call& call, const storage::Hash* hash,
+                                          std::string_view field, storage::IntegerBuffer& digits) {
+  if (hash == nullptr || IsHiddenField(call, *hash, field)) return std::nullopt;
+  return hash->Get(field, digits);
+}
+
+void ForEachShownField(const Call& call, const storage::Hash& hash,
+                       base::FunctionRef<void(std::string_view, std::string_view)> visit) {
+  if (!HasHiddenFields(call, hash)) return hash.ForEach(visit);
+  hash.ForEach([&](std::string_view field, std::string_view value) {
+    if (!IsHiddenField(call, hash, field)) visit(field, value);
+  });
+}
+
+size_t CountShownFields(const Call& call, const storage::Hash& hash) {
+  if (!HasHiddenFields(call, hash)) return hash.size();
+  size_t count = 0;
+  ForEachShownField(call, hash, [&count](std::string_view, std::string_view) { ++count; });
+  return count;
+}
+
 }  // namespace
 
 void HSet(Call& call) { SetFields(call, "hset"); }
@@ -74,7 +95,7 @@ void HGet(Call& call) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
   storage::IntegerBuffer digits;
-  const auto value = found.value != nullptr ? found.value->Get(call.args[2], digits) : std::nullopt;
+  const auto value = ReadField(call, found.value, call.args[2], digits);
   value ? call.reply.Bulk(*value) : call.reply.Null();
 }
 
@@ -84,7 +105,7 @@ void HMGet(Call& call) {
   call.reply.Array(call.args.size() - 2);
   storage::IntegerBuffer digits;
   for (const std::string_view field : call.args.subspan(2)) {
-    const auto value = found.value != nullptr ? found.value->Get(field, digits) : std::nullopt;
+    const auto value = ReadField(call, found.value, field, digits);
     value ? call.reply.Bulk(*value) : call.reply.Null();
   }
 }
@@ -93,12 +114,12 @@ void HGetAll(Call& call) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
   if (found.value == nullptr) return call.reply.Map(0);
-  call.reply.Map(found.value->size());
+  call.reply.Map(CountShownFields(call, *found.value));
   if (found.value->memory_bytes() > base::kUnreservedBytes && found.value->deadlines() == nullptr &&
       found.item == call.db().Find(call.Hash(call.args[1])) &&
       call.reply.LeavesElements(found.value->size(), found.value->memory_bytes()))
     return;
-  found.value->ForEach([&call](std::string_view field, std::string_view value) {
+  ForEachShownField(call, *found.value, [&call](std::string_view field, std::string_view value) {
     call.reply.Bulk(field);
     call.reply.Bulk(value);
   });
@@ -108,18 +129,18 @@ void HKeys(Call& call) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
   if (found.value == nullptr) return call.reply.Array(0);
-  call.reply.Array(found.value->size());
-  found.value->ForEach(
-      [&call](std::string_view field, std::string_view) { call.reply.Bulk(field); });
+  call.reply.Array(CountShownFields(call, *found.value));
+  ForEachShownField(call, *found.value,
+                    [&call](std::string_view field, std::string_view) { call.reply.Bulk(field); });
 }
 
 void HVals(Call& call) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
   if (found.value == nullptr) return call.reply.Array(0);
-  call.reply.Array(found.value->size());
-  found.value->ForEach(
-      [&call](std::string_view, std::string_view value) { call.reply.Bulk(value); });
+  call.reply.Array(CountShownFields(call, *found.value));
+  ForEachShownField(call, *found.value,
+                    [&call](std::string_view, std::string_view value) { call.reply.Bulk(value); });
 }
 
 void HLen(Call& call) {
@@ -141,14 +162,15 @@ void HDel(Call& call) {
 void HExists(Call& call) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
-  call.reply.Integer(found.value != nullptr && found.value->Contains(call.args[2]) ? 1 : 0);
+  storage::IntegerBuffer digits;
+  call.reply.Integer(ReadField(call, found.value, call.args[2], digits) ? 1 : 0);
 }
 
 void HStrLen(Call& call) {
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
   storage::IntegerBuffer digits;
-  const auto value = found.value != nullptr ? found.value->Get(call.args[2], digits) : std::nullopt;
+  const auto value = ReadField(call, found.value, call.args[2], digits);
   call.reply.Integer(value ? static_cast<int64_t>(value->size()) : 0);
 }
 

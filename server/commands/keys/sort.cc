@@ -132,6 +132,7 @@ std::optional<std::string_view> LookUp(Call& call, std::string_view pattern,
       DeleteFields(call, item, call.Hash(key), {&field, 1});
       return std::nullopt;
     }
+    if (IsHiddenField(call, item->hash(), field)) return std::nullopt;
     return item->hash().Get(field, buffer);
   }
   return item->type() == storage::Type::kString ? std::optional(item->string()) : std::nullopt;

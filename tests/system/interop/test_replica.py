@@ -40,6 +40,18 @@ class Replica(Case):
     def test_without_persistence(self) -> None:
         self.follow(self.redis(), self.loomcache("appendonly no", 'save ""'))
 
+    def test_hides_an_expired_field_that_its_master_has_not_deleted(self) -> None:
+        master = self.loomcache()
+        ours = self.loomcache(replicaof(master))
+        master.run("HSET h gone 1 kept 2")
+        self.eventually(lambda: ours.call("HLEN", "h"), 2)
+        master.run("HPEXPIRE h 3000 FIELDS 1 gone", "CLIENT PAUSE 600000 WRITE")
+        self.eventually(lambda: ours.call("HGETALL", "h"), [b"kept", b"2"])
+        self.assertEqual(ours.call("HMGET", "h", "gone", "kept"), [None, b"2"])
+        self.assertEqual(ours.call("HTTL", "h", "FIELDS", 1, "gone"), [-2])
+        self.assertEqual(ours.call("HLEN", "h"), 2)
+        master.run("CLIENT UNPAUSE")
+
     def test_password(self) -> None:
         master = self.redis()
         master.run("SET a 1", "CONFIG SET requirepass secret")

@@ -19,7 +19,8 @@ TEST_CASE("hash fields: they die by the leader's clock, which logs that they are
 
   leader.now_ms += 100;
   follower.now_ms += 100;
-  CHECK(follower.ReadStale({"hget", "h", "a"}) == "$1\r\n1\r\n");  // Until the log says otherwise.
+  CHECK(follower.ReadStale({"hget", "h", "a"}) == "$-1\r\n");
+  CHECK(follower.ReadStale({"hexists", "h", "a"}) == ":0\r\n");
   CHECK(leader.Lead({"hlen", "h"}) == ":1\r\n");
   CHECK(leader.log.Take() == Effects{{0, {"hdel", "h", "a"}}});
   CHECK(leader.Lead({"hpttl", "h", "fields", "2", "a", "b"}) == "*2\r\n:-2\r\n:100\r\n");
