@@ -34,8 +34,9 @@ class GainEstimate {
   // Trained dictionaries gain more than this one, and a store must take its own backup.
   uint64_t saved_bytes() const {
     constexpr double kLeftByTraining = 2.0 / 3;
+    const double left = left_bytes_ / sampled_bytes_;
     return static_cast<uint64_t>(static_cast<double>(plain_bytes_) *
-                                 (1 - kLeftByTraining * left_bytes_ / sampled_bytes_));
+                                 (1 - left * std::max(kLeftByTraining, left)));
   }
 
  private:

@@ -114,6 +114,8 @@ class Restoration {
 
   bool WillCompress() const {
     const client::Words turn_on = {"CONFIG", "SET", "compression", "yes"};
+    const client::Words turn_off = {"CONFIG", "SET", "compression", "no"};
+    if (std::ranges::count(settings_.commands, turn_off) != 0) return false;
     return std::ranges::count(settings_.commands, turn_on) != 0 ||
            (!present_settings_.empty() && present_settings_[0].Get("compression").text == "yes");
   }
