@@ -238,7 +238,9 @@ void Sequencer::OnRoundEnded() {
     const size_t bytes = run.pieces().back().reply_begin + run.pieces().back().reply_size;
     if (bytes >= CommandStats::kNotableReplyBytes) ReopenIfNoMemory(run, replies_, bytes);
   }
-  if (run.has_answer()) replies_.retry().End();  // An attempt may take several rounds.
+  // An attempt may take several rounds, which must not renew its deadline.
+  replies_.retry().Release();
+  if (run.has_answer()) replies_.retry().End();
   reserved_ -= replies_.TakeFrom(run);
   if (!run.complete()) return status_.Activate();
   context_.coordinator.Reuse(std::move(first.run));

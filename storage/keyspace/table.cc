@@ -10,8 +10,6 @@
 namespace storage {
 namespace {
 
-constexpr uint32_t kSplitItems = Table::kBuckets * Bucket::kSlots;
-
 void* AllocateAligned(size_t bytes) {
   void* memory = std::aligned_alloc(alignof(Bucket), bytes);
   if (memory == nullptr) std::abort();  // No correct reply is possible without memory.

@@ -54,6 +54,7 @@ class Table {
  public:
   static constexpr int kBucketBits = 6;
   static constexpr int kBuckets = 1 << kBucketBits;
+  static constexpr uint32_t kSplitItems = kBuckets * Bucket::kSlots;
   // Counts both buddies together.
   static constexpr uint32_t kMergeItems = kBuckets * Bucket::kSlots * 2 / 5;
   static constexpr int kDepthMax = 40;

@@ -106,8 +106,9 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   const bool may_drop = is_call || is(PeerFrame::kBatchResults) || is(PeerFrame::kPublish);
   const bool is_reply = is(PeerFrame::kCallReply) || is(PeerFrame::kBatchResults);  // It has run.
   // The frame is copied when it grows, and when it is decoded.
-  const size_t unasked =
-      is_reply ? std::min(kUnaskedBytes, memory.limit_bytes() / 16) : kUnaskedBytes;
+  const size_t unasked = is(PeerFrame::kCallReply)
+                             ? std::min(kUnaskedBytes, memory.limit_bytes() / 16)
+                             : kUnaskedBytes;
   if (may_drop && payload_.size() > unasked &&
       base::Reservation(memory, is_reply ? base::MemoryUse::kReplica : base::MemoryUse::kWrite)
               .GrowOrWait(payload_.size()) != base::Grant::kYes) {

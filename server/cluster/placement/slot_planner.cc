@@ -183,29 +183,28 @@ class SlotLayout {
       if (!part.has_refused && Deficit(part) > (to ? Deficit(parts_[*to]) : 0)) to = id;
     }
     if (!from) return false;
-    if (!to) return PassOverIfRefused(*from);
+    if (!to) return EndTurnOf(*from);
     const Part& giver = parts_[*from];
-    if (!MustGive(giver) && !MustTake(parts_[*to])) return PassOverIfRefused(*from);
+    if (!MustGive(giver) && !MustTake(parts_[*to])) return EndTurnOf(*from);
     uint32_t count = std::min(Surplus(giver), Deficit(parts_[*to]));
     // A few slots more save a move.
     if (GivesAll(giver) && Surplus(giver) - count <= tolerance_) count = Surplus(giver);
     // A busy partition is a much better partner, so wait for it.
     const bool empties = GivesAll(giver) && count == Surplus(giver);
-    if (!empties && count * 4 < std::min(surplus_max, deficit_max)) return PassOverIfRefused(*from);
+    if (!empties && count * 4 < std::min(surplus_max, deficit_max)) return EndTurnOf(*from);
     // A full node may block this move, while another one would relieve it.
     constexpr int kRefusalsMax = 8;
-    if (TryMove(*from, *to, giver.slots.Without(giver.kept), count, limits) ||
-        ++refusals_ == kRefusalsMax) {
-      PassOverIfRefused(*from);
-    } else {
-      parts_[*to].has_refused = true;
-    }
+    const bool has_moved = TryMove(*from, *to, giver.slots.Without(giver.kept), count, limits);
+    parts_[*to].has_refused = !has_moved;
+    refusals_ += has_moved ? 0 : 1;
+    if (has_moved || refusals_ == kRefusalsMax) EndTurnOf(*from);
     return true;
   }
 
-  // Returns true if the next giver gets its turn.
-  bool PassOverIfRefused(uint32_t giver) {
-    if (std::exchange(refusals_, 0) == 0) return false;
+  // Returns true if it has met a refusal, so that another giver may do better.
+  bool EndTurnOf(uint32_t giver) {
+    if (refusals_ == 0) return false;
+    refusals_ = 0;
     for (Part& part : parts_) part.has_refused = false;
     parts_[giver].busy = true;
     return true;

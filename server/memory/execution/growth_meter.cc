@@ -18,7 +18,10 @@ bool GrowthMeter::Allows(const Command& command) {
     memory_.NoteLack(AttemptBudget::kHopeless);
     return false;
   }
-  if (!base::MayAllocate(memory_.get(), base::MemoryUse::kData, kAskedBytes)) return false;
+  // The program itself may have grown into the room for data. A little must still fit.
+  const bool is_little = excess_bytes_ < state_.keyspace().charged_bytes() / 128;
+  const base::MemoryUse use = is_little ? base::MemoryUse::kWork : base::MemoryUse::kData;
+  if (!base::MayAllocate(memory_.get(), use, kAskedBytes)) return false;
   unasked = 0;
   return true;
 }

@@ -8,12 +8,15 @@
 #include "server/call/key_positions.h"
 #include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/replica/replica_id.h"
+#include "storage/tier/keyspace/compressor.h"
 
 namespace server {
 namespace {
 
 constexpr uint64_t kShortageCheckMs = 1000;
 constexpr uint64_t kShortageReportHoldsMs = 3 * kShortageCheckMs;
+constexpr uint64_t kShortPauseMs = 2000;
+constexpr uint64_t kLongPauseMs = 35'000;  // Longer than a client may hold memory.
 
 // Returns the size of the effects that may add data, and notes the keys of large ones.
 size_t GrowthOf(const raft::Entry& entry, const Omissions& omissions,
@@ -64,13 +67,17 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   constexpr size_t kOverdraftBytes = 4 << 20;
   constexpr uint64_t kAskEveryMs = 20;
   constexpr size_t kRereadBytesPerMs = 128 << 10;  // Each attempt may read the entry from disk.
-  constexpr uint64_t kShortPauseMs = 2000;
-  constexpr uint64_t kLongPauseMs = 35'000;  // Longer than a client may hold memory.
   if (!memory_.may_refuse() || !entry.payload) return true;
   ReplayEviction& eviction = partition_.applier().replay_eviction();
   if (state_.has_unlogged_evictions()) eviction.MakeRoom(0);
   const std::optional<Refusal> earlier = std::exchange(refusal_, std::nullopt);
   const size_t bytes = state_.keyspace().memory_bytes() + saver_->preserved_bytes();
+  const uint64_t now_ms = state_.monotonic_ms();
+  if (bytes + entry.payload_bytes() > granted_bytes_ && !is_urgent && YieldToBackground(entry)) {
+    yield_.next_ask_ms = now_ms + kAskEveryMs + entry.payload_bytes() / kRereadBytesPerMs;
+    status_.set_quiet(false);
+    return false;
+  }
   granted_bytes_ =
       std::min(granted_bytes_ == 0 ? bytes + kStepBytes : granted_bytes_, bytes + kOverdraftBytes);
   base::Grant grant = base::Grant::kYes;
@@ -87,7 +94,6 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   if (growth == 0 || fits(growth)) return true;
   // Applying frees the entries, and a cache's evictions follow closely in them.
   if (is_urgent && bytes + growth <= granted_bytes_ + kOverdraftBytes) return true;
-  const uint64_t now_ms = state_.monotonic_ms();
   const uint64_t since_ms = earlier ? earlier->since_ms : now_ms;
   const bool evicts = now_ms - since_ms >= kShortPauseMs / 2 && eviction.MakeRoom(kStepBytes);
   const uint64_t pause_ms =
@@ -100,6 +106,28 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
                      .largest = std::move(largest)};
   status_.set_quiet(false);
   return false;
+}
+
+// A log is applied faster than it was written. It would outrun the checkpoints that let values
+// leave memory, and the dictionary for a new kind of data. Returns true if the entry must wait.
+bool MemoryShortage::YieldToBackground(const raft::Entry& entry) {
+  constexpr size_t kFreeBytesMin = 1 << 20;
+  storage::Compressor* const compressor = state_.keyspace().compressor();
+  const storage::TierRates& rates = state_.keyspace().rates();
+  const bool is_tiered = rates.memory_per_disk_byte != 0 && rates.may_write;
+  if (compressor == nullptr && !is_tiered) return false;
+  base::Reservation room(memory_, base::MemoryUse::kUpkeep);
+  if (room.GrowOrWait(kFreeBytesMin) == base::Grant::kYes) {
+    // Clients wait for a new leader, so it pauses only once.
+    if (!state_.IsLeader() || state_.core().followers().empty()) yield_.since_ms.reset();
+    return false;
+  }
+  std::vector<LargeKey> largest;
+  if (GrowthOf(entry, partition_.applier().omissions(), largest) == 0) return false;
+  const bool may_shrink = compressor != nullptr && compressor->Hasten();
+  if (!may_shrink && !is_tiered) return false;
+  if (!yield_.since_ms) yield_.since_ms = state_.monotonic_ms();
+  return state_.monotonic_ms() - *yield_.since_ms < (may_shrink ? kLongPauseMs : kShortPauseMs);
 }
 
 base::Grant MemoryShortage::Ask(size_t bytes) const {

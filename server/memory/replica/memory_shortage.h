@@ -35,7 +35,9 @@ class MemoryShortage {
   const Omissions& omissions() const { return omissions_; }
 
   // See raft::StateMachine. `is_urgent` means that waiting entries use too much memory too.
-  bool IsPaused() const { return refusal_ && state_.monotonic_ms() < refusal_->next_ask_ms; }
+  bool IsPaused() const {
+    return state_.monotonic_ms() < (refusal_ ? refusal_->next_ask_ms : yield_.next_ask_ms);
+  }
   bool HasRoomFor(const raft::Entry& entry, bool is_urgent);
 
   // Frees the keyspace. The replica must have started.
@@ -47,7 +49,7 @@ class MemoryShortage {
   };
   // Returns true if the caller should load the checkpoint again.
   bool Tick(Activity activity);
-  bool WantsTick() const { return active() || refusal_; }
+  bool WantsTick() const { return active() || refusal_ || IsPaused(); }
 
   // On a leader without a keyspace, logs a command that shrinks the data. Returns the gate of its
   // reply, or nullopt for any other command.
@@ -67,6 +69,7 @@ class MemoryShortage {
     std::vector<LargeKey> largest;  // Of the entry.
   };
 
+  bool YieldToBackground(const raft::Entry& entry);
   base::Grant Ask(size_t bytes) const;  // A cache evicts as long as it is asked in vain.
   void OnFreed(std::vector<LargeKey> largest);
   void ReadLog();
@@ -81,6 +84,10 @@ class MemoryShortage {
   const base::BudgetRef memory_;
   size_t granted_bytes_ = 0;  // Applying asks again when the keyspace grows beyond this.
   std::optional<Refusal> refusal_;
+  struct {
+    std::optional<uint64_t> since_ms;  // Set until the process is below its limit again.
+    uint64_t next_ask_ms = 0;
+  } yield_;
   std::string cause_;
   uint64_t needed_bytes_ = 0;
   std::vector<LargeKey> largest_;

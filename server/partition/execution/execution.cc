@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 #include <string>
+#include <unordered_set>
 
 #include "discovery/partition_map.h"
 #include "server/call/errors.h"
@@ -113,11 +114,18 @@ inline void Execution::RunHandler(const Request& request, Call& call) {
 
 namespace {
 
+const storage::ItemHead* FirstItemIfCompressing(const Command& command, Call& call) {
+  if (call.keyspace().compressor() == nullptr || command.keys.first != 1) return nullptr;
+  return call.db().Find(call.Hash(call.args[1]));
+}
+
 size_t BytesToExpand(storage::Keyspace& keyspace, const KeyUse& use) {
   if (!keyspace.has_compressed_values()) return 0;
   size_t bytes = 0;
-  ForEachValueToLoad(keyspace, use, [&bytes](const storage::ItemHead& item) {
-    bytes += item.plain_value_bytes();
+  std::unordered_set<const storage::ItemHead*> seen;  // Only once the sum matters.
+  ForEachValueToLoad(keyspace, use, [&](const storage::ItemHead& item) {
+    if (storage::Compressor::BeyondOwnRoom(bytes) == 0 || seen.insert(&item).second)
+      bytes += item.plain_value_bytes();
   });
   return storage::Compressor::BeyondOwnRoom(bytes);
 }
@@ -227,8 +235,14 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
   const Command& command = *request.command;
   if (!request.is_decided && !environment_.applying && !growth_.Allows(command))
     return call.reply.Error(kOutOfMemoryError);
-  const size_t before = state_.keyspace().memory_bytes();
+  size_t before = state_.keyspace().memory_bytes();
+  const storage::ItemHead* item = FirstItemIfCompressing(command, call);
+  const size_t compressible_bytes =
+      item != nullptr && storage::IsCompressible(*item) ? item->value_bytes() : 0;
   command.handler(call);
+  // Such a hash stays plain.
+  item = FirstItemIfCompressing(command, call);
+  if (item != nullptr && item->fields_expire()) before -= compressible_bytes;
   growth_.OnRan(command, before);
 }
 

@@ -178,10 +178,11 @@ void Clients::OnSecond() {
 // Granted replies may pass the limit by a little, until keys have been evicted for them.
 bool Clients::StaysOverLimit() {
   constexpr uint64_t kGraceMs = 2000;
+  constexpr uint64_t kShortGraceMs = 100;  // A client that reads frees its memory meanwhile.
   const MemoryPressure pressure = loop_.shared().memory.pressure;
   if (pressure < MemoryPressure::kOver) within_limit_ms_ = loop_.monotonic_ms();
-  return pressure == MemoryPressure::kExhausted ||
-         loop_.monotonic_ms() > within_limit_ms_ + kGraceMs;
+  return loop_.monotonic_ms() >
+         within_limit_ms_ + (pressure == MemoryPressure::kExhausted ? kShortGraceMs : kGraceMs);
 }
 
 void Clients::LimitMemory() {

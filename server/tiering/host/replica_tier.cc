@@ -227,9 +227,10 @@ bool ReplicaTier::FetchFor(const raft::Entry& entry) {
                            memory.GrowOrWait(2 * EntryApplier::kStepBytes) != base::Grant::kYes;
   const uint64_t now_ms = partition_.monotonic_ms();
   if (grant != base::Grant::kLater && !awaits_step) {
-    room_due_ms_.reset();
+    if (!takes_steps || items.empty() || grant == base::Grant::kNever) room_due_ms_.reset();
   } else {
-    if (!room_due_ms_) room_due_ms_ = now_ms + kRoomWaitMs;
+    if (!room_due_ms_ || now_ms > *room_due_ms_ + 10 * kRoomWaitMs)
+      room_due_ms_ = now_ms + kRoomWaitMs;
     if (now_ms < *room_due_ms_) return false;
   }
   if (grant != base::Grant::kYes && bytes > EntryApplier::kStepBytes) return true;

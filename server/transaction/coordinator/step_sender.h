@@ -40,7 +40,6 @@ class StepSender {
   // The result expires after `done` was called.
   std::weak_ptr<const Round> Send(ByPartition<PartitionCall> calls, uint64_t until_ms,
                                   bool may_refuse, std::function<void(Replies)> done);
-  size_t joined_bytes = 0;  // The commands' replies so far, which are copied into the client's.
   void Send(
       uint32_t partition, const StepRequest& request,
       std::function<void(StepReply)> done = [](const StepReply&) {});

@@ -85,7 +85,7 @@ void CommandRun::TakeAnswered(base::FunctionRef<void(const Unit&, std::string_vi
           complete() || units_[taken_].reservation != unit.reservation);
   }
   if (complete()) return;
-  // Only the replies that wait for an earlier unit must stay. Nobody has asked for their copy.
+  // Only the replies that wait for an earlier unit must stay. No memory is reserved for a copy.
   size_t kept_bytes = 0;
   for (const Unit& unit : std::span(units_).subspan(taken_)) kept_bytes += unit.reply_size;
   if (kept_bytes > reply_bytes_.size() / 2) return;
@@ -373,10 +373,12 @@ CommandRun::Postponed CommandRun::FindPostponed() const {
 }
 
 void CommandRun::Reopen(size_t first) {
+  const Unit& unit = units_[taken_ + first];
+  const bool lacks_memory =
+      unit.reply_size != 0 && resp::IsError({&reply_bytes_[unit.reply_begin], 1});
   for (Unit& each : std::span(units_).subspan(taken_ + first)) each.reply_size = 0;
   // A unit of several pieces cannot be narrowed. As a call, it asks for more with each attempt.
-  const Unit& unit = units_[taken_ + first];
-  if (unit.is_transaction() || commands_[unit.first].slot == kSeveralSlots) {
+  if (unit.is_transaction() || (lacks_memory && commands_[unit.first].slot == kSeveralSlots)) {
     commands_.set_slot(unit.first, kSeparated);
     has_separated_ = true;
   }

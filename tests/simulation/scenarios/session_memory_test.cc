@@ -1,6 +1,8 @@
 // Large requests and replies of a session.
 #include <doctest/doctest.h>
 
+#include <algorithm>
+
 #include "tests/simulation/scenarios/session_rig.h"
 #include "tests/simulation/workloads/wire.h"
 #include "tests/unit/fixed_budget.h"
@@ -39,6 +41,23 @@ TEST_CASE("session: a read from another thread waits for the memory of its reply
   all.ShrinkTo(0);
   rig.Run(200);
   CHECK((rig.Output(client) == "$200000|" + std::string(199'999, '\0') + "x|:200000|"));
+}
+
+TEST_CASE("session: an MGET across partitions does not wait for memory for ever") {
+  FixedBudget budget(3 << 20);
+  SessionRig rig({.mode = ServerMode::kOneRedis, .partitions = 4});
+  std::string read = "MGET";
+  for (int key = 0; key < 100; ++key) {
+    REQUIRE(rig.Ask("SETRANGE " + std::to_string(key) + " 49999 x") == ":50000|");
+    read += " " + std::to_string(key);
+  }
+  rig.shard(0).state().memory = budget;
+  auto& client = rig.Connect();
+  SessionRig::Send(client, read);
+  rig.Run(65'000);
+  const std::string reply = rig.Output(client);
+  CHECK(
+      (reply == "-OOM|" || (reply.starts_with("*100|") && std::ranges::count(reply, 'x') == 100)));
 }
 
 TEST_CASE("session: a slow reader gets a large value as it was, without a copy") {

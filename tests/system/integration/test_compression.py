@@ -122,6 +122,21 @@ class Single(Compressing):
                 client.read_or_error()
         self.assertLess(node.call("EXISTS", *range(100)), 30)
 
+    @measures_memory
+    def test_field_deadlines_do_not_take_the_room_for_reads_from_a_full_store(self) -> None:
+        node = self.start("--maxmemory-process", "80mb").servers[0]
+        client, names = self.connect(node), [f"hash:{each}" for each in range(10_000)]
+        for number, name in enumerate(names):
+            client.call("HSET", name, "text", value(number))
+        self.fill(node)
+        for name in names:
+            client.send("HEXPIRE", name, 9999, "FIELDS", 1, "text")
+            if (reply := client.read_or_error()) != [1]:
+                self.assertRegex(str(reply), "^OOM")
+                break
+        replies = client.call_all([("MULTI",), *(("HGET", name, "text") for name in names[-300:]), ("EXEC",)])
+        self.assertEqual(replies[-1][-1], value(len(names) - 1))
+
     def test_a_backup_that_fits_only_compressed_is_restored(self) -> None:
         source, target = (self.start("--maxmemory", "8mb", "--compression", mode).servers[0] for mode in ("yes", "no"))
         self.assertTrue(self.write(source, range(8000)))
