@@ -118,7 +118,7 @@ def main() -> int:
     if options.action == "record" and len(options.archives) != 1:
         parser.error("record takes one archive")
     status = 0
-    for archive in options.archives or sorted(FIXTURES.iterdir()):
+    for archive in options.archives or sorted(FIXTURES.iterdir()) or sys.exit(f"{FIXTURES} is empty"):
         with tempfile.TemporaryDirectory(prefix="loomcache-") as scratch:
             if options.action == "record":
                 record(options.program, archive, Path(scratch))
