@@ -22,8 +22,9 @@ uint64_t MovableBytes(const ShardGroup& shards, TieringMode mode) {
          (mode == TieringMode::kYes ? SumOverShards(shards, &ShardMemory::unplaced_bytes) : 0);
 }
 
+// What defragmentation can close.
 uint64_t HolesOf(const AllocatorMemory& memory) {
-  return memory.active - std::min(memory.active, memory.allocated);
+  return Excess(memory.active, memory.allocated + memory.padding);
 }
 
 }  // namespace

@@ -70,11 +70,14 @@ AllocatorMemory ReadAllocatorMemory() {
   const std::string arenas = "stats.arenas." + std::to_string(MALLCTL_ARENAS_ALL);
   const uint64_t page_bytes = ReadStatistic("arenas.page");
   const uint64_t mapped = base::MappedDataBytes();
+  const uint64_t large = ReadStatistic((arenas + ".large.nmalloc").c_str()) -
+                         ReadStatistic((arenas + ".large.ndalloc").c_str());
   return {.allocated = ReadStatistic("stats.allocated") + mapped,
           .active = ReadStatistic("stats.active") + mapped,
           .resident = ReadStatistic("stats.resident") + mapped,
           .muzzy = ReadStatistic((arenas + ".pmuzzy").c_str()) * page_bytes,
-          .dirty = ReadStatistic((arenas + ".pdirty").c_str()) * page_bytes};
+          .dirty = ReadStatistic((arenas + ".pdirty").c_str()) * page_bytes,
+          .padding = large * page_bytes};
 }
 
 void PurgeAllocator() {

@@ -15,6 +15,7 @@ struct AllocatorMemory {
   uint64_t resident = 0;   // Active pages, and pages kept for reuse.
   uint64_t muzzy = 0;      // Unused pages that the kernel may take back at any time.
   uint64_t dirty = 0;      // Unused pages that count as resident until they are purged.
+  uint64_t padding = 0;    // A part of `active`: jemalloc adds a page to each large allocation.
 };
 
 uint64_t ResidentBytes();
