@@ -1,5 +1,6 @@
 #include "server/node/loaded_users.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -27,6 +28,10 @@ std::vector<DefinitionChange> FollowUserFile(const DefinitionSet& present, const
                                              const acl::Users& file) {
   const Definition* const before = present.Find(kLoadDefinition);
   if (before == nullptr || !before->bytes.starts_with(node + "\n")) return {};
+  // The file may have been emptied by mistake.
+  const bool is_open = file.default_user()->enabled() && file.default_user()->no_password();
+  const auto is_default = [](const auto& each) { return each.first == acl::kDefaultUser; };
+  if (is_open && std::ranges::all_of(file.all(), is_default)) return {};
   std::vector<DefinitionChange> changes;
   std::string record = node;
   const std::string_view lines = std::string_view(before->bytes).substr(node.size() + 1);
@@ -34,14 +39,11 @@ std::vector<DefinitionChange> FollowUserFile(const DefinitionSet& present, const
     const std::string name(line.substr(line.find(' ') + 1));
     const std::string defined = std::string(kUserDefinitions) + name;
     const Definition* const loaded = present.Find(defined);
+    if (loaded == nullptr || loaded->revision > before->revision) continue;
     const acl::UserPtr user = file.Find(name);
     const std::string rules = user != nullptr ? user->Text() : "";
-    const bool is_edited = line != LineOfLoaded(name, rules);
-    // The file may have been emptied by mistake.
-    if (is_edited && user == file.default_user() && user->enabled() && user->no_password())
-      return {};
     const bool follows =
-        is_edited && loaded != nullptr && line == LineOfLoaded(name, loaded->bytes);
+        line != LineOfLoaded(name, rules) && !(is_open && name == acl::kDefaultUser);
     record += "\n" + (follows ? LineOfLoaded(name, rules) : std::string(line));
     if (follows) changes.push_back({defined, rules});
   }

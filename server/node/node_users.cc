@@ -303,13 +303,13 @@ void NodeUsers::Load(UsersApi::Answer answer) {
                   "WARNING: ACL errors detected, no change to the previously active ACL rules was "
                   "performed");
   }
-  if (!node_.empty()) unshared_file_.reset();  // It is outdated.
   Change(
       [read](acl::Users& users) {
         users = read;
         return std::string();
       },
       [this, answer = std::move(answer)](const std::string& error) {
+        if (error.empty() && !node_.empty()) unshared_file_.reset();  // It is outdated.
         if (error.empty()) Publish(/*reloaded=*/true);
         answer(error);
       },

@@ -73,7 +73,8 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   const std::optional<Refusal> earlier = std::exchange(refusal_, std::nullopt);
   const size_t bytes = state_.keyspace().memory_bytes() + saver_->preserved_bytes();
   const uint64_t now_ms = state_.monotonic_ms();
-  if (bytes + entry.payload_bytes() > granted_bytes_ && !is_urgent && YieldToBackground(entry)) {
+  if (bytes + entry.payload_bytes() > granted_bytes_ && !is_urgent && !earlier &&
+      YieldToBackground(entry)) {
     yield_.next_ask_ms = now_ms + kAskEveryMs + entry.payload_bytes() / kRereadBytesPerMs;
     status_.set_quiet(false);
     return false;

@@ -201,7 +201,8 @@ class PeerAccess(unittest.TestCase):
         self.settle()
         first, other = self.nodes.servers
         call(first, "ACL", "LOAD")
-        call(first, "ACL", "SETUSER", "kept", "+get")
+        for rule in ">brief", "<brief":  # A command has had the last word, although the rules are the same.
+            call(first, "ACL", "SETUSER", "kept", rule)
         edited = default + "user changed on >new\n"
         for text, has_user in ("", True), (edited, False), (edited + "user gone on >a\n", True):
             file.write_text(text)
