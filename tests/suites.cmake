@@ -148,6 +148,8 @@ loom_test(nightly.compressed_diff_one_redis 3600 ${compressed_diff} --one-redis 
 loom_test(nightly.compressed_diff_tiered 3600 ${compressed_diff} --tiering --forward --moves --minutes 5)
 loom_test(nightly.compressed_search 900 ${compressed} ${python} tests/system/replicated/test_search_commands.py ${server})
 
+loom_test(nightly.soak 3600 tests/drivers/soak --server ${server} --minutes 44)
+
 # Tiering. The nightly runs keep their files on a real disk, except those that flush before each command.
 set(tiering_programs ${server} $<TARGET_FILE:loomcache_admin> $<TARGET_FILE:loomcache_inspect>)
 foreach(area tiering tiering_faults tiering_cluster tiering_races)

@@ -10,6 +10,7 @@ loom_part(crash 35 crash crash_one_leader)
 loom_part(crash_transactions 40 crash_transactions crash_one_redis)
 loom_part(moves 35 crash_moves grow grow_caches)
 loom_part(operations 35 planned persistence upgrade_from_0_2_0 log_of_0_2_0)
+loom_part(soak 45 soak)
 loom_part(compression 45 "compress.*")
 loom_part(fuzz 45 fuzz)
 

@@ -5,12 +5,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 const connection = { host: "127.0.0.1", port: Number(process.env.PORT) };
 const jobs = Number(process.env.JOBS);
+const pauseMs = Number(process.env.PAUSE_MS ?? 5);
+const keptJobs = Number(process.env.KEPT_JOBS ?? 0);  // Bounds BullMQ's history, unless it is 0.
 const report = (line) => appendFileSync(process.env.REPORT, `${line}\n`);
 const onError = (error) => report(`error ${error.message}`);
 const job = async (number) => report(`done ${number}`);
 
 async function produce(submit) {
-  for (let number = 0; number < jobs; await sleep(5)) {
+  for (let number = 0; number < jobs; await sleep(pauseMs)) {
     await submit(number).then(() => report(`acknowledged ${number++}`), onError);
   }
   process.exit(0);
@@ -20,7 +22,8 @@ const applications = {
   async bullmq(works) {
     const { Queue, Worker } = await import("bullmq");
     if (works) return new Worker("jobs", ({ data }) => job(data.number), { connection, concurrency: 4 }).on("error", onError);
-    const queue = new Queue("jobs", { connection }).on("error", onError);
+    const bounds = keptJobs ? { defaultJobOptions: { removeOnComplete: keptJobs }, streams: { events: { maxLen: keptJobs } } } : {};
+    const queue = new Queue("jobs", { connection, ...bounds }).on("error", onError);
     await produce((number) => queue.add("job", { number }));
   },
 
