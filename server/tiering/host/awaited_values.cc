@@ -126,7 +126,14 @@ void AwaitedValues::ForEachOf(const StepRequest& step, Visit visit) {
     }
   };
   of_commands(step.lock.probes);
-  for (const WantedCopy& copy : step.lock.copies) of_key(copy.database, copy.key);
+  for (const WantedCopy& copy : step.lock.copies) {
+    storage::ItemHead* item = keyspace.database(copy.database).Find(keyspace.Hash(copy.key));
+    if (item == nullptr || !item->needs_load()) continue;
+    // A long string stays here, and the script may only delete it.
+    const bool stays = !copy.whole && item->type() == storage::Type::kString &&
+                       item->value_size() > step.lock.small_bytes_max;
+    if (!stays) visit(copy.database, *item);
+  }
   for (const ValuePiece& piece : step.lock.pieces) of_key(piece.of.database, piece.of.key);
   for (const Trial& trial : step.lock.trials) of_key(trial.of.database, trial.of.key);
   const Work* work = &step.work;

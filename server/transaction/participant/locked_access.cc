@@ -48,6 +48,7 @@ class Copier {
   }
 
   bool SendsValue(const storage::ItemHead& item, bool whole) const {
+    if (item.needs_load()) return false;
     return item.memory_bytes() <=
                std::min<size_t>(bytes_left(), whole ? SIZE_MAX : request_.small_bytes_max) &&
            base::MayAllocate(call_.memory(), base::MemoryUse::kWork,

@@ -193,6 +193,15 @@ class Cluster(Compressing):
                 self.assertNotIn("does not fit into memory", node.log())
             print(f"round {kind}: {len(self.kinds)} keys", flush=True)
 
+    def test_a_script_across_partitions_deletes_strings_without_expanding_them(self) -> None:
+        fleet = self.deploy(*ON, "--maxmemory-process", "100mb", view="one-redis", partitions=4)
+        client = self.connect(fleet.master())
+        keys = [f"doc:{number}" for number in range(3000)]
+        for number, key in enumerate(keys):
+            client.call("SET", key, value(number) * 30)
+        self.assertEqual(client.call("EVAL", "return redis.call('get', KEYS[1])", 9, *keys[:9]), value(0) * 30)
+        self.assertEqual(client.call("EVAL", "return redis.call('del', unpack(KEYS))", len(keys), *keys), len(keys))
+
     def test_a_full_store_splits_onto_a_fourth_node(self) -> None:
         self.split("--maxmemory", "24mb")
 
