@@ -2,7 +2,7 @@
 //
 // Other clients are served meanwhile, so a key may change in transit. Each key is watched before it
 // is read. It is deleted only if the target has confirmed it and it has not changed. A changed key
-// is sent again, so no acknowledged write is lost.
+// is sent again, so no acknowledged write is lost. If it keeps changing, writes pause meanwhile.
 #include <algorithm>
 #include <charconv>
 #include <memory>
@@ -24,6 +24,7 @@ namespace {
 
 constexpr size_t kOptionsAt = 6;
 constexpr int kTriesMax = 10;  // Limits the attempts for keys that keep changing.
+constexpr int kTriesWithoutPause = 2;
 
 struct MigrateOptions {
   std::string host;
@@ -121,6 +122,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
         database_(call.session.database),
         encrypted_(call.session.origin.encrypted),
         redirects_(call.session.origin.redis_cluster),
+        covers_cluster_(call.covers_cluster()),
         answer_(call.session.DeferOutcome()) {
     for (std::string& name : options_.keys) keys_.push_back({.name = std::move(name)});
   }
@@ -128,6 +130,8 @@ class Migration : public std::enable_shared_from_this<Migration> {
   void Start() {
     if (keys_.empty()) return answer_(Outcome::Replied("+NOKEY\r\n"));
     if (options_.copy) return ReadKeys();
+    if (tries_ >= kTriesWithoutPause) PauseWrites();
+    try_began_ms_ = now_ms();
     ForEachKey(
         [this](Key& key, OnOutcome done) {
           PartitionCall call;
@@ -147,6 +151,17 @@ class Migration : public std::enable_shared_from_this<Migration> {
     std::string restore = {};  // The command for the target.
     bool changed = false;      // Modified in transit.
   };
+
+  int64_t now_ms() const { return static_cast<int64_t>(node_.state.time.monotonic_ms); }
+
+  // The pause runs out by itself, because ending it would end an operator's CLIENT PAUSE too.
+  void PauseWrites() {
+    const int64_t needed_ms = 2 * (now_ms() - try_began_ms_) + (int64_t{2} << tries_);
+    const PauseState pause{.until_ms = now_ms() + std::min(needed_ms, options_.timeout_ms),
+                           .writes_only = true};
+    node_.clients.Pause(pause);
+    if (covers_cluster_) node_.relay->SharePause(pause);
+  }
 
   void Ask(PartitionCall call, OnOutcome answer) {
     const std::string key = call.steps.front().args[1];
@@ -204,7 +219,8 @@ class Migration : public std::enable_shared_from_this<Migration> {
     // The target already has an older value of a key that changed in transit.
     if (!RewriteAsRestore(replies, key.name, options_.replace || key.changed))
       return Outcome::Replied(std::move(replies));
-    key.restore = std::move(replies);
+    const bool was_deleted = key.changed && replies.empty();
+    key.restore = was_deleted ? Encoded({"DEL", key.name}) : std::move(replies);
     return Outcome::Replied(OkReply());
   }
 
@@ -217,7 +233,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     call.greeting.push_back(Encoded({"SELECT", std::to_string(options_.database)}));
     std::erase_if(keys_, [](const Key& key) { return key.restore.empty(); });
     for (Key& key : keys_) call.commands.push_back(std::exchange(key.restore, {}));
-    if (keys_.empty()) return answer_(Outcome::Replied(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n"));
+    if (keys_.empty()) return answer_(Outcome::Replied("+NOKEY\r\n"));
     node_.maintenance.CallForeign(
         std::move(call),
         [self = shared_from_this()](ForeignOutcome outcome) { self->OnSent(std::move(outcome)); });
@@ -279,10 +295,12 @@ class Migration : public std::enable_shared_from_this<Migration> {
   const int database_;
   const bool encrypted_;
   const bool redirects_;
+  const bool covers_cluster_;
   const OnOutcome answer_;
   std::vector<Key> keys_;
   Outcome outcome_;  // The reply to send after the deletions.
   int tries_ = 0;
+  int64_t try_began_ms_ = 0;
   base::Reservation memory_{node_.state.memory, base::MemoryUse::kWork};
   size_t held_bytes_ = 0;
   bool lacks_memory_ = false;

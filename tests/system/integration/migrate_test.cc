@@ -120,3 +120,44 @@ TEST_CASE("migrate: writes to a key that is on its way are not lost") {
   CHECK(moved > 0);
   CHECK(moved + std::stoll(client.Call({"LLEN", "list"})) == written);
 }
+
+TEST_CASE("migrate: a key moves although it changes all the time") {
+  const TemporaryFolder folder;
+  const TemporaryFolder other_folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kWithoutFiles});
+  ServerProcess target({.port = 0, .directory = other_folder.path(), .arguments = kWithoutFiles});
+  REQUIRE(server.WaitReady());
+  REQUIRE(target.WaitReady());
+  Client client(server.port());
+  REQUIRE(client.Call({"RPUSH", "list", std::string(4 << 20, 'x')}) == "1");
+  int64_t length = 1;
+  std::thread writer([&] {
+    Client own(server.port());
+    while (own.Call({"RPUSHX", "list", "x"}) == std::to_string(length + 1)) ++length;
+  });
+  CHECK(client.Call(MigrateTo(target, "list")) == "OK");
+  CHECK(client.Call({"DEL", "list"}) == "0");
+  writer.join();
+  CHECK(Client(target.port()).Call({"LLEN", "list"}) == std::to_string(length));
+}
+
+TEST_CASE("migrate: a key that is deleted on its way does not stay at the target") {
+  const TemporaryFolder folder;
+  const TemporaryFolder other_folder;
+  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kWithoutFiles});
+  ServerProcess target({.port = 0, .directory = other_folder.path(), .arguments = kWithoutFiles});
+  REQUIRE(server.WaitReady());
+  REQUIRE(target.WaitReady());
+  Client client(server.port());
+  Client other(target.port());
+  REQUIRE(client.Call({"SET", "key", "value"}) == "OK");
+  REQUIRE(other.Call({"CLIENT", "PAUSE", "600000", "WRITE"}) == "OK");
+  std::thread mover([&] { CHECK(Client(server.port()).Call(MigrateTo(target, "key")) == "OK"); });
+  CHECK(integration::WaitFor([&] {
+    return other.Call({"INFO", "commandstats"}).find("cmdstat_select") != std::string::npos;
+  }));
+  CHECK(client.Call({"DEL", "key"}) == "1");
+  CHECK(other.Call({"CLIENT", "UNPAUSE"}) == "OK");
+  mover.join();
+  CHECK(other.Call({"EXISTS", "key"}) == "0");
+}
