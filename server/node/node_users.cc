@@ -106,14 +106,17 @@ void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
   denials_max_ = static_cast<size_t>(now.acllog_max_len);
   shared_at_revision_.reset();
   if (!password && before.acl_pubsub_default == now.acl_pubsub_default) return;
+  // Any node of one Redis gives access to all keys, so none may stay open.
+  const bool closes_all = now.one_redis() && all_->default_user()->no_password();
   acl::Users users = *own_;
   users.set_all_channels_by_default(AllowsAllChannels(now));
   if (password) users.SetDefaultPassword(now.requirepass);
   own_ = std::make_shared<const acl::Users>(std::move(users));
   Publish();
-  const std::string name = std::string(kUserDefinitions) + std::string(acl::kDefaultUser);
-  if (!password || !definitions_ || definitions_->Find(name) == nullptr) return;
-  // The default user has a definition, which overrides the configuration.
+  if (!password || !definitions_) return;
+  // A definition of the default user overrides the configuration.
+  if (!closes_all && definitions_->Find(kDefaultUserDefinition) == nullptr)
+    return logging::Warn("the old requirepass stays valid until every node has the new one");
   Change(
       [word = now.requirepass](acl::Users& all) {
         all.SetDefaultPassword(word);
@@ -212,7 +215,10 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
         if (known != nullptr && !(change.added.empty() && change.retired.empty())) {
           acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
           for (const std::string& added : change.added) (void)user.Apply("#" + added);
-          for (const std::string& retired : change.retired) (void)user.Apply("!" + retired);
+          for (const std::string& retired : change.retired) {
+            // Without its last password, nobody could log in any more.
+            if (user.PasswordHashes().size() > 1) (void)user.Apply("!" + retired);
+          }
           change.definitions.push_back({std::string(kDefaultUserDefinition), user.Text()});
         }
         return std::move(change.definitions);
