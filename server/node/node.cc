@@ -115,6 +115,7 @@ int Node::Run() {
   if (shutdown_.exit_code() != 0) return shutdown_.exit_code();
   // Unsynced writes could still be lost before the next start.
   if (synced) storage_.MarkCleanShutdown();
+  takeover_.OnStopped();
   logging::Info("stopped");
   return 0;
 }

@@ -56,6 +56,14 @@ bool HasRunningPeer(const Topology& topology) {
   });
 }
 
+// As in Redis, a server with save points saves before it exits. With a log, that only brings the
+// RDB file up to date, which would take too long for the data of a whole disk.
+bool SavesOnSignal(const Settings& settings) {
+  if (settings.save.empty()) return false;
+  return !settings.appendonly || (!settings.cluster_enabled && settings.rdb_save == RdbSave::kYes &&
+                                  settings.tiering == TieringMode::kNo);
+}
+
 }  // namespace
 
 void OrderlyShutdown::OnSignal(int signal) {
@@ -69,13 +77,13 @@ void OrderlyShutdown::OnSignal(int signal) {
   }
   const ShutdownOptions& options =
       signal == SIGTERM ? settings_.shutdown_on_sigterm : settings_.shutdown_on_sigint;
-  if (options.force) {
+  const bool saves = !options.nosave && SavesOnSignal(settings_);
+  const bool needs_save = options.save || !settings_.appendonly;
+  if (options.force || !needs_save) {
     waiters_.push_back([this](const std::string& error) {
       if (!error.empty()) Begin(FinalSave::kNever);
     });
   }
-  // As in Redis, a server with save points and no log saves before it exits.
-  const bool saves = !options.nosave && !settings_.appendonly && !settings_.save.empty();
   const FinalSave otherwise = options.nosave ? FinalSave::kNever : FinalSave::kToStayWarm;
   Begin(options.save || saves ? FinalSave::kAlways : otherwise);
 }

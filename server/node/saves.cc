@@ -60,10 +60,15 @@ bool WritesFile(RdbSave mode, Saves::Cause cause, bool clustered) {
 
 }  // namespace
 
+std::string FingerprintOfDump(const std::string& path) {
+  const auto file = storage::SystemDisk().Open(path);
+  return file ? FingerprintOf(**file) : "";
+}
+
 bool IsLastDump(const DumpLocation& location) {
-  const auto file = storage::SystemDisk().Open(location.path);
-  return file && storage::ReadSmallFile(RecordPathOf(location)).find(FingerprintOf(**file)) !=
-                     std::string::npos;
+  const std::string fingerprint = FingerprintOfDump(location.path);
+  return !fingerprint.empty() &&
+         storage::ReadSmallFile(RecordPathOf(location)).find(fingerprint) != std::string::npos;
 }
 
 storage::Result<uint64_t> WriteDump(CheckpointReaders checkpoints, const ExportOptions& options,

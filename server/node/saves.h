@@ -25,6 +25,9 @@ struct DumpLocation {
   std::string data_directory;  // Its file `saved` identifies the last dump.
 };
 
+// Identifies the contents of an RDB file. It is empty if the file cannot be read.
+std::string FingerprintOfDump(const std::string& path);
+
 // Whether the file is the last one that this instance has written.
 bool IsLastDump(const DumpLocation& location);
 

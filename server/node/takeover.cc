@@ -55,16 +55,18 @@ bool Takeover::Plan() {
     if (!PlanImport()) return false;
   } else if (first_start_) {
     path_ = ChooseRedisFile();
+  } else if (WasDumpReplaced() && !(settings_.appendonly && settings_.appendonly_is_given)) {
+    return PlanRestore();
   } else {
     WarnOfIgnoredFiles();
   }
-  if (!first_start_ || MayOnlyRead(settings_)) return true;
+  if (MayOnlyRead(settings_)) return true;
 
-  storage::Status status;
-  if (!path_.empty()) {
+  storage::Status status = ForgetStop();
+  if (status && first_start_ && !path_.empty()) {
     status = disk_.MakeDirectory(directory_);
     if (status) status = storage::WriteSmallFile(marker(), path_ + "\n");
-  } else if (IsPresent(marker())) {
+  } else if (status && IsPresent(marker())) {
     status = disk_.Remove(marker());
   }
   if (!status) logging::Error("{}", status.error().what);
@@ -87,8 +89,44 @@ bool Takeover::PlanImport() {
   return modified.has_value();
 }
 
+bool Takeover::WasDumpReplaced() const {
+  const std::string record = storage::ReadSmallFile(stop_record());
+  if (settings_.dbfilename.empty() || !record.ends_with('\n')) return false;  // It may be torn.
+  const std::string fingerprint = FingerprintOfDump(dump());
+  return !fingerprint.empty() && fingerprint != record && !IsLastDump({dump(), directory_});
+}
+
+// Redis loads the file unless `appendonly` is yes. The two servers' defaults differ, so without
+// that setting either choice may lose the data that the operator wants.
+bool Takeover::PlanRestore() {
+  if (settings_.appendonly) {
+    logging::Error(
+        "{} was replaced while this server was stopped: to load it, start in a directory that "
+        "holds "
+        "nothing else; to keep this server's data, move the file away or set 'appendonly yes'",
+        dump());
+    return false;
+  }
+  logging::Warn("{} was replaced while this server was stopped, and replaces its data", dump());
+  path_ = dump();
+  restores_ = true;
+  return true;
+}
+
+storage::Status Takeover::ForgetStop() const {
+  return IsPresent(stop_record()) ? disk_.Remove(stop_record()) : storage::Status();
+}
+
+// Without the record, as on a full disk, the next start only warns of another file.
+void Takeover::OnStopped() const {
+  if (settings_.cluster_enabled || MayOnlyRead(settings_) || restores_ || IsPresent(marker()))
+    return;
+  (void)storage::WriteSmallFile(stop_record(),
+                                IsPresent(dump()) ? FingerprintOfDump(dump()) : "none\n");
+}
+
 std::string Takeover::ChooseRedisFile() const {
-  const std::string rdb = settings_.dir + "/" + settings_.dbfilename;
+  const std::string rdb = dump();
   const std::string folder = settings_.dir + "/" + settings_.appenddirname;
   const std::string manifest = folder + "/" + settings_.appendfilename + ".manifest";
   const std::string aof =
@@ -127,7 +165,7 @@ void Takeover::Tick(NodeCounters& counters, const HostTable& hosts, DataLoader& 
   started_ = true;
   const PartitionHost* host = hosts.FindStarted(0);
   if (host == nullptr) return;  // The process is stopping.
-  const size_t keys = host->keyspace().size();
+  const size_t keys = restores_ ? 0 : host->keyspace().size();
   // The marker may have outlived its load, or an older release may have served here since.
   if (keys != 0 && settings_.import_file.empty()) {
     logging::Warn("{} is not read, because this server has data of its own", path_);
@@ -155,8 +193,10 @@ void Takeover::OnLoaded(NodeCounters& counters, const std::string& error) {
   if (!MayOnlyRead(settings_)) {
     if (!identity_.empty()) status = storage::WriteSmallFile(directory_ + "/imported", identity_);
     if (status && first_start_) status = disk_.Remove(marker());
+    if (status) status = ForgetStop();
   }
   if (!status) return on_fatal_(status.error().what);
+  restores_ = false;
   --counters.partitions_loading;
 }
 

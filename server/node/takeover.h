@@ -1,9 +1,12 @@
 // Loads Redis's files at the first start of a single server, or the file that `import` names.
 //
-// Two files in the data directory keep the state:
+// Three files in the data directory keep the state:
 // - `importing` exists from before node.meta until the data is durable, so a failed start is
 //   repeated.
 // - `imported` identifies the last file of `import`, so a restart with that option loads nothing.
+// - `stopped` identifies the RDB file at an orderly stop. Another file at the next start is a
+// restore,
+//   or Redis has run here meanwhile.
 #pragma once
 
 #include <functional>
@@ -28,9 +31,15 @@ class Takeover {
   // Makes clients wait for the data, before the shards run.
   void Start(NodeCounters& counters);
   void Tick(NodeCounters& counters, const HostTable& hosts, DataLoader& loader);
+  void OnStopped() const;  // Call it after an orderly stop.
 
  private:
   bool PlanImport();
+  bool WasDumpReplaced() const;
+  bool PlanRestore();
+  storage::Status ForgetStop() const;
+  std::string dump() const { return settings_.dir + "/" + settings_.dbfilename; }
+  std::string stop_record() const { return directory_ + "/stopped"; }
   std::string ChooseRedisFile() const;
   void WarnOfIgnoredFiles() const;
   void OnLoaded(NodeCounters& counters, const std::string& error);
@@ -41,8 +50,9 @@ class Takeover {
   storage::Disk& disk_ = storage::SystemDisk();
   std::string directory_;
   bool first_start_ = false;
-  std::string path_;      // Empty if there is nothing to load.
-  std::string identity_;  // The contents of `imported`.
+  std::string path_;       // Empty if there is nothing to load.
+  std::string identity_;   // The contents of `imported`.
+  bool restores_ = false;  // The file is to replace this server's data.
   bool started_ = false;
 };
 

@@ -103,7 +103,7 @@ class Saving(Case):
         self.assert_saved(ours)
 
     def test_save_points_and_shutdown_write_the_file(self) -> None:
-        for setting in ("appendonly no", "shutdown-on-sigterm save"):
+        for setting in ("appendonly no", "appendonly yes", "shutdown-on-sigterm save"):
             ours = self.loomcache("save 1 2", setting)
             ours.run("SET a 1", "SET b 2")
             self.eventually((ours.path / "dump.rdb").exists)

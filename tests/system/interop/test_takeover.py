@@ -104,6 +104,29 @@ class Takeover(FileCase):
         ours.run("SAVE")
         self.assertEqual([file.read_bytes() for file in ours.path.glob("dump.rdb.*")], [contents])
 
+    def stopped_with_backup(self, *settings: str) -> Node:
+        ours = self.loomcache(*settings)
+        ours.run("SET saved 1", "SAVE")
+        backup = (ours.path / "dump.rdb").read_bytes()
+        ours.run("FLUSHALL", "SET later 1", "SAVE")
+        ours.stop()
+        (ours.path / "dump.rdb").write_bytes(backup)
+        return ours
+
+    def test_appendonly_decides_about_a_dump_that_was_replaced_after_a_stop(self) -> None:
+        for appendonly, key in (("no", b"saved"), ("yes", b"later")):
+            ours = self.stopped_with_backup(f"appendonly {appendonly}", "save 3600 1")
+            self.assertEqual(ours.start().wait_ready().call("KEYS", "*"), [key])
+            ours.run("CONFIG SET rdb-save no", "SET next 1", "SAVE")
+            ours.crash_and_restart()
+            self.assertCountEqual(ours.call("KEYS", "*"), [key, b"next"])
+
+    def test_without_appendonly_the_operator_decides_about_a_replaced_dump(self) -> None:
+        ours = self.stopped_with_backup()
+        self.assert_does_not_start(ours, "was replaced")
+        (ours.path / "dump.rdb").unlink()
+        self.assertEqual(ours.start().wait_ready().call("KEYS", "*"), [b"later"])
+
     def test_an_aof_with_renamed_commands(self) -> None:
         settings = ["appendonly yes", "rename-command INCR bump"]
         redis = self.redis(*settings)
