@@ -64,6 +64,9 @@ class KeyWait {
 
   std::atomic<bool> waits = false;    // Set by the partition when the command blocks.
   std::atomic<uint64_t> call_id = 0;  // Set by the Forwarder.
+  // Set by the session in a cluster, whose leader may serve a command before it hears of Stop.
+  enum class Result : uint8_t { kNothing, kPending, kServed };
+  std::atomic<Result> result = Result::kNothing;
 
   // INFO counts a blocked client at the partition that holds its command. The session counts those
   // that wait on another node, or for replicas.

@@ -382,6 +382,7 @@ DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, cons
   if (state_.clustered()) call.began_ms = static_cast<int64_t>(state_.time.monotonic_ms);
   Deferred deferred = DeferredOf(std::move(call), to.slot);
   session_.key_wait = deferred.wait = std::make_shared<KeyWait>();
+  if (state_.clustered()) deferred.wait->result = KeyWait::Result::kPending;
   // A client that may have left gets one attempt. An element that it waited for would be lost.
   if (status_.input_ended()) deferred.wait->Stop(KeyWait::End::kError);
   status_.Add(Hold::kBlocked);

@@ -199,7 +199,10 @@ void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
   if (!status_.Require(status_.Has(Hold::kBlocked), "a blocking command was answered twice"))
     return;
   status_.Release(Hold::kBlocked);
-  session_.key_wait.reset();
+  if (const auto wait = std::exchange(session_.key_wait, nullptr)) {
+    const bool is_served = !outcome.is_error() && !resp::IsNull(outcome.reply);
+    wait->result = is_served ? KeyWait::Result::kServed : KeyWait::Result::kNothing;
+  }
   if (status_.withdrawing()) status_.CloseAfterReply();
   if ((status_.input_ended() || status_.ended()) && outcome.status == Outcome::Status::kUnblocked)
     return status_.CloseAfterReply();  // See KeyCommands::RunBlocking.

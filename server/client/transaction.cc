@@ -58,6 +58,7 @@ class Transaction final : public TransactionSession,
   void EndWatches();
   void OnKeysWatched();
   void CheckAdmission(std::function<void()> proceed);
+  void CheckWatchesAtLeaders(const std::function<void()>& proceed);
   void RunInSession(size_t next, size_t end, const std::function<void()>& done);
   void RunQuery(size_t step, Replies::Answer done);
   PartitionCall MakeCall();
@@ -167,7 +168,7 @@ bool Transaction::WatchedChanged(Partition& partition) const {
 
 // Asks whether the partition would run the transaction, before the session changes anything.
 void Transaction::CheckAdmission(std::function<void()> proceed) {
-  if (Forwards(context_.state, session_)) return proceed();
+  if (Forwards(context_.state, session_)) return CheckWatchesAtLeaders(proceed);
   Deferred check;
   check.command = plan_.Strictest();
   check.slot = plan_.destination().slot;
@@ -182,6 +183,35 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
     HasRun(outcome) ? proceed() : self->OnReply(std::move(outcome));
   };
   SubmitToSlot(context_.services, check);
+}
+
+void Transaction::CheckWatchesAtLeaders(const std::function<void()>& proceed) {
+  const auto has_changed = std::make_shared<bool>(false);
+  const auto arrived = [self = shared_from_this(), has_changed, proceed,
+                        version = session_.resp_version] {
+    if (--self->missing_ > 0) return;
+    if (!*has_changed) return proceed();
+    self->OnReply(Outcome::Replied(commands::NullArrayReply(version)));
+  };
+  missing_ = 1;  // There may be no watch to check.
+  for (const WatchedKey& key : watched_) {
+    if (!key.state) continue;
+    if (WatchTokenIn(key.state->reply) == 0) *has_changed = true;
+    if (*has_changed) break;
+    PartitionCall question;
+    question.caller.client = session_.id;
+    question.steps.push_back(WatchStep(key.database, key.key, key.state->reply));
+    Deferred check = DeferredOf(std::move(question), /*slot=*/0);
+    check.caller.forwards = true;
+    check.answer = [&scheduler = context_.services.scheduler, has_changed,
+                    arrived](const Outcome& outcome) {
+      if (WatchTokenIn(outcome.reply) == 0) *has_changed = true;
+      scheduler.Defer(arrived);  // See Begin.
+    };
+    ++missing_;
+    SubmitToKey(context_.services, key.key, check);
+  }
+  arrived();
 }
 
 // Runs one command at a time, because each may depend on the one before.

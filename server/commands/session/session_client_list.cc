@@ -81,6 +81,16 @@ bool NamesOnlyTheMaster(std::span<const std::string_view> args) {
          (EqualsIgnoreCase(args[3], "master") || EqualsIgnoreCase(args[3], "primary"));
 }
 
+// Replies 0 if the command was served after all. Without a leader, that may stay unknown.
+void AnswerUnblock(Services& node, const std::shared_ptr<const KeyWait>& wait, uint64_t deadline_ms,
+                   const std::function<void(std::string)>& answer) {
+  const KeyWait::Result result = wait->result;
+  if (result != KeyWait::Result::kPending || wait->end == KeyWait::End::kGone ||
+      node.state.time.monotonic_ms >= deadline_ms)
+    return answer(IntegerReply(result == KeyWait::Result::kServed ? 0 : 1));
+  node.scheduler.After(1, [=, &node] { AnswerUnblock(node, wait, deadline_ms, answer); });
+}
+
 }  // namespace
 
 void ClientList(SessionCall& call) {
@@ -148,14 +158,19 @@ void ClientUnblock(SessionCall& call) {
   const std::optional<int64_t> id = ParseInteger(call.args[2]);
   if (!id) return call.reply.Error(kNotAnInteger);
   const KeyWait::End end = with_error ? KeyWait::End::kError : KeyWait::End::kTimeout;
-  const auto unblock = [id = static_cast<uint64_t>(*id), end](Session& session, std::string& out) {
+  const auto stopped = std::make_shared<std::shared_ptr<KeyWait>>();
+  const auto unblock = [id = static_cast<uint64_t>(*id), end, stopped](Session& session,
+                                                                       std::string&) {
     if (session.id != id || !session.key_wait || !session.key_wait->waits.load()) return;
-    if (session.key_wait->Stop(end)) out += '.';
+    if (session.key_wait->Stop(end)) *stopped = session.key_wait;
   };
-  VisitClients(call, unblock,
-               [answer = call.session.Defer()](const std::string& here, const NodeReplies& others) {
-                 answer(IntegerReply(CountVisited(here, others)));
-               });
+  const auto reply = [&node = call.node, stopped, answer = call.session.Defer()](
+                         const std::string& here, const NodeReplies& others) {
+    constexpr uint64_t kResultWaitMs = 1500;  // A node that has relayed the command waits longer.
+    if (!*stopped) return answer(IntegerReply(CountVisited(here, others)));
+    AnswerUnblock(node, *stopped, node.state.time.monotonic_ms + kResultWaitMs, answer);
+  };
+  VisitClients(call, unblock, reply);
 }
 
 }  // namespace server::commands

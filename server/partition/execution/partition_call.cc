@@ -48,8 +48,14 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   const PartitionCall::Step& step = call.steps.front();
   if (step.command == &commands::kCountReplicas) return CountReplicas(step, partition, out);
   if (step.command != &commands::kWatchKey) return RunStep(call, step, partition, writer, block);
-  writer.Integer(static_cast<int64_t>(
-      partition.watches().WatchRemotely(step.database, step.args[1], step.reply == kOwnedWatch)));
+  uint64_t token = WatchTokenIn(step.reply);
+  if (token == 0) {
+    token =
+        partition.watches().WatchRemotely(step.database, step.args[1], step.reply == kOwnedWatch);
+  } else if (!partition.watches().IsUnchanged(step.database, step.args[1], token)) {
+    token = 0;
+  }
+  writer.Integer(static_cast<int64_t>(token));
   return {};
 }
 

@@ -87,6 +87,7 @@ PartitionCall PeerCallOf(const Command& command, std::string message);
 // Watches a key for a client of any node. In a transaction the step is a condition without a reply,
 // and `reply` is the result of the original WATCH step. If the key has changed since, the
 // transaction does not run and returns a null array.
+// Outside of a transaction, a step with such a `reply` returns the token 0 if the key has changed.
 PartitionCall::Step WatchStep(int database, std::string key, std::string reply);
 // Outside of a transaction, this `reply` promises that the sender will end the watch.
 inline constexpr std::string_view kOwnedWatch = "+";

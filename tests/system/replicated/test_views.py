@@ -273,6 +273,29 @@ class OneRedis(Forwarding):
         for worker in workers[1:]:
             self.assertRaises(ConnectionError, worker.read)
 
+    def test_a_client_that_is_reported_as_unblocked_takes_no_element(self) -> None:
+        for node in self.nodes:
+            worker, admin = self.connect(node), self.connect(node)
+            worker_id = worker.call("CLIENT", "ID")
+            for _ in range(10):
+                queue = uuid.uuid4().hex
+                worker.send("BLPOP", queue, 0)
+                self.eventually(functools.partial(admin.call, "CLIENT", "UNBLOCK", worker_id), 1)
+                admin.call("RPUSH", queue, "job")
+                self.assertIsNone(worker.read())
+                self.assertEqual(admin.call("LPOP", queue), b"job")
+
+    def test_a_changed_watch_stops_the_commands_without_keys_too(self) -> None:
+        for node in self.nodes:
+            client = self.connect(node)
+            for has_changed in (True, False):
+                client.call("WATCH", *KEYS)
+                if has_changed:
+                    self.nodes[0].call("SET", KEYS[7], "changed")
+                reply = pipeline(client, "MULTI", "ACL SETUSER watcher", "SET key:0 value", "EXEC")[-1]
+                self.assertEqual(reply, None if has_changed else ["OK", "OK"])
+                self.assertEqual(client.call("ACL", "DELUSER", "watcher"), 0 if has_changed else 1)
+
     def test_a_monitor_sees_all_nodes(self) -> None:
         monitor = self.connect(self.nodes[0])
         monitor.call("MONITOR")
