@@ -71,8 +71,8 @@ bool Replica::BeatQuietly(uint64_t now_ms) {
 }
 
 // Only now does a leader count its own copy, and only now are promises sent. Raft thesis §3.8.
-void Replica::OnStored(uint64_t ticket) {
-  while (!in_flight_.empty() && in_flight_.front().ticket <= ticket) {
+void Replica::OnStored(uint64_t write_id) {
+  while (!in_flight_.empty() && in_flight_.front().write_id <= write_id) {
     Stored stored = std::move(in_flight_.front());
     in_flight_.pop_front();
     if (stored.hard_state) --hard_states_in_flight_;
@@ -118,7 +118,7 @@ void Replica::CarryOut() {
   for (const NodeId follower : output_.snapshots_needed) machine_.OnSnapshotNeeded(follower);
 }
 
-// Hands the output to the log, under a ticket that promises can wait for.
+// Hands the output to the log, under a write id that promises can wait for.
 void Replica::Store() {
   const bool stores = output_.hard_state || !output_.entries.empty();
   for (const Entry& entry : output_.entries) arrived_bytes_ += CostOfEntry(entry);
@@ -129,12 +129,12 @@ void Replica::Store() {
       const Index kept = output_.entries.front().index - 1;
       for (Stored& earlier : in_flight_) earlier.last = std::min(earlier.last, kept);
     }
-    in_flight_.push_back({++last_ticket_, last, output_.hard_state.has_value(), {}});
+    in_flight_.push_back({++last_write_id_, last, output_.hard_state.has_value(), {}});
     if (output_.hard_state) ++hard_states_in_flight_;
   }
   SendMessages();
   // This comes last, because a log without a disk may call OnStored synchronously.
-  if (stores) log_.Store(last_ticket_, output_.hard_state, output_.entries);
+  if (stores) log_.Store(last_write_id_, output_.hard_state, output_.entries);
 }
 
 // A leader sends appends in parallel with its own write (Raft thesis §10.2.1). A vote or an
@@ -181,7 +181,7 @@ void Replica::Truncated(const Core::Truncation& truncation) {
   if (executed_command_ > last_kept) {
     rebuilding_ = true;
     core_.SetMayLead(false);
-    replaced_by_ = last_ticket_ + 1;  // The ticket that this output will get.
+    replaced_by_ = last_write_id_ + 1;  // The write id that this output will get.
     machine_.OnTruncated(truncation);
   }
   executed_ = std::min(executed_, last_kept);
@@ -241,7 +241,7 @@ size_t Replica::ExecuteOne(const Entry& entry) {
 }
 
 void Replica::Notify() {
-  if (replaced_by_ && (in_flight_.empty() || in_flight_.front().ticket > *replaced_by_)) {
+  if (replaced_by_ && (in_flight_.empty() || in_flight_.front().write_id > *replaced_by_)) {
     replaced_by_.reset();
     machine_.OnReplacedStored();
   }

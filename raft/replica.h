@@ -30,12 +30,12 @@ class Transport {
 };
 
 // The durable log of this group. Store is asynchronous. When a write and all earlier ones are
-// durable, the owner calls Replica::OnStored with its ticket.
+// durable, the owner calls Replica::OnStored with its write id.
 class LogStorage : public LogReader {
  public:
   // Entries are contiguous; the first may be at or below an index stored before, and then replaces
-  // it and all that follow. A ticket is greater than every earlier one.
-  virtual void Store(uint64_t ticket, const std::optional<HardState>& hard_state,
+  // it and all that follow. A write id is greater than every earlier one.
+  virtual void Store(uint64_t write_id, const std::optional<HardState>& hard_state,
                      std::span<const Entry> entries) = 0;
 
   // A snapshot replaced the state machine. Empties the log, which continues after `info.last`.
@@ -118,7 +118,7 @@ class Replica {
   // path.
   bool TakeQuietly(uint64_t now_ms, NodeId from, const Message& message);
   bool BeatQuietly(uint64_t now_ms);
-  void OnStored(uint64_t ticket);  // Everything stored under tickets up to this one is durable.
+  void OnStored(uint64_t write_id);  // Everything stored under ids up to this one is durable.
   // Carries out what was decided since the last Flush. Call it again soon if HasMoreToApply.
   void Flush();
 
@@ -172,7 +172,7 @@ class Replica {
  private:
   // A write handed to the log, and the messages that wait until it is durable.
   struct Stored {
-    uint64_t ticket;
+    uint64_t write_id;
     Index last;  // The write's last entry. A later truncation lowers it.
     bool hard_state;
     std::vector<Core::Envelope> promises;
@@ -204,8 +204,8 @@ class Replica {
   size_t arrived_bytes_ = 0;  // The cost of the new entries since the last Execute.
   bool keep_alives_changed_ = false;
 
-  uint64_t last_ticket_ = 0;
-  std::optional<uint64_t> replaced_by_;  // The ticket that triggers OnReplacedStored.
+  uint64_t last_write_id_ = 0;
+  std::optional<uint64_t> replaced_by_;  // The write id that triggers OnReplacedStored.
   size_t hard_states_in_flight_ = 0;
   std::deque<Stored> in_flight_;
   Core::Output output_;  // Reused to avoid allocations.

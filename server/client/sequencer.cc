@@ -30,8 +30,8 @@ bool IsUndoableScript(const Deferred& command) {
 // Lets a round of reads run again later, if their replies may not be kept.
 [[gnu::cold]] void ReopenIfNoMemory(CommandRun& run, Replies& replies, size_t bytes) {
   if (run.writes() || replies.MayKeep(bytes)) return;
-  for (const CommandRun::Piece& piece : run.pieces()) {
-    if (piece.state != CommandRun::Piece::State::kRan) return;
+  for (const CommandRun::Portion& portion : run.portions()) {
+    if (portion.state != CommandRun::Portion::State::kRan) return;
   }
   for (size_t i = 0; i < run.commands().size(); ++i) {
     if (!IsRepeatableRead(*run.commands()[i].command)) return;
@@ -227,15 +227,15 @@ void Sequencer::OnRoundEnded() {
   Waiting& first = waiting_.front();
   CommandRun& run = *first.run;
   if (run.writes()) {
-    for (const CommandRun::Piece& piece : run.pieces()) {
-      if (run.CommandOf(piece).Has(kWrite)) writes_.Note(piece.partition, 0);
+    for (const CommandRun::Portion& portion : run.portions()) {
+      if (run.CommandOf(portion).Has(kWrite)) writes_.Note(portion.partition, 0);
     }
   }
   const auto [unit, wanted_bytes] = run.FindPostponed();
   if (unit != 0) replies_.retry().End();  // The run has advanced.
   if (wanted_bytes != 0 && replies_.retry().Wait(wanted_bytes, [] {})) run.Reopen(unit);
-  if (wanted_bytes == 0 && !run.pieces().empty()) {
-    const size_t bytes = run.pieces().back().reply_begin + run.pieces().back().reply_size;
+  if (wanted_bytes == 0 && !run.portions().empty()) {
+    const size_t bytes = run.portions().back().reply_begin + run.portions().back().reply_size;
     if (bytes >= CommandStats::kNotableReplyBytes) ReopenIfNoMemory(run, replies_, bytes);
   }
   // An attempt may take several rounds, which must not renew its deadline.

@@ -21,7 +21,7 @@ class ValueFile;
 struct TierPlan;
 
 // A value that a checkpoint has put into a value file.
-struct Placement {
+struct Relocation {
   int database;
   uint64_t hash;
   std::string key;
@@ -74,8 +74,8 @@ class Capture {
   // The memory that only the capture keeps. Reading it takes time for each frozen value.
   virtual size_t preserved_bytes() const = 0;
   // Tells the items of their locations. The keyspace must have no undo log.
-  virtual void Apply(std::span<const Placement> placements) = 0;
-  // Call it once the checkpoint is the current one, and all placements are applied.
+  virtual void Apply(std::span<const Relocation> relocations) = 0;
+  // Call it once the checkpoint is the current one, and all relocations are applied.
   virtual void Succeed() = 0;
 };
 

@@ -362,17 +362,17 @@ void CaptureWalk::LeaveDatabase() {
 }
 
 // A clean item is unchanged since this walk has read it.
-void CaptureWalk::Apply(std::span<const Placement> placements) {
+void CaptureWalk::Apply(std::span<const Relocation> relocations) {
   assert(state_.undo == nullptr);
-  for (const Placement& placement : placements) {
-    const Part& its = *std::ranges::find(parts_, placement.database, &Part::database);
+  for (const Relocation& relocation : relocations) {
+    const Part& its = *std::ranges::find(parts_, relocation.database, &Part::database);
     Database& database = keyspace_.database(its.now);
-    Item* item = database.LookUp({placement.key, placement.hash}).item;
-    if (item == nullptr || item->location().id() != placement.from.id()) continue;
-    if (placement.from.file == 0 && item->epoch_ != 0) continue;
+    Item* item = database.LookUp({relocation.key, relocation.hash}).item;
+    if (item == nullptr || item->location().id() != relocation.from.id()) continue;
+    if (relocation.from.file == 0 && item->epoch_ != 0) continue;
     if (item->lacks_value()) keyspace_.tier().SetUnreadable(its.now, *item, false);
-    keyspace_.tier().AddFile(placement.file);
-    database.SetLocation(item, placement.hash, placement.to);
+    keyspace_.tier().AddFile(relocation.file);
+    database.SetLocation(item, relocation.hash, relocation.to);
   }
 }
 

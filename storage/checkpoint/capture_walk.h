@@ -33,7 +33,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   bool done() const override { return done_ && queued_.empty(); }
   bool continues() const override { return !queued_.empty(); }
   size_t preserved_bytes() const override;
-  void Apply(std::span<const Placement> placements) override;
+  void Apply(std::span<const Relocation> relocations) override;
   void Succeed() override;
 
   void BeforeChange(int database, uint64_t hash, Item& item) override;

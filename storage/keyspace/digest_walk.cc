@@ -73,11 +73,11 @@ void DigestWalk::Add(int database, const ItemHead& item, size_t& cost) {
     Cold cold{database, ItemPtr(ItemFactory::CloneCold(item)), nullptr, nullptr};
     if (item.location().has_blocks) {
       cold.digest = std::make_shared<KeyspaceDigest>();
-      cold.ticket = keyspace_.tier().FetchInto(
+      cold.handle = keyspace_.tier().FetchInto(
           item,
           [database, digest = cold.digest](const Item& copy) { *digest = Digest(database, copy); });
     } else {
-      cold.ticket = keyspace_.tier().Fetch(item, Urgency::kScan);
+      cold.handle = keyspace_.tier().Fetch(item, Urgency::kScan);
     }
     return cold_.push_back(std::move(cold));
   }
@@ -116,16 +116,16 @@ size_t DigestWalk::ReadFrozen() {
 
 // Returns the cost, which is 0 if the next value has not arrived.
 size_t DigestWalk::ReadCold() {
-  if (cold_.empty() || !cold_.front().ticket->has_arrived) return 0;
+  if (cold_.empty() || !cold_.front().handle->has_arrived) return 0;
   const Cold cold = std::move(cold_.front());
   cold_.pop_front();
   cold_bytes_ -= HeldBytes(*cold.item);
-  if (cold.digest && cold.ticket->value) {
+  if (cold.digest && cold.handle->value) {
     digests_[range_of_(cold.item->key())].Add(*cold.digest);
     return kLargeValueBytes;
   }
   const Result<ReadItem> copy =
-      keyspace_.tier().Read(*cold.item, *cold.ticket, {budget_, base::MemoryUse::kReplica});
+      keyspace_.tier().Read(*cold.item, *cold.handle, {budget_, base::MemoryUse::kReplica});
   if (!copy) {
     Abandon();
     return kKeyCost;

@@ -66,7 +66,7 @@ class DigestWalk {
   struct Cold {
     int database;
     ItemPtr item;
-    ValueTicket ticket;
+    ValueHandle handle;
     std::shared_ptr<KeyspaceDigest> digest;  // The reading thread sets it for a value in blocks.
   };
 

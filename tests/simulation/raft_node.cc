@@ -74,7 +74,7 @@ std::optional<raft::Index> RaftNode::Propose(const std::string& value) {
 void RaftNode::Flush() { replica_->Flush(); }
 
 void RaftNode::SyncOne() {
-  if (const auto ticket = log_.Sync()) replica_->OnStored(*ticket);
+  if (const auto write_id = log_.Sync()) replica_->OnStored(*write_id);
 }
 
 void RaftNode::Checkpoint() {

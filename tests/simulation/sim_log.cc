@@ -45,10 +45,10 @@ std::vector<raft::Entry> SimLog::Read(raft::Index first, size_t bytes_max) const
   return read;
 }
 
-void SimLog::Store(uint64_t ticket, const std::optional<raft::HardState>& hard_state,
+void SimLog::Store(uint64_t write_id, const std::optional<raft::HardState>& hard_state,
                    std::span<const raft::Entry> entries) {
-  assert(writes_.empty() || ticket > writes_.back().ticket);
-  Write write{ticket, hard_state, {entries.begin(), entries.end()}};
+  assert(writes_.empty() || write_id > writes_.back().write_id);
+  Write write{write_id, hard_state, {entries.begin(), entries.end()}};
   for (const raft::Entry& entry : write.entries) {
     if (!on_store) break;
     const raft::Index before = entry.index - 1;
@@ -76,7 +76,7 @@ std::optional<uint64_t> SimLog::Sync() {
   if (write.hard_state && !forget_votes) durable_.hard_state = *write.hard_state;
   if (write.hard_state && forget_votes) durable_.hard_state.term = write.hard_state->term;
   durable_.Put(write.entries);
-  return write.ticket;
+  return write.write_id;
 }
 
 void SimLog::Crash() {

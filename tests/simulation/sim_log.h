@@ -23,11 +23,11 @@ class SimLog : public raft::LogStorage {
 
   std::optional<raft::Term> TermAt(raft::Index index) const override;
   std::vector<raft::Entry> Read(raft::Index first, size_t bytes_max) const override;
-  void Store(uint64_t ticket, const std::optional<raft::HardState>& hard_state,
+  void Store(uint64_t write_id, const std::optional<raft::HardState>& hard_state,
              std::span<const raft::Entry> entries) override;
   void ResetTo(const raft::SnapshotInfo& info) override;
 
-  // Makes the oldest write durable and returns its ticket; nullopt if there is none.
+  // Makes the oldest write durable and returns its write id; nullopt if there is none.
   std::optional<uint64_t> Sync();
   bool HasUnsynced() const { return !writes_.empty(); }
   void Crash();  // Discards unsynced writes.
@@ -40,7 +40,7 @@ class SimLog : public raft::LogStorage {
 
  private:
   struct Write {
-    uint64_t ticket;
+    uint64_t write_id;
     std::optional<raft::HardState> hard_state;
     std::vector<raft::Entry> entries;
   };

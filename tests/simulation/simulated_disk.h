@@ -1,4 +1,4 @@
-// An in-memory disk with the storage faults of docs/internals/faults.md. Each file has its visible
+// An in-memory disk with the storage faults of tests/faults.md. Each file has its visible
 // contents (the page cache), its durable contents, and the writes pending between the two.
 // Names (creations, renames, removals) are durable at once, as the Disk interface promises.
 // Creating a file also makes its directories, and a missing directory lists as empty. Paths are

@@ -194,7 +194,7 @@ bool LiveIndex::Begin(std::string_view key, int64_t now_ms, int64_t& work) {
       document = awaited_ ? tier.Read(*item, *awaited_, memory) : tier.Read(*item, memory);
       awaited_.reset();
     }
-    if (!document) scanned_values_.clear();  // A ticket would keep the failure at hand.
+    if (!document) scanned_values_.clear();  // A handle would keep the failure at hand.
     if (awaited_ || (!document && document.error().code != storage::Code::kCorrupt)) {
       work = 0;
       return false;

@@ -122,8 +122,8 @@ class LiveIndex {
 
   std::optional<uint64_t> build_cursor_ = 0;
   std::vector<std::string> scanned_keys_;             // They are not in the table yet.
-  std::vector<storage::ValueTicket> scanned_values_;  // The cold ones among them.
-  storage::ValueTicket awaited_;                      // That of the key that is next.
+  std::vector<storage::ValueHandle> scanned_values_;  // The cold ones among them.
+  storage::ValueHandle awaited_;                      // That of the key that is next.
   size_t scanned_ = 0;
   bool is_built_ = false;
 

@@ -47,7 +47,7 @@ void PutBatchCaller(const Caller& caller, const BatchService& service, std::stri
               static_cast<char>(caller.touches), static_cast<char>(caller.any_slot),
               static_cast<char>(static_cast<int>(service.replica_use) << 4 |
                                 static_cast<int>(service.wants))});
-  if (service.wants == BatchWants::kRepeatedReplies) base::PutFields(service.proof, out);
+  if (service.wants == BatchWants::kRepeatedReplies) base::PutFields(service.voucher, out);
 }
 
 void PutBatchCommand(const BatchCommand& command, std::string& out) {
@@ -72,7 +72,7 @@ BatchService TakeBatchCaller(base::Reader& in, Caller& caller) {
   if ((caller.resp_version != 2 && caller.resp_version != 3) ||
       service.wants > BatchWants::kRepeatedReplies || service.replica_use > ReplicaUse::kAlways)
     in.Fail();
-  if (service.wants == BatchWants::kRepeatedReplies) base::TakeFields(in, service.proof);
+  if (service.wants == BatchWants::kRepeatedReplies) base::TakeFields(in, service.voucher);
   return service;
 }
 
@@ -105,7 +105,7 @@ std::optional<BatchResult> TakeBatchResult(base::Reader& in) {
   const auto head = in.Take<ResultHead>();
   const BatchResult result{head.index,   head.status, head.term,
                            head.written, head.age_ms, in.TakeBytes(head.size)};
-  if (!in.ok() || result.status > BatchResult::Status::kProven) return std::nullopt;
+  if (!in.ok() || result.status > BatchResult::Status::kVouched) return std::nullopt;
   return result;
 }
 

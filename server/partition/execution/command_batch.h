@@ -42,7 +42,7 @@ enum class BatchPart : uint8_t { kCommands, kResults };
 enum class ReplicaUse : uint8_t { kNever, kIfCheaper, kAcrossZones, kAlways };
 
 // What a leader has seen when it ran a read.
-struct ReadProof {
+struct ReadVoucher {
   raft::NodeId replica = raft::kNobody;  // The one that may repeat the read.
   raft::Term term = 0;
   raft::Index written = 0;  // None of its keys has changed after this entry,
@@ -81,14 +81,14 @@ enum class BatchWants : uint8_t {
   kReplies,
   kRepliesAndAges,
   kAges,             // The commands do not run.
-  kRepeatedReplies,  // From this node's replica, under a proof. It never leaves the node.
+  kRepeatedReplies,  // From this node's replica, under a voucher. It never leaves the node.
 };
 
 // How a batch is to serve one client.
 struct BatchService {
   BatchWants wants = BatchWants::kReplies;
   ReplicaUse replica_use = ReplicaUse::kNever;  // Anything else needs call format 4.
-  ReadProof proof = {};                         // With kRepeatedReplies.
+  ReadVoucher voucher = {};                     // With kRepeatedReplies.
 };
 
 struct BatchCommand {
@@ -101,7 +101,7 @@ struct BatchCommand {
 
 // The commands:  header | (caller | command)*
 //   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 |
-//             replica use << 4 | wants u8 | proof, with kRepeatedReplies
+//             replica use << 4 | wants u8 | voucher, with kRepeatedReplies
 //   command:  database (database_field.h) | partition u16 | slot epoch u32 | index u32 |
 //             size u32 | raw
 void PutBatchCaller(const Caller& caller, const BatchService& service, std::string& out);
@@ -119,7 +119,7 @@ struct BatchResult {
     kSkipped,      // It has not run, because the replies are too large already.
     kNotExecuted,  // See Outcome for these two. The reply is an error.
     kUnknown,
-    kProven,  // It has run. The reply is a ReadProof.
+    kVouched,  // It has run. The reply is a ReadVoucher.
   };
 
   uint32_t index = 0;

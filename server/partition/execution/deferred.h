@@ -22,10 +22,10 @@ struct PartitionCall;
 // The values on disk and the memory that a command waits for; see AwaitedValues.
 struct ColdValues {
   bool have_arrived() const {
-    return std::ranges::all_of(tickets, [](const auto& ticket) { return ticket->has_arrived; });
+    return std::ranges::all_of(handles, [](const auto& handle) { return handle->has_arrived; });
   }
 
-  std::vector<std::shared_ptr<const storage::ValueRead>> tickets;
+  std::vector<std::shared_ptr<const storage::ValueRead>> handles;
   bool is_postponed = false;                    // Other commands hold too many.
   bool is_refused = false;                      // They do not fit into memory.
   uint64_t wasted_us = 0;                       // By the runs that have missed values.

@@ -10,7 +10,7 @@
 namespace server {
 namespace {
 
-// Committed entries count too, so that a follower can check a ReadProof.
+// Committed entries count too, so that a follower can check a ReadVoucher.
 raft::Index IndexOfChange(const EntryApplier& applier, const OpenEntry& entry) {
   return applier.applying() ? applier.index() : entry.index();
 }

@@ -47,16 +47,16 @@ bool IsAlikeOnReplicas(const Partition& partition, const Request& request) {
 }
 
 // Whether this replica has applied the last writes that the leader has seen, and no later ones.
-bool MatchesProof(Partition& partition, const Request& request, const ReadProof& proof) {
+bool MatchesVoucher(Partition& partition, const Request& request, const ReadVoucher& voucher) {
   const PartitionState& state = partition.state();
   if (!state.started() || state.serving() || state.replica().rebuilding()) return false;
   const raft::Index executed = state.executed();
-  if (state.options().raft.id != proof.replica || state.TermAt(executed) != proof.term)
+  if (state.options().raft.id != voucher.replica || state.TermAt(executed) != voucher.term)
     return false;
-  if (executed < proof.written) return false;
-  if (executed <= proof.commit) return true;
-  return partition.applier().HasAppliedAllAfter(proof.commit) &&
-         LastWriteOf(partition, request) <= proof.commit;
+  if (executed < voucher.written) return false;
+  if (executed <= voucher.commit) return true;
+  return partition.applier().HasAppliedAllAfter(voucher.commit) &&
+         LastWriteOf(partition, request) <= voucher.commit;
 }
 
 }  // namespace
@@ -75,7 +75,7 @@ bool IsFreshRead(const Partition& partition, const Request& request, int64_t now
          IsFreshRead(request.args, ItemAt(partition, request, 1), now_ms);
 }
 
-bool IsWorthProof(ReplicaUse use, const Command& command, size_t reply_bytes) {
+bool IsWorthVoucher(ReplicaUse use, const Command& command, size_t reply_bytes) {
   constexpr size_t kBytesAcrossZonesMin = 256;
   constexpr size_t kCheaperBytesMin = 2 << 10;
   if (use == ReplicaUse::kAlways) return true;
@@ -86,8 +86,8 @@ bool IsWorthProof(ReplicaUse use, const Command& command, size_t reply_bytes) {
 
 // The hazard table may lack the writes of earlier terms. A follower that has applied an entry of
 // this term has them all.
-std::optional<ReadProof> ProveRead(Partition& partition, const Request& request,
-                                   const raft::Progress& follower) {
+std::optional<ReadVoucher> VouchForRead(Partition& partition, const Request& request,
+                                        const raft::Progress& follower) {
   const PartitionState& state = partition.state();
   if (!state.serving()) return std::nullopt;
   const raft::Core& core = state.core();
@@ -96,29 +96,31 @@ std::optional<ReadProof> ProveRead(Partition& partition, const Request& request,
   const raft::Index written = LastWriteOf(partition, request);
   if (written > told || state.TermAt(told) != core.term() || !IsAlikeOnReplicas(partition, request))
     return std::nullopt;
-  return ReadProof{.replica = follower.id,
-                   .term = core.term(),
-                   .written = written,
-                   .commit = core.commit(),
-                   .wall_ms = state.wall_ms()};
+  return ReadVoucher{.replica = follower.id,
+                     .term = core.term(),
+                     .written = written,
+                     .commit = core.commit(),
+                     .wall_ms = state.wall_ms()};
 }
 
-bool RepeatRead(Partition& partition, const Request& request, const ReadProof& proof,
+bool RepeatRead(Partition& partition, const Request& request, const ReadVoucher& voucher,
                 resp::Writer& reply) {
-  if (!MatchesProof(partition, request, proof)) return false;
+  if (!MatchesVoucher(partition, request, voucher)) return false;
   const KeyUse use{*request.command, request.args, request.database};
   if (HasColdValue(partition.keyspace(), use) ||
       !LoadValuesOf(use, partition.keyspace(),
                     {partition.options().memory, base::MemoryUse::kWork}))
     return false;
   if (!IsAlikeOnReplicas(partition, request)) return false;
-  if (request.command->Has(kWrite) && !IsFreshRead(partition, request, proof.wall_ms)) return false;
+  if (request.command->Has(kWrite) && !IsFreshRead(partition, request, voucher.wall_ms))
+    return false;
   PartitionState& state = partition.state();
   const Call::Environment environment{.random = &state.random_state(),
                                       .thresholds = &state.thresholds(),
                                       .memory = state.options().memory};
-  Call call(request.args, reply, environment,
-            {.keyspace = state.keyspace(), .now_ms = proof.wall_ms, .database = request.database});
+  Call call(
+      request.args, reply, environment,
+      {.keyspace = state.keyspace(), .now_ms = voucher.wall_ms, .database = request.database});
   if (request.first_key) call.set_first_key(*request.first_key);
   reply.BeginReply(environment.memory);
   request.command->handler(call);

@@ -1,7 +1,7 @@
 // Lets a forwarding node take a large reply from its own replica (docs/internals/sessions.md).
 //
-// The leader runs the read as always, and sends a proof in place of the reply. The follower runs
-// the read again only if the proof shows that its keys are as the leader has seen them. So the
+// The leader runs the read as always, and sends a voucher in place of the reply. The follower runs
+// the read again only if the voucher shows that its keys are as the leader has seen them. So the
 // client gets the leader's reply, with all its guarantees.
 #pragma once
 
@@ -22,16 +22,16 @@ raft::Index LastWriteOf(Partition& partition, const Request& request);
 bool IsFreshRead(const Partition& partition, const Request& request, int64_t now_ms);
 
 // Whether it pays to make a reply of that size twice.
-bool IsWorthProof(ReplicaUse use, const Command& command, size_t reply_bytes);
+bool IsWorthVoucher(ReplicaUse use, const Command& command, size_t reply_bytes);
 
 // On the leader, after the request has run and changed nothing. Returns nullopt unless the follower
 // has been told to apply the last writes of its keys.
-std::optional<ReadProof> ProveRead(Partition& partition, const Request& request,
-                                   const raft::Progress& follower);
+std::optional<ReadVoucher> VouchForRead(Partition& partition, const Request& request,
+                                        const raft::Progress& follower);
 
 // On the follower. Counts nothing and notifies nobody, because the leader has. Returns false if it
 // cannot give the leader's reply; the caller must then discard what was written.
-bool RepeatRead(Partition& partition, const Request& request, const ReadProof& proof,
+bool RepeatRead(Partition& partition, const Request& request, const ReadVoucher& voucher,
                 resp::Writer& reply);
 
 }  // namespace server

@@ -206,24 +206,25 @@ void CommandBatchRunner::Repeat(const Parsed& next, const Client& client) {
   const bool has_run = next.command != nullptr && !header_.sender.remote() &&
                        result_bytes_ <= 2 * result_bytes_max_ &&
                        next.item.slot_epoch == next.host->state().slot_record().epoch &&
-                       RepeatRead(next.host->partition(), request_, client.service.proof, reply);
+                       RepeatRead(next.host->partition(), request_, client.service.voucher, reply);
   if (!has_run) results_.resize(begin);
   result_bytes_ += results_.size() - offset;
   EndBatchResult({next.item.index, has_run ? Fate::kRan : Fate::kDeclined}, offset, results_);
 }
 
-bool CommandBatchRunner::ReplaceByProof(Partition& partition, ReplicaUse use, size_t reply_begin) {
+bool CommandBatchRunner::ReplaceByVoucher(Partition& partition, ReplicaUse use,
+                                          size_t reply_begin) {
   const std::string_view reply = std::string_view(results_).substr(reply_begin);
-  if (!IsWorthProof(use, *request_.command, reply.size()) || resp::IsError(reply)) return false;
+  if (!IsWorthVoucher(use, *request_.command, reply.size()) || resp::IsError(reply)) return false;
   const auto& followers = partition.state().core().followers();
   const auto sender = std::ranges::find_if(followers, [this](const raft::Progress& each) {
     return NodeOf(each.id) == header_.sender.node;
   });
   if (sender == followers.end()) return false;
-  const std::optional<ReadProof> proof = ProveRead(partition, request_, *sender);
-  if (!proof) return false;
+  const std::optional<ReadVoucher> voucher = VouchForRead(partition, request_, *sender);
+  if (!voucher) return false;
   results_.resize(reply_begin);
-  base::PutFields(*proof, results_);
+  base::PutFields(*voucher, results_);
   return true;
 }
 
@@ -273,10 +274,10 @@ void CommandBatchRunner::RunOne(const Parsed& next) {
     // A later write to the same entry would go unnoticed by a reader that compares indexes.
     if (result.written == partition.entry().index()) partition.Seal();
   }
-  result_bytes_ += results_.size() - offset;  // A proof saves the sender no memory.
+  result_bytes_ += results_.size() - offset;  // A voucher saves the sender no memory.
   if (service.replica_use != ReplicaUse::kNever && gate.index == 0 &&
-      ReplaceByProof(partition, service.replica_use, reply_begin))
-    result.status = Fate::kProven;
+      ReplaceByVoucher(partition, service.replica_use, reply_begin))
+    result.status = Fate::kVouched;
   EndBatchResult(result, offset, results_);
   if (!partition.IsOpen(gate)) Hold(host, gate, wrote, offset);
   host.deferred().AfterDirectCommand();

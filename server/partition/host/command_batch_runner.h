@@ -79,7 +79,7 @@ class CommandBatchRunner {
   void Repeat(const Parsed& next, const Client& client);
   BatchResult::Status Admit(const Parsed& next, const Client& client, std::string_view& refusal);
   Gate Execute(const Parsed& next, Client& client);
-  bool ReplaceByProof(Partition& partition, ReplicaUse use, size_t reply_begin);
+  bool ReplaceByVoucher(Partition& partition, ReplicaUse use, size_t reply_begin);
   void Charge(Client& client, uint64_t ticks);
   void Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset);
   void SendWhenOpen(Held held);

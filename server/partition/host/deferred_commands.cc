@@ -166,17 +166,17 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nest
   const bool may_miss = partition_.execution().running() == nullptr && values_.MayMiss(command);
   if (may_miss) partition_.keyspace().tier().ExpectMisses();
   const uint64_t began_us = may_miss ? base::ReadThreadCpuMicros() : 0;
-  // The values stay at hand until the next Flush. Without tickets, each load frees its encoding.
-  if (!may_miss) command.cold.tickets.clear();
+  // The values stay at hand until the next Flush. Without handles, each load frees its encoding.
+  if (!may_miss) command.cold.handles.clear();
   partition_.execution().set_wanted_bytes(0);
   Outcome outcome;
   const Gate gate = command.run ? command.run(partition_, outcome.reply)
                                 : server::Run(*command.call, partition_, outcome);
   const size_t wanted_bytes = partition_.execution().wanted_bytes();
   if (may_miss) {
-    std::vector<storage::ValueTicket> missed = partition_.keyspace().tier().TakeMissed();
+    std::vector<storage::ValueHandle> missed = partition_.keyspace().tier().TakeMissed();
     if (!missed.empty() && wanted_bytes == 0 && outcome.status == Outcome::Status::kSpans) {
-      command.cold.tickets.insert(command.cold.tickets.end(), missed.begin(), missed.end());
+      command.cold.handles.insert(command.cold.handles.end(), missed.begin(), missed.end());
       constexpr uint64_t kRoundUs = 500;  // This also bounds the number of runs.
       command.cold.wasted_us += kRoundUs + base::ReadThreadCpuMicros() - began_us;
       return lock_queue_.Repeat(std::move(command), has_waited, partition_.state().slow_ms());
@@ -186,7 +186,7 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nest
   const bool has_time =
       command.cold.last_deadline_ms == 0 || now_ms < command.cold.last_deadline_ms;
   if (wanted_bytes != 0 && has_time && (command.call || (command.local_call && !is_nested))) {
-    command.cold.tickets.clear();
+    command.cold.handles.clear();
     command.cold.wanted_bytes = wanted_bytes;
     return lock_queue_.Repeat(std::move(command), has_waited, now_ms);
   }

@@ -159,8 +159,8 @@ void PartitionHost::Flush() {
   }
   if (log_ == nullptr && (no_log_.has_hard_state() || !AppliesOldEntries(state()))) {
     // Without a log, storing completes at once. Each completion may produce more to store.
-    while (const std::optional<uint64_t> ticket = no_log_.TakeStored()) {
-      driver_.OnStored(*ticket);
+    while (const std::optional<uint64_t> write_id = no_log_.TakeStored()) {
+      driver_.OnStored(*write_id);
       driver_.Flush();
     }
   }
@@ -170,10 +170,10 @@ void PartitionHost::Flush() {
 
 void PartitionHost::OnLogSafe(uint64_t sequence) {
   if (log_ == nullptr) return;
-  const std::optional<uint64_t> ticket = log_->TakeStored(sequence);
-  if (!ticket) return;
+  const std::optional<uint64_t> write_id = log_->TakeStored(sequence);
+  if (!write_id) return;
   status_.set_quiet(false);
-  driver_.OnStored(*ticket);
+  driver_.OnStored(*write_id);
   status_.RequestFlush();
 }
 

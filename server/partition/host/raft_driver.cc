@@ -57,10 +57,10 @@ void RaftDriver::Tick(uint64_t monotonic_ms) {
   if (!state_.IsLeader() || partition_.admission().disk_full()) gates_.FailUndecided();
 }
 
-void RaftDriver::OnStored(uint64_t ticket) {
+void RaftDriver::OnStored(uint64_t write_id) {
   entry_.Seal();  // Stored entries may commit, and a commit may end leadership.
   if (state_.IsLeader()) state_.replica().Tick(state_.monotonic_ms());  // It times its disk.
-  state_.replica().OnStored(ticket);
+  state_.replica().OnStored(write_id);
   entry_.FollowLog();
 }
 

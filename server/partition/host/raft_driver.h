@@ -33,7 +33,7 @@ class RaftDriver final : public raft::StateMachine {
 
   void OnMessage(raft::NodeId from, const raft::Message& message);
   void Tick(uint64_t monotonic_ms);
-  void OnStored(uint64_t ticket);
+  void OnStored(uint64_t write_id);
   void Flush();  // Seals, then lets the replica store, send and apply.
   // Releases entries from memory. Call it after Flush, once the replica has started.
   void TrimWindow();

@@ -14,7 +14,7 @@ namespace {
 
 // The limit keeps the worker busy and bounds memory.
 constexpr int kSlicesInFlightMax = 4;
-constexpr size_t kPlacementsAtOnce = 1024;
+constexpr size_t kRelocationsAtOnce = 1024;
 constexpr size_t kHurriedSliceBytes = 512 << 10;
 // What a node's captures may preserve before they hurry, and before changes wait for them.
 constexpr size_t kHurriedBytes = 4 << 20;
@@ -28,7 +28,7 @@ struct CheckpointSaver::Running {
       capture;  // Owner's thread only; null once the keyspace is gone.
   std::unique_ptr<storage::CheckpointWriter> writer;  // The worker owns it during a step.
   storage::PlacingWriter* placing = nullptr;          // The same, if the store is tiered.
-  std::vector<storage::Placement> placements;         // They have yet to be applied.
+  std::vector<storage::Relocation> relocations;       // They have yet to be applied.
   storage::CheckpointInfo info;
   storage::Status
       status;  // First failure; written by the worker's steps, which run one after another.
@@ -58,8 +58,8 @@ struct CheckpointSaver::Running {
     if (opened) placing = opened->get();
     return take(std::move(opened));
   }
-  std::vector<storage::Placement> TakePlacements() const {
-    return placing != nullptr ? placing->TakePlacements() : std::vector<storage::Placement>();
+  std::vector<storage::Relocation> TakeRelocations() const {
+    return placing != nullptr ? placing->TakeRelocations() : std::vector<storage::Relocation>();
   }
 };
 
@@ -105,28 +105,28 @@ void CheckpointSaver::WriteSlice(storage::CaptureSlice slice) {
   running_->rows += slice.rows();
   ++running_->slices_in_flight;
   auto shared = std::make_shared<storage::CaptureSlice>(std::move(slice));
-  auto placed = std::make_shared<std::vector<storage::Placement>>();
+  auto placed = std::make_shared<std::vector<storage::Relocation>>();
   executor_.Run(
       [run = running_, shared, placed] {
         if (run->status) run->status = shared->WriteTo(*run->writer);
-        *placed = run->TakePlacements();
+        *placed = run->TakeRelocations();
       },
       [run = running_, shared, placed] {
-        std::ranges::move(*placed, std::back_inserter(run->placements));
+        std::ranges::move(*placed, std::back_inserter(run->relocations));
         run->bytes += shared->bytes();
         --run->slices_in_flight;
       });
 }
 
 // Returns false if some are left. A running script's undo log points to the items.
-bool CheckpointSaver::ApplyPlacements(size_t count_max) {
-  std::vector<storage::Placement>& placements = running_->placements;
-  if (placements.empty()) return true;
+bool CheckpointSaver::ApplyRelocations(size_t count_max) {
+  std::vector<storage::Relocation>& relocations = running_->relocations;
+  if (relocations.empty()) return true;
   if (state_.keyspace().has_undo_log()) return false;
-  const size_t count = std::min(count_max, placements.size());
-  running_->capture->Apply(std::span(placements).last(count));
-  placements.resize(placements.size() - count);
-  return placements.empty();
+  const size_t count = std::min(count_max, relocations.size());
+  running_->capture->Apply(std::span(relocations).last(count));
+  relocations.resize(relocations.size() - count);
+  return relocations.empty();
 }
 
 // Returns false if the capture must wait, or if the checkpoint has failed.
@@ -159,7 +159,7 @@ void CheckpointSaver::SetPreserved(size_t bytes) {
 }
 
 bool CheckpointSaver::Advance(size_t bytes_max) {
-  if (running_ == nullptr || !ApplyPlacements(kPlacementsAtOnce) || running_->finishing)
+  if (running_ == nullptr || !ApplyRelocations(kRelocationsAtOnce) || running_->finishing)
     return false;
   SetPreserved(running_->capture->preserved_bytes());
   if (pace_ != Pace::kUsual)
@@ -185,18 +185,18 @@ bool CheckpointSaver::Advance(size_t bytes_max) {
 
 void CheckpointSaver::FinishAndIngest() {
   running_->finishing = true;
-  auto placed = std::make_shared<std::vector<storage::Placement>>();
+  auto placed = std::make_shared<std::vector<storage::Relocation>>();
   executor_.Run(
       [run = running_, placed] {
         if (run->status) run->status = run->writer->Finish(run->info);
         if (run->status) run->status = run->writer->Ingest();
-        *placed = run->TakePlacements();
+        *placed = run->TakeRelocations();
         run->has_declined = run->placing != nullptr && run->placing->has_declined();
         run->writer.reset();
       },
       [this, run = running_, placed] {
         if (run->aborted) return;  // `this` may be gone.
-        std::ranges::move(*placed, std::back_inserter(run->placements));
+        std::ranges::move(*placed, std::back_inserter(run->relocations));
         Result result;
         if (!run->status) {
           // An incremental checkpoint reads its base, so its retry would fail too.
@@ -215,7 +215,7 @@ void CheckpointSaver::FinishAndIngest() {
 
 void CheckpointSaver::End(Result result) {
   // An item that does not know its row's location must be written again.
-  const bool has_placed = ApplyPlacements(SIZE_MAX);
+  const bool has_placed = ApplyRelocations(SIZE_MAX);
   if (result.outcome == Outcome::kDone) {
     if (has_placed) running_->capture->Succeed();
     if (running_->has_declined) state_.keyspace().tier().set_adopted(false);

@@ -25,7 +25,7 @@ CheckpointSchedule::CheckpointSchedule(HostStatus& status, Partition& partition,
       recovery_(recovery),
       membership_(membership),
       limits_(limits),
-      ticket_(limits == nullptr ? nullptr : &limits->checkpoints),
+      permit_(limits == nullptr ? nullptr : &limits->checkpoints),
       checkpoint_log_bytes_(checkpoint_log_bytes) {}
 
 void CheckpointSchedule::SetLive(const HostLiveOptions& live) {
@@ -39,7 +39,7 @@ void CheckpointSchedule::Tick() {
   // Without a majority, a deposed leader's checkpoint would wait forever for its last entry to
   // commit, and with it SAVE or a shutdown.
   const bool undecided = !state_.IsLeader() && state_.executed() > partition_.commit();
-  if (failed_ || concluding_ || undecided) ticket_.Return();
+  if (failed_ || concluding_ || undecided) permit_.Return();
   if (!undecided || concluding_) decided_ms_ = state_.monotonic_ms();
   if (state_.monotonic_ms() - decided_ms_ > kUndecidedMsMax) return saver_->AbortUncommitted();
   if (concluding_) return ContinueConcluding();
@@ -77,8 +77,8 @@ bool CheckpointSchedule::LogIsLong() {
 // Under an even load, the logs of all partitions become too long at the same time.
 void CheckpointSchedule::StartIfLogIsLong() {
   if (!is_wanted_ && (state_.monotonic_ms() < postponed_until_ms_ || !LogIsLong()))
-    return ticket_.Return();
-  if (ticket_.Admit() && !Start()) ticket_.Return();
+    return permit_.Return();
+  if (permit_.Admit() && !Start()) permit_.Return();
 }
 
 void CheckpointSchedule::Want() {
@@ -116,7 +116,7 @@ bool CheckpointSchedule::Advance(size_t bytes_max) {
 }
 
 void CheckpointSchedule::OnEnded(const CheckpointSaver::Result& result) {
-  ticket_.Return();
+  permit_.Return();
   if (result.outcome == CheckpointSaver::Outcome::kFailed) {
     failed_ = true;
     lacks_memory_ = result.lacks_memory;

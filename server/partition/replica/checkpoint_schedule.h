@@ -51,7 +51,7 @@ class CheckpointSchedule {
   raft::Position newest() const { return saver_ ? saver_->newest() : raft::Position(); }
   bool running() const { return saver_ && saver_->running(); }
   // Whether a checkpoint is due, and waits for those of other partitions.
-  bool waiting() const { return ticket_.taken() && !running(); }
+  bool waiting() const { return permit_.taken() && !running(); }
   CheckpointSaver::Progress progress() const {
     return saver_ ? saver_->progress() : CheckpointSaver::Progress();
   }
@@ -79,7 +79,7 @@ class CheckpointSchedule {
   const ReplicaRecovery& recovery_;
   GroupMembership& membership_;
   const NodeLimits* const limits_;
-  JobLimit::Ticket ticket_;
+  JobLimit::Permit permit_;
   uint64_t checkpoint_log_bytes_;
   uint64_t segment_bytes_max_ = 0;
   uint64_t began_ms_ = 0;

@@ -76,18 +76,18 @@ class LogBudget {
 class JobLimit {
  public:
   // One replica's position in the queue. Only that replica's thread uses it.
-  class Ticket {
+  class Permit {
    public:
-    explicit Ticket(JobLimit* limit) : limit_(limit) {}  // Null: there is no limit.
-    ~Ticket() { Return(); }
-    Ticket(const Ticket&) = delete;
-    Ticket& operator=(const Ticket&) = delete;
+    explicit Permit(JobLimit* limit) : limit_(limit) {}  // Null: there is no limit.
+    ~Permit() { Return(); }
+    Permit(const Permit&) = delete;
+    Permit& operator=(const Permit&) = delete;
 
     // Joins the queue, and returns true if the job may run. Call it until it does, or call Return.
     bool Admit() {
       if (limit_ == nullptr) return true;
       const std::lock_guard lock(limit_->mutex_);
-      std::vector<const Ticket*>& queue = limit_->queue_;
+      std::vector<const Permit*>& queue = limit_->queue_;
       if (!std::exchange(taken_, true)) queue.push_back(this);
       const auto admitted = static_cast<ptrdiff_t>(std::min(limit_->jobs_max_, queue.size()));
       return std::count(queue.begin(), queue.begin() + admitted, this) != 0;
@@ -113,7 +113,7 @@ class JobLimit {
  private:
   std::mutex mutex_;
   size_t jobs_max_ = 1;
-  std::vector<const Ticket*> queue_;  // The running jobs come first.
+  std::vector<const Permit*> queue_;  // The running jobs come first.
 };
 
 struct NodeLimits {

@@ -4,12 +4,12 @@
 
 namespace server {
 
-void PartitionLog::Store(uint64_t ticket, const std::optional<raft::HardState>& hard_state,
+void PartitionLog::Store(uint64_t write_id, const std::optional<raft::HardState>& hard_state,
                          std::span<const raft::Entry> entries) {
   uint64_t sequence = 0;
   if (hard_state) sequence = log_.AppendHardState(partition_, *hard_state);
   if (!entries.empty()) sequence = std::max(sequence, log_.AppendEntries(partition_, entries));
-  pending_.push_back({ticket, sequence});
+  pending_.push_back({write_id, sequence});
 }
 
 void PartitionLog::ResetTo(const raft::SnapshotInfo& info) { log_.Reset(partition_, info.last); }
@@ -33,12 +33,12 @@ std::vector<raft::Entry> PartitionLog::Read(raft::Index first, size_t bytes_max)
 }
 
 std::optional<uint64_t> PartitionLog::TakeStored(uint64_t sequence) {
-  std::optional<uint64_t> ticket;
+  std::optional<uint64_t> write_id;
   while (!pending_.empty() && pending_.front().sequence <= sequence) {
-    ticket = pending_.front().ticket;
+    write_id = pending_.front().write_id;
     pending_.pop_front();
   }
-  return ticket;
+  return write_id;
 }
 
 }  // namespace server

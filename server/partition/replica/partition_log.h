@@ -12,13 +12,13 @@
 
 namespace server {
 
-// Connects a replica to the shard's log, and maps log sequences to the replica's tickets.
+// Connects a replica to the shard's log, and maps log sequences to the replica's write ids.
 class PartitionLog final : public raft::LogStorage {
  public:
   PartitionLog(storage::SharedLog& log, storage::PartitionId partition)
       : log_(log), partition_(partition) {}
 
-  void Store(uint64_t ticket, const std::optional<raft::HardState>& hard_state,
+  void Store(uint64_t write_id, const std::optional<raft::HardState>& hard_state,
              std::span<const raft::Entry> entries) override;
   void ResetTo(const raft::SnapshotInfo& info) override;
   std::optional<raft::Term> TermAt(raft::Index index) const override;
@@ -28,7 +28,7 @@ class PartitionLog final : public raft::LogStorage {
   // existed before the replica was re-created.
   void IgnoreConfigurationsTo(raft::Index index) { no_configurations_to_ = index; }
 
-  // Returns the last ticket that `sequence` covers, or nullopt if it covers no new one.
+  // Returns the last write id that `sequence` covers, or nullopt if it covers no new one.
   std::optional<uint64_t> TakeStored(uint64_t sequence);
   bool has_pending() const { return !pending_.empty(); }
 
@@ -37,7 +37,7 @@ class PartitionLog final : public raft::LogStorage {
 
  private:
   struct Pending {
-    uint64_t ticket;
+    uint64_t write_id;
     uint64_t sequence;
   };
 
@@ -53,9 +53,9 @@ class NoLog final : public raft::LogStorage {
  public:
   explicit NoLog(LogSpool& spool) : spool_(spool) {}
 
-  void Store(uint64_t ticket, const std::optional<raft::HardState>& hard_state,
+  void Store(uint64_t write_id, const std::optional<raft::HardState>& hard_state,
              std::span<const raft::Entry>) override {
-    stored_ = ticket;
+    stored_ = write_id;
     has_hard_state_ = has_hard_state_ || hard_state;
   }
   void ResetTo(const raft::SnapshotInfo&) override { spool_.Clear(); }

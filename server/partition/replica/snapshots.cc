@@ -21,7 +21,7 @@ Snapshots::Snapshots(HostStatus& status, Partition& partition, CheckpointSaver* 
       limits_(environment.limits),
       logged_(environment.log != nullptr),
       chunk_bytes_(chunk_bytes),
-      ticket_(environment.limits == nullptr ? nullptr : &environment.limits->snapshots) {}
+      permit_(environment.limits == nullptr ? nullptr : &environment.limits->snapshots) {}
 
 void Snapshots::Tick(uint64_t monotonic_ms) {
   // The core repeats its request with each heartbeat that the follower answers.
@@ -29,7 +29,7 @@ void Snapshots::Tick(uint64_t monotonic_ms) {
   if (sender_) sender_->Tick(monotonic_ms);
   DropFinishedSender();
   RetryUnserved();
-  if (!sender_ && monotonic_ms - requested_ms_ > kRequestTimeoutMs) ticket_.Return();
+  if (!sender_ && monotonic_ms - requested_ms_ > kRequestTimeoutMs) permit_.Return();
   if (receiver_) receiver_->Tick(monotonic_ms);
   DropKeptIfUseless();
   DropLateReceiver();
@@ -41,7 +41,7 @@ void Snapshots::DropFinishedSender() {
   const bool runs = !sender_->ended() && sender_->term() == state_.term();
   if (runs && MayNeedSnapshot(sender_->follower())) return;
   sender_.reset();
-  ticket_.Return();
+  permit_.Return();
 }
 
 // The core waits for a transfer's result without a deadline, because only the sender sees progress.
@@ -91,7 +91,7 @@ void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
   }
   // Moves have their own limits, and may be so slow that they would block the restores.
   requested_ms_ = state_.monotonic_ms();
-  if (!IsMove(follower) && !ticket_.Admit()) {
+  if (!IsMove(follower) && !permit_.Admit()) {
     return state_.replica().SnapshotSent(follower, false);
   }
   checkpoint_wanted_ = saver_->damaged() || (!logged_ && !LogReachesCheckpoint());
@@ -109,7 +109,7 @@ void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
       !is_repair && !status_.owner().NodeLacks(NodeOf(follower), Feature::kUnreadable);
   SnapshotSender::Pace pace;
   if (IsMove(follower)) {
-    ticket_.Return();  // It was taken for another follower, which must wait for this transfer.
+    permit_.Return();  // It was taken for another follower, which must wait for this transfer.
     pace = [this](size_t bytes) { return status_.owner().TakeMoveBytes(bytes); };
   }
   sender_ = std::make_unique<SnapshotSender>(
@@ -128,7 +128,7 @@ void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
 }
 
 void Snapshots::OnSent(raft::NodeId follower, bool ok) {
-  ticket_.Return();
+  permit_.Return();
   delivered_to_ = ok ? follower : raft::kNobody;
   delivered_ms_ = state_.monotonic_ms();
   if (sender_->lacks_value() || (sender_->read_error() && state_.keyspace().has_cold_values())) {

@@ -86,7 +86,7 @@ class Snapshots {
   const NodeLimits* const limits_;
   const bool logged_;
   const size_t chunk_bytes_;
-  JobLimit::Ticket ticket_;    // Held from the first request until the transfer ends.
+  JobLimit::Permit permit_;    // Held from the first request until the transfer ends.
   uint64_t requested_ms_ = 0;  // The time of the last request.
   raft::NodeId delivered_to_ = raft::kNobody;  // The follower of the last complete transfer.
   uint64_t delivered_ms_ = 0;

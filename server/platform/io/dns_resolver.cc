@@ -58,7 +58,7 @@ AddressAnswer ReadAddresses(const ares_addrinfo& found) {
 
 }  // namespace
 
-struct DnsResolver::Ticket {
+struct DnsResolver::Context {
   DnsResolver& resolver;
   std::string name;
 };
@@ -78,7 +78,7 @@ DnsResolver::~DnsResolver() {
 void DnsResolver::AskSrv(const std::string& name, std::function<void(const SrvAnswer&)> done) {
   if (!Join(srv_, name, std::move(done))) return;
   ares_search(channel_, name.c_str(), kClassInternet, kTypeSrv, OnSrvReply,
-              new Ticket{*this, name});  // OnSrvReply is called exactly once and frees it.
+              new Context{*this, name});  // OnSrvReply is called exactly once and frees it.
 }
 
 void DnsResolver::AskAddresses(const std::string& name,
@@ -90,7 +90,7 @@ void DnsResolver::AskAddresses(const std::string& name,
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
   ares_getaddrinfo(channel_, name.c_str(), nullptr, &hints, OnAddressReply,
-                   new Ticket{*this, name});
+                   new Context{*this, name});
 }
 
 // Returns true if a query must be started, and false if one is in flight or `done` has been called.
@@ -199,8 +199,8 @@ void DnsResolver::OnSocket(int fd, bool readable, bool writable) {
   uv_poll_start(poll.get(), (readable ? UV_READABLE : 0) | (writable ? UV_WRITABLE : 0), on_event);
 }
 
-void DnsResolver::OnSrvReply(void* ticket, int status, int, unsigned char* bytes, int size) {
-  const std::unique_ptr<Ticket> own(static_cast<Ticket*>(ticket));
+void DnsResolver::OnSrvReply(void* context, int status, int, unsigned char* bytes, int size) {
+  const std::unique_ptr<Context> own(static_cast<Context*>(context));
   if (IsEnding(status)) return;  // No caller is waiting.
   SrvAnswer answer;
   if (status == ARES_SUCCESS) {
@@ -211,8 +211,8 @@ void DnsResolver::OnSrvReply(void* ticket, int status, int, unsigned char* bytes
   Complete(own->resolver.srv_, own->name, answer);
 }
 
-void DnsResolver::OnAddressReply(void* ticket, int status, int, ares_addrinfo* found) {
-  const std::unique_ptr<Ticket> own(static_cast<Ticket*>(ticket));
+void DnsResolver::OnAddressReply(void* context, int status, int, ares_addrinfo* found) {
+  const std::unique_ptr<Context> own(static_cast<Context*>(context));
   AddressAnswer answer{.outcome = OutcomeOf(status), .why = ares_strerror(status)};
   if (status == ARES_SUCCESS) answer = ReadAddresses(*found);
   if (found != nullptr) ares_freeaddrinfo(found);

@@ -57,7 +57,7 @@ class DnsResolver final : public discovery::Resolver {
   };
   template <typename Answer>
   using Questions = std::map<std::string, Question<Answer>>;
-  struct Ticket;  // The context of a c-ares callback.
+  struct Context;  // The context of a c-ares callback.
 
   template <typename Answer>
   bool Join(Questions<Answer>& questions, const std::string& name,
@@ -70,8 +70,8 @@ class DnsResolver final : public discovery::Resolver {
   bool Open(std::string& why);
   bool SystemChanged();
   void OnSocket(int fd, bool readable, bool writable);
-  static void OnSrvReply(void* ticket, int status, int timeouts, unsigned char* bytes, int size);
-  static void OnAddressReply(void* ticket, int status, int timeouts, ares_addrinfo* found);
+  static void OnSrvReply(void* context, int status, int timeouts, unsigned char* bytes, int size);
+  static void OnAddressReply(void* context, int status, int timeouts, ares_addrinfo* found);
   void OnTimer();
   void ResetChannel();
   size_t in_flight() const { return srv_.size() + addresses_.size(); }

@@ -151,8 +151,9 @@ void NodeRelay::CheckLeaders() {
   const ReplicaSet& set = roles_.set();
   if (!home_.settings().one_redis() || (set.master_is_up && Hears(set.master_id))) return;
   if (set.master_is_up) {
-    return logging::Warn("the leader at {} runs a long command, or lacks 'cluster-standalone yes'",
-                         set.master()->Address());
+    return logging::Warn(
+        "the leader at {} is starting, runs a long command, or lacks 'cluster-view one-redis'",
+        set.master()->Address());
   }
   home_.clients().ForEachSession(
       [](Session& session, std::string&) {

@@ -43,17 +43,17 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   storage::ValueTier& tier = keyspace.tier();
   std::vector<const storage::ItemHead*> missing;
   size_t bytes = 0;
-  std::vector<storage::ValueTicket> suspects;
+  std::vector<storage::ValueHandle> suspects;
   ForEachOf(command, [&](int, const storage::ItemHead& item) {
     if (!tier.IsAtHand(item)) {
       missing.push_back(&item);
       bytes += item.location().value_bytes();
-    } else if (storage::ValueTicket suspect = tier.SuspectIfFailed(item)) {
+    } else if (storage::ValueHandle suspect = tier.SuspectIfFailed(item)) {
       suspects.push_back(std::move(suspect));
     }
   });
   if (!suspects.empty()) {
-    cold.tickets = std::move(suspects);  // Intact values would count against kFetchedBytesMax.
+    cold.handles = std::move(suspects);  // Intact values would count against kFetchedBytesMax.
     return false;
   }
   // New commands leave half of the room, or the postponed ones would have to fetch one by one.
@@ -62,7 +62,7 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   if (cold.is_postponed) return false;
   if (bytes > kUnaskedBytesMax && !ReserveReads(command, bytes)) return cold.wanted_bytes == 0;
   for (const storage::ItemHead* item : missing)
-    cold.tickets.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
+    cold.handles.push_back(tier.Fetch(*item, storage::Urgency::kCommand));
   return cold.have_arrived();
 }
 

@@ -67,7 +67,7 @@ void ReplicaTier::StartReads() {
   storage::Keyspace& keyspace = partition_.keyspace();
   storage::ValueTier& tier = keyspace.tier();
   std::erase_if(anticipated_, [&](const Anticipated& each) {
-    if (!each.ticket->has_arrived) return false;
+    if (!each.handle->has_arrived) return false;
     storage::ItemHead* item = keyspace.database(each.database).Find(keyspace.Hash(each.key));
     // The command that needs the value reports a failure.
     if (item != nullptr && tier.IsAtHand(*item))
@@ -281,7 +281,7 @@ bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
   repair_.TakeAnswers();
   const raft::Position position{entry.term, entry.index};
   if (std::exchange(entry_, position) != position) entry_values_.clear();
-  const auto has_arrived = [](const storage::ValueTicket& ticket) { return ticket->has_arrived; };
+  const auto has_arrived = [](const storage::ValueHandle& handle) { return handle->has_arrived; };
   if (!std::ranges::all_of(entry_values_, has_arrived)) return false;
   entry_memory_ = {};
   awaits_room_ = !FetchFor(entry);
@@ -298,9 +298,9 @@ bool ReplicaTier::HasValuesFor(const raft::Entry& entry) {
 // error to pass.
 bool ReplicaTier::ShouldReadAgain() {
   bool may_pass = false;
-  for (const storage::ValueTicket& ticket : entry_values_) {
-    if (ticket->value || ticket->value.error().code == storage::Code::kCorrupt) continue;
-    if (!storage::IsDiskFault(ticket->value.error())) return true;
+  for (const storage::ValueHandle& handle : entry_values_) {
+    if (handle->value || handle->value.error().code == storage::Code::kCorrupt) continue;
+    if (!storage::IsDiskFault(handle->value.error())) return true;
     may_pass = true;
   }
   if (!may_pass || partition_.eviction().policy().evicts_any()) return false;

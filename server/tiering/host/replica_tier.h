@@ -67,7 +67,7 @@ class ReplicaTier final : private storage::ValueReader {
   struct Anticipated {
     int database;
     std::string key;
-    storage::ValueTicket ticket;
+    storage::ValueHandle handle;
     storage::Urgency urgency;
   };
 
@@ -99,7 +99,7 @@ class ReplicaTier final : private storage::ValueReader {
   uint64_t next_scan_ms_ = 0;           // While memory is short.
   std::map<uint64_t, size_t> awaited_;  // Counts the reads of commands by the time of their start.
   raft::Position entry_;                // The one that entry_values_ are for.
-  std::vector<storage::ValueTicket> entry_values_;
+  std::vector<storage::ValueHandle> entry_values_;
   base::Reservation entry_memory_;       // For those that have not arrived.
   std::optional<uint64_t> room_due_ms_;  // Set while entries find no room for their values.
   bool awaits_room_ = false;

@@ -45,7 +45,7 @@ void ValueRepair::Tick() {
   TakeAnswers();
   const auto& suspects = partition_.keyspace().tier().suspects();
   asked_bytes_ = 0;
-  for (const auto& [key, ticket] : suspects) {
+  for (const auto& [key, handle] : suspects) {
     const storage::ItemHead* item = cases_[key].ask_due_ms > state_.slow_ms() ? Find(key) : nullptr;
     if (item != nullptr) asked_bytes_ += AnswerBytesOf(*item);
   }
@@ -107,7 +107,7 @@ bool ValueRepair::ReadsAgain(const storage::ItemHead& item, Case& state) {
   if (!state.check && state_.slow_ms() >= state.check_due_ms)
     state.check = partition_.keyspace().tier().Check(item);
   if (!state.check || !state.check->has_arrived) return false;
-  const storage::ValueTicket check = std::move(state.check);
+  const storage::ValueHandle check = std::move(state.check);
   if (check->value) return true;
   state.error = check->value.error();
   state.check_due_ms =

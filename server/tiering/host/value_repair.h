@@ -44,7 +44,7 @@ class ValueRepair {
 
     uint64_t record = 0;  // Location::id
     uint64_t since_ms = 0;
-    storage::ValueTicket check;
+    storage::ValueHandle check;
     uint64_t check_due_ms = 0;
     std::optional<storage::Error> error;
     size_t questions = 0;

@@ -23,8 +23,8 @@ void ValueScrub::Tick(storage::Keyspace& keyspace, uint64_t now_ms) {
 
 void ValueScrub::TakeResults(storage::Keyspace& keyspace) {
   std::erase_if(checked_, [&](const Checked& each) {
-    if (!each.ticket->has_arrived) return false;
-    if (each.ticket->value) return true;
+    if (!each.handle->has_arrived) return false;
+    if (each.handle->value) return true;
     const auto& [database, key] = each.key;
     if (const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key)))
       keyspace.tier().Suspect(*item);

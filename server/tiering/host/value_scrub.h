@@ -19,7 +19,7 @@ class ValueScrub {
  private:
   struct Checked {
     storage::KeyName key;
-    storage::ValueTicket ticket;
+    storage::ValueHandle handle;
   };
 
   void TakeResults(storage::Keyspace& keyspace);

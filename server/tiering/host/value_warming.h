@@ -31,9 +31,9 @@ class ValueWarming {
   struct Fetched {
     int database;
     std::string key;
-    storage::ValueTicket ticket;  // Null if the value is in memory.
+    storage::ValueHandle handle;  // Null if the value is in memory.
 
-    bool has_arrived() const { return !ticket || ticket->has_arrived; }
+    bool has_arrived() const { return !handle || handle->has_arrived; }
   };
   // The first walk takes the values that are worth more than the bar, and a second one those that
   // are worth as much. The bar is an item, because all worths sink as time passes.

@@ -66,10 +66,10 @@ bool WantedKeys::Encode(const storage::ItemHead& item, Request& request) {
     storage::EncodeValue(item.resident(), message.value);
     return true;
   }
-  if (!request.ticket || request.ticket->location.id() != item.location().id())
-    request.ticket = partition_.keyspace().tier().FetchEncoding(item);
-  if (!request.ticket->has_arrived) return false;
-  if (const storage::Result<std::string>& value = request.ticket->value) {
+  if (!request.handle || request.handle->location.id() != item.location().id())
+    request.handle = partition_.keyspace().tier().FetchEncoding(item);
+  if (!request.handle->has_arrived) return false;
+  if (const storage::Result<std::string>& value = request.handle->value) {
     storage::EncodeValueHead(item, message.value);
     message.value.append(*value, 1);
   } else {

@@ -27,7 +27,7 @@ class WantedKeys {
     raft::NodeId node;
     TierMessage message;
     uint64_t deadline_ms;
-    storage::ValueTicket ticket = nullptr;
+    storage::ValueHandle handle = nullptr;
     base::Reservation memory = {};
   };
 

@@ -207,7 +207,7 @@ void LockQueue::Tick(uint64_t now_ms) {
       continue;
     }
     is_disk = is_disk || cold.is_postponed || !cold.have_arrived() ||
-              (!cold.tickets.empty() && locks_.claims().empty());
+              (!cold.handles.empty() && locks_.claims().empty());
     command.answer(Outcome::Of(Outcome::Status::kLocked, is_disk ? kSlowDiskError : kLockedError));
   }
 }

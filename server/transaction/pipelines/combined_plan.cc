@@ -29,10 +29,10 @@ size_t MeasuredBytes(const ByPartition<StepReply>& granted) {
 }  // namespace
 
 template <typename Visit>
-void CombinedPlan::ForEachOpenPiece(const Visit& visit) const {
+void CombinedPlan::ForEachOpenPortion(const Visit& visit) const {
   for (const RunPtr& run : runs_) {
-    for (CommandRun::Piece& piece : run->pieces()) {
-      if (piece.state == CommandRun::Piece::State::kOpen) visit(*run, piece);
+    for (CommandRun::Portion& portion : run->portions()) {
+      if (portion.state == CommandRun::Portion::State::kOpen) visit(*run, portion);
     }
   }
 }
@@ -50,11 +50,11 @@ std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
 ByPartition<LockRequest> CombinedPlan::Begin() {
   ByPartition<LockRequest> locks;
   only_writes_ = true;
-  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
-    const Command& command = run.CommandOf(piece);
+  ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
+    const Command& command = run.CommandOf(portion);
     only_writes_ = only_writes_ && command.Has(kWrite);
-    std::vector<std::string>& keys = locks[piece.partition].claim.keys;
-    (void)ForEachKey(command, run.Read(piece).args, [&keys](std::string_view key) {
+    std::vector<std::string>& keys = locks[portion.partition].claim.keys;
+    (void)ForEachKey(command, run.Read(portion).args, [&keys](std::string_view key) {
       if (keys.empty() || keys.back() != key) keys.emplace_back(key);  // A hot key repeats.
     });
   });
@@ -74,25 +74,25 @@ ByPartition<LockRequest> CombinedPlan::Begin() {
 
 void CombinedPlan::AddProbes(ByPartition<LockRequest>& locks) const {
   bool takes_away = false;
-  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
-    const Command& command = run.CommandOf(piece);
+  ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
+    const Command& command = run.CommandOf(portion);
     takes_away = takes_away || MayTakeAway(command);
     if (command.Has(kWrite) && !command.Has(kReturnsValues)) return;
-    const std::vector<std::string_view>& args = run.Read(piece).args;
+    const std::vector<std::string_view>& args = run.Read(portion).args;
     if (RepliesOk(command, args)) return;
-    StoredCommand& probe = locks[piece.partition].probes.emplace_back(StoredCommand{
-        run.commands()[piece.command].database, {std::string(commands::kReplySize.name)}});
+    StoredCommand& probe = locks[portion.partition].probes.emplace_back(StoredCommand{
+        run.commands()[portion.command].database, {std::string(commands::kReplySize.name)}});
     probe.args.insert(probe.args.end(), args.begin(), args.end());
   });
   if (!takes_away) return;
   std::map<std::pair<uint32_t, int>, std::vector<std::string>> grown;  // By partition and database.
-  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
-    const Command& command = run.CommandOf(piece);
-    if (!MayServeBlocked(command) || RepliesOk(command, run.Read(piece).args)) return;
+  ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
+    const Command& command = run.CommandOf(portion);
+    if (!MayServeBlocked(command) || RepliesOk(command, run.Read(portion).args)) return;
     std::vector<std::string>& args =
-        grown[{piece.partition, run.commands()[piece.command].database}];
+        grown[{portion.partition, run.commands()[portion.command].database}];
     if (args.empty()) args.emplace_back(commands::kAwaitedKeys.name);
-    (void)ForEachKey(command, run.Read(piece).args,
+    (void)ForEachKey(command, run.Read(portion).args,
                      [&args](std::string_view key) { args.emplace_back(key); });
   });
   for (auto& [where, args] : grown)
@@ -101,8 +101,8 @@ void CombinedPlan::AddProbes(ByPartition<LockRequest>& locks) const {
 
 void CombinedPlan::Refuse(uint32_t partition, std::string_view refusal) {
   for (const RunPtr& run : runs_) {
-    const auto is_refused = [&](const CommandRun::Piece& piece) {
-      return piece.partition == partition && RefusalApplies(refusal, run->CommandOf(piece));
+    const auto is_refused = [&](const CommandRun::Portion& portion) {
+      return portion.partition == partition && RefusalApplies(refusal, run->CommandOf(portion));
     };
     run->FailWhere(is_refused, Outcome::Of(Outcome::Status::kRefused, refusal));
     run->PostponeBehindFailure();
@@ -114,19 +114,20 @@ void CombinedPlan::Refuse(uint32_t partition, std::string_view refusal) {
 void CombinedPlan::LetBlockedClientsGoFirst(uint32_t partition) {
   using Grower = std::pair<const CommandRun*, uint32_t>;  // The first unit that grew the key.
   std::map<std::string, Grower, std::less<>> grown;
-  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
-    if (piece.partition != partition) return;
-    const Command& command = run.CommandOf(piece);
+  ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
+    if (portion.partition != partition) return;
+    const Command& command = run.CommandOf(portion);
     bool overtakes = false;
-    (void)ForEachKey(command, run.Read(piece).args, [&](std::string_view key) {
+    (void)ForEachKey(command, run.Read(portion).args, [&](std::string_view key) {
       const auto found = grown.find(key);
       overtakes = overtakes || (found != grown.end() && MayTakeAway(command) &&
-                                found->second != Grower(&run, piece.unit));
+                                found->second != Grower(&run, portion.unit));
     });
-    if (overtakes) return run.PostponeFrom(piece.unit);
+    if (overtakes) return run.PostponeFrom(portion.unit);
     if (MayServeBlocked(command))
-      (void)ForEachKey(command, run.Read(piece).args,
-                       [&](std::string_view key) { grown.emplace(key, Grower(&run, piece.unit)); });
+      (void)ForEachKey(command, run.Read(portion).args, [&](std::string_view key) {
+        grown.emplace(key, Grower(&run, portion.unit));
+      });
   });
 }
 
@@ -146,12 +147,12 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
     if (std::ranges::count(reply.replies, kIsAwaited) > 0) LetBlockedClientsGoFirst(partition);
   }
   Next next;
-  ForEachOpenPiece([&](CommandRun& run, const CommandRun::Piece& piece) {
-    Work& work = next.work[piece.partition];
-    const std::vector<std::string_view>& args = run.Read(piece).args;
-    needs_replies_ = needs_replies_ || !RepliesOk(run.CommandOf(piece), args);
+  ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
+    Work& work = next.work[portion.partition];
+    const std::vector<std::string_view>& args = run.Read(portion).args;
+    needs_replies_ = needs_replies_ || !RepliesOk(run.CommandOf(portion), args);
     work.resp_version = run.options.caller.resp_version;
-    work.commands.push_back({run.commands()[piece.command].database, {args.begin(), args.end()}});
+    work.commands.push_back({run.commands()[portion.command].database, {args.begin(), args.end()}});
   });
   return next;
 }
@@ -162,13 +163,13 @@ void CombinedPlan::OnFailed(std::span<const uint32_t> partitions) {
 }
 
 bool CombinedPlan::Regroup(std::span<const uint32_t> silent) {
-  const auto is_silent = [silent](const CommandRun::Piece& piece) {
-    return std::ranges::binary_search(silent, piece.partition);
+  const auto is_silent = [silent](const CommandRun::Portion& portion) {
+    return std::ranges::binary_search(silent, portion.partition);
   };
   std::vector<RunPtr> stuck;
   std::vector<RunPtr> free;
   for (const RunPtr& run : runs_)
-    (std::ranges::any_of(run->pieces(), is_silent) ? stuck : free).push_back(run);
+    (std::ranges::any_of(run->portions(), is_silent) ? stuck : free).push_back(run);
   if (stuck.empty() || free.empty()) return false;
   runs_.clear();
   context_.restart(std::move(free));
@@ -181,10 +182,10 @@ std::string CombinedPlan::Reply(ByPartition<std::vector<std::string>> replies) {
   const std::string ok = commands::OkReply();
   const std::string lost = commands::ErrorReply(kReplyLostError);
   ByPartition<size_t> used;
-  ForEachOpenPiece([&](CommandRun& run, CommandRun::Piece& piece) {
+  ForEachOpenPortion([&](CommandRun& run, CommandRun::Portion& portion) {
     const std::string& reply =
-        needs_replies_ ? replies[piece.partition].at(used[piece.partition]++) : ok;
-    run.SetReply(piece, reply.empty() ? lost : reply);
+        needs_replies_ ? replies[portion.partition].at(used[portion.partition]++) : ok;
+    run.SetReply(portion, reply.empty() ? lost : reply);
   });
   return ok;
 }
@@ -197,20 +198,20 @@ void CombinedPlan::End(const Outcome& outcome) {
       EndUnexecuted(*run, outcome);
       continue;
     }
-    if (!committed_) run->FailWhere([](const CommandRun::Piece&) { return true; }, outcome);
+    if (!committed_) run->FailWhere([](const CommandRun::Portion&) { return true; }, outcome);
     // A run that has given way to others entirely goes alone, so that it cannot starve.
-    const bool gave_way = run->pieces().front().state == CommandRun::Piece::State::kPostponed;
+    const bool gave_way = run->portions().front().state == CommandRun::Portion::State::kPostponed;
     run->EndRound(gave_way ? CommandRun::Way::kAlone : CommandRun::Way::kBatches);
   }
 }
 
 void CombinedPlan::EndUnexecuted(CommandRun& run, const Outcome& error) const {
-  const auto is_affected = [this](const CommandRun::Piece& piece) {
+  const auto is_affected = [this](const CommandRun::Portion& portion) {
     return failed_partitions_.empty() ||
-           std::ranges::binary_search(failed_partitions_, piece.partition);
+           std::ranges::binary_search(failed_partitions_, portion.partition);
   };
   if (error.status == Outcome::Status::kMisrouted ||
-      !std::ranges::any_of(run.pieces(), is_affected))
+      !std::ranges::any_of(run.portions(), is_affected))
     return run.EndRound(run.way());
   // Unless a partition is down, another client's commands may be the cause.
   if (runs_.size() > 1 && error.status != Outcome::Status::kNoLeader)

@@ -44,7 +44,7 @@ class CombinedPlan final : public Plan {
 
  private:
   template <typename Visit>
-  void ForEachOpenPiece(const Visit& visit) const;
+  void ForEachOpenPortion(const Visit& visit) const;
   void AddProbes(ByPartition<LockRequest>& locks) const;
   void Refuse(uint32_t partition, std::string_view refusal);
   void LetBlockedClientsGoFirst(uint32_t partition);

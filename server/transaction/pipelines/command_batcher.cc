@@ -10,7 +10,7 @@
 namespace server {
 namespace {
 
-using RunPiece = CommandRun::Piece;
+using RunPortion = CommandRun::Portion;
 using Result = BatchResult::Status;
 
 // Beyond it, the next run opens new batches.
@@ -21,36 +21,36 @@ constexpr uint64_t kFollowLeaderAfterMs = 100;
 constexpr uint64_t kResultsTimeoutMs = 10'000;
 constexpr size_t kMissesAtOnceMax = 16;
 
-constexpr auto kEveryPiece = [](const CommandRun&, const RunPiece&) { return true; };
+constexpr auto kEveryPortion = [](const CommandRun&, const RunPortion&) { return true; };
 
 // Whether a value that was read within the last `elapsed_ms` was current before them. The margin is
 // for rounding, and for the difference in clock rates that leases allow.
-bool Predates(const RunPiece& piece, uint64_t elapsed_ms) {
-  return 9 * uint64_t{piece.age_ms} >= 10 * (elapsed_ms + 1);
+bool Predates(const RunPortion& portion, uint64_t elapsed_ms) {
+  return 9 * uint64_t{portion.age_ms} >= 10 * (elapsed_ms + 1);
 }
 
 bool HasFailed(Result status) {
   return status == Result::kNotExecuted || status == Result::kUnknown;
 }
 
-void KeepAge(const BatchResult& result, RunPiece& piece) {
-  piece.age_ms = result.age_ms;
-  piece.term = result.term;
-  piece.written = result.written;
+void KeepAge(const BatchResult& result, RunPortion& portion) {
+  portion.age_ms = result.age_ms;
+  portion.term = result.term;
+  portion.written = result.written;
 }
 
-void TakeResult(const BatchResult& result, CommandRun& run, RunPiece& piece) {
+void TakeResult(const BatchResult& result, CommandRun& run, RunPortion& portion) {
   const bool ran = result.status == Result::kRan;
   const bool has_failed = HasFailed(result.status);
   if (run.batches.rechecks) {
-    if (ran && result.term == piece.term && result.written == piece.written) return;
-    piece.state = RunPiece::State::kOpen;
+    if (ran && result.term == portion.term && result.written == portion.written) return;
+    portion.state = RunPortion::State::kOpen;
     run.batches.must_wait = true;
   } else if (ran) {
-    run.SetReply(piece, result.reply);
-    KeepAge(result, piece);
+    run.SetReply(portion, result.reply);
+    KeepAge(result, portion);
   } else if (has_failed && run.writes()) {  // Even a read would overtake the writes behind it.
-    run.SetReply(piece, result.reply,
+    run.SetReply(portion, result.reply,
                  result.status == Result::kUnknown ? Outcome::Status::kUnknown
                                                    : Outcome::Status::kNotExecuted);
   } else if (result.status != Result::kSkipped) {
@@ -59,31 +59,32 @@ void TakeResult(const BatchResult& result, CommandRun& run, RunPiece& piece) {
   }
 }
 
-// The piece keeps the age that the leader has sent.
-void TakeRepeated(const BatchResult& result, CommandRun& run, RunPiece& piece) {
-  if (result.status == Result::kRan) return run.SetReply(piece, result.reply);
+// The portion keeps the age that the leader has sent.
+void TakeRepeated(const BatchResult& result, CommandRun& run, RunPortion& portion) {
+  if (result.status == Result::kRan) return run.SetReply(portion, result.reply);
   run.batches.lost_read = run.batches.missed_replica = true;
 }
 
-// Returns the pieces of the units before the first one that has not run, and reopens the rest. A
+// Returns the portions of the units before the first one that has not run, and reopens the rest. A
 // later read must not be older than an earlier one that runs again.
-std::span<RunPiece> KeepPrefix(CommandRun& run) {
-  const std::span<RunPiece> pieces = run.pieces();
-  auto end = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
-  if (end == pieces.end()) return pieces;
-  end = std::ranges::find(pieces, end->unit, &RunPiece::unit);
-  for (RunPiece& piece : std::span(end, pieces.end())) piece.state = RunPiece::State::kOpen;
-  return {pieces.begin(), end};
+std::span<RunPortion> KeepPrefix(CommandRun& run) {
+  const std::span<RunPortion> portions = run.portions();
+  auto end = std::ranges::find(portions, RunPortion::State::kOpen, &RunPortion::state);
+  if (end == portions.end()) return portions;
+  end = std::ranges::find(portions, end->unit, &RunPortion::unit);
+  for (RunPortion& portion : std::span(end, portions.end()))
+    portion.state = RunPortion::State::kOpen;
+  return {portions.begin(), end};
 }
 
 }  // namespace
 
 void CommandBatcher::Add(const RunPtr& run) {
   assert(!run->writes() || !run->needs_one_instant());
-  const auto leaves = [&](const RunPiece& piece) {
-    return context_.env.batches.Locate(piece.partition, run->options.local).remote();
+  const auto leaves = [&](const RunPortion& portion) {
+    return context_.env.batches.Locate(portion.partition, run->options.local).remote();
   };
-  if (run->writes() && run->options.needs_receipts && std::ranges::any_of(run->pieces(), leaves))
+  if (run->writes() && run->options.needs_receipts && std::ranges::any_of(run->portions(), leaves))
     return AddAsCalls(run);
   // A read that a replica fails to repeat must run again, so no write may follow it.
   run->batches = {.began_ms = context_.env.time.monotonic_ms,
@@ -93,27 +94,30 @@ void CommandBatcher::Add(const RunPtr& run) {
 
 void CommandBatcher::AddAsCalls(const RunPtr& run) {
   assert(!run->needs_one_instant());
-  run->batches = {.unanswered = run->pieces().size()};
+  run->batches = {.unanswered = run->portions().size()};
   context_.sender.Post([this, run] {
-    for (RunPiece& piece : run->pieces()) {
-      const CommandList::Item& item = run->commands()[piece.command];
-      PartitionCall call = CallOf(*item.command, run->Read(piece).args, item.database, 2);
+    for (RunPortion& portion : run->portions()) {
+      const CommandList::Item& item = run->commands()[portion.command];
+      PartitionCall call = CallOf(*item.command, run->Read(portion).args, item.database, 2);
       SetCaller(call, run->options.caller, /*may_span=*/false);
-      call.caller.slot_epoch = piece.slot_epoch;
-      context_.sender.Submit(piece.partition, DeferredOf(std::move(call), item.slot),
-                             [this, run, &piece](const Outcome& outcome) {
+      call.caller.slot_epoch = portion.slot_epoch;
+      context_.sender.Submit(portion.partition, DeferredOf(std::move(call), item.slot),
+                             [this, run, &portion](const Outcome& outcome) {
                                if (outcome.status != Outcome::Status::kMisrouted)
-                                 run->SetReply(piece, outcome.reply, outcome.status);
+                                 run->SetReply(portion, outcome.reply, outcome.status);
                                if (--run->batches.unanswered == 0) OnCallsAnswered(run);
                              });
     }
   });
 }
 
-// The pieces that are still open were misrouted.
+// The portions that are still open were misrouted.
 void CommandBatcher::OnCallsAnswered(const RunPtr& run) {
-  const auto is_open = [](const RunPiece& piece) { return piece.state == RunPiece::State::kOpen; };
-  if (std::ranges::none_of(run->pieces(), is_open)) return run->EndRound(CommandRun::Way::kBatches);
+  const auto is_open = [](const RunPortion& portion) {
+    return portion.state == RunPortion::State::kOpen;
+  };
+  if (std::ranges::none_of(run->portions(), is_open))
+    return run->EndRound(CommandRun::Way::kBatches);
   const auto again = [run] { run->EndRound(CommandRun::Way::kBatches); };
   const auto fail = [=](const Outcome& error) {
     run->FailWhere(is_open, error);
@@ -122,20 +126,20 @@ void CommandBatcher::OnCallsAnswered(const RunPtr& run) {
   context_.sender.AwaitNextMap(run->map_version(), {again, fail});
 }
 
-// All pieces of a run for one partition share a batch, which keeps their order.
+// All portions of a run for one partition share a batch, which keeps their order.
 void CommandBatcher::Append(const RunPtr& run, BatchWants wants) {
   bool is_full = false;
-  for (RunPiece& piece : run->pieces()) {
-    if (run->batches.rechecks && piece.state != RunPiece::State::kRan) continue;
+  for (RunPortion& portion : run->portions()) {
+    if (run->batches.rechecks && portion.state != RunPortion::State::kRan) continue;
     // A cached route may name another node, although this one leads by now.
     const bool local = run->options.local || (run->writes() && run->options.needs_receipts);
-    CommandBatch& batch = OpenBatchFor(piece.partition, local);
+    CommandBatch& batch = OpenBatchFor(portion.partition, local);
     if (batch.runs.empty() || batch.runs.back() != run) {
       batch.runs.push_back(run);
       const ReplicaUse use = run->batches.uses_replicas ? batch.replica_use : ReplicaUse::kNever;
       PutBatchCaller(run->options.caller, {wants, use}, batch.commands);
     }
-    Put(batch, *run, piece);
+    Put(batch, *run, portion);
     is_full = is_full || batch.commands.size() >= kBatchBytesMax;
   }
   assert(run->batches.unanswered > 0);
@@ -143,25 +147,27 @@ void CommandBatcher::Append(const RunPtr& run, BatchWants wants) {
 }
 
 // The run must be the batch's last.
-inline void CommandBatcher::Put(CommandBatch& batch, CommandRun& run, RunPiece& piece) {
-  PutBatchCommand({static_cast<uint32_t>(batch.entries.size()), piece.partition,
-                   run.commands()[piece.command].database, run.RawOf(piece), piece.slot_epoch},
-                  batch.commands);
-  batch.entries.push_back({&piece, static_cast<uint32_t>(batch.runs.size() - 1)});
+inline void CommandBatcher::Put(CommandBatch& batch, CommandRun& run, RunPortion& portion) {
+  PutBatchCommand(
+      {static_cast<uint32_t>(batch.entries.size()), portion.partition,
+       run.commands()[portion.command].database, run.RawOf(portion), portion.slot_epoch},
+      batch.commands);
+  batch.entries.push_back({&portion, static_cast<uint32_t>(batch.runs.size() - 1)});
   ++batch.unanswered;
   ++run.batches.unanswered;
 }
 
-void CommandBatcher::RepeatOnReplica(const RunPtr& run, RunPiece& piece,
+void CommandBatcher::RepeatOnReplica(const RunPtr& run, RunPortion& portion,
                                      const BatchResult& result) {
-  const std::optional<ReadProof> proof = base::DecodeFields<ReadProof>(result.reply);
-  KeepAge(result, piece);
-  CommandBatch& batch = OpenBatchFor(piece.partition, /*local=*/true);
+  const std::optional<ReadVoucher> voucher = base::DecodeFields<ReadVoucher>(result.reply);
+  KeepAge(result, portion);
+  CommandBatch& batch = OpenBatchFor(portion.partition, /*local=*/true);
   batch.runs.push_back(run);
-  PutBatchCaller(run->options.caller,
-                 {.wants = BatchWants::kRepeatedReplies, .proof = proof.value_or(ReadProof())},
-                 batch.commands);
-  Put(batch, *run, piece);
+  PutBatchCaller(
+      run->options.caller,
+      {.wants = BatchWants::kRepeatedReplies, .voucher = voucher.value_or(ReadVoucher())},
+      batch.commands);
+  Put(batch, *run, portion);
   batch.entries.back().repeats = true;
 }
 
@@ -208,7 +214,7 @@ void CommandBatcher::Send() {
   }
   unsent_.clear();
   CloseBatches();
-  for (CommandBatch* batch : refused) Fail(*batch, Result::kDeclined, kEveryPiece);
+  for (CommandBatch* batch : refused) Fail(*batch, Result::kDeclined, kEveryPortion);
 }
 
 void CommandBatcher::OnResults(std::string_view bytes) {
@@ -227,22 +233,22 @@ void CommandBatcher::OnResults(std::string_view bytes) {
 void CommandBatcher::Take(CommandBatch& batch, const BatchResult& result) {
   if (result.index >= batch.entries.size()) return;
   CommandBatch::Entry& entry = batch.entries[result.index];
-  if (entry.piece == nullptr) return;
+  if (entry.portion == nullptr) return;
   const RunPtr& run = batch.runs[entry.run];
   const bool has_reply =
       result.status == Result::kRan ? !run->batches.rechecks : HasFailed(result.status);
   if (has_reply && result.reply.empty()) return;
-  const bool is_proven = result.status == Result::kProven;
-  if (is_proven && (!run->batches.uses_replicas || entry.repeats)) return;
-  RunPiece& piece = *std::exchange(entry.piece, nullptr);
-  if (is_proven) {
-    RepeatOnReplica(run, piece, result);
+  const bool is_vouched = result.status == Result::kVouched;
+  if (is_vouched && (!run->batches.uses_replicas || entry.repeats)) return;
+  RunPortion& portion = *std::exchange(entry.portion, nullptr);
+  if (is_vouched) {
+    RepeatOnReplica(run, portion, result);
   } else if (entry.repeats) {
     ++(result.status == Result::kRan ? context_.counts.replica_reads
                                      : context_.counts.missed_replica_reads);
-    TakeRepeated(result, *run, piece);
+    TakeRepeated(result, *run, portion);
   } else {
-    TakeResult(result, *run, piece);
+    TakeResult(result, *run, portion);
   }
   if (--run->batches.unanswered == 0) OnAllAnswered(run);
   if (--batch.unanswered > 0) return;
@@ -255,11 +261,11 @@ void CommandBatcher::Take(CommandBatch& batch, const BatchResult& result) {
 }
 
 void CommandBatcher::Fail(CommandBatch& batch, Result status,
-                          base::FunctionRef<bool(const CommandRun&, const RunPiece&)> fails) {
+                          base::FunctionRef<bool(const CommandRun&, const RunPortion&)> fails) {
   const Outcome unknown = Outcome::Of(Outcome::Status::kUnknown);
   for (uint32_t index = 0; batch.in_flight && index < batch.entries.size(); ++index) {
     const CommandBatch::Entry entry = batch.entries[index];
-    if (entry.piece != nullptr && fails(*batch.runs[entry.run], *entry.piece))
+    if (entry.portion != nullptr && fails(*batch.runs[entry.run], *entry.portion))
       Take(batch, {.index = index, .status = status, .reply = unknown.reply});
   }
 }
@@ -267,7 +273,7 @@ void CommandBatcher::Fail(CommandBatch& batch, Result status,
 // These two index batches_, because a run may open further batches meanwhile.
 void CommandBatcher::Abandon(raft::NodeId node) {
   for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
-    if (batches_[slot].to.node == node) Fail(batches_[slot], Result::kUnknown, kEveryPiece);
+    if (batches_[slot].to.node == node) Fail(batches_[slot], Result::kUnknown, kEveryPortion);
   }
 }
 
@@ -277,9 +283,9 @@ void CommandBatcher::Tick() {
     CommandBatch& batch = batches_[slot];
     const uint64_t waited_ms = context_.env.time.slow_ms() - batch.sent_ms;
     if (!batch.in_flight || !batch.to.remote() || waited_ms < kFollowLeaderAfterMs) continue;
-    Fail(batch, Result::kUnknown, [&](const CommandRun& run, const RunPiece& piece) {
+    Fail(batch, Result::kUnknown, [&](const CommandRun& run, const RunPortion& portion) {
       return waited_ms >= kResultsTimeoutMs ||
-             (!run.writes() && context_.env.batches.Locate(piece.partition, false) != batch.to);
+             (!run.writes() && context_.env.batches.Locate(portion.partition, false) != batch.to);
     });
   }
 }
@@ -293,8 +299,8 @@ bool CommandBatcher::Awaits(raft::NodeId node) const {
 void CommandBatcher::OnAllAnswered(const RunPtr& run) {
   if (run->needs_one_instant()) {
     const uint64_t elapsed_ms = context_.env.time.monotonic_ms - run->batches.began_ms;
-    const auto predates = [elapsed_ms](const RunPiece& piece) {
-      return Predates(piece, elapsed_ms);
+    const auto predates = [elapsed_ms](const RunPortion& portion) {
+      return Predates(portion, elapsed_ms);
     };
     if (!std::ranges::all_of(KeepPrefix(*run), predates) && !run->batches.rechecks) {
       // If nothing has changed by then, all values were current between the two rounds.
@@ -307,10 +313,10 @@ void CommandBatcher::OnAllAnswered(const RunPtr& run) {
   } else if (run->batches.lost_read) {
     (void)KeepPrefix(*run);
   }
-  const std::span<const RunPiece> pieces = run->pieces();
-  const auto open = std::ranges::find(pieces, RunPiece::State::kOpen, &RunPiece::state);
-  if (open == pieces.end()) return run->EndRound(CommandRun::Way::kBatches);
-  const size_t answered = open->unit - pieces.front().unit;
+  const std::span<const RunPortion> portions = run->portions();
+  const auto open = std::ranges::find(portions, RunPortion::State::kOpen, &RunPortion::state);
+  if (open == portions.end()) return run->EndRound(CommandRun::Way::kBatches);
+  const size_t answered = open->unit - portions.front().unit;
   if (run->batches.missed_replica && !run->batches.must_wait)
     return run->EndRound(CommandRun::Way::kBatches);
   if (!run->batches.must_wait) run->Narrow(answered);

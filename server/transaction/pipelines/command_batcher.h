@@ -37,9 +37,9 @@ class CommandBatcher {
  private:
   struct CommandBatch {
     struct Entry {
-      CommandRun::Piece* piece;  // Null once it is answered.
-      uint32_t run;              // Index in `runs`.
-      bool repeats = false;      // It is repeated on this node's replica.
+      CommandRun::Portion* portion;  // Null once it is answered.
+      uint32_t run;                  // Index in `runs`.
+      bool repeats = false;          // It is repeated on this node's replica.
     };
 
     ShardAddress to;
@@ -60,14 +60,14 @@ class CommandBatcher {
   };
 
   void Append(const RunPtr& run, BatchWants wants);
-  static void Put(CommandBatch& batch, CommandRun& run, CommandRun::Piece& piece);
-  void RepeatOnReplica(const RunPtr& run, CommandRun::Piece& piece, const BatchResult& result);
+  static void Put(CommandBatch& batch, CommandRun& run, CommandRun::Portion& portion);
+  void RepeatOnReplica(const RunPtr& run, CommandRun::Portion& portion, const BatchResult& result);
   CommandBatch& OpenBatchFor(uint32_t partition, bool local);
   void CloseBatches();
   void Send();
   void Take(CommandBatch& batch, const BatchResult& result);
   void Fail(CommandBatch& batch, BatchResult::Status status,
-            base::FunctionRef<bool(const CommandRun&, const CommandRun::Piece&)> fails);
+            base::FunctionRef<bool(const CommandRun&, const CommandRun::Portion&)> fails);
   void OnAllAnswered(const RunPtr& run);
   void OnCallsAnswered(const RunPtr& run);
 

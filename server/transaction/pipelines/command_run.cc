@@ -15,11 +15,11 @@ namespace server {
 
 namespace {
 
-using PieceState = CommandRun::Piece::State;
+using PortionState = CommandRun::Portion::State;
 
-// Removes the leading pieces that agree in `field` from `rest`.
+// Removes the leading portions that agree in `field` from `rest`.
 template <typename T>
-std::span<T> TakeAlike(std::span<T>& rest, uint32_t CommandRun::Piece::*field) {
+std::span<T> TakeAlike(std::span<T>& rest, uint32_t CommandRun::Portion::*field) {
   size_t count = 1;
   while (count < rest.size() && rest[count].*field == rest[0].*field) ++count;
   return std::exchange(rest, rest.subspan(count)).first(count);
@@ -38,7 +38,7 @@ std::optional<uint16_t> CommandRun::SlotFor(const Command& command,
     slot = !slot || map.PartitionOf(*slot) == map.PartitionOf(its) ? its : kSeveralSlots;
   });
   if (slot != kSeveralSlots) return slot;
-  // A piece has only a key and its values, and no argument that all keys share.
+  // A portion has only a key and its values, and no argument that all keys share.
   const bool splits = command.Has(kEachKey) && command.keys.last == -1 &&
                       (args.size() - 1) % static_cast<size_t>(command.keys.step) == 0;
   return splits ? slot : std::nullopt;
@@ -49,7 +49,7 @@ void CommandRun::Clear() {
   commands_.Clear();
   ClearForReuse(units_);
   ClearForReuse(reply_bytes_);
-  ClearForReuse(pieces_);
+  ClearForReuse(portions_);
   ClearForReuse(parsed_.args);
   ClearForReuse(scratch_);
   options = {};
@@ -60,8 +60,8 @@ void CommandRun::Clear() {
   way_ = Way::kBatches;
 }
 
-// Units and pieces are filled in place. Copying a struct right after its fields were set stalls the
-// processor.
+// Units and portions are filled in place. Copying a struct right after its fields were set stalls
+// the processor.
 void CommandRun::BeginUnit(const Command& command, uint64_t reservation, bool discards) {
   assert(round_units_ == 0);
   if (units_.empty()) map_version_ = env_.map.version();
@@ -135,8 +135,8 @@ bool CommandRun::IsSeparated(size_t unit) const {
   return std::ranges::count(items, kSeparated, &CommandList::Item::slot) > 0;
 }
 
-std::optional<PartitionCall> CommandRun::CallInsteadOfPieces() {
-  if (!pieces_.empty()) return std::nullopt;
+std::optional<PartitionCall> CommandRun::CallInsteadOfPortions() {
+  if (!portions_.empty()) return std::nullopt;
   PartitionCall call;
   call.transaction = units_[taken_].is_transaction();
   for (size_t command = units_[taken_].first; command < EndOf(taken_); ++command) {
@@ -166,7 +166,7 @@ void CommandRun::BeginRound() {
   in_round_ = true;
   if (map_version_ != env_.map.version()) [[unlikely]]
     FollowMap();
-  pieces_.clear();
+  portions_.clear();
   round_units_ = 0;
   writes_ = needs_one_instant_ = false;
   const size_t window = way() == Way::kBatches ? window_ : std::min(window_, kWaitingUnitsMax);
@@ -174,23 +174,23 @@ void CommandRun::BeginRound() {
     const bool is_answered = units_[i].reply_size != 0;
     if (is_answered && options.ordered) break;  // It has failed.
     if (!is_answered && has_separated_ && IsSeparated(i)) break;
-    if (!is_answered) AddPieces(static_cast<uint32_t>(i));
+    if (!is_answered) AddPortions(static_cast<uint32_t>(i));
   }
   has_written_ = has_written_ || writes_;
-  const auto is_elsewhere = [this](const Piece& piece) {
-    return piece.partition != pieces_[0].partition;
+  const auto is_elsewhere = [this](const Portion& portion) {
+    return portion.partition != portions_[0].partition;
   };
-  if (options.ordered && std::ranges::any_of(pieces_, is_elsewhere)) needs_one_instant_ = true;
+  if (options.ordered && std::ranges::any_of(portions_, is_elsewhere)) needs_one_instant_ = true;
 }
 
-inline void CommandRun::AddPiece(uint32_t unit, uint32_t command, uint32_t key,
-                                 uint32_t partition) {
-  Piece& piece = pieces_.emplace_back();
-  piece.unit = unit;
-  piece.command = command;
-  piece.key = key;
-  piece.partition = partition;
-  piece.slot_epoch = env_.map.EpochOf(partition);
+inline void CommandRun::AddPortion(uint32_t unit, uint32_t command, uint32_t key,
+                                   uint32_t partition) {
+  Portion& portion = portions_.emplace_back();
+  portion.unit = unit;
+  portion.command = command;
+  portion.key = key;
+  portion.partition = partition;
+  portion.slot_epoch = env_.map.EpochOf(partition);
 }
 
 // A batch declines a kReadsIfFresh command that would write, but a transaction runs it.
@@ -199,7 +199,7 @@ inline bool CommandRun::Writes(const Command& command) const {
   return way() != Way::kBatches || (env_.notifies_misses && env_.notifies_misses());
 }
 
-void CommandRun::AddPieces(uint32_t unit) {
+void CommandRun::AddPortions(uint32_t unit) {
   ++round_units_;
   if (units_[unit].is_transaction()) needs_one_instant_ = true;
   const size_t end = EndOf(unit);
@@ -207,21 +207,21 @@ void CommandRun::AddPieces(uint32_t unit) {
     const CommandList::Item& item = commands_[command];
     writes_ = writes_ || Writes(*item.command);
     if (item.slot != kSeveralSlots) {
-      AddPiece(unit, command, /*key=*/0, env_.map.PartitionOf(item.slot));
+      AddPortion(unit, command, /*key=*/0, env_.map.PartitionOf(item.slot));
       continue;
     }
     needs_one_instant_ = true;
     const auto step = static_cast<uint32_t>(item.command->keys.step);
     for (uint32_t key = 1; key < commands_.CountArgs(command); key += step)
-      AddPiece(unit, command, key, env_.PartitionOf(commands_.Arg(command, key)));
+      AddPortion(unit, command, key, env_.PartitionOf(commands_.Arg(command, key)));
   }
 }
 
 void CommandRun::EndRound(Way next) {
   assert(in_round_);
   size_t answered = 0;
-  for (std::span<const Piece> rest = pieces_; !rest.empty();) {
-    const std::span<const Piece> its = TakeAlike(rest, &Piece::unit);
+  for (std::span<const Portion> rest = portions_; !rest.empty();) {
+    const std::span<const Portion> its = TakeAlike(rest, &Portion::unit);
     Unit& unit = units_[its[0].unit];
     Answer(unit, its);
     answered += unit.reply_size != 0 ? 1 : 0;
@@ -234,45 +234,46 @@ void CommandRun::EndRound(Way next) {
 
 void CommandRun::Narrow(size_t units) { window_ = std::max<size_t>(units, 1); }
 
-// Does nothing unless a piece has failed or all have run.
-void CommandRun::Answer(Unit& unit, std::span<const Piece> pieces) {
-  auto failed = std::ranges::find(pieces, PieceState::kFailed, &Piece::state);
-  const auto has_run = [](const Piece& piece) { return piece.state == PieceState::kRan; };
-  if (failed == pieces.end() && !std::ranges::all_of(pieces, has_run)) return;
+// Does nothing unless a portion has failed or all have run.
+void CommandRun::Answer(Unit& unit, std::span<const Portion> portions) {
+  auto failed = std::ranges::find(portions, PortionState::kFailed, &Portion::state);
+  const auto has_run = [](const Portion& portion) { return portion.state == PortionState::kRan; };
+  if (failed == portions.end() && !std::ranges::all_of(portions, has_run)) return;
   // A transaction that only reads waits for memory as a whole; see FindPostponed.
-  const auto lacks_memory = [this](const Piece& piece) {
-    return resp::WantedMemoryOf(ReplyOf(piece)) != 0;
+  const auto lacks_memory = [this](const Portion& portion) {
+    return resp::WantedMemoryOf(ReplyOf(portion)) != 0;
   };
-  if (has_errors_ && !has_written_ && failed == pieces.end() && unit.is_transaction())
-    failed = std::ranges::find_if(pieces, lacks_memory);
-  if (failed != pieces.end() || (pieces.size() == 1 && !unit.is_transaction())) {
-    const Piece& only = failed != pieces.end() ? *failed : pieces[0];
+  if (has_errors_ && !has_written_ && failed == portions.end() && unit.is_transaction())
+    failed = std::ranges::find_if(portions, lacks_memory);
+  if (failed != portions.end() || (portions.size() == 1 && !unit.is_transaction())) {
+    const Portion& only = failed != portions.end() ? *failed : portions[0];
     unit.status = only.failure;
     unit.reply_begin = only.reply_begin;
     unit.reply_size = only.reply_size;
     return;
   }
   size_t bytes = 0;
-  for (const Piece& piece : pieces) bytes += piece.reply_size;
-  // A large reply replaces its pieces. Behind them it would double the buffer, and be copied again.
+  for (const Portion& portion : portions) bytes += portion.reply_size;
+  // A large reply replaces its portions. Behind them it would double the buffer, and be copied
+  // again.
   if (bytes > base::kUnreservedBytes && bytes == reply_bytes_.size()) {
     constexpr size_t kHeaderBytesMax = 16;
     std::string joined;
     joined.reserve(bytes + kHeaderBytesMax);
-    AppendUnit(unit, pieces, joined);
+    AppendUnit(unit, portions, joined);
     reply_bytes_.swap(joined);
     unit.reply_begin = 0;
   } else {
     unit.reply_begin = reply_bytes_.size();
-    AppendUnit(unit, pieces, reply_bytes_);
+    AppendUnit(unit, portions, reply_bytes_);
   }
   unit.reply_size = reply_bytes_.size() - unit.reply_begin;
 }
 
-void CommandRun::AppendUnit(const Unit& unit, std::span<const Piece> pieces, std::string& out) {
-  if (unit.is_transaction()) resp::Writer(out, 2).Array(pieces.back().command - unit.first + 1);
-  while (!pieces.empty()) {
-    const std::span<const Piece> its = TakeAlike(pieces, &Piece::command);
+void CommandRun::AppendUnit(const Unit& unit, std::span<const Portion> portions, std::string& out) {
+  if (unit.is_transaction()) resp::Writer(out, 2).Array(portions.back().command - unit.first + 1);
+  while (!portions.empty()) {
+    const std::span<const Portion> its = TakeAlike(portions, &Portion::command);
     const size_t begin = out.size();
     AppendJoined(its, out);
     if (unit.is_transaction())
@@ -281,46 +282,48 @@ void CommandRun::AppendUnit(const Unit& unit, std::span<const Piece> pieces, std
   }
 }
 
-// The pieces of MGET are arrays of one value, those of DEL are counts, and those of MSET are alike.
-void CommandRun::AppendJoined(std::span<const Piece> pieces, std::string& out) {
+// The portions of MGET are arrays of one value, those of DEL are counts, and those of MSET are
+// alike.
+void CommandRun::AppendJoined(std::span<const Portion> portions, std::string& out) {
   constexpr std::string_view kArrayOfOne = "*1\r\n";
-  const char kind = ReplyOf(pieces[0])[0];
-  const auto differs = [&](const Piece& piece) { return ReplyOf(piece)[0] != kind; };
-  const auto odd = std::ranges::find_if(pieces, differs);
+  const char kind = ReplyOf(portions[0])[0];
+  const auto differs = [&](const Portion& portion) { return ReplyOf(portion)[0] != kind; };
+  const auto odd = std::ranges::find_if(portions, differs);
   resp::Writer writer(out, 2);
-  if (pieces.size() == 1 || odd != pieces.end() || (kind != '*' && kind != ':')) {
-    const Piece& chosen =
-        odd == pieces.end() || resp::IsError(ReplyOf(pieces[0])) ? pieces[0] : *odd;
+  if (portions.size() == 1 || odd != portions.end() || (kind != '*' && kind != ':')) {
+    const Portion& chosen =
+        odd == portions.end() || resp::IsError(ReplyOf(portions[0])) ? portions[0] : *odd;
     out.append(reply_bytes_, chosen.reply_begin, chosen.reply_size);
   } else if (kind == '*') {
-    writer.Array(pieces.size());
-    for (const Piece& piece : pieces) {
-      const size_t skipped = std::min(kArrayOfOne.size(), piece.reply_size);
-      out.append(reply_bytes_, piece.reply_begin + skipped, piece.reply_size - skipped);
+    writer.Array(portions.size());
+    for (const Portion& portion : portions) {
+      const size_t skipped = std::min(kArrayOfOne.size(), portion.reply_size);
+      out.append(reply_bytes_, portion.reply_begin + skipped, portion.reply_size - skipped);
     }
   } else {
     int64_t sum = 0;
-    for (const Piece& piece : pieces)
-      sum += base::ParseNumber<uint8_t>(ReplyOf(piece).substr(1, piece.reply_size - 3)).value_or(0);
+    for (const Portion& portion : portions)
+      sum += base::ParseNumber<uint8_t>(ReplyOf(portion).substr(1, portion.reply_size - 3))
+                 .value_or(0);
     writer.Integer(sum);
   }
 }
 
-const resp::Parser::Command& CommandRun::Read(const Piece& piece) {
-  if (piece.key == 0) {
-    commands_.Read(piece.command, parsed_);
+const resp::Parser::Command& CommandRun::Read(const Portion& portion) {
+  if (portion.key == 0) {
+    commands_.Read(portion.command, parsed_);
     return parsed_;
   }
   parsed_.raw = {};
-  parsed_.args.assign(1, commands_.Arg(piece.command, 0));
-  for (size_t i = 0; i < static_cast<size_t>(CommandOf(piece).keys.step); ++i)
-    parsed_.args.push_back(commands_.Arg(piece.command, piece.key + i));
+  parsed_.args.assign(1, commands_.Arg(portion.command, 0));
+  for (size_t i = 0; i < static_cast<size_t>(CommandOf(portion).keys.step); ++i)
+    parsed_.args.push_back(commands_.Arg(portion.command, portion.key + i));
   return parsed_;
 }
 
-std::string_view CommandRun::RawOf(const Piece& piece) {
-  if (piece.key == 0) return commands_.Raw(piece.command);
-  const std::vector<std::string_view>& args = Read(piece).args;
+std::string_view CommandRun::RawOf(const Portion& portion) {
+  if (portion.key == 0) return commands_.Raw(portion.command);
+  const std::vector<std::string_view>& args = Read(portion).args;
   scratch_.clear();
   resp::Writer writer(scratch_, 2);
   writer.Array(args.size());
@@ -328,21 +331,21 @@ std::string_view CommandRun::RawOf(const Piece& piece) {
   return scratch_;
 }
 
-void CommandRun::SetReply(Piece& piece, std::string_view reply, Outcome::Status status) {
+void CommandRun::SetReply(Portion& portion, std::string_view reply, Outcome::Status status) {
   assert(!reply.empty());
-  piece.state = status == Outcome::Status::kReplied ? PieceState::kRan : PieceState::kFailed;
-  piece.failure = status;
-  piece.reply_begin = reply_bytes_.size();
-  const size_t end = piece.reply_begin + reply.size();
-  const bool asks = end / base::kUnreservedBytes != piece.reply_begin / base::kUnreservedBytes;
-  if (asks && piece.state == PieceState::kRan && reply.size() > resp::kShortReplyBytes)
+  portion.state = status == Outcome::Status::kReplied ? PortionState::kRan : PortionState::kFailed;
+  portion.failure = status;
+  portion.reply_begin = reply_bytes_.size();
+  const size_t end = portion.reply_begin + reply.size();
+  const bool asks = end / base::kUnreservedBytes != portion.reply_begin / base::kUnreservedBytes;
+  if (asks && portion.state == PortionState::kRan && reply.size() > resp::kShortReplyBytes)
       [[unlikely]] {
-    AppendIfMemory(CommandOf(piece), reply);
+    AppendIfMemory(CommandOf(portion), reply);
   } else {
     reply_bytes_ += reply;
   }
-  piece.reply_size = reply_bytes_.size() - piece.reply_begin;
-  if (resp::IsError({&reply_bytes_[piece.reply_begin], 1})) has_errors_ = true;
+  portion.reply_size = reply_bytes_.size() - portion.reply_begin;
+  if (resp::IsError({&reply_bytes_[portion.reply_begin], 1})) has_errors_ = true;
 }
 
 // The earlier replies count, because they are copied when the buffer grows and when they are taken.
@@ -377,7 +380,7 @@ void CommandRun::Reopen(size_t first) {
   const bool lacks_memory =
       unit.reply_size != 0 && resp::IsError({&reply_bytes_[unit.reply_begin], 1});
   for (Unit& each : std::span(units_).subspan(taken_ + first)) each.reply_size = 0;
-  // A unit of several pieces cannot be narrowed. As a call, it asks for more with each attempt.
+  // A unit of several portions cannot be narrowed. As a call, it asks for more with each attempt.
   if (unit.is_transaction() || (lacks_memory && commands_[unit.first].slot == kSeveralSlots)) {
     commands_.set_slot(unit.first, kSeparated);
     has_separated_ = true;
@@ -385,29 +388,29 @@ void CommandRun::Reopen(size_t first) {
   Narrow(1);
 }
 
-void CommandRun::FailWhere(base::FunctionRef<bool(const Piece&)> fails, const Outcome& failure) {
+void CommandRun::FailWhere(base::FunctionRef<bool(const Portion&)> fails, const Outcome& failure) {
   assert(failure.status != Outcome::Status::kReplied);
-  for (std::span<Piece> rest = pieces_; !rest.empty();) {
-    const std::span<Piece> its = TakeAlike(rest, &Piece::unit);
-    if (its[0].state != PieceState::kOpen || !std::ranges::any_of(its, fails)) continue;
-    for (Piece& piece : its) SetReply(piece, failure.reply, failure.status);
+  for (std::span<Portion> rest = portions_; !rest.empty();) {
+    const std::span<Portion> its = TakeAlike(rest, &Portion::unit);
+    if (its[0].state != PortionState::kOpen || !std::ranges::any_of(its, fails)) continue;
+    for (Portion& portion : its) SetReply(portion, failure.reply, failure.status);
   }
 }
 
 void CommandRun::PostponeBehindFailure() {
   if (!options.ordered) return;
-  const std::span behind(std::ranges::find(pieces_, PieceState::kFailed, &Piece::state),
-                         pieces_.end());
-  const auto is_open_write = [this](const Piece& piece) {
-    return piece.state == PieceState::kOpen && CommandOf(piece).Has(kWrite);
+  const std::span behind(std::ranges::find(portions_, PortionState::kFailed, &Portion::state),
+                         portions_.end());
+  const auto is_open_write = [this](const Portion& portion) {
+    return portion.state == PortionState::kOpen && CommandOf(portion).Has(kWrite);
   };
   if (std::ranges::any_of(behind, is_open_write)) PostponeFrom(behind.front().unit);
 }
 
 void CommandRun::PostponeFrom(uint32_t unit) {
-  for (Piece& piece : pieces_) {
-    if (piece.state == PieceState::kOpen && piece.unit >= unit)
-      piece.state = PieceState::kPostponed;
+  for (Portion& portion : portions_) {
+    if (portion.state == PortionState::kOpen && portion.unit >= unit)
+      portion.state = PortionState::kPostponed;
   }
 }
 

@@ -2,7 +2,7 @@
 // serves it in rounds, together with the runs of other clients (docs/internals/sessions.md).
 //
 // It consists of units, which have one reply each: a command, or the commands of an EXEC. A round
-// divides the unanswered units into pieces that each stay within a partition. Usually the first
+// divides the unanswered units into portions that each stay within a partition. Usually the first
 // round answers all units.
 #pragma once
 
@@ -65,7 +65,7 @@ class CommandRun {
     bool is_transaction() const { return command->verb() == Verb::kExec; }
   };
 
-  struct Piece {
+  struct Portion {
     enum class State : uint8_t { kOpen, kRan, kFailed, kPostponed };
 
     uint32_t unit = 0;
@@ -107,34 +107,36 @@ class CommandRun {
   size_t AnsweredBytesFrom(const Unit& first) const;  // Up to the end of its reservation.
 
   void BeginRound();
-  // Answers the units whose pieces have all run or one has failed, and calls `on_round_ended`.
+  // Answers the units whose portions have all run or one has failed, and calls `on_round_ended`.
   void EndRound(Way next);
-  // After BeginRound: set if the round has one unit that pieces cannot express. It must run across
-  // partitions, and the round ends with EndRoundWith.
-  std::optional<PartitionCall> CallInsteadOfPieces();
+  // After BeginRound: set if the round has one unit that portions cannot express. It must run
+  // across partitions, and the round ends with EndRoundWith.
+  std::optional<PartitionCall> CallInsteadOfPortions();
   void EndRoundWith(const Outcome& outcome);
   // Lets the next round take fewer units, because they are slow or have large replies.
   void Narrow(size_t units);
 
   // These describe the current round, or the last one.
-  std::span<Piece> pieces() { return pieces_; }
-  std::span<const Piece> pieces() const { return pieces_; }
+  std::span<Portion> portions() { return portions_; }
+  std::span<const Portion> portions() const { return portions_; }
   size_t round_units() const { return round_units_; }
   bool writes() const { return writes_; }
-  uint64_t map_version() const { return map_version_; }  // The slots and pieces are of that map.
-  // Whether its pieces must appear to run at one instant, which no single partition ensures.
+  uint64_t map_version() const { return map_version_; }  // The slots and portions are of that map.
+  // Whether its portions must appear to run at one instant, which no single partition ensures.
   bool needs_one_instant() const { return needs_one_instant_; }
   Way way() const { return options.caller.tracks ? Way::kAlone : way_; }
 
-  const Command& CommandOf(const Piece& piece) const { return *commands_[piece.command].command; }
+  const Command& CommandOf(const Portion& portion) const {
+    return *commands_[portion.command].command;
+  }
   // The result is valid until the next call.
-  const resp::Parser::Command& Read(const Piece& piece);
-  std::string_view RawOf(const Piece& piece);  // The same as a RESP array.
-  // The piece has run if `status` is kReplied, and has failed otherwise.
-  void SetReply(Piece& piece, std::string_view reply,
+  const resp::Parser::Command& Read(const Portion& portion);
+  std::string_view RawOf(const Portion& portion);  // The same as a RESP array.
+  // The portion has run if `status` is kReplied, and has failed otherwise.
+  void SetReply(Portion& portion, std::string_view reply,
                 Outcome::Status status = Outcome::Status::kReplied);
-  // Fails each unanswered unit that has such a piece.
-  void FailWhere(base::FunctionRef<bool(const Piece&)> fails, const Outcome& failure);
+  // Fails each unanswered unit that has such a portion.
+  void FailWhere(base::FunctionRef<bool(const Portion&)> fails, const Outcome& failure);
 
   void PostponeFrom(uint32_t unit);  // Leaves this unit and the later ones to the next round.
   // The same behind a failed unit, if a write follows. In an ordered run, no write takes effect
@@ -171,13 +173,13 @@ class CommandRun {
   void FollowMap();
   size_t EndOf(size_t unit) const;
   bool IsSeparated(size_t unit) const;
-  void AddPieces(uint32_t unit);
-  void AddPiece(uint32_t unit, uint32_t command, uint32_t key, uint32_t partition);
-  void Answer(Unit& unit, std::span<const Piece> pieces);
-  void AppendUnit(const Unit& unit, std::span<const Piece> pieces, std::string& out);
-  void AppendJoined(std::span<const Piece> pieces, std::string& out);
-  std::string_view ReplyOf(const Piece& piece) const {
-    return {reply_bytes_.data() + piece.reply_begin, piece.reply_size};
+  void AddPortions(uint32_t unit);
+  void AddPortion(uint32_t unit, uint32_t command, uint32_t key, uint32_t partition);
+  void Answer(Unit& unit, std::span<const Portion> portions);
+  void AppendUnit(const Unit& unit, std::span<const Portion> portions, std::string& out);
+  void AppendJoined(std::span<const Portion> portions, std::string& out);
+  std::string_view ReplyOf(const Portion& portion) const {
+    return {reply_bytes_.data() + portion.reply_begin, portion.reply_size};
   }
 
   const CoordinatorEnvironment& env_;
@@ -192,7 +194,7 @@ class CommandRun {
   size_t window_ = SIZE_MAX;  // The most units that a round takes.
   Way way_ = Way::kBatches;
 
-  std::vector<Piece> pieces_;
+  std::vector<Portion> portions_;
   size_t round_units_ = 0;  // 0 before the first round.
   bool in_round_ = false;
   bool writes_ = false;

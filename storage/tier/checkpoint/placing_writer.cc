@@ -229,7 +229,7 @@ Status PlacingWriter::PutPlaced(CheckpointRow row, ValueReference reference, con
   Location& location = reference.location;
   const uint64_t end = file_.shared->size() + unwritten_.size();
   location.SetRecord(file_.shared->number(), end - location.size(), location.size());
-  unsynced_bytes_ += row.key.size() + sizeof(Placement);
+  unsynced_bytes_ += row.key.size() + sizeof(Relocation);
   value_bytes_ += location.size();
   if (captured_)
     unsynced_.push_back(

@@ -37,7 +37,7 @@ class PlacingWriter final : public CheckpointWriter {
 
   // The locations that have become durable since the last call. They hold even if the checkpoint
   // fails.
-  std::vector<Placement> TakePlacements() { return std::exchange(durable_, {}); }
+  std::vector<Relocation> TakeRelocations() { return std::exchange(durable_, {}); }
   bool has_declined() const { return has_declined_; }  // The limit has kept a value in its row.
 
  private:
@@ -73,8 +73,8 @@ class PlacingWriter final : public CheckpointWriter {
   std::string unwritten_;      // Records for the end of file_.
   uint64_t file_bytes_max_ = 0;
   size_t unsynced_bytes_ = 0;
-  std::vector<Placement> unsynced_;
-  std::vector<Placement> durable_;
+  std::vector<Relocation> unsynced_;
+  std::vector<Relocation> durable_;
   std::vector<uint32_t> listed_;
   std::string row_;
   uint64_t value_bytes_ = 0;

@@ -34,10 +34,10 @@ Status SpillValues(Keyspace& keyspace, TieredStore& store, PartitionId partition
   PlacingWriter writer(store, partition, std::make_unique<DiscardedRows>(), plan);
   while (!capture->done()) {
     if (Status status = capture->Next(kSliceBytes).WriteTo(writer); !status) return status;
-    capture->Apply(writer.TakePlacements());
+    capture->Apply(writer.TakeRelocations());
   }
   if (Status status = writer.Finish({}); !status) return status;
-  capture->Apply(writer.TakePlacements());
+  capture->Apply(writer.TakeRelocations());
   keyspace.tier().DropAll();
   return {};
 }
@@ -65,9 +65,9 @@ Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& sto
     }
   }
   if (Status status = writer.Finish({}); !status) return status;
-  for (const Placement& placement : writer.TakePlacements()) {
-    tier.AddFile(placement.file);
-    tier.DropSpilled(placement.database, {placement.key, placement.hash}, placement.to);
+  for (const Relocation& relocation : writer.TakeRelocations()) {
+    tier.AddFile(relocation.file);
+    tier.DropSpilled(relocation.database, {relocation.key, relocation.hash}, relocation.to);
   }
   return {};
 }

@@ -8,7 +8,7 @@
 
 namespace storage {
 
-ValueTicket ValueTier::Suspect(const ItemHead& item) {
+ValueHandle ValueTier::Suspect(const ItemHead& item) {
   const HashedKey key = keyspace_.Hash(item.key());
   const std::span<const int> databases = keyspace_.databases_in_use();
   const auto database = std::ranges::find(
@@ -16,12 +16,12 @@ ValueTicket ValueTier::Suspect(const ItemHead& item) {
   assert(database != databases.end());
   KeyName name(*database, item.key());
   if (suspects_.size() >= kSuspectsMax && !suspects_.contains(name)) return nullptr;
-  std::shared_ptr<ValueRead>& ticket = suspects_[std::move(name)];
-  if (!ticket) ticket = std::make_shared<ValueRead>();
-  return ticket;
+  std::shared_ptr<ValueRead>& handle = suspects_[std::move(name)];
+  if (!handle) handle = std::make_shared<ValueRead>();
+  return handle;
 }
 
-ValueTicket ValueTier::SuspectIfFailed(const ItemHead& item) {
+ValueHandle ValueTier::SuspectIfFailed(const ItemHead& item) {
   if (!item.is_cold() || item.location().is_unreadable || ReadNow(item)->value) return nullptr;
   return Suspect(item);
 }

@@ -119,7 +119,7 @@ std::shared_ptr<ValueRead> ValueTier::NewRead(const ItemHead& item) const {
   return read;
 }
 
-ValueTicket ValueTier::Start(std::shared_ptr<ValueRead> read, Urgency urgency) {
+ValueHandle ValueTier::Start(std::shared_ptr<ValueRead> read, Urgency urgency) {
   if (read->has_arrived) return read;
   if (ValueReader* reader = keyspace_.value_reader()) {
     reader->Start(read, urgency);
@@ -130,7 +130,7 @@ ValueTicket ValueTier::Start(std::shared_ptr<ValueRead> read, Urgency urgency) {
   return read;
 }
 
-ValueTicket ValueTier::Fetch(const ItemHead& item, Urgency urgency) {
+ValueHandle ValueTier::Fetch(const ItemHead& item, Urgency urgency) {
   if (item.location().is_lost()) return NewRead(item);
   std::shared_ptr<ValueRead>& read = reads_[ReadIdOf(item)];
   if (read) return read;
@@ -139,7 +139,7 @@ ValueTicket ValueTier::Fetch(const ItemHead& item, Urgency urgency) {
   return Start(read, urgency);
 }
 
-ValueTicket ValueTier::Check(const ItemHead& item) {
+ValueHandle ValueTier::Check(const ItemHead& item) {
   const std::shared_ptr<ValueRead> read = NewRead(item);
   read->location.is_unreadable = true;  // A failure must not cause another check of the file.
   if (read->sink) {
@@ -149,19 +149,19 @@ ValueTicket ValueTier::Check(const ItemHead& item) {
   return Start(read, Urgency::kScan);
 }
 
-ValueTicket ValueTier::FetchEncoding(const ItemHead& item) {
+ValueHandle ValueTier::FetchEncoding(const ItemHead& item) {
   const std::shared_ptr<ValueRead> read = NewRead(item);
   read->sink.reset();
   return Start(read, Urgency::kScan);
 }
 
-ValueTicket ValueTier::FetchInto(const ItemHead& item, std::function<void(const Item&)> use) {
+ValueHandle ValueTier::FetchInto(const ItemHead& item, std::function<void(const Item&)> use) {
   const std::shared_ptr<ValueRead> read = NewRead(item);
   read->sink = std::make_unique<UsingSink>(item, keyspace_.hash_seed(), std::move(use));
   return Start(read, Urgency::kScan);
 }
 
-ValueTicket ValueTier::ReadNow(const ItemHead& item) {
+ValueHandle ValueTier::ReadNow(const ItemHead& item) {
   const auto found = reads_.find(ReadIdOf(item));
   if (found != reads_.end() && found->second->has_arrived) return found->second;
   const std::shared_ptr<ValueRead> read = NewRead(item);
@@ -209,7 +209,7 @@ Status ValueTier::Load(int database, ItemHead& item, const LoadBudget& memory, U
   const size_t read_bytes = item.location().value_bytes();
   const bool is_decoded = item.location().has_blocks && IsAtHand(item);
   if (!is_decoded && !MayLoad(read_bytes, memory)) return NoMemoryForValue();
-  const ValueTicket read = ReadNow(item);
+  const ValueHandle read = ReadNow(item);
   if (!read->value) return FailLoad(item, *read);
   if (item.lacks_value()) SetUnreadable(database, item, false);
   Item* const whole = WholeItem(item);
@@ -218,7 +218,7 @@ Status ValueTier::Load(int database, ItemHead& item, const LoadBudget& memory, U
     return FailLoad(item, *read);
 
   loaded_bytes_ += item.value_bytes();
-  // Without a ticket, only `reads_` and `read` hold the encoding.
+  // Without a handle, only `reads_` and `read` hold the encoding.
   if (read.use_count() == 2 && reads_.erase(ReadIdOf(item)) != 0) fetched_bytes_ -= read_bytes;
   if (urgency == Urgency::kScan) return {};
   ++counts_.loads;
@@ -265,13 +265,13 @@ bool ValueTier::Misses(const ItemHead& item, Urgency urgency) {
   if (!expects_misses_) return false;
   const bool is_at_hand = IsAtHand(item);
   if (!is_at_hand && !missed_.empty() && fetched_bytes_ > kMissedBytesMax) return true;
-  ValueTicket ticket = is_at_hand ? SuspectIfFailed(item) : Fetch(item, urgency);
-  if (!ticket || ticket->has_arrived) return false;
-  missed_.push_back(std::move(ticket));
+  ValueHandle handle = is_at_hand ? SuspectIfFailed(item) : Fetch(item, urgency);
+  if (!handle || handle->has_arrived) return false;
+  missed_.push_back(std::move(handle));
   return true;
 }
 
-std::vector<ValueTicket> ValueTier::TakeMissed() {
+std::vector<ValueHandle> ValueTier::TakeMissed() {
   expects_misses_ = false;
   return std::exchange(missed_, {});
 }

@@ -24,7 +24,7 @@
 
 namespace storage {
 
-using ValueTicket = std::shared_ptr<const ValueRead>;  // It keeps a fetched value at hand.
+using ValueHandle = std::shared_ptr<const ValueRead>;  // It keeps a fetched value at hand.
 
 enum class Urgency { kCommand, kScan };
 
@@ -78,7 +78,7 @@ class ValueTier {
   // Whether Load and Read need not wait for the disk.
   bool IsAtHand(const ItemHead& item) const;
   // Begins to read a cold value, unless that has begun. Without a reader, it waits for the disk.
-  ValueTicket Fetch(const ItemHead& item, Urgency urgency);
+  ValueHandle Fetch(const ItemHead& item, Urgency urgency);
   // Both wait for the disk unless the value is at hand. The item does not move. Loads ask `memory`
   // by what their values take once decoded, and fail with kNoMemory.
   Status Load(int database, ItemHead& item, const LoadBudget& memory, Urgency urgency);
@@ -88,18 +88,18 @@ class ValueTier {
   Result<ReadItem> Read(const ItemHead& cold, const ValueRead& read, const LoadBudget& memory);
 
   // These reads of a placed value are not shared, and do not put it at hand.
-  ValueTicket Check(const ItemHead& item);  // It only shows whether the record can be read.
-  ValueTicket FetchEncoding(const ItemHead& item);
+  ValueHandle Check(const ItemHead& item);  // It only shows whether the record can be read.
+  ValueHandle FetchEncoding(const ItemHead& item);
   // For a cold value with blocks. `use` gets a copy of the item on the reading thread.
-  ValueTicket FetchInto(const ItemHead& item, std::function<void(const Item&)> use);
+  ValueHandle FetchInto(const ItemHead& item, std::function<void(const Item&)> use);
 
   // A suspect is a key whose read has failed. The keyspace's owner examines it, and calls Settle.
-  // The ticket arrives then, with kCorrupt if no replica has the value. It is null if there are too
+  // The handle arrives then, with kCorrupt if no replica has the value. It is null if there are too
   // many suspects.
   static constexpr size_t kSuspectsMax = 4096;
-  ValueTicket Suspect(const ItemHead& item);
+  ValueHandle Suspect(const ItemHead& item);
   // Returns null unless the value at hand has failed, and may yet return.
-  ValueTicket SuspectIfFailed(const ItemHead& item);
+  ValueHandle SuspectIfFailed(const ItemHead& item);
   static bool IsHopeless(const ValueRead& arrived) { return !arrived.file && !arrived.value; }
   const auto& suspects() const { return suspects_; }
   void Settle(const KeyName& key, bool is_hopeless);
@@ -109,10 +109,10 @@ class ValueTier {
   void Lose(int database, std::string_view key, bool keeps_deadline);
   // Replaces the key by a peer's, or deletes it for null. The keyspace's observer sees no change.
   void Restore(const KeyName& key, ItemPtr item);
-  // The bytes that tickets hold or wait for, as of the last ForgetReads and later fetches.
+  // The bytes that handles hold or wait for, as of the last ForgetReads and later fetches.
   size_t fetched_bytes() const { return fetched_bytes_; }
   uint64_t loaded_bytes() const { return loaded_bytes_; }  // The memory of all loads so far.
-  void ForgetReads();                                      // Those without a ticket.
+  void ForgetReads();                                      // Those without a handle.
 
   // For work that finds its keys as it goes. While its caller is ready to run it again, this
   // fetches a value that is not at hand and returns true. The work must then not use the value.
@@ -120,7 +120,7 @@ class ValueTier {
   void ExpectMisses() { expects_misses_ = true; }
   bool expects_misses() const { return expects_misses_; }
   bool has_missed() const { return !missed_.empty(); }
-  std::vector<ValueTicket> TakeMissed();  // It ends ExpectMisses.
+  std::vector<ValueHandle> TakeMissed();  // It ends ExpectMisses.
 
   struct Candidate {
     double worth;
@@ -159,8 +159,8 @@ class ValueTier {
   static constexpr size_t kLoadStepBytes = 256 << 10;
 
   std::shared_ptr<ValueRead> NewRead(const ItemHead& item) const;
-  ValueTicket Start(std::shared_ptr<ValueRead> read, Urgency urgency);
-  ValueTicket ReadNow(const ItemHead& item);
+  ValueHandle Start(std::shared_ptr<ValueRead> read, Urgency urgency);
+  ValueHandle ReadNow(const ItemHead& item);
   bool MayLoad(size_t bytes, const LoadBudget& memory);
   Status Expand(int database, ItemHead& item, const LoadBudget& memory);
   bool Fill(Item* item, const ValueRead& read);
@@ -175,7 +175,7 @@ class ValueTier {
   uint64_t loaded_bytes_ = 0;
   uint64_t granted_bytes_ = kLoadStepBytes;  // Loading asks again when loaded_bytes_ passes this.
   bool expects_misses_ = false;
-  std::vector<ValueTicket> missed_;
+  std::vector<ValueHandle> missed_;
   size_t sampled_database_ = 0;  // A position in Keyspace::databases_in_use.
   uint64_t sample_cursor_ = 0;
   bool has_adopted_ = false;

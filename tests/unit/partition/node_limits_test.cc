@@ -85,10 +85,10 @@ TEST_CASE("log budget: a replica borrows what others leave, and always has its s
 
 TEST_CASE("job limit: jobs are admitted in order of arrival") {
   JobLimit limit;
-  JobLimit::Ticket first(&limit);
-  JobLimit::Ticket third(&limit);
+  JobLimit::Permit first(&limit);
+  JobLimit::Permit third(&limit);
   {
-    JobLimit::Ticket second(&limit);
+    JobLimit::Permit second(&limit);
     CHECK(first.Admit());
     CHECK_FALSE(second.Admit());
     CHECK_FALSE(third.Admit());

@@ -1,4 +1,4 @@
-// Tests when a follower may repeat a read from the leader's proof.
+// Tests when a follower may repeat a read from the leader's voucher.
 #include "server/partition/execution/replica_read.h"
 
 #include <doctest/doctest.h>
@@ -10,14 +10,14 @@
 namespace server {
 namespace {
 
-// The leader has proven `GET key` to a follower.
-struct ProvenGet {
-  ProvenGet() {
+// The leader has vouched for `GET key` to a follower.
+struct VouchedGet {
+  VouchedGet() {
     Set("key", "proven");
     const auto& followers = leader.partition().state().core().followers();
     const auto progress = std::ranges::find(followers, follower.id(), &raft::Progress::id);
-    proof = ProveRead(leader.partition(), request, *progress);
-    REQUIRE(proof);
+    voucher = VouchForRead(leader.partition(), request, *progress);
+    REQUIRE(voucher);
   }
 
   void Set(const std::string& key, const std::string& value) {
@@ -28,7 +28,7 @@ struct ProvenGet {
   std::optional<std::string> Repeat() {
     std::string reply;
     resp::Writer writer(reply, 2);
-    if (!RepeatRead(follower.partition(), request, *proof, writer)) return std::nullopt;
+    if (!RepeatRead(follower.partition(), request, *voucher, writer)) return std::nullopt;
     return reply;
   }
 
@@ -37,13 +37,13 @@ struct ProvenGet {
   sim::PartitionNode& follower = cluster.FollowerOf(leader);
   const std::vector<std::string_view> args = {"get", "key"};
   const Request request{.command = FindCommand("get"), .args = args};
-  std::optional<ReadProof> proof;
+  std::optional<ReadVoucher> voucher;
 };
 
 }  // namespace
 
 TEST_CASE("replica read: a follower gives the leader's reply until the key changes") {
-  ProvenGet get;
+  VouchedGet get;
   CHECK(get.Repeat() == "$6\r\nproven\r\n");
   get.Set("key", "later");
   CHECK_FALSE(get.Repeat());

@@ -13,9 +13,9 @@ using namespace raft;
 struct ImmediateLog : LogStorage {
   std::optional<Term> TermAt(Index) const override { return std::nullopt; }
   std::vector<Entry> Read(Index, size_t) const override { return {}; }
-  void Store(uint64_t ticket, const std::optional<HardState>&, std::span<const Entry>) override {
+  void Store(uint64_t write_id, const std::optional<HardState>&, std::span<const Entry>) override {
     ++stores;
-    replica->OnStored(ticket);
+    replica->OnStored(write_id);
   }
   void ResetTo(const SnapshotInfo&) override {}
 
@@ -25,10 +25,10 @@ struct ImmediateLog : LogStorage {
 
 // Durable when the test says so.
 struct HeldLog : ImmediateLog {
-  void Store(uint64_t ticket, const std::optional<HardState>&, std::span<const Entry>) override {
-    tickets.push_back(ticket);
+  void Store(uint64_t write_id, const std::optional<HardState>&, std::span<const Entry>) override {
+    write_ids.push_back(write_id);
   }
-  std::vector<uint64_t> tickets;
+  std::vector<uint64_t> write_ids;
 };
 
 struct Outbox : Transport {
@@ -147,7 +147,7 @@ TEST_CASE("replica: nothing is admitted while too much is not committed") {
                   outbox, log, machine);
   replica.Tick(1000);
   replica.Flush();
-  replica.OnStored(log.tickets.back());
+  replica.OnStored(log.write_ids.back());
   replica.Flush();
   REQUIRE(replica.CanPropose());
   REQUIRE(replica.Propose(EntryKind::kCommands, Bytes(999)));
@@ -156,7 +156,7 @@ TEST_CASE("replica: nothing is admitted while too much is not committed") {
   CHECK(replica.Propose(EntryKind::kCommands, Bytes(1)));  // It was admitted before.
   replica.Flush();
   CHECK_FALSE(replica.CanPropose());
-  replica.OnStored(log.tickets.back());
+  replica.OnStored(log.write_ids.back());
   replica.Flush();
   CHECK(replica.CanPropose());
 }
@@ -245,11 +245,11 @@ TEST_CASE("replica: a write does not make the entries durable that replaced its 
   replica.Flush();
   replica.OnMessage(3, Append{.term = 2, .prev = {1, 1}, .entries = {noop(2, 2), noop(2, 3)}});
   replica.Flush();
-  REQUIRE(log.tickets.size() == 2);
-  replica.OnStored(log.tickets[0]);
+  REQUIRE(log.write_ids.size() == 2);
+  replica.OnStored(log.write_ids[0]);
   CHECK(replica.core().log().stored() == 1);
   CHECK(outbox.sent.empty());  // An acknowledgement from an old term is useless.
-  replica.OnStored(log.tickets[1]);
+  replica.OnStored(log.write_ids[1]);
   CHECK(replica.core().log().stored() == 3);
   CHECK(outbox.sent.size() == 1);
 }
@@ -260,7 +260,7 @@ TEST_CASE("replica: what was replaced is gone for good once its successors are o
   const Machine& machine = member.machine;
   Replica& replica = member.replica;
   const auto store = [&] {
-    if (!log.tickets.empty()) replica.OnStored(log.tickets.back());
+    if (!log.write_ids.empty()) replica.OnStored(log.write_ids.back());
     replica.Flush();
   };
   for (uint64_t now = 0; replica.core().role() != Role::kLeader && now < 5000; now += 10) {
@@ -301,7 +301,7 @@ TEST_CASE("replica: what it has to say does not pile up behind a disk that is st
     replica.Flush();
   }
   CHECK(outbox.sent.empty());  // The term is not durable yet.
-  replica.OnStored(log.tickets.back());
+  replica.OnStored(log.write_ids.back());
   REQUIRE(outbox.sent.size() == 1);
   CHECK(std::get<HeartbeatReply>(outbox.sent[0].second).round == 100);
 }

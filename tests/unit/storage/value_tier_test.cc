@@ -51,7 +51,7 @@ struct Tiered {
   bool ContinueSave(size_t bytes) {
     REQUIRE(capture->Next(bytes).WriteTo(*writer));
     if (capture->done()) REQUIRE((writer->Finish(info) && writer->Ingest()));
-    capture->Apply(writer->TakePlacements());
+    capture->Apply(writer->TakeRelocations());
     if (!capture->done()) return false;
     capture->Succeed();
     AbortSave();
@@ -211,7 +211,7 @@ TEST_CASE("value tier: a read that arrives after a write or a deletion does not 
   tiered.Put("key", Noise(1, 1000));
   tiered.Save();
   tiered.Drop();
-  const ValueTicket old = tier.Fetch(tiered.At("key"), Urgency::kCommand);
+  const ValueHandle old = tier.Fetch(tiered.At("key"), Urgency::kCommand);
   CHECK(tier.Fetch(tiered.At("key"), Urgency::kCommand) == old);
   SUBCASE("written") {}
   SUBCASE("deleted first") { tiered.keyspace->database(0).Delete(tiered.keyspace->Hash("key")); }

@@ -157,10 +157,10 @@ TEST_CASE("runs: the reads of all clients share one batch for each node, and tak
 TEST_CASE("runs: a proven read comes from this node's replica, or else again from the leader") {
   Served served;
   const auto& client = served.Start({"get b", "strlen c"});
-  std::string proof;
-  base::PutFields(ReadProof{.term = 1}, proof);
+  std::string voucher;
+  base::PutFields(ReadVoucher{.term = 1}, voucher);
   served.Results(0, Wants::kReplies,
-                 {{.status = BatchResult::Status::kProven, .reply = proof}, ValueOf(":1\r\n")});
+                 {{.status = BatchResult::Status::kVouched, .reply = voucher}, ValueOf(":1\r\n")});
   CHECK(client.replies == "");
   served.batches.leaders.clear();  // Results looks at this node.
   SUBCASE("repeated") {

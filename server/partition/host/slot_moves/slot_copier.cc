@@ -156,9 +156,9 @@ void SlotCopier::CopyOrPostpone(int database, const storage::ItemHead& item, boo
 }
 
 void SlotCopier::Await(Cold cold) {
-  broken_ = broken_ || !cold.ticket;
+  broken_ = broken_ || !cold.handle;
   if (broken_) return;
-  cold_bytes_ += cold.ticket->location.value_bytes();
+  cold_bytes_ += cold.handle->location.value_bytes();
   cold_walked_ += cold.is_walked ? 1 : 0;
   cold_.push_back(std::move(cold));
 }
@@ -197,11 +197,11 @@ void SlotCopier::CopyCold(size_t bytes_max) {
   while (!cold_.empty() && !awaits_cold() && ready_bytes_ < bytes_max) {
     const Cold cold = std::move(cold_.front());
     cold_.pop_front();
-    cold_bytes_ -= cold.ticket->location.value_bytes();
+    cold_bytes_ -= cold.handle->location.value_bytes();
     cold_walked_ -= cold.is_walked ? 1 : 0;
     const auto& [name, database] = cold.key;
     if (const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(name))) {
-      if (storage::ValueTier::IsHopeless(*cold.ticket) && item->lacks_value()) {
+      if (storage::ValueTier::IsHopeless(*cold.handle) && item->lacks_value()) {
         CopyLost(database, *item, cold.is_walked);
       } else {
         CopyOrPostpone(database, *item, cold.is_walked);

@@ -99,7 +99,7 @@ class SlotCopier final : private ChangeListener {
 
   struct Cold {
     Key key;
-    storage::ValueTicket ticket;
+    storage::ValueHandle handle;
     bool is_walked;
   };
 
@@ -120,7 +120,7 @@ class SlotCopier final : private ChangeListener {
   void CopyCold(size_t bytes_max);
   void CopyLost(int database, const storage::ItemHead& item, bool is_walked);
   bool LoadHuge(const Key& key);
-  bool awaits_cold() const { return !cold_.empty() && !cold_.front().ticket->has_arrived; }
+  bool awaits_cold() const { return !cold_.empty() && !cold_.front().handle->has_arrived; }
   void ReadLarge(bool walks);
   bool FreezeNext();
   void Add(KeyChange change);
@@ -143,7 +143,7 @@ class SlotCopier final : private ChangeListener {
   std::deque<Cold> cold_;  // Their values are on their way from the disk.
   size_t cold_bytes_ = 0;
   size_t cold_walked_ = 0;
-  storage::ValueTicket awaited_huge_;  // The next value to be frozen.
+  storage::ValueHandle awaited_huge_;  // The next value to be frozen.
   std::map<Key, int> huge_copies_;     // How often each huge value has been frozen.
   bool is_blocked_ = false;
   std::optional<uint64_t> feature_due_ms_;
