@@ -1,7 +1,8 @@
 # docs/operate/helm.md explains these values, and values.schema.json checks them.
 
 # The number of pods. Use one, or three and more: two pods stop when either fails.
-replicas: 1
+# Unset, it is 1, but an upgrade then refuses to remove pods.
+replicas: null
 # `store` keeps every write on disk. `cache` fills the container's memory, evicts, and keeps no log.
 profile: store
 # Further settings of the server by their names, such as {maxmemory-policy: allkeys-lru, threads: 2}.

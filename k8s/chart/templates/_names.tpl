@@ -56,7 +56,7 @@ sentinel: 26379
 {{/* The names of the pods that this upgrade removes, separated by spaces. */}}
 {{- define "loomcache.leaving" -}}
 {{- $pods := list -}}
-{{- range untilStep (int .Values.replicas) (int (include "loomcache.replicasBefore" .)) 1 -}}
+{{- range untilStep (int (.Values.replicas | default 1)) (int (include "loomcache.replicasBefore" .)) 1 -}}
 {{- $pods = append $pods (printf "%s-%d" (include "loomcache.name" $) .) -}}
 {{- end -}}
 {{- join " " $pods -}}

@@ -1,10 +1,10 @@
 {{- /* Refuses values that contradict each other, and upgrades that would break the cluster. It renders nothing. */ -}}
 {{- $name := include "loomcache.name" . -}}
 {{- with .Values -}}
-{{- if and (not .cluster.enabled) (gt (int .replicas) 1) -}}
+{{- if and (not .cluster.enabled) (gt (int (.replicas | default 1)) 1) -}}
   {{- fail "replicas above 1 need cluster.enabled: single servers would each have their own keys" -}}
 {{- end -}}
-{{- if gt (int .cluster.bootstrapExpect) (int .replicas) -}}
+{{- if gt (int .cluster.bootstrapExpect) (int (.replicas | default 1)) -}}
   {{- fail "cluster.bootstrapExpect is above replicas, so no cluster would form" -}}
 {{- end -}}
 {{- if and (not .cluster.enabled) (or .cluster.bootstrapExpect (ne .cluster.view "one-redis")) -}}
@@ -74,6 +74,23 @@
 {{- end -}}
 {{- end -}}
 
+{{- if and (include "loomcache.leaving" .) (not .Values.replicas) -}}
+  {{- fail "replicas is not set, so all pods but one would be removed: add --values, --reuse-values or --set replicas=1" -}}
+{{- end -}}
+{{- /* Kubernetes would refuse this only after the hooks have run and other objects have changed. */ -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+  {{- $before := "no volume" -}}
+  {{- range .spec.volumeClaimTemplates -}}
+    {{- $before = print (include "loomcache.megabytes" .spec.resources.requests.storage) "Mi " (.spec.storageClassName | default "") | trim -}}
+  {{- end -}}
+  {{- $now := "no volume" -}}
+  {{- if $.Values.persistence.enabled -}}
+    {{- $now = print (include "loomcache.megabytes" $.Values.persistence.size) "Mi " ($.Values.persistence.storageClass | default "") | trim -}}
+  {{- end -}}
+  {{- if ne $before $now -}}
+    {{- fail (printf "persistence cannot change from %s to %s: keep its values, or see Larger volumes in docs/operate/kubernetes.md" $before $now) -}}
+  {{- end -}}
+{{- end -}}
 {{- if and (include "loomcache.leaving" .) (not .Values.cluster.enabled) -}}
   {{- fail "a cluster cannot become a single server: keep cluster.enabled" -}}
 {{- end -}}
@@ -84,7 +101,7 @@ the only copy of some keys, as after a rollback, and its pod is welcome back.
 {{- with include "loomcache.removedClaims" . | splitList " " | compact -}}
 {{- $removed := . -}}
 {{- $pods := list -}}
-{{- range untilStep (int (include "loomcache.replicasBefore" $)) (int $.Values.replicas) 1 -}}
+{{- range untilStep (int (include "loomcache.replicasBefore" $)) (int ($.Values.replicas | default 1)) 1 -}}
   {{- $pod := printf "%s-%d" $name . -}}
   {{- $claim := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (print "data-" $pod) -}}
   {{- if has (dig "metadata" "uid" "" $claim) $removed }}{{ $pods = append $pods $pod }}{{ end -}}

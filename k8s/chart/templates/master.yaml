@@ -29,7 +29,7 @@ rules:
     verbs: [patch]
     # With spare names for pods that `kubectl scale` adds.
     resourceNames:
-      {{- range until (add .Values.replicas 16 | int) }}
+      {{- range until (add (.Values.replicas | default 1) 16 | int) }}
       - {{ $name }}-{{ . }}
       {{- end }}
 ---

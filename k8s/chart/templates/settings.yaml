@@ -1,3 +1,4 @@
+{{- /* Only pods of an older chart read it, until they are replaced. The next upgrade looks it up. */ -}}
 {{- $name := include "loomcache.name" . }}
 apiVersion: v1
 kind: ConfigMap

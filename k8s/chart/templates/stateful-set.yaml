@@ -13,7 +13,7 @@ metadata:
     loomcache/removed-claims: {{ quote . }}
   {{- end }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ .Values.replicas | default 1 }}
   serviceName: {{ $name }}-headless
   podManagementPolicy: Parallel
   updateStrategy:
@@ -31,8 +31,8 @@ spec:
         loomcache/master: "true"
         {{- end }}
       annotations:
-        # Other settings, users or a new password restart the pods one by one.
-        checksum/configuration: {{ list (include "loomcache.settings" .) .Values.auth | toJson | sha256sum | quote }}
+        # Other users or a new password restart the pods one by one.
+        checksum/configuration: {{ toJson .Values.auth | sha256sum | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "loomcache.pod" . | nindent 6 }}
@@ -70,20 +70,24 @@ spec:
             {{- range $port, $number := include "loomcache.clientPorts" . | fromYaml }}
             - {name: {{ $port }}, containerPort: {{ $number }}}
             {{- end }}
-          envFrom:
-            - configMapRef:
-                name: {{ $name }}
           env:
+            {{- /* Part of the pod, so that a mistaken upgrade does not reach an older pod that restarts. */}}
+            {{- $settings := include "loomcache.settings" . | fromYaml }}
+            {{- range $variable, $value := $settings }}
+            - {name: {{ $variable }}, value: {{ replace "$" "$$" $value | quote }}}
+            {{- end }}
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
+            {{- if not (hasKey $settings "LOOMCACHE_NODE_ZONE") }}
             - name: LOOMCACHE_NODE_ZONE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            {{- end }}
             - name: LOOMCACHE_REQUIREPASS
               valueFrom:
                 secretKeyRef:

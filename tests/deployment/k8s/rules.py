@@ -49,7 +49,7 @@ class Manifests:
         for variable in self.container.get("env", ()):
             source = variable.get("valueFrom", {})
             if "value" in variable:
-                result[variable["name"]] = variable["value"]
+                result[variable["name"]] = variable["value"].replace("$$", "$")
             elif "secretKeyRef" in source:
                 result[variable["name"]] = "a-password"
             elif reference := source.get("configMapKeyRef"):

@@ -71,7 +71,8 @@ def essence(things: list[Thing]) -> Thing:
         settings["cluster-view"] = "one-redis" if one_redis else other
     if settings.get("threads") == "auto":  # Only the chart can tell whether its image knows that word.
         del settings["threads"]
-    del manifests.container["envFrom"], manifests.container["env"]
+    manifests.container.pop("envFrom", None)
+    del manifests.container["env"]
     policies = [policy["spec"] for policy in manifests.of_kind("NetworkPolicy")
                 if policy["metadata"]["name"] != "loomcache-ingress"]
     return {"settings": settings,
@@ -229,6 +230,21 @@ class Chart(unittest.TestCase):
                           for job in things if job["kind"] == "Job"},
                          dict.fromkeys(("pre-upgrade", "post-upgrade"), ["3600", "loomcache-3", "loomcache-4"]))
         self.assertNotIn("Job", {thing["kind"] for thing in helm.template({"replicas": 6}, before)})
+
+    def test_an_upgrade_with_forgotten_values_or_other_volumes_changes_nothing(self) -> None:
+        before = upgraded_from(3)
+        with self.assertRaisesRegex(helm.Refused, "replicas is not set"):
+            helm.template({}, before)
+        for persistence in ({"size": "20Gi"}, {"enabled": False}, {"storageClass": "fast"}):
+            with self.assertRaisesRegex(helm.Refused, "persistence cannot change"):
+                helm.template({"replicas": 3, "persistence": persistence}, before)
+        self.check(helm.template({"replicas": 1, "persistence": {"size": "10240Mi"}}, before))
+
+    def test_a_pod_keeps_the_settings_of_its_own_revision(self) -> None:
+        things = helm.template({"settings": {"masterauth": "$(POD_NAME)$$"}})
+        helm.one(things, "ConfigMap", "loomcache")["data"]["LOOMCACHE_PROFILE"] = "cache"
+        settings = rules.Manifests(things).settings()
+        self.assertEqual((settings.get("profile"), settings["masterauth"]), (None, "$(POD_NAME)$$"))
 
     def test_only_the_claim_of_a_removed_node_stops_scaling_out(self) -> None:
         # A rollback leaves claims that no upgrade has drained.

@@ -68,6 +68,21 @@ def rollback(profile: str, site: Site) -> None:
         site.upgrade("replicas=5")
 
 
+def mistaken_upgrades(site: Site) -> None:
+    site.install("replicas=3", "cluster.bootstrapExpect=3")
+    site.fill(3)
+    with site.step("forget the values, and ask for other volumes", 3):
+        assert "replicas is not set" in site.helm("upgrade", site.source / "k8s/chart", succeeds=False)
+        assert "cannot change" in site.upgrade("profile=cache,persistence.size=20Gi", succeeds=False)
+    with site.step("mistype a setting, lose another pod, and roll back", 3, Allow.ERRORS):
+        site.upgrade("settings.maxmemory-policy=noevicton")
+        await_that(lambda: "noevicton" in site.kubectl("logs loomcache-2", None), "pod 2 fails")
+        site.kubectl("delete pod loomcache-0")
+        await_that(lambda: '"has-majority":1' in site.admin("status --json", None), "pod 0 is back")
+        site.helm("rollback")
+        site.kubectl("delete pod loomcache-2 --ignore-not-found")
+
+
 def advice(site: Site) -> None:
     site.install("replicas=3")
     site.fill(3)
@@ -339,6 +354,7 @@ SCENARIOS: dict[str, Callable[[Site], None]] = {
     "autoscaler": autoscaler,
     "master": master,
     "mishaps": mishaps,
+    "mistaken-upgrades": mistaken_upgrades,
     "new-password": new_password,
     "template-twice": template_twice,
     "tls-only": tls_only,
