@@ -186,26 +186,26 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
 }
 
 void Transaction::CheckWatchesAtLeaders(const std::function<void()>& proceed) {
-  const auto has_changed = std::make_shared<bool>(false);
-  const auto arrived = [self = shared_from_this(), has_changed, proceed,
-                        version = session_.resp_version] {
+  const auto failure = std::make_shared<std::optional<Outcome>>();
+  const Outcome changed = Outcome::Replied(commands::NullArrayReply(session_.resp_version));
+  const auto arrived = [self = shared_from_this(), failure, proceed] {
     if (--self->missing_ > 0) return;
-    if (!*has_changed) return proceed();
-    self->OnReply(Outcome::Replied(commands::NullArrayReply(version)));
+    if (!*failure) return proceed();
+    self->OnReply(std::move(**failure));
   };
   missing_ = 1;  // There may be no watch to check.
   for (const WatchedKey& key : watched_) {
     if (!key.state) continue;
-    if (WatchTokenIn(key.state->reply) == 0) *has_changed = true;
-    if (*has_changed) break;
+    if (WatchTokenIn(key.state->reply) == 0) *failure = changed;
+    if (*failure) break;
     PartitionCall question;
     question.caller.client = session_.id;
     question.steps.push_back(WatchStep(key.database, key.key, key.state->reply));
     Deferred check = DeferredOf(std::move(question), /*slot=*/0);
     check.caller.forwards = true;
-    check.answer = [&scheduler = context_.services.scheduler, has_changed,
+    check.answer = [&scheduler = context_.services.scheduler, failure, changed,
                     arrived](const Outcome& outcome) {
-      if (WatchTokenIn(outcome.reply) == 0) *has_changed = true;
+      if (WatchTokenIn(outcome.reply) == 0) *failure = outcome.is_error() ? outcome : changed;
       scheduler.Defer(arrived);  // See Begin.
     };
     ++missing_;

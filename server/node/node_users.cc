@@ -67,6 +67,7 @@ NodeUsers::NodeUsers(Events events) : events_(std::move(events)) {}
 std::string NodeUsers::Start(const Settings& settings) {
   file_ = settings.aclfile;
   password_ = settings.requirepass;
+  is_one_redis_ = settings.one_redis();
   denials_max_ = static_cast<size_t>(settings.acllog_max_len);
   if (!file_.empty() && !settings.users.empty()) {
     return "users are defined in the configuration and in an ACL file: only one of both may be";
@@ -106,17 +107,14 @@ void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
   denials_max_ = static_cast<size_t>(now.acllog_max_len);
   shared_at_revision_.reset();
   if (!password && before.acl_pubsub_default == now.acl_pubsub_default) return;
-  // Any node of one Redis gives access to all keys, so none may stay open.
-  const bool closes_all = now.one_redis() && all_->default_user()->no_password();
   acl::Users users = *own_;
   users.set_all_channels_by_default(AllowsAllChannels(now));
   if (password) users.SetDefaultPassword(now.requirepass);
   own_ = std::make_shared<const acl::Users>(std::move(users));
   Publish();
-  if (!password || !definitions_) return;
-  // A definition of the default user overrides the configuration.
-  if (!closes_all && definitions_->Find(kDefaultUserDefinition) == nullptr)
-    return logging::Warn("the old requirepass stays valid until every node has the new one");
+  const std::string name = std::string(kUserDefinitions) + std::string(acl::kDefaultUser);
+  if (!password || !definitions_ || definitions_->Find(name) == nullptr) return;
+  // The default user has a definition, which overrides the configuration.
   Change(
       [word = now.requirepass](acl::Users& all) {
         all.SetDefaultPassword(word);
@@ -190,7 +188,10 @@ acl::Users NodeUsers::Joined(const DefinitionSet& definitions) const {
     }
   }
   const bool has_definition = definitions.Find(kDefaultUserDefinition) != nullptr;
-  if (!password_.empty() && !has_definition) {
+  // Any node of one Redis gives access to all keys, so none may stay open beside a closed one.
+  const bool takes_shared =
+      !password_.empty() || (is_one_redis_ && own_->default_user()->no_password());
+  if (takes_shared && !has_definition) {
     acl::User user = *own_->default_user();
     for (const std::string& hash : SharedPasswords(definitions)) (void)user.Apply("#" + hash);
     users.Put(std::move(user));
@@ -215,10 +216,7 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
         if (known != nullptr && !(change.added.empty() && change.retired.empty())) {
           acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
           for (const std::string& added : change.added) (void)user.Apply("#" + added);
-          for (const std::string& retired : change.retired) {
-            // Without its last password, nobody could log in any more.
-            if (user.PasswordHashes().size() > 1) (void)user.Apply("!" + retired);
-          }
+          for (const std::string& retired : change.retired) (void)user.Apply("!" + retired);
           change.definitions.push_back({std::string(kDefaultUserDefinition), user.Text()});
         }
         return std::move(change.definitions);

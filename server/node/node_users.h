@@ -71,6 +71,7 @@ class NodeUsers {
   acl::UsersPtr unshared_file_;  // Its users at the start, until ShareFile is done.
   std::string node_;
   std::string password_;  // requirepass
+  bool is_one_redis_ = false;
   bool sharing_ = false;  // A change of the definitions is in progress.
   // The registry revision at which SharePassword found nothing to do. Any other input resets it.
   std::optional<uint64_t> shared_at_revision_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <optional>
+#include <vector>
 
 #include "server/node/instance_directory.h"
 #include "server/node/saves.h"
@@ -93,7 +94,14 @@ bool Takeover::WasDumpReplaced() const {
   const std::string record = storage::ReadSmallFile(stop_record());
   if (settings_.dbfilename.empty() || !record.ends_with('\n')) return false;  // It may be torn.
   const std::string fingerprint = FingerprintOfDump(dump());
-  return !fingerprint.empty() && fingerprint != record && !IsLastDump({dump(), directory_});
+  if (fingerprint.empty() || fingerprint == record) return false;
+  // Instances that differ only in their append-only files write the same RDB file.
+  std::vector<std::string> names = disk_.List(settings_.dir).value_or(std::vector<std::string>());
+  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".d"); });
+  names.emplace_back(".");
+  return std::ranges::none_of(names, [this](const std::string& name) {
+    return IsLastDump({dump(), settings_.dir + "/" + name});
+  });
 }
 
 // Redis loads the file unless `appendonly` is yes. The two servers' defaults differ, so without
@@ -102,8 +110,7 @@ bool Takeover::PlanRestore() {
   if (settings_.appendonly) {
     logging::Error(
         "{} was replaced while this server was stopped: to load it, start in a directory that "
-        "holds "
-        "nothing else; to keep this server's data, move the file away or set 'appendonly yes'",
+        "holds nothing else; to keep this server's data, move the file or set 'appendonly yes'",
         dump());
     return false;
   }

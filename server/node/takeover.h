@@ -5,8 +5,7 @@
 //   repeated.
 // - `imported` identifies the last file of `import`, so a restart with that option loads nothing.
 // - `stopped` identifies the RDB file at an orderly stop. Another file at the next start is a
-// restore,
-//   or Redis has run here meanwhile.
+//   restore, or Redis has run here meanwhile.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-{{- /* Only pods of an older chart read it, until they are replaced. The next upgrade looks it up. */ -}}
+{{- /* Only loomcache.automaticThreads and the pods of an older chart read it, so an upgrade leaves it as it is. */ -}}
 {{- $name := include "loomcache.name" . }}
 apiVersion: v1
 kind: ConfigMap
@@ -6,4 +6,5 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "loomcache.labels" . | nindent 4 }}
-data: {{- include "loomcache.settings" . | trim | nindent 2 }}
+{{- $before := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" dict }}
+data: {{- $before | default (include "loomcache.settings" . | fromYaml) | toYaml | nindent 2 }}

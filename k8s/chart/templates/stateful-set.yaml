@@ -73,7 +73,7 @@ spec:
           env:
             {{- /* Part of the pod, so that a mistaken upgrade does not reach an older pod that restarts. */}}
             {{- $settings := include "loomcache.settings" . | fromYaml }}
-            {{- range $variable, $value := $settings }}
+            {{- range $variable, $value := omit $settings "LOOMCACHE_NODE_ZONE" }}
             - {name: {{ $variable }}, value: {{ replace "$" "$$" $value | quote }}}
             {{- end }}
             - name: POD_NAME
@@ -82,12 +82,10 @@ spec:
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
-            {{- if not (hasKey $settings "LOOMCACHE_NODE_ZONE") }}
             - name: LOOMCACHE_NODE_ZONE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
-            {{- end }}
             - name: LOOMCACHE_REQUIREPASS
               valueFrom:
                 secretKeyRef:

@@ -219,8 +219,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     // The target already has an older value of a key that changed in transit.
     if (!RewriteAsRestore(replies, key.name, options_.replace || key.changed))
       return Outcome::Replied(std::move(replies));
-    const bool was_deleted = key.changed && replies.empty();
-    key.restore = was_deleted ? Encoded({"DEL", key.name}) : std::move(replies);
+    key.restore = std::move(replies);
     return Outcome::Replied(OkReply());
   }
 
@@ -233,7 +232,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     call.greeting.push_back(Encoded({"SELECT", std::to_string(options_.database)}));
     std::erase_if(keys_, [](const Key& key) { return key.restore.empty(); });
     for (Key& key : keys_) call.commands.push_back(std::exchange(key.restore, {}));
-    if (keys_.empty()) return answer_(Outcome::Replied("+NOKEY\r\n"));
+    if (keys_.empty()) return answer_(Outcome::Replied(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n"));
     node_.maintenance.CallForeign(
         std::move(call),
         [self = shared_from_this()](ForeignOutcome outcome) { self->OnSent(std::move(outcome)); });

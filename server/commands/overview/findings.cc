@@ -235,8 +235,8 @@ std::string RemedyForMissingReplicas(HealingStatus::State state) {
     case State::kMaintenance:
       return "Start the missing node, or send CLUSTER MAINTENANCE OFF.";
     case State::kTooFewNodes:
-      return "Start, undrain or add a node, or keep fewer replicas with loomcache-admin replicas "
-             "N.";
+      return "Start, undrain or add a node, or keep fewer replicas with "
+             "loomcache-admin replicas N.";
     case State::kNoRoom:
       return "Add a node, or give the remaining nodes more memory or disk space.";
     default:

@@ -83,7 +83,7 @@ class CheckpointSaver {
   struct Running;
   enum class Pace { kUsual, kHurried, kBehind };
 
-  bool ApplyPlacements(size_t count_max);
+  bool ApplyRelocations(size_t count_max);
   bool ReserveForRecords();
   void SetPreserved(size_t bytes);
   void WriteSlice(storage::CaptureSlice slice);

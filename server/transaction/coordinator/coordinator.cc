@@ -53,15 +53,15 @@ void CountJoined(const PartitionCall& call, JoinedKeys& joined) {
 
 // A long pipeline is a bulk load, whose commands share the cost of their transaction.
 void CountJoined(CommandRun& run, JoinedKeys& joined) {
-  constexpr size_t kPiecesMax = 32;
-  const auto& pieces = run.pieces();
-  const auto is_with_first = [&](const auto& piece) {
-    return piece.partition == pieces[0].partition;
+  constexpr size_t kPortionsMax = 32;
+  const auto& portions = run.portions();
+  const auto is_with_first = [&](const auto& portion) {
+    return portion.partition == portions[0].partition;
   };
-  if (pieces.size() > kPiecesMax || std::ranges::all_of(pieces, is_with_first)) return;
-  for (const CommandRun::Piece& piece : pieces) {
-    if (piece.key == 0 && run.CommandOf(piece).keys.first == 1)
-      joined.Add(run.commands().Arg(piece.command, 1));
+  if (portions.size() > kPortionsMax || std::ranges::all_of(portions, is_with_first)) return;
+  for (const CommandRun::Portion& portion : portions) {
+    if (portion.key == 0 && run.CommandOf(portion).keys.first == 1)
+      joined.Add(run.commands().Arg(portion.command, 1));
   }
 }
 
@@ -87,7 +87,7 @@ void Coordinator::Reuse(RunPtr run) {
 
 void Coordinator::Serve(const RunPtr& run) {
   run->BeginRound();
-  if (std::optional<PartitionCall> call = run->CallInsteadOfPieces()) {
+  if (std::optional<PartitionCall> call = run->CallInsteadOfPortions()) {
     return Run({std::make_shared<const PartitionCall>(std::move(*call)),
                 [run](const Outcome& outcome) { run->EndRoundWith(outcome); }});
   }

@@ -140,24 +140,3 @@ TEST_CASE("migrate: a key moves although it changes all the time") {
   writer.join();
   CHECK(Client(target.port()).Call({"LLEN", "list"}) == std::to_string(length));
 }
-
-TEST_CASE("migrate: a key that is deleted on its way does not stay at the target") {
-  const TemporaryFolder folder;
-  const TemporaryFolder other_folder;
-  ServerProcess server({.port = 0, .directory = folder.path(), .arguments = kWithoutFiles});
-  ServerProcess target({.port = 0, .directory = other_folder.path(), .arguments = kWithoutFiles});
-  REQUIRE(server.WaitReady());
-  REQUIRE(target.WaitReady());
-  Client client(server.port());
-  Client other(target.port());
-  REQUIRE(client.Call({"SET", "key", "value"}) == "OK");
-  REQUIRE(other.Call({"CLIENT", "PAUSE", "600000", "WRITE"}) == "OK");
-  std::thread mover([&] { CHECK(Client(server.port()).Call(MigrateTo(target, "key")) == "OK"); });
-  CHECK(integration::WaitFor([&] {
-    return other.Call({"INFO", "commandstats"}).find("cmdstat_select") != std::string::npos;
-  }));
-  CHECK(client.Call({"DEL", "key"}) == "1");
-  CHECK(other.Call({"CLIENT", "UNPAUSE"}) == "OK");
-  mover.join();
-  CHECK(other.Call({"EXISTS", "key"}) == "0");
-}

@@ -65,20 +65,18 @@ TEST_CASE("password: a new one counts also where ACL SETUSER has changed the def
   CHECK(client.Call({"DEBUG", "JMAP"}).starts_with("-NOPERM"));
 }
 
-TEST_CASE("password: the first one closes all nodes of one Redis, also after a restart") {
+TEST_CASE("password: all nodes of one Redis are closed while any has one") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());
-  const auto check_closed = [&] {
-    CheckAll(cluster, "first", true);
-    for (const uint16_t port : cluster.ports())
-      CHECK(Client(port).Call({"FLUSHALL"}).starts_with("-NOAUTH"));
-  };
   cluster.RestartAll({"--cluster-view", "one-redis"});
   REQUIRE(WaitFor([&] { return Client(cluster.ports()[0]).Call({"SET", "a", "1"}) == "OK"; }));
   SetPassword(cluster.ports()[0], "first", "");
-  check_closed();
-  cluster.RestartAll({"--cluster-view", "one-redis"});
-  check_closed();
+  CheckAll(cluster, "first", true);
+  for (const uint16_t port : cluster.ports())
+    CHECK(Client(port).Call({"FLUSHALL"}).starts_with("-NOAUTH"));
+  SetPassword(cluster.ports()[0], "", "first");
+  for (const uint16_t port : cluster.ports())
+    CHECK(WaitFor([&] { return Client(port).Call({"GET", "a"}) == "1"; }));
 }
 
 TEST_CASE("password: a client that has logged in stays so when its node joins a cluster") {

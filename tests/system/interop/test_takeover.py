@@ -127,6 +127,15 @@ class Takeover(FileCase):
         (ours.path / "dump.rdb").unlink()
         self.assertEqual(ours.start().wait_ready().call("KEYS", "*"), [b"later"])
 
+    def test_the_dump_of_another_instance_in_the_folder_is_no_restore(self) -> None:
+        folder = self.folder()
+        for visits in (1, 2):
+            for name in ("appendonly", "other"):
+                ours = self.loomcache("appendonly no", "save 3600 1", f"appendfilename {name}.aof", folder=folder)
+                self.assertEqual(ours.call("INCR", name), visits)
+                ours.run("FLUSHALL", f"SET {name} {visits}")
+                ours.stop()
+
     def test_an_aof_with_renamed_commands(self) -> None:
         settings = ["appendonly yes", "rename-command INCR bump"]
         redis = self.redis(*settings)
