@@ -179,8 +179,9 @@ void Transaction::CheckAdmission(std::function<void()> proceed) {
     self->WatchedChanged(on) ? reply.NullArray() : reply.Ok();
     return Gate{};
   };
-  check.answer = [self = shared_from_this(), proceed = std::move(proceed)](Outcome outcome) {
-    HasRun(outcome) ? proceed() : self->OnReply(std::move(outcome));
+  check.answer = [self = shared_from_this(), proceed = std::move(proceed)](const Outcome& outcome) {
+    if (!HasRun(outcome)) return self->OnReply(outcome);
+    proceed();
   };
   SubmitToSlot(context_.services, check);
 }
