@@ -216,7 +216,10 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
         if (known != nullptr && !(change.added.empty() && change.retired.empty())) {
           acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
           for (const std::string& added : change.added) (void)user.Apply("#" + added);
-          for (const std::string& retired : change.retired) (void)user.Apply("!" + retired);
+          for (const std::string& retired : change.retired) {
+            // Without its last password, nobody could log in any more.
+            if (user.PasswordHashes().size() > 1) (void)user.Apply("!" + retired);
+          }
           change.definitions.push_back({std::string(kDefaultUserDefinition), user.Text()});
         }
         return std::move(change.definitions);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <optional>
-#include <vector>
 
 #include "server/node/instance_directory.h"
 #include "server/node/saves.h"
@@ -94,14 +93,18 @@ bool Takeover::WasDumpReplaced() const {
   const std::string record = storage::ReadSmallFile(stop_record());
   if (settings_.dbfilename.empty() || !record.ends_with('\n')) return false;  // It may be torn.
   const std::string fingerprint = FingerprintOfDump(dump());
-  if (fingerprint.empty() || fingerprint == record) return false;
-  // Instances that differ only in their append-only files write the same RDB file.
-  std::vector<std::string> names = disk_.List(settings_.dir).value_or(std::vector<std::string>());
-  std::erase_if(names, [](const std::string& name) { return !name.ends_with(".d"); });
-  names.emplace_back(".");
-  return std::ranges::none_of(names, [this](const std::string& name) {
-    return IsLastDump({dump(), settings_.dir + "/" + name});
-  });
+  return !fingerprint.empty() && fingerprint != record && !IsLastDump({dump(), directory_}) &&
+         !MayShareDump();
+}
+
+// Instances in one `dir` that differ only in their append-only files write the same RDB file.
+bool Takeover::MayShareDump() const {
+  const auto names = disk_.List(settings_.dir);
+  return !names ||
+         std::ranges::count_if(*names, [this](const std::string& name) {
+           return name == "node.meta" ||
+                  (name.ends_with(".d") && IsPresent(settings_.dir + "/" + name + "/node.meta"));
+         }) > 1;
 }
 
 // Redis loads the file unless `appendonly` is yes. The two servers' defaults differ, so without
@@ -128,6 +131,7 @@ storage::Status Takeover::ForgetStop() const {
 void Takeover::OnStopped() const {
   if (settings_.cluster_enabled || MayOnlyRead(settings_) || restores_ || IsPresent(marker()))
     return;
+  if (MayShareDump()) return;
   (void)storage::WriteSmallFile(stop_record(),
                                 IsPresent(dump()) ? FingerprintOfDump(dump()) : "none\n");
 }

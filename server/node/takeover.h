@@ -35,6 +35,7 @@ class Takeover {
  private:
   bool PlanImport();
   bool WasDumpReplaced() const;
+  bool MayShareDump() const;
   bool PlanRestore();
   storage::Status ForgetStop() const;
   std::string dump() const { return settings_.dir + "/" + settings_.dbfilename; }

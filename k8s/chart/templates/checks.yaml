@@ -74,7 +74,9 @@
 {{- end -}}
 {{- end -}}
 
-{{- if and (include "loomcache.leaving" .) (not .Values.replicas) -}}
+{{- /* While volumes are enlarged, there are pods without a StatefulSet. */ -}}
+{{- $hasOrphans := and .Release.IsUpgrade (not (include "loomcache.replicasBefore" .)) (lookup "v1" "Pod" .Release.Namespace (print $name "-1")) -}}
+{{- if and (or (include "loomcache.leaving" .) $hasOrphans) (not .Values.replicas) -}}
   {{- fail "replicas is not set, so all pods but one would be removed: add --values, --reuse-values or --set replicas=1" -}}
 {{- end -}}
 {{- /* Kubernetes would refuse this only after the hooks have run and other objects have changed. */ -}}

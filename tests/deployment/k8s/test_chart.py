@@ -233,8 +233,10 @@ class Chart(unittest.TestCase):
 
     def test_an_upgrade_with_forgotten_values_or_other_volumes_changes_nothing(self) -> None:
         before = upgraded_from(3)
-        with self.assertRaisesRegex(helm.Refused, "replicas is not set"):
-            helm.template({}, before)
+        orphan = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "loomcache-1"}}
+        for existing in (before, [helm.one(before, "Secret", "loomcache-password"), orphan]):
+            with self.assertRaisesRegex(helm.Refused, "replicas is not set"):
+                helm.template({}, existing)
         for persistence in ({"size": "20Gi"}, {"enabled": False}, {"storageClass": "fast"}):
             with self.assertRaisesRegex(helm.Refused, "persistence cannot change"):
                 helm.template({"replicas": 3, "persistence": persistence}, before)

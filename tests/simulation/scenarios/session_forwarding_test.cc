@@ -144,8 +144,13 @@ TEST_CASE("session: CLIENT UNBLOCK ends a blocked command during an election") {
     REQUIRE(rig.RunUntil([&] { return !rig.node().Leads(0); }));
     rig.Settle();
 
-    CHECK(rig.Ask("CLIENT UNBLOCK " + rig.IdOf(reader)) == ":1|");
-    CHECK(rig.Ask("CLIENT UNBLOCK " + rig.IdOf(popper) + " ERROR") == ":1|");
+    auto& first = rig.Connect();
+    auto& second = rig.Connect();
+    CHECK(rig.Ask(first, "CLIENT UNBLOCK " + rig.IdOf(reader)) == "");
+    CHECK(rig.Ask(second, "CLIENT UNBLOCK " + rig.IdOf(popper) + " ERROR") == "");
+    rig.Run(1550);  // They give up waiting for a leader.
+    CHECK(rig.Output(first) == ":1|");
+    CHECK(rig.Output(second) == ":1|");
     rig.cluster.network.Heal();
     rig.Run(5000);
     CHECK(rig.Output(reader) == "*-1|");
