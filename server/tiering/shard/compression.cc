@@ -113,7 +113,11 @@ void Compression::Tick() {
   is_used_ = false;
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host) || (!compresses && host->keyspace().compressor() == nullptr)) continue;
-    SetTerms(*host, room / static_cast<int64_t>(loop_.group().size() * hosts_.all().size()));
+    // The memory plan adds up the leaders' sizes, so no leader may use its node's whole room.
+    const int64_t own_room = static_cast<int64_t>(budget / 2 / loop_.state().partitions()) -
+                             static_cast<int64_t>(host->keyspace().tally().queued_bytes);
+    const auto sharers = static_cast<int64_t>(loop_.group().size() * hosts_.all().size());
+    SetTerms(*host, std::min(own_room, room / sharers));
     is_used_ = true;
   }
   if (!is_used_ || loop_.monotonic_ms() - published_ms_ >= kPublishEveryMs) {

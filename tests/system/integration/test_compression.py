@@ -196,11 +196,9 @@ class Cluster(Compressing):
     def test_a_script_across_partitions_deletes_strings_without_expanding_them(self) -> None:
         fleet = self.deploy(*ON, "--maxmemory-process", "100mb", view="one-redis", partitions=4)
         client = self.connect(fleet.master())
-        keys = [f"doc:{number}" for number in range(2000)]
+        keys = [f"doc:{number}" for number in range(3000)]
         for number, key in enumerate(keys):
             client.call("SET", key, value(number) * 30)
-            if number == 500:  # The rest fits only once the first dictionaries exist.
-                wait_until(lambda: all(figure(node, "keys") > 450 for node in fleet.servers), 240, "all compress")
         self.assertEqual(client.call("EVAL", "return redis.call('get', KEYS[1])", 9, *keys[:9]), value(0) * 30)
         self.assertEqual(client.call("EVAL", "return redis.call('del', unpack(KEYS))", len(keys), *keys), len(keys))
 
