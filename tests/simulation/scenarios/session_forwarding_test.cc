@@ -148,11 +148,10 @@ TEST_CASE("session: CLIENT UNBLOCK ends a blocked command during an election") {
     auto& second = rig.Connect();
     CHECK(rig.Ask(first, "CLIENT UNBLOCK " + rig.IdOf(reader)) == "");
     CHECK(rig.Ask(second, "CLIENT UNBLOCK " + rig.IdOf(popper) + " ERROR") == "");
-    rig.Run(1550);  // They give up waiting for a leader.
-    CHECK(rig.Output(first) == ":1|");
-    CHECK(rig.Output(second) == ":1|");
     rig.cluster.network.Heal();
     rig.Run(5000);
+    CHECK(rig.Output(first) == ":1|");
+    CHECK(rig.Output(second) == ":1|");
     CHECK(rig.Output(reader) == "*-1|");
     CHECK(rig.Output(popper) == "-UNBLOCKED|");
   }

@@ -72,7 +72,8 @@ def mistaken_upgrades(site: Site) -> None:
     site.install("replicas=3", "cluster.bootstrapExpect=3")
     site.fill(3)
     with site.step("forget the values, and ask for other volumes", 3):
-        assert "replicas is not set" in site.helm("upgrade", site.source / "k8s/chart", succeeds=False)
+        said = site.helm("upgrade", site.source / "k8s/chart", "--set", "settings.timeout=300", succeeds=False)
+        assert "replicas is not set" in said
         assert "cannot change" in site.upgrade("profile=cache,persistence.size=20Gi", succeeds=False)
     with site.step("mistype a setting, lose another pod, and roll back", 3, Allow.ERRORS):
         site.upgrade("settings.maxmemory-policy=noevicton")
