@@ -1,6 +1,7 @@
 #include "storage/types/intset.h"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <cstring>
 
@@ -9,20 +10,21 @@ namespace storage {
 namespace {
 
 size_t WidthOf(int64_t value) {
-  if (value == static_cast<int16_t>(value)) return 2;
-  return value == static_cast<int32_t>(value) ? 4 : 8;
+  const auto magnitude = static_cast<uint64_t>(value < 0 ? ~value : value);
+  return static_cast<size_t>(std::bit_width(magnitude)) / 8 + 1;  // With a bit for the sign.
 }
 
 struct IntegerArray {
   explicit IntegerArray(const ElementBuffer::Extent& extent)
       : data(extent.data), count(extent.count) {
-    while (count * width < extent.bytes) width *= 2;
+    while (count * width < extent.bytes) ++width;
   }
 
+  // Reads the eight bytes that end with the number. The buffer's header, with its seed, is at least
+  // that long.
   int64_t At(size_t index) const {
-    const char* from = data + index * width;
-    if (width == 2) return base::GetInteger<int16_t>(from);
-    return width == 4 ? base::GetInteger<int32_t>(from) : base::GetInteger<int64_t>(from);
+    const char* const end = data + (index + 1) * width;
+    return base::GetInteger<int64_t>(end - sizeof(int64_t)) >> (64 - 8 * width);
   }
   size_t LowerBound(int64_t value) const {
     size_t low = 0;
@@ -40,7 +42,7 @@ struct IntegerArray {
 
   const char* data;
   size_t count;
-  size_t width = 2;
+  size_t width = 1;
 };
 
 }  // namespace

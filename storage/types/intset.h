@@ -1,4 +1,4 @@
-// Distinct integers in order, in one array of 2, 4 or 8 bytes each, as wide as the widest needs.
+// Distinct integers in order, in one array of 1 to 8 bytes each, as wide as the widest needs.
 #pragma once
 
 #include <cstdint>

@@ -95,6 +95,23 @@ TEST_CASE("set: its encoding is named as Redis names it") {
   CHECK(EncodingOf(expecting) == "hashtable");
 }
 
+TEST_CASE("set: integers take as many bytes as the widest needs, and keep their values") {
+  constexpr size_t kMembers = 100;
+  for (size_t bytes = 1; bytes <= 8; ++bytes) {
+    const int64_t highest = INT64_MAX >> (64 - 8 * bytes);
+    for (const int64_t widest : {highest, -highest - 1}) {
+      CAPTURE(widest);
+      Set set;
+      for (int number = -49; set.size() < kMembers - 1; ++number) set.Add(std::to_string(number));
+      set.Add(std::to_string(widest));
+      CHECK(set.memory_bytes() <= (bytes * kMembers + 16) * 5 / 4);
+      CHECK(set.Contains(std::to_string(widest)));
+      CHECK_FALSE(set.Contains(std::to_string(~widest)));
+      for (int number = -49; number <= 49; ++number) CHECK(set.Contains(std::to_string(number)));
+    }
+  }
+}
+
 TEST_CASE("set: a member may be removed by the view that Random gave") {
   Set set;
   for (int i = 0; i < 1000; ++i) set.Add("member:" + std::to_string(i));
