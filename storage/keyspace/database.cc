@@ -1,11 +1,13 @@
 #include <algorithm>
 
+#include "storage/keyspace/key_prefix.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/slot_index.h"
 #include "storage/keyspace/string_buffer.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "storage/types/hash.h"
 
 namespace storage {
@@ -260,7 +262,10 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, from}, {this, to}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
   state_.access.OnModified(*item);
+  const bool changes_prefix = KeyPrefixOf(item->key()) != KeyPrefixOf(to.key);
   item = AddUsed(to, ItemFactory::Rekey(item, to.key));
+  // A restart would compress the value with the dictionary of its new name, perhaps far less well.
+  if (changes_prefix && item->is_compressed()) state_.compressor->Load(index_, *item);
   if (state_.pins) state_.pins->OnMoved(item->value_address(), *item);
 }
 

@@ -85,6 +85,7 @@ void Keyspace::Clear(int index) {
   database.foreign_ = {};
   database.AccountItems(0, database.item_bytes_);
   database.changes_ = {.deleted = true};
+  if (state_.compressor) state_.compressor->OnCleared();
 }
 
 Database& Keyspace::FindOrCreate(int index) const {

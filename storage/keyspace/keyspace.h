@@ -408,6 +408,7 @@ class Keyspace {
     if (rates_.memory_per_disk_byte != 0) return ChargeByRates(omitted_bytes).first;
     return full_bytes() - omitted_bytes + (has_compressed_values() ? SurchargeForCompression() : 0);
   }
+  size_t QueueRoomBytes() const;  // What the Compressor's plain values may take in a full node.
   size_t SurchargeForCompression() const;
   std::pair<size_t, Scarcity> ChargeByRates(size_t omitted_bytes) const;
 

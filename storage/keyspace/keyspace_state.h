@@ -104,7 +104,8 @@ struct TierTally {
   size_t fixed_saved_bytes = 0;
   size_t queued_bytes = 0;  // Plain values that wait in the Compressor.
 
-  size_t queue_room_bytes() const { return compressed_bytes / 16; }
+  // For a replica or a restart that finds a worse dictionary.
+  size_t dictionary_margin_bytes() const { return compressed_bytes / 16; }
   size_t unplaced_bytes() const { return movable_bytes - placed_bytes; }
   void Add(const TierTally& other) { Combine(other, std::plus()); }
   void Subtract(const TierTally& other) { Combine(other, std::minus()); }

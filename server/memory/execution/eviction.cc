@@ -9,17 +9,12 @@
 namespace server {
 namespace {
 
-// Returns true if compressing has more to do, and the rest of the keyspace is near enough to
-// `bytes_max` for eviction to wait.
+// Returns true if eviction should wait for more compression.
 bool CompressTowards(storage::Keyspace& keyspace, uint64_t bytes_max) {
   storage::Compressor* const compressor = keyspace.compressor();
   if (compressor == nullptr) return false;
   compressor->KeepUp();
-  if (!compressor->ShrinkTo(bytes_max)) return false;
-  const storage::TierTally& tally = keyspace.tally();
-  const size_t overflow =
-      tally.queued_bytes - std::min(tally.queued_bytes, tally.queue_room_bytes());
-  return keyspace.charged_bytes() <= bytes_max + bytes_max / 64 + overflow;
+  return compressor->ShrinkTo(bytes_max) == storage::Compressor::Shrinking::kUnderWay;
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "server/memory/shard/data_budget.h"
+#include "server/tiering/shard/compression.h"
 
 namespace server {
 
@@ -13,7 +14,7 @@ MemoryShares OwnMemoryShares(ShardLoop& loop) {
                    loop.shared().memory_board.OwnReplicas()};
   own.feeds_redis = loop.shared().memory.change_streams != 0;
   if (own.budget == 0) return own;
-  own.compresses = loop.settings().compression || loop.shared().memory.compresses;
+  own.compresses = Compresses(loop);
   own.work_bytes = loop.shared().memory.work_bytes;
   own.disk_room = loop.shared().memory.tier_disk_room;
   const uint64_t exact = loop.shared().memory.data_budget.load(std::memory_order_relaxed);

@@ -240,9 +240,10 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
   const size_t compressible_bytes =
       item != nullptr && storage::IsCompressible(*item) ? item->value_bytes() : 0;
   command.handler(call);
-  // Such a hash stays plain.
+  // A hash with field deadlines stays plain, and a renamed value may compress less well.
   item = FirstItemIfCompressing(command, call);
-  if (item != nullptr && item->fields_expire()) before -= compressible_bytes;
+  if (command.verb() == Verb::kMoveKey || (item != nullptr && item->fields_expire()))
+    before -= compressible_bytes;
   growth_.OnRan(command, before);
 }
 

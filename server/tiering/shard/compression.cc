@@ -138,7 +138,7 @@ void Compression::Publish() {
     storage::Compressor* const compressor = host->keyspace().compressor();
     if (compressor == nullptr) continue;
     charged_bytes += host->keyspace().charged_bytes();
-    margin_bytes += host->keyspace().tally().queue_room_bytes();
+    margin_bytes += host->keyspace().tally().dictionary_margin_bytes();
     loading += IsStillLoading(*host) ? 1 : 0;
     compressor->dictionaries().ForEach(
         [&](std::string_view prefix, const storage::Dictionary& each) {

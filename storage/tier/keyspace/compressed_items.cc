@@ -97,16 +97,25 @@ CompressedPtr Database::ExpandValue(Item* item) {
   return value;
 }
 
-// A sixteenth of the compressed bytes is the queue's room, which is charged even while it is empty,
-// so reads evict nothing. Another is for a replica or restart that finds a worse dictionary. The
-// bound on the gain also bounds snapshots and the time to load them.
+// Where most data does not compress, a share of the compressed bytes would hold no hot values. The
+// room is then a share of all data, but no more than the values could fill.
+size_t Keyspace::QueueRoomBytes() const {
+  const TierTally& tally = state_.tally;
+  const size_t others = state_.item_bytes - std::min(state_.item_bytes, tally.queued_bytes);
+  const size_t all_loaded = tally.queued_bytes + tally.compressed_bytes + tally.saved_bytes +
+                            tally.compressed_keys * ItemHead::kQueueEntryBytes;
+  return std::max(tally.compressed_bytes / 16, std::min(others / 32, all_loaded));
+}
+
+// The queue's room is charged even while it is empty, so reads evict nothing. The bound on the gain
+// also bounds snapshots and the time to load them.
 size_t Keyspace::SurchargeForCompression() const {
   constexpr size_t kGainMax = 16;
   const TierTally& tally = state_.tally;
   if (charges_plain_) return tally.saved_bytes;
-  const size_t room = tally.queue_room_bytes();
+  const size_t room = QueueRoomBytes();
   const size_t least = (tally.compressed_bytes + tally.saved_bytes) / kGainMax;
-  return 2 * room - std::min(room, tally.queued_bytes) + least -
+  return tally.dictionary_margin_bytes() + room - std::min(room, tally.queued_bytes) + least -
          std::min(least, tally.compressed_bytes);
 }
 

@@ -50,6 +50,11 @@ void Compressor::Conclude() {
 
 void Compressor::OnTablesExchanged() { wanted_sweep_ = Scope::kAll; }
 
+// A dictionary holds text from values, so it ends when all of them are flushed.
+void Compressor::OnCleared() {
+  if (keyspace_.size() == 0) dictionaries_.Forget();
+}
+
 Item* Compressor::Find(const Entry& entry) const {
   const Table& table = keyspace_.database(entry.database).table_;
   Item* found = nullptr;
@@ -80,9 +85,12 @@ void Compressor::Enqueue(Entry entry, Item& item, uint8_t uses) {
   Push(std::move(entry));
 }
 
+bool Compressor::Wants(const ItemHead& item) const {
+  return terms_.is_forced ? SurvivesCompression(item) : IsCompressible(item);
+}
+
 void Compressor::OnPlain(int database, uint64_t hash, Item& item) {
-  if (database != kLedgerDatabase && !terms_.expands && !item.needs_load() &&
-      IsCompressible(item, terms_.is_forced))
+  if (database != kLedgerDatabase && !terms_.expands && !item.needs_load() && Wants(item))
     Enqueue({hash, database}, item, /*uses=*/1);
 }
 
@@ -101,7 +109,7 @@ bool Compressor::Exceeds(size_t spare_bytes) const {
   if (queue_.empty() || terms_.is_forced) return !queue_.empty();
   if (queue_.size() == 1) return false;  // One hot value may exceed the room.
   const TierTally& tally = state_.tally;
-  return tally.queued_bytes > std::max({tally.queue_room_bytes(), spare_bytes, kRoomBytesMin}) ||
+  return tally.queued_bytes > std::max({keyspace_.QueueRoomBytes(), spare_bytes, kRoomBytesMin}) ||
          queue_.size() * kBytesPerEntryMin > tally.queued_bytes + kRoomBytesMin;
 }
 
@@ -123,15 +131,28 @@ void Compressor::WorkOffAdded() {
       is_undoable && entries == 0 ? added_bytes_ - std::min(added_bytes_, done_bytes) : 0;
 }
 
-// Returns the work as bytes.
+bool Compressor::IsAsLoaded(const Entry& entry, std::string_view payload) const {
+  return entry.kept && entry.kept->encoded_bytes() == payload.size() &&
+         keyspace_.Hash(payload).hash == entry.checksum;
+}
+
+// A collection loses its spare capacity at a load, and may then be below the least size. It is
+// compressed again all the same, so that a read does not raise the charge.
+bool Compressor::WantsAgain(const Entry& entry, const Item& item) const {
+  std::string buffer;
+  return entry.kept && SurvivesCompression(item) && IsAsLoaded(entry, PayloadOf(item, buffer));
+}
+
+// Returns the bytes that have left the queue, or 1 if the entry has gone round again.
 size_t Compressor::TakeOldest(bool is_idle) {
   Entry entry = Pop();
   Item* const item = Find(entry);
   if (item == nullptr || !item->is_queued_) return sizeof(Entry);
-  const bool is_wanted = !terms_.expands && IsCompressible(*item, /*even_small=*/true);
+  const bool is_wanted = !terms_.expands && (Wants(*item) || WantsAgain(entry, *item));
   const bool is_hot = item->uses_ > 1 && !terms_.is_forced;
   if (is_wanted && (is_hot || !MayCompressNow(*item))) {
-    if (is_hot) item->uses_ = is_idle || item->uses_ == 2 ? 1 : 2;
+    // Each further use earns one round. A round in idle time is long, and spends them all.
+    if (is_hot) item->uses_ = (is_idle ? 1 : item->uses_ - 1) & 3;
     if (is_idle) entry.kept.reset();
     Push(std::move(entry));
     return 1;
@@ -150,9 +171,9 @@ void Compressor::Compress(Entry entry, Item& item) {
   const size_t plain_bytes =
       item.type() == Type::kString ? AllocationBytes(payload.size()) : item.plain_value_bytes();
   Dictionary& dictionary = dictionaries_.For(item);
+  const bool is_kept = IsAsLoaded(entry, payload) && &entry.kept->dictionary() == &dictionary;
   CompressedPtr value = std::move(entry.kept);
-  if (!value || &value->dictionary() != &dictionary || value->encoded_bytes() != payload.size() ||
-      keyspace_.Hash(payload).hash != entry.checksum) {
+  if (!is_kept) {
     worked_bytes_ += payload.size();
     value = dictionary.Compress(payload, plain_bytes);
     if (!item.is_compressed()) dictionaries_.OnCompressed(item, *value);
@@ -176,7 +197,7 @@ bool Compressor::Sweep() {
     sweep_.emplace(keyspace_, 0);
   }
   sweep_->Step([this](int database, const ItemHead& item) {
-    if (item.is_queued_ ? sweep_scope_ == Scope::kAll : IsCompressible(item, terms_.is_forced))
+    if (item.is_queued_ ? sweep_scope_ == Scope::kAll : Wants(item))
       swept_.push_back({keyspace_.Hash(item.key()).hash, database});
   });
   return true;
@@ -186,7 +207,7 @@ void Compressor::Review(Entry entry) {
   Item* const item = Find(entry);
   if (item == nullptr) return;
   keyspace_.database(entry.database).SetQueued(*item, false);
-  if (!IsCompressible(*item, terms_.is_forced)) return;
+  if (!Wants(*item)) return;
   if (item->is_compressed()) {
     if (terms_.expands) return Load(entry.database, *item);
     const Dictionary& present = dictionaries_.For(*item);
@@ -197,10 +218,10 @@ void Compressor::Review(Entry entry) {
   Compress(std::move(entry), *item);
 }
 
-bool Compressor::ShrinkTo(size_t bytes_max) {
+// Returns true if it has stopped only to bound the pause.
+bool Compressor::WorkTowards(size_t bytes_max) {
   constexpr int kStepsMax = 128;
   constexpr size_t kWorkBytesMax = 32 << 10;
-  if (pauses_ != 0 || terms_.expands || keyspace_.charges_plain_) return false;
   const size_t work_end = worked_bytes_ + kWorkBytesMax;
   for (int step = 0; keyspace_.charged_bytes() > bytes_max; ++step) {
     if (step == kStepsMax || worked_bytes_ >= work_end) return true;
@@ -213,11 +234,29 @@ bool Compressor::ShrinkTo(size_t bytes_max) {
   return false;
 }
 
+// Eviction waits as long as the keyspace is near its limit, apart from the queue's overflow. While
+// the values from before the start are compressed, it also waits as long as the keyspace shrinks.
+Compressor::Shrinking Compressor::ShrinkTo(size_t bytes_max) {
+  if (pauses_ != 0 || terms_.expands || keyspace_.charges_plain_) return Shrinking::kEnded;
+  const bool has_work = WorkTowards(bytes_max);
+  const size_t charged = keyspace_.charged_bytes();
+  if (charged <= bytes_max) return Shrinking::kEnded;
+  const auto is_near = [](size_t bytes, size_t limit) { return bytes <= limit + limit / 64; };
+  const size_t queued = state_.tally.queued_bytes;
+  const size_t overflow = queued - std::min(queued, keyspace_.QueueRoomBytes());
+  const size_t without_dictionaries = charged - std::min(charged, dictionary_bytes_);
+  starting_bytes_ = std::min(starting_bytes_, without_dictionaries);
+  const bool waits = (starting_bytes_ != 0 && is_near(without_dictionaries, starting_bytes_)) ||
+                     (has_work && is_near(charged - std::min(charged, overflow), bytes_max));
+  return waits ? Shrinking::kUnderWay : Shrinking::kEnded;
+}
+
 bool Compressor::Step() {
   if (pauses_ != 0 || state_.undo != nullptr) return false;
   Conclude();
   // During a training the work may be in vain.
   const bool has_swept = (terms_.expands || !dictionaries_.is_training()) && Sweep();
+  if (!has_swept && !dictionaries_.is_learning()) starting_bytes_ = 0;
   if (queue_.empty()) return has_swept;
   const uint32_t waited_ms = static_cast<uint32_t>(terms_.now_ms) - queue_.front().since_ms;
   const bool is_idle = terms_.expands || keyspace_.size() == 0 ||
@@ -235,11 +274,15 @@ void Compressor::CatchUp() {
        left != 0 && (state_.tally.queued_bytes > kRoomBytesMin || Exceeds(0)); --left)
     TakeOldest(/*is_idle=*/false);
   while (dictionaries_.Sample()) continue;
-  const std::shared_ptr<Training> training = dictionaries_.TakeTraining();
-  if (!training) return;
-  training->Run();
-  Conclude();
+  if (const std::shared_ptr<Training> training = dictionaries_.TakeTraining()) {
+    training->Run();
+    Conclude();
+  }
+  // A sweep visits all keys. To keep the load linear, it waits for that much work of compressing.
+  constexpr size_t kWorkBytesPerKey = 32;
+  if (worked_bytes_ - worked_bytes_at_sweep_ < kWorkBytesPerKey * keyspace_.size()) return;
   while (Sweep()) continue;
+  worked_bytes_at_sweep_ = worked_bytes_;
 }
 
 }  // namespace storage

@@ -62,9 +62,12 @@ class Compressor {
     if (added_bytes_ != 0) WorkOffAdded();
   }
   size_t added_bytes() const { return added_bytes_; }  // Since then.
-  // Works on what may spare an eviction, until the keyspace is charged at most `bytes_max`. Returns
-  // false unless it has stopped only to bound the pause.
-  bool ShrinkTo(size_t bytes_max);
+  enum class Shrinking {
+    kEnded,     // Any remaining excess is for eviction.
+    kUnderWay,  // Further calls will free more, and the excess can wait for them.
+  };
+  // Does a bounded amount of work towards a charge of at most `bytes_max`.
+  Shrinking ShrinkTo(size_t bytes_max);
   // For a node that is short of memory. Returns true if the background may soon free some.
   bool Hasten() {
     return !terms_.expands && (dictionaries_.Hasten() || sweep_ || wanted_sweep_ != Scope::kNone);
@@ -76,6 +79,7 @@ class Compressor {
   // The keyspace reports these.
   void OnPlain(int database, uint64_t hash, Item& item);  // It is new or changed, and not queued.
   void OnTablesExchanged();                               // The queue no longer finds its items.
+  void OnCleared();                                       // One of its databases.
   void Load(int database, Item& compressed);              // The item does not move.
 
  private:
@@ -98,10 +102,14 @@ class Compressor {
   Entry Pop();
   void Enqueue(Entry entry, Item& item, uint8_t uses);
   bool Exceeds(size_t spare_bytes) const;
+  bool Wants(const ItemHead& item) const;
+  bool WantsAgain(const Entry& entry, const Item& item) const;
+  bool IsAsLoaded(const Entry& entry, std::string_view payload) const;
   bool MayCompressNow(const Item& item) const;
   void WorkOffAdded();
   size_t TakeOldest(bool is_idle);
   void Compress(Entry entry, Item& item);
+  bool WorkTowards(size_t bytes_max);
   bool Sweep();
   void Review(Entry entry);
   void Conclude();
@@ -113,8 +121,12 @@ class Compressor {
   Dictionaries dictionaries_{keyspace_};
   size_t dictionary_bytes_ = 0;
   std::deque<Entry> queue_;
+  // Eviction waits up to this charge. It only falls, and is 0 once the values from before the start
+  // are compressed.
+  size_t starting_bytes_ = keyspace_.charged_bytes();
   size_t added_bytes_ = 0;
-  size_t worked_bytes_ = 0;  // All that zstd has been given.
+  size_t worked_bytes_ = 0;           // All that zstd has been given.
+  size_t worked_bytes_at_sweep_ = 0;  // At the last one that CatchUp has run.
   int pauses_ = 0;
   // A sweep gives each value the state and the dictionary that it would get now.
   enum class Scope { kNone, kUnqueued, kAll };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "storage/keyspace/allocation.h"
 #include "storage/keyspace/key_prefix.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/types/list.h"
@@ -16,23 +17,29 @@ const FamilyType* FamilyOrNull(const ItemHead& item) {
   return item.type() == Type::kFamily ? &item.family_type() : nullptr;
 }
 
+// See List::AppendBlock: a single block is decoded as a packed list, unless it is one long element.
+bool KeepsEncoding(const List& list) {
+  return list.packed() &&
+         (list.size() > 1 || list.memory_bytes() < kDefaultThresholds.list_block_bytes);
+}
+
 }  // namespace
 
-bool IsCompressible(const ItemHead& item, bool even_small) {
-  constexpr size_t kBytesMin = 128;
+bool SurvivesCompression(const ItemHead& item) {
   constexpr size_t kCollectionBytesMax = 64 << 10;  // A read of one element decodes all.
   if (item.needs_load()) return item.is_compressed();
-  if (item.type() == Type::kString) {
-    return (even_small || item.value_size() >= kBytesMin) &&
-           item.value_size() <= CompressedValue::kPlainBytesMax &&
-           (even_small || !LooksRandom(item.loaded().string()));
-  }
-  // See IsMovable. A list in blocks could return in another encoding.
-  if (item.type() == Type::kStream || item.fields_expire() ||
-      (item.type() == Type::kList && !item.loaded().list().packed()))
-    return false;
-  const size_t bytes = item.value_bytes();
-  return (even_small || bytes >= kBytesMin) && bytes <= kCollectionBytesMax;
+  if (item.type() == Type::kString) return item.value_size() <= CompressedValue::kPlainBytesMax;
+  if (item.type() == Type::kStream || item.fields_expire()) return false;  // See IsMovable.
+  if (item.type() == Type::kList && !KeepsEncoding(item.loaded().list())) return false;
+  return item.value_bytes() <= kCollectionBytesMax;
+}
+
+bool IsCompressible(const ItemHead& item) {
+  constexpr size_t kBytesMin = 128;
+  if (item.needs_load()) return item.is_compressed();
+  if (!SurvivesCompression(item)) return false;
+  if (item.type() != Type::kString) return item.value_bytes() >= kBytesMin;
+  return item.value_size() >= kBytesMin && !LooksRandom(item.loaded().string());
 }
 
 std::string_view PayloadOf(const ItemHead& item, std::string& buffer) {
@@ -45,15 +52,31 @@ std::string_view PayloadOf(const ItemHead& item, std::string& buffer) {
   return std::string_view(buffer).substr(head_bytes);
 }
 
-Dictionaries::Kind& Dictionaries::KindOf(const ItemHead& item) {
-  const std::string_view prefix = KeyPrefixOf(item.key());
-  Kind* others = nullptr;
+size_t BytesByContents(const ItemHead& item) {
+  constexpr size_t kItemBytes = 32;
+  if (!item.is_cold() && !SurvivesCompression(item)) return item.loaded_bytes();
+  std::string buffer;
+  const size_t bytes = item.needs_load() ? item.value_size() : PayloadOf(item, buffer).size();
+  return AllocationBytes(kItemBytes + item.key().size()) + AllocationBytes(bytes);
+}
+
+Dictionaries::Kind* Dictionaries::FindKind(std::string_view prefix, const ItemHead& item) {
   for (Kind& kind : kinds_) {
-    if (kind.type != item.type() || kind.dictionary->family() != FamilyOrNull(item)) continue;
-    if (kind.prefix == prefix) return kind;
-    if (kind.prefix.empty()) others = &kind;
+    if (kind.prefix == prefix && kind.type == item.type() &&
+        kind.dictionary->family() == FamilyOrNull(item))
+      return &kind;
   }
+  return nullptr;
+}
+
+Dictionaries::Kind& Dictionaries::OthersLike(const ItemHead& item) {
+  Kind* const others = FindKind("", item);
   return others != nullptr ? *others : AddKind("", item);
+}
+
+Dictionaries::Kind& Dictionaries::OwnerOf(const ItemHead& item) {
+  Kind* const own = FindKind(KeyPrefixOf(item.key()), item);
+  return own != nullptr && !own->dictionary->empty() ? *own : OthersLike(item);
 }
 
 Dictionaries::Kind& Dictionaries::AddKind(std::string_view prefix, const ItemHead& item) {
@@ -61,23 +84,41 @@ Dictionaries::Kind& Dictionaries::AddKind(std::string_view prefix, const ItemHea
       Kind{std::string(prefix), item.type(), Dictionary::Make("", FamilyOrNull(item))});
 }
 
-void Dictionaries::VoteForPrefixOf(const ItemHead& item, size_t bytes) {
-  constexpr size_t kKindsMax = 32;
+// A restart loads the prefixes in a random mix, and must find those that were written one after
+// another. So the counts are exact, unless there are so many that the rarer half has to go.
+void Dictionaries::CountPrefixOf(const ItemHead& item, size_t bytes) {
+  constexpr size_t kKindsMax = 128;
+  constexpr size_t kPrefixesMax = 4 * kKindsMax;
+  if (kinds_.size() >= kKindsMax) return;
   const std::string_view prefix = KeyPrefixOf(item.key());
-  if (prefix.empty() || kinds_.size() >= kKindsMax) return;
   const uint64_t hash = keyspace_.Hash(prefix).hash + static_cast<uint64_t>(item.type());
-  bytes = std::min(bytes, kPeriodBytesMin / 32);  // A few large values make no kind.
-  Vote& vote = votes_[hash % votes_.size()];
-  if (vote.hash != hash && vote.bytes <= bytes) vote = {hash, 0};
-  vote.bytes = vote.hash == hash ? vote.bytes + bytes : vote.bytes - bytes;
-  if (vote.bytes < kPeriodBytesMin) return;
-  vote = {};
-  AddKind(prefix, item).periods_left = 0;
+  size_t& sum = prefix_bytes_[hash];
+  sum += std::min(bytes, kPeriodBytesMin / 32);  // A few large values make no kind.
+  if (sum >= kPeriodBytesMin) {
+    prefix_bytes_.erase(hash);
+    AddKind(prefix, item).periods_left = 0;
+  }
+  if (prefix_bytes_.size() <= kPrefixesMax) return;
+  std::vector<size_t> sums;
+  sums.reserve(prefix_bytes_.size());
+  for (const auto& [each, each_bytes] : prefix_bytes_) sums.push_back(each_bytes);
+  const auto median = sums.begin() + kPrefixesMax / 2;
+  std::ranges::nth_element(sums, median);
+  std::erase_if(prefix_bytes_, [&](const auto& count) { return count.second <= *median; });
 }
 
 void Dictionaries::OnCompressed(const ItemHead& item, const CompressedValue& value) {
-  Kind& kind = KindOf(item);
-  if (kind.prefix.empty()) VoteForPrefixOf(item, value.encoded_bytes());
+  Kind& owner = OwnerOf(item);
+  CountValue(owner, value);
+  const std::string_view prefix = KeyPrefixOf(item.key());
+  if (owner.prefix == prefix) return;
+  Kind* const own = FindKind(prefix, item);
+  if (own == nullptr) return CountPrefixOf(item, value.encoded_bytes());
+  CountValue(*own, value);
+}
+
+void Dictionaries::CountValue(Kind& kind, const CompressedValue& value) {
+  kind.idle_seconds = 0;
   kind.encoded_bytes += value.encoded_bytes();
   kind.untrained_bytes += value.encoded_bytes();
   kind.compressed_bytes += value.memory_bytes();
@@ -95,7 +136,18 @@ bool Dictionaries::Hasten() {
     if (kind.untrained_bytes > std::max({kind.period_bytes / 4, kPeriodBytesMin, keyspace_.size()}))
       kind.periods_left = 0;
   }
+  return is_learning();
+}
+
+bool Dictionaries::is_learning() const {
   return is_training() || std::ranges::count(kinds_, 0U, &Kind::periods_left) != 0;
+}
+
+bool Dictionaries::IsSampled(const ItemHead& item) {
+  const std::string& prefix = trained_->prefix;
+  if (item.type() != trained_->type || !item.key().starts_with(prefix) || !IsCompressible(item))
+    return false;
+  return (prefix.empty() ? &OwnerOf(item) : FindKind(KeyPrefixOf(item.key()), item)) == trained_;
 }
 
 bool Dictionaries::Sample() {
@@ -112,9 +164,7 @@ bool Dictionaries::Sample() {
   if (!walk_) return false;
   std::string buffer;
   walk_->Step([&](int, const ItemHead& item) {
-    if (item.type() == trained_->type && item.key().starts_with(trained_->prefix) &&
-        IsCompressible(item) && &KindOf(item) == trained_)
-      training_->Add(PayloadOf(item, buffer));
+    if (IsSampled(item)) training_->Add(PayloadOf(item, buffer));
   });
   const size_t wanted = std::clamp<size_t>(keyspace_.memory_bytes() / 16, 256 << 10, 2 << 20);
   if (!walk_->done() && training_->sampled_bytes() < wanted) return true;
@@ -145,13 +195,29 @@ bool Dictionaries::Conclude() {
   return true;
 }
 
+void Dictionaries::Forget() {
+  trained_ = nullptr;
+  training_.reset();
+  walk_.reset();
+  for (Kind& kind : kinds_) {
+    if (kind.dictionary->empty()) continue;
+    kind.replaced.push_back(kind.dictionary);
+    kind = {kind.prefix, kind.type, Dictionary::Make("", kind.dictionary->family()), kind.replaced};
+  }
+}
+
 void Dictionaries::DropUnused() {
-  for (Kind& kind : kinds_)
+  constexpr uint32_t kIdleSecondsMax = 60;
+  if (keyspace_.size() == 0) prefix_bytes_ = {};
+  for (Kind& kind : kinds_) {
     std::erase_if(kind.replaced, [](const DictionaryPtr& each) { return each->values() == 0; });
-  // Short values stay plain until their kind has a dictionary, so such a kind must go on counting.
+    ++kind.idle_seconds;
+  }
   kinds_.remove_if([this](const Kind& kind) {
-    return &kind != trained_ && kind.replaced.empty() && kind.dictionary->values() == 0 &&
-           (!kind.dictionary->empty() || keyspace_.size() == 0);
+    if (&kind == trained_ || !kind.replaced.empty() || kind.dictionary->values() != 0) return false;
+    // Short values stay plain until there is a dictionary, so a kind without one goes on counting.
+    const bool is_abandoned = !kind.prefix.empty() && kind.idle_seconds > kIdleSecondsMax;
+    return !kind.dictionary->empty() || keyspace_.size() == 0 || is_abandoned;
   });
 }
 

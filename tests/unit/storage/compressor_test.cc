@@ -7,6 +7,7 @@
 
 #include "storage/tier/keyspace/value_tier.h"
 #include "storage/types/hash.h"
+#include "storage/types/list.h"
 
 namespace storage {
 namespace {
@@ -19,6 +20,12 @@ struct CompressedKeys {
     while (text.size() < 900)
       text += std::to_string((random() % 200 + 1 + 1000 * vocabulary) * 0x9e3779b97f4a7c15) + ' ';
     return text;
+  }
+  static std::string NoiseOf(uint64_t number, size_t bytes) {
+    std::mt19937 random(static_cast<uint32_t>(number));
+    std::string noise(bytes, 'x');
+    for (char& byte : noise) byte = static_cast<char>(random());
+    return noise;
   }
   static std::string NameOf(uint64_t number) { return "text:" + std::to_string(number); }
 
@@ -89,13 +96,159 @@ TEST_CASE_FIXTURE(CompressedKeys, "compressor: a value that was kept at a read u
 }
 
 TEST_CASE_FIXTURE(CompressedKeys, "compressor: random bytes do not enter the queue") {
-  std::minstd_rand random(1);
-  std::string noise(1000, 'x');
-  for (uint64_t number = 0; number < 1000; ++number) {
-    for (char& byte : noise) byte = static_cast<char>(random());
-    Put(number, noise);
+  for (uint64_t number = 0; number < 1000; ++number) Put(number, NoiseOf(number, 1000));
+  CHECK(keyspace.tally().queued_bytes < 10 * 1000);
+}
+
+TEST_CASE_FIXTURE(CompressedKeys, "compressor: an overwritten value gains no more than a new one") {
+  std::string repeated;
+  for (int round = 0; round < 64; ++round) repeated += NoiseOf(1, 1001);
+  Put(0, repeated);
+  Put(1, TextOf(1));
+  Put(1, repeated);
+  Idle();
+  CHECK(At(1).memory_bytes() == At(0).memory_bytes());  // A restart loads it as a new one.
+}
+
+TEST_CASE_FIXTURE(CompressedKeys, "compressor: hot values stay plain among ones that are noise") {
+  constexpr uint64_t kHot = 200;
+  for (uint64_t number = kHot; number < 1000; ++number) Put(number, NoiseOf(number, 16'000));
+  for (uint64_t number = 0; number < kHot; ++number) Put(number, TextOf(number));
+  Idle();
+  REQUIRE(keyspace.tally().compressed_keys == kHot);
+  const size_t charged = keyspace.charged_bytes();
+  for (uint64_t read = 0; read < 3 * kHot; ++read) Use(read % kHot);
+  CHECK(keyspace.tally().compressed_keys == 0);
+  CHECK(keyspace.charged_bytes() <= charged + charged / 1000);
+}
+
+TEST_CASE("compressor: eviction waits for the values that were there at the start") {
+  Keyspace keyspace(7);
+  const auto put = [&](uint64_t number, const std::string& value) {
+    keyspace.database(0).PutString(keyspace.Hash(CompressedKeys::NameOf(number)), value);
+  };
+  for (uint64_t number = 0; number < 3000; ++number) put(number, CompressedKeys::TextOf(number));
+  const size_t half = keyspace.charged_bytes() / 2;
+  Compressor& compressor = Compressor::Start(keyspace);
+  REQUIRE(compressor.ShrinkTo(half) == Compressor::Shrinking::kUnderWay);
+  SUBCASE("until they fit") {
+    while (compressor.ShrinkTo(half) == Compressor::Shrinking::kUnderWay) {
+      compressor.Step();
+      compressor.dictionaries().Sample();
+      if (const auto training = compressor.dictionaries().TakeTraining()) training->Run();
+    }
+    CHECK(keyspace.charged_bytes() <= half);
   }
-  CHECK(keyspace.tally().queued_bytes < 10 * noise.size());
+  SUBCASE("unless the keyspace grows") {
+    put(3000, CompressedKeys::NoiseOf(1, half / 4));
+    CHECK(compressor.ShrinkTo(half) == Compressor::Shrinking::kEnded);
+  }
+}
+
+TEST_CASE_FIXTURE(CompressedKeys, "compressor: prefixes that have gone leave room for new ones") {
+  Put(0, "stays");
+  const auto count_kinds = [this] {
+    size_t kinds = 0;
+    compressor.dictionaries().ForEach([&](std::string_view, const Dictionary&) { ++kinds; });
+    return kinds;
+  };
+  for (int prefix = 0; prefix < 40; ++prefix) {
+    for (int number = 0; number < 40; ++number) {
+      const std::string name = std::to_string(prefix) + ":" + std::to_string(number);
+      keyspace.database(0).PutString(keyspace.Hash(name), std::string(5000, 'x'));
+      compressor.CatchUp();
+      Idle();
+      keyspace.database(0).Delete(keyspace.Hash(name));
+    }
+  }
+  for (int round = 0; round < 21; ++round) Idle();
+  CHECK(count_kinds() == 1);
+}
+
+// Each prefix has a template of its own, and all templates together exceed a dictionary.
+struct TemplatedKeys : CompressedKeys {
+  static std::string PageOf(uint64_t prefix) {
+    std::string page;
+    for (uint64_t part = 0; part < 5; ++part) page += TextOf(part, 10 * prefix + part);
+    return page;
+  }
+  static std::string PageName(uint64_t prefix, uint64_t number) {
+    return std::to_string(prefix) + ":" + std::to_string(number);
+  }
+  void WriteByPrefix(uint64_t prefixes) {
+    for (uint64_t prefix = 0; prefix < prefixes; ++prefix) {
+      const std::string page = PageOf(prefix);
+      for (uint64_t number = 0; number < kPages; ++number) {
+        keyspace.database(0).PutString(keyspace.Hash(PageName(prefix, number)), page);
+        compressor.CatchUp();
+      }
+    }
+    Idle();
+  }
+  size_t ChargeAfterRestart() const {
+    CompressedKeys next;
+    for (uint64_t cursor = 0; (cursor = CopySome(cursor, next)) != 0;) continue;
+    next.Idle();
+    return next.keyspace.charged_bytes();
+  }
+  uint64_t CopySome(uint64_t cursor, CompressedKeys& to) const {
+    return keyspace.database(0).Scan(cursor, 10, [&](const ItemHead& item) {
+      std::string buffer;
+      to.keyspace.database(0).PutString(to.keyspace.Hash(item.key()), PayloadOf(item, buffer));
+      to.compressor.CatchUp();
+    });
+  }
+
+  static constexpr uint64_t kPages = 150;
+};
+
+TEST_CASE_FIXTURE(TemplatedKeys, "compressor: a restart finds prefixes that came one by one") {
+  WriteByPrefix(60);
+  CHECK(ChargeAfterRestart() < keyspace.charged_bytes() + keyspace.charged_bytes() / 16);
+}
+
+TEST_CASE_FIXTURE(TemplatedKeys, "compressor: renamed values are charged as after a restart") {
+  constexpr uint64_t kPrefixes = 25;
+  WriteByPrefix(kPrefixes);
+  for (uint64_t number = 0; number < kPrefixes * kPages; ++number) {
+    keyspace.database(0).Rename(keyspace.Hash(PageName(number / kPages, number % kPages)),
+                                keyspace.Hash(NameOf(number)));
+    compressor.CatchUp();
+  }
+  Idle();
+  CHECK(Use(0).string() == PageOf(0));
+  CHECK(ChargeAfterRestart() < keyspace.charged_bytes() + keyspace.charged_bytes() / 4);
+}
+
+TEST_CASE_FIXTURE(CompressedKeys, "compressor: a value after a flush uses no older dictionary") {
+  Fill();
+  REQUIRE(!At(1).compressed().dictionary().empty());
+  keyspace.ClearAll();
+  keyspace.TakeGarbage();
+  compressor.SetTerms({.is_forced = true, .now_ms = compressor.terms().now_ms});
+  Put(1, TextOf(1));
+  compressor.KeepUp();
+  CHECK(At(1).compressed().dictionary().empty());
+}
+
+TEST_CASE_FIXTURE(CompressedKeys, "compressor: a list of one long element keeps its encoding") {
+  const std::string name = NameOf(0);
+  Item* item = keyspace.database(0).Create(keyspace.Hash(name), Type::kList);
+  keyspace.database(0).BeginChange(item, keyspace.Hash(name));
+  item->list().PushBack(std::string(20'000, 'x'), {.list_block_bytes = 64 << 10});
+  keyspace.database(0).EndChange(item, keyspace.Hash(name));
+  Idle();
+  CHECK(Use(0).list().packed());
+}
+
+TEST_CASE_FIXTURE(CompressedKeys, "compressor: a size by contents is the same in every state") {
+  Put(0, TextOf(0));
+  Put(0, TextOf(0).substr(0, 600));  // It keeps the larger buffer.
+  const size_t plain = BytesByContents(At(0));
+  Idle();
+  REQUIRE(At(0).is_compressed());
+  CHECK(BytesByContents(At(0)) == plain);
+  CHECK(BytesByContents(Use(0)) == plain);
 }
 
 TEST_CASE_FIXTURE(CompressedKeys, "compressor: the fields of a hash table keep their order") {
