@@ -38,12 +38,16 @@ class ConfigApi {
 };
 
 // Statistics of all shards, and the allocator.
+struct InfoQuery {
+  std::vector<std::string> sections;  // In lower case.
+  ClientRoute client;
+  bool hides_sizes = false;  // Leaves out what depends on the sizes of compressed values.
+};
+
 class ReportsApi {
  public:
   virtual ~ReportsApi() = default;
-  // `sections` are in lower case.
-  virtual void Info(std::vector<std::string> sections, const ClientRoute& client,
-                    std::function<void(std::string text)> done) = 0;
+  virtual void Info(InfoQuery query, std::function<void(std::string text)> done) = 0;
   virtual void Memory(std::function<void(const MemoryReport&)> done) = 0;
   // Runs `visit` on the thread of each shard.
   virtual void Observe(std::function<void(size_t shard, Observations&)> visit,

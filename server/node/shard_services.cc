@@ -68,10 +68,9 @@ void ShardServices::ChangeDefinitions(DefinitionEdit edit, Done answer) {
   });
 }
 
-void ShardServices::Info(std::vector<std::string> sections, const ClientRoute& client,
-                         Answer answer) {
-  GatherInfo(node_.shards[shard_], node_.status, node_.sampler,
-             {std::move(sections), client, std::move(answer)});
+void ShardServices::Info(InfoQuery query, Answer answer) {
+  GatherInfo(node_.shards[shard_], node_.status, node_.sampler, std::move(query),
+             std::move(answer));
 }
 
 void ShardServices::Memory(std::function<void(const MemoryReport&)> answer) {

@@ -141,7 +141,7 @@ class ShardServices final : ConfigApi,
   void ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) override;
   void ConfigRewrite(Answer answer) override;
   void ChangeDefinitions(DefinitionEdit edit, Done answer) override;
-  void Info(std::vector<std::string> sections, const ClientRoute& client, Answer answer) override;
+  void Info(InfoQuery query, Answer answer) override;
   void Memory(std::function<void(const MemoryReport&)> answer) override;
   void Observe(std::function<void(size_t, Observations&)> work,
                std::function<void()> done) override;

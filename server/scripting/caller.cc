@@ -78,7 +78,8 @@ std::string_view Caller::Execute(Run& run, const Command& command, std::span<std
     run.call.runner()->RunNested(command, args, run.database, writer);
     return {};
   }
-  const bool ran = host_ != nullptr && host_->RunInSession(command, args, run.database, writer);
+  const bool ran =
+      host_ != nullptr && host_->RunInSession(command, args, run.call.user(), run.database, writer);
   if (command.Has(kReadsClock)) RepeatTime(run.call.runner()->repetition(), reply);
   return ran ? std::string_view() : kNotFromScripts;
 }

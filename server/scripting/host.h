@@ -7,6 +7,7 @@
 #include "resp/writer.h"
 #include "server/call/features.h"
 #include "server/platform/acl/denials.h"
+#include "server/platform/acl/user.h"
 
 namespace server {
 struct Command;
@@ -31,9 +32,9 @@ class Host {
   // Called when a script's command is refused. `command` is null if it is unknown.
   virtual void OnRejected(const Command* command, std::string_view error) = 0;
   // Runs a session command, such as PING, TIME or SELECT. SELECT changes `database`. Returns false
-  // if scripts may not call the command.
+  // if scripts may not call the command. `user` is the script's caller; null is unrestricted.
   virtual bool RunInSession(const Command& command, std::span<const std::string_view> args,
-                            int& database, resp::Writer& reply) = 0;
+                            const acl::User* user, int& database, resp::Writer& reply) = 0;
   // Called about every millisecond while a long script runs. Returns true to kill it.
   virtual bool OnProgress(const Run& run) = 0;
   virtual void OnEnded() = 0;                     // Called only if OnProgress was.

@@ -78,8 +78,8 @@ void ScriptHost::OnCommand(const Command& command, Args args, int database) {
     context_.services.clients.ShowToMonitors(command, args, database, "lua");
 }
 
-bool ScriptHost::RunInSession(const Command& command, Args args, int& database,
-                              resp::Writer& reply) {
+bool ScriptHost::RunInSession(const Command& command, Args args, const acl::User* user,
+                              int& database, resp::Writer& reply) {
   const auto runs_for_cluster_client = [](const auto& host) {
     const Request* running = host->partition().execution().running();
     return running != nullptr && running->caller.redirects;
@@ -88,7 +88,9 @@ bool ScriptHost::RunInSession(const Command& command, Args args, int& database,
       loop_.settings().redis_cluster_port != 0 &&
       std::ranges::any_of(context_.hosts.all(), runs_for_cluster_client);
   runs_session_command_ = true;
+  session_.login.rights = acl::UserPtr(acl::UserPtr(), user);  // The running call owns it.
   const bool ran = session_.Run(command, args, database, reply);
+  session_.login.rights = nullptr;
   runs_session_command_ = false;
   return ran;
 }

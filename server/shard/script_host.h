@@ -80,7 +80,8 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
   void OnRejected(const Command* command, std::string_view error) override {
     context_.stats.OnNestedRejected(command, error);
   }
-  bool RunInSession(const Command& command, Args args, int& database, resp::Writer& reply) override;
+  bool RunInSession(const Command& command, Args args, const acl::User* user, int& database,
+                    resp::Writer& reply) override;
   bool OnProgress(const scripting::Run& run) override;
   void OnEnded() override;
   void OnDenied(acl::Denial denial) override;

@@ -16,6 +16,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/observing/gather_keys.h"
+#include "server/commands/observing/memory.h"
 
 namespace server::commands {
 namespace {
@@ -292,6 +293,7 @@ void ChangeTracking(SessionCall& call, TrackingAction action, TrackingDecision d
 }
 
 void ReportCurve(SessionCall& call, Topic topic, std::string_view ratio) {
+  if (RefuseIfSizesAreHidden(call)) return;
   ReplyWithKeyReport(call, topic, [ratio](const ClusterKeyReport& report, resp::Writer& reply) {
     const MissEstimate& estimate = report.sum.misses;
     BeginKeyReport(report, 5, reply);
@@ -337,6 +339,7 @@ void ReportHot(SessionCall& call) {
 }
 
 void ReportLarge(SessionCall& call) {
+  if (RefuseIfSizesAreHidden(call)) return;
   const std::optional<size_t> count = ParseRowCount(call);
   if (!count) return;
   ReplyWithKeyReport(call, Topic::kLarge,
@@ -355,6 +358,7 @@ void ReportLarge(SessionCall& call) {
 }
 
 void ReportPrefixes(SessionCall& call) {
+  if (RefuseIfSizesAreHidden(call)) return;
   const std::optional<size_t> count = ParseRowCount(call);
   if (!count) return;
   ReplyWithKeyReport(call, Topic::kPrefixes,

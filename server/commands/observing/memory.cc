@@ -10,6 +10,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "storage/tier/keyspace/dictionaries.h"
 
 namespace server::commands {
 namespace {
@@ -142,10 +143,28 @@ void MemoryUsage(Call& call) {
   const storage::Item* item = call.Find(call.args[2]);
   if (item == nullptr) return call.reply.Null();
   constexpr size_t kTableBytesPerKey = 12;  // One hash table entry at the usual load factor.
-  call.reply.Integer(static_cast<int64_t>(item->loaded_bytes() + kTableBytesPerKey));
+  // A load drops spare capacity, which would show whether the value has been compressed.
+  const bool hides_capacity =
+      call.keyspace().compressor() != nullptr && call.user() != nullptr && call.user()->IsTenant();
+  const size_t bytes = hides_capacity ? storage::BytesByContents(*item) : item->loaded_bytes();
+  call.reply.Integer(static_cast<int64_t>(bytes + kTableBytesPerKey));
+}
+
+bool HidesSizes(const SessionCall& call) {
+  const acl::User* const user = call.session.login.rights.get();
+  return call.node.settings().compression && user != nullptr && user->IsTenant();
+}
+
+bool RefuseIfSizesAreHidden(SessionCall& call) {
+  if (!HidesSizes(call)) return false;
+  call.reply.Error(
+      "NOPERM with compression, a user who may write keys gets this report only if it may read all "
+      "keys");
+  return true;
 }
 
 void MemoryStats(SessionCall& call) {
+  if (RefuseIfSizesAreHidden(call)) return;
   call.node.reports.Memory(
       [answer = call.session.Defer(), version = call.reply.version()](const MemoryReport& memory) {
         answer(StatsReply(memory, version));
@@ -153,6 +172,7 @@ void MemoryStats(SessionCall& call) {
 }
 
 void MemoryDoctor(SessionCall& call) {
+  if (RefuseIfSizesAreHidden(call)) return;
   call.node.reports.Memory(
       [answer = call.session.Defer(), version = call.reply.version()](const MemoryReport& memory) {
         answer(VerbatimReply(DiagnoseMemory(memory), version));
@@ -165,6 +185,7 @@ void MemoryPurge(SessionCall& call) {
 }
 
 void MemoryMallocStats(SessionCall& call) {
+  if (RefuseIfSizesAreHidden(call)) return;
   call.reply.Verbatim(call.node.reports.DescribeAllocator(), "txt");
 }
 

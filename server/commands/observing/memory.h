@@ -7,6 +7,11 @@
 
 namespace server::commands {
 
+// A value takes less memory if its dictionary has learned similar text from other keys. A tenant
+// could therefore test guesses about those keys by writing them and watching any total of memory.
+bool HidesSizes(const SessionCall& call);
+bool RefuseIfSizesAreHidden(SessionCall& call);  // True if it has replied.
+
 void MemoryDoctor(SessionCall& call);
 void MemoryMallocStats(SessionCall& call);
 void MemoryPurge(SessionCall& call);

@@ -9,6 +9,7 @@
 #include "server/call/access.h"
 #include "server/call/replies.h"
 #include "server/commands/docs/command_doc.h"
+#include "server/commands/observing/memory.h"
 #include "server/commands/overview/ask_nodes.h"
 #include "server/commands/overview/map_reply.h"
 #include "server/commands/overview/status_reply.h"
@@ -277,6 +278,7 @@ void commands::OverviewSetup(SessionCall& call) {
 }
 
 void commands::OverviewStatus(SessionCall& call) {
+  if (RefuseIfSizesAreHidden(call)) return;
   const bool brief = call.args.size() == 3 && base::EqualsIgnoreCase(call.args[2], "brief");
   if (call.args.size() > 2 && !brief) return ReplySubcommandSyntaxError(call);
   overview::AskNodes(
@@ -293,6 +295,7 @@ void commands::OverviewStatus(SessionCall& call) {
 }
 
 void commands::OverviewHistory(SessionCall& call) {
+  if (RefuseIfSizesAreHidden(call)) return;
   if (call.args.size() % 2 != 0) return ReplySubcommandSyntaxError(call);
   std::optional<uint64_t> since_ms;
   std::optional<std::string> node;

@@ -12,6 +12,7 @@
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/commands/modules.h"
+#include "server/commands/observing/memory.h"
 #include "server/commands/roles/roles.h"
 #include "server/commands/scripts.h"
 #include "server/scripting/long_scripts.h"
@@ -199,7 +200,7 @@ void Info(SessionCall& call) {
   if (call.session.origin.sentinel) return call.reply.Verbatim(SentinelInfo(call, sections), "txt");
   if (std::ranges::count(sections, "replication") != 0) NoteRoleQuery(call);
   auto answer = call.session.Defer();
-  call.node.reports.Info(std::move(sections), RouteOf(call.session),
+  call.node.reports.Info({std::move(sections), RouteOf(call.session), HidesSizes(call)},
                          [answer = std::move(answer), version = call.reply.version()](
                              const std::string& text) { answer(VerbatimReply(text, version)); });
 }

@@ -62,10 +62,10 @@ HomeInfo DescribeHome(const NodeStatus& node, const StatsSampler& sampler) {
   return home;
 }
 
-void FinishInfo(const std::shared_ptr<InfoParts>& parts, const InfoRequest& request) {
-  const auto answer = [parts, request] { request.done(InfoText(request.sections, *parts)); };
-  if (!parts->sees_one_redis() ||
-      !SelectsSection(request.sections, "keyspace", /*by_default=*/true))
+void FinishInfo(const std::shared_ptr<InfoParts>& parts, const std::vector<std::string>& sections,
+                const std::function<void(std::string)>& done) {
+  const auto answer = [parts, sections, done] { done(InfoText(sections, *parts)); };
+  if (!parts->sees_one_redis() || !SelectsSection(sections, "keyspace", /*by_default=*/true))
     return answer();
   AskLeadersForDatabases(parts, answer);
 }
@@ -80,20 +80,22 @@ bool InfoParts::sees_cluster() const {
   return caller.settings().cluster_enabled && !sees_one_redis();
 }
 
-void GatherInfo(Shard& caller, const NodeStatus& node, const StatsSampler& sampler,
-                InfoRequest request) {
-  const auto parts = std::make_shared<InfoParts>(InfoParts{caller, request.client});
+void GatherInfo(Shard& caller, const NodeStatus& node, const StatsSampler& sampler, InfoQuery query,
+                std::function<void(std::string text)> done) {
+  const auto parts =
+      std::make_shared<InfoParts>(InfoParts{caller, query.client, query.hides_sizes});
   const auto describe = [parts, &node, &sampler](Shard& shard) {
     // The caller reads `home` only after this shard's reply has arrived.
     if (shard.index() == 0) parts->home = DescribeHome(node, sampler);
     return InfoOf(shard,
                   /*led_keys_only=*/parts->client.redis_cluster || !shard.settings().one_redis());
   };
-  const auto finish = [parts, &node, request = std::move(request)](std::vector<ShardInfo> shards) {
+  const auto finish = [parts, &node, sections = std::move(query.sections),
+                       done = std::move(done)](std::vector<ShardInfo> shards) {
     parts->node = node.Summary();
     for (ShardInfo& shard : shards) parts->databases.merge(shard.databases);
     parts->shards = std::move(shards);
-    FinishInfo(parts, request);
+    FinishInfo(parts, sections, done);
   };
   // Memory is measured first, so that it does not include the shards' reports.
   GatherMemory(caller, sampler, [parts, describe, finish](const MemoryReport& memory) {

@@ -3,20 +3,15 @@
 
 #include <functional>
 #include <string>
-#include <vector>
 
+#include "server/api/node_apis.h"
 #include "server/observe/info/node_status.h"
 #include "server/observe/info/stats_sampler.h"
 
 namespace server {
 
-struct InfoRequest {
-  std::vector<std::string> sections;  // In lower case.
-  ClientRoute client;
-  std::function<void(std::string text)> done;  // Runs on the calling shard.
-};
-
-void GatherInfo(Shard& caller, const NodeStatus& node, const StatsSampler& sampler,
-                InfoRequest request);
+// `done` runs on the calling shard.
+void GatherInfo(Shard& caller, const NodeStatus& node, const StatsSampler& sampler, InfoQuery query,
+                std::function<void(std::string text)> done);
 
 }  // namespace server

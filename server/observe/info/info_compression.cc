@@ -60,7 +60,7 @@ std::string CompressionSection(const InfoParts& parts) {
   const bool is_ending = parts.caller.group().shared().memory.compresses || sum.keys != 0;
   const std::string_view without_setting = is_ending ? "ending" : "no";
   section.Add("compression_mode", settings.compression ? "yes" : without_setting);
-  if (!settings.compression && !is_ending) return section.text();
+  if (parts.hides_sizes || (!settings.compression && !is_ending)) return section.text();
   for (const GainFigure& figure : kGainFigures)
     section.Add(fmt::format("compression_{}", figure.name), sum.*figure.value);
   size_t number = 0;

@@ -26,6 +26,11 @@ void Compare(InfoSection& section, const std::string& name, uint64_t whole, uint
   section.Add(name + "_bytes", Difference(whole, part));
 }
 
+void AddMaxmemory(const Settings& settings, InfoSection& section) {
+  section.AddBytes("maxmemory", static_cast<uint64_t>(settings.maxmemory));
+  section.Add("maxmemory_policy", FormatValue(*FindSetting("maxmemory-policy"), settings));
+}
+
 }  // namespace
 
 std::string HumanBytes(uint64_t bytes) {
@@ -42,6 +47,10 @@ std::string MemorySection(const InfoParts& parts) {
   const SharedState& shared = parts.caller.group().shared();
   const MemoryReport& memory = parts.memory;
   InfoSection section("Memory");
+  if (parts.hides_sizes) {
+    AddMaxmemory(settings, section);  // Job queues check the policy.
+    return section.text();
+  }
   const auto total =
       static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   section.AddBytes("used_memory", memory.allocated);
@@ -77,8 +86,7 @@ std::string MemorySection(const InfoParts& parts) {
                                                parts.Sum(&ShardInfo::function_lua_bytes));
   section.Add("used_memory_functions", function_bytes);
   section.AddBytes("used_memory_scripts", script_bytes + function_bytes);
-  section.AddBytes("maxmemory", static_cast<uint64_t>(settings.maxmemory));
-  section.Add("maxmemory_policy", FormatValue(*FindSetting("maxmemory-policy"), settings));
+  AddMaxmemory(settings, section);
   Compare(section, "allocator_frag", memory.active, memory.allocated);
   Compare(section, "allocator_rss", memory.mapped, memory.active);
   Compare(section, "rss_overhead", memory.resident, memory.mapped);

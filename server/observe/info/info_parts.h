@@ -75,6 +75,7 @@ struct InfoParts {
 
   Shard& caller;  // The sections are formatted on its thread.
   ClientRoute client;
+  bool hides_sizes = false;  // See InfoQuery.
   NodeSummary node = {};
   HomeInfo home = {};
   MemoryReport memory = {};

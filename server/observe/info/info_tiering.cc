@@ -58,7 +58,8 @@ bool IsTiered(const ShardGroup& group, const Settings& settings) {
 std::string TieringSection(const InfoParts& parts) {
   InfoSection section("Tiering");
   section.Add("tiering_mode", NameOf(parts.caller.settings().tiering));
-  if (!IsTiered(parts.caller.group(), parts.caller.settings())) return section.text();
+  if (parts.hides_sizes || !IsTiered(parts.caller.group(), parts.caller.settings()))
+    return section.text();
   for (const Figure& figure : FiguresOf(parts.caller.group(), &Counter::get))
     section.Add(figure.name, figure.value);
   // Its parts are counted at different times, so this may fall, and is no metric.

@@ -170,6 +170,12 @@ bool Selector::AllowsAllKeys(uint8_t access) const {
   return all_keys_ || (star != keys_.by_text().end() && (star->second.flags & access) == access);
 }
 
+bool Selector::AllowsSomeKeys(uint8_t access) const {
+  return all_keys_ || std::ranges::any_of(keys_.by_text(), [access](const auto& pattern) {
+           return (pattern.second.flags & access) == access;
+         });
+}
+
 bool Selector::AllowsChannel(std::string_view channel, bool is_pattern) const {
   if (all_channels_) return true;
   if (is_pattern) return channels_.Contains(channel);

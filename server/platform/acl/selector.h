@@ -51,6 +51,7 @@ class Selector {
   bool AllowsChannel(std::string_view channel, bool is_pattern) const;
   // For SORT's BY and GET, whose keys are not known in advance.
   bool AllowsAllKeys(uint8_t access) const;
+  bool AllowsSomeKeys(uint8_t access) const;
 
   std::string CommandsText() const;  // "-@all +get", in the order given.
   std::string KeysText() const;      // "~a %R~b"

@@ -134,6 +134,12 @@ bool User::AllowsWithAllKeys(const Attempt& attempt, uint8_t access) const {
   });
 }
 
+bool User::IsTenant() const {
+  const auto writes = [](const Selector& each) { return each.AllowsSomeKeys(kWrites); };
+  const auto reads_all = [](const Selector& each) { return each.AllowsAllKeys(kReads); };
+  return std::ranges::any_of(selectors_, writes) && std::ranges::none_of(selectors_, reads_all);
+}
+
 std::vector<std::string_view> User::Flags() const {
   std::vector<std::string_view> flags = {enabled_ ? "on" : "off"};
   if (no_password_) flags.emplace_back("nopass");

@@ -33,6 +33,8 @@ class User {
   bool AllowsChannel(std::string_view channel, bool is_pattern) const;
   // Whether one selector allows both `attempt` and `access` to every key.
   bool AllowsWithAllKeys(const Attempt& attempt, uint8_t access) const;
+  // Whether its patterns let it write some keys, and not read all.
+  bool IsTenant() const;
 
   std::string Text() const;  // Rules that recreate the user: "on nopass ~* &* +@all".
   std::vector<std::string_view> Flags() const;  // "on", "nopass" ...

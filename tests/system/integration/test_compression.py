@@ -137,6 +137,13 @@ class Single(Compressing):
         replies = client.call_all([("MULTI",), *(("HGET", name, "text") for name in names[-300:]), ("EXEC",)])
         self.assertEqual(replies[-1][-1], value(len(names) - 1))
 
+    def test_a_cache_loses_no_key_to_a_lower_limit_that_comes_with_the_setting(self) -> None:
+        node = self.start("--profile", "cache", "--compression", "no").servers[0]
+        self.write(node, range(20_000))
+        node.call("CONFIG", "SET", "compression", "yes", "maxmemory", "20mb")
+        wait_until(lambda: int(node.info("memory")["used_memory_dataset"]) < 20 * MB, 60, "the values fit")
+        self.assert_has_all(node)
+
     def test_a_backup_that_fits_only_compressed_is_restored(self) -> None:
         source, target = (self.start("--maxmemory", "8mb", "--compression", mode).servers[0] for mode in ("yes", "no"))
         self.assertTrue(self.write(source, range(8000)))
@@ -166,6 +173,22 @@ class Single(Compressing):
         self.assertIn('loomcache_compression_plain_bytes{prefix="doc:"}', node.page("/metrics"))
         node.call("FLUSHALL")
         self.eventually(lambda: figure(node, "dictionary_bytes"), 0)
+
+    def test_a_tenant_sees_no_total_that_would_confirm_a_guess(self) -> None:
+        node = self.start().servers[0]
+        self.write(node, range(100))
+        for name, keys, sees in ("tenant", "~doc:own:*", False), ("monitor", "resetkeys", True), ("app", "~*", True):
+            node.call("ACL", "SETUSER", name, "on", ">secret", "+@all", keys)
+            client = self.connect(node)
+            client.call("AUTH", name, "secret")
+            for text in client.call("INFO", "ALL"), client.call("EVAL", "return redis.call('info')", 0):
+                self.assertIn(b"maxmemory_policy:", text)
+                for field in b"used_memory", b"process_memory", b"compressed_bytes":
+                    self.assertEqual(field in text, sees, field)
+            for command in ("MEMORY STATS", "MEMORY DOCTOR", "MEMORY MALLOC-STATS", "OVERVIEW STATUS",
+                            "OVERVIEW HISTORY", "CACHE.REPORT MISSES", "CACHE.REPORT LARGE", "CACHE.REPORT PREFIXES"):
+                client.send(*command.split())
+                self.assertEqual(str(client.read_or_error()).startswith("NOPERM"), not sees, command)
 
 
 class Cluster(Compressing):

@@ -156,9 +156,8 @@ class FakeNode final : ConfigApi,
     answer("+rewritten\r\n");
   }
   void ResetStats() override { asked.push_back("resetstat"); }
-  void Info(std::vector<std::string> sections, const ClientRoute&,
-            std::function<void(std::string text)> answer) override {
-    asked = std::move(sections);
+  void Info(InfoQuery query, std::function<void(std::string text)> answer) override {
+    asked = std::move(query.sections);
     answer("# Server\r\n");
   }
   void ForEachSession(Visitor work, std::function<void(std::string joined)> answer) override {
