@@ -147,6 +147,8 @@ loom_test(nightly.compression_rounds 3600 env LOOM_ROUNDS=10 ${test_compression}
 loom_test(nightly.compressed_diff_one_redis 3600 ${compressed_diff} --one-redis 16 --minutes 5)
 loom_test(nightly.compressed_diff_tiered 3600 ${compressed_diff} --tiering --forward --moves --minutes 5)
 loom_test(nightly.compressed_search 900 ${compressed} ${python} tests/system/replicated/test_search_commands.py ${server})
+loom_test(nightly.compressed_applications 3600 sh -c "tools/setup --applications && $*" sh ${compressed}
+          tests/drivers/applications --preset ${preset})
 
 loom_test(nightly.soak 3600 tests/drivers/soak --server ${server} --minutes 44)
 

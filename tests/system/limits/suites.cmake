@@ -57,6 +57,7 @@ loom_test(aged.tiered_store 900 ${aged} --roles tiered-store --seed 1 --case 1 8
 foreach(role cache tiered-store)
   string(REPLACE - _ name nightly.compressed_aged_${role})
   loom_test(${name} 3600 env LOOM_COMPRESSION=force ${aged_diff} ${role} --rounds 100)
+  loom_test(${name}_work 3600 env LOOM_COMPRESSION=force ${aged} --roles ${role} --cases 30)
 endforeach()
 loom_test(aged.differential 900 ${aged_diff} cache --rounds 15 --seed 2)
 
