@@ -37,13 +37,13 @@ class ConfigApi {
                                  std::function<void(std::string error)> done) = 0;
 };
 
-// Statistics of all shards, and the allocator.
 struct InfoQuery {
   std::vector<std::string> sections;  // In lower case.
   ClientRoute client;
   bool hides_sizes = false;  // Leaves out what depends on the sizes of compressed values.
 };
 
+// Statistics of all shards, and the allocator.
 class ReportsApi {
  public:
   virtual ~ReportsApi() = default;

@@ -278,6 +278,8 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
   command_stats_.OnSettings();
   coordinator_.workspace_options() = WorkspaceOptionsOf(loop_);
   replicas_.ApplySettings();
+  // Compression starts before a limit that comes with it can evict.
+  for (const auto& host : hosts_.all()) maintenance_.compression().OnOpened(*host);
   maintenance_.memory().Share();
   maintenance_.PublishMemory();  // Other shards compare it with a new maxmemory.
 }

@@ -244,9 +244,10 @@ Compressor::Shrinking Compressor::ShrinkTo(size_t bytes_max) {
   const auto is_near = [](size_t bytes, size_t limit) { return bytes <= limit + limit / 64; };
   const size_t queued = state_.tally.queued_bytes;
   const size_t overflow = queued - std::min(queued, keyspace_.QueueRoomBytes());
-  const size_t without_dictionaries = charged - std::min(charged, dictionary_bytes_);
-  starting_bytes_ = std::min(starting_bytes_, without_dictionaries);
-  const bool waits = (starting_bytes_ != 0 && is_near(without_dictionaries, starting_bytes_)) ||
+  // The charge would not do here: it rises at first, by the queue's room and the dictionaries.
+  const size_t data_bytes = state_.item_bytes + state_.tally.cold_bytes;
+  starting_bytes_ = std::min(starting_bytes_, data_bytes);
+  const bool waits = (starting_bytes_ != 0 && is_near(data_bytes, starting_bytes_)) ||
                      (has_work && is_near(charged - std::min(charged, overflow), bytes_max));
   return waits ? Shrinking::kUnderWay : Shrinking::kEnded;
 }

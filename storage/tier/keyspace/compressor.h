@@ -121,9 +121,9 @@ class Compressor {
   Dictionaries dictionaries_{keyspace_};
   size_t dictionary_bytes_ = 0;
   std::deque<Entry> queue_;
-  // Eviction waits up to this charge. It only falls, and is 0 once the values from before the start
-  // are compressed.
-  size_t starting_bytes_ = keyspace_.charged_bytes();
+  // Eviction waits while the items take no more than this. It only falls, and is 0 once the values
+  // from before the start are compressed.
+  size_t starting_bytes_ = state_.item_bytes + state_.tally.cold_bytes;
   size_t added_bytes_ = 0;
   size_t worked_bytes_ = 0;           // All that zstd has been given.
   size_t worked_bytes_at_sweep_ = 0;  // At the last one that CatchUp has run.
