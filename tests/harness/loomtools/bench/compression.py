@@ -29,13 +29,15 @@ LOADS: dict[str, measure.Options] = {
     "SET of new keys": {"operation": "set"},
     "SET of random bytes": {"operation": "set", "values": "random"},
 }
+LOADS_WITHOUT_IO_URING = {"Zipf, without io_uring": LOADS["Zipf, 10 % writes"]}
 
 
 @contextlib.contextmanager
-def _systems(options: argparse.Namespace, *settings: str, replicated: bool = False) -> Iterator[dict[str, Deployment]]:
+def _systems(options: argparse.Namespace, *settings: str, ours: Sequence[str] = (),
+             replicated: bool = False) -> Iterator[dict[str, Deployment]]:
     """Replicated, LoomCache has three nodes and a peer has two."""
-    fleets = {name: Deployment(server.loomcache_path(), [*f"--{name}".split(), *settings], profile="cache", threads=1,
-                               view="one-redis" if replicated else "single",
+    fleets = {name: Deployment(server.loomcache_path(), [*f"--{name}".split(), *settings, *ours], profile="cache",
+                               threads=1, view="one-redis" if replicated else "single",
                                directory=tempfile.mkdtemp(dir=options.dir))
               for name in (ON, OFF)}
     for name, program in peers.chosen(options.peer).items():
@@ -75,21 +77,24 @@ def _memory(options: argparse.Namespace, table: Table, name: str, kinds: dict[st
                         "used_memory MB": fleet.total("used_memory") / 1e6})
 
 
-def _cpu(options: argparse.Namespace, table: Table, values: Sequence[bytes]) -> None:
+def _cpu(options: argparse.Namespace, table: Table, values: Sequence[bytes], loads: dict[str, measure.Options],
+         ours: Sequence[str] = ()) -> None:
+    if not any(map(options.wants, loads)):
+        return
     text = pathlib.Path(options.dir, "text")
     text.write_bytes(b"".join(values))
     shape: measure.Options = {"text": text, "value_bytes": 1000, "keys": ZIPF_KEYS}
-    with _systems(options, "--maxmemory", str(FULL_BYTES)) as fleets:
+    with _systems(options, "--maxmemory", str(FULL_BYTES), ours=ours) as fleets:
         for fleet in fleets.values():
             measure.bench_client(fleet.nodes(), requests=ZIPF_KEYS // 3, sequential=1, pipeline=16, **shape)
             measure.bench_client(fleet.nodes(), requests=ZIPF_KEYS, zipf=0.99, pipeline=16, **shape)
-        for name in filter(options.wants, LOADS):
+        for name in filter(options.wants, loads):
             for fleet in fleets.values():  # The cache turns over to this work.
-                measure.bench_client(fleet.nodes(), requests=ZIPF_KEYS // 3, **shape, **LOADS[name] | {"pipeline": 16})
+                measure.bench_client(fleet.nodes(), requests=ZIPF_KEYS // 3, **shape, **loads[name] | {"pipeline": 16})
 
             def run(_: str, fleet: Deployment) -> measure.Sample:
                 return measure.with_all_cpu(fleet, lambda: measure.bench_client(
-                    fleet.nodes(), seconds=SECONDS * options.scale, **shape, **LOADS[name]))
+                    fleet.nodes(), seconds=SECONDS * options.scale, **shape, **loads[name]))
 
             for system, sample in measure.interleaved(options.rounds, fleets, run).items():
                 table.line({"work": name, "system": system, "CPU us/op": sample["cpu_us"],
@@ -111,14 +116,14 @@ def _replay(node: Server, trace: Sequence[int], values: Sequence[bytes]) -> floa
 
 
 def _misses(options: argparse.Namespace, table: Table, path: pathlib.Path, values: Sequence[bytes]) -> None:
-    """LoomCache's process gets the resident memory that the last peer takes for about 3,000 values."""
+    """LoomCache's process gets the resident memory that the smallest peer takes for about 3,500 values."""
     trace = array.array("I", lzma.decompress(path.read_bytes()))
     with _systems(options) as fleets:
-        limit = ["maxmemory", 3000 * sum(map(len, values)) // len(values)]
+        limit = ["maxmemory", 3500 * sum(map(len, values)) // len(values)]
         for system, fleet in reversed(fleets.items()):
             node = fleet.servers[0]
             if system == OFF:
-                limit = ["maxmemory-process", _resident([*fleets.values()][-1])]
+                limit = ["maxmemory-process", min(_resident(fleets[name]) for name in fleets.keys() - {ON, OFF})]
             node.call("CONFIG", "SET", *limit)
             table.line({"trace": path.name, "system": system, "misses %": _replay(node, trace, values),
                         "resident MB": _resident(fleet) / 1e6})
@@ -129,7 +134,7 @@ def compression(options: argparse.Namespace, table: Table) -> None:
     for name, chosen in *((kind, {kind: kinds[kind]}) for kind in kinds), ("mixed", kinds), ("copies", kinds):
         if options.wants(name):
             _memory(options, table, name, chosen, copies=name == "copies")
-    if any(map(options.wants, LOADS)):
-        _cpu(options, table, kinds["JSON"])
+    _cpu(options, table, kinds["JSON"], LOADS)
+    _cpu(options, table, kinds["JSON"], LOADS_WITHOUT_IO_URING, ours=["--io-uring", "no"])
     for path in options.trace:
         _misses(options, table, path, kinds["HTML"])

@@ -48,7 +48,7 @@ def _show_bytes(table: Table, what: str, keys: int, figure: str, found: dict[str
 
 def bytes_per_key(options: argparse.Namespace, table: Table) -> None:
     """The keys have 16 bytes."""
-    for count, value_bytes, goal in (1_000_000, 32, 0.8), (5_000_000, 32, 0.8), (500_000, 1000, 1):
+    for count, value_bytes, goal in (1_000_000, 32, 0.8), (5_000_000, 32, 0.8), (500_000, 1000, 1), (30_000, 15_000, 1):
         keys = options.scaled(count)
         found = _bytes_of_each(options, keys, lambda fleet: measure.fill(fleet.nodes(), keys, value_bytes=value_bytes))
         for figure in "resident", "used_memory":
@@ -65,11 +65,11 @@ def _pairs(names, values):
 
 # How many, and what makes the one of a number.
 COLLECTIONS = {
-    "hash of 5 fields": (100_000, lambda i: ["HSET", *_pairs(_members(0, 5), _members(i, 5))]),
-    "sorted set of 8 members": (100_000, lambda i: ["ZADD", *_pairs(range(i, i + 8), _members(0, 8))]),
-    "list of 8 elements": (100_000, lambda i: ["RPUSH", *_members(i, 8)]),
-    "set of 8 numbers": (100_000, lambda i: ["SADD", *range(i, i + 8)]),
-    "set of 8 members": (100_000, lambda i: ["SADD", *_members(i, 8)]),
+    "hash of 5 fields": (400_000, lambda i: ["HSET", *_pairs(_members(0, 5), _members(i, 5))]),
+    "sorted set of 8 members": (400_000, lambda i: ["ZADD", *_pairs(range(i, i + 8), _members(0, 8))]),
+    "list of 8 elements": (400_000, lambda i: ["RPUSH", *_members(i, 8)]),
+    "set of 8 numbers": (400_000, lambda i: ["SADD", *range(i, i + 8)]),
+    "set of 8 members": (400_000, lambda i: ["SADD", *_members(i, 8)]),
     "hash of 200 fields": (5_000, lambda i: ["HSET", *_pairs(_members(0, 200), _members(i, 200))]),
     "sorted set of 200 members": (5_000, lambda i: ["ZADD", *_pairs(range(200), _members(i, 200))]),
     "list of 200 elements": (5_000, lambda i: ["RPUSH", *_members(i, 200)]),

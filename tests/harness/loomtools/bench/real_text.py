@@ -6,7 +6,7 @@ import json
 import pathlib
 import subprocess
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 HTML_PACKAGES = ("postgresql-doc-[0-9]+", "cmake-doc", "sqlite3-doc")
 VALUE_BYTES_MAX = 200_000
@@ -20,9 +20,12 @@ def _distinct(values: Iterable[bytes]) -> list[bytes]:
     return [each for each in dict.fromkeys(values) if len(each) <= VALUE_BYTES_MAX]
 
 
-def _as_php_session(record: dict[str, str]) -> bytes:
-    names = ("Package", "Version", "Section", "Maintainer", "Size")
-    return "".join(f'{name}|s:{len(record.get(name, ""))}:"{record.get(name, "")}";' for name in names).encode()
+def _as_php_sessions(record: dict[str, str]) -> Iterator[bytes]:
+    """One of about 200 bytes for each dependency of the package."""
+    for dependency in record.get("Depends", "").split(", "):
+        fields = {name: record.get(name, "") for name in ("Package", "Version", "Maintainer", "Size")}
+        fields["Depends"] = dependency
+        yield "".join(f'{name}|s:{len(text)}:"{text}";' for name, text in fields.items()).encode()
 
 
 def _pages() -> list[bytes]:
@@ -40,7 +43,7 @@ def _files(folder: str, pattern: str) -> list[bytes]:
 def kinds() -> dict[str, list[bytes]]:
     """It downloads the packages with the HTML, and takes the other files from those that are installed."""
     records = [dict(email.message_from_string(text)) for text in _output("apt-cache", "dumpavail").split("\n\n")]
-    return {"sessions": _distinct(map(_as_php_session, records)),
+    return {"sessions": _distinct(session for each in records for session in _as_php_sessions(each)),
             "JSON": _distinct(json.dumps(each).encode() for each in records),
             "HTML": _pages(),
             "headers": _distinct(_files("/usr/include", "*.h")),

@@ -13,7 +13,7 @@ SERVER, ADMIN = "build/release/loomcache", "build/release/tools/loomcache-admin"
 TARGETS = ("loomcache", "loomcache_admin", "bench_client", "crash_client", "crash_network")
 PROGRAMS = (SERVER, ADMIN, *(f"build/release/tests/drivers/{name}" for name in TARGETS[2:]))
 REDIS = "build/peers/redis-server-8.8/bin/redis-server"
-WEB07 = "build/traces/web07.u32.xz"
+WEB07, ORM_BUSY = "build/traces/web07.u32.xz", "build/traces/orm-busy.u32.xz"
 PEERS = "--peer '8.8|valkey'"
 AS_IN_CONTAINERS = "--variant='--io-uring no'"
 BRIEFLY = "--rounds 1 --scale 0.02"
@@ -70,8 +70,8 @@ def _peers_on_disk() -> str | None:
     return None
 
 
-def _trace() -> str | None:
-    return None if os.path.exists(WEB07) else f"{WEB07} is missing: see docs/development/benchmarks.md"
+def _trace(path: str = WEB07) -> str | None:
+    return None if os.path.exists(path) else f"{path} is missing: see docs/development/benchmarks.md"
 
 
 COMMANDS = "[gs]et( unpipelined)?|m[gs]et.*|[gs]et of.*|h[gs]et|lpush.*|zincrby|xadd|multi.*|eval"
@@ -101,9 +101,11 @@ SECTIONS = (
             "--data-mb 40 --seconds 0.3 --rounds 1", (_control_groups, _peers_on_disk)),
     Section("tiering", 90, "tools/bench tiering --only 'load|cold' --container-mb 200 --data-mb 800 "
             "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
-    Section("memory", 60, f"tools/bench bytes-per-key bytes-per-collection --scale 0.4 {PEERS}"),
-    Section("compression", 450, f"tools/bench compression --rounds 5 --scale 0.3 --peer valkey --trace {WEB07}",
-            needs=(_control_groups, _trace)),
+    Section("memory", 240, f"tools/bench bytes-per-key bytes-per-collection {PEERS}"),
+    Section("compression", 600, "tools/bench compression --rounds 7 --scale 0.5 --peer valkey",
+            needs=(_control_groups,)),
+    Section("compressed-misses", 150, f"tools/bench compression --only none {PEERS} --trace {WEB07} --trace {ORM_BUSY}",
+            needs=(_control_groups, _trace, lambda: _trace(ORM_BUSY))),
     Section("failover", 45, "tools/bench failover handover --rounds 1"),
     Section("sentinel", 20, "tests/drivers/sentinel-clients --failovers 3 ioredis node-redis redis-py",
             "--failovers 1", (_node_js,)),

@@ -97,7 +97,12 @@ def compressed_cpu(result: Result) -> Rows:
 
 
 def compressed_misses(result: Result) -> Rows:
-    return pick(result.lines("trace"), {name: name for name in ("system", "misses %", "resident MB")})
+    systems = (*COMPRESSING[:2], REDIS, VALKEY)
+    return [["trace", *systems, "yes ÷ Redis"],
+            *([f"`{trace.split('.')[0]}`",
+               *(f"{show(lines[name]['misses %'])} ({show(lines[name]['resident MB'])} MB)" for name in systems),
+               ratio(lines[systems[0]]["misses %"], lines[REDIS]["misses %"])]
+              for trace, lines in by_system(result, "trace").items())]
 
 
 def one_redis(result: Result) -> Rows:
@@ -360,8 +365,8 @@ TABLES = {
     "computing-script": Table(computing_script, ["threads"]),
     "memory": Table(memory, ["memory"]),
     "compressed-memory": Table(compressed_memory, ["compression"], has_caption=False),
-    "compressed-cpu": Table(compressed_cpu, ["compression"], has_caption=False),
-    "compressed-misses": Table(compressed_misses, ["compression"]),
+    "compressed-cpu": Table(compressed_cpu, ["compression"]),
+    "compressed-misses": Table(compressed_misses, ["compressed-misses"]),
     "large-value": Table(large_value, ["large-value"]),
     "tiering": Table(tiering, ["tiering"]),
     "zipf": Table(zipf, ["zipf"]),
