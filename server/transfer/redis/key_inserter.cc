@@ -21,6 +21,25 @@ size_t DecodedBytesMax(const storage::rdb::DecodeOptions& options) {
   return options.memory.limit_bytes() / 128;
 }
 
+// Grants a total of `bytes` from another budget.
+class Allowance final : public base::MemoryBudget {
+ public:
+  Allowance(base::BudgetRef source, size_t bytes) : source_(source), left_bytes_(bytes) {}
+
+  base::Grant Take(const Request& request) override {
+    if (request.bytes > left_bytes_) return base::Grant::kNever;
+    left_bytes_ -= request.bytes;
+    return source_.Take(request);
+  }
+  void Settle(size_t bytes) override { source_.Settle(bytes); }
+  void Return(base::MemoryUse use, size_t bytes) override { source_.Return(use, bytes); }
+  size_t SpareForReplicas() override { return source_.SpareForReplicas(); }
+
+ private:
+  const base::BudgetRef source_;
+  size_t left_bytes_;
+};
+
 }  // namespace
 
 KeyInserter::KeyInserter(const LoadOptions& options, const storage::rdb::DecodeOptions& decoding,
@@ -59,13 +78,13 @@ storage::Status KeyInserter::Add(Entry entry) {
   Job& job = jobs_.emplace_back();
   std::swap(job.batch, filling_);
   // The default policy runs the task in get() if no thread can be started.
-  job.decoded = std::async(Decode, std::ref(job.batch), decoding_);
+  job.decoded = std::async(DecodeAhead, std::ref(job.batch), decoding_);
   return jobs_.size() < kJobsMax ? storage::Status() : InsertOldest();
 }
 
 storage::Status KeyInserter::Flush() {
   added_bytes_ = 0;
-  Decode(filling_, decoding_);
+  DecodeAhead(filling_, decoding_);
   std::swap(jobs_.emplace_back().batch, filling_);
   while (!jobs_.empty()) {
     if (storage::Status status = InsertOldest(); !status) return status;
@@ -73,8 +92,14 @@ storage::Status KeyInserter::Flush() {
   return {};
 }
 
-void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options) {
-  const size_t bytes_max = DecodedBytesMax(options);
+void KeyInserter::DecodeAhead(Batch& batch, storage::rdb::DecodeOptions options) {
+  Allowance allowance(options.memory, DecodedBytesMax(options));
+  options.memory = allowance;
+  Decode(batch, options, SIZE_MAX);
+  if (std::exchange(batch.lacks_memory, false)) --batch.decoded;
+}
+
+void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options, size_t bytes_max) {
   storage::rdb::Reader in(std::string_view(batch.bytes).substr(batch.decoded_bytes));
   for (size_t bytes = 0; batch.decoded < batch.entries.size() && bytes <= bytes_max;) {
     Entry& entry = batch.entries[batch.decoded++];
@@ -84,13 +109,13 @@ void KeyInserter::Decode(Batch& batch, storage::rdb::DecodeOptions options) {
                                                   options);
       batch.lacks_memory = in.lacks_memory();
       if (!entry.item) return;
+      batch.decoded_bytes = batch.bytes.size() - in.rest().size();
       if (entry.info.is_left_out) DropValue(entry.item);
       bytes += entry.item->memory_bytes();
     }
     entry.item->set_access(entry.info.access);
     entry.hash = storage::KeyHash(entry.item->key(), options.hash_seed);
   }
-  batch.decoded_bytes = batch.bytes.size() - in.rest().size();
 }
 
 // A tight loop lets the cache and TLB misses overlap.
@@ -119,7 +144,7 @@ storage::Status KeyInserter::InsertOldest() {
   Batch batch = std::move(jobs_.front().batch);
   jobs_.pop_front();
   for (size_t i = 0; i < batch.entries.size(); ++i) {
-    if (i == batch.decoded) Decode(batch, decoding_);
+    if (i == batch.decoded) Decode(batch, decoding_, decoded_bytes_max_);
     if (i % kPrefetchKeys == 0) Prefetch(std::span(batch.entries).subspan(i));
     if (storage::Status status = Insert(batch, i); !status) {
       jobs_.clear();

@@ -59,8 +59,11 @@ class KeyInserter {
     bool lacks_memory = false;           // That is why an item is null.
   };
 
-  // Continues until the values take a share of the memory. They may be far larger than their bytes.
-  static void Decode(Batch& batch, storage::rdb::DecodeOptions options);
+  // Values may be far larger than their bytes. It stops before the first one that exceeds a share
+  // of the memory or is refused. So a large value takes its memory only when it is next.
+  static void DecodeAhead(Batch& batch, storage::rdb::DecodeOptions options);
+  // Continues until the values take more than `bytes_max`.
+  static void Decode(Batch& batch, storage::rdb::DecodeOptions options, size_t bytes_max);
   storage::Status Add(Entry entry);
   void Prefetch(std::span<const Entry> entries) const;
   bool HasRoomFor(const storage::Item& item);

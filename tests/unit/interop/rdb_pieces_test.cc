@@ -1,4 +1,6 @@
+#include <atomic>
 #include <random>
+#include <thread>
 
 #include "server/transfer/redis/transcoding/spool.h"
 #include "storage/keyspace/note.h"
@@ -168,6 +170,40 @@ TEST_CASE("rdb pieces: a load asks for memory within a value, and names the key"
                    "memory, which ran out at the value of key \"k\"");
       CHECK(ExportKeyspace(keyspace, file, {.memory = little}).has_value() == (elements != 1));
     }
+  }
+}
+
+TEST_CASE("rdb pieces: values that are decoded ahead leave the memory to earlier ones") {
+  struct Budget : base::MemoryBudget {
+    base::Grant Take(const Request& request) override {
+      if (std::this_thread::get_id() == loader) return base::Grant::kYes;
+      if (request.bytes > limit_bytes() / 64) ++large_requests_ahead;
+      return refuses_ahead ? base::Grant::kLater : base::Grant::kYes;
+    }
+    void Settle(size_t /*bytes*/) override {}
+    void Return(base::MemoryUse /*use*/, size_t /*bytes*/) override {}
+    size_t SpareForReplicas() override { return 0; }
+    size_t limit_bytes() const override { return 64 << 20; }
+
+    std::thread::id loader = std::this_thread::get_id();
+    std::atomic<int> large_requests_ahead = 0;
+    bool refuses_ahead = false;
+  };
+  storage::Keyspace keyspace(1);
+  for (int i = 0; i < 80'000; ++i) {
+    const std::string key = std::to_string(i);
+    const std::string value(i % 2000 == 0 ? 2 << 20 : 10, 'x');
+    keyspace.database(0).Insert(keyspace.Hash(key),
+                                storage::ItemFactory::NewString(key, value, storage::kNoExpiry));
+  }
+  MemoryFile file;
+  REQUIRE(ExportKeyspace(keyspace, file, {.compresses = true, .memory = base::kUnlimitedMemory}));
+  for (const bool refuses_ahead : {false, true}) {
+    Budget budget;
+    budget.refuses_ahead = refuses_ahead;
+    CHECK(DigestOf(Loaded(LoadBytes(file.bytes, {.memory = budget}))) ==
+          storage::Digest(keyspace).ToHex());
+    CHECK(budget.large_requests_ahead == 0);
   }
 }
 
