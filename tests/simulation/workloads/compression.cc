@@ -6,9 +6,9 @@
 namespace sim {
 namespace {
 
-// The workloads that fill the memory count on the size of their values.
+// Two workloads count on the plain size of their values.
 bool PrepareCompression(Plan& plan, Random& /*random*/) {
-  if (plan.Has("memory") || plan.Has("heavy-slot") || plan.Has("full-nodes")) return false;
+  if (plan.Has("memory") || plan.Has("heavy-slot")) return false;
   // All nodes and runs share a thread, whose buffer would otherwise count for the first user.
   storage::Dictionary::Make("", nullptr)
       ->CompressedBytesOf(std::string(storage::CompressedValue::kPlainBytesMax, 'x'));
@@ -18,7 +18,8 @@ bool PrepareCompression(Plan& plan, Random& /*random*/) {
 }
 
 void RunCompression(Stage& stage) {
-  const bool changes_mode = stage.random.Percent(30);
+  // Without compression, a full store would rightly refuse writes.
+  const bool changes_mode = stage.random.Percent(30) && !stage.plan.Has("full-nodes");
   for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
     Client client(stage, stage.AnySeat());
     client.timeout = 300 * kMillisecond;

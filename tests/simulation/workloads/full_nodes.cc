@@ -70,7 +70,8 @@ class FullNodeClient {
   explicit FullNodeClient(Stage& stage) : stage_(stage) { client_.timeout = 60 * kSecond; }
 
   void Run() {
-    AddPages(is_bounded_ ? kFullContainerBytes / 8 * 3 : kFullContainerBytes);
+    AddPages(is_bounded_ ? kFullContainerBytes / 8 * 3
+                         : kFullContainerBytes * (compresses_ ? 2 : 1));
     stage_.Sleep(2 * kSecond);
     for (int round = 0; round < 4; ++round) {
       const uint64_t kind = random_.Below(10);
@@ -97,6 +98,13 @@ class FullNodeClient {
     return random_.Percent(50) ? bytes : bytes >> random_.Below(8);
   }
 
+  // With compression, a page shrinks to a little more than a third.
+  std::string DrawNoise() {
+    std::string noise(compresses_ ? page_bytes_ / 2 : 0, '\0');
+    for (char& each : noise) each = static_cast<char>('0' + random_.Next() % 64);
+    return noise;
+  }
+
   // Pages are mostly zeros, so that the simulated network and disk have little to carry.
   // SETRANGE leaves spare capacity, which a copy lacks.
   Words NewPage() {
@@ -105,8 +113,9 @@ class FullNodeClient {
         pages_.emplace_back(has_one_slot_ ? "{full}" + number : "{full:" + number + "}");
     const std::string script =
         "redis.call('SETRANGE', KEYS[2], ARGV[1], 'x') "
+        "if ARGV[2] ~= '' then redis.call('SETRANGE', KEYS[2], 0, ARGV[2]) end "
         "redis.call('COPY', KEYS[2], KEYS[1]) redis.call('DEL', KEYS[2])";
-    return {"EVAL", script, "2", key, key + ":new", std::to_string(page_bytes_ - 1)};
+    return {"EVAL", script, "2", key, key + ":new", std::to_string(page_bytes_ - 1), DrawNoise()};
   }
 
   void AddPages(uint64_t bytes) {
@@ -280,6 +289,7 @@ class FullNodeClient {
   Stage& stage_;
   Random& random_ = stage_.random;
   const std::string tiering_ = stage_.plan.settings.at("tiering");
+  const bool compresses_ = stage_.plan.Has("compression");
   // Such a store cannot make room, so its work must fit beside its pages.
   const bool is_bounded_ = tiering_ != "yes" && !stage_.plan.only_evicts;
   const uint64_t ordinary_bytes_max_ = kFullContainerBytes / (is_bounded_ ? 40 : 10);
@@ -294,6 +304,7 @@ class FullNodeClient {
 }  // namespace
 
 const Workload kFullNodes = {"full-nodes", 30, PrepareFullNodes,
-                             [](Stage& stage) { FullNodeClient(stage).Run(); }, "registers"};
+                             [](Stage& stage) { FullNodeClient(stage).Run(); },
+                             "registers compression"};
 
 }  // namespace sim
