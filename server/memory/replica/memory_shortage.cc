@@ -110,7 +110,8 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
 }
 
 // A log is applied faster than it was written. It would outrun the checkpoints that let values
-// leave memory, and the dictionary for a new kind of data. Returns true if the entry must wait.
+// leave memory, the dictionary for a new kind of data, and the closing of holes that the new sizes
+// do not fit into. Returns true if the entry must wait.
 bool MemoryShortage::YieldToBackground(const raft::Entry& entry) {
   constexpr size_t kFreeBytesMin = 1 << 20;
   storage::Compressor* const compressor = state_.keyspace().compressor();
@@ -125,7 +126,9 @@ bool MemoryShortage::YieldToBackground(const raft::Entry& entry) {
   }
   std::vector<LargeKey> largest;
   if (GrowthOf(entry, partition_.applier().omissions(), largest) == 0) return false;
-  const bool may_shrink = compressor != nullptr && compressor->Hasten();
+  const bool may_shrink =
+      compressor != nullptr &&
+      (compressor->Hasten() || (!state_.IsLeader() && environment_.closes_holes()));
   if (!may_shrink && !is_tiered) return false;
   if (!yield_.since_ms) yield_.since_ms = state_.monotonic_ms();
   return state_.monotonic_ms() - *yield_.since_ms < (may_shrink ? kLongPauseMs : kShortPauseMs);

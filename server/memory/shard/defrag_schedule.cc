@@ -5,7 +5,6 @@
 namespace server {
 namespace {
 
-constexpr int64_t kUrgentEffort = 75;
 constexpr int64_t kPercentUnderPressure = 3;
 constexpr int64_t kPercentOfFollowers = 2;
 constexpr uint64_t kHolesOfFollowersMin = 16 << 20;
@@ -20,7 +19,7 @@ int64_t WantedEffort(const Settings& settings, const DefragSchedule::Sample& sam
   const bool is_pressed =
       sample.pressure != MemoryPressure::kNone && percent >= kPercentUnderPressure;
   if (is_pressed && sample.pressure >= MemoryPressure::kCritical)
-    return std::max(most, kUrgentEffort);
+    return std::max<int64_t>(most, DefragSchedule::kUrgentEffort);
   if (is_pressed && sample.pressure == MemoryPressure::kHigh) return most;
   // The values that followers drop leave holes, and only those that are closed save memory.
   const bool has_dropped = settings.tiering == TieringMode::kFollowers &&

@@ -10,6 +10,8 @@ namespace server {
 
 class DefragSchedule {
  public:
+  static constexpr uint32_t kUrgentEffort = 75;  // From critical pressure on.
+
   struct Sample {
     uint64_t now_ms = 0;
     uint64_t allocated = 0;

@@ -6,6 +6,7 @@
 
 #include "base/field_codec.h"
 #include "server/memory/shard/data_budget.h"
+#include "server/memory/shard/defrag_schedule.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/replicas/partition_settings.h"
@@ -111,7 +112,9 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
           [this, id](raft::NodeId to, const std::string& message) {
             peers_.Send(NodeOf(to), PeerFrame::kTier, base::EncodeFields(uint32_t{id}) + message);
           },
-      .spool_executor = &loop_.reader_threads()};
+      .spool_executor = &loop_.reader_threads(),
+      .closes_holes =
+          [this] { return loop_.shared().memory.defrag_effort >= DefragSchedule::kUrgentEffort; }};
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.state().FollowTime(loop_.state().time);
   if (HasSlots(host)) host.SetMap(loop_.state().partition_map);

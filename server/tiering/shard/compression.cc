@@ -44,7 +44,7 @@ Compression::Compression(ShardLoop& loop, HostTable& hosts, ShardMemory& gauges)
   });
 }
 
-void Compression::OnOpened(PartitionHost& host) {
+void Compression::StartIfWanted(PartitionHost& host) {
   if (HasSlots(host) && Compresses(loop_)) storage::Compressor::Start(host.keyspace());
 }
 

@@ -33,7 +33,7 @@ class Compression {
 
   Compression(ShardLoop& loop, HostTable& hosts, ShardMemory& gauges);
 
-  void OnOpened(PartitionHost& host);
+  void StartIfWanted(PartitionHost& host);
   void Tick();
   void KeepUp();        // Call it in each iteration, outside of commands.
   Gains gains() const;  // For any thread.

@@ -3,6 +3,7 @@
 #include "server/memory/execution/memory_wait.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/transaction_messages.h"
+#include "storage/tier/keyspace/compressor.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/unit/fixed_budget.h"
@@ -15,10 +16,22 @@ using Words = std::vector<std::string>;
 constexpr size_t kAmple = 100 << 20;
 constexpr size_t kScarce = 3 << 20;
 
+// A process at its limit still grants what a replica needs.
+struct ProcessMemory : FixedBudget {
+  using FixedBudget::FixedBudget;
+  base::Grant Take(const Request& request) override {
+    if (is_at_limit && request.use != base::MemoryUse::kReplica) return base::Grant::kLater;
+    return FixedBudget::Take(request);
+  }
+
+  bool is_at_limit = false;
+  bool closes_holes = false;
+};
+
 // Replicas with logs in memory, and a budget each.
 struct Group {
   struct Member {
-    FixedBudget budget{kAmple};
+    ProcessMemory budget{kAmple};
     sim::MemoryStore store;
     sim::SimulatedDisk disk{1};
     std::unique_ptr<storage::SharedLog> log;
@@ -53,9 +66,10 @@ struct Group {
       }
       options.partition.raft.id = options.partition.raft.seed = i + 1;
       for (size_t id = 1; id <= members.size(); ++id) options.initial.voters.push_back(id);
-      member.host = std::make_unique<PartitionHost>(
-          options, HostEnvironment{member.owner, member.executor, &member.store, member.log.get(),
-                                   member.transport});
+      HostEnvironment environment{member.owner, member.executor, &member.store, member.log.get(),
+                                  member.transport};
+      environment.closes_holes = [&member] { return member.budget.closes_holes; };
+      member.host = std::make_unique<PartitionHost>(options, environment);
       member.host->SetMap(discovery::PartitionMap(1));
       member.host->partition().eviction().SetPolicy(policy, 0);
       member.host->partition().eviction().SetAllowance({.bytes_max = maxmemory});
@@ -221,6 +235,23 @@ TEST_CASE("shortage: a follower keeps its keyspace while clients hold the memory
   CHECK_FALSE(follower.host->shortage().active());
   work = {};
   group.Run(200);
+  CHECK(follower.host->keyspace().size() == 1);
+}
+
+TEST_CASE("shortage: a compressing follower at its limit waits while holes are closed") {
+  Group group(3);
+  Group::Member& follower = group.Find(false);
+  storage::Compressor& compressor = storage::Compressor::Start(follower.host->keyspace());
+  while (compressor.Step()) continue;
+  follower.budget.is_at_limit = follower.budget.closes_holes = true;
+  group.Ask({"set", "key", std::string(300'000, 'x')});
+  group.Run(5000);
+  CHECK(follower.host->keyspace().size() == 0);
+  SUBCASE("until the pass ends") {
+    follower.budget.closes_holes = false;
+    group.Run(200);
+  }
+  SUBCASE("but not for ever") { group.Run(31'000); }
   CHECK(follower.host->keyspace().size() == 1);
 }
 
