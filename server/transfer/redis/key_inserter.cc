@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/transfer/redis/load_budgets.h"
 #include "server/transfer/redis/load_errors.h"
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/note.h"
@@ -20,25 +21,6 @@ void DropValue(storage::ItemPtr& item) {
 size_t DecodedBytesMax(const storage::rdb::DecodeOptions& options) {
   return options.memory.limit_bytes() / 128;
 }
-
-// Grants a total of `bytes` from another budget.
-class Allowance final : public base::MemoryBudget {
- public:
-  Allowance(base::BudgetRef source, size_t bytes) : source_(source), left_bytes_(bytes) {}
-
-  base::Grant Take(const Request& request) override {
-    if (request.bytes > left_bytes_) return base::Grant::kNever;
-    left_bytes_ -= request.bytes;
-    return source_.Take(request);
-  }
-  void Settle(size_t bytes) override { source_.Settle(bytes); }
-  void Return(base::MemoryUse use, size_t bytes) override { source_.Return(use, bytes); }
-  size_t SpareForReplicas() override { return source_.SpareForReplicas(); }
-
- private:
-  const base::BudgetRef source_;
-  size_t left_bytes_;
-};
 
 }  // namespace
 
@@ -78,13 +60,13 @@ storage::Status KeyInserter::Add(Entry entry) {
   Job& job = jobs_.emplace_back();
   std::swap(job.batch, filling_);
   // The default policy runs the task in get() if no thread can be started.
-  job.decoded = std::async(DecodeAhead, std::ref(job.batch), decoding_);
+  job.decoded = std::async(DecodeAhead, std::ref(job.batch), decoding_, options_.memory);
   return jobs_.size() < kJobsMax ? storage::Status() : InsertOldest();
 }
 
 storage::Status KeyInserter::Flush() {
   added_bytes_ = 0;
-  DecodeAhead(filling_, decoding_);
+  DecodeAhead(filling_, decoding_, options_.memory);
   std::swap(jobs_.emplace_back().batch, filling_);
   while (!jobs_.empty()) {
     if (storage::Status status = InsertOldest(); !status) return status;
@@ -92,8 +74,9 @@ storage::Status KeyInserter::Flush() {
   return {};
 }
 
-void KeyInserter::DecodeAhead(Batch& batch, storage::rdb::DecodeOptions options) {
-  Allowance allowance(options.memory, DecodedBytesMax(options));
+void KeyInserter::DecodeAhead(Batch& batch, storage::rdb::DecodeOptions options,
+                              base::BudgetRef memory) {
+  AllowanceBudget allowance(memory, DecodedBytesMax(options));
   options.memory = allowance;
   Decode(batch, options, SIZE_MAX);
   if (std::exchange(batch.lacks_memory, false)) --batch.decoded;

@@ -61,7 +61,8 @@ class KeyInserter {
 
   // Values may be far larger than their bytes. It stops before the first one that exceeds a share
   // of the memory or is refused. So a large value takes its memory only when it is next.
-  static void DecodeAhead(Batch& batch, storage::rdb::DecodeOptions options);
+  static void DecodeAhead(Batch& batch, storage::rdb::DecodeOptions options,
+                          base::BudgetRef memory);
   // Continues until the values take more than `bytes_max`.
   static void Decode(Batch& batch, storage::rdb::DecodeOptions options, size_t bytes_max);
   storage::Status Add(Entry entry);

@@ -7,12 +7,22 @@
 #include "server/transfer/redis/load_errors.h"
 
 namespace server {
+namespace {
+
+LoadOptions WithMemory(LoadOptions options, base::BudgetRef memory) {
+  if (options.memory.may_refuse()) options.memory = memory;
+  return options;
+}
+
+}  // namespace
 
 RdbLoader::RdbLoader(FileInput& input, const LoadOptions& options, LoadProgress& progress,
                      RedisData& data)
     : options_(options),
       data_(data),
-      walker_(input, options, data.warnings, &data.indexes),
+      patient_memory_(options.memory),
+      walking_(WithMemory(options, patient_memory_)),
+      walker_(input, walking_, data.warnings, &data.indexes),
       inserter_(options, walker_.decoding(), progress, data) {}
 
 storage::Status RdbLoader::Load() {

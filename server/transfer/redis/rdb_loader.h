@@ -7,6 +7,7 @@
 
 #include "server/transfer/redis/file_input.h"
 #include "server/transfer/redis/key_inserter.h"
+#include "server/transfer/redis/load_budgets.h"
 #include "server/transfer/redis/rdb_walker.h"
 #include "server/transfer/redis/redis_data.h"
 
@@ -31,6 +32,8 @@ class RdbLoader {
 
   const LoadOptions& options_;
   RedisData& data_;
+  PatientBudget patient_memory_;
+  const LoadOptions walking_;  // With that budget.
   RdbWalker walker_;
   KeyInserter inserter_;
   bool is_aof_base_ = false;

@@ -207,6 +207,25 @@ TEST_CASE("rdb pieces: values that are decoded ahead leave the memory to earlier
   }
 }
 
+TEST_CASE("rdb pieces: a load outlasts a short lack of memory") {
+  struct PurgingBudget : FixedBudget {
+    using FixedBudget::FixedBudget;
+    base::Grant Take(const Request& request) override {
+      return ++requests < 5 ? base::Grant::kNever : FixedBudget::Take(request);
+    }
+    int requests = 0;
+  };
+  storage::Keyspace keyspace(1);
+  keyspace.database(0).Insert(
+      keyspace.Hash("k"),
+      storage::ItemFactory::NewString("k", std::string(100'000, 'x'), storage::kNoExpiry));
+  MemoryFile file;
+  REQUIRE(ExportKeyspace(keyspace, file, {.memory = base::kUnlimitedMemory}));
+  PurgingBudget budget(8 << 20);
+  CHECK(DigestOf(Loaded(LoadBytes(file.bytes, {.memory = budget}))) ==
+        storage::Digest(keyspace).ToHex());
+}
+
 TEST_CASE("rdb pieces: a command of an append-only file that does not fit is no damaged tail") {
   for (const size_t bytes : {size_t{500'000}, size_t{1'500'000}}) {
     FillingBudget budget(bytes);
