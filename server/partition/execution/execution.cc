@@ -10,6 +10,7 @@
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 #include "server/memory/call/command_memory.h"
+#include "server/partition/execution/ledger.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/savepoint.h"
 #include "server/partition/execution/split_move.h"
@@ -310,6 +311,10 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   if (memory_.lacks()) [[unlikely]]
     OnRefusal(request, reply, wrote_);
   AfterHandler(flags);
+  // A handler may touch a value and log nothing. Reads of that key wait for the open entry.
+  if (!wrote_ && (flags & (kWrite | kMayWrite)) != 0 && entry_.empty() &&
+      gates_.hazards().newest() == entry_.index() && state_.CanPropose()) [[unlikely]]
+    Ledger(state_, entry_).LogNothing();
   // Without a write the open entry may never be proposed. Events such as a key miss then wait for
   // the data that the command has read.
   if (!wrote_ && notifier_.size() > queued) [[unlikely]]

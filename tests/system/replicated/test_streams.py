@@ -28,6 +28,14 @@ class Reads(Spanning):
         self.assertEqual(ids(self.third.call("XREAD", "STREAMS", A, C, B, "+", "+", "+")),
                          [(A, ["7-0"]), (B, ["2-0"])])
 
+    def test_a_history_of_trimmed_entries_holds_up_no_later_read(self) -> None:
+        self.prepare(A)
+        pipeline(self.client, f"XADD {A} 1 f v", f"XREADGROUP GROUP g c STREAMS {A} >", f"XADD {A} MAXLEN 1 2 f v")
+        self.assertEqual(ids(self.client.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", A, 0)), [(A, ["1-0"])])
+        self.assertEqual(self.third.call("XLEN", A), 1)
+        self.client.call("EVAL", "redis.call('xreadgroup', 'group', 'g', 'c', 'streams', KEYS[1], 0)", 1, A)
+        self.assertEqual(self.third.call("XLEN", A), 1)
+
     def test_a_blocked_claim_gets_idle_and_released_entries(self) -> None:
         for first, second in PLACEMENTS:
             with self.subTest(second):
