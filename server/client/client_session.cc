@@ -238,8 +238,9 @@ void ClientSession::OnSecond(size_t unacknowledged) {
 
 // The last command is still answered, because it may have made this very change.
 void ClientSession::OnUsersChanged(const acl::Users& before, bool reloaded) {
-  if (status_.ended() || !is_acl_user() || ApplyUsers(context_.state, *this, before, reloaded))
-    return;
+  if (status_.ended() || !is_acl_user()) return;
+  if (ApplyUsers(context_.state, *this, before, reloaded))
+    return dispatcher_.keys().OnRightsChanged();
   key_wait ? Close() : CloseAfterReply();  // A blocked command may never be answered.
 }
 

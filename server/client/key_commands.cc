@@ -6,6 +6,7 @@
 
 #include "resp/memory_errors.h"
 #include "server/api/rerouting.h"
+#include "server/call/access.h"
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
 #include "server/client/fan_out.h"
@@ -386,8 +387,17 @@ DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, cons
   // A client that may have left gets one attempt. An element that it waited for would be lost.
   if (status_.input_ended()) deferred.wait->Stop(KeyWait::End::kError);
   status_.Add(Hold::kBlocked);
+  blocking_call_ = deferred.call;
   SubmitBlocking(to, deferred);
   return DispatchOutcome::kSubmitted;
+}
+
+void KeyCommands::OnRightsChanged() {
+  const std::shared_ptr<const PartitionCall> call = blocking_call_.lock();
+  if (!call || !session_.key_wait || session_.login.rights == nullptr) return;
+  const PartitionCall::Step& step = call->steps.front();
+  if (CheckAccess(*session_.login.rights, *step.command, step.views()).denied != acl::Denied::kNo)
+    session_.key_wait->Stop(KeyWait::End::kError);
 }
 
 void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command) {

@@ -43,6 +43,7 @@ class KeyCommands {
   bool used_leader() const { return used_leader_; }
   ClientWrites& writes() { return writes_; }
   void NoteSubmittedToAll(const Command& command);  // For WAIT.
+  void OnRightsChanged();                           // Ends a blocked command that they forbid.
 
  private:
   struct ScriptOptions {
@@ -86,6 +87,7 @@ class KeyCommands {
   SessionStatus& status_;
   Replies& replies_;
   ClientWrites writes_{state_.partition_map};
+  std::weak_ptr<const PartitionCall> blocking_call_;
   Sequencer sequencer_;
   Spread spread_;
   bool used_leader_ = false;

@@ -8,6 +8,7 @@
 #include "server/call/replies.h"
 #include "server/client/flushed_definitions.h"
 #include "server/client/transaction_plan.h"
+#include "server/client/user_checks.h"
 #include "server/partition/execution/errors.h"
 #include "server/transaction/pipelines/command_run.h"
 
@@ -205,7 +206,12 @@ void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
   }
   if (status_.withdrawing()) status_.CloseAfterReply();
   if ((status_.input_ended() || status_.ended()) && outcome.status == Outcome::Status::kUnblocked)
-    return status_.CloseAfterReply();  // See KeyCommands::RunBlocking.
+    return status_.CloseAfterReply();                   // See KeyCommands::RunBlocking.
+  if (outcome.status == Outcome::Status::kUnblocked) {  // See KeyCommands::OnRightsChanged.
+    const std::string refusal =
+        AccessRefusal(context_.services, session_, command, call.steps[0].views());
+    if (!refusal.empty()) outcome = Outcome::Replied(commands::ErrorReply(refusal));
+  }
   if (!Inspect(command, outcome)) return Abandon();
   LogLarge(command, &call, outcome.reply.size());
   if (outcome.reply.size() > OutputSource::kPieceBytes && session_.modes.reply == ReplyMode::kOn) {

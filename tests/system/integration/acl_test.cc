@@ -51,6 +51,30 @@ TEST_CASE("acl: what a user may do follows his rules, also where he is connected
   CHECK(alice.Call({"PING"}) == "(closed)");
 }
 
+TEST_CASE("acl: a blocked client takes nothing from a key that it has lost the right to") {
+  const TemporaryFolder folder;
+  ServerProcess server({.directory = folder.path(), .arguments = {}});
+  REQUIRE(server.WaitReady());
+  Client admin(server.port());
+  integration::RawClient alice(server.port());
+  CHECK(admin.Call({"ACL", "SETUSER", "alice", "on", ">pw", "+@all", "~a", "~b"}) == "OK");
+  REQUIRE(alice.Send("AUTH alice pw\r\n"));
+  CHECK(alice.ReadReply() == "+OK\r\n");
+  for (const std::string key : {"a", "b"}) {
+    REQUIRE(alice.Send("BLPOP " + key + " 0\r\n"));
+    REQUIRE(WaitFor([&] {
+      return admin.Call({"INFO", "clients"}).find("\nblocked_clients:1") != std::string::npos;
+    }));
+    CHECK(admin.Call({"ACL", "SETUSER", "alice", "resetkeys", "~a", key == "a" ? "~b" : "~c"}) ==
+          "OK");
+    CHECK(admin.Call({"RPUSH", key, "x"}) == "1");
+    const std::string reply =
+        key == "b" ? std::string(kNoKey) + "\r\n" : "*2\r\n$1\r\na\r\n$1\r\nx\r\n";
+    CHECK(alice.Read(reply.size()) == reply);
+    CHECK(admin.Call({"LLEN", key}) == (key == "b" ? "1" : "0"));
+  }
+}
+
 TEST_CASE("acl: a server on its own has its users out of its configuration or a file") {
   const TemporaryFolder folder;
   const std::string file = folder.path() + "/users.acl";
