@@ -147,7 +147,7 @@ class Prober {
       writer.Integer(static_cast<int64_t>(bytes));
     } else if (row == &commands::kAwaitedKeys) {
       writer.Simple(IsAwaited(rest, probe.database) ? "yes" : "no");
-    } else if (row->verb() == Verb::kScanKeys) {
+    } else if (row->verb() == Verb::kScanKeys || row->verb() == Verb::kListKeys) {
       lacks_memory_ = lacks_memory_ || !ReadPage(*row, probe.database, reply);
     } else {
       Read(*row, args_, probe.database, reply, base::kUnlimitedMemory);

@@ -31,15 +31,36 @@ StoredCommand ProbeForPage(const PageName& page, const commands::RangeScan& rang
   return probe;
 }
 
-std::vector<std::string> StringsOf(const commands::CountedBulks& bulks) {
-  std::string array;
-  resp::Writer writer(array, 2);
-  bulks.SendTo(writer);
+std::vector<std::string> StringsOf(std::string_view array) {
   std::vector<std::string> strings;
-  std::string_view rest = std::string_view(array).substr(array.find('\n') + 1);
+  std::string_view rest = array.substr(array.find('\n') + 1);
   for (; !rest.empty(); rest.remove_prefix(resp::ReplySize(rest)))
     strings.emplace_back(FirstBulkOf(rest));
   return strings;
+}
+
+std::optional<ScanPage> PageOfScan(const discovery::PartitionMap& map, uint64_t cursor,
+                                   std::string_view reply) {
+  const auto range = commands::RangeScan::At(map, cursor);
+  commands::CountedBulks keys(2);
+  const std::optional<uint64_t> position = range.Accept(reply, keys);
+  if (!position) return std::nullopt;
+  std::string array;
+  resp::Writer writer(array, 2);
+  keys.SendTo(writer);
+  ScanPage page{.keys = StringsOf(array), .ends_range = *position == 0};
+  const uint32_t slot = page.ends_range ? range.slots().last + 1U : range.slots().first;
+  if (slot < discovery::kSlots)
+    page.next_cursor = range.CursorOf(static_cast<uint16_t>(slot), *position);
+  return page;
+}
+
+std::optional<ScanPage> PageOf(const discovery::PartitionMap& map, const PageName& name,
+                               std::string_view reply) {
+  if (name.kind == PageName::Kind::kScan) return PageOfScan(map, name.cursor, reply);
+  if (resp::IsError(reply)) return std::nullopt;
+  if (name.kind == PageName::Kind::kKeys) return ScanPage{.keys = StringsOf(reply)};
+  return ScanPage{.keys = {}, .size = resp::IntegerOf<uint64_t>(reply).value_or(0)};
 }
 
 }  // namespace
@@ -62,7 +83,9 @@ void PageFetcher::Extend(CopyNeeds& needs) {
 }
 
 // A script that uses one key of a page mostly uses all. A wrong guess may end it at the first.
+// A long page comes in parts that double.
 void PageFetcher::AddKeysOfPages(CopyNeeds& needs) {
+  constexpr size_t kFirstPartKeys = 1024;
   std::set<PageInDatabase> pages;
   for (const auto& [name, whole] : needs.keys) {
     const auto found = page_of_key_.find({name.first, name.second});
@@ -70,9 +93,13 @@ void PageFetcher::AddKeysOfPages(CopyNeeds& needs) {
       pages.emplace(name.first, found->second);
   }
   for (const auto& [database, page] : pages) {
+    const size_t keys_max =
+        needs.keys.size() + std::max(kFirstPartKeys, copies_.keys.size() / pages.size());
     for (const std::string& key : page->keys) {
       KeyName name(database, key);
-      if (copies_.keys.contains(name)) continue;
+      if (copies_.keys.contains(name) ||
+          (needs.keys.size() >= keys_max && !needs.keys.contains(name)))
+        continue;
       needs.keys.try_emplace(name, false);
       asked_keys_.push_back(std::move(name));
     }
@@ -81,6 +108,15 @@ void PageFetcher::AddKeysOfPages(CopyNeeds& needs) {
 
 void PageFetcher::Request(const CopyNeeds& needs, ByPartition<LockRequest>& requests) {
   for (const PageName& page : needs.pages) {
+    if (page.kind != PageName::Kind::kScan) {  // PagedScan has asked for all locks.
+      const auto partition = static_cast<uint32_t>(page.cursor);
+      has_sizes_ = has_sizes_ || page.kind == PageName::Kind::kSize;
+      requests[partition].probes.push_back(
+          page.kind == PageName::Kind::kKeys ? StoredCommand{page.database, {"keys", page.pattern}}
+                                             : StoredCommand{page.database, {"dbsize"}});
+      probes_[partition].push_back({page});
+      continue;
+    }
     const auto range = commands::RangeScan::At(map_, page.cursor);
     const uint32_t partition = map_.PartitionOf(range.slots().first);
     LockRequest& lock = requests[partition];
@@ -89,6 +125,9 @@ void PageFetcher::Request(const CopyNeeds& needs, ByPartition<LockRequest>& requ
         ProbeForPage(page, range, static_cast<size_t>(map_.SlotsOf(partition).size())));
     probes_[partition].push_back({page});
     if (page.cursor == 0) begun_.insert(page.database);
+  }
+  if (has_sizes_) {
+    for (const auto& [name, whole] : needs.keys) keys_after_sizes_.push_back(name);
   }
   // A count only chooses between two correct ways, so it needs no lock.
   for (const int database : needs.counted) {
@@ -117,18 +156,11 @@ size_t PageFetcher::Accept(uint32_t partition, const std::vector<std::string>& r
 }
 
 size_t PageFetcher::AcceptPage(const PageName& name, std::string_view reply) {
-  using commands::RangeScan;
   constexpr size_t kBytesPerKey = 128;
   constexpr size_t kReplyCopies = 3;  // Each run copies the names into its reply.
-  const RangeScan range = RangeScan::At(map_, name.cursor);
-  commands::CountedBulks keys(2);
-  const std::optional<uint64_t> position = range.Accept(reply, keys);
-  if (!position) return 0;
-  ScanPage& page = copies_.pages[name];
-  page = {.keys = StringsOf(keys), .ends_range = *position == 0};
-  const uint32_t slot = page.ends_range ? range.slots().last + 1U : range.slots().first;
-  if (slot < discovery::kSlots)
-    page.next_cursor = range.CursorOf(static_cast<uint16_t>(slot), *position);
+  std::optional<ScanPage> read = PageOf(map_, name, reply);
+  if (!read) return 0;
+  const ScanPage& page = copies_.pages[name] = std::move(*read);
   for (const std::string& key : page.keys) page_of_key_[{name.database, key}] = &page;
   new_pages_.emplace_back(name.database, &page);
   return kReplyCopies * reply.size() + kBytesPerKey * (1 + page.keys.size());
@@ -145,6 +177,12 @@ CopyNeeds PageFetcher::TakeDueKeys(int64_t now_ms) {
     if (is_gone && !std::exchange(fetches_all_keys_, true)) is_outdated_ = true;
   }
   CopyNeeds needs;
+  // Fetching deletes an expired key, which its partition has counted.
+  for (const KeyName& name : std::exchange(keys_after_sizes_, {})) {
+    PageName size{
+        .database = name.first, .cursor = map_.OwnerOf(name.second), .kind = PageName::Kind::kSize};
+    if (!copies_.keys.at(name) && copies_.pages.contains(size)) needs.pages.insert(std::move(size));
+  }
   if (!fetches_all_keys_) return needs;
   for (const auto& [database, page] : std::exchange(new_pages_, {})) {
     for (const std::string& key : page->keys) {

@@ -24,21 +24,68 @@ bool MayHaveExpired(const KeyCopy& copy, int64_t now_ms) {
 
 std::optional<std::string> PagedScan::Reply(const Command& command,
                                             std::span<const std::string_view> args, int database) {
-  if (command.verb() != Verb::kScanKeys) return std::nullopt;
+  const bool scans = command.verb() == Verb::kScanKeys;
+  if (!scans && command.verb() != Verb::kListKeys && command.verb() != Verb::kCountKeys)
+    return std::nullopt;
   const int origin = keys_.OriginOf(database);
-  if (origin == PartialKeyspace::kFlushed) return std::nullopt;
-  std::string error;
-  resp::Writer writer(error, 2);
+  if (origin == PartialKeyspace::kFlushed || (!scans && keys_.HasNames(origin)))
+    return std::nullopt;
+  std::string reply;
+  resp::Writer writer(reply, 2);
   const Call::Environment environment{.memory = base::kUnlimitedMemory};
   Call call(args, writer, environment,
             {.keyspace = keys_.keyspace(), .now_ms = now_ms_, .database = database});
-  const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
+  if (scans) return Scan(command, call, origin);
+  keys_.LockAll();
+  return command.verb() == Verb::kListKeys ? ListKeys(call, origin) : CountKeys(call, origin);
+}
+
+std::string PagedScan::ListKeys(Call& call, int origin) {
+  constexpr size_t kKeysAtOnce = 1024;
+  const commands::ScanOptions options{.pattern = call.args[1]};
+  commands::CountedBulks found(2);
+  PageName name{
+      .database = origin, .pattern = std::string(call.args[1]), .kind = PageName::Kind::kKeys};
+  for (; name.cursor < map_.partitions(); ++name.cursor) {
+    const ScanPage* page = keys_.FindPage(name);
+    if (page == nullptr) continue;
+    for (const std::string& key : page->keys) {
+      if (copies_.keys.contains({origin, key})) {  // The workspace knows better.
+        keys_.Provide(call.database(), key, /*needs_value=*/false);
+      } else {
+        found.Add(key);
+      }
+    }
+  }
+  uint64_t cursor = 0;
+  do {
+    cursor = call.db().Scan(cursor, kKeysAtOnce, [&](const storage::ItemHead& item) {
+      if (options.Matches(item.key()) && !call.IsExpired(item)) found.Add(item.key());
+    });
+  } while (cursor != 0);
+  found.SendTo(call.reply);
+  return std::move(call.reply.out());
+}
+
+std::string PagedScan::CountKeys(Call& call, int origin) {
+  uint64_t keys = call.db().Visible().keys;
+  PageName name{.database = origin, .kind = PageName::Kind::kSize};
+  for (; name.cursor < map_.partitions(); ++name.cursor) {
+    if (const ScanPage* page = keys_.FindPage(name)) keys += page->size;
+  }
+  call.reply.Integer(
+      static_cast<int64_t>(keys - std::min<uint64_t>(keys, keys_.CountCopied(origin))));
+  return call.reply.out();
+}
+
+std::optional<std::string> PagedScan::Scan(const Command& command, Call& call, int origin) {
+  const std::optional<uint64_t> cursor = commands::ParseCursor(call.args[1]);
   if (!cursor) {
-    writer.Error(commands::kInvalidCursor);
-    return error;
+    call.reply.Error(commands::kInvalidCursor);
+    return call.reply.out();
   }
   const auto options = commands::ParseScanOptions(call, 2, commands::Scanned::kKeys);
-  if (!options) return error;
+  if (!options) return call.reply.out();
   // A cursor without a slot is a position in the list of all names.
   if (*cursor == 0 ? keys_.HasNames(origin) : !commands::RangeScan::NamesSlot(*cursor))
     return std::nullopt;
@@ -46,7 +93,7 @@ std::optional<std::string> PagedScan::Reply(const Command& command,
                  *options,
                  {origin, *cursor, options->count, std::string(options->pattern),
                   base::ToLower(options->type)},
-                 ScansForFamily(command, args)});
+                 ScansForFamily(command, call.args)});
 }
 
 std::optional<std::string> PagedScan::Answer(const Query& query) {

@@ -1,5 +1,5 @@
-// Answers SCAN in a workspace from the pages of the partitions, corrected by what the run has
-// changed (docs/internals/transactions.md). The cursors are those of a plain SCAN.
+// Answers SCAN, KEYS and DBSIZE in a workspace from the pages of the partitions, corrected by what
+// the run has changed (docs/internals/transactions.md). The cursors are those of a plain SCAN.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ class PagedScan {
 
   void BeginCall() { first_pages_.clear(); }
   // Returns the reply, which is a guess if the keyspace lacks something afterwards. Returns nullopt
-  // if the command's handler must run: it is no SCAN, or it is to use the list of all names.
+  // if the command's handler must run: it is none of those, or it is to use the list of all names.
   std::optional<std::string> Reply(const Command& command, std::span<const std::string_view> args,
                                    int database);
 
@@ -41,6 +41,9 @@ class PagedScan {
     bool wants_family;
   };
 
+  std::optional<std::string> Scan(const Command& command, Call& call, int origin);
+  std::string ListKeys(Call& call, int origin);
+  std::string CountKeys(Call& call, int origin);
   std::optional<std::string> Answer(const Query& query);
   void FindOwnKeys(const Query& query);
   std::set<std::string_view> OwnKeysOf(const Query& query);

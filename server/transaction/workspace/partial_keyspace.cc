@@ -75,7 +75,7 @@ Way PartialKeyspace::Provide(const Command& command, std::span<const std::string
                              int database) {
   if (IsScript(command) || command.Has(kPubSub)) return Way::kHere;
   if (command.Has(kAllKeys)) {
-    missing_.locks_all = !copies_.locks_all;
+    LockAll();
     if (command.Has(kRead)) LoadNames(database);
   }
   if (ScansForFamily(command, args)) {
@@ -193,6 +193,8 @@ PartialKeyspace::State PartialKeyspace::Load(int database, std::string_view key)
       state = State::kMissing;
     } else if (copy->second) {
       state = Insert(database, *copy->second);
+      const storage::ItemHead* item = keyspace_.database(database).Find(keyspace_.Hash(key));
+      if (item != nullptr && !item->hidden()) copied_[name.first].insert(copy->first.second);
     }
     if (state == State::kMissing) missing_.keys[name] = copy != copies_.keys.end();
   }

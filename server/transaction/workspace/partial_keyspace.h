@@ -24,13 +24,16 @@ namespace server {
 
 using KeyName = std::pair<int, std::string>;  // With its database.
 
-// The arguments of a SCAN.
+// The arguments of a SCAN, or one partition's part of KEYS or DBSIZE.
 struct PageName {
+  enum class Kind : uint8_t { kScan, kKeys, kSize };
+
   int database = 0;
-  uint64_t cursor = 0;
+  uint64_t cursor = 0;  // For KEYS and DBSIZE, the partition.
   size_t count = 0;
   std::string pattern = {};
   std::string type = {};  // In lower case. Empty: any.
+  Kind kind = Kind::kScan;
 
   auto operator<=>(const PageName&) const = default;
 };
@@ -40,6 +43,7 @@ struct ScanPage {
   std::vector<std::string> keys;
   uint64_t next_cursor = 0;
   bool ends_range = false;  // It is the last page of a range of slots.
+  uint64_t size = 0;        // For DBSIZE.
 };
 
 struct CopyNeeds {
@@ -112,6 +116,12 @@ class PartialKeyspace {
     return copies_.listed.contains(origin) || listed_.contains(origin);
   }
 
+  void LockAll() { missing_.locks_all = !copies_.locks_all; }
+  // The number of visible keys that were loaded from a database, whatever became of them.
+  size_t CountCopied(int origin) const {
+    return copied_.contains(origin) ? copied_.at(origin).size() : 0;
+  }
+
   // Call it instead of Provide. It succeeds if the command renames or copies an unchanged huge
   // value.
   std::optional<Carry> FindCarry(const Command& command, std::span<const std::string_view> args,
@@ -149,6 +159,7 @@ class PartialKeyspace {
   std::map<KeyName, State> loaded_;     // By their original names.
   std::map<KeyName, KeyName> carried_;  // Stubs that RENAME or COPY have made; see Carry::origin.
   std::set<KeyName> operated_;          // Operations have changed their values.
+  std::map<int, std::set<std::string_view>> copied_;  // They point to the names in `copies_`.
   std::set<int> listed_;
   CopyNeeds missing_;
 };

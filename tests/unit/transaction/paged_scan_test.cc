@@ -1,4 +1,4 @@
-// SCAN in scripts that span partitions: its results, and its cost.
+// SCAN, KEYS and DBSIZE in scripts that span partitions: its results, and its cost.
 #include <doctest/doctest.h>
 
 #include <set>
@@ -60,7 +60,7 @@ std::string RandomWrites(sim::Random& random, uint64_t keys) {
     code += any_key() + " ";
     code += "redis.pcall(" + writes[random.Below(writes.size())] + ") ";
     if (random.Below(150) == 0) code += "r('swapdb', 0, 1) ";
-    if (random.Below(400) == 0) code += random.Percent(50) ? "r('flushdb') " : "r('dbsize') ";
+    if (random.Below(400) == 0) code += random.Percent(50) ? "r('flushdb') " : "r('randomkey') ";
   }
   return code;
 }
@@ -106,6 +106,63 @@ TEST_CASE("scan: after any writes, the pages of scripts have the keys of a singl
     } while (loop.cursor != "0");
     CHECK(std::set(found.begin(), found.end()) == std::set(expected.begin(), expected.end()));
   }
+}
+
+TEST_CASE("scan: after any writes, KEYS and DBSIZE reply as on a single server") {
+  for (const uint64_t seed : sim::Seeds(100)) {
+    CAPTURE(seed);
+    sim::Random random(seed);
+    TwoPartitions cluster;
+    if (random.Percent(30)) cluster.coordinator.workspace_options().small_bytes_max = 0;
+    const uint64_t count = random.Between(0, 200);
+    AddScannedKeys(cluster, count);
+    std::string code = "local found = {} ";
+    for (int step = 0; step < 2; ++step) {
+      code += RandomWrites(random, count) + "local keys = r('keys', '*1*') table.sort(keys) " +
+              "found[#found + 1] = {keys, r('dbsize')} ";
+    }
+    CAPTURE(code);
+    const PartitionCall script = ScanningScript(code + "return found");
+    std::string expected;
+    RunPlainly(script, cluster.hosts[2].host->partition(), expected);
+    CHECK(cluster.Run(script) == expected);
+  }
+}
+
+TEST_CASE("scan: KEYS and DBSIZE fetch no names that they do not return") {
+  TwoPartitions cluster;
+  AddScannedKeys(cluster, 8000);
+  CHECK(cluster.Compare(
+            ScanningScript("return {r('del', unpack(r('keys', 'key123*'))), r('dbsize')}")) ==
+        "*2\r\n:11\r\n:7989\r\n");
+  CHECK(cluster.cost.bytes < 20'000);
+}
+
+TEST_CASE("scan: DBSIZE does not count an expired key that the script has met") {
+  for (const std::string command : {"'set', key, 1", "'exists', key"}) {
+    TwoPartitions cluster;
+    for (int i = 0; i < 10; ++i)
+      cluster.Prepare({"set", "key" + std::to_string(i), "1", "px", "10"});
+    cluster.Pass(50);
+    CHECK(cluster.Run(ScanningScript("for i = 0, 9 do local key = 'key' .. i r(" + command +
+                                     ") end return r('dbsize')")) ==
+          (command.starts_with("'set'") ? ":10\r\n" : ":0\r\n"));
+  }
+}
+
+TEST_CASE("scan: KEYS gives a script no key that expires before it is fetched") {
+  TwoPartitions cluster;
+  for (int i = 0; i < 400; ++i)
+    cluster.Prepare({"set", "key" + std::to_string(i), "1", "px", "100"});
+  bool has_expired = false;
+  cluster.before_round = [&] {
+    if (cluster.cost.reply_bytes_max >= 500 && !std::exchange(has_expired, true)) cluster.Pass(200);
+  };
+  CHECK(
+      cluster.Run(ScanningScript("local keys = r('keys', 'key*') "
+                                 "for _, key in ipairs(keys) do assert(r('get', key)) end return 1",
+                                 "eval_ro")) == ":1\r\n");
+  CHECK(has_expired);
 }
 
 TEST_CASE("scan: a page costs the same among any number of keys, and locks one partition") {
