@@ -9,6 +9,7 @@
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/request_copies.h"
 #include "server/tiering/call/cold_values.h"
 #include "storage/tier/keyspace/compressor.h"
 #include "storage/tier/keyspace/value_tier.h"
@@ -36,7 +37,7 @@ bool AwaitedValues::MayAwait(KeyUse use) const {
 bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   storage::Keyspace& keyspace = partition_.keyspace();
   ColdValues& cold = command.cold;
-  if (!HasRoom(cold)) return false;
+  if (!HasRoom(command)) return false;
   if (cold.is_refused || !keyspace.has_cold_values() || !partition_.started()) return true;
   if (status_.lost() || !cold.have_arrived()) return false;
   cold.arriving.reset();
@@ -66,10 +67,20 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
   return cold.have_arrived();
 }
 
-bool AwaitedValues::HasRoom(ColdValues& cold) {
+bool AwaitedValues::HasRoom(Deferred& command) {
+  ColdValues& cold = command.cold;
   if (cold.wanted_bytes == 0) return true;
-  const base::Grant grant = partition_.options().memory.AwaitRoom(cold.wanted_bytes);
+  // A store gets room only from other work. The request's own copies stay until it has run.
+  constexpr size_t kOwnCopies = RequestCopies(/*clustered=*/true, /*shards=*/1) + 1;
+  const bool makes_room =
+      partition_.eviction().policy().order != storage::EvictionPolicy::Order::kNone ||
+      partition_.keyspace().rates().memory_per_disk_byte != 0;
+  const size_t own_bytes =
+      makes_room || command.bytes <= base::kUnreservedBytes ? 0 : kOwnCopies * command.bytes;
+  const base::Grant grant = partition_.options().memory.AwaitRoom(cold.wanted_bytes, own_bytes);
   if (grant == base::Grant::kLater) return false;
+  if (grant == base::Grant::kNever && own_bytes != 0)
+    cold.last_deadline_ms = partition_.state().slow_ms();
   cold.wanted_bytes = 0;  // After kNever, the next run shows whether the present room is enough.
   return true;
 }

@@ -30,7 +30,7 @@ class AwaitedValues {
  private:
   using Visit = base::FunctionRef<void(int database, storage::ItemHead&)>;
 
-  bool HasRoom(ColdValues& cold);
+  bool HasRoom(Deferred& command);
   bool ReserveReads(Deferred& command, size_t bytes);
   void ForEachOf(const Deferred& command, Visit visit);
   void ForEachOf(const StepRequest& step, Visit visit);

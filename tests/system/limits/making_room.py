@@ -205,6 +205,18 @@ def trim_a_full_store(nodes: Nodes) -> None:
     expect(nodes.run([("MULTI",), ("LTRIM", "list", 0, 9), ("LLEN", "list"), ("EXEC",)])[-1][1], 10, "the length")
 
 
+def pass_large_arguments(nodes: Nodes) -> None:
+    """A script that waited for the memory of its own request would keep it for 30 s."""
+    nodes.fill_store("hash")
+    script = "redis.call('rpush', KEYS[1], 1) redis.call('hset', KEYS[2], 'field', ARGV[1])"
+    with resp.Connection(nodes.servers[-1].port, timeout=25) as client:
+        for size in range(nodes.bytes // 200, nodes.bytes // 50, 100_000):
+            client.send("EVAL", script, 2, "{hash}list", "hash", bytes(size))
+            reply = client.read_or_error()
+            expect(reply is None or str(reply).startswith("OOM"), True, f"the reply {reply}")
+            client.call("DEL", "{hash}list", "hash")
+
+
 def start_in_less_memory(nodes: Nodes) -> None:
     """Each list is whole or evicted, and an evicted one never returns."""
     nodes.restart(4 * nodes.options.limit_mb)
@@ -268,6 +280,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "large_entry": (replay_an_entry_larger_than_memory, TIERED),
     "order": (keep_order_while_waiting, EVICTS_FILLER),
     "trim": (trim_a_full_store, STORE),
+    "large_arguments": (pass_large_arguments, (*STORE, "--maxmemory-process", "90mb")),
     "small_growth": (grow_in_small_steps, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
