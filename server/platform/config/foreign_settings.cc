@@ -203,10 +203,10 @@ std::span<const Setting> ForeignSettings() {  // NOLINT(readability-function-siz
       InFiles("watchdog-period", "0", Integer(kDebugging)),
 
       // Refused, because the user would miss data, commands or a service.
-      {"loadmodule", When::kAtStart, "",
-       RefusedKind{
-           "there are no modules to load. JSON, search, the probabilistic types and vector sets "
-           "are built in: remove their lines. Time series are missing"}},
+      {"loadmodule", When::kAtStart, "", ModulesValue(),
+       "No effect for the modules of JSON, search, the probabilistic types and vector sets, which "
+       "are built in. Refused for others, such as time series, and with arguments.",
+       "", /*only_in_files=*/true},
       {"sentinel", When::kAtStart, "",
        RefusedKind{"this server needs no Sentinel: set 'cluster-view one-redis', 'sentinel-port' "
                    "and 'sentinel-master-name' on the data nodes"}},

@@ -41,6 +41,21 @@ std::string FormatBind(const Settings& settings) {
   return Join(settings.*kField, ' ');
 }
 
+// Redis's modules, and Valkey's.
+std::string ParseModule(Settings& /*settings*/, Arguments arguments) {
+  constexpr std::string_view kBuiltIn[] = {"rejson.so",          "librejson.so", "redisbloom.so",
+                                           "redisearch.so",      "vset.so",      "libjson.so",
+                                           "libvalkey_bloom.so", "libsearch.so"};
+  if (arguments.empty()) return {};
+  const std::string_view file = std::string_view(arguments[0]).substr(arguments[0].rfind('/') + 1);
+  if (std::ranges::count(kBuiltIn, file) == 0) {
+    return "not supported: there are no modules to load. JSON, search, the probabilistic types and "
+           "vector sets are built in. Time series are missing";
+  }
+  return arguments.size() == 1 ? ""
+                               : "not supported: this module is built in, and takes no arguments";
+}
+
 std::string ParseSave(Settings& settings, Arguments arguments) {
   if (arguments.size() % 2 != 0) return "Invalid save parameters";
   if (arguments.empty()) settings.save.clear();  // save "" cancels earlier lines.
@@ -334,6 +349,10 @@ SpecialKind DnsServersValue() { return {ParseDnsServers, FormatDnsServers, nullp
 SpecialKind UsersValue() {
   return {ParseUser, FormatUsers, [](Settings& settings) { settings.users.clear(); }};
 }
+SpecialKind ModulesValue() {
+  return {ParseModule, [](const Settings&) { return std::string(); }, nullptr};
+}
+
 SpecialKind TlsProtocolsValue() { return {ParseTlsProtocols, FormatTlsProtocols, nullptr}; }
 SpecialKind PercentilesValue() { return {ParsePercentiles, FormatPercentiles, nullptr}; }
 SpecialKind ReplicaOfValue() { return {ParseReplicaOf, FormatReplicaOf, nullptr}; }

@@ -164,6 +164,9 @@ TEST_CASE("foreign files: what would lose data or weaken security is refused wit
             .find("'replicaof' is for a single server") != std::string::npos);
   FromText("replicaof no one\n");
   CHECK(FaultOfText("loadmodule /x.so\n").starts_with("not supported: there are no modules"));
+  FromText("loadmodule ./modules/redisjson/rejson.so\nloadmodule redisbloom.so\n");
+  CHECK(FaultOfText("loadmodule redisbloom.so ERROR_RATE 0.1\n").find("no arguments") !=
+        std::string::npos);
   CHECK(FaultOfText("sentinel monitor main 127.0.0.1 6379 2\n").find("no Sentinel") !=
         std::string::npos);
   CHECK(FaultOfText("tls-auth-clients-user CN\n").starts_with("only 'off' is accepted"));

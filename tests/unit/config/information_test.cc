@@ -30,7 +30,7 @@ TEST_CASE("information: --help lists the settings, and describes one by any of i
   CHECK(Printed({"--help", "IO-THREADS"})
             .ends_with("Values: 1 to 128, auto\n  Default: 1\n  Also called: io-threads\n  CONFIG "
                        "SET: no\n"));
-  CHECK(Printed({"--help", "--loadmodule"}).starts_with("loadmodule\n  Refused: "));
+  CHECK(Printed({"--help", "--sentinel"}).starts_with("sentinel\n  Refused: "));
   CHECK(Printed({"--help", "prot"}).starts_with("error: "));
 }
 
