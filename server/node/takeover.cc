@@ -7,6 +7,7 @@
 #include "server/node/instance_directory.h"
 #include "server/node/saves.h"
 #include "server/node/start_check.h"
+#include "server/platform/acl/sha256.h"
 #include "server/platform/logging/logging.h"
 #include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
@@ -15,6 +16,7 @@ namespace server {
 namespace {
 
 constexpr int64_t kUnknownFileTime = INT64_MIN;
+constexpr char kEndOfStopRecord[] = " end\n";  // The file may be torn.
 
 // The file `imported` records nanoseconds from the start of 2174, the epoch of libstdc++'s files.
 int64_t FileTimeOf(const storage::Result<storage::PathFacts>& facts) {
@@ -43,6 +45,21 @@ int64_t InodeChangedAt(const std::string& path) {
 
 bool IsPresent(const std::string& path) { return ModifiedAt(path).has_value(); }
 
+// Changes when Redis appends or rewrites, but not when the directory is copied. Empty: no files.
+std::string FingerprintOfAof(const Settings& settings) {
+  if (settings.appendfilename.empty()) return "";
+  const std::string folder = settings.dir + "/" + settings.appenddirname;
+  std::vector<std::string> names =
+      storage::SystemDisk().List(folder).value_or(std::vector<std::string>());
+  std::erase_if(names, [&](const std::string& name) {
+    return !name.starts_with(settings.appendfilename + ".");
+  });
+  std::ranges::sort(names);
+  std::string fingerprint = FingerprintOfDump(settings.dir + "/" + settings.appendfilename);
+  for (const std::string& name : names) fingerprint += FingerprintOfDump(folder + "/" + name);
+  return fingerprint;
+}
+
 }  // namespace
 
 bool Takeover::Plan() {
@@ -57,6 +74,12 @@ bool Takeover::Plan() {
     path_ = ChooseRedisFile();
   } else if (WasDumpReplaced() && !(settings_.appendonly && settings_.appendonly_is_given)) {
     return PlanRestore();
+  } else if (settings_.appendonly && WasAofChanged()) {
+    logging::Error(
+        "the append-only files in {} were changed while this server was stopped: to load them, "
+        "start in a directory that holds nothing else; to keep this server's data, move them away",
+        settings_.dir);
+    return false;
   } else {
     WarnOfIgnoredFiles();
   }
@@ -89,12 +112,20 @@ bool Takeover::PlanImport() {
   return modified.has_value();
 }
 
+bool Takeover::WasAofChanged() const {
+  const std::string record = storage::ReadSmallFile(stop_record());
+  if (!record.ends_with(kEndOfStopRecord)) return false;
+  const std::string fingerprint = FingerprintOfAof(settings_);
+  return !fingerprint.empty() &&
+         record.substr(record.find('\n') + 1) != acl::Sha256(fingerprint) + kEndOfStopRecord;
+}
+
 bool Takeover::WasDumpReplaced() const {
   const std::string record = storage::ReadSmallFile(stop_record());
-  if (settings_.dbfilename.empty() || !record.ends_with('\n')) return false;  // It may be torn.
+  if (settings_.dbfilename.empty() || !record.ends_with(kEndOfStopRecord)) return false;
   const std::string fingerprint = FingerprintOfDump(dump());
-  return !fingerprint.empty() && fingerprint != record && !IsLastDump({dump(), directory_}) &&
-         !MayShareDump();
+  return !fingerprint.empty() && !record.starts_with(fingerprint) &&
+         !IsLastDump({dump(), directory_}) && !MayShareDump();
 }
 
 // Instances in one `dir` that differ only in their append-only files write the same RDB file.
@@ -132,8 +163,10 @@ void Takeover::OnStopped() const {
   if (settings_.cluster_enabled || MayOnlyRead(settings_) || restores_ || IsPresent(marker()))
     return;
   if (MayShareDump()) return;
+  const std::string rdb = IsPresent(dump()) ? FingerprintOfDump(dump()) : "none\n";
+  if (rdb.empty()) return;
   (void)storage::WriteSmallFile(stop_record(),
-                                IsPresent(dump()) ? FingerprintOfDump(dump()) : "none\n");
+                                rdb + acl::Sha256(FingerprintOfAof(settings_)) + kEndOfStopRecord);
 }
 
 std::string Takeover::ChooseRedisFile() const {

@@ -4,8 +4,8 @@
 // - `importing` exists from before node.meta until the data is durable, so a failed start is
 //   repeated.
 // - `imported` identifies the last file of `import`, so a restart with that option loads nothing.
-// - `stopped` identifies the RDB file at an orderly stop. Another file at the next start is a
-//   restore, or Redis has run here meanwhile.
+// - `stopped` identifies the RDB file and the append-only files at an orderly stop. Others at the
+//   next start are a restore, or Redis has run here meanwhile.
 #pragma once
 
 #include <functional>
@@ -34,6 +34,7 @@ class Takeover {
 
  private:
   bool PlanImport();
+  bool WasAofChanged() const;
   bool WasDumpReplaced() const;
   bool MayShareDump() const;
   bool PlanRestore();

@@ -127,6 +127,22 @@ class Takeover(FileCase):
         (ours.path / "dump.rdb").unlink()
         self.assertEqual(ours.start().wait_ready().call("KEYS", "*"), [b"later"])
 
+    def test_a_second_move_does_not_serve_the_data_of_the_first(self) -> None:
+        redis = self.redis("appendonly yes")
+        redis.run("SET a 1")
+        redis.stop()
+        ours = self.loomcache("appendonly yes", folder=redis.path)
+        ours.stop()
+        for file in ours.path.glob("appendonlydir/*"):
+            file.touch()
+        self.assertEqual(ours.start().wait_ready().call("GET", "a"), b"1")
+        ours.stop()
+        redis.start().wait_ready().run("SET a 2")
+        redis.stop()
+        self.assert_does_not_start(ours, "append-only files")
+        (ours.path / "appendonlydir").rename(ours.path / "moved")
+        self.assertEqual(ours.start().wait_ready().call("GET", "a"), b"1")
+
     def test_the_dump_of_another_instance_in_the_folder_is_no_restore(self) -> None:
         folder = self.folder()
         for visits in (1, 2):
