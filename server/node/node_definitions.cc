@@ -77,7 +77,7 @@ void NodeDefinitions::Tick(uint64_t now_ms, const Registry* registry) {
   if (IsFirstNode(settings_) && settings_.discovery != DiscoveryKind::kDns)
     users_.ShareConfigured();
   users_.SharePassword(storage_.node_id(), registry->revision, events_.is_member);
-  users_.ShareFile(storage_.node_id());
+  users_.ShareEdits(storage_.node_id(), events_.is_member);
   shared_settings_.Record(storage_.node_id(), *registry);
 }
 

@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
-#include "server/node/loaded_users.h"
 #include "server/node/shared_passwords.h"
 #include "server/platform/acl/sha256.h"
 #include "server/platform/config/text_file.h"
@@ -90,7 +89,11 @@ std::string NodeUsers::Start(const Settings& settings) {
       logging::Info("user '{}' is disabled: there is no 'on' in its rules", name);
   }
   own_ = all_ = std::make_shared<const acl::Users>(std::move(users));
-  if (!file_.empty()) unshared_file_ = own_;
+  unshared_users_ = own_->all();
+  // SharePassword follows a default user that only `requirepass` describes.
+  const auto is_default = [](const auto& line) { return line[0] == acl::kDefaultUser; };
+  if (file_.empty() && std::ranges::none_of(settings.users, is_default))
+    unshared_users_->erase(std::string(acl::kDefaultUser));
   return {};
 }
 
@@ -213,8 +216,13 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
       [this, node, hash, is_member](const DefinitionSet& present) -> DefinitionChanges {
         PasswordChange change = ChangeSharedPassword(present, node, hash, is_member);
         const Definition* const known = present.Find(kDefaultUserDefinition);
-        if (known != nullptr && !(change.added.empty() && change.retired.empty())) {
-          acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
+        if (known == nullptr) return std::move(change.definitions);
+        acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
+        // The cluster's first requirepass closes it, but joins no password that ACL has set.
+        if (user.no_password() && own_->default_user()->HasPasswordHash(hash) &&
+            SharedPasswords(present).empty())
+          change.added = {hash};
+        if (!change.added.empty() || !change.retired.empty()) {
           for (const std::string& added : change.added) (void)user.Apply("#" + added);
           for (const std::string& retired : change.retired) {
             // Without its last password, nobody could log in any more.
@@ -230,20 +238,30 @@ void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revisio
       });
 }
 
-void NodeUsers::ShareFile(const std::string& node) {
-  if (!definitions_ || !unshared_file_) return;
+void NodeUsers::ShareEdits(const std::string& node, const IsMember& is_member) {
+  if (!definitions_ || !unshared_users_) return;
   node_ = node;
-  if (sharing_) return;
-  if (FollowUserFile(*definitions_, node, *unshared_file_).empty()) return unshared_file_.reset();
+  if (sharing_ || !is_member(node)) return;
+  const UserEdits edits = FollowConfiguredUsers(*definitions_, node, *unshared_users_, is_member);
+  if (edits.definitions.empty()) return unshared_users_.reset();
   sharing_ = true;
   events_.change_definitions(
-      [node, file = unshared_file_](const DefinitionSet& present) -> DefinitionChanges {
-        return FollowUserFile(present, node, *file);
+      [this, is_member](const DefinitionSet& present) -> DefinitionChanges {
+        if (!unshared_users_) return {};
+        return FollowConfiguredUsers(present, node_, *unshared_users_, is_member).definitions;
       },
-      [this](const std::string& error) {
+      [this, edits](const std::string& error) {
         sharing_ = false;
-        if (error.empty())
-          logging::Info("the edits of {} since ACL LOAD apply to all nodes", file_);
+        if (!error.empty()) return;
+        unshared_users_.reset();
+        for (const std::string& name : edits.applied)
+          logging::Info("the edit of user '{}' in the configuration applies to all nodes", name);
+        for (const std::string& name : edits.overridden) {
+          logging::Warn(
+              "the edit of user '{}' in the configuration may apply only in part, or not at "
+              "all, because the cluster has stored that user: see ACL GETUSER",
+              name);
+        }
       });
 }
 
@@ -264,7 +282,7 @@ void NodeUsers::ShareConfigured() {
       [this](const std::string& error) {
         sharing_ = false;
         if (!error.empty() || Lines(password_).empty()) return;
-        logging::Info("the users belong to the cluster now: change them with ACL SETUSER or LOAD");
+        logging::Info("the configured users apply to all nodes now");
       });
 }
 
@@ -316,11 +334,11 @@ void NodeUsers::Load(UsersApi::Answer answer) {
         return std::string();
       },
       [this, answer = std::move(answer)](const std::string& error) {
-        if (error.empty() && !node_.empty()) unshared_file_.reset();  // It is outdated.
+        if (error.empty() && !node_.empty()) unshared_users_.reset();  // They are outdated.
         if (error.empty()) Publish(/*reloaded=*/true);
         answer(error);
       },
-      {RecordOfLoad(node_, read)});
+      {RecordOfUsers(node_, read.all())});
 }
 
 std::string NodeUsers::Save() const {

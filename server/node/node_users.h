@@ -15,6 +15,7 @@
 
 #include "server/api/definition_set.h"
 #include "server/api/node_apis.h"
+#include "server/node/configured_users.h"
 #include "server/platform/acl/denials.h"
 #include "server/platform/acl/users.h"
 #include "server/platform/config/settings.h"
@@ -46,7 +47,8 @@ class NodeUsers {
   // Turns the configured users into definitions, once for each cluster, so that nodes that join
   // have them. Call it on every tick of a former single server.
   void ShareConfigured();
-  void ShareFile(const std::string& node);  // See loaded_users.h. Call it on every tick.
+  // See configured_users.h. Call it on every tick.
+  void ShareEdits(const std::string& node, const IsMember& is_member);
 
   const acl::UsersPtr& all() const { return all_; }
   void Change(const UsersApi::Edit& edit, UsersApi::Answer answer,
@@ -68,7 +70,7 @@ class NodeUsers {
 
   const Events events_;
   std::string file_;
-  acl::UsersPtr unshared_file_;  // Its users at the start, until ShareFile is done.
+  std::optional<ConfiguredUsers> unshared_users_;  // From the start until ShareEdits is done.
   std::string node_;
   std::string password_;  // requirepass
   bool is_one_redis_ = false;

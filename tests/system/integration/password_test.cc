@@ -65,6 +65,16 @@ TEST_CASE("password: a new one counts also where ACL SETUSER has changed the def
   CHECK(client.Call({"DEBUG", "JMAP"}).starts_with("-NOPERM"));
 }
 
+TEST_CASE("password: the first one closes a default user that ACL SETUSER has changed") {
+  Cluster cluster;
+  REQUIRE(cluster.WaitOk());
+  REQUIRE(Client(cluster.ports()[0]).Call({"ACL", "SETUSER", "default", "-debug"}) == "OK");
+  cluster.RestartAll({"--requirepass", "first"});
+  for (const uint16_t port : cluster.ports())
+    CHECK(WaitFor([&] { return Client(port).Call({"GET", "a"}).starts_with("-NOAUTH"); }));
+  CheckAll(cluster, "first", true);
+}
+
 TEST_CASE("password: all nodes of one Redis are closed while any has one") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());

@@ -201,9 +201,9 @@ class PeerAccess(unittest.TestCase):
         self.settle()
         first, other = self.nodes.servers
         call(first, "ACL", "LOAD")
-        for rule in ">brief", "<brief":  # A command has had the last word, although the rules are the same.
+        for rule in ">brief", "<brief":  # ACL SAVE between the two would write the edited line.
             call(first, "ACL", "SETUSER", "kept", rule)
-        edited = default + "user changed on >new\n"
+        edited = default + "user changed on >new\nuser kept on >c >brief\n"
         for text, has_user in ("", True), (edited, False), (edited + "user gone on >a\n", True):
             file.write_text(text)
             first.stop()
@@ -212,7 +212,27 @@ class PeerAccess(unittest.TestCase):
             wait_until(lambda: (b"gone" in call(other, "ACL", "USERS")) == has_user, WAIT_SECONDS, "the edit counts")
             self.assertIsNone(other.answers("PING"))
         self.assertEqual(other.call("AUTH", "kept", "c"), "OK")
+        self.assertRaises(resp.ReplyError, other.call, "AUTH", "kept", "brief")
         self.assertEqual(other.call("AUTH", "changed", "new"), "OK")
+
+    def test_a_password_that_leaves_the_configuration_is_revoked_in_a_stored_user(self) -> None:
+        def restart(*user: str) -> list[server.Server]:
+            for node in self.nodes.servers:
+                node.stop()
+            nodes = [self.seeded(number, *LOCKED, *user) for number in range(2)]
+            self.settle()
+            return nodes
+
+        def lets_in(node: server.Server, password: str) -> bool:
+            return node.answers("AUTH", "app", password) == "OK"
+
+        app = ("--user", "app", "on", ">revoked")
+        first, _ = restart(*app, ">old")
+        call(first, "ACL", "SETUSER", "app", "<revoked")
+        for user, accepted in ((*app, ">new"), ["new"]), ((*app, ">new", "+ping"), ["new"]), ((), []):
+            for node in restart(*user):
+                wait_until(lambda: [each for each in ("revoked", "old", "new") if lets_in(node, each)] == accepted,
+                           WAIT_SECONDS, "the edit counts, and revives no password")
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_a_grown_cluster_upgrades(self) -> None:
