@@ -18,19 +18,19 @@ constexpr size_t kDigestDigits = 16;
 // What the record says about a user. It is empty for one that does not exist.
 struct UserDigest {
   std::string rules;
-  std::set<std::string> logins;
+  std::set<std::string> logins;  // The rules "on" and "nopass", and the beginnings of hashes.
 };
 using UserDigests = std::map<std::string, UserDigest>;
 
 std::string LoginOf(std::string_view rule) { return std::string(rule.substr(0, kDigestDigits)); }
 
-// `rules` come from acl::User::Text, which begins with "on" or "off".
+// `rules` come from acl::User::Text.
 UserDigest DigestOfUser(std::string_view rules) {
   if (rules.empty()) return {};
   UserDigest digest{acl::Sha256(rules).substr(0, kDigestDigits), {}};
-  if (!rules.starts_with("on ")) return digest;
   for (const std::string_view rule : base::Split(rules, ' ')) {
-    if (rule == "nopass" || rule.starts_with('#')) digest.logins.insert(LoginOf(rule));
+    if (rule == "on" || rule == "nopass" || rule.starts_with('#'))
+      digest.logins.insert(LoginOf(rule));
   }
   return digest;
 }
@@ -51,14 +51,14 @@ UserDigests ParseUserRecord(std::string_view record) {
 // those and gains the edit's new passwords, but keeps what commands have done to it.
 std::optional<std::string> WithLoginsOfEdit(std::string_view stored, const UserDigest& before,
                                             std::string_view rules) {
+  if (rules.empty()) return "";
   const UserDigest now = DigestOfUser(rules);
   const auto is_revoked = [&](const std::string& login) {
     return before.logins.contains(login) && !now.logins.contains(login);
   };
   if (std::ranges::none_of(DigestOfUser(stored).logins, is_revoked)) return std::nullopt;
-  if (rules.empty()) return "";
-  std::string merged = rules.starts_with("on ") ? "on" : "off";
-  for (const std::string_view rule : base::Split(stored.substr(stored.find(' ') + 1), ' ')) {
+  std::string merged = "off";  // Unless "on" follows.
+  for (const std::string_view rule : base::Split(stored, ' ')) {
     if (!is_revoked(LoginOf(rule))) merged.append(" ").append(rule);
   }
   for (const std::string_view rule : base::Split(rules, ' ')) {
@@ -116,7 +116,9 @@ UserEdits FollowConfiguredUsers(const DefinitionSet& present, const std::string&
                          DigestOfUser(stored->bytes).rules == before.rules;
     (follows ? edits.applied : edits.overridden).push_back(name);
     if (opens) continue;
-    if (auto bytes = follows ? rules : WithLoginsOfEdit(stored->bytes, before, rules))
+    auto bytes = follows ? rules : WithLoginsOfEdit(stored->bytes, before, rules);
+    // Without a password of the default user, perhaps nobody could log in any more.
+    if (bytes && (follows || name != acl::kDefaultUser || bytes->find(" #") != std::string::npos))
       edits.definitions.push_back({defined, std::move(bytes)});
   }
   return edits;

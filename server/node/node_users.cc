@@ -341,8 +341,18 @@ void NodeUsers::Load(UsersApi::Answer answer) {
       {RecordOfUsers(node_, read.all())});
 }
 
-std::string NodeUsers::Save() const {
+std::string NodeUsers::Save() {
   const storage::Status status = ReplaceFile(file_, acl::WriteUsers(*all_));
+  if (status && !node_.empty()) {  // The next start must not take the file for an edit.
+    unshared_users_.reset();
+    events_.change_definitions(
+        [record = RecordOfUsers(node_, all_->all())](const DefinitionSet&) -> DefinitionChanges {
+          return std::vector{record};
+        },
+        [](const std::string& error) {
+          if (!error.empty()) logging::Warn("send ACL SAVE again before a restart: {}", error);
+        });
+  }
   if (status) return {};
   logging::Warn("the ACL file {} cannot be written: {}", file_,
                 std::strerror(status.error().number));

@@ -54,7 +54,7 @@ class NodeUsers {
   void Change(const UsersApi::Edit& edit, UsersApi::Answer answer,
               const std::vector<DefinitionChange>& besides = {});
   void Load(UsersApi::Answer answer);
-  std::string Save() const;
+  std::string Save();
   // Returns the "user" lines for CONFIG REWRITE. The default user is omitted if `requirepass`
   // describes it completely.
   std::vector<std::vector<std::string>> Lines(const std::string& requirepass) const;

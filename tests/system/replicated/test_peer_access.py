@@ -215,6 +215,21 @@ class PeerAccess(unittest.TestCase):
         self.assertRaises(resp.ReplyError, other.call, "AUTH", "kept", "brief")
         self.assertEqual(other.call("AUTH", "changed", "new"), "OK")
 
+    def test_a_saved_aclfile_is_no_edit(self) -> None:
+        files = [pathlib.Path(self.nodes.directory, f"{number}.acl") for number in range(2)]
+        for number, file in enumerate(files):
+            file.write_text(f"user default on >{PASSWORD} ~* &* +@all\nuser app on >a\n")
+            self.seeded(number, "--aclfile", str(file))
+        self.settle()
+        first, other = self.nodes.servers
+        for command in "SETUSER app <a >leaked", "SAVE", "SETUSER app <leaked >a":
+            call(first, "ACL", *command.split())
+        first.stop()
+        first.start()
+        self.settle()
+        call(first, "ACL", "SETUSER", "later")  # It follows the changes of the start.
+        self.assertEqual([other.answers("AUTH", "app", each) for each in ("a", "leaked")], ["OK", None])
+
     def test_a_password_that_leaves_the_configuration_is_revoked_in_a_stored_user(self) -> None:
         def restart(*user: str) -> list[server.Server]:
             for node in self.nodes.servers:
