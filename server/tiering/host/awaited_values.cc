@@ -71,12 +71,13 @@ bool AwaitedValues::HasRoom(Deferred& command) {
   ColdValues& cold = command.cold;
   if (cold.wanted_bytes == 0) return true;
   // A store gets room only from other work. The request's own copies stay until it has run.
-  constexpr size_t kOwnCopies = RequestCopies(/*clustered=*/true, /*shards=*/1) + 1;
+  const size_t copies =
+      command.caller.remote ? 2 : RequestCopies(/*clustered=*/true, /*shards=*/1) + 1;
   const bool makes_room =
       partition_.eviction().policy().order != storage::EvictionPolicy::Order::kNone ||
       partition_.keyspace().rates().memory_per_disk_byte != 0;
   const size_t own_bytes =
-      makes_room || command.bytes <= base::kUnreservedBytes ? 0 : kOwnCopies * command.bytes;
+      makes_room || command.bytes <= base::kUnreservedBytes ? 0 : copies * command.bytes;
   const base::Grant grant = partition_.options().memory.AwaitRoom(cold.wanted_bytes, own_bytes);
   if (grant == base::Grant::kLater) return false;
   if (grant == base::Grant::kNever && own_bytes != 0)

@@ -31,6 +31,10 @@ StoredCommand ProbeForPage(const PageName& page, const commands::RangeScan& rang
   return probe;
 }
 
+bool IsGone(const std::optional<KeyCopy>& copy, int64_t now_ms) {
+  return !copy || (copy->expire_at_ms != storage::kNoExpiry && copy->expire_at_ms <= now_ms);
+}
+
 std::vector<std::string> StringsOf(std::string_view array) {
   std::vector<std::string> strings;
   std::string_view rest = array.substr(array.find('\n') + 1);
@@ -59,7 +63,8 @@ std::optional<ScanPage> PageOf(const discovery::PartitionMap& map, const PageNam
                                std::string_view reply) {
   if (name.kind == PageName::Kind::kScan) return PageOfScan(map, name.cursor, reply);
   if (resp::IsError(reply)) return std::nullopt;
-  if (name.kind == PageName::Kind::kKeys) return ScanPage{.keys = StringsOf(reply)};
+  if (name.kind == PageName::Kind::kKeys)
+    return ScanPage{.keys = StringsOf(reply), .is_unbounded = true};
   return ScanPage{.keys = {}, .size = resp::IntegerOf<uint64_t>(reply).value_or(0)};
 }
 
@@ -172,16 +177,18 @@ CopyNeeds PageFetcher::TakeDueKeys(int64_t now_ms) {
   for (const KeyName& name : std::exchange(asked_keys_, {})) {
     const std::optional<KeyCopy>& copy = copies_.keys.at(name);
     cost_ += kNamesPerCopy + (copy ? copy->value.size() / kValueBytesPerName : 0);
-    const bool is_gone =
-        !copy || (copy->expire_at_ms != storage::kNoExpiry && copy->expire_at_ms <= now_ms);
-    if (is_gone && !std::exchange(fetches_all_keys_, true)) is_outdated_ = true;
+    if (!IsGone(copy, now_ms) || fetches_all_keys_) continue;
+    is_outdated_ = true;
+    // The keys of KEYS may be far more than a script uses, and come in few parts.
+    fetches_all_keys_ = !page_of_key_.at({name.first, name.second})->is_unbounded;
   }
   CopyNeeds needs;
-  // Fetching deletes an expired key, which its partition has counted.
+  // Fetching deletes or hides an expired key, which its partition has counted.
   for (const KeyName& name : std::exchange(keys_after_sizes_, {})) {
     PageName size{
         .database = name.first, .cursor = map_.OwnerOf(name.second), .kind = PageName::Kind::kSize};
-    if (!copies_.keys.at(name) && copies_.pages.contains(size)) needs.pages.insert(std::move(size));
+    if (IsGone(copies_.keys.at(name), now_ms) && copies_.pages.contains(size))
+      needs.pages.insert(std::move(size));
   }
   if (!fetches_all_keys_) return needs;
   for (const auto& [database, page] : std::exchange(new_pages_, {})) {

@@ -42,8 +42,9 @@ struct PageName {
 struct ScanPage {
   std::vector<std::string> keys;
   uint64_t next_cursor = 0;
-  bool ends_range = false;  // It is the last page of a range of slots.
-  uint64_t size = 0;        // For DBSIZE.
+  bool ends_range = false;    // It is the last page of a range of slots.
+  bool is_unbounded = false;  // It comes from KEYS.
+  uint64_t size = 0;          // For DBSIZE.
 };
 
 struct CopyNeeds {
