@@ -312,7 +312,7 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
     OnRefusal(request, reply, wrote_);
   AfterHandler(flags);
   // A handler may touch a value and log nothing. Reads of that key wait for the open entry.
-  if (!wrote_ && (flags & (kWrite | kMayWrite)) != 0 && entry_.empty() &&
+  if (!wrote_ && MayChangeKeys(*request.command) && entry_.empty() &&
       gates_.hazards().newest() == entry_.index() && state_.CanPropose()) [[unlikely]]
     Ledger(state_, entry_).LogNothing();
   // Without a write the open entry may never be proposed. Events such as a key miss then wait for
