@@ -104,13 +104,6 @@ void NodeStorage::LogOtherData(const std::string& dir) const {
                     settings_.dir);
     }
   }
-  if (directory_->is_new() && settings_.cluster_enabled) {
-    for (const std::string& path : FilesOfRedis(settings_)) {
-      logging::Warn(
-          "{} is not read by a node of a cluster: load it with loomcache-copy-from-redis FILE URL",
-          path);
-    }
-  }
 }
 
 bool NodeStorage::OpenStore() {

@@ -9,6 +9,7 @@
 #include "server/node/start_check.h"
 #include "server/platform/acl/sha256.h"
 #include "server/platform/logging/logging.h"
+#include "storage/disk/data_directory.h"
 #include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
 
@@ -60,13 +61,42 @@ std::string FingerprintOfAof(const Settings& settings) {
   return fingerprint;
 }
 
+// Counts the servers that have their data in `dir`, or returns SIZE_MAX if that is unknown.
+size_t CountInstances(const std::string& dir) {
+  const auto names = storage::SystemDisk().List(dir);
+  if (!names) return SIZE_MAX;
+  return static_cast<size_t>(std::ranges::count_if(*names, [&dir](const std::string& name) {
+    return name == "node.meta" ||
+           (name.ends_with(".d") && IsPresent(dir + "/" + name + "/node.meta"));
+  }));
+}
+
+// For a new node of a cluster. A store that started empty would answer as if the keys were lost.
+bool MayIgnoreRedisFiles(const Settings& settings) {
+  const std::vector<std::string> files = FilesOfRedis(settings);
+  const auto found = std::ranges::find_if(files, IsPresent);
+  if (found == files.end()) return true;
+  const std::string message =
+      *found +
+      " is not read by a node of a cluster: move it out of 'dir'; if the cluster is new and should "
+      "have these keys, then run loomcache-copy-from-redis FILE URL";
+  // Another instance may have saved the file.
+  if (settings.maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
+      CountInstances(settings.dir) == 0) {
+    logging::Error("{}", message);
+    return false;
+  }
+  logging::Warn("{}", message);
+  return true;
+}
+
 }  // namespace
 
 bool Takeover::Plan() {
-  if (settings_.cluster_enabled) return true;
   directory_ = InstanceDirectory(settings_);
   const bool is_used =
       IsPresent(directory_ + "/node.meta") || IsPresent(directory_ + "/checkpoints");
+  if (settings_.cluster_enabled) return is_used || MayIgnoreRedisFiles(settings_);
   first_start_ = !is_used || IsPresent(marker());
   if (!settings_.import_file.empty()) {
     if (!PlanImport()) return false;
@@ -122,21 +152,23 @@ bool Takeover::WasAofChanged() const {
 
 bool Takeover::WasDumpReplaced() const {
   const std::string record = storage::ReadSmallFile(stop_record());
-  if (settings_.dbfilename.empty() || !record.ends_with(kEndOfStopRecord)) return false;
-  const std::string fingerprint = FingerprintOfDump(dump());
-  return !fingerprint.empty() && !record.starts_with(fingerprint) &&
-         !IsLastDump({dump(), directory_}) && !MayShareDump();
+  const std::string fingerprint = settings_.dbfilename.empty() ? "" : FingerprintOfDump(dump());
+  if (fingerprint.empty() || IsLastDump({dump(), directory_}) || MayShareDump()) return false;
+  return record.ends_with(kEndOfStopRecord) ? !record.starts_with(fingerprint)
+                                            : IsDumpNewerThanSaves();
+}
+
+// After a crash. A server without a log that writes the file at each save has nothing newer.
+bool Takeover::IsDumpNewerThanSaves() const {
+  if (settings_.appendonly || settings_.save.empty() || settings_.rdb_save != RdbSave::kYes)
+    return false;
+  const auto meta = storage::DecodeNodeMeta(storage::ReadSmallFile(directory_ + "/node.meta"));
+  return meta && meta->keeps == storage::Keeps::kNothing && IsPresent(directory_ + "/saved") &&
+         InodeChangedAt(dump()) >= InodeChangedAt(directory_ + "/checkpoints");
 }
 
 // Instances in one `dir` that differ only in their append-only files write the same RDB file.
-bool Takeover::MayShareDump() const {
-  const auto names = disk_.List(settings_.dir);
-  return !names ||
-         std::ranges::count_if(*names, [this](const std::string& name) {
-           return name == "node.meta" ||
-                  (name.ends_with(".d") && IsPresent(settings_.dir + "/" + name + "/node.meta"));
-         }) > 1;
-}
+bool Takeover::MayShareDump() const { return CountInstances(settings_.dir) > 1; }
 
 // Redis loads the file unless `appendonly` is yes. The two servers' defaults differ, so without
 // that setting either choice may lose the data that the operator wants.
@@ -148,7 +180,7 @@ bool Takeover::PlanRestore() {
         dump());
     return false;
   }
-  logging::Warn("{} was replaced while this server was stopped, and replaces its data", dump());
+  logging::Warn("{} was replaced since this server last saved, and replaces its data", dump());
   path_ = dump();
   restores_ = true;
   return true;

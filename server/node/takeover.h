@@ -36,6 +36,7 @@ class Takeover {
   bool PlanImport();
   bool WasAofChanged() const;
   bool WasDumpReplaced() const;
+  bool IsDumpNewerThanSaves() const;
   bool MayShareDump() const;
   bool PlanRestore();
   storage::Status ForgetStop() const;

@@ -121,6 +121,22 @@ class Takeover(FileCase):
             ours.crash_and_restart()
             self.assertCountEqual(ours.call("KEYS", "*"), [key, b"next"])
 
+    def test_a_server_without_a_log_loads_a_dump_that_was_replaced_after_a_crash(self) -> None:
+        ours = self.loomcache("appendonly no", "save 3600 1")
+        ours.run("SET saved 1", "SAVE")
+        backup = (ours.path / "dump.rdb").read_bytes()
+        ours.crash_and_restart()
+        ours.run("FLUSHALL", "SET later 1", "SAVE")
+        ours.kill()
+        (ours.path / "dump.rdb").write_bytes(backup)
+        self.assertEqual(ours.start().wait_ready().call("KEYS", "*"), [b"saved"])
+
+    def test_a_new_cluster_does_not_start_empty_beside_a_dump(self) -> None:
+        folder, _ = self.left_by_redis("appendonly no")
+        node = self.node(self.program, "cluster-enabled yes", "bootstrap-expect 1", folder=folder)
+        for _ in range(2):
+            self.assert_does_not_start(node, "loomcache-copy-from-redis")
+
     def test_without_appendonly_the_operator_decides_about_a_replaced_dump(self) -> None:
         ours = self.stopped_with_backup()
         self.assert_does_not_start(ours, "was replaced")
