@@ -51,6 +51,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
 // Checkpoints and digests begin only in iterations that flush their partition.
 void ReplicaDispatch::OnFlushed(PartitionHost& host) {
   StoreMovedKeys(host);
+  CheckpointAfterPurge(host);
   if (HasSlots(host) && !host.state().serving()) shard_.channels().FollowRole(host.partition());
   if (host.checkpoints().running()) loop_.background().Wake(BackgroundTask::kCheckpoints);
   if (host.verifier().digesting()) loop_.background().Wake(BackgroundTask::kDigests);
@@ -70,6 +71,18 @@ void ReplicaDispatch::StoreMovedKeys(PartitionHost& host) {
     if (record.complete || host.checkpoints().running() || !host.checkpoints().Start()) return;
   }
   stored_moves_[host.id()] = move;
+}
+
+// Until the source of a move has a new checkpoint, a restart loads the moved keys twice.
+void ReplicaDispatch::CheckpointAfterPurge(PartitionHost& host) {
+  const SlotRecord& record = host.state().slot_record();
+  if (record.epoch == 0 || !host.logged()) return;
+  if (record.arriving == 0 && !record.adopting && !record.foreign.empty()) {
+    purging_.insert(host.id());
+  } else if (purging_.contains(host.id())) {
+    purging_.erase(host.id());
+    host.checkpoints().Want();
+  }
 }
 
 void ReplicaDispatch::OnClosing(PartitionHost& host) {

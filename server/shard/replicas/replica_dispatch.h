@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -75,11 +76,13 @@ class ReplicaDispatch final : public Replicas::Owner {
  private:
   void FailReplies(const GateError& error);
   void StoreMovedKeys(PartitionHost& host);
+  void CheckpointAfterPurge(PartitionHost& host);
 
   Shard& shard_;
   ShardLoop& loop_;
   ReplicaEvents& node_;
   std::map<uint32_t, discovery::SlotEpoch> stored_moves_;  // The last one of each partition.
+  std::set<uint32_t> purging_;  // The partitions that are deleting keys which have moved away.
   PartitionMeter meter_;
 };
 

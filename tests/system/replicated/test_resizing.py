@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import re
 import signal
 import threading
 import time
@@ -135,6 +136,17 @@ class NewReplica(ThreeNodes):
             finally:
                 stop.set()
         self.assertEqual([client.exception() for client in clients], [None] * 9)
+
+
+class Splitting(ThreeNodes):
+    def test_no_checkpoint_keeps_the_keys_that_have_moved_away(self) -> None:
+        """A restart would load them twice."""
+        fleet = self.deploy(*STEADY, "--save", "", view="one-redis", partitions=1)
+        fleet.master().call("EVAL", "for i = 1, 60000 do redis.call('set', ARGV[1] .. i, i) end", 0, "k" * 200)
+        fleet.master().call("CLUSTER", "PARTITIONS", 2)
+        for node in fleet.servers:
+            self.eventually(lambda: any(int(keys) < 40_000 for keys in re.findall(
+                r"partition 0 checkpoint done \S+ keys=(\d+)", node.log())), True)
 
 
 if __name__ == "__main__":
