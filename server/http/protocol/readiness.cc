@@ -141,7 +141,7 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
        .ok = facts.listening,
        .reason = facts.listening ? "clients are let in" : "clients are not let in yet"});
   const bool patient = now_ms - began_ms_ < kPatienceMs;
-  const bool waives = !MetAll(facts) && facts.clustered && !patient;
+  const bool waives = !MetAll(facts) && facts.clustered && !patient && !facts.is_shut_out;
   const auto add_waivable = [&](ReadyCheck check) {
     check.waived = !check.ok && waives;
     if (check.waived) check.reason += "; waived: nodes that it waits for were never here";

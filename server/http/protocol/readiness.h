@@ -11,7 +11,8 @@
 // A StatefulSet with OrderedReady starts a pod only after the previous one is ready. The first node
 // alone can neither form a cluster nor elect leaders, so waiting for peers would deadlock. Checks
 // that need peers are therefore waived after kPatienceMs, but only until the node has seen every
-// expected peer once since it started.
+// expected peer once since it started. A node that a member refuses waits for no peer to start,
+// and must hold the rollout that has given it a wrong secret or version.
 //
 // While members are missing, a node that has been ready stays so as long as any partition has a
 // leader. The missing nodes hold a rollout, and a load balancer must keep the others.
@@ -46,6 +47,7 @@ struct ReadyFacts {
   size_t short_partitions = 0;   // They have too few replicas, and none here.
   bool control_joins = false;    // Its replica of the control group does not vote yet.
   bool refuses_to_lead = false;  // It tells its peers that it is behind.
+  bool is_shut_out = false;      // A link to a member has lately been refused.
   struct Links {
     size_t outgoing = 0;
     size_t inbound = 0;

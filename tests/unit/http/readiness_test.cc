@@ -107,6 +107,16 @@ TEST_CASE("ready: pods that are started one after another do not wait for each o
   CHECK(second.Judge(restarted, 1000 + Readiness::kPatienceMs).ready);
 }
 
+TEST_CASE("ready: a node that its peers refuse stays unready") {
+  ReadyFacts facts = Sound();
+  facts.connected = {"a"};
+  facts.leaderless = {1};
+  facts.is_shut_out = true;
+  Readiness readiness;
+  CHECK_FALSE(readiness.Judge(facts, 1).ready);
+  CHECK_FALSE(readiness.Judge(facts, 1 + 2 * Readiness::kPatienceMs).ready);
+}
+
 TEST_CASE("ready: who has met all others is held to everything from then on") {
   Readiness readiness;
   ReadyFacts facts = Sound();
