@@ -93,6 +93,7 @@ enum class Verb : uint8_t {
   kRestore,      // Like kSparesValue. It may exceed the limit of a store by a little.
   kMeasure,      // It replies with the length of a value.
   kMoveKey,      // It gives a value another name or database.
+  kSetDeadline,  // It takes memory only for a key that has no deadline yet.
   kScanMembers,  // Its cursor is valid only on the replica that has returned it.
 
   // They steer a connection or a replication stream.
@@ -103,6 +104,7 @@ enum class Verb : uint8_t {
   kPing,
   kConfigureReplica,
   kListNodes,
+  kTrack,  // It decides which of the later reads are tracked.
 
   // The first argument is a script, its digest or a function's name.
   kRunSource,

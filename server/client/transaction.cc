@@ -54,12 +54,14 @@ class Transaction final : public TransactionSession,
   }
 
  private:
+  enum class Steps { kFirst, kRest };
+
   bool WatchedChanged(Partition& partition) const;
   void EndWatches();
   void OnKeysWatched();
   void CheckAdmission(std::function<void()> proceed);
   void CheckWatchesAtLeaders(const std::function<void()>& proceed);
-  void RunInSession(size_t next, size_t end, const std::function<void()>& done);
+  void RunInSession(size_t next, Steps steps, const std::function<void()>& done);
   void RunQuery(size_t step, Replies::Answer done);
   PartitionCall MakeCall();
   void RunOnPartition();
@@ -146,10 +148,9 @@ void Transaction::OnKeysWatched() {
     EndWatches();
     return End(commands::ErrorReply(commands::kExecAbortError));
   }
-  const size_t preparing = plan_.CountPreparing();
-  if (preparing == 0) return RunOnPartition();
-  CheckAdmission([self = shared_from_this(), preparing] {
-    self->RunInSession(0, preparing, [self] { self->RunOnPartition(); });
+  if (!plan_.prepares()) return RunOnPartition();
+  CheckAdmission([self = shared_from_this()] {
+    self->RunInSession(0, Steps::kFirst, [self] { self->RunOnPartition(); });
   });
 }
 
@@ -216,18 +217,18 @@ void Transaction::CheckWatchesAtLeaders(const std::function<void()>& proceed) {
 }
 
 // Runs one command at a time, because each may depend on the one before.
-void Transaction::RunInSession(size_t next, size_t end, const std::function<void()>& done) {
-  while (next < end) {
+void Transaction::RunInSession(size_t next, Steps steps, const std::function<void()>& done) {
+  while (next < plan_.size()) {
     if (!alive_) return EndWatches();
     const size_t i = next++;
     if (!plan_.IsInSession(i) || replies_[i]) continue;
-    Replies::Answer on_reply = [self = shared_from_this(), i, end, done](std::string reply) {
+    if (steps == Steps::kFirst && !plan_.RunsFirst(i)) continue;
+    Replies::Answer on_reply = [self = shared_from_this(), i, steps, done](std::string reply) {
       self->replies_[i] = std::move(reply);
-      if (std::exchange(self->suspended_, false)) self->RunInSession(i + 1, end, done);
+      if (std::exchange(self->suspended_, false)) self->RunInSession(i + 1, steps, done);
     };
     if (IsQuery(plan_[i])) {
       query_databases_.try_emplace(i, session_.database);
-      if (end < plan_.size()) continue;  // The commands on keys have yet to run.
       RunQuery(i, std::move(on_reply));
     } else {
       dispatcher_.session_commands().RunQueued(plan_[i], on_reply);
@@ -290,7 +291,7 @@ PartitionCall Transaction::MakeCall() {
 void Transaction::RunOnPartition() {
   if (!alive_) return EndWatches();
   if (!plan_.has_keys() && watched_.empty()) {
-    return RunInSession(0, plan_.size(), [self = shared_from_this()] {
+    return RunInSession(0, Steps::kRest, [self = shared_from_this()] {
       std::string reply;
       resp::Writer(reply, 2).Array(self->plan_.size());
       reply.reserve(reply.size() + self->query_bytes_);
@@ -317,7 +318,8 @@ void Transaction::RunOnPartition() {
       std::ranges::none_of(watched_, [](const WatchedKey& key) { return key.state != nullptr; });
   const ShardState& state = context_.state;
   Caller caller = CallerOf(state, session_, stale);
-  caller.tracker = session_.tracking.ForReads(caching_);
+  const std::optional<bool>& queued_caching = session_.tracking.caching;
+  caller.tracker = session_.tracking.ForReads(queued_caching ? queued_caching : caching_);
   caller.slot_epoch = slot_epoch_;
   SetCaller(call, std::move(caller), !watch_ && MaySpan(state, ScopeOf(state, session_)));
   Deferred deferred = DeferredOf(std::move(call), to.slot);
@@ -390,7 +392,7 @@ void Transaction::OnReply(Outcome outcome) {
   array_ = std::move(reply);
   if (!plan_.interleaved()) {
     session_.database = database_after_;
-    RunInSession(0, plan_.size(), [self = shared_from_this()] { self->EndWith(*self->array_); });
+    RunInSession(0, Steps::kRest, [self = shared_from_this()] { self->EndWith(*self->array_); });
   } else if (missing_ == 0) {
     EndWith(*array_);
   }
@@ -410,7 +412,10 @@ void Transaction::EndWith(std::string_view array) {
 }
 
 void Transaction::End(std::string reply, Outcome::Status status) {
-  if (alive_ && holds_) status_.Release(Hold::kTransaction);
+  if (alive_ && holds_) {
+    session_.tracking.caching.reset();  // A queued CLIENT CACHING ends with its transaction.
+    status_.Release(Hold::kTransaction);
+  }
   answer_({status, std::move(reply)});
 }
 

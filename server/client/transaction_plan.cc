@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ascii.h"
 #include "server/call/replies.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
@@ -25,6 +26,69 @@ bool IsMigrate(const QueuedCommand& queued) {
   return queued.command->handler == nullptr && (queued.command->flags & kMovableKeys) != 0;
 }
 
+bool ChangesFunctions(const Command& command) {
+  return command.verb() == Verb::kManageFunctions && command.Has(kWrite);
+}
+
+// Functions change only once their definition is stored.
+bool CallsChangedFunctions(const std::vector<QueuedCommand>& commands) {
+  bool has_changed = false;
+  for (const QueuedCommand& queued : commands) {
+    if (has_changed && queued.command->verb() == Verb::kRunFunction) return true;
+    has_changed = has_changed || ChangesFunctions(*queued.command);
+  }
+  return false;
+}
+
+bool TracksMore(const QueuedCommand& queued) {
+  return base::EqualsIgnoreCase(queued.args[2], "on") ||
+         base::EqualsIgnoreCase(queued.args[2], "yes");
+}
+
+// The first and the last step of some kind.
+struct StepRange {
+  size_t first = SIZE_MAX;
+  size_t last = 0;
+
+  void Add(size_t step) {
+    first = std::min(first, step);
+    last = step;
+  }
+};
+
+// Where the commands on keys are in a transaction.
+struct KeySteps {
+  StepRange all, writes, reads, digests, functions;
+
+  void Add(const Command& command, size_t step) {
+    all.Add(step);
+    if (MayChangeKeys(command)) writes.Add(step);
+    if (command.Has(kRead | kMayWrite)) reads.Add(step);
+    if (command.verb() == Verb::kRunDigest) digests.Add(step);
+    if (command.verb() == Verb::kRunFunction) functions.Add(step);
+  }
+};
+
+enum class StepOrder { kFirst, kLast, kImpossible };
+
+// For a session command. It may overtake the commands on keys that do not depend on it.
+StepOrder OrderOf(const QueuedCommand& queued, size_t step, const KeySteps& keys) {
+  using enum StepOrder;
+  const Command& command = *queued.command;
+  const auto among = [step](const StepRange& dependent, StepOrder if_between) {
+    if (dependent.last <= step) return kLast;
+    return step < dependent.first ? kFirst : if_between;
+  };
+  if (IsQuery(queued)) return among(keys.writes, kLast);
+  if (command.Has(kWrite | kPrepares) && step < keys.all.first) return kFirst;
+  if (ChangesFunctions(command)) return among(keys.functions, kImpossible);
+  // To track too many reads does no harm.
+  if (command.verb() == Verb::kTrack) return among(keys.reads, TracksMore(queued) ? kFirst : kLast);
+  if (command.verb() == Verb::kLoadScript) return among(keys.digests, kFirst);
+  if (command.verb() == Verb::kFlushScripts) return among(keys.digests, kLast);
+  return kLast;
+}
+
 // Redis answers EXEC with these errors unchanged (clusterRedirectClient in cluster.c), so that
 // cluster clients retry. UNCERTAIN must not become EXECABORT, which says that nothing has run.
 bool IsForClusterClients(Outcome::Status status) {
@@ -43,7 +107,7 @@ TransactionPlan::TransactionPlan(const ShardState& state, std::vector<QueuedComm
                               std::ranges::none_of(commands_, ChangesSubscriptions)),
       interleaved_(!state.clustered() && state.shards == 1 &&
                    std::ranges::none_of(commands_, IsMigrate) &&
-                   std::ranges::none_of(commands_, IsQuery)) {
+                   std::ranges::none_of(commands_, IsQuery) && !CallsChangedFunctions(commands_)) {
   for (const QueuedCommand& queued : commands_) has_keys_ = has_keys_ || IsOnKeys(queued);
   for (size_t i = 0; i < size(); ++i) uses_session_ = uses_session_ || IsInSession(i);
 }
@@ -55,6 +119,10 @@ bool TransactionPlan::IsOnKeys(const QueuedCommand& queued) const {
 
 std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,
                                         const std::vector<WatchedKey>& watched) {
+  if (!OrderSessionSteps()) {
+    return "EXECABORT Transaction discarded because of: FCALL needs a change of functions that is "
+           "not at its beginning";
+  }
   if (!state_.clustered()) return {};
   const discovery::PartitionMap& map = state_.partition_map;
   std::vector<std::string_view> args;
@@ -91,13 +159,33 @@ bool TransactionPlan::IsInSession(size_t step) const {
   return command.handler == nullptr || (RunsAnywhere(command) && !has_keys_);
 }
 
-size_t TransactionPlan::CountPreparing() const {
-  if (interleaved_ || !has_keys_) return 0;
-  size_t count = 0;
-  for (size_t i = 0; i < size() && IsInSession(i); ++i) {
-    if (commands_[i].command->Has(kWrite | kPrepares)) count = i + 1;
+bool TransactionPlan::OrderSessionSteps() {
+  if (interleaved_ || !has_keys_ || !uses_session_) return true;
+  KeySteps keys;
+  for (size_t i = 0; i < size(); ++i) {
+    if (!IsInSession(i)) keys.Add(*commands_[i].command, i);
   }
-  return count;
+  bool selects_late = false;   // A query behind that SELECT would get the wrong database.
+  bool prepares_late = false;  // Nothing may overtake AUTH or SCRIPT FLUSH, for example.
+  for (size_t i = 0; i < size(); ++i) {
+    if (!IsInSession(i) || (selects_late && IsQuery(commands_[i]))) continue;
+    const Command& command = *commands_[i].command;
+    const StepOrder order = OrderOf(commands_[i], i, keys);
+    if (order == StepOrder::kFirst && !prepares_late) {
+      runs_first_.resize(i + 1);
+      runs_first_[i] = true;
+      continue;
+    }
+    if (order != StepOrder::kLast && ChangesFunctions(command)) return false;
+    selects_late = selects_late || (command.verb() == Verb::kSelect && i > keys.all.first);
+    prepares_late = prepares_late || command.Has(kWrite | kPrepares);
+  }
+  // The leading session commands keep their order, and so do those on scripts and functions.
+  for (size_t i = 0; i < runs_first_.size(); ++i) {
+    if (i < keys.all.first || (IsInSession(i) && commands_[i].command->Has(kScripting)))
+      runs_first_[i] = true;
+  }
+  return true;
 }
 
 const Command* TransactionPlan::Strictest() const {

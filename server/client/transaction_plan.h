@@ -4,7 +4,8 @@
 // such as SELECT, CONFIG SET and INFO, run in the session. On a single server with one thread, the
 // two kinds are interleaved as the client sent them. Elsewhere the partition would have to wait for
 // another thread or node, so the session commands that prepare for the keys run first, and the rest
-// run last. Queries such as FT.SEARCH take several event loop iterations, and always run last.
+// run last. That also holds wherever a session command takes several event loop iterations, as
+// FT.SEARCH does. A query runs first if it must not see the transaction's writes.
 #pragma once
 
 #include <string>
@@ -25,7 +26,7 @@ class TransactionPlan {
   TransactionPlan(const ShardState& state, std::vector<QueuedCommand> commands,
                   bool publishes_on_partition);
 
-  // Sets destination(), or returns the error for the client.
+  // Sets destination() and the order of the steps, or returns the error for the client.
   std::string_view Route(const KeyCommands& keys, KeyScope scope,
                          const std::vector<WatchedKey>& watched);
   const Destination& destination() const { return to_; }
@@ -35,8 +36,9 @@ class TransactionPlan {
   const QueuedCommand& operator[](size_t step) const { return commands_[step]; }
   std::vector<QueuedCommand>& commands() { return commands_; }
   bool IsInSession(size_t step) const;
-  // How many leading session commands run before the partition's part.
-  size_t CountPreparing() const;
+  // Whether any session command, or that of the step, runs before the partition's part.
+  bool prepares() const { return !runs_first_.empty(); }
+  bool RunsFirst(size_t step) const { return step < runs_first_.size() && runs_first_[step]; }
   // The command on keys that demands the most of admission, or null.
   const Command* Strictest() const;
 
@@ -46,9 +48,12 @@ class TransactionPlan {
 
  private:
   bool IsOnKeys(const QueuedCommand& queued) const;
+  // Fills `runs_first_`. Returns false if a session command can run neither first nor last.
+  bool OrderSessionSteps();
 
   const ShardState& state_;
   std::vector<QueuedCommand> commands_;
+  std::vector<bool> runs_first_;  // By step, up to the last one that does.
   Destination to_;
   const bool publishes_on_partition_;
   bool has_keys_ = false;

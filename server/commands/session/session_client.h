@@ -38,7 +38,7 @@ inline constexpr Flags kClientFlags = kNoScript | kLoading | kStale | kConnectio
 
 // clang-format off
 inline constexpr Command kClientSubcommands[] = {
-    {"client|caching", 3, kClientFlags | kPrepares, {}, nullptr, ClientCaching,
+    {"client|caching", 3, kClientFlags | kPrepares | Verb::kTrack, {}, nullptr, ClientCaching,
      "connection", "6.0.0", "Decides whether the keys of the next command are tracked"},
     {"client|capa", -3, kClientFlags | kAllowBusy, {}, nullptr, ClientCapa,
      "connection", "8.0.0", "Declares that this client follows a replica's REDIRECT"},
@@ -72,7 +72,8 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "7.2.0", "Records the name or version of the client library"},
     {"client|setname", 3, kClientFlags | kAllowSentinel, {}, nullptr, ClientSetName,
      "connection", "2.6.9", "Names this connection"},
-    {"client|tracking", -3, kClientFlags | kPrepares | kOwnConnection, {}, nullptr, ClientTracking,
+    {"client|tracking", -3, kClientFlags | kPrepares | kOwnConnection | Verb::kTrack,
+     {}, nullptr, ClientTracking,
      "connection", "6.0.0", "Turns invalidation messages for a client's cache on or off"},
     {"client|trackinginfo", 2, kClientFlags, {}, nullptr, ClientTrackingInfo,
      "connection", "6.2.0", "Shows this connection's tracking options"},

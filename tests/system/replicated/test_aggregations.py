@@ -163,8 +163,10 @@ class OneServer(Visiting):
 
     def check_transactions(self) -> None:
         find, found = "FT.SEARCH visits rare NOCONTENT", [1, b"v:1"]
-        self.assertEqual(run(self.second, "MULTI", find, "HSET v:1 url rare", find, "EXEC"), [found, 0, found])
-        self.assertEqual(run(self.second, "MULTI", find, "SCRIPT FLUSH", "DEL v:1", "EXEC"), [[0], "OK", 1])
+        self.assertEqual(run(self.second, "MULTI", find, "HSET v:1 url rare", find, "EXEC"), [[0], 0, found])
+        self.assertEqual(run(self.second, "MULTI", find, "SCRIPT FLUSH", "DEL v:1", "EXEC"), [found, "OK", 1])
+        self.assertEqual(run(self.second, "HSET v:1 url rare", "MULTI", "EXISTS v:1", find, "DEL v:1", find, "EXEC"),
+                         [1, found, 1, [0]])
         replies = run_all(self.second, [tuple(line.split()) for line in (
             "HSET v:1 url rare", "MULTI", find, "FT.SEARCH absent *", "FT.INFO visits", "EXEC", "DEL v:1")])[-2]
         self.assertEqual(replies[0], found)
