@@ -17,7 +17,7 @@ find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(tl-expected REQUIRED)
 find_package(RocksDB REQUIRED)
-pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44.2)  # See EventLoop::WaitLending.
+pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44.2)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing>=2.3)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl)
