@@ -195,10 +195,10 @@ void Replica::Execute() {
   constexpr size_t kBytesPerFlushMax = 2 << 20;
   constexpr size_t kBytesPerRead = 32 << 10;
   const bool leads = core_.role() == Role::kLeader;
-  // A follower acknowledges entries before it applies them. Once they take much memory, it tries to
+  // A follower acknowledges entries before it applies them. Once it is far behind, it tries to
   // keep pace with those that arrive.
   const size_t arrived_bytes = std::exchange(arrived_bytes_, 0);
-  const bool keeps_pace = core_.log().window_bytes() > 2 * kBytesPerFlushMax;
+  const bool keeps_pace = applies_from_disk() || core_.log().window_bytes() > 2 * kBytesPerFlushMax;
   const size_t bytes_min = keeps_pace ? std::min(arrived_bytes, kBytesPerFlushMax) : 0;
   size_t done_bytes = 0;
   size_t next_read = 0;

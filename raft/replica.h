@@ -162,9 +162,15 @@ class Replica {
   void ReleasePostponed() {
     if (postponed_) core_.TrimWindow(core_.commit());
   }
+  // Like TrimWindow, for a log that can read entries back. If the replica is applying entries from
+  // there already, the later ones need not be applied either.
+  void ReleaseToDisk(size_t bytes_max) {
+    core_.TrimWindow(applies_from_disk() ? kIndexMax : executed_, bytes_max);
+  }
 
   const Core& core() const { return core_; }
   Index executed() const { return executed_; }
+  bool applies_from_disk() const { return executed_ < core_.log().window_start(); }
   bool rebuilding() const { return rebuilding_ || executed_ < complete_at_; }
   // The last Flush left work for the next: a long backlog is applied in pieces.
   bool HasMoreToApply() const { return more_to_apply_; }

@@ -157,6 +157,7 @@ void Maintenance::PublishMemory() {
   uint64_t data_bytes = 0;
   uint64_t log_bytes = 0;
   uint64_t copying = 0;
+  uint64_t replaying = 0;
   uint64_t leader_work_bytes = 0;
   size_t record_bytes = 0;
   for (const auto& host : hosts_.all()) {
@@ -164,7 +165,10 @@ void Maintenance::PublishMemory() {
     data_bytes += host->keyspace().memory_bytes();
     host->keyspace().ReviewLongRecords();
     record_bytes = std::max(record_bytes, host->keyspace().record_memory().to_read);
-    if (host->partition().started()) log_bytes += host->core().log().window_bytes();
+    if (host->partition().started()) {
+      log_bytes += host->core().log().window_bytes();
+      replaying += host->state().replica().applies_from_disk() ? 1 : 0;
+    }
     // Checkpoints are suspended while Redis's data is being loaded.
     const bool loads = host->loader().busy() || host->checkpoints().suspended();
     copying += host->checkpoints().running() || loads ? 1 : 0;
@@ -174,6 +178,7 @@ void Maintenance::PublishMemory() {
   gauges_.data_bytes.Set(data_bytes);
   gauges_.log_bytes.Set(log_bytes);
   gauges_.copying.Set(copying);
+  gauges_.replaying.Set(replaying);
   gauges_.leader_work_bytes.Set(leader_work_bytes);
   // A single cache without a log reads values only on request, and can evict then.
   const bool evicts_on_request = !loop_.state().clustered() && !loop_.settings().appendonly &&

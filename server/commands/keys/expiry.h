@@ -17,13 +17,17 @@ void Persist(Call& call);
 
 // clang-format off
 inline constexpr Command kExpiryCommands[] = {
-    {"expire", -3, kWrite | kFast | kNeedsNoValue, {1, 1, 1}, Expire, nullptr,
+    {"expire", -3, kWrite | kFast | kNeedsNoValue | Verb::kSetDeadline, {1, 1, 1},
+     Expire, nullptr,
      "generic", "1.0.0", "Makes a key expire after some seconds"},
-    {"pexpire", -3, kWrite | kFast | kNeedsNoValue, {1, 1, 1}, PExpire, nullptr,
+    {"pexpire", -3, kWrite | kFast | kNeedsNoValue | Verb::kSetDeadline, {1, 1, 1},
+     PExpire, nullptr,
      "generic", "2.6.0", "Makes a key expire after some milliseconds"},
-    {"expireat", -3, kWrite | kFast | kNeedsNoValue, {1, 1, 1}, ExpireAt, nullptr,
+    {"expireat", -3, kWrite | kFast | kNeedsNoValue | Verb::kSetDeadline, {1, 1, 1},
+     ExpireAt, nullptr,
      "generic", "1.2.0", "Makes a key expire at a Unix time in seconds"},
-    {"pexpireat", -3, kWrite | kFast | kNeedsNoValue, {1, 1, 1}, PExpireAt, nullptr,
+    {"pexpireat", -3, kWrite | kFast | kNeedsNoValue | Verb::kSetDeadline, {1, 1, 1},
+     PExpireAt, nullptr,
      "generic", "2.6.0", "Makes a key expire at a Unix time in milliseconds"},
     {"ttl", 2, kRead | kFast | kNoTouch | kNeedsNoValue, {1, 1, 1}, Ttl, nullptr,
      "generic", "1.0.0", "Counts the seconds until a key expires"},

@@ -10,24 +10,28 @@ bool GrowthMeter::Allows(const Command& command) {
   constexpr size_t kAskedBytes = 16 * kStepBytes;
   if (command.Has(kGrows))
     return base::MayAllocate(memory_.get(), base::MemoryUse::kUpkeep, kAskedBytes);
-  size_t& unasked = unasked_bytes_[&command];
-  if (unasked < kStepBytes) return true;
+  Growth& growth = growth_[&command];
+  if (growth.unasked_bytes < kStepBytes) return true;
   excess_bytes_ =
       std::min(excess_bytes_, state_.keyspace().charged_bytes() - eviction_.allowance().bytes_max);
-  if (excess_bytes_ > eviction_.allowance().growth_max) {
+  growth.excess_bytes = std::min(growth.excess_bytes, excess_bytes_);
+  // The program or other commands may have grown into the room for data. A little must still fit.
+  const bool is_little = growth.excess_bytes < state_.keyspace().charged_bytes() / 128;
+  // For that, the followers take twice their usual excess.
+  const size_t counted_bytes = is_little ? excess_bytes_ / 2 : excess_bytes_;
+  if (counted_bytes > eviction_.allowance().growth_max) {
     memory_.NoteLack(AttemptBudget::kHopeless);
     return false;
   }
-  // The program itself may have grown into the room for data. A little must still fit.
-  const bool is_little = excess_bytes_ < state_.keyspace().charged_bytes() / 128;
   const base::MemoryUse use = is_little ? base::MemoryUse::kWork : base::MemoryUse::kData;
   if (!base::MayAllocate(memory_.get(), use, kAskedBytes)) return false;
-  unasked = 0;
+  growth.unasked_bytes = 0;
   return true;
 }
 
 void GrowthMeter::OnRan(const Command& command, size_t key_bytes_before) {
-  for (size_t* sum : {&unasked_bytes_[&command], &excess_bytes_}) {
+  Growth& growth = growth_[&command];
+  for (size_t* sum : {&growth.unasked_bytes, &growth.excess_bytes, &excess_bytes_}) {
     *sum += state_.keyspace().memory_bytes();
     *sum -= std::min(*sum, key_bytes_before);
   }

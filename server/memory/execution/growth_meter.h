@@ -26,10 +26,15 @@ class GrowthMeter {
   void OnRan(const Command& command, size_t key_bytes_before);
 
  private:
+  struct Growth {
+    size_t unasked_bytes = 0;
+    size_t excess_bytes = 0;  // The command's part of `excess_bytes_`.
+  };
+
   const PartitionState& state_;
   const Eviction& eviction_;
   AttemptBudget& memory_;
-  std::unordered_map<const Command*, size_t> unasked_bytes_;
+  std::unordered_map<const Command*, Growth> growth_;
   size_t excess_bytes_ = 0;  // What watched commands have added beyond the partition's limit.
 };
 

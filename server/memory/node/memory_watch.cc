@@ -54,6 +54,7 @@ void MemoryWatch::Tick(uint64_t now_ms) {
     if (settings.activedefrag || settings.tiering == TieringMode::kFollowers)
       ReadAllocatorIfStale(now_ms, 0, SumOverShards(shards_, &ShardMemory::data_bytes));
   }
+  shards_.shared().limits.log.set_tight(demand_ >= MemoryPressure::kNear);
   UpdateDefrag(now_ms);
   ticked_ms_ = now_ms;
 }
@@ -85,6 +86,10 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
   const uint64_t record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes);
   const bool is_copying = SumOverShards(shards_, &ShardMemory::copying) != 0;
+  const bool is_replaying = SumOverShards(shards_, &ShardMemory::replaying) != 0;
+  if (is_replaying) replay_pass_ = defrag_.pass() + 1;
+  const bool closes_replay_holes = !idle() && defrag_.pass() <= replay_pass_ && resident <= limit;
+  if (!is_replaying && !closes_replay_holes) replay_pass_ = 0;
   const ProcessBudget::Sample sample{
       .now_ms = now_ms,
       .limit = limit,
@@ -95,6 +100,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
       .is_delayed = shards_[0].state().pause.active() ||
                     (is_copying && config_.settings().tiering == TieringMode::kYes),
       .freeing = shared.lazy_free.pending() != 0,
+      .replaying = replay_pass_ != 0 && config_.settings().cluster_enabled &&
+                   config_.settings().tiering != TieringMode::kYes,
       .temporary = reserved.temporary + reserved.awaited,
       .promised = std::max(reserved.unwritten + reserved.awaited, record_bytes),
       .lent = std::min(reserved.held - reserved.temporary, record_bytes),
@@ -120,7 +127,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   // With tiering, keys leave a quarter of their budget to values. Passing work takes that first.
   const uint64_t lasting =
       std::min(budget_.lasting_bytes(), may_evict ? budget / 3 * 4 : UINT64_MAX);
-  shared.memory.data_budget = settings.tiering == TieringMode::kYes ? lasting : budget;
+  const uint64_t untiered = may_evict ? budget : budget_.StoreBytes(sample);
+  shared.memory.data_budget = settings.tiering == TieringMode::kYes ? lasting : untiered;
   shared.memory.resident_budget = budget;
   shared.memory.reserved.Update(
       {.now_ms = now_ms,

@@ -28,6 +28,7 @@ class MemoryWatch {
   ProcessBudget budget_;
   MemoryPressure demand_ = MemoryPressure::kNone;  // With the memory that requests wait for.
   DefragSchedule defrag_;
+  uint64_t replay_pass_ = 0;  // The last pass for the holes of a replay. 0: there are none.
   AllocatorMemory allocator_;
   // The moment at which `allocator_` was read.
   struct {

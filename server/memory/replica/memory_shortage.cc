@@ -73,8 +73,8 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
   const std::optional<Refusal> earlier = std::exchange(refusal_, std::nullopt);
   const size_t bytes = state_.keyspace().memory_bytes() + saver_->preserved_bytes();
   const uint64_t now_ms = state_.monotonic_ms();
-  if (bytes + entry.payload_bytes() > granted_bytes_ && !is_urgent && !earlier &&
-      YieldToBackground(entry)) {
+  const bool exceeds_grant = bytes + entry.payload_bytes() > granted_bytes_;
+  if (!is_urgent && !earlier && (YieldToDefrag() || (exceeds_grant && YieldToBackground(entry)))) {
     yield_.next_ask_ms = now_ms + kAskEveryMs + entry.payload_bytes() / kRereadBytesPerMs;
     status_.set_quiet(false);
     return false;
@@ -132,6 +132,20 @@ bool MemoryShortage::YieldToBackground(const raft::Entry& entry) {
   if (!may_shrink && !is_tiered) return false;
   if (!yield_.since_ms) yield_.since_ms = state_.monotonic_ms();
   return state_.monotonic_ms() - *yield_.since_ms < (may_shrink ? kLongPauseMs : kShortPauseMs);
+}
+
+// A replay makes the holes of hours within seconds, even if the keys do not grow.
+bool MemoryShortage::YieldToDefrag() {
+  const bool is_tiered = state_.keyspace().rates().memory_per_disk_byte != 0;
+  if (is_tiered || !state_.replica().applies_from_disk() || !environment_.closes_holes()) {
+    yield_.defrag_since_ms.reset();
+    return false;
+  }
+  if (!yield_.defrag_since_ms) yield_.defrag_since_ms = state_.monotonic_ms();
+  // Clients wait for a new leader, although other replicas could serve them.
+  const bool is_awaited = state_.IsLeader() && !state_.core().followers().empty();
+  return state_.monotonic_ms() - *yield_.defrag_since_ms <
+         (is_awaited ? kShortPauseMs : kLongPauseMs);
 }
 
 base::Grant MemoryShortage::Ask(size_t bytes) const {

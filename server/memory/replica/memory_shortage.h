@@ -70,6 +70,7 @@ class MemoryShortage {
   };
 
   bool YieldToBackground(const raft::Entry& entry);
+  bool YieldToDefrag();
   base::Grant Ask(size_t bytes) const;  // A cache evicts as long as it is asked in vain.
   void OnFreed(std::vector<LargeKey> largest);
   void ReadLog();
@@ -87,6 +88,7 @@ class MemoryShortage {
   struct {
     std::optional<uint64_t> since_ms;  // Set until the process is below its limit again.
     uint64_t next_ask_ms = 0;
+    std::optional<uint64_t> defrag_since_ms;
   } yield_;
   std::string cause_;
   uint64_t needed_bytes_ = 0;

@@ -155,9 +155,12 @@ uint64_t MemoryLimit::FixedLimitOf(const PartitionHost& host) const {
     const uint64_t its = node.id == topology.self ? budget : announced;
     return its == 0 ? 0 : RoundedMemoryLevel(its, node.memory_level);
   };
+  const bool is_store = state.settings->maxmemory_policy == MaxmemoryPolicy::kNoEviction;
   const raft::Configuration& members = host.core().configuration();
   for (const auto* ids : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId id : *ids) {
+      // A store that refuses writes would not make its data fit on that follower.
+      if (is_store && host.shortage().IsFollowerShort(id)) continue;
       const ClusterNode* node = topology.Find(NodeOf(id));
       const uint64_t level = node != nullptr ? level_of(*node) : 0;
       if (level != 0) least = std::min(least, level);

@@ -34,7 +34,7 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
   const int64_t with_waste = data - excess - static_cast<int64_t>(sample.lent);
   const int64_t without_waste = data - excess + static_cast<int64_t>(sample.waste);
 
-  if (excess > 0 && !sample.freeing) {
+  if (excess > 0 && !sample.freeing && !sample.replaying) {
     const bool is_critical = PressureOf(sample.limit, demand) >= MemoryPressure::kCritical;
     // New values may not fit into the holes, so growth stops. While a replica is being loaded,
     // `data` is too low for that, and its leader would evict.
@@ -56,8 +56,25 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
   if (sample.awaited == 0)
     lasting_bytes_ -= lasting_bytes_ * static_cast<uint64_t>(elapsed_ms) / kLastingMs;
   lasting_bytes_ = std::max(lasting_bytes_, static_cast<uint64_t>(bytes_));
+  UpdateSteady(sample);
   WatchEviction(sample);
   return static_cast<uint64_t>(bytes_);
+}
+
+// A dip of the budget frees nothing in a store, and only refuses writes. So a buffer that comes and
+// goes may use the memory above the target, as it does in a store that is full already.
+uint64_t ProcessBudget::StoreBytes(const Sample& sample) const {
+  const auto bytes = static_cast<uint64_t>(bytes_);
+  const uint64_t steady = Excess(steady_bytes_, steady_bytes_ / 64 + sample.promised);
+  return std::clamp(steady, bytes, bytes + sample.limit - TargetOf(sample.limit));
+}
+
+// Keys that keep growing get no more than the present budget, or they would take the room for work.
+void ProcessBudget::UpdateSteady(const Sample& sample) {
+  const bool has_grown = sample.data > least_data_ + sample.limit / 256;
+  least_data_ = has_grown ? sample.data : std::min(least_data_, sample.data);
+  if (has_grown && !sample.replaying) steady_bytes_ = 0;
+  steady_bytes_ = std::clamp(steady_bytes_, static_cast<uint64_t>(bytes_), lasting_bytes_);
 }
 
 void ProcessBudget::WatchEviction(const Sample& sample) {

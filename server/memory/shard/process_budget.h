@@ -33,8 +33,11 @@ class ProcessBudget {
     bool copying = false;
     bool is_delayed = false;  // The keys can shrink once a pause or a checkpoint has ended.
     bool freeing = false;     // Deleted values are being freed in the background.
-    uint64_t temporary = 0;   // Reserved for work and writes, or awaited by them.
-    uint64_t promised = 0;    // Not resident yet, but reserved, awaited or kept free.
+    // A replica is replaying its log, or the holes of that are being closed. Its leader must not
+    // evict or refuse for them.
+    bool replaying = false;
+    uint64_t temporary = 0;  // Reserved for work and writes, or awaited by them.
+    uint64_t promised = 0;   // Not resident yet, but reserved, awaited or kept free.
     // The part of the memory kept free that a reader has reserved. It may be resident by now, so it
     // neither raises nor lowers the budget.
     uint64_t lent = 0;
@@ -55,14 +58,19 @@ class ProcessBudget {
   uint64_t Update(const Sample& sample);
   // The same without its passing dips: it rises at once, and falls slowly.
   uint64_t lasting_bytes() const { return lasting_bytes_; }
+  // The budget of a server that does not evict, after Update with the same sample.
+  uint64_t StoreBytes(const Sample& sample) const;
   // Whether the keys have lately stayed above their budget, as when none of them may be evicted.
   bool is_eviction_stuck() const { return updated_ms_ < stuck_until_ms_; }
 
  private:
+  void UpdateSteady(const Sample& sample);
   void WatchEviction(const Sample& sample);
 
   int64_t bytes_ = 0;
   uint64_t lasting_bytes_ = 0;
+  uint64_t steady_bytes_ = 0;  // Like `lasting_bytes_`, but since the keys last grew.
+  uint64_t least_data_ = 0;    // Since then.
   uint64_t limit_ = 0;
   uint64_t updated_ms_ = 0;
   uint64_t data_ = 0;

@@ -10,15 +10,6 @@ namespace {
 
 uint64_t StepOf(uint64_t limit) { return std::min<uint64_t>(limit / 64, 16 << 20); }
 
-// A full store cannot make room for a script's heap and undo log. They are freed when the script
-// ends, so they may take a part of the margin that the limit leaves in a container.
-uint64_t OverdraftFor(const base::MemoryBudget::Request& request,
-                      const ReservedMemory::Conditions& now) {
-  if (request.use != base::MemoryUse::kRetry || request.waits || now.evicts) return 0;
-  const uint64_t margin = Excess(static_cast<uint64_t>(now.available_bytes), now.limit);
-  return margin <= now.limit / 4 ? margin / 2 : 0;
-}
-
 bool IsTemporary(base::MemoryUse use) {
   return use == base::MemoryUse::kWork || use == base::MemoryUse::kRetry ||
          use == base::MemoryUse::kWrite;
@@ -52,6 +43,7 @@ base::Grant ReservedMemory::Take(const Request& request) {
     totals_.unwritten += request.bytes;
     if (IsTemporary(request.use)) totals_.temporary += request.bytes;
     if (request.use == base::MemoryUse::kWrite) totals_.writes += request.bytes;
+    if (request.use == base::MemoryUse::kRetry) totals_.retries += request.bytes;
     for (uint64_t& awaited : awaited_bytes_) {
       if (request.waits && awaited <= request.bytes) awaited = 0;
     }
@@ -80,6 +72,7 @@ void ReservedMemory::Return(base::MemoryUse use, size_t bytes) {
   totals_.held -= bytes;
   if (IsTemporary(use)) totals_.temporary -= bytes;
   if (use == base::MemoryUse::kWrite) totals_.writes -= bytes;
+  if (use == base::MemoryUse::kRetry) totals_.retries -= bytes;
   is_exact_ = false;
 }
 
@@ -134,11 +127,24 @@ uint64_t ReservedMemory::LimitFor(base::MemoryUse use) const {
   return std::max(conditions_.limit, static_cast<uint64_t>(conditions_.available_bytes) / 32 * 31);
 }
 
+// A full store cannot make room for a script's heap and undo log. They are freed when the script
+// ends, so they may take a part of the margin that the limit leaves in the container or machine.
+uint64_t ReservedMemory::OverdraftFor(const Request& request) const {
+  if (request.waits || conditions_.evicts) return 0;
+  const uint64_t margin =
+      Excess(static_cast<uint64_t>(conditions_.available_bytes), conditions_.limit);
+  const uint64_t most = std::min(margin / 2, conditions_.limit / 16);
+  if (request.use == base::MemoryUse::kRetry) return most;
+  if (request.use != base::MemoryUse::kWork) return 0;
+  // A script's reply must fit below the limit only once the heap is freed, and needs no margin.
+  return std::min(most, totals_.retries + std::min(totals_.retries, MarginFor(request)));
+}
+
 bool ReservedMemory::Fits(const Request& request) {
   // Callers estimate their sizes, so a measurement is trusted for a quarter of what it has found.
   const uint64_t needed = MarginFor(request) + totals_.unwritten + request.bytes;
   if (needed + 4 * settled_bytes_ <= spare_bytes_) return true;
-  if (const uint64_t limit = LimitFor(request.use) + OverdraftFor(request, conditions_);
+  if (const uint64_t limit = LimitFor(request.use) + OverdraftFor(request);
       limit != conditions_.limit) {
     return needed <= measure_(limit, /*purges=*/false) ||
            needed <= measure_(limit, /*purges=*/true);

@@ -30,6 +30,7 @@ class ReservedMemory : public base::MemoryBudget {
     uint64_t held = 0;
     uint64_t temporary = 0;  // The part of `held` for work and writes.
     uint64_t writes = 0;     // The part of that for writes.
+    uint64_t retries = 0;    // And the part for MemoryUse::kRetry, such as the heaps of scripts.
     uint64_t unwritten = 0;
     uint64_t awaited = 0;  // What eviction should free for the largest waiting request.
     uint64_t refusals = 0;
@@ -50,6 +51,7 @@ class ReservedMemory : public base::MemoryBudget {
  private:
   uint64_t LimitFor(base::MemoryUse use) const;
   size_t RoomForRetry(size_t needed_bytes, size_t kept_bytes) const;
+  uint64_t OverdraftFor(const Request& request) const;
   bool Fits(const Request& request);
   uint64_t MarginFor(const Request& request) const;
   uint64_t ShareOf(base::MemoryUse use) const;

@@ -8,6 +8,7 @@
 #include "discovery/partition_map.h"
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
+#include "server/call/numbers.h"
 #include "server/call/ticks.h"
 #include "server/memory/call/command_memory.h"
 #include "server/partition/execution/ledger.h"
@@ -118,6 +119,14 @@ namespace {
 const storage::ItemHead* FirstItemIfCompressing(const Command& command, Call& call) {
   if (call.keyspace().compressor() == nullptr || command.keys.first != 1) return nullptr;
   return call.db().Find(call.Hash(call.args[1]));
+}
+
+// Shorter deadlines are a way to empty a full store.
+bool AddsNoDeadline(const Command& command, Call& call) {
+  if (command.verb() != Verb::kSetDeadline) return false;
+  const storage::ItemHead* item = call.db().Find(call.Hash(call.args[1]));
+  return item == nullptr || item->expires() ||
+         commands::ParseInteger(call.args[2]).value_or(0) <= 0;
 }
 
 size_t BytesToExpand(storage::Keyspace& keyspace, const KeyUse& use) {
@@ -234,8 +243,8 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
 
 [[gnu::noinline]] void Execution::RunMetered(const Request& request, Call& call) {
   const Command& command = *request.command;
-  if (!request.is_decided && !environment_.applying && !growth_.Allows(command))
-    return call.reply.Error(kOutOfMemoryError);
+  const bool asks = !request.is_decided && !environment_.applying && !AddsNoDeadline(command, call);
+  if (asks && !growth_.Allows(command)) return call.reply.Error(kOutOfMemoryError);
   size_t before = state_.keyspace().memory_bytes();
   const storage::ItemHead* item = FirstItemIfCompressing(command, call);
   const size_t compressible_bytes =

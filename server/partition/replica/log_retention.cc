@@ -62,6 +62,7 @@ void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held, ui
   Needs needs = NeedsOfFollowers(core);
   needs.follower = std::min(needs.follower, held.value_or(raft::kIndexMax));
   if (logged_) replica.ReleasePostponed();
+  if (logged_ && account_.is_tight()) replica.ReleaseToDisk(account_.share() / 4);
   if (logged_ || (core.role() == raft::Role::kLeader && !replica.rebuilding())) {
     replica.TrimWindow(std::min(needs.follower, needs.reserve));
   } else if (!replica.rebuilding()) {  // A rebuild applies the entries in memory again.

@@ -43,6 +43,7 @@ class LogBudget {
 
     // The bytes that the replica may hold whatever the others do.
     size_t share() const { return budget_ == nullptr ? SIZE_MAX : budget_->share(); }
+    bool is_tight() const { return budget_ != nullptr && budget_->is_tight_; }
     // The bytes that the replica may hold now, for `use` and more urgent uses together.
     size_t Allowance(Use use) const;
     // Records what the replica holds. `use` is that of its oldest entry.
@@ -58,6 +59,8 @@ class LogBudget {
 
   void set_bytes(size_t bytes) { bytes_ = bytes; }
   size_t bytes() const { return bytes_; }
+  // The process is nearly full, so further entries would take their memory from the keys.
+  void set_tight(bool is_tight) { is_tight_ = is_tight; }
   size_t replicas() const { return replicas_; }
   // Whether entries that cannot be released fill the pool. Clients must then slow down.
   bool exhausted() const { return borrowed_[0] > pool(); }
@@ -67,6 +70,7 @@ class LogBudget {
   size_t pool() const { return bytes_ - bytes_ / 4; }
 
   std::atomic<size_t> bytes_;
+  std::atomic<bool> is_tight_ = false;
   std::atomic<size_t> replicas_ = 0;
   std::array<std::atomic<size_t>, 3> borrowed_{};  // By Use.
 };

@@ -62,6 +62,9 @@ class Nodes:
         for first in range(0, self.bytes // 8000, 100):
             self.send([("COPY", f"{{{tag}}}page", f"{{{tag}}}{first + number}") for number in range(100)])
 
+    def follower(self) -> Server:
+        return next(node for node in self.servers[:-1] if node.call("ROLE")[0] != b"master")
+
     def restart(self, limit_mb: int) -> None:
         for node in self.servers:
             node.kill()
@@ -160,6 +163,22 @@ def grow_in_small_steps(nodes: Nodes) -> None:
     raise RuntimeError("no read was refused")
 
 
+def add_deadlines(nodes: Nodes) -> None:
+    """Once first deadlines have taken all room, others can be shortened, and consumers go on."""
+    nodes.call("EVAL", "for i = 1, 1000 do redis.call('xadd', KEYS[1], i .. '-0', 'n', 1) end", 1, "events")
+    nodes.call("XGROUP", "CREATE", "events", "group", 0)
+    batches = [range(first, first + 500) for first in range(0, nodes.bytes // 1000, 500)]
+    for keys in batches:
+        nodes.send([("SET", f"key:{key}", "v" * 500) for key in keys])
+    nodes.fill_store("events")
+    for keys in batches:
+        if is_refusal(nodes.send([("EXPIRE", f"key:{key}", 3600) for key in keys])[-1]):
+            expect(nodes.run([("EXPIRE", "key:0", 600), ("EXPIRE", f"key:{keys[-1]}", 0)]), [1, 1], "shorter deadlines")
+            nodes.run([("XREADGROUP", "GROUP", "group", "worker", "COUNT", 10, "STREAMS", "events", ">")] * 100)
+            return
+    raise RuntimeError("no deadline was refused")
+
+
 def refuse_whole_units(nodes: Nodes) -> None:
     nodes.run([("SET", "value", "v" * MB), ("SET", "kept", 1)])
     reads = [("GET", "value")] * nodes.options.limit_mb
@@ -215,6 +234,76 @@ def pass_large_arguments(nodes: Nodes) -> None:
             reply = client.read_or_error()
             expect(reply is None or str(reply).startswith("OOM"), True, f"the reply {reply}")
             client.call("DEL", "{hash}list", "hash")
+
+
+def take_large_jobs(nodes: Nodes) -> None:
+    job = bytes(1_800_000)
+    for number in range(3):
+        nodes.run([("HSET", f"{{jobs}}:{number}", "data", job), ("RPUSH", "jobs", f"{{jobs}}:{number}")])
+    script = "local id = redis.call('lpop', KEYS[1]) local job = redis.call('hgetall', id) redis.call('del', id) " \
+             "return job"
+    nodes.fill_store("jobs")
+    for _ in range(3):
+        expect(nodes.call("EVAL", script, 1, "jobs"), [b"data", job], "the job")
+
+
+def overwrite_while_a_follower_restarts(nodes: Nodes) -> None:
+    """A store that is 93 % full takes writes that add nothing."""
+    follower = nodes.follower()
+    nodes.fill_store("page")
+    for node in nodes.servers:
+        fixture.save(node, nodes.options.timeout)
+    budget = min(int(node.info("memory")["maxmemory_data"]) for node in nodes.servers)
+    keys = nodes.call("KEYS", "*")
+    while int(nodes.servers[-1].info("memory")["used_memory_dataset"]) > budget * 0.93:
+        nodes.call("DEL", *(keys.pop() for _ in range(20)))
+
+    def overwrite() -> None:
+        nodes.run([("SET", key, "o" * 8000) for key in keys[:20]])
+
+    def has_caught_up() -> bool:
+        overwrite()
+        return bool(nodes.run([("SET", "mark", 1), ("WAIT", 2, 10)])[1] == 2)
+    follower.kill()
+    for _ in range(200):
+        overwrite()
+    follower.start()
+    wait_until(has_caught_up, nodes.options.timeout, "the follower has caught up")
+    for _ in range(200):
+        overwrite()
+
+
+def replay_shifting_sizes(nodes: Nodes) -> None:
+    """The holes of a follower's replay cost its master no key."""
+    chance = random.Random(1)
+    keys: list[str] = []
+    for size in 800, 3400, 1700:
+        chance.shuffle(keys)
+        nodes.run([("DEL", keys.pop()) for _ in range(len(keys) // 2)])
+        while int(nodes.servers[-1].info("memory")["used_memory_dataset"]) < nodes.bytes * 0.48:
+            keys += [f"{size}:{len(keys) + number}" for number in range(50)]
+            nodes.run([("SET", key, bytes(chance.randint(size // 4, size * 7 // 4))) for key in keys[-50:]])
+    wait_until(lambda: all(node.info("memory")["active_defrag_running"] == "0" for node in nodes.servers),
+               nodes.options.timeout, "the holes are closed")
+    nodes.call("SET", "mark", 0)
+    count, follower = nodes.call("DBSIZE"), nodes.follower()
+    for _ in range(3):
+        follower.kill()
+        follower.start()
+        wait_until(lambda: nodes.call("INCR", "mark") and follower.passes_readiness(), nodes.options.timeout,
+                   "the follower has replayed its log")
+    expect(nodes.call("DBSIZE"), count, "the keys")
+
+
+def write_beside_a_small_follower(nodes: Nodes) -> None:
+    nodes.call("SET", "page", bytes(8000))
+    nodes.copy("page", nodes.bytes // 2 // 8000, batch=100)
+    follower = nodes.follower()
+    follower.kill()
+    limit_file_of(follower).write_text(str(nodes.bytes // 2))
+    follower.start()
+    wait_until(lambda: "does not fit" in follower.log(), nodes.options.timeout, "the follower gives up")
+    wait_until(lambda: nodes.send([("SET", "page", "new")]) == ["OK"], nodes.options.timeout, "a write is admitted")
 
 
 def start_in_less_memory(nodes: Nodes) -> None:
@@ -281,7 +370,12 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "order": (keep_order_while_waiting, EVICTS_FILLER),
     "trim": (trim_a_full_store, STORE),
     "large_arguments": (pass_large_arguments, (*STORE, "--maxmemory-process", "90mb")),
+    "large_jobs": (take_large_jobs, (*STORE, "--maxmemory-process", "90mb")),
+    "follower_restart": (overwrite_while_a_follower_restarts, STORE),
+    "replay_holes": (replay_shifting_sizes, (*STORE, "--maxmemory-policy", "allkeys-lru")),
+    "small_follower": (write_beside_a_small_follower, STORE),
     "small_growth": (grow_in_small_steps, STORE),
+    "deadlines": (add_deadlines, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
@@ -289,6 +383,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "pause": (read_during_a_pause, CACHE),
     "pipelines": (write_and_read_in_pipelines, CACHE),
 }
+CLUSTER_CASES = {"follower_restart", "replay_holes", "small_follower"}
 
 
 def main() -> int:
@@ -298,9 +393,10 @@ def main() -> int:
     options = parser.parse_args()
     fixture.enter()
     findings = fixture.Findings()
-    shape = {"view": "one-redis", "partitions": options.partitions} if options.partitions else {}
     for name in options.cases:
         case, settings = CASES[name]
+        partitions = options.partitions or (1 if name in CLUSTER_CASES else 0)
+        shape = {"view": "one-redis", "partitions": partitions, "serves": ["http"]} if partitions else {}
         began = time.monotonic()
         try:
             with fixture.contained(options, *settings, **shape) as fleet:
@@ -309,7 +405,9 @@ def main() -> int:
                 fixture.start(fleet)
                 case(Nodes(fleet.servers, options))
                 for node in fleet.servers:
-                    expect(node.is_running() and "does not fit into memory," not in node.log(), True, "a node serves")
+                    is_small = int(limit_file_of(node).read_text()) < options.limit_mb * MB
+                    fits = "does not fit into memory," not in node.log()
+                    expect(node.is_running() and (fits or is_small), True, "a node serves")
         except fixture.FAILURES as error:
             findings.add(name, error)
         print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)

@@ -60,6 +60,30 @@ TEST_CASE("process budget: the holes that eviction leaves do not evict the rest"
   CHECK(process.sample.data > 180 * kMb);
 }
 
+TEST_CASE("process budget: the holes of a replay take nothing from the keys") {
+  ModelProcess process;
+  process.Run(1);
+  process.closes = 0;
+  process.sample.replaying = true;
+  process.sample.data = 300 * kMb;
+  process.sample.waste = 175 * kMb;
+  process.Run(100);
+  CHECK(process.bytes == 450 * kMb);
+}
+
+TEST_CASE("process budget: a passing buffer stops a store's growth, but not its other writes") {
+  ModelProcess process;
+  process.evicts = false;
+  process.sample.data = 435 * kMb;
+  process.Run(1);
+  process.other += 25 * kMb;
+  process.Run(10);
+  CHECK(process.budget.StoreBytes(process.sample) > process.sample.data);
+  process.sample.data += 3 * kMb;
+  process.Run(1);
+  CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
+}
+
 TEST_CASE("process budget: the copies of a checkpoint do not evict the rest") {
   ModelProcess process;
   process.Run(1);
