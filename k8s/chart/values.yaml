@@ -28,7 +28,8 @@ cluster:
   # How long scaling in may move data. Give `helm upgrade` a longer --timeout.
   drainSeconds: 3600
   # A Secret with the key `cluster-secret`. Without it, the password admits new pods.
-  existingSecret: ""
+  # An upgrade removes it from the pods only if it is set to "".
+  existingSecret: null
 
 auth:
   # Empty means a random password, which upgrades keep.

@@ -93,6 +93,21 @@
     {{- fail (printf "persistence cannot change from %s to %s: keep its values, or see Larger volumes in docs/operate/kubernetes.md" $before $now) -}}
   {{- end -}}
 {{- end -}}
+{{- /* An upgrade that forgets its values must not bring back a retired password, or split the cluster. */ -}}
+{{- $variables := dict -}}
+{{- range lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "template" "spec" "containers" list -}}
+  {{- range .env }}{{ $_ := set $variables .name . }}{{ end -}}
+{{- end -}}
+{{- with dig "LOOMCACHE_REQUIREPASS" "valueFrom" "secretKeyRef" "name" "" $variables -}}
+  {{- if not (or $.Values.auth.existingSecret $.Values.auth.password (eq . (print $name "-password"))) -}}
+    {{- fail (printf "the pods take their password from the Secret %s, but auth.existingSecret is not set: add --values or --reuse-values, or give auth.password" .) -}}
+  {{- end -}}
+{{- end -}}
+{{- with dig "LOOMCACHE_CLUSTER_SECRET" "valueFrom" "secretKeyRef" "name" "" $variables -}}
+  {{- if not (kindIs "string" $.Values.cluster.existingSecret) -}}
+    {{- fail (printf "the pods admit only peers with the Secret %s, but cluster.existingSecret is not set: add --values or --reuse-values, or see Password and users in docs/operate/helm.md" .) -}}
+  {{- end -}}
+{{- end -}}
 {{- if and (include "loomcache.leaving" .) (not .Values.cluster.enabled) -}}
   {{- fail "a cluster cannot become a single server: keep cluster.enabled" -}}
 {{- end -}}

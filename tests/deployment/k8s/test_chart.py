@@ -2,6 +2,8 @@
 
 import base64
 import copy
+import json
+import re
 import shutil
 import subprocess
 import tempfile
@@ -93,9 +95,9 @@ def claims(generation: str) -> list[Thing]:
              "metadata": {"name": f"data-loomcache-{number}", "uid": f"{generation}-{number}"}} for number in range(5)]
 
 
-def upgraded_from(replicas: int, earlier: list[Thing] | None = None) -> list[Thing]:
+def upgraded_from(replicas: int, earlier: list[Thing] | None = None, **values: Thing) -> list[Thing]:
     """What is in Kubernetes, with the marks by which Helm knows its objects."""
-    things = [thing for thing in helm.template({"replicas": replicas}, earlier)
+    things = [thing for thing in helm.template({"replicas": replicas} | values, earlier)
               if thing["kind"] in ("Secret", "StatefulSet", "ConfigMap")]
     for thing in things:
         thing["metadata"].setdefault("annotations", {}).update(
@@ -242,6 +244,21 @@ class Chart(unittest.TestCase):
                 helm.template({"replicas": 3, "persistence": persistence}, before)
         self.check(helm.template({"replicas": 1, "persistence": {"size": "10240Mi"}}, before))
 
+    def test_an_upgrade_with_forgotten_values_brings_back_no_retired_password(self) -> None:
+        retired = helm.one(upgraded_from(1), "Secret", "loomcache-password")
+        before = [retired, *upgraded_from(1, auth={"existingSecret": "own"})]
+        with self.assertRaisesRegex(helm.Refused, "auth.existingSecret is not set"):
+            helm.template({}, before)
+        for auth in ({"existingSecret": "own"}, {"existingSecret": "other"}, {"password": "new"}):
+            helm.template({"auth": auth}, before)
+
+    def test_an_upgrade_removes_the_cluster_secret_only_on_request(self) -> None:
+        before = upgraded_from(3, cluster={"existingSecret": "peers"})
+        with self.assertRaisesRegex(helm.Refused, "cluster.existingSecret is not set"):
+            helm.template({"replicas": 3}, before)
+        for secret in ("peers", ""):
+            helm.template({"replicas": 3, "cluster": {"existingSecret": secret}}, before)
+
     def test_a_pod_keeps_the_settings_of_its_own_revision(self) -> None:
         things = helm.template({"settings": {"masterauth": "$(POD_NAME)$$"}})
         helm.one(things, "ConfigMap", "loomcache")["data"]["LOOMCACHE_PROFILE"] = "cache"
@@ -257,6 +274,10 @@ class Chart(unittest.TestCase):
         with self.assertRaisesRegex(helm.Refused, r"status.*&&\s+kubectl .* pvc data-loomcache-3 data-loomcache-4\n"):
             helm.template({"replicas": 6}, things + claims("old"))
         helm.template({"replicas": 6}, things + claims("new"))
+
+    def test_the_job_that_the_manual_gives_for_a_restore_runs_once(self) -> None:
+        (patch,) = re.findall(r"create job restore[^']*'([^']*)'", Path(image.ROOT, "docs/operate/helm.md").read_text())
+        self.assertEqual(json.loads(patch)["spec"].get("backoffLimit"), 0)
 
     def test_wrong_values_are_refused_by_name(self) -> None:
         cases: list[tuple[Thing, str]] = [
