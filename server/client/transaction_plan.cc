@@ -1,6 +1,7 @@
 #include "server/client/transaction_plan.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/ascii.h"
@@ -58,13 +59,13 @@ struct StepRange {
 
 // Where the commands on keys are in a transaction.
 struct KeySteps {
-  StepRange all, writes, reads, digests, functions;
+  StepRange all, writes, reads, scripts, functions;
 
   void Add(const Command& command, size_t step) {
     all.Add(step);
     if (MayChangeKeys(command)) writes.Add(step);
     if (command.Has(kRead | kMayWrite)) reads.Add(step);
-    if (command.verb() == Verb::kRunDigest) digests.Add(step);
+    if (command.verb() == Verb::kRunDigest || command.verb() == Verb::kRunSource) scripts.Add(step);
     if (command.verb() == Verb::kRunFunction) functions.Add(step);
   }
 };
@@ -84,9 +85,25 @@ StepOrder OrderOf(const QueuedCommand& queued, size_t step, const KeySteps& keys
   if (ChangesFunctions(command)) return among(keys.functions, kImpossible);
   // To track too many reads does no harm.
   if (command.verb() == Verb::kTrack) return among(keys.reads, TracksMore(queued) ? kFirst : kLast);
-  if (command.verb() == Verb::kLoadScript) return among(keys.digests, kFirst);
-  if (command.verb() == Verb::kFlushScripts) return among(keys.digests, kLast);
+  if (command.verb() == Verb::kLoadScript) return among(keys.scripts, kFirst);
+  if (command.verb() == Verb::kManageFunctions) return among(keys.functions, kLast);
+  if (command.Has(kScripting)) return among(keys.scripts, kLast);
   return kLast;
+}
+
+// Whether a session command must stay behind an earlier one.
+bool DependsOn(const QueuedCommand& queued, const Command& earlier) {
+  const Verb verb = queued.command->verb();
+  switch (earlier.verb()) {
+    case Verb::kSelect:
+      return IsQuery(queued);
+    case Verb::kFlushScripts:
+      return verb == Verb::kLoadScript;
+    case Verb::kTrack:
+      return verb == Verb::kTrack;
+    default:
+      return earlier.Has(kPrepares) && !earlier.Has(kScripting);  // Such as AUTH.
+  }
 }
 
 // Redis answers EXEC with these errors unchanged (clusterRedirectClient in cluster.c), so that
@@ -120,8 +137,8 @@ bool TransactionPlan::IsOnKeys(const QueuedCommand& queued) const {
 std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,
                                         const std::vector<WatchedKey>& watched) {
   if (!OrderSessionSteps()) {
-    return "EXECABORT Transaction discarded because of: FCALL needs a change of functions that is "
-           "not at its beginning";
+    return "EXECABORT Transaction discarded because of: functions change too late for FCALL: "
+           "change them first";
   }
   if (!state_.clustered()) return {};
   const discovery::PartitionMap& map = state_.partition_map;
@@ -165,26 +182,24 @@ bool TransactionPlan::OrderSessionSteps() {
   for (size_t i = 0; i < size(); ++i) {
     if (!IsInSession(i)) keys.Add(*commands_[i].command, i);
   }
-  bool selects_late = false;   // A query behind that SELECT would get the wrong database.
-  bool prepares_late = false;  // Nothing may overtake AUTH or SCRIPT FLUSH, for example.
+  std::set<const Command*> late;
   for (size_t i = 0; i < size(); ++i) {
-    if (!IsInSession(i) || (selects_late && IsQuery(commands_[i]))) continue;
-    const Command& command = *commands_[i].command;
-    const StepOrder order = OrderOf(commands_[i], i, keys);
-    if (order == StepOrder::kFirst && !prepares_late) {
+    if (!IsInSession(i)) continue;
+    const QueuedCommand& queued = commands_[i];
+    const StepOrder order = OrderOf(queued, i, keys);
+    if (order == StepOrder::kFirst && std::ranges::none_of(late, [&](const Command* earlier) {
+          return DependsOn(queued, *earlier);
+        })) {
       runs_first_.resize(i + 1);
       runs_first_[i] = true;
-      continue;
+    } else if (order != StepOrder::kLast && ChangesFunctions(*queued.command)) {
+      return false;
+    } else if (i > keys.all.first) {
+      late.insert(queued.command);
     }
-    if (order != StepOrder::kLast && ChangesFunctions(command)) return false;
-    selects_late = selects_late || (command.verb() == Verb::kSelect && i > keys.all.first);
-    prepares_late = prepares_late || command.Has(kWrite | kPrepares);
   }
-  // The leading session commands keep their order, and so do those on scripts and functions.
-  for (size_t i = 0; i < runs_first_.size(); ++i) {
-    if (i < keys.all.first || (IsInSession(i) && commands_[i].command->Has(kScripting)))
-      runs_first_[i] = true;
-  }
+  // The leading session commands keep their order.
+  std::fill_n(runs_first_.begin(), std::min(keys.all.first, runs_first_.size()), true);
   return true;
 }
 

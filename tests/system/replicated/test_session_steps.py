@@ -33,6 +33,7 @@ class Order(case.Case):
         with self.assertRaisesRegex(resp.ReplyError, "EXECABORT"):
             execute(client, call, load(4), call)
         self.assertEqual(client.call(*call), 3)
+        self.assertEqual(execute(client, ("GET", "key"), ("SCRIPT", "LOAD", "return"), load(4), call)[-1], 4)
         before = client.call("FUNCTION", "DUMP")
         self.assertEqual(execute(client, ("DEL", "key"), ("FUNCTION", "DUMP"), load(5), call), [1, before, b"l", 5])
 
