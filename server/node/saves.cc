@@ -51,6 +51,13 @@ std::string BeingRestored(uint32_t partition) {
   return fmt::format("partition {} is being restored on this node", partition);
 }
 
+uint64_t CountFlushes(Shard& shard) {
+  for (const auto& stat : shard.command_stats().observations().command_times.all()) {
+    if (stat->command->verb() == Verb::kFlushAll) return stat->times.total();
+  }
+  return 0;
+}
+
 bool WritesFile(RdbSave mode, Saves::Cause cause, bool clustered) {
   if (cause == Saves::Cause::kCommand) return mode != RdbSave::kNo;
   // A node of a cluster must stop quickly, and its file would be outdated at once.
@@ -126,6 +133,7 @@ void Saves::Run(Cause cause, const Done& done) {
   };
   if (shards_[0].state().loading()) return end("the data is still being loaded");
   progress_.cancelled = false;
+  flushes_at_start_ = CountFlushes(shards_[0]);
   const discovery::PartitionMap before = shards_[0].state().partition_map;
   shards_.Gather<Contents>(0, BeginOn, [=, this](const std::vector<Contents>& contents) {
     worker_->Save([=, this](const Maintenance::CheckpointErrors& errors) {
@@ -252,12 +260,21 @@ void Saves::Tick(uint64_t now_ms) {
   if (all_changes < saved_changes_) saved_changes_ = 0;  // A keyspace was replaced.
   const uint64_t changes = all_changes - saved_changes_;
   const uint64_t seconds = (now_ms - std::min(now_ms, saved_ms_)) / 1000;
+  if (changes != 0 && HasUnsavedFlush())
+    return Start(0, Cause::kSavePoint, [](const std::string&) {});
   for (const SavePoint& point : settings_.save) {
     if (seconds < static_cast<uint64_t>(point.seconds) ||
         changes < static_cast<uint64_t>(point.changes) || changes == 0)
       continue;
     return Start(0, Cause::kSavePoint, [](const std::string&) {});  // Failures are logged.
   }
+}
+
+// As in Redis, flushed keys must not return after a crash. In a cluster, the peers prevent that.
+bool Saves::HasUnsavedFlush() const {
+  if (settings_.appendonly || settings_.cluster_enabled) return false;
+  const uint64_t flushes = CountFlushes(shards_[0]);  // CONFIG RESETSTAT clears it.
+  return flushes != 0 && flushes != flushes_at_start_;
 }
 
 SaveStatus Saves::status() const {

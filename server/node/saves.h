@@ -70,6 +70,7 @@ class Saves {
       const std::vector<Contents>& contents, const discovery::PartitionMap& before) const;
   void WriteFile(const ChoosePartitions& choose, const Done& done);
   void OnEnded(bool ok, bool counts);
+  bool HasUnsavedFlush() const;
   void RestartSavePoints(uint64_t changes);
 
   const Settings& settings_;
@@ -88,6 +89,7 @@ class Saves {
 
   // Only the home shard uses these.
   uint64_t checked_ms_ = 0;
+  uint64_t flushes_at_start_ = 0;  // Of the last save.
   uint64_t saved_ms_ = 0;
   uint64_t saved_changes_ = 0;  // In the checkpoint of a save point, but in no RDB file.
   uint64_t retry_ms_ = 0;

@@ -158,13 +158,20 @@ bool Takeover::WasDumpReplaced() const {
                                             : IsDumpNewerThanSaves();
 }
 
-// After a crash. A server without a log that writes the file at each save has nothing newer.
+// After a crash. A server without a log loads its last save, and the file takes the place of that.
 bool Takeover::IsDumpNewerThanSaves() const {
   if (settings_.appendonly || settings_.save.empty() || settings_.rdb_save != RdbSave::kYes)
     return false;
   const auto meta = storage::DecodeNodeMeta(storage::ReadSmallFile(directory_ + "/node.meta"));
-  return meta && meta->keeps == storage::Keeps::kNothing && IsPresent(directory_ + "/saved") &&
+  // A chmod makes a file look new, although it has been loaded already.
+  const std::string loaded = storage::ReadSmallFile(directory_ + "/restored");
+  return loaded != DumpAndLastSave() && meta && meta->keeps == storage::Keeps::kNothing &&
+         IsPresent(directory_ + "/saved") &&
          InodeChangedAt(dump()) >= InodeChangedAt(directory_ + "/checkpoints");
+}
+
+std::string Takeover::DumpAndLastSave() const {
+  return FingerprintOfDump(dump()) + storage::ReadSmallFile(directory_ + "/saved");
 }
 
 // Instances in one `dir` that differ only in their append-only files write the same RDB file.
@@ -268,6 +275,8 @@ void Takeover::OnLoaded(NodeCounters& counters, const std::string& error) {
   storage::Status status;
   if (!MayOnlyRead(settings_)) {
     if (!identity_.empty()) status = storage::WriteSmallFile(directory_ + "/imported", identity_);
+    if (status && restores_)
+      status = storage::WriteSmallFile(directory_ + "/restored", DumpAndLastSave());
     if (status && first_start_) status = disk_.Remove(marker());
     if (status) status = ForgetStop();
   }

@@ -1,9 +1,10 @@
 // Loads Redis's files at the first start of a single server, or the file that `import` names.
 //
-// Three files in the data directory keep the state:
+// Four files in the data directory keep the state:
 // - `importing` exists from before node.meta until the data is durable, so a failed start is
 //   repeated.
 // - `imported` identifies the last file of `import`, so a restart with that option loads nothing.
+// - `restored` identifies the last RDB file that has replaced the data, and the save before it.
 // - `stopped` identifies the RDB file and the append-only files at an orderly stop. Others at the
 //   next start are a restore, or Redis has run here meanwhile.
 #pragma once
@@ -37,6 +38,7 @@ class Takeover {
   bool WasAofChanged() const;
   bool WasDumpReplaced() const;
   bool IsDumpNewerThanSaves() const;
+  std::string DumpAndLastSave() const;
   bool MayShareDump() const;
   bool PlanRestore();
   storage::Status ForgetStop() const;

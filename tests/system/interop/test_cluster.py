@@ -68,7 +68,8 @@ class Cluster(Case):
     def test_nodes_import_nothing_and_save_all_their_partitions(self) -> None:
         redis = self.redis()
         redis.run("SET foreign 1", "SAVE")
-        nodes = self.start("partitions 6", "io-threads 2", file=(redis.path / "dump.rdb").read_bytes())
+        nodes = self.start("partitions 6", "io-threads 2", "maxmemory-policy allkeys-lru",
+                           file=(redis.path / "dump.rdb").read_bytes())
         self.refused("cluster", nodes[0], replicaof(redis))
         counting = Counting(nodes)
         with samples.repeating(counting.step):

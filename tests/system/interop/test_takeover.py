@@ -8,6 +8,7 @@ import samples
 from loomtools import dataset
 from loomtools.case import main
 from loomtools.interop import PEERS, REDIS, WAIT_SECONDS, Case, Node, is_redis6
+from loomtools.wait import wait_until
 
 DEBIAN = pathlib.Path("/etc/redis/redis.conf")
 MANY_KEYS = 300_000
@@ -130,10 +131,22 @@ class Takeover(FileCase):
         ours.kill()
         (ours.path / "dump.rdb").write_bytes(backup)
         self.assertEqual(ours.start().wait_ready().call("KEYS", "*"), [b"saved"])
+        ours.run("CONFIG SET rdb-save no", "SET next 1", "SAVE")
+        (ours.path / "dump.rdb").chmod(0o600)
+        ours.crash_and_restart()
+        self.assertEqual(ours.call("DBSIZE"), 2)
+
+    def test_a_server_without_a_log_saves_after_flushall(self) -> None:
+        ours = self.loomcache("appendonly no", "save 3600 1")
+        ours.run("SET saved 1", "SAVE", "FLUSHALL")
+        wait_until(lambda: "saved keys=0" in ours.log(), WAIT_SECONDS, "the flush is saved")
+        ours.crash_and_restart()
+        self.assertEqual(ours.call("DBSIZE"), 0)
 
     def test_a_new_cluster_does_not_start_empty_beside_a_dump(self) -> None:
         folder, _ = self.left_by_redis("appendonly no")
-        node = self.node(self.program, "cluster-enabled yes", "bootstrap-expect 1", folder=folder)
+        node = self.node(self.program, "cluster-enabled yes", folder=folder)
+        node.command += ["--seeds", f"127.0.0.1:{node.port}"]
         for _ in range(2):
             self.assert_does_not_start(node, "loomcache-copy-from-redis")
 
