@@ -37,7 +37,8 @@ ReadyCheck PartitionCheck(const std::string& name, const std::vector<uint32_t>& 
 
 ReadyCheck MemberCheck(const ReadyFacts& facts) {
   const std::string here = std::to_string(facts.connected.size()) + " of " +
-                           std::to_string(facts.expected_count) + " nodes are here";
+                           std::to_string(facts.expected_count) + " nodes are here" +
+                           (facts.is_shut_out ? "; a link is refused, see the log" : "");
   return {.name = "member",
           .ok = facts.member,
           .reason = facts.member ? "a member of its cluster; " + here

@@ -11,8 +11,8 @@
 // A StatefulSet with OrderedReady starts a pod only after the previous one is ready. The first node
 // alone can neither form a cluster nor elect leaders, so waiting for peers would deadlock. Checks
 // that need peers are therefore waived after kPatienceMs, but only until the node has seen every
-// expected peer once since it started. A node that a member refuses waits for no peer to start,
-// and must hold the rollout that has given it a wrong secret or version.
+// expected peer once since it started. Nothing is waived while a member refuses this node, because
+// the rollout of a wrong secret or version must stop here.
 //
 // While members are missing, a node that has been ready stays so as long as any partition has a
 // leader. The missing nodes hold a rollout, and a load balancer must keep the others.

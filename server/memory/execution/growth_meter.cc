@@ -17,7 +17,7 @@ bool GrowthMeter::Allows(const Command& command) {
   growth.excess_bytes = std::min(growth.excess_bytes, excess_bytes_);
   // The program or other commands may have grown into the room for data. A little must still fit.
   const bool is_little = growth.excess_bytes < state_.keyspace().charged_bytes() / 128;
-  // For that, the followers take twice their usual excess.
+  // Such a command may pass the followers' budgets by twice as much as others.
   const size_t counted_bytes = is_little ? excess_bytes_ / 2 : excess_bytes_;
   if (counted_bytes > eviction_.allowance().growth_max) {
     memory_.NoteLack(AttemptBudget::kHopeless);

@@ -65,13 +65,15 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
 // goes may use the memory above the target, as it does in a store that is full already.
 uint64_t ProcessBudget::StoreBytes(const Sample& sample) const {
   const auto bytes = static_cast<uint64_t>(bytes_);
-  const uint64_t steady = Excess(steady_bytes_, steady_bytes_ / 64 + sample.promised);
+  const uint64_t followed_dip = steady_bytes_ / 64;  // The overhead may have grown for good.
+  const uint64_t steady = Excess(steady_bytes_, followed_dip + sample.promised);
   return std::clamp(steady, bytes, bytes + sample.limit - TargetOf(sample.limit));
 }
 
 // Keys that keep growing get no more than the present budget, or they would take the room for work.
 void ProcessBudget::UpdateSteady(const Sample& sample) {
-  const bool has_grown = sample.data > least_data_ + sample.limit / 256;
+  const uint64_t churn_bytes_max = sample.limit / 256;
+  const bool has_grown = sample.data > least_data_ + churn_bytes_max;
   least_data_ = has_grown ? sample.data : std::min(least_data_, sample.data);
   if (has_grown && !sample.replaying) steady_bytes_ = 0;
   steady_bytes_ = std::clamp(steady_bytes_, static_cast<uint64_t>(bytes_), lasting_bytes_);

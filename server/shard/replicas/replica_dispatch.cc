@@ -87,6 +87,7 @@ void ReplicaDispatch::CheckpointAfterPurge(PartitionHost& host) {
 
 void ReplicaDispatch::OnClosing(PartitionHost& host) {
   shard_.health().PublishStats();  // Its counts outlive it.
+  purging_.erase(host.id());
   shard_.channels().EndTerm(host.id());
   FailReplies({&host.partition(), 0, commands::ErrorReply(kUncertainError), /*closing=*/true});
 }
