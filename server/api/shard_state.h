@@ -48,12 +48,14 @@ struct NodeCounters {
 struct PauseState {
   int64_t until_ms = 0;  // Monotonic; 0 if clients are not paused.
   bool writes_only = false;
+  bool is_internal = false;  // No CLIENT PAUSE has asked for it.
 
   bool active() const { return until_ms != 0; }
   // If two pauses overlap, the later end and the stricter mode apply. An inactive one ends both.
   PauseState With(const PauseState& next) const {
     if (!active() || !next.active()) return next;
-    return {std::max(until_ms, next.until_ms), writes_only && next.writes_only};
+    return {std::max(until_ms, next.until_ms), writes_only && next.writes_only,
+            is_internal && next.is_internal};
   }
 };
 

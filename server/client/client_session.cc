@@ -100,7 +100,7 @@ void ClientSession::RunCommands(bool has_slice) {
     replies_.Finish();
     return CloseAfterReply();
   }
-  if (!backlog_ && status_.input_ended()) return CloseAfterReply();
+  if (status_.input_ended() && !HasInputToFinish()) return CloseAfterReply();
   flow_.CheckInput(pipeline_.bytes(), pipeline_.backlog_bytes());
 }
 
@@ -122,8 +122,14 @@ void ClientSession::OnInputEnded() {
   // The later commands run if this one does not have to wait; see Replies::OnUnblocked.
   if (key_wait) key_wait->Stop(KeyWait::End::kError);
   status_.OnInputEnded();
-  OnPauseEnded();  // The dispatcher decides again whether a paused command is to wait.
-  backlog_ ? status_.Activate() : CloseAfterReply();
+  if (!HasInputToFinish()) return CloseAfterReply();
+  status_.Activate();
+}
+
+// As in Redis, a client that leaves during CLIENT PAUSE has given up its commands. A late pop would
+// lose its element.
+bool ClientSession::HasInputToFinish() const {
+  return backlog_ && (!status_.Has(Hold::kPause) || context_.state.pause.is_internal);
 }
 
 void ClientSession::OnOutputFailed() {

@@ -91,6 +91,7 @@ class ClientSession final : public Session {
   bool MayRun() { return !status_.ended() && flow_.MayRunMore(); }
   void RunCommands(bool has_slice = false);
   void ContinueSequencer();
+  bool HasInputToFinish() const;
 
   const SessionContext& context_;
   SessionStatus status_;

@@ -106,10 +106,6 @@ size_t QueuedBytes(Args args) {
   return bytes;
 }
 
-bool TakesValues(const Command& command) {
-  return command.Has(kBlocking) || (command.Has(kReturnsValues) && !command.Has(kGrows));
-}
-
 }  // namespace
 
 DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
@@ -263,8 +259,6 @@ bool Dispatcher::Reject(const Command* command, std::string_view error) {
 inline bool Dispatcher::MustWait(const Command& command, Args args) {
   if (state_.pause.active() && IsPaused(context_.services, session_, command, args)) {
     status_.Add(Hold::kPause);
-    // The client has given up, so a later pop would lose its element.
-    if (status_.input_ended() && TakesValues(command)) status_.CloseAfterReply();
     return true;
   }
   if ((replies_.forwarded_bytes() != 0 && MustDrainBefore(command)) ||

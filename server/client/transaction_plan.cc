@@ -59,13 +59,14 @@ struct StepRange {
 
 // Where the commands on keys are in a transaction.
 struct KeySteps {
-  StepRange all, writes, reads, scripts, functions;
+  StepRange all, writes, reads, scripts, digests, functions;
 
   void Add(const Command& command, size_t step) {
     all.Add(step);
     if (MayChangeKeys(command)) writes.Add(step);
     if (command.Has(kRead | kMayWrite)) reads.Add(step);
     if (command.verb() == Verb::kRunDigest || command.verb() == Verb::kRunSource) scripts.Add(step);
+    if (command.verb() == Verb::kRunDigest) digests.Add(step);
     if (command.verb() == Verb::kRunFunction) functions.Add(step);
   }
 };
@@ -85,7 +86,7 @@ StepOrder OrderOf(const QueuedCommand& queued, size_t step, const KeySteps& keys
   if (ChangesFunctions(command)) return among(keys.functions, kImpossible);
   // To track too many reads does no harm.
   if (command.verb() == Verb::kTrack) return among(keys.reads, TracksMore(queued) ? kFirst : kLast);
-  if (command.verb() == Verb::kLoadScript) return among(keys.scripts, kFirst);
+  if (command.verb() == Verb::kLoadScript && step < keys.digests.last) return kFirst;
   if (command.verb() == Verb::kManageFunctions) return among(keys.functions, kLast);
   if (command.Has(kScripting)) return among(keys.scripts, kLast);
   return kLast;

@@ -37,7 +37,8 @@ bool HandOverShard(Shard& shard, bool prefer_fit) {
 
 // Returns true once the replicas are closed, and the node has been told.
 bool ConcludeShard(Shard& shard) {
-  shard.clients().SetPause({.until_ms = INT64_MAX, .writes_only = true});  // It stops expiry.
+  // The pause stops expiry.
+  shard.clients().SetPause({.until_ms = INT64_MAX, .writes_only = true, .is_internal = true});
   bool is_done = !shard.loop().has_deferred();
   for (const auto& host : shard.hosts().all()) {
     if (!HasSlots(*host) || !host->partition().started() || host->lost() ||
@@ -122,7 +123,8 @@ void OrderlyShutdown::Begin(FinalSave save) {
 // A single server must not acknowledge writes that its last save lacks.
 void OrderlyShutdown::PauseWrites(bool paused) {
   if (!settings_.cluster_enabled)
-    shards_[0].clients().Pause({.until_ms = paused ? INT64_MAX : 0, .writes_only = true});
+    shards_[0].clients().Pause(
+        {.until_ms = paused ? INT64_MAX : 0, .writes_only = true, .is_internal = true});
 }
 
 // Ends a running save first, because that one may lack the latest writes.

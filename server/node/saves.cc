@@ -52,10 +52,13 @@ std::string BeingRestored(uint32_t partition) {
 }
 
 uint64_t CountFlushes(Shard& shard) {
-  for (const auto& stat : shard.command_stats().observations().command_times.all()) {
-    if (stat->command->verb() == Verb::kFlushAll) return stat->times.total();
-  }
-  return 0;
+  uint64_t count = 0;
+  const auto add = [&count](const CommandStat& stat) {
+    if (stat.command->verb() == Verb::kFlushAll) count += stat.times.total();
+  };
+  for (const auto& stat : shard.command_stats().observations().command_times.all()) add(*stat);
+  for (const CommandStat& stat : shard.command_stats().before_reset()) add(stat);
+  return count;
 }
 
 bool WritesFile(RdbSave mode, Saves::Cause cause, bool clustered) {
@@ -273,8 +276,7 @@ void Saves::Tick(uint64_t now_ms) {
 // As in Redis, flushed keys must not return after a crash. In a cluster, the peers prevent that.
 bool Saves::HasUnsavedFlush() const {
   if (settings_.appendonly || settings_.cluster_enabled) return false;
-  const uint64_t flushes = CountFlushes(shards_[0]);  // CONFIG RESETSTAT clears it.
-  return flushes != 0 && flushes != flushes_at_start_;
+  return CountFlushes(shards_[0]) != flushes_at_start_;
 }
 
 SaveStatus Saves::status() const {

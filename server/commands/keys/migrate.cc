@@ -158,7 +158,8 @@ class Migration : public std::enable_shared_from_this<Migration> {
   void PauseWrites() {
     const int64_t needed_ms = 2 * (now_ms() - try_began_ms_) + (int64_t{2} << tries_);
     const PauseState pause{.until_ms = now_ms() + std::min(needed_ms, options_.timeout_ms),
-                           .writes_only = true};
+                           .writes_only = true,
+                           .is_internal = true};
     node_.clients.Pause(pause);
     if (covers_cluster_) node_.relay->SharePause(pause);
   }

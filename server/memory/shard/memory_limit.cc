@@ -156,18 +156,18 @@ uint64_t MemoryLimit::FixedLimitOf(const PartitionHost& host) const {
     return its == 0 ? 0 : RoundedMemoryLevel(its, node.memory_level);
   };
   const raft::Configuration& members = host.core().configuration();
-  // A store that refused writes would not make its data fit on a follower that has given up.
+  // A store that refused writes would not make its data fit on a follower that has given up. With
+  // tiering, a follower also counts as short while it only repairs its files.
   const auto is_short = [&](raft::NodeId id) { return host.shortage().IsFollowerShort(id); };
   const bool skips_short =
+      state.settings->tiering == TieringMode::kNo &&
       state.settings->maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
       2 * std::ranges::count_if(members.voters, is_short) < std::ssize(members.voters);
   for (const auto* ids : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId id : *ids) {
+      if (skips_short && is_short(id)) continue;
       const ClusterNode* node = topology.Find(NodeOf(id));
       const uint64_t level = node != nullptr ? level_of(*node) : 0;
-      // A follower that repairs its files counts as short too, but has the memory.
-      if (skips_short && is_short(id) && level < host.keyspace().charged_bytes() / 16 * 15)
-        continue;
       if (level != 0) least = std::min(least, level);
     }
   }

@@ -138,7 +138,7 @@ class Takeover(FileCase):
 
     def test_a_server_without_a_log_saves_after_flushall(self) -> None:
         ours = self.loomcache("appendonly no", "save 3600 1")
-        ours.run("SET saved 1", "SAVE", "FLUSHALL")
+        ours.run("SET saved 1", "SAVE", "FLUSHALL", "CONFIG RESETSTAT")
         wait_until(lambda: "saved keys=0" in ours.log(), WAIT_SECONDS, "the flush is saved")
         ours.crash_and_restart()
         self.assertEqual(ours.call("DBSIZE"), 0)

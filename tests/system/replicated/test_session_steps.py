@@ -51,7 +51,7 @@ class Order(case.Case):
         node.call("RPUSH", "jobs", "job")
         node.call("CLIENT", "PAUSE", 600_000, "WRITE")
         with socket.create_connection(("127.0.0.1", node.port), timeout=60) as worker:
-            worker.sendall(b"PING\r\nBLPOP jobs 0\r\n")
+            worker.sendall(b"PING\r\nSET busy 1\r\nBLPOP jobs 0\r\n")
             worker.shutdown(socket.SHUT_WR)
             with worker.makefile("rb") as replies:
                 self.assertEqual(replies.read(), b"+PONG\r\n")
