@@ -1,5 +1,6 @@
 """Commands on the session or the node, in their order with the commands on keys."""
 
+import concurrent.futures
 import hashlib
 import socket
 from typing import Any
@@ -58,9 +59,23 @@ class Order(case.Case):
         node.call("CLIENT", "UNPAUSE")
         self.assertEqual(node.call("LPOP", "jobs"), b"job")
 
+    def check_clients_that_leave_during_migrate(self, node: Server) -> None:
+        """MIGRATE pauses writes for a key that keeps changing."""
+        target, sent = self.deploy("--appendonly", "no").servers[0], 0
+        node.call("RPUSH", "busy", bytes(8 << 20))
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            moved = pool.submit(node.call, "MIGRATE", "127.0.0.1", target.port, "busy", 0, 60_000)
+            while sent == 0 or (not moved.done() and sent < 500):
+                with resp.Connection(node.port) as client:
+                    client.send("EVAL", "redis.call('rpushx', 'busy', 1) redis.call('incr', '{busy}sent')", 1, "busy")
+                sent += 1
+                concurrent.futures.wait([moved], timeout=0.002)
+            self.assertEqual(moved.result(), "OK")
+        self.eventually(lambda: node.call("GET", "{busy}sent"), b"%d" % sent)
+
     def check_all(self, node: Server) -> None:
         for check in (self.check_scripts, self.check_functions, self.check_tracking,
-                      self.check_a_client_that_leaves_in_a_pause):
+                      self.check_a_client_that_leaves_in_a_pause, self.check_clients_that_leave_during_migrate):
             with self.subTest(check.__name__):
                 check(node)
 
