@@ -16,12 +16,11 @@ LoadOptions WithMemory(LoadOptions options, base::BudgetRef memory) {
 
 }  // namespace
 
-RdbLoader::RdbLoader(FileInput& input, const LoadOptions& options, LoadProgress& progress,
-                     RedisData& data)
+RdbLoader::RdbLoader(FileInput& input, PatientBudget& memory, const LoadOptions& options,
+                     LoadProgress& progress, RedisData& data)
     : options_(options),
       data_(data),
-      patient_memory_(options.memory),
-      walking_(WithMemory(options, patient_memory_)),
+      walking_(WithMemory(options, memory)),
       walker_(input, walking_, data.warnings, &data.indexes),
       inserter_(options, walker_.decoding(), progress, data) {}
 

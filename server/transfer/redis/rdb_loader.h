@@ -15,7 +15,9 @@ namespace server {
 
 class RdbLoader {
  public:
-  RdbLoader(FileInput& input, const LoadOptions& options, LoadProgress& progress, RedisData& data);
+  // `memory` must outlive `input`, whose reader keeps a reservation of it.
+  RdbLoader(FileInput& input, PatientBudget& memory, const LoadOptions& options,
+            LoadProgress& progress, RedisData& data);
 
   // Reads up to and including the checksum.
   storage::Status Load();
@@ -32,8 +34,7 @@ class RdbLoader {
 
   const LoadOptions& options_;
   RedisData& data_;
-  PatientBudget patient_memory_;
-  const LoadOptions walking_;  // With that budget.
+  const LoadOptions walking_;  // With the patient budget.
   RdbWalker walker_;
   KeyInserter inserter_;
   bool is_aof_base_ = false;

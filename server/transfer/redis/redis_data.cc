@@ -65,6 +65,7 @@ storage::Status ReplayCommands(FileInput& input, bool is_last, const LoadOptions
 
 storage::Status LoadRedisFile(RedisFile& file, bool is_last, const LoadOptions& options,
                               LoadProgress& progress, RedisData& data) {
+  PatientBudget memory(options.memory);
   FileInput input(*file.file, progress);
   const std::string head = input.Peek();
   if (input.error()) return tl::unexpected(*input.error());
@@ -78,7 +79,7 @@ storage::Status LoadRedisFile(RedisFile& file, bool is_last, const LoadOptions& 
   LoadOptions rdb_options = options;
   rdb_options.keeps_expired |= file.is_aof;
   if (file.is_aof) rdb_options.may_evict = false;
-  RdbLoader loader(input, rdb_options, progress, data);
+  RdbLoader loader(input, memory, rdb_options, progress, data);
   if (storage::Status status = loader.Load(); !status) return status;
   file.is_aof = file.is_aof || loader.is_aof_base() || BeginsWithCommands(input.Peek());
   if (input.error()) return tl::unexpected(*input.error());
@@ -98,9 +99,10 @@ storage::Status LoadRedisFile(RedisFile& file, bool is_last, const LoadOptions& 
 storage::Result<RedisData> LoadRdb(const storage::File& file, const LoadOptions& options,
                                    LoadProgress& progress) {
   RedisData data = BeginLoading(options, progress);
+  PatientBudget memory(options.memory);
   FileInput input(file, progress);
   progress.total_bytes = input.size();
-  RdbLoader loader(input, options, progress, data);
+  RdbLoader loader(input, memory, options, progress, data);
   if (storage::Status status = loader.Load(); !status) return tl::unexpected(status.error());
   if (loader.is_aof_base()) DeleteExpiredKeys(options, data);
   data.indexes.AddWarnings(data.warnings);
