@@ -41,7 +41,12 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
     if (is_critical && !sample.copying) bytes_ = std::min(bytes_, data);
     bytes_ -= std::min(excess, target / 16) * elapsed_ms / kSinkMs;
   }
-  if (!sample.copying && !sample.freeing) bytes_ = std::min(bytes_, without_waste);
+  if (sample.replaying) {
+    // The holes keep `with_waste` low, so nothing else would take back a passing dip.
+    bytes_ = std::max(bytes_, without_waste);
+  } else if (!sample.copying && !sample.freeing) {
+    bytes_ = std::min(bytes_, without_waste);
+  }
   // Waiting work gets its room during a checkpoint too. With tiering, one is nearly always running.
   if (const uint64_t more = Excess(sample.awaited, awaited_); more != 0)
     bytes_ = std::min(bytes_, std::max(without_waste, bytes_ - static_cast<int64_t>(more)));

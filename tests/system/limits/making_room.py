@@ -283,9 +283,9 @@ def replay_shifting_sizes(nodes: Nodes) -> None:
         while int(nodes.servers[-1].info("memory")["used_memory_dataset"]) < nodes.bytes * 0.48:
             keys += [f"{size}:{len(keys) + number}" for number in range(50)]
             nodes.run([("SET", key, bytes(chance.randint(size // 4, size * 7 // 4))) for key in keys[-50:]])
+    expect(nodes.run([("SET", "mark", 0), ("WAIT", 2, 60_000)])[1], 2, "the followers that have the whole log")
     wait_until(lambda: all(node.info("memory")["active_defrag_running"] == "0" for node in nodes.servers),
                nodes.options.timeout, "the holes are closed")
-    nodes.call("SET", "mark", 0)
     count, follower = nodes.call("DBSIZE"), nodes.follower()
     for _ in range(3):
         follower.kill()

@@ -67,6 +67,7 @@ TEST_CASE("process budget: the holes of a replay take nothing from the keys") {
   process.sample.replaying = true;
   process.sample.data = 300 * kMb;
   process.sample.waste = 175 * kMb;
+  process.other += 10 * kMb;
   process.Run(100);
   CHECK(process.bytes == 450 * kMb);
 }
