@@ -109,7 +109,7 @@ class Takeover(FileCase):
         ours = self.loomcache(*settings)
         ours.run("SET saved 1", "SAVE")
         backup = (ours.path / "dump.rdb").read_bytes()
-        ours.run("FLUSHALL", "SET later 1", "SAVE")
+        ours.run("FLUSHDB", "SET later 1", "SAVE")
         ours.stop()
         (ours.path / "dump.rdb").write_bytes(backup)
         return ours
@@ -127,7 +127,7 @@ class Takeover(FileCase):
         ours.run("SET saved 1", "SAVE")
         backup = (ours.path / "dump.rdb").read_bytes()
         ours.crash_and_restart()
-        ours.run("FLUSHALL", "SET later 1", "SAVE")
+        ours.run("FLUSHDB", "SET later 1", "SAVE")
         ours.kill()
         (ours.path / "dump.rdb").write_bytes(backup)
         self.assertEqual(ours.start().wait_ready().call("KEYS", "*"), [b"saved"])
