@@ -127,11 +127,22 @@ void OrderlyShutdown::PauseWrites(bool paused) {
         {.until_ms = paused ? INT64_MAX : 0, .writes_only = true, .is_internal = true});
 }
 
+// Writes from before the pause may still wait for values on disk or for memory. Returns true once
+// none of them can run after the last save.
+bool OrderlyShutdown::FinishWrites() {
+  PartitionHost* const host = shards_[0].hosts().FindStarted(0);
+  if (settings_.cluster_enabled || host == nullptr || !host->deferred().MayWriteLater())
+    return true;
+  if (stage_ms() >= kLastRepliesTimeoutMs) host->deferred().RefuseAllWaiting();
+  return false;
+}
+
 // Ends a running save first, because that one may lack the latest writes.
 void OrderlyShutdown::Save() {
   if (saving_) return;
   if (shards_[0].state().loading()) return BeginHandOver();
   if (saves_.status().running) return saves_.Cancel();  // The next tick tries again.
+  if (!FinishWrites()) return;
   saving_ = true;
   if (keeps_warm_) return saves_.worker().CheckpointToStopWarm([this] { BeginHandOver(); });
   saves_.Start(0, Saves::Cause::kShutdown, [this](const std::string& error) {

@@ -54,6 +54,7 @@ class OrderlyShutdown {
 
   void Begin(FinalSave save);
   void PauseWrites(bool paused);
+  bool FinishWrites();
   void Save();
   void Notify(const std::string& error);
   void BeginHandOver();

@@ -290,6 +290,13 @@ void DeferredCommands::RefuseRemoteWaiting() {
   for (const OnOutcome& answer : refused) answer(Outcome::Of(Outcome::Status::kNotLeader));
 }
 
+void DeferredCommands::RefuseAllWaiting() {
+  RequeueLockWaiters();
+  waiting_bytes_ = 0;
+  for (const Deferred& command : std::exchange(waiting_, {}))
+    command.answer(Outcome::Of(Outcome::Status::kNotExecuted));
+}
+
 void DeferredCommands::ExpireWaiting() {
   while (!waiting_.empty() && waiting_.front().deadline_ms <= partition_.state().slow_ms()) {
     waiting_bytes_ -= waiting_.front().capped_bytes();

@@ -27,6 +27,9 @@ class DeferredCommands {
   void set_election_wait_ms(int64_t wait_ms) { election_wait_ms_ = wait_ms; }
   void Submit(Deferred command);
   bool has_waiting() const { return !waiting_.empty(); }  // Some commands wait for a leader.
+  // A pause does not hold these writes, because their sessions have passed them on already.
+  bool MayWriteLater() const { return has_waiting() || lock_queue_.HasWrites(); }
+  void RefuseAllWaiting();
   bool idle() const {
     return waiting_.empty() && blocked_.empty() && lock_queue_.empty() && participant_.idle();
   }

@@ -45,6 +45,10 @@ LockQueue::LockQueue(LockTable& locks, const Options& options)
       has_values_(options.has_values),
       claimed_(hash_seed_) {}
 
+bool LockQueue::HasWrites() const {
+  return std::ranges::any_of(waiters_, [](const auto& entry) { return entry.second.claim.writes; });
+}
+
 bool LockQueue::MayDelay(const Command& command, std::span<const std::string_view> args,
                          uint64_t client) const {
   bool delays = clients_.contains(client) || (command.flags & kAllKeys) != 0 || IsScript(command);

@@ -39,6 +39,7 @@ class LockQueue {
   LockQueue(LockTable& locks, const Options& options);
 
   bool empty() const { return waiters_.empty(); }
+  bool HasWrites() const;
   // False if the command can certainly run now.
   bool MayDelay(const Command& command, std::span<const std::string_view> args,
                 uint64_t client) const;

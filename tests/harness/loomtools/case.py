@@ -1,5 +1,6 @@
 """The base of the tests of real servers. Each file takes the program, then unittest's arguments."""
 
+import os
 import sys
 import unittest
 from collections.abc import Callable
@@ -11,6 +12,7 @@ from .server import Server
 from .wait import poll
 
 WAIT_SECONDS = 60
+measures_memory = unittest.skipIf("LOOM_SANITIZER" in os.environ, "the sanitizer's own memory would count")
 
 
 class Case(unittest.TestCase):

@@ -108,7 +108,7 @@ class OneServer(fixture.Backups):
         self.fails("not in the backup", self.target, "restore", self.file)
         self.assertNotIn("cmdstat_unlink", str(self.target.call("INFO", "commandstats")))
 
-    @unittest.skipIf("LOOM_SANITIZER" in os.environ, "the sanitizer's own memory would count")
+    @case.measures_memory
     def test_a_restore_holds_a_large_value_at_most_twice(self) -> None:
         for _ in range(200):  # The members are small, so the heap keeps them after they are freed.
             self.source.call("SADD", "set", *(os.urandom(480) for _ in range(1000)))

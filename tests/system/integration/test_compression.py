@@ -7,7 +7,6 @@ import random
 import shutil
 import subprocess
 import sys
-import unittest
 from collections.abc import Iterable
 
 from loomtools import case, growing, resp
@@ -19,7 +18,6 @@ MB = 1 << 20
 ON = ("--compression", "yes", "--save", "")
 ROUNDS = int(os.environ.get("LOOM_ROUNDS", "1"))
 BATCH = 100
-measures_memory = unittest.skipIf("LOOM_SANITIZER" in os.environ, "the sanitizer's own memory would count")
 
 
 @functools.cache
@@ -85,7 +83,7 @@ class Single(Compressing):
         self.connect(node).call_all([("GETRANGE", f"doc:{each}", 0, 0) for each in range(30_000)])
         self.assertGreater(node.call("DBSIZE"), 0.98 * keys)
 
-    @measures_memory
+    @case.measures_memory
     def test_a_full_store_keeps_everything_without_the_setting_until_it_fits_plain(self) -> None:
         node = self.start("--maxmemory-process", "80mb").servers[0]
         self.fill(node)
@@ -101,7 +99,7 @@ class Single(Compressing):
         self.eventually(lambda: node.info("compression")["compression_mode"], "no")
         self.assert_has_all(node)
 
-    @measures_memory
+    @case.measures_memory
     def test_work_on_many_keys_does_not_empty_a_cache(self) -> None:
         node = self.start("--profile", "cache", "--maxmemory-process", "80mb").servers[0]
         client, names = self.connect(node), [f"doc:{each}" for each in range(3000)]
@@ -122,7 +120,7 @@ class Single(Compressing):
                 client.read_or_error()
         self.assertLess(node.call("EXISTS", *range(100)), 30)
 
-    @measures_memory
+    @case.measures_memory
     def test_field_deadlines_do_not_take_the_room_for_reads_from_a_full_store(self) -> None:
         node = self.start("--maxmemory-process", "80mb").servers[0]
         client, names = self.connect(node), [f"hash:{each}" for each in range(10_000)]
@@ -192,7 +190,7 @@ class Single(Compressing):
 
 
 class Cluster(Compressing):
-    @measures_memory
+    @case.measures_memory
     def test_a_full_store_survives_kills_and_lost_disks_while_its_data_changes(self) -> None:
         fleet = self.start("--maxmemory-process", "80mb", *ELECTING, view="one-redis")
         self.fill(fleet.master())
@@ -216,6 +214,7 @@ class Cluster(Compressing):
                 self.assertNotIn("does not fit into memory", node.log())
             print(f"round {kind}: {len(self.kinds)} keys", flush=True)
 
+    @case.measures_memory
     def test_a_script_across_partitions_deletes_strings_without_expanding_them(self) -> None:
         fleet = self.deploy(*ON, "--maxmemory-process", "100mb", view="one-redis", partitions=4)
         client = self.connect(fleet.master())
@@ -228,7 +227,7 @@ class Cluster(Compressing):
     def test_a_full_store_splits_onto_a_fourth_node(self) -> None:
         self.split("--maxmemory", "24mb")
 
-    @measures_memory
+    @case.measures_memory
     def test_a_store_of_full_processes_splits_onto_a_fourth_node(self) -> None:
         self.split("--maxmemory-process", "80mb")
 

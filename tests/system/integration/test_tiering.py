@@ -54,7 +54,7 @@ class Capacity(Tiered):
     def test_a_cache_holds_five_times_its_memory(self) -> None:
         self.check_five_times_the_memory(self.single(*CACHE, *SMALL_MEMORY))
 
-    @unittest.skipIf("LOOM_SANITIZER" in os.environ, "the sanitizer's own memory would count")
+    @case.measures_memory
     def test_files_of_redis_load_although_they_exceed_the_memory(self) -> None:
         limit = 64 * MB
         numbers = range(2 * limit // VALUE_BYTES)

@@ -52,6 +52,8 @@ set(aged_diff tests/drivers/diff-test --binary ${server} --aged)
 loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --case 0 1 3 4 5 6 7 8)
 # TODO: Join it to the cases above once the smallest receive buffers of 548 busy senders fit beside a full cache.
 loom_test(nightly.aged_senders 900 ${aged} --roles cache --seed 1 --case 2)
+# An orderly stop while writes wait for cold values.
+loom_test(aged.tiered_cache 900 ${aged} --roles tiered-cache --seed 1 --case 133)
 # A large MULTI, scripts and an MGET over cold values, and lists that are read and deleted.
 loom_test(aged.tiered_store 900 ${aged} --roles tiered-store --seed 1 --case 1 8 20 88 608)
 foreach(role cache tiered-store)

@@ -4,7 +4,7 @@ import socket
 import time
 
 from loomtools import forwarding, resp
-from loomtools.case import WAIT_SECONDS, Case, main
+from loomtools.case import WAIT_SECONDS, Case, main, measures_memory
 from loomtools.deployment import STEADY
 from loomtools.wait import wait_until
 
@@ -23,6 +23,7 @@ class Overload(Case):
         self.assertEqual(counts, [sorted(each) for each in counts])
         self.assertLess(max(each[0] for each in counts), 40)
 
+    @measures_memory
     def test_forwarded_readers_that_have_quit_hold_no_memory(self) -> None:
         fleet = self.deploy("--maxmemory-process", "100mb", *STEADY, view="one-redis", profile="cache")
         writer, follower = self.connect(fleet.master()), fleet.replicas()[0]

@@ -9,13 +9,15 @@ from .. import resp
 from ..process import WrongExit
 from .crowds import Crowd
 from .growth import Growth
+from .outages import Outage
 from .scene import Finding, Inconclusive, Scene
 from .servers import ROLES, Aged, FullRedis
 from .units import Unit
 from .values import MB
 
-Work = Unit | Crowd | Growth
-CYCLE: tuple[type[Work], ...] = (Unit, Unit, Crowd, Unit, Unit, Unit, Crowd, Unit, Unit, Growth)
+Work = Unit | Crowd | Growth | Outage
+CYCLE: tuple[type[Work], ...] = (Unit, Unit, Crowd, Unit, Unit, Unit, Crowd, Unit, Unit, Growth,
+                                 Unit, Unit, Crowd, Outage, Unit, Unit, Crowd, Unit, Unit, Growth)
 FAILURES = (OSError, RuntimeError, WrongExit, resp.ReplyError)
 
 

@@ -69,8 +69,8 @@ class Filled(Deployment):
         value = Value(kind, elements, int(size * self.chance.uniform(0.5, 1.5)) // elements)
         return [("DEL", *keys), *value.writes(keys[0], elements), *self.copies(keys)], count * (size + KEY_BYTES)
 
-    def overwrite(self, size: int) -> None:
-        with resp.Connection(self.ports[0], timeout=START_SECONDS) as client:
+    def overwrite(self, size: int, port: int = 0) -> None:
+        with resp.Connection(port or self.ports[0], timeout=START_SECONDS) as client:
             client.call("SELECT", FILLER_DATABASE)
             while size > 0:
                 commands, stored = self._batch()
