@@ -19,7 +19,7 @@
 {{- if and .auth.users .auth.existingUsersSecret -}}
   {{- fail "give auth.users or auth.existingUsersSecret, not both" -}}
 {{- end -}}
-{{- if hasKey .auth.users "default" -}}
+{{- if hasKey (.auth.users | default dict) "default" -}}
   {{- fail "auth.users cannot change the user default, as whom the chart's jobs log in: use auth.password" -}}
 {{- end -}}
 {{- if and .tls.enabled (eq (empty .tls.existingSecret) (empty .tls.issuerRef)) -}}
