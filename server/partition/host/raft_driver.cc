@@ -53,14 +53,30 @@ void RaftDriver::Tick(uint64_t monotonic_ms) {
   entry_.Seal();
   state_.replica().Tick(state_.monotonic_ms());
   entry_.FollowLog();
+  ReportStored();
   // Without leadership or disk space, a reply could wait indefinitely.
   if (!state_.IsLeader() || partition_.admission().disk_full()) gates_.FailUndecided();
 }
 
 void RaftDriver::OnStored(uint64_t write_id) {
+  stored_id_ = write_id;
+  ReportStored();
+}
+
+void RaftDriver::ReportStored() {
+  // A vote is never delayed, because the voter knows no leader.
+  if (state_.IsLeader() || partition_.leader() == raft::kNobody || state_.replica().rebuilding() ||
+      state_.core().known_commit() > state_.core().last().index) {
+    pace_ = {};
+  } else {
+    pace_.Update(state_.monotonic_ms(), state_.executed(), state_.core().commit());
+  }
+  const uint64_t delay_ms = state_.keyspace().has_cold_values() ? pace_.delay_ms() : 0;
+  if (stored_id_ == 0 || state_.monotonic_ms() - reported_ms_ < delay_ms) return;
+  reported_ms_ = state_.monotonic_ms();
   entry_.Seal();  // Stored entries may commit, and a commit may end leadership.
   if (state_.IsLeader()) state_.replica().Tick(state_.monotonic_ms());  // It times its disk.
-  state_.replica().OnStored(write_id);
+  state_.replica().OnStored(std::exchange(stored_id_, 0));
   entry_.FollowLog();
 }
 

@@ -15,6 +15,7 @@
 #include "server/partition/replica/log_retention.h"
 #include "server/partition/replica/replica_recovery.h"
 #include "server/partition/replica/snapshots.h"
+#include "server/tiering/host/apply_pace.h"
 #include "server/tiering/host/replica_tier.h"
 
 namespace server {
@@ -34,6 +35,7 @@ class RaftDriver final : public raft::StateMachine {
   void OnMessage(raft::NodeId from, const raft::Message& message);
   void Tick(uint64_t monotonic_ms);
   void OnStored(uint64_t write_id);
+  bool delays_stored() const { return stored_id_ != 0; }  // It needs ticks. See ApplyPace.
   void Flush();  // Seals, then lets the replica store, send and apply.
   // Releases entries from memory. Call it after Flush, once the replica has started.
   void TrimWindow();
@@ -56,6 +58,7 @@ class RaftDriver final : public raft::StateMachine {
     snapshots_.OnChunk(from, chunk);
   }
 
+  void ReportStored();
   void AnnounceRole();
   bool IsBehind() const { return (saver_ != nullptr && saver_->is_behind()) || tier_.is_behind(); }
   bool HoldsReplies() const;
@@ -74,6 +77,9 @@ class RaftDriver final : public raft::StateMachine {
   ReplicaRecovery& recovery_;
   DeferredCommands& deferred_;
   ReplicaTier& tier_;
+  ApplyPace pace_;
+  uint64_t stored_id_ = 0;  // The replica has not learned it yet.
+  uint64_t reported_ms_ = 0;
   raft::Index held_commit_ = 0;  // The gates have not learned it yet.
   uint64_t opened_ms_ = 0;
   uint64_t yield_at_ns_ = 0;  // 0 until this Flush has applied an entry.
