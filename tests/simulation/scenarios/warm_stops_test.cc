@@ -75,6 +75,28 @@ TEST_CASE("warm stops: no write is lost that was acknowledged while the nodes st
   }
 }
 
+TEST_CASE("warm stops: one server saves the writes that were waiting for values on disk") {
+  Plan plan = TieredCache(1);
+  plan.traits.insert("single");
+  plan.nodes = plan.partitions = 1;
+  Fleet fleet(plan);
+  fleet.cluster.Start();
+  Client client(fleet.cluster);
+  for (int key = 0; key <= 10; ++key)
+    client.Insist({"SET", std::to_string(key), std::string(200'000, '.')});
+  REQUIRE(fleet.Ask(1, {"DEBUG", "TIERING", "FORCE"}) == "OK");
+  fleet.node(1).faults.disk_delay_max = 20 * kMillisecond;
+  // The script learns of one cold value at a time, so it waits for several reads.
+  const std::string script =
+      "local key = 1 while key <= 10 do key = key + #redis.call('GET', key) / 200000 end "
+      "return redis.call('APPEND', 0, '!')";
+  fleet.cluster.After(5 * kMillisecond, [&] { fleet.node(1).Shutdown(); });
+  CHECK(TextOf(client.Call({"EVAL", script, "0"})) == "200001");
+  ShutDownAll(fleet);
+  fleet.StartStopped();
+  CHECK(TextOf(Client(fleet.cluster).Insist({"STRLEN", "0"})) == "200001");
+}
+
 TEST_CASE("warm stops: a replica that the others have overtaken brings nothing back") {
   for (uint32_t variant = 0; variant < 6; ++variant) {
     CAPTURE(variant);
