@@ -87,6 +87,8 @@ std::string NodeUsers::Start(const Settings& settings) {
   for (const auto& [name, user] : users.all()) {
     if (!user->enabled())
       logging::Info("user '{}' is disabled: there is no 'on' in its rules", name);
+    if (name == acl::kDefaultUser && user->enabled() && user->no_password() && !password_.empty())
+      logging::Warn("'requirepass' has no effect: the ACL gives the user default no password");
   }
   own_ = all_ = std::make_shared<const acl::Users>(std::move(users));
   unshared_users_ = own_->all();
