@@ -412,16 +412,23 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
     Reject(&command, error);
     return DispatchOutcome::kRejected;
   }
+  MultiState& multi = session_.multi;
+  if (multi.failed) [[unlikely]] {  // EXEC will run nothing.
+    replies_.writer().Simple("QUEUED");
+    replies_.Finish();
+    return DispatchOutcome::kQueued;
+  }
   if (const base::Grant grant = AskToQueue(args); grant != base::Grant::kYes) [[unlikely]] {
-    const auto resume = [this] { status_.Release(Hold::kReplyMemory); };
+    const auto resume = [this] { status_.Release(Hold::kRequestMemory); };
     if (grant == base::Grant::kLater && replies_.retry().Wait(/*wanted_bytes=*/1, resume)) {
-      status_.Add(Hold::kReplyMemory);
+      status_.Add(Hold::kRequestMemory);
       return DispatchOutcome::kPostponed;
     }
+    multi.queued = {};  // Other transactions may be waiting for this memory.
+    multi.queued_bytes = 0;
     Reject(&command, kNoMemoryForTransactionError);
     return DispatchOutcome::kRejected;
   }
-  MultiState& multi = session_.multi;
   multi.queued.push_back({&command, {args.begin(), args.end()}});
   if (command.verb() == Verb::kRunDigest) {
     if (const auto script = context_.services.scripts.shared().library.FindEntry(args[1]))

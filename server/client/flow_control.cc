@@ -80,7 +80,9 @@ size_t FlowControl::ReplacedInputBytes() const {
 // Adjusts the reservation to the buffers. They exist already, so a refusal only stops their growth.
 bool FlowControl::CoverBuffers() {
   constexpr size_t kStepBytesMax = 1 << 20;
-  const size_t bytes = BufferedBytes() + backlog_bytes_ + session_.multi.queued_bytes +
+  // Half-queued transactions would fill the share of work, and then wait for each other.
+  const size_t queued_bytes = status_.Has(Hold::kRequestMemory) ? 0 : session_.multi.queued_bytes;
+  const size_t bytes = BufferedBytes() + backlog_bytes_ + queued_bytes +
                        std::min(replies_.forwarded_bytes(), kForwardedBytesMax);
   if (bytes < kSmallBytes) {
     memory_.ShrinkTo(0);

@@ -18,7 +18,7 @@ enum class Hold : uint16_t {
   kDrain = 16,           // Submitted commands have to be answered first.
   kFlush = 32,           // A flush deletes definitions first.
   kReplyMemory = 64,     // See ReplyRetry.
-  kRequestMemory = 128,  // See RequestMemory.
+  kRequestMemory = 128,  // For a large request or transaction.
   kMessages = 256,       // See AddsToBacklog.
   kFeature = 512,        // The cluster is about to adopt a feature that the command needs.
 };

@@ -130,6 +130,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   const uint64_t untiered = may_evict ? budget : budget_.StoreBytes(sample);
   shared.memory.data_budget = settings.tiering == TieringMode::kYes ? lasting : untiered;
   shared.memory.resident_budget = budget;
+  const uint64_t value_room = Excess(budget_.lasting_bytes(), Excess(data, movable));
   shared.memory.reserved.Update(
       {.now_ms = now_ms,
        .limit = limit,
@@ -139,7 +140,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
                               ? resident - std::min(resident, data)
                               : SumOverShards(shards_, &ShardMemory::log_bytes) +
                                     (idle() ? 0 : HolesOf(allocator_) / 2),
-       .freeable_bytes = Excess(data + sample.waste, kept)});
+       .freeable_bytes = Excess(data + sample.waste, kept),
+       .value_room_bytes = settings.tiering == TieringMode::kYes ? value_room : 0});
   const bool is_short = resident > limit || budget < limit / 4;
   if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
   warned_ms_ = now_ms;

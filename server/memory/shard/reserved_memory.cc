@@ -53,7 +53,7 @@ base::Grant ReservedMemory::Take(const Request& request) {
   if (!may_fit || !request.waits) {
     if (request.use != base::MemoryUse::kReplica) ++totals_.refusals;  // A replica keeps asking.
   } else if (conditions_.evicts && IsWithinShare(request)) {
-    awaited_bytes_[0] = std::max(awaited_bytes_[0], request.bytes);
+    awaited_bytes_[0] = std::max(awaited_bytes_[0], AwaitedFor(request));
   }
   return may_fit ? base::Grant::kLater : base::Grant::kNever;
 }
@@ -106,10 +106,11 @@ size_t ReservedMemory::RoomForRetry(size_t needed_bytes, size_t kept_bytes) cons
 
   // The next run takes its memory as work, which must leave more free beyond its share.
   const uint64_t extra = needed_bytes > ShareOf(base::MemoryUse::kWork) ? limit / 16 : 0;
+  const uint64_t known = needed_bytes + extra;
+  if (known > limit / 2 && known <= ShareOf(base::MemoryUse::kRetry) && known > spare) return known;
   const uint64_t reachable =
       measured + kept_bytes + conditions_.freeable_bytes + totals_.held - totals_.writes;
-  const uint64_t most =
-      std::min(ShareOf(base::MemoryUse::kRetry), Excess(reachable, totals_.unwritten + limit / 32));
+  const uint64_t most = std::min(limit / 2, Excess(reachable, totals_.unwritten + limit / 32));
   const uint64_t tried = spare + kept_bytes;
   if (needed_bytes > most) return needed_bytes > spare ? needed_bytes : 0;
   // A reply may be as large as the values that were loaded for it. Those can stay for the next run.
@@ -172,9 +173,20 @@ uint64_t ReservedMemory::MarginFor(const Request& request) const {
   return IsWithinShare(request) ? step : headroom;
 }
 
-// The most for which a cache evicts.
+// The most for which a cache evicts. A cold value of over half of the memory must be able to
+// return.
 uint64_t ReservedMemory::ShareOf(base::MemoryUse use) const {
+  if (use == base::MemoryUse::kRetry || use == base::MemoryUse::kUpkeep)
+    return std::max(conditions_.limit / 2, conditions_.value_room_bytes);
   return conditions_.limit / (use == base::MemoryUse::kWork ? 8 : 2);
+}
+
+// A long pipeline's buffers grow in small steps. To evict for one step in each tick would take
+// seconds.
+uint64_t ReservedMemory::AwaitedFor(const Request& request) const {
+  if (request.use != base::MemoryUse::kWork) return request.bytes;
+  const uint64_t rest_of_share = Excess(ShareOf(request.use), totals_.temporary);
+  return std::max(request.bytes, std::min(request.held_bytes / 4, rest_of_share));
 }
 
 // All temporary memory has the share of work. One write and one retry at a time may take more.

@@ -25,6 +25,7 @@ class ReservedMemory : public base::MemoryBudget {
     bool evicts = false;
     uint64_t transient_bytes = 0;  // Unreserved memory that will probably be freed soon.
     uint64_t freeable_bytes = UINT64_MAX / 4;  // The most that dropping and evicting can free.
+    uint64_t value_room_bytes = 0;  // With tiering, what can be free without any eviction.
   };
   struct Totals {
     uint64_t held = 0;
@@ -55,6 +56,7 @@ class ReservedMemory : public base::MemoryBudget {
   bool Fits(const Request& request);
   uint64_t MarginFor(const Request& request) const;
   uint64_t ShareOf(base::MemoryUse use) const;
+  uint64_t AwaitedFor(const Request& request) const;
   bool IsWithinShare(const Request& request) const;
   bool MayFitLater(const Request& request) const;
 

@@ -359,6 +359,28 @@ def write_and_read_in_pipelines(nodes: Nodes) -> None:
         list(pool.map(work, range(30)))
 
 
+def queue_large_transactions(nodes: Nodes) -> None:
+    count = nodes.bytes // 16 // 1000
+    commands: list[Command] = [("MULTI",), *(("SET", key, bytes(1000)) for key in range(count)), ("EXEC",)]
+    request = b"".join(map(resp.encode, commands))
+
+    def work(_: int) -> None:
+        with resp.Connection(nodes.servers[-1].port, timeout=nodes.options.timeout) as client:
+            client.socket.sendall(request)
+            expect([client.read() for _ in commands][-1], ["OK"] * count, "EXEC")
+    nodes.fill()
+    with concurrent.futures.ThreadPoolExecutor(5) as pool:
+        list(pool.map(work, range(5)))
+
+
+def pop_from_a_huge_cold_list(nodes: Nodes) -> None:
+    for _ in range(nodes.bytes * 45 // 100 // 200_000):
+        nodes.call("RPUSH", "jobs", *[bytes(2000)] * 100)
+    nodes.fill()
+    nodes.restart(nodes.options.limit_mb)
+    expect(nodes.call("LPOP", "jobs"), bytes(2000), "the first job")
+
+
 CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "take_from_cache": (take_a_list, EVICTS_FILLER),
     "take_from_tier": (take_a_list, TIERED),
@@ -382,6 +404,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "larger_file_to_tier": (load_a_larger_file, (*CACHE, "--rdb-save", "yes", "--tiering", "yes")),
     "pause": (read_during_a_pause, CACHE),
     "pipelines": (write_and_read_in_pipelines, CACHE),
+    "transactions": (queue_large_transactions, CACHE),
+    "huge_cold_list": (pop_from_a_huge_cold_list, TIERED),
 }
 CLUSTER_CASES = {"follower_restart", "replay_holes", "small_follower"}
 

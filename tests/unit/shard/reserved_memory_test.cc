@@ -115,6 +115,17 @@ TEST_CASE("reserved memory: a cache evicts for a large write that waits, and for
   CHECK(data - cache.data < FullProcess::kLimit / 4);
 }
 
+TEST_CASE("reserved memory: a cache evicts ahead for work that keeps growing") {
+  FullProcess cache(/*is_cache=*/true);
+  Reservation work(cache.memory, MemoryUse::kWork);
+  int ticks = 0;
+  while (work.bytes() < FullProcess::kLimit / 10) {
+    if (work.GrowOrWait(FullProcess::kLimit / 4096) == Grant::kYes) continue;
+    cache.Tick();
+    REQUIRE(++ticks < 4);
+  }
+}
+
 TEST_CASE("reserved memory: each run of refused work gets more room, up to a bound") {
   FullProcess cache(/*is_cache=*/true);
   CHECK(cache.memory.PlanRetry(FullProcess::kLimit * 3 / 4, /*kept_bytes=*/0) == 0);
