@@ -74,6 +74,12 @@
 {{- end -}}
 {{- end -}}
 
+{{- /* An overlay's Services select pods by the name alone, so they would send its clients to this release. */ -}}
+{{- $selector := lookup "v1" "Service" .Release.Namespace "loomcache" | dig "spec" "selector" dict -}}
+{{- $isNew := not (lookup "v1" "Service" .Release.Namespace $name) -}}
+{{- if and $isNew (deepEqual $selector (dict "app.kubernetes.io/name" "loomcache")) -}}
+  {{- fail "the Service loomcache of another installation would also select this release's pods: use another namespace" -}}
+{{- end -}}
 {{- /* While volumes are enlarged, there are pods without a StatefulSet. */ -}}
 {{- $hasOrphans := and .Release.IsUpgrade (not (include "loomcache.replicasBefore" .)) (lookup "v1" "Pod" .Release.Namespace (print $name "-1")) -}}
 {{- if and (or (include "loomcache.leaving" .) $hasOrphans) (not .Values.replicas) -}}

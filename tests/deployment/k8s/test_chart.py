@@ -259,6 +259,14 @@ class Chart(unittest.TestCase):
         for secret in ("peers", ""):
             helm.template({"replicas": 3, "cluster": {"existingSecret": secret}}, before)
 
+    def test_no_release_is_installed_where_an_overlay_would_select_its_pods(self) -> None:
+        service = helm.one(helm.template({}), "Service", "loomcache")
+        values = {"auth": {"existingSecret": "password"}, "cluster": {"existingSecret": "peers"}}
+        helm.template(values, [service], release="sessions")
+        del service["spec"]["selector"]["app.kubernetes.io/instance"]
+        with self.assertRaisesRegex(helm.Refused, "use another namespace"):
+            helm.template(values, [service], release="sessions")
+
     def test_a_pod_keeps_the_settings_of_its_own_revision(self) -> None:
         things = helm.template({"settings": {"masterauth": "$(POD_NAME)$$"}})
         helm.one(things, "ConfigMap", "loomcache")["data"]["LOOMCACHE_PROFILE"] = "cache"
