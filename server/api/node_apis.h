@@ -20,6 +20,7 @@
 namespace server {
 
 struct Observations;
+struct MigrationHold;
 struct PauseState;
 
 // The configuration, including the definitions that all nodes share.
@@ -162,6 +163,7 @@ class RelayApi {
   virtual void Ask(uint32_t shard, Question question, Done done) = 0;
   // Tells the other nodes of CLIENT PAUSE or UNPAUSE, ahead of any later question.
   virtual void SharePause(const PauseState& pause) = 0;
+  virtual void ShareHold(const MigrationHold& hold) = 0;  // The same for MIGRATE.
 };
 
 // What commands ask of a cluster that shows itself as one Redis. Any thread may call it.

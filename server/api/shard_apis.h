@@ -60,8 +60,9 @@ class ClientsApi {
   // Visits every session of the node on its own thread. `done` gets the concatenated output.
   using Visitor = std::function<void(Session& session, std::string& out)>;
   virtual void ForEachSession(Visitor visit, std::function<void(std::string out)> done) = 0;
-  // Applies to all shards.
+  // Both apply to all shards.
   virtual void Pause(const PauseState& pause) = 0;
+  virtual void HoldWrites(const MigrationHold& hold) = 0;
   // Returns nullopt if no such client is connected.
   virtual std::optional<ClientAddress> AddressOf(uint64_t client) const = 0;
   // Sends a command to the node's MONITOR clients. `source` is a client's address, or "lua".

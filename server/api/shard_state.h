@@ -14,6 +14,7 @@
 #include "server/api/busy_scripts.h"
 #include "server/api/cursors.h"
 #include "server/api/definition_set.h"
+#include "server/api/migration_holds.h"
 #include "server/api/shortages.h"
 #include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
@@ -76,6 +77,7 @@ struct ShardState {
   IterationTime time = {};
   uint64_t monotonic_ns = 0;  // Read together with `time`.
   PauseState pause = {};
+  MigrationHolds migrations = {};
   // cluster-require-full-coverage is on, and a partition has lacked a leader for too long.
   bool cluster_is_down = false;
   bool log_memory_full = false;            // See NodeLimits::slows_clients.
@@ -85,6 +87,7 @@ struct ShardState {
   base::BudgetRef memory;  // The process's.
 
   bool loading() const { return counters.partitions_loading.load(std::memory_order_relaxed) != 0; }
+  bool pauses_clients() const { return pause.active() || !migrations.empty(); }
   bool monitored() const { return counters.monitors.load(std::memory_order_relaxed) != 0; }
   // Whether all nodes can run transactions across partitions.
   bool transactions() const { return features.Has(Feature::kTransactions); }

@@ -129,7 +129,8 @@ void ClientSession::OnInputEnded() {
 // As in Redis, a client that leaves during CLIENT PAUSE has given up its commands. A late pop would
 // lose its element.
 bool ClientSession::HasInputToFinish() const {
-  return backlog_ && (!status_.Has(Hold::kPause) || context_.state.pause.is_internal);
+  const PauseState& pause = context_.state.pause;
+  return backlog_ && (!status_.Has(Hold::kPause) || !pause.active() || pause.is_internal);
 }
 
 void ClientSession::OnOutputFailed() {
@@ -283,7 +284,7 @@ std::string_view ClientSession::BrokenInvariant() const {
       status_.Has(Hold::kAnswer) || status_.Has(Hold::kTransaction) || status_.Has(Hold::kDrain);
   if (needs_reply && replies_.awaited() == 0) return "it waits for a reply that is not due";
   if (status_.Has(Hold::kBlocked) && !key_wait) return "it is blocked without a command";
-  if (status_.Has(Hold::kPause) && !context_.state.pause.active()) return "it is still paused";
+  if (status_.Has(Hold::kPause) && !context_.state.pauses_clients()) return "it is still paused";
   if ((status_.held() || pipeline_.has_postponed()) && !backlog_) return "it would not resume";
   return {};
 }

@@ -257,7 +257,7 @@ bool Dispatcher::Reject(const Command* command, std::string_view error) {
 
 // Holds the session if it returns true.
 inline bool Dispatcher::MustWait(const Command& command, Args args) {
-  if (state_.pause.active() && IsPaused(context_.services, session_, command, args)) {
+  if (state_.pauses_clients() && IsPaused(context_.services, session_, command, args)) {
     status_.Add(Hold::kPause);
     return true;
   }

@@ -4,8 +4,11 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "base/ascii.h"
+#include "discovery/slots.h"
+#include "server/call/key_positions.h"
 #include "server/scripting/shebang.h"
 
 namespace server {
@@ -45,11 +48,36 @@ bool MayWrite(SharedScripts& scripts, const Command& command, const Arguments& a
   return command.Has(kWrite | kMayReplicate);
 }
 
+// A script may write keys that it has not declared.
+bool MayWriteMigratingKey(Services& services, const Command& command, Args args,
+                          std::optional<int> database) {
+  if (!MayChangeKeys(command) || !MayWrite(services.scripts.shared(), command, args)) return false;
+  if (command.Has(kNamesDatabase)) database.reset();
+  bool is_held = IsScript(command) || command.Has(kAllKeys);
+  (void)ForEachKey(command, args, [&](std::string_view key) {
+    is_held = is_held || services.state.migrations.Covers(database, discovery::SlotOf(key));
+  });
+  return is_held;
+}
+
+bool WaitsForMigration(Services& services, const Session& session, const Command& command,
+                       Args args) {
+  if (services.state.migrations.empty()) return false;
+  if (command.verb() != Verb::kExec)
+    return !session.multi.open && MayWriteMigratingKey(services, command, args, session.database);
+  return std::ranges::any_of(session.multi.queued, [&](const QueuedCommand& queued) {
+    const std::vector<std::string_view> its_args(queued.args.begin(), queued.args.end());
+    return MayWriteMigratingKey(services, *queued.command, its_args, std::nullopt);
+  });
+}
+
 }  // namespace
 
 bool IsPaused(Services& services, const Session& session, const Command& command, Args args) {
+  if (session.origin.sentinel || session.is_replica()) return false;
+  if (WaitsForMigration(services, session, command, args)) return true;
   const PauseState& pause = services.state.pause;
-  if (!pause.active() || session.origin.sentinel || session.is_replica()) return false;
+  if (!pause.active()) return false;
   if (!pause.writes_only) return true;
   SharedScripts& scripts = services.scripts.shared();
   if (command.verb() != Verb::kExec) return MayWrite(scripts, command, args);

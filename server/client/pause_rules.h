@@ -1,4 +1,4 @@
-// Decides which commands CLIENT PAUSE holds back.
+// Decides which commands CLIENT PAUSE and MIGRATE hold back.
 #pragma once
 
 #include "server/api/services.h"

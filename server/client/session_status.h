@@ -14,7 +14,7 @@ enum class Hold : uint16_t {
   kAnswer = 1,           // A command such as CONFIG SET has to take effect first.
   kBlocked = 2,          // A command such as BLPOP waits for keys.
   kTransaction = 4,      // EXEC may still change the session, or WATCH may have to be repeated.
-  kPause = 8,            // CLIENT PAUSE
+  kPause = 8,            // CLIENT PAUSE, or another client's MIGRATE.
   kDrain = 16,           // Submitted commands have to be answered first.
   kFlush = 32,           // A flush deletes definitions first.
   kReplyMemory = 64,     // See ReplyRetry.

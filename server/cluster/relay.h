@@ -35,7 +35,7 @@ struct RelayMessage {
     kPause = 15,         // The pause with the stamp `number` and the mode `name` lasts `value` ms.
     kUnpause = 16,       // The pauses with a stamp below `number` have ended.
     kTracking = 17,      // The sender now tracks the reads of the receiver's client `number`.
-    kOwnPause = 18,      // Like kPause, but for the sender's own work, such as MIGRATE.
+    kHold = 18,          // `value` is a MigrationHold.
   };
   Kind kind;
   uint64_t number = 0;

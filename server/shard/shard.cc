@@ -176,8 +176,7 @@ void Shard::OnTick() {
   replicas_.Tick();
   log_.Tick();
   peers_.Tick(now_ms);
-  if (state().pause.active() && static_cast<int64_t>(now_ms) >= state().pause.until_ms)
-    clients_.SetPause({});
+  clients_.EndDuePauses(now_ms);
   router_.Tick();
   coordinator_.Tick();
   call_sender_.Tick();
@@ -225,7 +224,7 @@ void Shard::SubmitStep(uint32_t partition, Deferred step) {
 // False while something waits for a timeout, or continues in the next tick.
 bool Shard::IsIdle() {
   return replicas_.idle() && router_.idle() && coordinator_.idle() &&
-         call_sender_.forwarder().calls() == 0 && !log_.failed() && !state().pause.active() &&
+         call_sender_.forwarder().calls() == 0 && !log_.failed() && !state().pauses_clients() &&
          !maintenance_.expiry().behind() && stats().over_memory.get() == 0 && peers_.idle() &&
          !maintenance_.defrag().running() && maintenance_.tiering().idle() &&
          !clients_.has_throttled() && !clients_.backlog().slows_publishers() &&

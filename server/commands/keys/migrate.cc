@@ -1,15 +1,17 @@
 // MIGRATE: moves keys to another server, Redis or LoomCache.
 //
-// Other clients are served meanwhile, so a key may change in transit. Each key is watched before it
-// is read. It is deleted only if the target has confirmed it and it has not changed. A changed key
-// is sent again, so no acknowledged write is lost. If it keeps changing, writes pause meanwhile.
+// Other clients are served meanwhile, but their writes to these keys wait (MigrationHold). A write
+// that was on its way already, or comes through a node of 0.3.0, can still change a key in transit.
+// So each key is watched before it is read, and is sent again instead of deleted if it has changed.
 #include <algorithm>
 #include <charconv>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/system_random.h"
 #include "discovery/slots.h"
 #include "server/api/rerouting.h"
 #include "server/call/errors.h"
@@ -24,7 +26,6 @@ namespace {
 
 constexpr size_t kOptionsAt = 6;
 constexpr int kTriesMax = 10;  // Limits the attempts for keys that keep changing.
-constexpr int kTriesWithoutPause = 2;
 
 struct MigrateOptions {
   std::string host;
@@ -122,26 +123,21 @@ class Migration : public std::enable_shared_from_this<Migration> {
         database_(call.session.database),
         encrypted_(call.session.origin.encrypted),
         redirects_(call.session.origin.redis_cluster),
-        covers_cluster_(call.covers_cluster()),
         answer_(call.session.DeferOutcome()) {
     for (std::string& name : options_.keys) keys_.push_back({.name = std::move(name)});
   }
 
   void Start() {
-    if (keys_.empty()) return answer_(Outcome::Replied("+NOKEY\r\n"));
+    if (keys_.empty()) return End(Outcome::Replied("+NOKEY\r\n"));
     if (options_.copy) return ReadKeys();
-    if (tries_ >= kTriesWithoutPause) PauseWrites();
-    try_began_ms_ = now_ms();
-    ForEachKey(
-        [this](Key& key, OnOutcome done) {
-          PartitionCall call;
-          call.steps.push_back(WatchStep(database_, key.name, {}));
-          Ask(std::move(call), [&key, done = std::move(done)](Outcome outcome) {
-            key.watch = outcome.reply;
-            done(std::move(outcome));
-          });
-        },
-        &Migration::ReadKeys);
+    std::set<uint16_t> slots;
+    for (const Key& key : keys_) slots.insert(discovery::SlotOf(key.name));
+    hold_ = {base::RandomBits(), database_, {slots.begin(), slots.end()}};
+    KeepHold();
+    if (node_.relay == nullptr) return WatchKeys();
+    // The answers prove that the other nodes have the hold.
+    node_.relay->Ask(node_.state.index, {{"ping"}},
+                     [self = shared_from_this()](const auto&) { self->WatchKeys(); });
   }
 
  private:
@@ -152,16 +148,38 @@ class Migration : public std::enable_shared_from_this<Migration> {
     bool changed = false;      // Modified in transit.
   };
 
-  int64_t now_ms() const { return static_cast<int64_t>(node_.state.time.monotonic_ms); }
+  void AnnounceHold() {
+    node_.clients.HoldWrites(hold_);
+    if (node_.relay != nullptr) node_.relay->ShareHold(hold_);
+  }
 
-  // The pause runs out by itself, because ending it would end an operator's CLIENT PAUSE too.
-  void PauseWrites() {
-    const int64_t needed_ms = 2 * (now_ms() - try_began_ms_) + (int64_t{2} << tries_);
-    const PauseState pause{.until_ms = now_ms() + std::min(needed_ms, options_.timeout_ms),
-                           .writes_only = true,
-                           .is_internal = true};
-    node_.clients.Pause(pause);
-    if (covers_cluster_) node_.relay->SharePause(pause);
+  void KeepHold() {
+    if (hold_.slots.empty()) return;
+    AnnounceHold();
+    node_.scheduler.After(MigrationHold::kLifetimeMs / 4, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->KeepHold();
+    });
+  }
+
+  void End(Outcome outcome) {
+    if (!hold_.slots.empty()) {
+      hold_.slots.clear();
+      AnnounceHold();
+    }
+    answer_(std::move(outcome));
+  }
+
+  void WatchKeys() {
+    ForEachKey(
+        [this](Key& key, OnOutcome done) {
+          PartitionCall call;
+          call.steps.push_back(WatchStep(database_, key.name, {}));
+          Ask(std::move(call), [&key, done = std::move(done)](Outcome outcome) {
+            key.watch = outcome.reply;
+            done(std::move(outcome));
+          });
+        },
+        &Migration::ReadKeys);
   }
 
   void Ask(PartitionCall call, OnOutcome answer) {
@@ -184,7 +202,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     const auto round = std::make_shared<Round>(Round{keys_.size() + 1, {}});
     const auto arrived = [self = shared_from_this(), round, next] {
       if (--round->missing > 0) return;
-      round->error ? self->answer_(*round->error) : ((*self).*next)();
+      round->error ? self->End(*round->error) : ((*self).*next)();
     };
     const auto done = [round, arrived](const Outcome& outcome) {
       if (outcome.is_error() && !round->error) round->error = outcome;
@@ -233,7 +251,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
     call.greeting.push_back(Encoded({"SELECT", std::to_string(options_.database)}));
     std::erase_if(keys_, [](const Key& key) { return key.restore.empty(); });
     for (Key& key : keys_) call.commands.push_back(std::exchange(key.restore, {}));
-    if (keys_.empty()) return answer_(Outcome::Replied(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n"));
+    if (keys_.empty()) return End(Outcome::Replied(tries_ == 0 ? "+NOKEY\r\n" : "+OK\r\n"));
     node_.maintenance.CallForeign(
         std::move(call),
         [self = shared_from_this()](ForeignOutcome outcome) { self->OnSent(std::move(outcome)); });
@@ -248,7 +266,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
       ++at;
       return !confirmed;
     });
-    if (options_.copy || keys_.empty()) return answer_(outcome_);
+    if (options_.copy || keys_.empty()) return End(outcome_);
     ForEachKey(
         [this](Key& key, OnOutcome done) {
           PartitionCall call;
@@ -265,9 +283,9 @@ class Migration : public std::enable_shared_from_this<Migration> {
 
   void OnDeleted() {
     std::erase_if(keys_, [](const Key& key) { return !key.changed; });
-    if (keys_.empty() || outcome_.is_error()) return answer_(outcome_);
-    if (++tries_ < kTriesMax) return Start();
-    answer_(Outcome::Replied(
+    if (keys_.empty() || outcome_.is_error()) return End(outcome_);
+    if (++tries_ < kTriesMax) return WatchKeys();
+    End(Outcome::Replied(
         ErrorReply("ERR A key changed each time it was sent, and is on both servers now")));
   }
 
@@ -295,12 +313,11 @@ class Migration : public std::enable_shared_from_this<Migration> {
   const int database_;
   const bool encrypted_;
   const bool redirects_;
-  const bool covers_cluster_;
   const OnOutcome answer_;
   std::vector<Key> keys_;
   Outcome outcome_;  // The reply to send after the deletions.
   int tries_ = 0;
-  int64_t try_began_ms_ = 0;
+  MigrationHold hold_;
   base::Reservation memory_{node_.state.memory, base::MemoryUse::kWork};
   size_t held_bytes_ = 0;
   bool lacks_memory_ = false;

@@ -262,7 +262,25 @@ void Clients::SetPause(const PauseState& pause) {
   assert(loop_.group().IsCurrent(loop_.index()));
   loop_.state().pause = loop_.state().pause.With(pause);
   for (const auto& host : context_.hosts.all()) host->state().set_paused(pause.active());
-  if (!pause.active()) ForEach([](ClientSession& session) { session.OnPauseEnded(); });
+  if (!pause.active()) ResumePaused();
+}
+
+void Clients::HoldWrites(const MigrationHold& hold) {
+  loop_.group().OnAll([hold](Shard& shard) {
+    shard.state().migrations.Put(hold, shard.monotonic_ms());
+    if (hold.slots.empty()) shard.clients().ResumePaused();
+  });
+}
+
+void Clients::EndDuePauses(uint64_t now_ms) {
+  ShardState& state = loop_.state();
+  if (state.pause.active() && static_cast<int64_t>(now_ms) >= state.pause.until_ms) SetPause({});
+  if (state.migrations.Expire(now_ms)) ResumePaused();
+}
+
+// A session that has another reason to wait pauses again.
+void Clients::ResumePaused() {
+  ForEach([](ClientSession& session) { session.OnPauseEnded(); });
 }
 
 bool Clients::OweReplies() const {

@@ -55,6 +55,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void ServeNow();
   void SetUsers(acl::UsersPtr users, bool reloaded);
   void SetPause(const PauseState& pause);  // On this shard only.
+  void EndDuePauses(uint64_t now_ms);
 
   void PushToMonitors(std::string line, bool is_remote);  // On all shards.
 
@@ -69,6 +70,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   // ClientsApi
   void ForEachSession(Visitor visit, std::function<void(std::string)> done) override;
   void Pause(const PauseState& pause) override;
+  void HoldWrites(const MigrationHold& hold) override;
   std::optional<ClientAddress> AddressOf(uint64_t client) const override {
     return loop_.shared().clients.Find(client);
   }
@@ -76,6 +78,7 @@ class Clients final : public SessionOwner, public ClientsApi {
                       std::string_view source) override;
 
  private:
+  void ResumePaused();
   void RunSlices();
   void LimitSockets();
   bool StaysOverLimit();

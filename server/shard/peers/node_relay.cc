@@ -191,9 +191,15 @@ void NodeRelay::SendPause(raft::NodeId to) {
   if (unpause_stamp_ != 0) relay_.Send(to, {RelayKind::kUnpause, unpause_stamp_});
   const int64_t left_ms = pause_.until_ms - static_cast<int64_t>(home_.monotonic_ms());
   if (left_ms <= 0) return;
-  const RelayKind kind = pause_.is_internal ? RelayKind::kOwnPause : RelayKind::kPause;
-  relay_.Send(to,
-              {kind, pause_stamp_, pause_.writes_only ? "write" : "all", std::to_string(left_ms)});
+  relay_.Send(to, {RelayKind::kPause, pause_stamp_, pause_.writes_only ? "write" : "all",
+                   std::to_string(left_ms)});
+}
+
+void NodeRelay::ShareHold(const MigrationHold& hold) {
+  OnHome([this, bytes = base::EncodeFields(hold)] {
+    UpdatePeers();
+    relay_.Broadcast({.kind = RelayKind::kHold, .value = bytes});
+  });
 }
 
 void NodeRelay::OnPause(const RelayMessage& message) {
@@ -205,8 +211,7 @@ void NodeRelay::OnPause(const RelayMessage& message) {
     if (message.number < pause_stamp_) return;
   } else {
     const int64_t left_ms = base::ParseNumber<int64_t>(message.value).value_or(0);
-    next = {now_ms + std::min(left_ms, INT64_MAX - now_ms), message.name == "write",
-            message.kind == RelayKind::kOwnPause};
+    next = {now_ms + std::min(left_ms, INT64_MAX - now_ms), message.name == "write"};
     pause_stamp_ = std::max(pause_stamp_, message.number);
   }
   if (pause_.until_ms <= now_ms) pause_ = {};
@@ -233,9 +238,12 @@ void NodeRelay::OnMessage(raft::NodeId from, const RelayMessage& message) {
     case RelayKind::kAnswer:
       return asker_.OnReply(from, message.number, std::string(message.value));
     case RelayKind::kPause:
-    case RelayKind::kOwnPause:
     case RelayKind::kUnpause:
       return OnPause(message);
+    case RelayKind::kHold:
+      if (const auto hold = base::DecodeKnownFields<MigrationHold>(message.value))
+        home_.clients().HoldWrites(*hold);
+      return;
     case RelayKind::kMonitors:
       return SetMonitored(from, message.number != 0);
     case RelayKind::kMonitorLine:

@@ -25,6 +25,7 @@ class NodeRelay final : public RelayApi {
   // Any thread.
   void Ask(uint32_t shard, Question question, Done done) override;
   void SharePause(const PauseState& pause) override;
+  void ShareHold(const MigrationHold& hold) override;
   void OnFrame(raft::NodeId from, std::string_view frame);
   // Passes a MONITOR line to the nodes that have such clients.
   void ShowToMonitors(std::string line);

@@ -60,7 +60,7 @@ class Order(case.Case):
         self.assertEqual(node.call("LPOP", "jobs"), b"job")
 
     def check_clients_that_leave_during_migrate(self, node: Server) -> None:
-        """MIGRATE pauses writes for a key that keeps changing."""
+        """MIGRATE holds up the writes to its key."""
         target, sent = self.deploy("--appendonly", "no").servers[0], 0
         node.call("RPUSH", "busy", bytes(8 << 20))
         with concurrent.futures.ThreadPoolExecutor(1) as pool:

@@ -15,7 +15,7 @@ namespace {
 
 class MigrateStage {
  public:
-  MigrateStage() : session_(node_.Connect(1)) {}
+  MigrateStage() : session_(node_.Connect(1)) { node_.timers.emplace(); }
 
   std::string Migrate(const std::vector<std::string_view>& more = {}) {
     std::vector<std::string_view> words = {"MIGRATE", "there", "7000", "k", "2", "500"};
@@ -40,7 +40,10 @@ class MigrateStage {
     answer(std::move(outcome));
     return call.commands;
   }
-  bool idle() const { return node_.on_partitions.empty() && node_.foreign.empty(); }
+  bool holds_writes() const { return !node_.holds.empty(); }
+  bool idle() const {
+    return node_.on_partitions.empty() && node_.foreign.empty() && !holds_writes();
+  }
   std::string TakeReply() { return session_.TakeLate(); }
 
  private:
@@ -62,6 +65,7 @@ TEST_CASE("migrate: a value that cannot be dumped is an error, and nothing is se
 TEST_CASE("migrate: a key that changes on its way goes once more before it is deleted") {
   MigrateStage stage;
   CHECK(stage.Migrate() == "");
+  CHECK(stage.holds_writes());
   CHECK(stage.Answer(":7\r\n") == std::vector<Words>{{"watch", "k"}});
   CHECK(stage.Answer(kValue) == std::vector<Words>{{"pttl", "k"}, {"dump", "k"}});
   CHECK(stage.AnswerThere({.refused = {}, .errors = {""}}) == std::vector<std::string>{kRestore});

@@ -100,6 +100,8 @@ class FakeNode final : ConfigApi,
   std::string forget_error;
   std::vector<std::pair<uint32_t, Deferred>> on_partitions;
   std::vector<std::pair<ForeignCall, std::function<void(ForeignOutcome)>>> foreign;
+  std::optional<std::vector<std::function<void()>>> timers;  // Without it, they run at once.
+  MigrationHolds holds;
   std::vector<LinkStatus> links;
   std::vector<SyncRequest> syncs;
   std::function<void(std::string error)> checkpoint;  // The one that runs.
@@ -242,11 +244,15 @@ class FakeNode final : ConfigApi,
   void PeerHealth(std::function<void(std::vector<PeerStatus>)> done) override { done({}); }
   void RebalanceStatus(Answer done) override { done(""); }
   void Defer(std::function<void()> task) override { task(); }
-  void After(int64_t, std::function<void()> task) override { task(); }
+  void After(int64_t, std::function<void()> task) override {
+    if (timers) return timers->push_back(std::move(task));
+    task();
+  }
   void SetActiveExpiry(bool) override {}
   void ForceCompression(bool) override {}
   void ForceTiering(bool, std::function<void()> done) override { done(); }
   void Pause(const PauseState&) override {}
+  void HoldWrites(const MigrationHold& hold) override { holds.Put(hold, /*now_ms=*/0); }
   void ShowToMonitors(const Command&, std::span<const std::string_view>, int,
                       std::string_view) override {}
   scripting::Engine& engine() override { return engine_; }
