@@ -18,19 +18,34 @@ constexpr size_t kDigestDigits = 16;
 // What the record says about a user. It is empty for one that does not exist.
 struct UserDigest {
   std::string rules;
+  std::string rights;
   std::set<std::string> logins;  // The rules "on" and "nopass", and the beginnings of hashes.
 };
 using UserDigests = std::map<std::string, UserDigest>;
 
 std::string LoginOf(std::string_view rule) { return std::string(rule.substr(0, kDigestDigits)); }
 
+// acl::User::Text has a user's logins first, and then the rights.
+std::string_view RightsIn(std::string_view rules) {
+  for (;;) {
+    const std::string_view rule = rules.substr(0, rules.find(' '));
+    if (rule != "on" && rule != "off" && rule != "nopass" && !rule.starts_with('#')) return rules;
+    base::TakePart(rules, ' ');
+  }
+}
+
+std::string_view LoginsIn(std::string_view rules) {
+  return rules.substr(0, rules.size() - RightsIn(rules).size());
+}
+
 // `rules` come from acl::User::Text.
 UserDigest DigestOfUser(std::string_view rules) {
   if (rules.empty()) return {};
-  UserDigest digest{acl::Sha256(rules).substr(0, kDigestDigits), {}};
-  for (const std::string_view rule : base::Split(rules, ' ')) {
-    if (rule == "on" || rule == "nopass" || rule.starts_with('#'))
-      digest.logins.insert(LoginOf(rule));
+  UserDigest digest{.rules = acl::Sha256(rules).substr(0, kDigestDigits),
+                    .rights = acl::Sha256(RightsIn(rules)).substr(0, kDigestDigits),
+                    .logins = {}};
+  for (const std::string_view rule : base::Split(LoginsIn(rules), ' ')) {
+    if (rule != "off") digest.logins.insert(LoginOf(rule));
   }
   return digest;
 }
@@ -39,33 +54,63 @@ UserDigests ParseUserRecord(std::string_view record) {
   UserDigests digests;
   for (const std::string_view line : base::Split(record, '\n')) {
     const std::vector<std::string_view> words = base::Split(line, ' ');
-    if (words.size() < 2) continue;
+    if (words.size() < 3) continue;
     UserDigest& digest = digests[std::string(words[0])];
     digest.rules = words[1];
-    for (size_t i = 2; i < words.size(); ++i) digest.logins.emplace(words[i]);
+    digest.rights = words[2];
+    for (size_t i = 3; i < words.size(); ++i) digest.logins.emplace(words[i]);
   }
   return digests;
 }
 
-// Returns nullopt if the stored user accepts no login that the edit has revoked. Otherwise it loses
-// those and gains the edit's new passwords, but keeps what commands have done to it.
-std::optional<std::string> WithLoginsOfEdit(std::string_view stored, const UserDigest& before,
-                                            std::string_view rules) {
-  if (rules.empty()) return "";
+// The stored user loses the logins that the edit has revoked, and then gains the edit's new
+// passwords. It keeps what commands have done to it. The result ends with a space.
+std::string LoginsAfterEdit(std::string_view stored, const UserDigest& before,
+                            std::string_view rules) {
   const UserDigest now = DigestOfUser(rules);
   const auto is_revoked = [&](const std::string& login) {
     return before.logins.contains(login) && !now.logins.contains(login);
   };
-  if (std::ranges::none_of(DigestOfUser(stored).logins, is_revoked)) return std::nullopt;
-  std::string merged = "off";  // Unless "on" follows.
-  for (const std::string_view rule : base::Split(stored, ' ')) {
-    if (!is_revoked(LoginOf(rule))) merged.append(" ").append(rule);
+  if (std::ranges::none_of(DigestOfUser(stored).logins, is_revoked))
+    return std::string(LoginsIn(stored));
+  std::string merged = "off ";  // Unless "on" follows.
+  for (const std::string_view rule : base::Split(LoginsIn(stored), ' ')) {
+    if (!is_revoked(LoginOf(rule))) merged.append(rule).append(" ");
   }
-  for (const std::string_view rule : base::Split(rules, ' ')) {
+  for (const std::string_view rule : base::Split(LoginsIn(rules), ' ')) {
     if (rule.starts_with('#') && !before.logins.contains(LoginOf(rule)))
-      merged.append(" ").append(rule);
+      merged.append(rule).append(" ");
   }
   return merged;
+}
+
+using Records = std::vector<UserDigests>;
+
+// Then that node has brought the same edit, and a command may have taken it back since.
+bool HasAnyNodeRecorded(const Records& records, const std::string& name, std::string_view rights) {
+  return std::ranges::any_of(records, [&](const UserDigests& record) {
+    const auto user = record.find(name);
+    return user != record.end() && user->second.rights == rights;
+  });
+}
+
+struct Edit {
+  const std::string& name;
+  const UserDigest& before;
+  std::string_view rules;
+};
+
+// For a stored user that commands have changed too.
+std::string MergeEdit(std::string_view stored, const Edit& edit, const Records& records) {
+  if (edit.rules.empty() || stored.empty()) return "";
+  std::string logins = LoginsAfterEdit(stored, edit.before, edit.rules);
+  // Without a password of the default user, perhaps nobody could log in any more.
+  if (edit.name == acl::kDefaultUser && logins.find('#') == std::string::npos)
+    logins = LoginsIn(stored);
+  const bool takes_rights =
+      DigestOfUser(stored).rights == edit.before.rights &&
+      !HasAnyNodeRecorded(records, edit.name, DigestOfUser(edit.rules).rights);
+  return logins.append(RightsIn(takes_rights ? edit.rules : stored));
 }
 
 bool IsOpenDefault(const ConfiguredUsers::value_type& user) {
@@ -78,7 +123,7 @@ DefinitionChange RecordOfUsers(const std::string& node, const ConfiguredUsers& u
   std::string record = "\n";
   for (const auto& [name, user] : users) {
     const UserDigest digest = DigestOfUser(user->Text());
-    record += name + " " + digest.rules;
+    record += name + " " + digest.rules + " " + digest.rights;
     for (const std::string& login : digest.logins) record += " " + login;
     record += "\n";
   }
@@ -94,7 +139,9 @@ UserEdits FollowConfiguredUsers(const DefinitionSet& present, const std::string&
   // An ACL file without any user may have been emptied by mistake.
   if (recorded != nullptr && users.size() == 1 && IsOpenDefault(*users.begin())) return {};
   UserEdits edits{.definitions = {std::move(record)}};
+  Records records;
   for (const std::string& name : present.NamesWith(kUserRecords)) {
+    records.push_back(ParseUserRecord(present.Find(name)->bytes));
     const std::string_view owner = std::string_view(name).substr(kUserRecords.size());
     if (owner != node && !is_member(owner)) edits.definitions.push_back({name, std::nullopt});
   }
@@ -116,10 +163,8 @@ UserEdits FollowConfiguredUsers(const DefinitionSet& present, const std::string&
                          DigestOfUser(stored->bytes).rules == before.rules;
     (follows ? edits.applied : edits.overridden).push_back(name);
     if (opens) continue;
-    auto bytes = follows ? rules : WithLoginsOfEdit(stored->bytes, before, rules);
-    // Without a password of the default user, perhaps nobody could log in any more.
-    if (bytes && (follows || name != acl::kDefaultUser || bytes->find(" #") != std::string::npos))
-      edits.definitions.push_back({defined, std::move(bytes)});
+    std::string bytes = follows ? rules : MergeEdit(stored->bytes, {name, before, rules}, records);
+    if (bytes != stored->bytes) edits.definitions.push_back({defined, std::move(bytes)});
   }
   return edits;
 }

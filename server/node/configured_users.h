@@ -2,9 +2,9 @@
 // must still count, or a revoked user could log in. Nodes cannot tell when it was edited, so each
 // records its configured users, and compares them at its next start.
 //
-//   definition users/<node id>   a line for each user: its name, a digest of its rules, "on" and
-//                                "nopass" if it has those, and the beginning of each password's
-//                                hash
+//   definition users/<node id>   a line for each user: its name, a digest of its rules, a digest of
+//                                its rights, "on" and "nopass" if it has those, and the beginning
+//                                of each password's hash
 #pragma once
 
 #include <functional>
@@ -28,8 +28,8 @@ struct UserEdits {
 };
 
 // An edited user replaces a stored one that no command has changed. Otherwise the command may be
-// the later change, so the edit counts only as far as it removes or disables the user, or revokes
-// or replaces passwords.
+// the later change, so the edit counts only as far as it removes or disables the user, revokes or
+// replaces passwords, or changes rights that commands have left alone.
 UserEdits FollowConfiguredUsers(const DefinitionSet& present, const std::string& node,
                                 const ConfiguredUsers& users,
                                 const std::function<bool(std::string_view node)>& is_member);

@@ -249,6 +249,27 @@ class PeerAccess(unittest.TestCase):
                 wait_until(lambda: [each for each in ("revoked", "old", "new") if lets_in(node, each)] == accepted,
                            WAIT_SECONDS, "the edit counts, and revives no password")
 
+    def test_an_edit_of_rights_counts_after_a_command_has_changed_the_password(self) -> None:
+        def restart(number: int, rights: str) -> server.Server:
+            node = self.seeded(number, *LOCKED, *app, rights)
+            self.settle()
+            call(node, "ACL", "SETUSER", "later")  # It follows the changes of the start.
+            return node
+
+        def rights_at(node: server.Server) -> bytes:
+            self.assertEqual([node.answers("AUTH", "app", each) for each in ("old", "new")], [None, "OK"])
+            (line,) = [each for each in call(node, "ACL", "LIST") if each.startswith(b"user app ")]
+            return line.split()[-1]
+
+        app = ("--user", "app", "on", ">old")
+        first, other = [self.seeded(number, *LOCKED, *app, "+@all") for number in range(2)]
+        self.settle()
+        call(first, "ACL", "SETUSER", "app", "<old", ">new")
+        first = restart(0, "+@read")
+        wait_until(lambda: rights_at(other) == b"+@read", WAIT_SECONDS, "the edit counts")
+        call(first, "ACL", "SETUSER", "app", "+@all")
+        self.assertEqual(rights_at(restart(1, "+@read")), b"+@all")  # It is the same edit.
+
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_a_grown_cluster_upgrades(self) -> None:
         self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes", program=RELEASED).start()
