@@ -66,7 +66,7 @@ inline DispatchOutcome KeyCommands::RunInOrder(const PreparedCommand& prepared,
   const Command& command = *prepared.command;
   const bool stale = state_.clustered() && !MayChangeKeys(command) && MayReadStale(command);
   const bool may_join = MayBatch(command) && !MayBlock(command, prepared.parsed.args) &&
-                        !sequencer_.PrefersCall(to.partition);
+                        !sequencer_.PrefersCall(to.partition) && !replies_.ignores_moved();
   if (may_join && IsWorthRun(to.partition, stale) && AddToRun(prepared, to))
     return DispatchOutcome::kSubmitted;
   if (sequencer_.Pass(to.partition, stale)) return RunAt(prepared, to);
@@ -335,11 +335,12 @@ DispatchOutcome KeyCommands::OnNotAdmitted(const PreparedCommand& prepared, cons
     return Fail(refusal);
   }
   if (admission == Admission::kLoading && !state_.clustered()) return Fail(kLoadingError);
-  if (admission != Admission::kMoved || Forwards(state_, session_)) return RunLater(prepared, to);
+  if (admission != Admission::kMoved || Forwards(state_, session_) || replies_.ignores_moved())
+    return RunLater(prepared, to);
   const std::string moved =
       state_.MovedError(to.slot, host.partition().leader(), session_.origin.encrypted);
   if (moved.empty()) return RunLater(prepared, to);
-  context_.stats.counters().moved.Add();
+  replies_.CountMoved(moved);
   return Fail(moved);
 }
 
@@ -470,6 +471,7 @@ PartitionCall KeyCommands::CallFor(const Command& command, Args args, uint32_t p
   SetCaller(call, CallerOf(state_, session_, MayReadStale(command)),
             MaySpan(state_, ScopeOf(state_, session_)));
   call.caller.slot_epoch = state_.partition_map.EpochOf(partition);
+  if (replies_.ignores_moved()) call.caller.forwards = true;
   return call;
 }
 

@@ -262,9 +262,14 @@ bool Replies::Inspect(const Command& command, Outcome& outcome) {
       status_.CloseAfterReply();  // The next connection may reach a node that has a leader.
     }
   }
-  if (outcome.status == Outcome::Status::kNotLeader) context_.stats.counters().moved.Add();
+  if (outcome.status == Outcome::Status::kNotLeader) CountMoved(outcome.reply);
   CountFailure(command, outcome.reply);
   return true;
+}
+
+void Replies::CountMoved(std::string_view error) {
+  context_.stats.counters().moved.Add();
+  redirects_.OnMoved(error, context_.state.time.monotonic_ms);
 }
 
 void Replies::Abandon() {

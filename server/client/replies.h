@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/client/redirect_loop.h"
 #include "server/client/session_status.h"
 #include "server/memory/client/reply_retry.h"
 #include "server/partition/execution/command_batch.h"
@@ -87,6 +88,9 @@ class Replies {
   void OnUnblocked(const PartitionCall& call, Outcome outcome);
   void OnGatesFailed(const GateError& error);
   void CountFailure(const Command& command, std::string_view reply);  // Of a command that has run.
+  void CountMoved(std::string_view error);
+  // Then its commands are forwarded. Without the relay, invalidations could not come back.
+  bool ignores_moved() const { return redirects_.is_stuck() && !session_.tracking.tracker; }
   // `undo` runs if the flush that is dispatched next fails. It may be null.
   void OnFailedFlush(std::function<void()> undo) { undo_flush_ = std::move(undo); }
 
@@ -111,6 +115,7 @@ class Replies {
   SessionStatus& status_;
   OutputQueue queue_;
   ReplyRetry retry_{context_, status_};
+  RedirectLoop redirects_;
   std::string joined_;  // For TakeFrom. A member, so that its memory is reused.
   std::function<void()> undo_flush_;
   size_t awaited_ = 0;

@@ -2,6 +2,7 @@
 
 #include "server/call/peer_commands.h"
 #include "tests/simulation/cluster/sim_cluster.h"
+#include "tests/simulation/scenarios/fleet.h"
 #include "tests/simulation/workloads/operator_tools.h"
 #include "tests/simulation/workloads/workloads.h"
 
@@ -99,6 +100,27 @@ TEST_CASE("replica: it drops the keys of a remote partition that has restarted e
   cluster.node(master.seat()).Pause(3 * kSecond);  // It next asks when the new log exists.
   write_and_await("new", 1);
   CHECK(cluster.violation() == "");
+}
+
+TEST_CASE(
+    "redirects: a client that ignores MOVED is served in the end, and one that polls is not") {
+  for (const char* threads : {"1", "2"}) {
+    Fleet fleet({.partitions = 2, .settings = {{"threads", threads}}});
+    fleet.Form();
+    fleet.Run(10 * kSecond);
+    Client client(fleet.cluster, fleet.Leader(1) % 3 + 1);
+    const Words write = {"APPEND", fleet.KeyOf(1), "+"};
+    const auto count_redirects = [&](size_t depth, Time pause) {
+      int count = 0;
+      for (; count < 600 && IsError(client.Pipeline(std::vector(depth, write)).back()); ++count)
+        fleet.Run(pause);
+      return count;
+    };
+    CHECK(count_redirects(/*depth=*/10, 20 * kMillisecond) == 600);
+    fleet.Run(5 * kSecond);
+    CHECK(count_redirects(/*depth=*/1, kMillisecond) < 600);
+    CHECK(client.Pipeline({write, {"GET", fleet.KeyOf(1)}}).back().text == "first++");
+  }
 }
 
 }  // namespace sim
