@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -32,39 +33,49 @@ bool HasFieldsToExpire(const Call& call, storage::Item& item) {
          item.hash().deadlines()->first() <= call.now_ms;
 }
 
-// Returns null if no field is left. Fields that exceed the log entry or the memory are deleted
-// later.
-storage::Item* ExpireDueFields(Call& call, const Call::Environment& environment, int database,
-                               storage::Item* item, const storage::HashedKey& key) {
-  storage::Hash& hash = item->hash();
-  const size_t bytes_left = call.LogBytesLeft();
-  size_t bytes = LoggedBytes(key.key);
-  CommandMemory memory(call);
-  const std::vector<std::string> due =
-      hash.deadlines()->DueBy(call.now_ms, [&](std::string_view field) {
-        bytes += LoggedBytes(field);
-        return bytes <= bytes_left && memory.AllowsGrowing({.used = 3 * bytes, .logged = bytes});
-      });
-  // Deleting the whole key needs no memory.
-  const bool deletes_key = memory.refused() && hash.deadlines()->size() == hash.size() &&
-                           hash.deadlines()->last() <= call.now_ms;
-  const size_t count = deletes_key ? hash.size() : due.size();
-  if (count == 0) return item;
-  const bool emptied = count == hash.size();
-  std::vector<std::string_view> effect = {deletes_key ? "del" : "hdel", key.key};
-  if (deletes_key) {
+// Returns null if no field is left. Without `fields` it deletes the whole key.
+storage::Item* ExpireFields(Call& call, const Call::Environment& environment, int database,
+                            storage::Item* item, const storage::HashedKey& key,
+                            std::span<const std::string> fields) {
+  const size_t count = fields.empty() ? item->hash().size() : fields.size();
+  const bool emptied = count == item->hash().size();
+  std::vector<std::string_view> effect = {fields.empty() ? "del" : "hdel", key.key};
+  if (fields.empty()) {
     call.db(database).Delete(key);
   } else {
     call.db(database).BeginChange(item, key);
-    for (const std::string& field : due) item->hash().Delete(field);
+    for (const std::string& field : fields) item->hash().Delete(field);
     call.db(database).EndChange(item, key);
-    effect.insert(effect.end(), due.begin(), due.end());
+    effect.insert(effect.end(), fields.begin(), fields.end());
   }
   if (environment.log != nullptr) environment.log->Log(database, effect);
   if (environment.counts != nullptr) environment.counts->expired_fields += count;
   call.Notify(KeyEvent::kHash, "hexpired", key.key, database);
   if (emptied) call.Notify(KeyEvent::kGeneric, "del", key.key, database);
   return emptied ? nullptr : item;
+}
+
+// Returns null if no field is left. Fields that would take too long, or exceed the log entry or the
+// memory, are deleted later.
+storage::Item* ExpireDueFields(Call& call, const Call::Environment& environment, int database,
+                               storage::Item* item, const storage::HashedKey& key) {
+  constexpr size_t kFieldsMax = 4096;
+  const storage::Hash& hash = item->hash();
+  const size_t bytes_left = call.LogBytesLeft();
+  size_t bytes = LoggedBytes(key.key);
+  size_t count = 0;
+  CommandMemory memory(call);
+  const std::vector<std::string> due =
+      hash.deadlines()->DueBy(call.now_ms, [&](std::string_view field) {
+        bytes += LoggedBytes(field);
+        return ++count <= kFieldsMax && bytes <= bytes_left &&
+               memory.AllowsGrowing({.used = 3 * bytes, .logged = bytes});
+      });
+  // Deleting the whole key needs no memory.
+  if (due.size() < hash.size() && hash.deadlines()->CountDue(call.now_ms) == hash.size() &&
+      LoggedBytes(key.key) <= bytes_left)
+    return ExpireFields(call, environment, database, item, key, {});
+  return due.empty() ? item : ExpireFields(call, environment, database, item, key, due);
 }
 
 }  // namespace
@@ -132,10 +143,22 @@ Call::FoundString Call::FindString(const storage::HashedKey& key) {
 Call::Found<storage::Hash> Call::FindHash(const storage::HashedKey& key) {
   const auto found =
       FindCollection<storage::Hash>(*this, key, storage::Type::kHash, &storage::Item::hash);
-  if (found.item == nullptr || !HasFieldsToExpire(*this, *found.item) || !memory().may_refuse())
-    return found;
-  reply.Error("OOM The server is still deleting the expired fields of this hash: try again");
-  return {.ok = false};
+  if (found.item == nullptr || !HasFieldsToExpire(*this, *found.item)) return found;
+  // Replicas repeat a write without a clock, so it must not meet an expired field.
+  std::set<std::string_view> named;
+  size_t bytes = LoggedBytes(key.key);
+  for (const std::string_view arg : args) {
+    const bool is_due = found.value->Deadline(arg).value_or(INT64_MAX) <= now_ms;
+    bytes += LoggedBytes(arg) * (is_due && named.insert(arg).second ? 2 : 1);
+  }
+  if (named.empty()) return found;
+  if (bytes > LogBytesLeft()) {
+    reply.Error(commands::kTooMuchAtOnce);
+    return {.ok = false};
+  }
+  const std::vector<std::string> fields(named.begin(), named.end());
+  if (ExpireFields(*this, environment_, database(), found.item, key, fields) == nullptr) return {};
+  return found;
 }
 
 Call::Found<storage::List> Call::FindList(const storage::HashedKey& key) {

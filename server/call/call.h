@@ -227,7 +227,8 @@ class Call {
     std::string_view value;  // Empty when absent.
   };
   FoundString FindString(const storage::HashedKey& key);
-  // Also fails while the hash has more expired fields than can be deleted at once.
+  // A hash may have more expired fields than can be deleted at once. On the leader, none of those
+  // is among the arguments afterwards. Commands on all fields must skip them.
   Found<storage::Hash> FindHash(const storage::HashedKey& key);
   Found<storage::List> FindList(const storage::HashedKey& key);
   Found<storage::Set> FindSet(const storage::HashedKey& key);

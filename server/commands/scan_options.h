@@ -57,7 +57,11 @@ void ReplyScan(Call& call, uint64_t cursor, CountedBulks& found);
 
 // HSCAN, SSCAN and ZSCAN. `find` is a function such as Call::FindHash. `add_value` gets the reply's
 // elements, the collection, and the value of a member if members have one.
-void ScanCollection(Call& call, Scanned scanned, auto find, const auto& add_value) {
+template <typename Value>
+void ScanCollection(Call& call, Scanned scanned,
+                    Call::Found<Value> (Call::*find)(const storage::HashedKey&),
+                    const auto& add_value,
+                    bool (*is_hidden)(const Call&, const Value&, std::string_view) = nullptr) {
   const std::optional<uint64_t> cursor = ParseCursor(call.args[2]);
   if (!cursor) return call.reply.Error(kInvalidCursor);
   const auto found = (call.*find)(call.Hash(call.args[1]));
@@ -69,6 +73,7 @@ void ScanCollection(Call& call, Scanned scanned, auto find, const auto& add_valu
   if (!options) return;
   const auto visit = [&](std::string_view member, const auto&... value) {
     if (!options->Matches(member)) return;
+    if (is_hidden != nullptr && is_hidden(call, *found.value, member)) return;
     bulks.Add(member);
     if (!options->names_only) add_value(bulks, *found.value, value...);
   };

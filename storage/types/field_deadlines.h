@@ -25,6 +25,9 @@ class FieldDeadlines {
   // The earliest and the latest. Must not be empty.
   int64_t first() const { return AtRank(0); }
   int64_t last() const { return AtRank(size() - 1); }
+  size_t CountDue(int64_t now_ms) const {
+    return by_time_.CountAtOrBelow(static_cast<double>(now_ms));
+  }
   // Stops before the first field that `takes` refuses.
   std::vector<std::string> DueBy(int64_t now_ms,
                                  base::FunctionRef<bool(std::string_view)> takes) const;

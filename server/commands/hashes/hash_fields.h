@@ -1,7 +1,7 @@
 // Commands on the expiry of hash fields.
 //
-// The leader expires fields by its clock and logs their deletion. Until then a follower keeps them
-// and hides them from its readers.
+// The leader expires fields by its clock and logs their deletion. Until then every replica hides
+// them from its readers.
 #pragma once
 
 #include <optional>
@@ -28,9 +28,9 @@ void HGetDel(Call& call);
 void HGetEx(Call& call);
 void HSetEx(Call& call);
 
-// Whether the hash has expired fields that this replica may not delete.
+// Whether the hash has expired fields that are not deleted yet.
 inline bool HasHiddenFields(const Call& call, const storage::Hash& hash) {
-  return !call.may_tidy() && !call.applying() && hash.deadlines() != nullptr &&
+  return !call.applying() && hash.deadlines() != nullptr &&
          hash.deadlines()->first() <= call.now_ms;
 }
 inline bool IsHiddenField(const Call& call, const storage::Hash& hash, std::string_view field) {

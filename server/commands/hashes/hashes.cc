@@ -3,6 +3,7 @@
 #include <cmath>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "server/call/call.h"
 #include "server/call/errors.h"
@@ -63,11 +64,46 @@ void ForEachShownField(const Call& call, const storage::Hash& hash,
 }
 
 size_t CountShownFields(const Call& call, const storage::Hash& hash) {
-  if (!HasHiddenFields(call, hash)) return hash.size();
-  size_t count = 0;
-  ForEachShownField(call, hash, [&count](std::string_view, std::string_view) { ++count; });
-  return count;
+  return hash.size() - (HasHiddenFields(call, hash) ? hash.deadlines()->CountDue(call.now_ms) : 0);
 }
+
+// Draws fields that have not expired.
+class ShownFields {
+ public:
+  using Take = base::FunctionRef<void(std::string_view, std::string_view)>;
+
+  ShownFields(Call& call, const storage::Hash& hash) : call_(call), hash_(hash), memory_(call) {}
+
+  size_t size() const { return size_; }
+  // Lists the fields if drawing would rarely hit one. Returns false after an error reply.
+  bool Prepare() {
+    if (size_ >= hash_.size() / 64) return true;
+    ForEachShownField(call_, hash_, [this](std::string_view field, std::string_view) {
+      if (memory_.AddTo(listed_, field)) listed_.emplace_back(field);
+    });
+    return memory_.Check();
+  }
+  void Draw(uint64_t random, Take take) const {
+    storage::IntegerBuffer digits;
+    if (!listed_.empty()) {
+      const std::string& field = listed_[random % listed_.size()];
+      return take(field, *hash_.Get(field, digits));
+    }
+    for (bool is_hidden = true; is_hidden; random = call_.Random()) {
+      hash_.Random(random, [&](std::string_view field, std::string_view value) {
+        is_hidden = IsHiddenField(call_, hash_, field);
+        if (!is_hidden) take(field, value);
+      });
+    }
+  }
+
+ private:
+  Call& call_;
+  const storage::Hash& hash_;
+  const size_t size_ = CountShownFields(call_, hash_);
+  CommandMemory memory_;
+  std::vector<std::string> listed_;
+};
 
 }  // namespace
 
@@ -147,7 +183,10 @@ void HLen(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   const storage::ItemHead* item = call.keyspace().has_cold_values() ? call.db().Find(key) : nullptr;
   if (item != nullptr && item->is_cold()) return ReplyLength(call, storage::Type::kHash);
-  ReplySize(call, call.FindHash(key));  // It also checks for expired fields.
+  const auto found = call.FindHash(key);
+  if (!found.ok) return;
+  const size_t count = found.value != nullptr ? CountShownFields(call, *found.value) : 0;
+  call.reply.Integer(static_cast<int64_t>(count));
 }
 
 void HDel(Call& call) {
@@ -221,8 +260,10 @@ void HIncrByFloat(Call& call) {
 }
 
 void HScan(Call& call) {
-  ScanCollection(call, Scanned::kHash, &Call::FindHash,
-                 [](CountedBulks& out, const auto&, std::string_view value) { out.Add(value); });
+  ScanCollection(
+      call, Scanned::kHash, &Call::FindHash,
+      [](CountedBulks& out, const auto&, std::string_view value) { out.Add(value); },
+      IsHiddenField);
 }
 
 void HRandField(Call& call) {
@@ -230,20 +271,22 @@ void HRandField(Call& call) {
   if (!request) return;
   const auto found = call.FindHash(call.Hash(call.args[1]));
   if (!found.ok) return;
-  if (found.value == nullptr) {
+  if (found.value == nullptr || CountShownFields(call, *found.value) == 0) {
     return request->has_count ? call.reply.Array(0) : call.reply.Null();
   }
 
   const storage::Hash& hash = *found.value;
-  const std::optional<size_t> size = SampleSize(call, *request, hash.size());
+  ShownFields fields(call, hash);
+  if (!fields.Prepare()) return;
+  const std::optional<size_t> size = SampleSize(call, *request, fields.size());
   if (!size) return;
   const bool pairs = request->with_values && call.reply.version() >= 3;
   const bool flat = request->with_values && !pairs;
   if (request->has_count) call.reply.Array(flat ? *size * 2 : *size);
   TakeSample(
-      call, *request, hash.size(),
-      [&hash](uint64_t random, const auto& take) { hash.Random(random, take); },
-      [&hash](const auto& take) { hash.ForEach(take); },
+      call, *request, fields.size(),
+      [&](uint64_t random, const auto& take) { fields.Draw(random, take); },
+      [&](const auto& take) { ForEachShownField(call, hash, take); },
       [&](std::string_view field, std::string_view value) {
         if (pairs) call.reply.Array(2);
         call.reply.Bulk(field);

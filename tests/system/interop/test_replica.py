@@ -49,7 +49,10 @@ class Replica(Case):
         self.eventually(lambda: ours.call("HGETALL", "h"), [b"kept", b"2"])
         self.assertEqual(ours.call("HMGET", "h", "gone", "kept"), [None, b"2"])
         self.assertEqual(ours.call("HTTL", "h", "FIELDS", 1, "gone"), [-2])
-        self.assertEqual(ours.call("HLEN", "h"), 2)
+        self.assertEqual(ours.call("HLEN", "h"), 1)
+        self.assertEqual(ours.call("HRANDFIELD", "h", -20), [b"kept"] * 20)
+        self.assertEqual(ours.call("HSCAN", "h", 0), [b"0", [b"kept", b"2"]])
+        self.assertEqual(master.info()["expired_subkeys"], "0")
         master.run("CLIENT UNPAUSE")
 
     def test_password(self) -> None:

@@ -117,9 +117,45 @@ TEST_CASE("command memory: expired fields are never visible") {
   node.Lead({"rpush", "names", "most"});
   const std::string last = "*->" + std::string(1000, 'f') + "99";
   CHECK(node.Lead({"sort", "names", "alpha", "get", last}) == "*1\r\n$-1\r\n");
-  std::string reply = "-OOM ";
-  for (int i = 0; i < 100 && reply.starts_with("-OOM "); ++i) reply = node.Lead({"hlen", "most"});
-  CHECK(reply == ":1\r\n");
+  CHECK(node.Lead({"hlen", "most"}) == ":1\r\n");
+}
+
+TEST_CASE("command memory: a hash works while many of its fields wait for their deletion") {
+  for (const size_t budget_bytes : {size_t{0}, SIZE_MAX / 4}) {
+    ShortOfMemory node;
+    Words fill = {"hsetex", "h", "px", "5", "fields", "80000"};
+    for (int i = 0; i < 80'000; ++i) fill.insert(fill.end(), {std::to_string(900'000 + i), "7"});
+    node.budget.bytes_max = SIZE_MAX / 4;
+    node.Lead(fill);
+    node.Lead({"hset", "h", "k", "v"});
+    Replica follower(2);
+    follower.Apply(node.log.Take());
+    node.now_ms += 10;
+    node.budget.bytes_max = budget_bytes;
+    for (const auto& [words, reply] : std::vector<std::pair<Words, std::string>>{
+             {{"hget", "h", "k"}, "$1\r\nv\r\n"},
+             {{"hget", "h", "979999"}, "$-1\r\n"},
+             {{"hlen", "h"}, ":1\r\n"},
+             {{"hkeys", "h"}, "*1\r\n$1\r\nk\r\n"},
+             {{"hrandfield", "h"}, "$1\r\nk\r\n"},
+             {{"hrandfield", "h", "5"}, "*1\r\n$1\r\nk\r\n"},
+             {{"hscan", "h", "0", "count", "99999", "novalues"},
+              "*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n"},
+             {{"hincrby", "h", "979998", "1"}, ":1\r\n"},
+             {{"hsetnx", "h", "979997", "1"}, ":1\r\n"},
+             {{"hdel", "h", "979996", "979996"}, ":0\r\n"},
+             {{"hpersist", "h", "fields", "1", "979995"}, "*1\r\n:-2\r\n"},
+             {{"hlen", "h"}, ":3\r\n"}}) {
+      CAPTURE(words[0]);
+      CHECK(node.Lead(words) == reply);
+      follower.Apply(node.log.Take());
+    }
+    const auto size_in = [](Replica& replica) {
+      return replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash("h"))->hash().size();
+    };
+    CHECK(size_in(node) > 3);
+    CHECK(size_in(follower) == size_in(node));
+  }
 }
 
 TEST_CASE("command memory: SPOP pops the whole count or nothing") {
