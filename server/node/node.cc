@@ -68,6 +68,8 @@ bool Node::Open(const Growth& growth) {
     return false;
   }
   if (!takeover_.Plan() || !storage_.Open()) return false;
+  if (const auto space = storage::SystemDisk().Space(storage_.path()))
+    config_.FitLogTo(space->capacity_bytes, storage_.logs());
 
   auto topology = std::make_shared<Topology>();
   topology->cluster_enabled = settings_.cluster_enabled;
@@ -166,13 +168,17 @@ void Node::OnTick(uint64_t monotonic_ms) {
 }
 
 void Node::PaceLog(uint64_t now_ms) {
-  if (now_ms - paced_ms_ < 1000) return;
+  constexpr uint64_t kWrittenInSecondBytesMax = uint64_t{2} << 30;
+  NodeLimits& limits = shards_.shared().limits;
+  const uint64_t interval_ms = limits.log_bytes_max < kWrittenInSecondBytesMax ? 0 : 1000;
+  if (!settings_.appendonly || now_ms - paced_ms_ < interval_ms) return;
   paced_ms_ = now_ms;
-  shards_.shared().limits.extra_log_bytes =
-      ExtraLogBytes(settings_, shards_.Sum(&ShardStats::keyspace_bytes), [this] {
-        const auto space = storage::SystemDisk().Space(storage_.path());
-        return space ? space->available_bytes : 0;
-      });
+  const auto space = storage::SystemDisk().Space(storage_.path());
+  if (!space) return;
+  const uint64_t free_bytes = space->available_bytes;
+  limits.extra_log_bytes =
+      ExtraLogBytes(settings_, shards_.Sum(&ShardStats::keyspace_bytes), free_bytes);
+  limits.log_bytes_max = LogBytesMax(settings_, free_bytes, storage_.logs());
 }
 
 bool Node::idle() const {

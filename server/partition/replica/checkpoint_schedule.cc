@@ -71,7 +71,9 @@ bool CheckpointSchedule::LogIsLong() {
     const raft::Index saved = std::min(newest().index, state_.executed());
     if (state_.executed() - saved > retention_.entries_max()) return true;
   }
-  return !retention_.FreeSegments(segment_bytes_max_ == 0 ? 0 : segment_bytes_max_ + extra);
+  if (segment_bytes_max_ == 0) return false;
+  const uint64_t fitting = limits_ == nullptr ? UINT64_MAX : limits_->log_bytes_max.load();
+  return !retention_.FreeSegments(std::min(segment_bytes_max_ + extra, fitting));
 }
 
 // Under an even load, the logs of all partitions become too long at the same time.

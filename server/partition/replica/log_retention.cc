@@ -148,7 +148,7 @@ void LogRetention::ReleaseLog() {
 // Partitions share log segments, so one that rarely writes, such as the control group, would pin
 // all newer segments. It therefore takes a checkpoint and keeps no tail.
 bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
-  if (log_ == nullptr || segment_bytes_max == 0) return true;
+  if (log_ == nullptr) return true;
   const storage::PartitionId id = state_.id();
   const raft::Index checkpoint = saver_->newest().index;
   if (log_->SegmentBytesAbove(id, checkpoint) > segment_bytes_max) return false;

@@ -127,6 +127,7 @@ struct NodeLimits {
   std::atomic<size_t> preserved_bytes = 0;    // By the captures of all running checkpoints.
   std::atomic<int> checkpoints_behind = 0;    // See CheckpointSaver::is_behind.
   std::atomic<uint64_t> extra_log_bytes = 0;  // See ExtraLogBytes.
+  std::atomic<uint64_t> log_bytes_max = UINT64_MAX;  // See LogBytesMax.
   // With maxmemory-process, a replica frees its keyspace before it loads the replacement.
   std::atomic<bool> has_process_limit = false;
 

@@ -1,6 +1,7 @@
 #include "server/platform/config/config.h"
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <cstddef>
 #include <filesystem>
@@ -444,6 +445,13 @@ void Config::FollowProfile(Profile profile) {
     SetValidValue(setting, std::string(value), configured_);
     if (OriginOf(setting) == Origin::kDefault) CopyValue(setting, configured_, settings_);
   }
+}
+
+// A log needs two segments, and frees only whole ones.
+void Config::FitLogTo(uint64_t disk_bytes, uint32_t logs) {
+  if (OriginOf(*FindSetting("wal-segment-size")) != Origin::kDefault || disk_bytes == 0) return;
+  const uint64_t bytes = std::bit_floor(std::max<uint64_t>(disk_bytes / 16 / logs, 1 << 20));
+  settings_.wal_segment_size = std::min(settings_.wal_segment_size, static_cast<int64_t>(bytes));
 }
 
 SettingValues Config::Configured() const {

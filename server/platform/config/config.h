@@ -70,6 +70,8 @@ class Config {
   std::string Adopt(std::string_view name, const std::optional<std::string>& value);
   // Takes the defaults that can drop keys from the cluster's profile instead of this node's.
   void FollowProfile(Profile profile);
+  // Lowers the default of wal-segment-size for a small file system.
+  void FitLogTo(uint64_t disk_bytes, uint32_t logs);
   // The shared settings that the file, the environment or the command line names, with the values
   // that they give. Only Rewrite changes them.
   SettingValues Configured() const;

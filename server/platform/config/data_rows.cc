@@ -44,11 +44,12 @@ std::vector<Setting> StorageRows() {
        "fails, unless it lacks memory. It is retried every 5 seconds."},
       {"wal-segment-size", When::kAtStart, "64mb",
        MemoryKind{&Settings::wal_segment_size, kMegabyte, kGigabyte},
-       "Size of one file of the write-ahead log."},
+       "Size of one file of the write-ahead log. Unless it is set, it is smaller on a small disk."},
       {"checkpoint-wal-size", When::kAnyTime, "256mb",
        MemoryKind{&Settings::checkpoint_wal_size, kMegabyte, INT64_MAX},
        "Log written since the last checkpoint, over all partitions, that triggers the next. Unless "
-       "it is set, it grows to twice the data, up to fourfold."},
+       "it is set, it grows to twice the data, up to fourfold. A log that is larger than the free "
+       "disk triggers one too."},
       {"wal-memory-size", When::kAnyTime, "0", MemoryKind{&Settings::wal_memory_size, 0, INT64_MAX},
        "Memory for log entries, over all partitions and besides `maxmemory`. 0 means an eighth of "
        "`maxmemory`, from 32mb to 1gb, or 256mb without `maxmemory`, but at most an eighth of "

@@ -83,6 +83,24 @@ TEST_CASE("disk: on a full one reads go on and writes are refused, until there i
   CheckAll(later, acknowledged);
 }
 
+TEST_CASE("disk: with the defaults, a little data can be overwritten for ever on a small one") {
+  TinyDisk disk("100m");
+  if (!disk.mounted()) return;
+  std::filesystem::create_directory(disk.data());
+  ServerProcess server({.port = 0, .directory = disk.data(), .arguments = {}});
+  REQUIRE(server.WaitReady());
+  Client client(server.port());
+  const auto value_of = [](int i) { return std::to_string(i) + std::string(100'000, 'v'); };
+  constexpr int kWrites = 2000;
+  // A fast writer may outrun a checkpoint, and is then refused until that has ended.
+  for (int i = 1; i <= kWrites; ++i)
+    REQUIRE(WaitFor([&] { return client.Call({"SET", "key", value_of(i)}) == "OK"; }));
+  CHECK(client.Call({"SAVE"}) == "OK");
+  Restart(server);
+  Client later(server.port());
+  REQUIRE(WaitFor([&] { return later.Call({"GET", "key"}) == value_of(kWrites); }));
+}
+
 TEST_CASE("btrfs: a full disk refuses writes instead of keeping clients waiting") {
   TinyDisk disk(TinyDisk::Btrfs{"96m"});
   if (!disk.mounted()) return;

@@ -7,8 +7,7 @@
 TEST_CASE("log pacing: the log follows the data, within the disk and unless its size is set") {
   server::Config config = server::Config::Load({}).value();
   const auto extra_mb = [&](uint64_t data_mb, uint64_t free_mb) {
-    return server::ExtraLogBytes(config.settings(), data_mb << 20, [=] { return free_mb << 20; }) >>
-           20;
+    return server::ExtraLogBytes(config.settings(), data_mb << 20, free_mb << 20) >> 20;
   };
   CHECK(extra_mb(100, 50'000) == 0);
   CHECK(extra_mb(400, 50'000) == 800 - 256);
