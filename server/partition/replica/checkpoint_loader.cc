@@ -6,6 +6,7 @@
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/counted_reader.h"
 #include "storage/disk/failpoint.h"
+#include "storage/tier/checkpoint/spill.h"
 #include "storage/tier/checkpoint/tiered_store.h"
 #include "storage/tier/keyspace/compressor.h"
 
@@ -15,8 +16,11 @@ namespace {
 // Builds the keyspace as long as it fits. After that it only measures the remaining rows.
 class BoundedLoad {
  public:
-  BoundedLoad(LoadedCheckpoint& out, const LoadTerms& terms)
+  BoundedLoad(LoadedCheckpoint& out, const LoadTerms& terms, storage::CheckpointStore& store,
+              storage::PartitionId id)
       : out_(out),
+        tier_(terms.is_tiered ? store.tiered() : nullptr),
+        id_(id),
         drops_keys_(terms.drops_keys),
         loader_(std::make_unique<storage::Loader>(*out.keyspace)),
         reservation_(terms.memory, base::MemoryUse::kReplica) {}
@@ -25,15 +29,16 @@ class BoundedLoad {
     const uint64_t size = row.is_whole() ? row.value.size() : row.size;
     if (row.offset == 0) NoteLargeKey(out_.largest, row.database, row.key, size);
     if (!loader_) {
-      if (row.offset == 0) out_.needed_bytes += row.key.size() + size / gain_;
+      const bool may_spill = tier_ != nullptr && size > storage::kResidentValueBytes;
+      if (row.offset == 0) out_.needed_bytes += row.key.size() + (may_spill ? 0 : size / gain_);
       return {};
     }
     if (is_dropping_ && row.offset != 0) return {};
     if (storage::Compressor* compressor = out_.keyspace->compressor()) compressor->CatchUp();
-    const uint64_t total =
-        out_.keyspace->memory_bytes() + std::max<uint64_t>(size, loader_->unfinished_bytes());
+    const uint64_t row_bytes = std::max<uint64_t>(size, loader_->unfinished_bytes());
     const bool may_drop = drops_keys_ && row.database != storage::kLedgerDatabase;
-    const bool fits = total <= reservation_.bytes() + kStepBytes || Reserve(total, may_drop);
+    bool fits = HasRoomFor(row_bytes, may_drop);
+    if (!fits && Spill()) fits = HasRoomFor(row_bytes, may_drop);
     is_dropping_ = !fits && may_drop;
     if (is_dropping_) {
       ++out_.dropped_keys;
@@ -42,6 +47,7 @@ class BoundedLoad {
       return {};
     }
     if (!fits) {
+      const uint64_t total = out_.keyspace->memory_bytes() + row_bytes;
       out_.needed_bytes = total + kClientBytes;
       if (const size_t saved = out_.keyspace->tally().saved_bytes; saved != 0)
         gain_ = 2 + saved / total;
@@ -58,7 +64,9 @@ class BoundedLoad {
   static constexpr size_t kStepBytes = 256 << 10;
   static constexpr size_t kClientBytes = 2 << 20;  // Loading leaves them free.
 
-  bool Reserve(size_t total, bool may_drop) {
+  bool HasRoomFor(size_t row_bytes, bool may_drop) {
+    const size_t total = out_.keyspace->memory_bytes() + row_bytes;
+    if (total <= reservation_.bytes() + kStepBytes) return true;
     if (may_drop && total >= refused_bytes_) return false;  // A refusal purges, which is slow.
     // A collection may outgrow its encoding. That part has been written already.
     reservation_.Settle();
@@ -68,7 +76,23 @@ class BoundedLoad {
     return grant == base::Grant::kYes;
   }
 
+  // A checkpoint from before tiering has the values in its rows. A spill visits all keys, so it
+  // needs enough values. Returns true if it has freed memory.
+  bool Spill() {
+    storage::Keyspace& keyspace = *out_.keyspace;
+    const size_t before = keyspace.memory_bytes();
+    if (tier_ == nullptr || keyspace.tally().unplaced_bytes() <= kStepBytes + before / 32)
+      return false;
+    const bool is_done = storage::SpillLoadedValues(keyspace, *tier_, id_).has_value();
+    if (!is_done || keyspace.memory_bytes() >= before) tier_ = nullptr;
+    reservation_.ShrinkTo(keyspace.memory_bytes());
+    refused_bytes_ = SIZE_MAX;
+    return keyspace.memory_bytes() < before;
+  }
+
   LoadedCheckpoint& out_;
+  storage::TieredStore* tier_;  // Null: all values stay in memory.
+  const storage::PartitionId id_;
   const bool drops_keys_;
   bool is_dropping_ = false;
   size_t gain_ = 1;  // Of compression, rounded up.
@@ -85,6 +109,7 @@ void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done, LoadTer
   const storage::AccessClock* clock = state_.keyspace().access_clock();
   const storage::AccessClock now = clock == nullptr ? storage::AccessClock() : *clock;
   terms.compresses = state_.keyspace().compressor() != nullptr;
+  terms.is_tiered = state_.keyspace().rates().memory_per_disk_byte != 0;
   ++shared_->loads;
   executor_.Run([loaded, store = store_, id = state_.id(), now, terms = std::move(terms),
                  shared = shared_] { *loaded = Read(*store, id, now, terms, *shared); },
@@ -112,7 +137,7 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   keyspace->set_master_position(info.master_position);
   LoadedCheckpoint loaded{.keyspace = std::move(keyspace), .snapshot = info.snapshot};
   terms.drops_keys = terms.drops_keys && info.master_position.empty();
-  BoundedLoad loader(loaded, terms);
+  BoundedLoad loader(loaded, terms, store, id);
   uint64_t keys = 0;
   while (true) {
     auto row = (*reader)->Next();

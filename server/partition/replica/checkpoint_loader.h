@@ -29,7 +29,9 @@ struct LoadTerms {
   base::BudgetRef memory;
   Omissions omissions = {};
   bool drops_keys = false;  // Those that do not fit, instead of failing.
-  bool compresses = false;  // Load sets it if the present keyspace does.
+  // Load sets these two as the present keyspace has them.
+  bool compresses = false;
+  bool is_tiered = false;
 };
 
 class CheckpointLoader {

@@ -1,5 +1,6 @@
 #include "storage/tier/checkpoint/spill.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "storage/checkpoint/capture.h"
@@ -68,6 +69,25 @@ Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& sto
   for (const Relocation& relocation : writer.TakeRelocations()) {
     tier.AddFile(relocation.file);
     tier.DropSpilled(relocation.database, {relocation.key, relocation.hash}, relocation.to);
+  }
+  return {};
+}
+
+Status SpillLoadedValues(Keyspace& keyspace, TieredStore& store, PartitionId partition) {
+  constexpr size_t kKeysMax = 1 << 16;
+  size_t count = 1024;  // It grows as the memory is freed.
+  for (const int database : keyspace.databases_in_use()) {
+    if (database == kLedgerDatabase) continue;
+    uint64_t cursor = 0;
+    do {
+      SpilledKeys keys;
+      cursor = keyspace.database(database).Scan(cursor, count, [&](const ItemHead& item) {
+        if (!item.is_placed() && IsMovable(item)) keys.emplace(database, item.key());
+      });
+      if (keys.empty()) continue;
+      if (Status status = SpillValues(keyspace, keys, store, partition); !status) return status;
+      count = std::min(2 * count, kKeysMax);
+    } while (cursor != 0);
   }
   return {};
 }

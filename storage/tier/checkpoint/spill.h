@@ -21,4 +21,8 @@ using SpilledKeys = std::set<KeyName>;
 Status SpillValues(Keyspace& keyspace, const SpilledKeys& keys, TieredStore& store,
                    PartitionId partition);
 
+// The same for all keys, a few at a time. It needs little memory, and keeps files without values,
+// so it suits a checkpoint that is being loaded.
+Status SpillLoadedValues(Keyspace& keyspace, TieredStore& store, PartitionId partition);
+
 }  // namespace storage
