@@ -141,7 +141,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
                               : SumOverShards(shards_, &ShardMemory::log_bytes) +
                                     (idle() ? 0 : HolesOf(allocator_) / 2),
        .freeable_bytes = Excess(data + sample.waste, kept),
-       .value_room_bytes = settings.tiering == TieringMode::kYes ? value_room : 0});
+       .value_room_bytes = settings.tiering == TieringMode::kYes ? value_room : 0,
+       .excess_data_bytes = Excess(data, budget_.lasting_bytes())});
   const bool is_short = resident > limit || budget < limit / 4;
   if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
   warned_ms_ = now_ms;

@@ -131,7 +131,14 @@ uint64_t ReservedMemory::LimitFor(base::MemoryUse use) const {
 // A full store cannot make room for a script's heap and undo log. They are freed when the script
 // ends, so they may take a part of the margin that the limit leaves in the container or machine.
 uint64_t ReservedMemory::OverdraftFor(const Request& request) const {
-  if (request.waits || conditions_.evicts) return 0;
+  if (conditions_.evicts) return 0;
+  // A store whose limit was lowered below its data keeps the room for work of one that is just
+  // full.
+  if (IsTemporary(request.use) && conditions_.excess_data_bytes > conditions_.limit / 24) {
+    return std::min(conditions_.excess_data_bytes,
+                    LimitFor(base::MemoryUse::kReplica) - conditions_.limit);
+  }
+  if (request.waits) return 0;
   const uint64_t margin =
       Excess(static_cast<uint64_t>(conditions_.available_bytes), conditions_.limit);
   const uint64_t most = std::min(margin / 2, conditions_.limit / 16);

@@ -25,7 +25,8 @@ class ReservedMemory : public base::MemoryBudget {
     bool evicts = false;
     uint64_t transient_bytes = 0;  // Unreserved memory that will probably be freed soon.
     uint64_t freeable_bytes = UINT64_MAX / 4;  // The most that dropping and evicting can free.
-    uint64_t value_room_bytes = 0;  // With tiering, what can be free without any eviction.
+    uint64_t value_room_bytes = 0;   // With tiering, what can be free without any eviction.
+    uint64_t excess_data_bytes = 0;  // Beyond the lasting budget for keys.
   };
   struct Totals {
     uint64_t held = 0;

@@ -179,6 +179,14 @@ def add_deadlines(nodes: Nodes) -> None:
     raise RuntimeError("no deadline was refused")
 
 
+def read_above_a_lower_limit(nodes: Nodes) -> None:
+    nodes.call("HSET", "page", "body", "b" * 200_000)
+    nodes.copy("page", nodes.bytes // 2 // 200_000)
+    nodes.call("CONFIG", "SET", "maxmemory-process", nodes.bytes * 3 // 8)
+    wait_until(lambda: is_refusal(nodes.send([("SET", "more", 1)])[0]), nodes.options.timeout, "the limit applies")
+    expect(nodes.run([("HGET", "page", "body")] * 3), [b"b" * 200_000] * 3, "large reads")
+
+
 def refuse_whole_units(nodes: Nodes) -> None:
     nodes.run([("SET", "value", "v" * MB), ("SET", "kept", 1)])
     reads = [("GET", "value")] * nodes.options.limit_mb
@@ -398,6 +406,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "small_follower": (write_beside_a_small_follower, STORE),
     "small_growth": (grow_in_small_steps, STORE),
     "deadlines": (add_deadlines, STORE),
+    "lower_limit": (read_above_a_lower_limit, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),

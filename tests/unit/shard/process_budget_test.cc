@@ -85,6 +85,20 @@ TEST_CASE("process budget: a passing buffer stops a store's growth, but not its 
   CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
 }
 
+TEST_CASE("process budget: a large request that fits refuses no other write of a store") {
+  ModelProcess process;
+  process.evicts = false;
+  process.sample.data = 350 * kMb;
+  process.Run(1);
+  process.sample.temporary = process.sample.promised = 125 * kMb;
+  process.Run(10);
+  CHECK(process.bytes < process.sample.data);
+  CHECK(process.budget.StoreBytes(process.sample) > process.sample.data + 40 * kMb);
+  process.sample.data += 10 * kMb;  // The limit is reached.
+  process.Run(1);
+  CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
+}
+
 TEST_CASE("process budget: the copies of a checkpoint do not evict the rest") {
   ModelProcess process;
   process.Run(1);
