@@ -152,6 +152,9 @@ class SharedLog {
   // the tail. That entry retains all of them, whichever partitions fill them.
   uint64_t SegmentBytesAbove(PartitionId partition, raft::Index index) const;
 
+  uint64_t segment_bytes() const { return target_->segment_bytes; }
+  uint64_t segments() const { return tail_segment_ + 1 - oldest_segment_; }
+
   // Returns the unused segments. A worker must remove them in order with Disk::Remove.
   std::vector<std::string> TakeObsoleteSegments();
 

@@ -128,7 +128,7 @@ bool PartitionHost::HasNothingToWaitFor() const {
   return HasStableLeader(state()) && membership_.idle() && partition_.idle() && deferred_.idle() &&
          !snapshots_.transferring() && !snapshots_.checkpoint_wanted() && !checkpoints_.running() &&
          !checkpoints_.waiting() && !recovery_.rebuilding() && !shortage().WantsTick() &&
-         !driver_.delays_stored() && !verifier_.running() && !verifier_.digesting() &&
+         !driver_.wants_ticks() && !verifier_.running() && !verifier_.digesting() &&
          (slots_.idle() || !state().IsLeader());
 }
 
@@ -141,7 +141,7 @@ bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
 
 bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
   if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring() ||
-      shortage().WantsTick() || driver_.delays_stored())
+      shortage().WantsTick() || driver_.wants_ticks())
     return true;
   return core().WantsTick(monotonic_ms) || (state().serving() && !slots_.idle());
 }

@@ -54,6 +54,7 @@ void RaftDriver::Tick(uint64_t monotonic_ms) {
   state_.replica().Tick(state_.monotonic_ms());
   entry_.FollowLog();
   ReportStored();
+  if (held_commit_ != 0) status_.RequestFlush();
   // Without leadership or disk space, a reply could wait indefinitely.
   if (!state_.IsLeader() || partition_.admission().disk_full()) gates_.FailUndecided();
 }
@@ -153,7 +154,7 @@ bool RaftDriver::HasRoomFor(const raft::Entry& entry) {
 // Writers wait for a checkpoint as they would for a slow log, wherever they are connected.
 bool RaftDriver::HoldsReplies() const {
   constexpr uint64_t kHeldMsMax = 100;
-  return IsBehind() && state_.replica().IsServing() &&
+  return (IsBehind() || retention_.CrowdsDisk()) && state_.replica().IsServing() &&
          state_.monotonic_ms() < opened_ms_ + kHeldMsMax;
 }
 

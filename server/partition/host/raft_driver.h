@@ -35,7 +35,8 @@ class RaftDriver final : public raft::StateMachine {
   void OnMessage(raft::NodeId from, const raft::Message& message);
   void Tick(uint64_t monotonic_ms);
   void OnStored(uint64_t write_id);
-  bool delays_stored() const { return stored_id_ != 0; }  // It needs ticks. See ApplyPace.
+  // It delays a report (ApplyPace) or replies.
+  bool wants_ticks() const { return stored_id_ != 0 || held_commit_ != 0; }
   void Flush();  // Seals, then lets the replica store, send and apply.
   // Releases entries from memory. Call it after Flush, once the replica has started.
   void TrimWindow();

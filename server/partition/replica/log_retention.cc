@@ -116,6 +116,7 @@ LogRetention::LogRetention(HostStatus& status, Partition& partition,
     : status_(status),
       partition_(partition),
       log_(environment.log),
+      limits_(environment.limits),
       saver_(saver),
       membership_(membership),
       kept_log_bytes_(options.kept_log_bytes),
@@ -156,6 +157,15 @@ bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
   const bool keeps_old = log_->SegmentBytesAbove(id, 0) > segment_bytes_max;
   if (keeps_old && log_->FirstIndex(id) <= needless) log_->Release(id, needless);
   return true;
+}
+
+bool LogRetention::CrowdsDisk() const {
+  constexpr uint64_t kBurstBytes = 16 << 20;
+  if (log_ == nullptr || limits_ == nullptr) return false;
+  const uint64_t free_bytes = limits_->log_bytes_max.load(std::memory_order_relaxed);
+  const uint64_t segment_bytes = log_->segment_bytes();
+  return free_bytes < 2 * segment_bytes + kBurstBytes &&
+         log_->segments() * segment_bytes > 2 * free_bytes;
 }
 
 // The transfer may use a newer checkpoint. The hold then keeps slightly more than needed.

@@ -106,6 +106,10 @@ class LogRetention {
   // Enforces HostLiveOptions::segment_bytes_max. Returns false if that needs a new checkpoint.
   [[nodiscard]] bool FreeSegments(uint64_t segment_bytes_max);
 
+  // Whether the shard's log is about to fill the disk, although checkpoints can free much of it.
+  // Once it is full, there may be no space for the record that releases it.
+  bool CrowdsDisk() const;
+
   LogSpool& spool() { return spool_; }
   // Without a log: the entries above this index are in the spool or in memory.
   raft::Index readable_after() const;
@@ -130,6 +134,7 @@ class LogRetention {
   Partition& partition_;
   PartitionState& state_ = partition_.state();
   storage::SharedLog* const log_;
+  const NodeLimits* const limits_;
   const CheckpointSaver* const saver_;
   const GroupMembership& membership_;
   const uint64_t kept_log_bytes_;

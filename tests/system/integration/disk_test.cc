@@ -92,9 +92,7 @@ TEST_CASE("disk: with the defaults, a little data can be overwritten for ever on
   Client client(server.port());
   const auto value_of = [](int i) { return std::to_string(i) + std::string(100'000, 'v'); };
   constexpr int kWrites = 2000;
-  // A fast writer may outrun a checkpoint, and is then refused until that has ended.
-  for (int i = 1; i <= kWrites; ++i)
-    REQUIRE(WaitFor([&] { return client.Call({"SET", "key", value_of(i)}) == "OK"; }));
+  for (int i = 1; i <= kWrites; ++i) REQUIRE(client.Call({"SET", "key", value_of(i)}) == "OK");
   CHECK(client.Call({"SAVE"}) == "OK");
   Restart(server);
   Client later(server.port());
