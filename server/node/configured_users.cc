@@ -25,11 +25,17 @@ using UserDigests = std::map<std::string, UserDigest>;
 
 std::string LoginOf(std::string_view rule) { return std::string(rule.substr(0, kDigestDigits)); }
 
-// acl::User::Text has a user's logins first, and then the rights.
+bool IsLogin(std::string_view rule) {
+  return rule == "on" || rule == "nopass" || rule.starts_with('#');
+}
+
+// acl::User::Text has a user's flags and passwords first, and then the rights.
 std::string_view RightsIn(std::string_view rules) {
   for (;;) {
     const std::string_view rule = rules.substr(0, rules.find(' '));
-    if (rule != "on" && rule != "off" && rule != "nopass" && !rule.starts_with('#')) return rules;
+    if (!IsLogin(rule) && rule != "off" && rule != "sanitize-payload" &&
+        rule != "skip-sanitize-payload")
+      return rules;
     base::TakePart(rules, ' ');
   }
 }
@@ -45,7 +51,7 @@ UserDigest DigestOfUser(std::string_view rules) {
                     .rights = acl::Sha256(RightsIn(rules)).substr(0, kDigestDigits),
                     .logins = {}};
   for (const std::string_view rule : base::Split(LoginsIn(rules), ' ')) {
-    if (rule != "off") digest.logins.insert(LoginOf(rule));
+    if (IsLogin(rule)) digest.logins.insert(LoginOf(rule));
   }
   return digest;
 }
@@ -84,15 +90,11 @@ std::string LoginsAfterEdit(std::string_view stored, const UserDigest& before,
   return merged;
 }
 
-using Records = std::vector<UserDigests>;
-
-// Then that node has brought the same edit, and a command may have taken it back since.
-bool HasAnyNodeRecorded(const Records& records, const std::string& name, std::string_view rights) {
-  return std::ranges::any_of(records, [&](const UserDigests& record) {
-    const auto user = record.find(name);
-    return user != record.end() && user->second.rights == rights;
-  });
-}
+struct LaterRecord {  // Of another node, since this one's.
+  uint64_t revision = 0;
+  UserDigests users;
+};
+using Records = std::vector<LaterRecord>;
 
 struct Edit {
   const std::string& name;
@@ -100,16 +102,26 @@ struct Edit {
   std::string_view rules;
 };
 
+// Whether another node has brought the same rights, and a command has changed the user since.
+bool WasTakenBack(const Definition& stored, const Edit& edit, const Records& records) {
+  const std::string rights = DigestOfUser(edit.rules).rights;
+  return std::ranges::any_of(records, [&](const LaterRecord& record) {
+    const auto user = record.users.find(edit.name);
+    return record.revision < stored.revision && user != record.users.end() &&
+           user->second.rights == rights;
+  });
+}
+
 // For a stored user that commands have changed too.
-std::string MergeEdit(std::string_view stored, const Edit& edit, const Records& records) {
+std::string MergeEdit(const Definition& user, const Edit& edit, const Records& records) {
+  const std::string& stored = user.bytes;
   if (edit.rules.empty() || stored.empty()) return "";
   std::string logins = LoginsAfterEdit(stored, edit.before, edit.rules);
   // Without a password of the default user, perhaps nobody could log in any more.
   if (edit.name == acl::kDefaultUser && logins.find('#') == std::string::npos)
     logins = LoginsIn(stored);
   const bool takes_rights =
-      DigestOfUser(stored).rights == edit.before.rights &&
-      !HasAnyNodeRecorded(records, edit.name, DigestOfUser(edit.rules).rights);
+      DigestOfUser(stored).rights == edit.before.rights && !WasTakenBack(user, edit, records);
   return logins.append(RightsIn(takes_rights ? edit.rules : stored));
 }
 
@@ -141,7 +153,9 @@ UserEdits FollowConfiguredUsers(const DefinitionSet& present, const std::string&
   UserEdits edits{.definitions = {std::move(record)}};
   Records records;
   for (const std::string& name : present.NamesWith(kUserRecords)) {
-    records.push_back(ParseUserRecord(present.Find(name)->bytes));
+    const Definition& other = *present.Find(name);
+    if (recorded != nullptr && other.revision > recorded->revision)
+      records.push_back({other.revision, ParseUserRecord(other.bytes)});
     const std::string_view owner = std::string_view(name).substr(kUserRecords.size());
     if (owner != node && !is_member(owner)) edits.definitions.push_back({name, std::nullopt});
   }
@@ -163,7 +177,7 @@ UserEdits FollowConfiguredUsers(const DefinitionSet& present, const std::string&
                          DigestOfUser(stored->bytes).rules == before.rules;
     (follows ? edits.applied : edits.overridden).push_back(name);
     if (opens) continue;
-    std::string bytes = follows ? rules : MergeEdit(stored->bytes, {name, before, rules}, records);
+    std::string bytes = follows ? rules : MergeEdit(*stored, {name, before, rules}, records);
     if (bytes != stored->bytes) edits.definitions.push_back({defined, std::move(bytes)});
   }
   return edits;

@@ -265,8 +265,9 @@ class PeerAccess(unittest.TestCase):
         first, other = [self.seeded(number, *LOCKED, *app, "+@all") for number in range(2)]
         self.settle()
         call(first, "ACL", "SETUSER", "app", "<old", ">new")
-        first = restart(0, "+@read")
-        wait_until(lambda: rights_at(other) == b"+@read", WAIT_SECONDS, "the edit counts")
+        for rights in "+@write", "+@all", "+@read":
+            first = restart(0, rights)
+            wait_until(lambda: rights_at(other) == rights.encode(), WAIT_SECONDS, "the edit counts")
         call(first, "ACL", "SETUSER", "app", "+@all")
         self.assertEqual(rights_at(restart(1, "+@read")), b"+@all")  # It is the same edit.
 
