@@ -257,7 +257,9 @@ bool Dispatcher::Reject(const Command* command, std::string_view error) {
 
 // Holds the session if it returns true.
 inline bool Dispatcher::MustWait(const Command& command, Args args) {
-  if (state_.pauses_clients() && IsPaused(context_.services, session_, command, args)) {
+  is_paused_ =
+      state_.pauses_clients() && IsPaused(context_.services, session_, command, args, is_paused_);
+  if (is_paused_) {
     status_.Add(Hold::kPause);
     return true;
   }

@@ -48,34 +48,35 @@ bool MayWrite(SharedScripts& scripts, const Command& command, const Arguments& a
   return command.Has(kWrite | kMayReplicate);
 }
 
-// A script may write keys that it has not declared.
-bool MayWriteMigratingKey(Services& services, const Command& command, Args args,
-                          std::optional<int> database) {
-  if (!MayChangeKeys(command) || !MayWrite(services.scripts.shared(), command, args)) return false;
-  if (command.Has(kNamesDatabase)) database.reset();
-  bool is_held = IsScript(command) || command.Has(kAllKeys);
-  (void)ForEachKey(command, args, [&](std::string_view key) {
-    is_held = is_held || services.state.migrations.Covers(database, discovery::SlotOf(key));
-  });
-  return is_held;
-}
-
+// A script may write keys that it has not declared, so it waits for any migration. It does so only
+// once, because the migrations of several clients may overlap without end.
 bool WaitsForMigration(Services& services, const Session& session, const Command& command,
-                       Args args) {
-  if (services.state.migrations.empty()) return false;
+                       Args args, bool has_waited) {
+  const MigrationHolds& holds = services.state.migrations;
+  if (holds.empty()) return false;
+  const auto waits = [&](const Command& each, Args its_args, std::optional<int> database) {
+    if (!MayChangeKeys(each) || !MayWrite(services.scripts.shared(), each, its_args)) return false;
+    if (IsScript(each) || each.Has(kNamesDatabase)) database.reset();
+    bool is_held = !has_waited && (IsScript(each) || each.Has(kAllKeys));
+    (void)ForEachKey(each, its_args, [&](std::string_view key) {
+      is_held = is_held || holds.Covers(database, discovery::SlotOf(key));
+    });
+    return is_held;
+  };
   if (command.verb() != Verb::kExec)
-    return !session.multi.open && MayWriteMigratingKey(services, command, args, session.database);
+    return !session.multi.open && waits(command, args, session.database);
   return std::ranges::any_of(session.multi.queued, [&](const QueuedCommand& queued) {
     const std::vector<std::string_view> its_args(queued.args.begin(), queued.args.end());
-    return MayWriteMigratingKey(services, *queued.command, its_args, std::nullopt);
+    return waits(*queued.command, its_args, std::nullopt);
   });
 }
 
 }  // namespace
 
-bool IsPaused(Services& services, const Session& session, const Command& command, Args args) {
+bool IsPaused(Services& services, const Session& session, const Command& command, Args args,
+              bool has_waited) {
   if (session.origin.sentinel || session.is_replica()) return false;
-  if (WaitsForMigration(services, session, command, args)) return true;
+  if (WaitsForMigration(services, session, command, args, has_waited)) return true;
   const PauseState& pause = services.state.pause;
   if (!pause.active()) return false;
   if (!pause.writes_only) return true;

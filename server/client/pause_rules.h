@@ -6,7 +6,9 @@
 
 namespace server {
 
-bool IsPaused(Services& services, const Session& session, const Command& command, Args args);
+// `has_waited`: the last call for this command has returned true.
+bool IsPaused(Services& services, const Session& session, const Command& command, Args args,
+              bool has_waited);
 
 // Whether the command may send messages to clients that lag; see NodeCounters::message_backlogs.
 bool AddsToBacklog(const ShardState& state, const Session& session, const Command& command);

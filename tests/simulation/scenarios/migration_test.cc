@@ -85,6 +85,13 @@ TEST_CASE("migration: a slow one holds up only its keys, and only while its node
   CHECK(fleet.Ask(leader, {"LLEN", "jobs"}) == "1");
   CHECK(fleet.Ask(leader, {"SET", "other", "1"}) == "OK");
 
+  const auto script = queue.Send(leader, {"EVAL", "return redis.call('INCR', 'other')", "0"});
+  fleet.Run(kSecond);
+  CHECK_FALSE(script->has_value());
+  CHECK(fleet.Ask(leader, {"MIGRATE", "nowhere", "1", "absent", "0", "10"}) == "NOKEY");
+  fleet.Run(kSecond);
+  CHECK(script->value_or("") == ":2\r\n");  // Overlapping migrations must not starve it.
+
   REQUIRE_FALSE(migrated->has_value());
   fleet.Kill({mover});
   fleet.Run(2 * kSecond);
