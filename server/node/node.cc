@@ -168,9 +168,10 @@ void Node::OnTick(uint64_t monotonic_ms) {
 }
 
 void Node::PaceLog(uint64_t now_ms) {
-  constexpr uint64_t kWrittenInSecondBytesMax = uint64_t{2} << 30;
+  constexpr uint64_t kWrittenBytesPerMsMax = 2 << 20;
   NodeLimits& limits = shards_.shared().limits;
-  const uint64_t interval_ms = limits.log_bytes_max < kWrittenInSecondBytesMax ? 0 : 1000;
+  const uint64_t interval_ms =
+      std::min<uint64_t>(limits.log_bytes_max / kWrittenBytesPerMsMax * storage_.logs(), 1000);
   if (!settings_.appendonly || now_ms - paced_ms_ < interval_ms) return;
   paced_ms_ = now_ms;
   const auto space = storage::SystemDisk().Space(storage_.path());

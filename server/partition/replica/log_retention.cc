@@ -161,7 +161,7 @@ bool LogRetention::FreeSegments(uint64_t segment_bytes_max) {
 
 bool LogRetention::CrowdsDisk() const {
   constexpr uint64_t kBurstBytes = 16 << 20;
-  if (log_ == nullptr || limits_ == nullptr) return false;
+  if (log_ == nullptr || limits_ == nullptr || held_log_bytes_ != 0) return false;
   const uint64_t free_bytes = limits_->log_bytes_max.load(std::memory_order_relaxed);
   const uint64_t segment_bytes = log_->segment_bytes();
   return free_bytes < 2 * segment_bytes + kBurstBytes &&

@@ -106,7 +106,7 @@ class LogRetention {
   // Enforces HostLiveOptions::segment_bytes_max. Returns false if that needs a new checkpoint.
   [[nodiscard]] bool FreeSegments(uint64_t segment_bytes_max);
 
-  // Whether the shard's log is about to fill the disk, although checkpoints can free much of it.
+  // Whether the shard's log is about to fill the disk, and no follower holds this partition's part.
   // Once it is full, there may be no space for the record that releases it.
   bool CrowdsDisk() const;
 
