@@ -132,10 +132,11 @@ uint64_t ReservedMemory::LimitFor(base::MemoryUse use) const {
 // ends, so they may take a part of the margin that the limit leaves in the container or machine.
 uint64_t ReservedMemory::OverdraftFor(const Request& request) const {
   if (conditions_.evicts) return 0;
-  // A store whose limit was lowered below its data keeps the room for work of one that is just
-  // full.
-  if (IsTemporary(request.use) && conditions_.excess_data_bytes > conditions_.limit / 24) {
-    return std::min(conditions_.excess_data_bytes,
+  // A store whose limit is below its data keeps the room of one that is just full. Work lowers the
+  // budget for keys, which must not admit more work.
+  if (request.use != base::MemoryUse::kData && request.use != base::MemoryUse::kReplica &&
+      conditions_.excess_data_bytes > conditions_.limit / 24 + totals_.temporary) {
+    return std::min(conditions_.excess_data_bytes - totals_.temporary,
                     LimitFor(base::MemoryUse::kReplica) - conditions_.limit);
   }
   if (request.waits) return 0;
