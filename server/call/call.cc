@@ -33,24 +33,24 @@ bool HasFieldsToExpire(const Call& call, storage::Item& item) {
          item.hash().deadlines()->first() <= call.now_ms;
 }
 
-// Returns null if no field is left. Without `fields` it deletes the whole key.
+void ReportExpiredFields(Call& call, const Call::Environment& environment, int database,
+                         std::span<const std::string_view> effect, size_t count) {
+  if (environment.log != nullptr) environment.log->Log(database, effect);
+  if (environment.counts != nullptr) environment.counts->expired_fields += count;
+  call.Notify(KeyEvent::kHash, "hexpired", effect[1], database);
+}
+
+// Returns null if no field is left.
 storage::Item* ExpireFields(Call& call, const Call::Environment& environment, int database,
                             storage::Item* item, const storage::HashedKey& key,
                             std::span<const std::string> fields) {
-  const size_t count = fields.empty() ? item->hash().size() : fields.size();
-  const bool emptied = count == item->hash().size();
-  std::vector<std::string_view> effect = {fields.empty() ? "del" : "hdel", key.key};
-  if (fields.empty()) {
-    call.db(database).Delete(key);
-  } else {
-    call.db(database).BeginChange(item, key);
-    for (const std::string& field : fields) item->hash().Delete(field);
-    call.db(database).EndChange(item, key);
-    effect.insert(effect.end(), fields.begin(), fields.end());
-  }
-  if (environment.log != nullptr) environment.log->Log(database, effect);
-  if (environment.counts != nullptr) environment.counts->expired_fields += count;
-  call.Notify(KeyEvent::kHash, "hexpired", key.key, database);
+  const bool emptied = fields.size() == item->hash().size();
+  call.db(database).BeginChange(item, key);
+  for (const std::string& field : fields) item->hash().Delete(field);
+  call.db(database).EndChange(item, key);
+  std::vector<std::string_view> effect = {"hdel", key.key};
+  effect.insert(effect.end(), fields.begin(), fields.end());
+  ReportExpiredFields(call, environment, database, effect, fields.size());
   if (emptied) call.Notify(KeyEvent::kGeneric, "del", key.key, database);
   return emptied ? nullptr : item;
 }
@@ -72,9 +72,15 @@ storage::Item* ExpireDueFields(Call& call, const Call::Environment& environment,
                memory.AllowsGrowing({.used = 3 * bytes, .logged = bytes});
       });
   // Deleting the whole key needs no memory.
-  if (due.size() < hash.size() && hash.deadlines()->CountDue(call.now_ms) == hash.size() &&
-      LoggedBytes(key.key) <= bytes_left)
-    return ExpireFields(call, environment, database, item, key, {});
+  const size_t size = hash.size();
+  if (due.size() < size && hash.deadlines()->CountDue(call.now_ms) == size &&
+      LoggedBytes(key.key) <= bytes_left) {
+    call.db(database).Delete(key);
+    const std::string_view effect[] = {"del", key.key};
+    ReportExpiredFields(call, environment, database, effect, size);
+    call.Notify(KeyEvent::kGeneric, "del", key.key, database);
+    return nullptr;
+  }
   return due.empty() ? item : ExpireFields(call, environment, database, item, key, due);
 }
 
@@ -148,8 +154,8 @@ Call::Found<storage::Hash> Call::FindHash(const storage::HashedKey& key) {
   std::set<std::string_view> named;
   size_t bytes = LoggedBytes(key.key);
   for (const std::string_view arg : args) {
-    const bool is_due = found.value->Deadline(arg).value_or(INT64_MAX) <= now_ms;
-    bytes += LoggedBytes(arg) * (is_due && named.insert(arg).second ? 2 : 1);
+    if (found.value->Deadline(arg).value_or(INT64_MAX) <= now_ms) named.insert(arg);
+    bytes += 2 * LoggedBytes(arg);  // For the deletion, and for the command itself.
   }
   if (named.empty()) return found;
   if (bytes > LogBytesLeft()) {
