@@ -71,9 +71,7 @@ bool CheckpointSchedule::LogIsLong() {
     const raft::Index saved = std::min(newest().index, state_.executed());
     if (state_.executed() - saved > retention_.entries_max()) return true;
   }
-  if (segment_bytes_max_ == 0) return false;
-  const uint64_t fitting = limits_ == nullptr ? UINT64_MAX : limits_->log_bytes_max.load();
-  return !retention_.FreeSegments(std::min(segment_bytes_max_ + extra, fitting));
+  return segment_bytes_max_ != 0 && !retention_.FreeSegments(segment_bytes_max_ + extra);
 }
 
 // Under an even load, the logs of all partitions become too long at the same time.
@@ -89,6 +87,11 @@ void CheckpointSchedule::Want() {
   if (!CanStart()) return;
   Tick();
   if (running()) status_.RequestFlush();
+}
+
+void CheckpointSchedule::ShortenLog(uint64_t segment_bytes_max) {
+  if (!CanStart() || running() || failed_ || concluding_) return;
+  if (!retention_.FreeSegments(segment_bytes_max) && has_changes()) Want();
 }
 
 bool CheckpointSchedule::CanStart() const {

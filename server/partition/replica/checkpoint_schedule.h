@@ -31,6 +31,8 @@ class CheckpointSchedule {
   bool CanStart() const;
   // For `tiering`. The checkpoint starts in its turn, even if the log has nothing new.
   void Want();
+  // Releases entries or takes a checkpoint, if the partition pins more of the shard's log.
+  void ShortenLog(uint64_t segment_bytes_max);
   void set_placing(const CheckpointSaver::Placing& placing) {
     if (saver_) saver_->set_placing(placing);
   }

@@ -105,6 +105,10 @@ void ShardLog::StartWriter() {
 void ShardLog::Tick() {
   writer_.Tick(loop_.monotonic_ms());
   if (recovery_ && MayRecreate()) Recreate();
+  // A quiet partition's own tick would come too late for a small disk.
+  const uint64_t bytes_max = loop_.shared().limits.log_bytes_max;
+  if (!log_ || recovery_ || log_->segments() * log_->segment_bytes() <= bytes_max) return;
+  for (const auto& host : hosts_.all()) host->checkpoints().ShortenLog(bytes_max);
 }
 
 bool ShardLog::Stop() {
