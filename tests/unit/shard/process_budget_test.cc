@@ -94,7 +94,7 @@ TEST_CASE("process budget: a large request that fits refuses no other write of a
   process.Run(10);
   CHECK(process.bytes < process.sample.data);
   CHECK(process.budget.StoreBytes(process.sample) > process.sample.data + 40 * kMb);
-  process.sample.data += 10 * kMb;  // The limit is reached.
+  process.sample.data += 40 * kMb;  // The limit is passed.
   process.Run(1);
   CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
 }
