@@ -33,10 +33,22 @@ class MigrationHolds {
     });
   }
 
+  // Holds are numbered from 1 as they begin.
+  uint64_t last_number() const { return last_number_; }
+  bool HasAnyUpTo(uint64_t number) const {
+    return std::ranges::any_of(holds_,
+                               [=](const auto& entry) { return entry.second.number <= number; });
+  }
+
   // Begins, renews or ends a hold.
   void Put(const MigrationHold& hold, uint64_t now_ms) {
-    holds_.erase(hold.id);
-    if (!hold.slots.empty()) holds_[hold.id] = {hold, now_ms + MigrationHold::kLifetimeMs};
+    if (hold.slots.empty()) {
+      holds_.erase(hold.id);
+      return;
+    }
+    Entry& entry = holds_[hold.id];
+    if (entry.number == 0) entry = {.hold = hold, .number = ++last_number_};
+    entry.until_ms = now_ms + MigrationHold::kLifetimeMs;
   }
   // Returns true if a hold has ended.
   bool Expire(uint64_t now_ms) {
@@ -47,9 +59,11 @@ class MigrationHolds {
  private:
   struct Entry {
     MigrationHold hold;
+    uint64_t number = 0;
     uint64_t until_ms = 0;
   };
   std::map<uint64_t, Entry> holds_;
+  uint64_t last_number_ = 0;
 };
 
 }  // namespace server

@@ -257,12 +257,15 @@ bool Dispatcher::Reject(const Command* command, std::string_view error) {
 
 // Holds the session if it returns true.
 inline bool Dispatcher::MustWait(const Command& command, Args args) {
-  is_paused_ =
-      state_.pauses_clients() && IsPaused(context_.services, session_, command, args, is_paused_);
-  if (is_paused_) {
-    status_.Add(Hold::kPause);
-    return true;
+  if (state_.pauses_clients()) [[unlikely]] {
+    if (last_migration_ == 0 && !state_.migrations.empty())
+      last_migration_ = state_.migrations.last_number();
+    if (IsPaused(context_.services, session_, command, args, last_migration_)) {
+      status_.Add(Hold::kPause);
+      return true;
+    }
   }
+  last_migration_ = 0;
   if ((replies_.forwarded_bytes() != 0 && MustDrainBefore(command)) ||
       (!keys_.sequencer().idle() && BypassesSequencer(command, args))) {
     status_.Add(Hold::kDrain);

@@ -60,7 +60,7 @@ class Dispatcher {
   std::string flush_error_;  // For the postponed flush, like the next.
   std::function<void()> restore_definitions_;
   unsigned backlog_polls_ = 0;
-  bool is_paused_ = false;  // The last command, which is dispatched again after the pause.
+  uint64_t last_migration_ = 0;  // That the paused command has found, or 0.
   unsigned feature_polls_ = 0;
   bool has_redirected_ = false;
 };

@@ -48,16 +48,16 @@ bool MayWrite(SharedScripts& scripts, const Command& command, const Arguments& a
   return command.Has(kWrite | kMayReplicate);
 }
 
-// A script may write keys that it has not declared, so it waits for any migration. It does so only
-// once, because the migrations of several clients may overlap without end.
+// A script may write keys that it has not declared, so it waits for all migrations that it has
+// found. It does not wait for later ones, because those of several clients may overlap without end.
 bool WaitsForMigration(Services& services, const Session& session, const Command& command,
-                       Args args, bool has_waited) {
+                       Args args, uint64_t last_found) {
   const MigrationHolds& holds = services.state.migrations;
   if (holds.empty()) return false;
   const auto waits = [&](const Command& each, Args its_args, std::optional<int> database) {
     if (!MayChangeKeys(each) || !MayWrite(services.scripts.shared(), each, its_args)) return false;
     if (IsScript(each) || each.Has(kNamesDatabase)) database.reset();
-    bool is_held = !has_waited && (IsScript(each) || each.Has(kAllKeys));
+    bool is_held = (IsScript(each) || each.Has(kAllKeys)) && holds.HasAnyUpTo(last_found);
     (void)ForEachKey(each, its_args, [&](std::string_view key) {
       is_held = is_held || holds.Covers(database, discovery::SlotOf(key));
     });
@@ -74,9 +74,9 @@ bool WaitsForMigration(Services& services, const Session& session, const Command
 }  // namespace
 
 bool IsPaused(Services& services, const Session& session, const Command& command, Args args,
-              bool has_waited) {
+              uint64_t last_found) {
   if (session.origin.sentinel || session.is_replica()) return false;
-  if (WaitsForMigration(services, session, command, args, has_waited)) return true;
+  if (WaitsForMigration(services, session, command, args, last_found)) return true;
   const PauseState& pause = services.state.pause;
   if (!pause.active()) return false;
   if (!pause.writes_only) return true;

@@ -6,9 +6,9 @@
 
 namespace server {
 
-// `has_waited`: the last call for this command has returned true.
+// `last_found` is the number of the last migration that the command has found on its arrival.
 bool IsPaused(Services& services, const Session& session, const Command& command, Args args,
-              bool has_waited);
+              uint64_t last_found);
 
 // Whether the command may send messages to clients that lag; see NodeCounters::message_backlogs.
 bool AddsToBacklog(const ShardState& state, const Session& session, const Command& command);

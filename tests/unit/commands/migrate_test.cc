@@ -100,6 +100,20 @@ TEST_CASE("migrate: what the other server does not confirm stays") {
   }
 }
 
+TEST_CASE("migrate: a renewed hold keeps its number, so a script outwaits overlapping ones") {
+  MigrationHolds holds;
+  const MigrationHold first{.id = 9, .slots = {1}};
+  holds.Put(first, /*now_ms=*/0);
+  const uint64_t found = holds.last_number();
+  holds.Put({.id = 3, .slots = {2}}, /*now_ms=*/500);
+  holds.Put(first, /*now_ms=*/500);
+  CHECK_FALSE(holds.Expire(MigrationHold::kLifetimeMs));
+  CHECK(holds.HasAnyUpTo(found));
+  holds.Put({.id = first.id}, /*now_ms=*/600);
+  CHECK_FALSE(holds.HasAnyUpTo(found));
+  CHECK(holds.Covers(0, 2));
+}
+
 TEST_CASE("migrate: a copy is not deleted, and a missing key goes nowhere") {
   MigrateStage stage;
   stage.Migrate({"COPY"});
