@@ -93,6 +93,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   const ProcessBudget::Sample sample{
       .now_ms = now_ms,
       .limit = limit,
+      .available = static_cast<uint64_t>(config_.settings().available_memory),
       .resident = resident,
       .data = data,
       .waste = HolesOf(allocator_) + allocator_.dirty,

@@ -15,6 +15,10 @@ MemoryPressure ProcessBudget::PressureOf(uint64_t limit, uint64_t resident) {
   return resident > target - step ? MemoryPressure::kNear : MemoryPressure::kNone;
 }
 
+uint64_t ProcessBudget::OverdraftOf(uint64_t limit, uint64_t available) {
+  return std::min(Excess(available, limit) / 2, limit / 16);
+}
+
 uint64_t ProcessBudget::DemandOf(const Sample& sample) {
   const uint64_t bytes = sample.resident + sample.promised;
   return bytes - std::min({bytes, sample.temporary, sample.limit / 32});
@@ -70,11 +74,10 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
 // goes may use the memory above the target, as it does in a store that is full already.
 uint64_t ProcessBudget::StoreBytes(const Sample& sample) const {
   const auto bytes = static_cast<uint64_t>(bytes_);
-  // One large request must not make others fail, as long as all fit. The part of it that has
-  // arrived counts as both resident and promised.
+  // One large request must not make others fail, as long as all fit.
   if (sample.temporary > sample.limit / 32 &&
       sample.resident + sample.promised <=
-          sample.limit + std::min(sample.promised / 3, sample.limit / 16))
+          sample.limit + OverdraftOf(sample.limit, sample.available))
     return std::max(bytes, lasting_bytes_ - lasting_bytes_ / 64);
   const uint64_t followed_dip = steady_bytes_ / 64;  // The overhead may have grown for good.
   const uint64_t steady = Excess(steady_bytes_, followed_dip + sample.promised);

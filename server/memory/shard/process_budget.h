@@ -24,7 +24,8 @@ class ProcessBudget {
  public:
   struct Sample {
     uint64_t now_ms = 0;
-    uint64_t limit = 0;  // Not 0.
+    uint64_t limit = 0;      // Not 0.
+    uint64_t available = 0;  // Of the container or machine.
     uint64_t resident = 0;
     uint64_t data = 0;   // Keys and values.
     uint64_t waste = 0;  // Fragmentation, and free pages that are still resident.
@@ -48,6 +49,8 @@ class ProcessBudget {
   static uint64_t TargetOf(uint64_t limit) { return limit - limit / 16; }
   // Keys are not the cause below this, and one node's trouble must not empty the cluster.
   static uint64_t FloorOf(uint64_t limit) { return TargetOf(limit) / 8 + 1; }
+  // How far a store may pass its limit while it runs large work.
+  static uint64_t OverdraftOf(uint64_t limit, uint64_t available);
   static MemoryPressure PressureOf(uint64_t limit, uint64_t resident);
 
   // The memory that should be at the target. Some temporary memory lives above it, and evicts

@@ -140,9 +140,8 @@ uint64_t ReservedMemory::OverdraftFor(const Request& request) const {
                     LimitFor(base::MemoryUse::kReplica) - conditions_.limit);
   }
   if (request.waits) return 0;
-  const uint64_t margin =
-      Excess(static_cast<uint64_t>(conditions_.available_bytes), conditions_.limit);
-  const uint64_t most = std::min(margin / 2, conditions_.limit / 16);
+  const uint64_t most = ProcessBudget::OverdraftOf(
+      conditions_.limit, static_cast<uint64_t>(conditions_.available_bytes));
   if (request.use == base::MemoryUse::kRetry) return most;
   if (request.use != base::MemoryUse::kWork) return 0;
   // A script's reply must fit below the limit only once the heap is freed, and needs no margin.

@@ -94,8 +94,11 @@ TEST_CASE("process budget: a large request that fits refuses no other write of a
   process.Run(10);
   CHECK(process.bytes < process.sample.data);
   CHECK(process.budget.StoreBytes(process.sample) > process.sample.data + 40 * kMb);
-  process.sample.data += 40 * kMb;  // The limit is passed.
+  process.sample.data += 20 * kMb;  // The limit is passed by 13 MB.
   process.Run(1);
+  process.sample.available = process.sample.limit + 30 * kMb;
+  CHECK(process.budget.StoreBytes(process.sample) > process.sample.data);
+  process.sample.available = process.sample.limit + 20 * kMb;
   CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
 }
 
