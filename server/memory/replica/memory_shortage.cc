@@ -207,7 +207,7 @@ void MemoryShortage::End() {
   refusal_.reset();
   granted_bytes_ = 0;
   if (!active()) return;
-  tried_compressing_ = false;
+  tried_compressing_ = tried_tiering_ = false;
   cause_.clear();
   status_.owner().OnShortage(status_.host(), cause_);
 }
@@ -232,8 +232,9 @@ bool MemoryShortage::Tick(Activity activity) {
       free_bytes >= needed_bytes_ + needed_bytes_ / 32 &&
       (free_bytes > tried_free_bytes_ + tried_free_bytes_ / 16 || now_ms - tried_ms_ > kRetryMs);
   const bool compresses = state_.keyspace().compressor() != nullptr;
-  const bool has_less_data =
-      (has_new_omission_ && read_ >= state_.core().commit()) || (compresses && !tried_compressing_);
+  const bool is_tiered = state_.keyspace().rates().memory_per_disk_byte != 0;
+  const bool has_less_data = (has_new_omission_ && read_ >= state_.core().commit()) ||
+                             (compresses && !tried_compressing_) || (is_tiered && !tried_tiering_);
   const bool tries = !activity.loads && HasWholeLog() && (has_more_memory || has_less_data);
   if (state_.leader() != raft::kNobody && !state_.IsLeader()) {
     environment_.transport.Send(
@@ -246,6 +247,7 @@ bool MemoryShortage::Tick(Activity activity) {
   has_new_omission_ = false;
   tried_ms_ = now_ms;
   tried_compressing_ = compresses;
+  tried_tiering_ = is_tiered;
   tried_free_bytes_ = free_bytes;
   status_.Report("tries to load again free_bytes=" + std::to_string(free_bytes));
   return true;

@@ -100,6 +100,7 @@ class MemoryShortage {
   uint64_t tried_ms_ = 0;  // Of the last attempt to load, like the next.
   uint64_t tried_free_bytes_ = 0;
   bool tried_compressing_ = false;
+  bool tried_tiering_ = false;
   uint64_t led_ms_ = 0;                               // When the group last had a leader.
   uint64_t followed_ms_ = 0;                          // When this replica last did not lead.
   std::map<raft::NodeId, uint64_t> short_followers_;  // With the time of their last report.

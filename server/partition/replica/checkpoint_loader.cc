@@ -81,19 +81,23 @@ class BoundedLoad {
   bool Spill() {
     storage::Keyspace& keyspace = *out_.keyspace;
     const size_t before = keyspace.memory_bytes();
-    if (tier_ == nullptr || keyspace.tally().unplaced_bytes() <= kStepBytes + before / 32)
+    if (tier_ == nullptr || is_spill_futile_ ||
+        keyspace.tally().unplaced_bytes() <= kStepBytes + before / 32)
       return false;
-    const bool is_done = storage::SpillLoadedValues(keyspace, *tier_, id_).has_value();
-    if (!is_done || keyspace.memory_bytes() >= before) tier_ = nullptr;
+    const storage::Status spilled = storage::SpillLoadedValues(keyspace, *tier_, id_);
+    if (!spilled)
+      out_.warning = "cannot move values to disk while it loads: " + spilled.error().what;
+    is_spill_futile_ = !spilled || keyspace.memory_bytes() >= before;
     reservation_.ShrinkTo(keyspace.memory_bytes());
     refused_bytes_ = SIZE_MAX;
     return keyspace.memory_bytes() < before;
   }
 
   LoadedCheckpoint& out_;
-  storage::TieredStore* tier_;  // Null: all values stay in memory.
+  storage::TieredStore* const tier_;  // Null: all values stay in memory.
   const storage::PartitionId id_;
   const bool drops_keys_;
+  bool is_spill_futile_ = false;
   bool is_dropping_ = false;
   size_t gain_ = 1;  // Of compression, rounded up.
   size_t refused_bytes_ = SIZE_MAX;

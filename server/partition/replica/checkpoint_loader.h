@@ -23,6 +23,7 @@ struct LoadedCheckpoint {
   uint64_t needed_bytes = 0;  // At least.
   std::vector<LargeKey> largest = {};
   uint64_t dropped_keys = 0;
+  std::string warning = {};  // For the log.
 };
 
 struct LoadTerms {

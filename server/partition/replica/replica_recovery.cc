@@ -32,6 +32,7 @@ void ReplicaRecovery::Load(const Start& start) {
   const bool drops_keys = !state_.options().clustered && policy.evicts_any() &&
                           (log_ == nullptr || !state_.follows_master());
   const auto on_loaded = [this, start, drops_keys](LoadedCheckpoint& loaded) {
+    if (!loaded.warning.empty()) status_.Report(loaded.warning);
     // Starting without the checkpoint would lose acknowledged writes.
     if (!loaded.error.empty()) return status_.Lose("cannot load its checkpoint: " + loaded.error);
     if (loaded.keyspace) partition_.ReplaceKeyspace(std::move(loaded.keyspace));
@@ -117,6 +118,7 @@ void ReplicaRecovery::Rebuild() {
 void ReplicaRecovery::OnReloaded(LoadedCheckpoint& loaded, const Omissions& omissions) {
   rebuilding_ = false;
   if (std::exchange(rebuild_again_, false)) return Rebuild();
+  if (!loaded.warning.empty()) status_.Report(loaded.warning);
   if (!loaded.error.empty()) {
     return status_.Lose("cannot load its checkpoint: " + loaded.error);
   }

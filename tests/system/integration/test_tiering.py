@@ -202,25 +202,6 @@ class Capacity(Tiered):
         node.kill()
         self.assert_has(node.start().wait_ready(), numbers)
 
-    @case.measures_memory
-    def test_one_restart_turns_tiering_on_and_reduces_the_memory(self) -> None:
-        limit = 64 * MB
-        numbers = range(2 * limit // VALUE_BYTES)
-        for arguments in (), ("--maxmemory-policy", "allkeys-lru"), ("--cluster-allow-join", "yes"):
-            with self.subTest(arguments):
-                node = self.single("--tiering", "no", "--rdb-save", "no", *arguments)
-                self.write(node, numbers)
-                node.call("SAVE")
-                node.command += ["--tiering", "yes", "--maxmemory-process", str(limit)]
-                for version, saves in enumerate((False, True, False), 1):
-                    node.kill()
-                    node.start().wait_ready()
-                    self.eventually(lambda: node.answers("GET", key(0)), value(0, version - 1))
-                    self.write(node, [0], version)
-                    if saves:
-                        node.call("SAVE")
-                self.assert_has(node, numbers[1:])
-
     def test_a_start_without_tiering_takes_the_values_back(self) -> None:
         node = self.single()
         self.write(node, FEW)

@@ -333,6 +333,33 @@ def start_in_less_memory(nodes: Nodes) -> None:
         lengths = found
 
 
+def turn_tiering_on_in_less_memory(nodes: Nodes) -> None:
+    """The checkpoint is from before tiering. Half of each value compresses."""
+    def value_of(number: int) -> bytes:
+        return random.Random(number).randbytes(20_000) + bytes(20_000)
+
+    node = nodes.servers[0]
+    nodes.restart(6 * nodes.options.limit_mb)
+    batches = [range(first, first + 50) for first in range(0, nodes.bytes // 20_000, 50)]
+    for numbers in batches:
+        nodes.run([("SET", number, value_of(number)) for number in numbers])
+    fixture.save(node, nodes.options.timeout)
+    node.kill()
+    limit_file_of(node).write_text(str(nodes.bytes))
+    node.start()
+    wait_until(lambda: "does not fit into memory," in node.log(), nodes.options.timeout, "the load fails")
+    nodes.call("CONFIG", "SET", "tiering", "yes")
+    wait_until(lambda: node.answers("DBSIZE") is not None, nodes.options.timeout, "the load succeeds")
+    node.command += ["--tiering", "yes"]
+    for _ in "before", "after":
+        nodes.restart(nodes.options.limit_mb)
+        for numbers in batches:
+            expect(nodes.run([("GET", number) for number in numbers]), list(map(value_of, numbers)), "the values")
+        nodes.call("SET", "changed", 1)
+        fixture.save(node, nodes.options.timeout)
+    pathlib.Path(node.log_path).write_text("")  # The failed load was expected.
+
+
 def load_a_larger_file(nodes: Nodes) -> None:
     node = nodes.servers[0]
     nodes.restart(4 * nodes.options.limit_mb)
@@ -409,6 +436,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "lower_limit": (read_above_a_lower_limit, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
+    "late_tiering": (turn_tiering_on_in_less_memory, STORE),
+    "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*STORE, "--compression", "yes")),
     "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
     "larger_file_to_tier": (load_a_larger_file, (*CACHE, "--rdb-save", "yes", "--tiering", "yes")),
     "pause": (read_during_a_pause, CACHE),
