@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 
 #include "server/platform/config/settings.h"
@@ -21,6 +22,12 @@ inline uint64_t ExtraLogBytes(const Settings& settings, uint64_t data_bytes,
   const uint64_t spare = std::max(free_disk_bytes, 2 * data_bytes) - 2 * data_bytes;
   const auto logs = static_cast<uint64_t>(std::max<int64_t>(settings.threads, 1));
   return std::min(std::min(2 * data_bytes, kFactorMax * usual) - usual, spare / 4) / logs;
+}
+
+// A log needs two segments, and frees only whole ones. Some file systems report no capacity.
+inline int64_t SegmentBytesMax(uint64_t disk_bytes, uint32_t logs) {
+  if (disk_bytes == 0) return INT64_MAX;
+  return static_cast<int64_t>(std::bit_floor(std::max<uint64_t>(disk_bytes / 16 / logs, 1 << 20)));
 }
 
 // Each thread's log takes a checkpoint once it is larger than its share of the free disk. Otherwise

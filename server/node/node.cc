@@ -69,7 +69,7 @@ bool Node::Open(const Growth& growth) {
   }
   if (!takeover_.Plan() || !storage_.Open()) return false;
   if (const auto space = storage::SystemDisk().Space(storage_.path()))
-    config_.FitLogTo(space->capacity_bytes, storage_.logs());
+    config_.LimitDefaultSegmentSize(SegmentBytesMax(space->capacity_bytes, storage_.logs()));
 
   auto topology = std::make_shared<Topology>();
   topology->cluster_enabled = settings_.cluster_enabled;

@@ -91,6 +91,7 @@ void CheckpointSchedule::Want() {
 
 void CheckpointSchedule::ShortenLog(uint64_t segment_bytes_max) {
   if (!CanStart() || running() || failed_ || concluding_) return;
+  if (state_.monotonic_ms() < postponed_until_ms_ && !retention_.CrowdsDisk()) return;
   if (!retention_.FreeSegments(segment_bytes_max) && has_changes()) Want();
 }
 

@@ -1,7 +1,6 @@
 #include "server/platform/config/config.h"
 
 #include <algorithm>
-#include <bit>
 #include <cassert>
 #include <cstddef>
 #include <filesystem>
@@ -447,11 +446,9 @@ void Config::FollowProfile(Profile profile) {
   }
 }
 
-// A log needs two segments, and frees only whole ones.
-void Config::FitLogTo(uint64_t disk_bytes, uint32_t logs) {
-  if (OriginOf(*FindSetting("wal-segment-size")) != Origin::kDefault || disk_bytes == 0) return;
-  const uint64_t bytes = std::bit_floor(std::max<uint64_t>(disk_bytes / 16 / logs, 1 << 20));
-  settings_.wal_segment_size = std::min(settings_.wal_segment_size, static_cast<int64_t>(bytes));
+void Config::LimitDefaultSegmentSize(int64_t bytes) {
+  if (OriginOf(*FindSetting("wal-segment-size")) == Origin::kDefault)
+    settings_.wal_segment_size = std::min(settings_.wal_segment_size, bytes);
 }
 
 SettingValues Config::Configured() const {

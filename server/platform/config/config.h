@@ -70,8 +70,7 @@ class Config {
   std::string Adopt(std::string_view name, const std::optional<std::string>& value);
   // Takes the defaults that can drop keys from the cluster's profile instead of this node's.
   void FollowProfile(Profile profile);
-  // Lowers the default of wal-segment-size for a small file system.
-  void FitLogTo(uint64_t disk_bytes, uint32_t logs);
+  void LimitDefaultSegmentSize(int64_t bytes);  // Does nothing if wal-segment-size is set.
   // The shared settings that the file, the environment or the command line names, with the values
   // that they give. Only Rewrite changes them.
   SettingValues Configured() const;
