@@ -106,7 +106,8 @@ bool ScriptHost::OnProgress(const scripting::Run& run) {
   }
   if (threshold_ms != 0 && now_ms >= serve_at_ms_) {
     if (!std::exchange(loop_.state().busy_with, run.kind)) {
-      logging::Warn("slow script: still running after {} ms; {} ends it: {}", now_ms - began_ms_,
+      logging::Warn("slow script: still running after {} ms; {} ends it unless it has written: {}",
+                    now_ms - began_ms_,
                     run.kind == scripting::Kind::kScript ? "SCRIPT KILL" : "FUNCTION KILL",
                     run.name);
     }
