@@ -21,6 +21,7 @@ from values import Command
 CACHE = ("--profile", "cache")
 EVICTS_FILLER = (*CACHE, "--maxmemory-policy", "volatile-lhd")  # Another cache might evict the keys under test.
 STORE = ("--rdb-save", "no", "--wal-segment-size", "8mb")
+RELOADING = (*STORE, "--election-timeout-ms", "1000")  # After a failed load, it leads only after a timeout.
 TIERED = (*STORE, "--tiering", "yes")
 TAKE = "local all = redis.call('lrange', KEYS[1], 0, -1) redis.call('del', KEYS[1]) redis.call('incr', KEYS[2]) " \
        "return all"
@@ -347,7 +348,8 @@ def turn_tiering_on_in_less_memory(nodes: Nodes) -> None:
     node.kill()
     limit_file_of(node).write_text(str(nodes.bytes))
     node.start()
-    wait_until(lambda: "does not fit into memory," in node.log(), nodes.options.timeout, "the load fails")
+    wait_until(lambda: b"loading_blocked_by" in (node.answers("INFO", "persistence") or b""), nodes.options.timeout,
+               "the load fails")
     nodes.call("CONFIG", "SET", "tiering", "yes")
     wait_until(lambda: node.answers("DBSIZE") is not None, nodes.options.timeout, "the load succeeds")
     node.command += ["--tiering", "yes"]
@@ -357,7 +359,7 @@ def turn_tiering_on_in_less_memory(nodes: Nodes) -> None:
             expect(nodes.run([("GET", number) for number in numbers]), list(map(value_of, numbers)), "the values")
         nodes.call("SET", "changed", 1)
         fixture.save(node, nodes.options.timeout)
-    pathlib.Path(node.log_path).write_text("")  # The failed load was expected.
+    node.log_path.write_text("")  # The failed load was expected.
 
 
 def load_a_larger_file(nodes: Nodes) -> None:
@@ -436,8 +438,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "lower_limit": (read_above_a_lower_limit, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
-    "late_tiering": (turn_tiering_on_in_less_memory, STORE),
-    "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*STORE, "--compression", "yes")),
+    "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
+    "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),
     "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
     "larger_file_to_tier": (load_a_larger_file, (*CACHE, "--rdb-save", "yes", "--tiering", "yes")),
     "pause": (read_during_a_pause, CACHE),
