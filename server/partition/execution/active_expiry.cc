@@ -65,8 +65,14 @@ bool ActiveExpiry::ExpireSomeFields(int index, size_t sample_keys) {
     if (due == due_.size()) due_.emplace_back();
     due_[due++].assign(item.key());
   };
-  cursor = state_.keyspace().database(index).ScanExpiringHashes(cursor, sample_keys, visit);
+  const uint64_t next =
+      state_.keyspace().database(index).ScanExpiringHashes(cursor, sample_keys, visit);
+  const uint64_t expired_before = state_.key_counts().expired_fields;
   for (const std::string& key : std::span(due_).first(due)) execution_.ExpireIfDue(index, key);
+  // A large hash loses only a part of its expired fields at a time, so the same sample follows.
+  constexpr uint64_t kPartFieldsMin = 256;
+  if (state_.key_counts().expired_fields >= expired_before + kPartFieldsMin) return true;
+  cursor = next;
   return due * 10 > seen;
 }
 

@@ -41,6 +41,26 @@ TEST_CASE("expiry: 100,000 keys that are due at once are gone after one walk ove
   CHECK(node.last().index == before + 1);  // One iteration's expirations share an entry.
 }
 
+TEST_CASE("expiry: one walk deletes all expired fields of a large hash among many others") {
+  constexpr size_t kFields = 20'000;
+  constexpr size_t kOthers = 100 * kSampleKeys;
+  HostFixture node({1});
+  for (uint64_t ms = 0; !node.host->partition().serving() && ms < 5000; ms += 10) node.At(ms);
+  Partition& partition = node.host->partition();
+  node.Submit({"HSET", "large", "stays", "v"});
+  for (size_t i = 0; i < kFields; ++i) {
+    const std::string name = std::to_string(i);
+    node.Submit({"HSETEX", "large", "PX", "1000", "FIELDS", "1", name, "v"});
+    if (i < kOthers) node.Submit({"HSETEX", name, "EX", "9000", "FIELDS", "1", "f", "v"});
+    if (i % 1000 == 0) node.host->Flush();
+  }
+  node.host->Flush();
+  node.At(node.now_ms + 1001);
+  for (size_t calls = 0; calls < 2 * kOthers / kSampleKeys; ++calls)
+    partition.expiry().ExpireSome(kSampleKeys);
+  CHECK(partition.state().key_counts().expired_fields == kFields);
+}
+
 TEST_CASE("expiry: reads count whether they found their key, writes do not") {
   HostFixture node({1});
   for (uint64_t ms = 0; !node.host->partition().serving() && ms < 5000; ms += 10) node.At(ms);
