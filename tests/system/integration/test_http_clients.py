@@ -68,6 +68,7 @@ class HttpClients(case.Case):
                 client.request("GET", KEY, headers={} if number % stride else guest)
             self.assertEqual(list(map(self.status, clients)), [200 if n % stride else 403 for n in range(CROWD)])
 
+    @case.measures_memory
     def test_a_full_cache_serves_crowds_with_large_values(self) -> None:
         node = self.start("--profile", "cache", "--maxmemory-process", "128mb")
         for method, count, size in ("GET", 20, 1_000_000), ("PUT", 100, 100_000), ("PUT", 400, 50_000):
