@@ -104,9 +104,10 @@ spec:
             failureThreshold: 6
           # Ready: a member of the cluster, caught up, its partitions have leaders. Only then does
           # the Service loomcache send clients here, and does an upgrade go on to the next pod.
+          # The headless Service lists unready pods too, so an empty answer from DNS is a fault.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?dns=required
               port: http
             periodSeconds: 2
             timeoutSeconds: 2

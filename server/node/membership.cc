@@ -280,6 +280,7 @@ http::ReadyFacts Membership::ReadyFacts() const {
   const std::optional<Registry>& registry = cluster_->registry();
   facts.member = registry && registry->IsMember(storage_.node_id());
   facts.is_shut_out = access_.IsShutOut();
+  facts.lacks_dns = settings_.discovery == DiscoveryKind::kDns && addresses_.endpoint_count() == 0;
   facts.lost_replicas = replicas_.keeper()->lost().size();
   for (const ClusterNode& node : shards_[0].state().topology->nodes) {
     const bool counts = !registry || registry->IsMember(node.name);

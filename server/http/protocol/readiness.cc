@@ -128,7 +128,8 @@ ReadyCheck Readiness::PeersCheck(const ReadyFacts& facts, uint64_t now_ms) {
 }
 
 ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
-  if (began_ms_ == 0) began_ms_ = now_ms;
+  const bool awaits_dns = requires_dns_ && facts.lacks_dns && !MetAll(facts);
+  if (began_ms_ == 0 || awaits_dns) began_ms_ = now_ms;
   ReadyVerdict verdict;
   auto& checks = verdict.checks;
   checks.push_back({.name = "running",
@@ -159,6 +160,8 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
   }
   add_waivable(PartitionCheck("leaders", facts.leaderless, facts.partitions, "have a leader",
                               "have no leader"));
+  if (awaits_dns)
+    checks.push_back({.name = "dns", .reason = "it lists no pod of discovery-dns-service"});
   const bool misses_members =
       facts.connected.size() + (facts.is_redundant ? facts.dead_count : 0) < facts.expected_count;
   if (was_ready_ && misses_members && facts.knows_leader) WaiveReplicaChecks(checks);

@@ -12,7 +12,9 @@
 // alone can neither form a cluster nor elect leaders, so waiting for peers would deadlock. Checks
 // that need peers are therefore waived after kPatienceMs, but only until the node has seen every
 // expected peer once since it started. Nothing is waived while a member refuses this node, because
-// the rollout of a wrong secret or version must stop here.
+// the rollout of a wrong secret or version must stop here. So must the rollout of a pod without
+// its headless Service. But DNS also lists no pod if the Service publishes only ready ones, so the
+// prober says which case it is.
 //
 // While members are missing, a node that has been ready stays so as long as any partition has a
 // leader. The missing nodes hold a rollout, and a load balancer must keep the others.
@@ -48,6 +50,7 @@ struct ReadyFacts {
   bool control_joins = false;    // Its replica of the control group does not vote yet.
   bool refuses_to_lead = false;  // It tells its peers that it is behind.
   bool is_shut_out = false;      // A link to a member has lately been refused.
+  bool lacks_dns = false;        // It looks for its peers in DNS, which has never listed one.
   struct Links {
     size_t outgoing = 0;
     size_t inbound = 0;
@@ -94,6 +97,8 @@ class Readiness {
 
   // `now_ms` is monotonic. The first call sets the node's start time.
   ReadyVerdict Judge(const ReadyFacts& facts, uint64_t now_ms);
+  // The headless Service publishes unready pods too. This holds for all later verdicts.
+  void RequireDns() { requires_dns_ = true; }
 
  private:
   struct Goal {
@@ -110,6 +115,7 @@ class Readiness {
   std::set<std::string> met_;
   bool started_ = false;            // It has passed all checks once.
   std::map<uint32_t, Goal> goals_;  // By partition, until it has started.
+  bool requires_dns_ = false;
   bool was_ready_ = false;          // Even if checks were waived.
   uint64_t peers_deadline_ms_ = 0;  // 0 until it is a member that listens.
   uint64_t peers_notice_ms_ = 0;

@@ -6,6 +6,7 @@
 #include "server/api/session.h"
 #include "server/http/console/files.h"
 #include "server/http/protocol/json_writer.h"
+#include "server/http/protocol/target.h"
 #include "server/platform/config/version.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard_loop.h"
@@ -311,7 +312,8 @@ void HttpServer::Livez(const http::Request&, Answer answer) {
   });
 }
 
-void HttpServer::Readyz(const http::Request&, Answer answer) {
+void HttpServer::Readyz(const http::Request& request, Answer answer) {
+  if (http::FindParameter(request.query, "dns") == "required") probes_.RequireDns();
   probes_.AskShards(ReportKind::kPartitions,
                     [this, answer = std::move(answer)](const Reports& reports) {
                       const http::ReadyVerdict verdict = probes_.Judge(probes_.FactsOf(reports));

@@ -87,6 +87,7 @@ class Probes {
   // `reports` must include the partitions.
   http::ReadyFacts FactsOf(const Reports& reports) const;
   http::ReadyVerdict Judge(const http::ReadyFacts& facts);
+  void RequireDns() { readiness_.RequireDns(); }
 
  private:
   // One query to all shards. Concurrent requests share it, so they add no load on the shards.

@@ -11,7 +11,7 @@ from render import containers, identity, pod_specs, references
 # Made by hand before deploying (docs/operate/kubernetes.md), unless an overlay generates it.
 EXTERNAL_SECRETS = {"loomcache-password": {"password"}, "loomcache-users": {"users.conf"},
                     "loomcache-tls": {"tls.crt", "tls.key", "ca.crt"}}
-PROBE_PATHS = {"livenessProbe": "/livez", "startupProbe": "/livez", "readinessProbe": "/readyz"}
+PROBE_PATHS = {"livenessProbe": "/livez", "startupProbe": "/livez", "readinessProbe": "/readyz?dns=required"}
 SHUTDOWN_SECONDS = 25  # What the server may take after SIGTERM, with a margin.
 PREFIX = "LOOMCACHE_"
 

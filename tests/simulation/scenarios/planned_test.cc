@@ -117,6 +117,40 @@ TEST_CASE("planned: a restarted node is ready once it has links with all live pe
   CHECK(cluster.violation() == "");
 }
 
+TEST_CASE("planned: a restarted pod holds the rollout while its Service is missing") {
+  SimCluster cluster({.traits = {"dns"}, .hardware = {.changes_address = true}});
+  cluster.Start();
+  cluster.Settle();
+  NodeMachine& pod = cluster.node(1);
+  const auto passes = [&](const char* probe) {
+    return FetchPage(cluster, pod.seat(), probe).starts_with("HTTP/1.1 200");
+  };
+
+  cluster.dns.failing = true;
+  // A Service that publishes only ready pods needs the first verdict.
+  for (const auto& [probe, passes_alone] :
+       {std::pair("/readyz", true), std::pair("/readyz?dns=required", false)}) {
+    pod.Kill();
+    pod.Start();
+    for (int second = 4; second <= 60; second += 4) {
+      cluster.Sleep(4 * kSecond);
+      CHECK(passes(probe) == (passes_alone && second > 30));
+    }
+  }
+  CHECK(FetchPage(cluster, pod.seat(), "/readyz").find("[-] dns") != std::string::npos);
+
+  for (const Seat peer : {2, 3}) cluster.network.CutBoth(pod.seat(), peer);
+  cluster.dns.failing = false;
+  cluster.Sleep(20 * kSecond);
+  CHECK(FetchPage(cluster, pod.seat(), "/readyz").find("[-] leaders") != std::string::npos);
+  cluster.network.Heal();
+  cluster.Sleep(15 * kSecond);
+  CHECK(passes("/readyz?dns=required"));
+  CHECK(FetchPage(cluster, pod.seat(), "/readyz").find("[+] leaders") != std::string::npos);
+  cluster.Settle();
+  CHECK(cluster.violation() == "");
+}
+
 TEST_CASE("planned: a jump of the wall clock neither ends nor lengthens CLIENT PAUSE") {
   for (const int64_t jump_ms : {3'600'000, -3'600'000}) {
     SimCluster cluster({.traits = {"forwarding"}});
