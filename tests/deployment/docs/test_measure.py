@@ -19,16 +19,20 @@ README, PERFORMANCE = (Path(ROOT, page).read_text() for page in (pages.README, p
 PAGE = "Before.\n\n<!-- measured: applications -->\nold\n<!-- end -->\n\nAfter.\n"
 
 
-def printed(*systems: tuple[str, float, float]) -> dict[str, results.Result]:
+def result_with(output: str) -> results.Result:
+    return results.Result("tools/bench x", "loomcache 1.2.3", "2030-01-02", "2 cores", output)
+
+
+def printed(*systems: tuple[str, float, float]) -> dict[str, list[results.Result]]:
     """As tools/bench prints it, among other text."""
     table = printing.Table()
     with contextlib.redirect_stdout(io.StringIO()) as output:
         table.line({"another table": "x", "system": "LoomCache"})
         for name, rate, cpu in systems:
-            table.line({"work": "SET", "system": name, "ops/s": rate, "CPU us/op": cpu, "goal": ""})
+            table.line({"work": "SET", "system": name, "ops/s": rate, "CPU us/op": cpu, "least": cpu / 2,
+                        "most": cpu * 2, "goal": ""})
             print("a remark")
-    return {"applications": results.Result("tools/bench x", "loomcache 1.2.3", "2030-01-02", "2 cores",
-                                           output.getvalue())}
+    return {"applications": [result_with(output.getvalue())]}
 
 
 class Rendering(unittest.TestCase):
@@ -39,11 +43,22 @@ class Rendering(unittest.TestCase):
         self.assertEqual(page, PAGE.replace("old", """
 | work | LoomCache | Redis 8.8 | Valkey 9.1 | ÷ Valkey | throughput ÷ Valkey |
 | --- | --- | --- | --- | --- | --- |
-| SET | 1,234 | 10 | 617 | 2.0 | 0.50 |
+| SET | 1,234 (617 to 2,468) | 10 (5.0 to 20) | 617 (308 to 1,234) | 2.0 | 0.50 |
 
 <sub>loomcache 1.2.3, 2030-01-02, 2 cores: `tools/bench x`</sub>
 """))
         self.assertEqual(pages.render(page, tables.TABLES, found), (page, []))
+
+    def test_several_runs_give_each_figure_its_median_and_range(self) -> None:
+        table = pages.Table(lambda result: results.rows_of(result.output), ["x"])
+        runs = [result_with(f"| 10{number} MB | a | b | c | d |\n| SET 1 | {row} |") for number, row in enumerate((
+            "9.5 / 7 | 0 | 1.0 % | 2.5", "1,200 / 7 | 0 | 3.0 % | unfinished", "30 / 7 | 0 | 2.0 % | 1.5"))]
+        text = table.markdown({"x": runs})
+        self.assertIn("| 100 MB | a |", text)
+        self.assertIn("| SET 1 | 30 (9.5 to 1,200) / 7 | 0 | 2.0 % (1.0 to 3.0 %) | 2.5 (1.5 to unfinished) |", text)
+        self.assertIn("3 runs of `tools/bench x`", text)
+        with self.assertRaises(ValueError):
+            table.markdown({"x": [*runs, result_with("| a row is missing |")]})
 
     def test_a_table_without_a_result_stays(self) -> None:
         self.assertEqual(pages.render(PAGE, tables.TABLES, {}), (PAGE, []))
@@ -63,6 +78,9 @@ class Rendering(unittest.TestCase):
         self.assertCountEqual(blocks, tables.TABLES)
         self.assertCountEqual({name for table in tables.TABLES.values() for name in table.sections},
                               [section.name for section in SECTIONS])
+        runs = {section.name: section.runs for section in SECTIONS}
+        for name, table in tables.TABLES.items():
+            self.assertEqual(len({runs[section] for section in table.sections}), 1, name)
         for section in SECTIONS:
             self.assertTrue(Path(ROOT, shlex.split(section.command.removeprefix("python3 "))[0]).exists(), section.name)
 
@@ -90,8 +108,8 @@ class Running(unittest.TestCase):
 
     def test_a_saved_result_is_loaded_again(self) -> None:
         result = results.Result("echo", "version", "date", "machine", self.run_command("echo 'µs | 1'"))
-        result.save(self.folder / "name.json")
-        self.assertEqual(results.load(self.folder), {"name": result})
+        results.save([result], self.folder / "name.json")
+        self.assertEqual(results.load(self.folder), {"name": [result]})
         self.assertEqual(result.output, "µs | 1\n")
 
     def test_a_command_fails_by_its_exit_code_its_absence_or_its_deadline(self) -> None:

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import random
 import re
 import statistics
 import subprocess
@@ -188,7 +189,8 @@ def interleaved(rounds, contestants, run):
     """Runs `run(name, fleet)` in turn for all, the first changing from round to round; medians."""
     samples = {name: [] for name in contestants}
     names = list(contestants)
-    for number in range(rounds):
+    first = random.randrange(len(names))  # Otherwise one system would go first in every run of one round.
+    for number in range(first, first + rounds):
         for name in names[number % len(names):] + names[:number % len(names)]:
             samples[name].append(run(name, contestants[name]))
     return {name: median(found) for name, found in samples.items()}

@@ -369,6 +369,7 @@ def _zipf(scenario: Scenario) -> None:
     for system, sample in full.items():
         scenario.add("zipf", f"{ZIPF}, 10 % writes", system, {
             "ops/s": sample["rps"], "CPU us/op": sample["cpu_us"],
+            "least": sample["cpu_us_min"], "most": sample["cpu_us_max"],
             "misses, %": _percent(sample["misses"] / sample["operations"]),
             "hits on disk, %": _percent(sample.get("disk_hits")), "p99 ms at half load": p99[system]["all"],
             "of hot keys": p99[system]["hot"]})

@@ -9,6 +9,7 @@ import shlex
 import signal
 import subprocess
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 CLEANUP_SECONDS = 60
@@ -22,14 +23,13 @@ class Failed(Exception):
 
 @dataclasses.dataclass(frozen=True)
 class Result:
+    """One run of a section."""
+
     command: str
     version: str
     date: str
     machine: str
     output: str
-
-    def save(self, path: Path) -> None:
-        path.write_text(json.dumps(dataclasses.asdict(self), indent=2) + "\n")
 
     def lines(self, first_column: str) -> list[Line]:
         """The rows of all printed tables that begin with this column. There is at least one."""
@@ -52,9 +52,21 @@ def rows_of(text: str) -> list[list[str]]:
             for line in text.splitlines() if line.startswith("|")]
 
 
-def load(folder: Path) -> dict[str, Result]:
-    """By the names of their sections."""
-    return {path.stem: Result(**json.loads(path.read_text())) for path in folder.glob("*.json")}
+def save(runs: Sequence[Result], path: Path) -> None:
+    path.write_text(json.dumps([dataclasses.asdict(each) for each in runs], indent=2) + "\n")
+
+
+def load(folder: Path) -> dict[str, list[Result]]:
+    """The runs of each section, by its name."""
+    return {path.stem: [Result(**each) for each in json.loads(path.read_text())] for path in folder.glob("*.json")}
+
+
+def number(cell: str) -> float:
+    """The first number in a cell such as "1,200" or "1.31 (missed)"."""
+    found = re.search(r"\d[\d,]*(\.\d+)?(e[-+]\d+)?", cell)
+    if not found:
+        raise ValueError(f"{cell!r} has no number")
+    return float(found[0].replace(",", ""))
 
 
 def machine() -> str:

@@ -25,10 +25,11 @@ Need = Callable[[], str | None]  # Returns what is missing, and how to get it.
 @dataclasses.dataclass(frozen=True)
 class Section:
     name: str
-    seconds: int  # Expected, on two idle cores of a 2.0 GHz Xeon.
+    seconds: int  # Expected for one run, on two idle cores of a 2.0 GHz Xeon.
     command: str  # It runs in the repository's root, and prints Markdown tables.
     trial: str = BRIEFLY  # Is appended to the command in a trial, to make it short.
     needs: tuple[Need, ...] = ()
+    runs: int = 3  # The tables show their median and range. One is enough for sizes, or if the command prints a range.
 
     @property
     def deadline_seconds(self) -> int:
@@ -78,16 +79,17 @@ COMMANDS = "[gs]et( unpipelined)?|m[gs]et.*|[gs]et of.*|h[gs]et|lpush.*|zincrby|
 EVICTION = f"tests/drivers/eviction-hit-rate --trace {WEB07}"
 
 SECTIONS = (
-    Section("commands", 65, f"tools/bench commands --pin --rounds 5 --scale 0.1 {PEERS} --only '{COMMANDS}'"),
+    Section("commands", 16, f"tools/bench commands --pin --rounds 1 --scale 0.1 {PEERS} --only '{COMMANDS}'", runs=5),
     Section("defaults", 700, f"tools/bench defaults --rounds 5 --scale 0.3 {PEERS} {AS_IN_CONTAINERS}",
-            needs=(_applications, _control_groups)),
+            needs=(_applications, _control_groups), runs=1),
     Section("grown", 240, "tools/bench grown --rounds 5 --scale 0.3 --peer valkey --variant='--partitions 1' "
-            "--variant='--keep-together no'", needs=(_applications,)),
-    Section("one-server", 160, f"tools/bench one-server --rounds 5 --scale 0.15 {PEERS} {AS_IN_CONTAINERS}"),
-    Section("applications", 145, f"tools/bench applications --rounds 2 --scale 0.25 {PEERS}", needs=(_applications,)),
+            "--variant='--keep-together no'", needs=(_applications,), runs=1),
+    Section("one-server", 160, f"tools/bench one-server --rounds 5 --scale 0.15 {PEERS} {AS_IN_CONTAINERS}", runs=1),
+    Section("applications", 200, f"tools/bench applications --rounds 3 --scale 0.25 {PEERS}", needs=(_applications,),
+            runs=1),
     Section("one-redis", 135, f"tools/bench one-address --rounds 3 --scale 0.125 {PEERS} --variant='--partitions auto' "
-            "--only 'limiter.*|brpop.*|scan.* 2,000 keys|pipelined get|[gs]et.*'"),
-    Section("sharded", 100, f"tools/bench cluster-client --rounds 5 --scale 0.25 {PEERS} {AS_IN_CONTAINERS}"),
+            "--only 'limiter.*|brpop.*|scan.* 2,000 keys|pipelined get|[gs]et.*'", runs=1),
+    Section("sharded", 100, f"tools/bench cluster-client --rounds 5 --scale 0.25 {PEERS} {AS_IN_CONTAINERS}", runs=1),
     Section("zones", 50, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} "
             "--variant='--cluster-features on-demand'",
             needs=(sandbox.why_not,)),
@@ -98,20 +100,20 @@ SECTIONS = (
     Section("search-million", 160, f"python3 tests/bench/measure_search.py {SERVER} --no-vectors --count 1000000",
             "--count 20000"),
     Section("zipf", 460, "tools/bench tiering --only zipf --container-mb 200 --data-mb 800 --rounds 3",
-            "--data-mb 40 --seconds 0.3 --rounds 1", (_control_groups, _peers_on_disk)),
+            "--data-mb 40 --seconds 0.3 --rounds 1", (_control_groups, _peers_on_disk), runs=1),
     Section("tiering", 90, "tools/bench tiering --only 'load|cold' --container-mb 200 --data-mb 800 "
             "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
-    Section("memory", 240, f"tools/bench bytes-per-key bytes-per-collection {PEERS}"),
+    Section("memory", 240, f"tools/bench bytes-per-key bytes-per-collection {PEERS}", runs=1),
     Section("compression", 600, "tools/bench compression --rounds 7 --scale 0.5 --peer valkey",
-            needs=(_control_groups,)),
+            needs=(_control_groups,), runs=1),
     Section("compressed-misses", 150, f"tools/bench compression --only none {PEERS} --trace {WEB07} --trace {ORM_BUSY}",
-            needs=(_control_groups, _trace, lambda: _trace(ORM_BUSY))),
+            needs=(_control_groups, _trace, lambda: _trace(ORM_BUSY)), runs=1),
     Section("failover", 45, "tools/bench failover handover --rounds 1"),
-    Section("sentinel", 20, "tests/drivers/sentinel-clients --failovers 3 ioredis node-redis redis-py",
-            "--failovers 1", (_node_js,)),
-    Section("any-node", 75, "tools/bench any-node --rounds 5 --scale 0.12"),
-    Section("log", 25, "tools/bench log --pin --rounds 3 --scale 0.4 --only '100000 full'"),
-    Section("threads", 90, "tools/bench threads --rounds 5 --scale 0.1"),
+    Section("sentinel", 12, "tests/drivers/sentinel-clients --failovers 1 ioredis node-redis redis-py",
+            "", (_node_js,)),
+    Section("any-node", 25, "tools/bench any-node --rounds 1 --scale 0.12", runs=5),
+    Section("log", 12, "tools/bench log --pin --rounds 1 --scale 0.4 --only '100000 full'"),
+    Section("threads", 25, "tools/bench threads --rounds 1 --scale 0.1", runs=5),
     Section("background", 15, f"python3 tests/bench/measure_background.py {SERVER} --count 50000", "--count 10000"),
     Section("large-value", 40, f"python3 tests/system/limits/carry_values.py {SERVER} {ADMIN} --types hash "
             "--limit-mb 256 --value-mb 64 --pauses", "--value-mb 10", (_control_groups,)),
@@ -120,13 +122,13 @@ SECTIONS = (
     Section("backup", 25, f"python3 tests/system/backup/measure.py {SERVER} {ADMIN} 100", ""),
     Section("stampede", 40, "tools/bench stampede invalidation --rounds 1 --scale 0.1"),
     Section("eviction", 35, f"{EVICTION} --redis {REDIS} --value-bytes 1000 --cached 2000 8000", "--cached 500",
-            (_trace,)),
+            (_trace,), runs=1),
     Section("eviction-memory", 15, f"{EVICTION} --redis {REDIS} --value-bytes 14000 --cached 4000 --equal memory "
-            "--policies allkeys-lru allkeys-lhd", "", (_trace,)),
+            "--policies allkeys-lru allkeys-lhd", "", (_trace,), runs=1),
     Section("eviction-disk", 15, f"{EVICTION} --redis '' --value-bytes 4000 --cached 2000 --equal memory "
-            "--policies allkeys-lhd --tiering-max-disk 192mb", "", (_trace,)),
+            "--policies allkeys-lhd --tiering-max-disk 192mb", "", (_trace,), runs=1),
     Section("miss-curve", 25, f"tests/drivers/miss-curve {WEB07} --keys 2000 4000 8000 --points 100",
-            "--keys 1000 2000", (_trace,)),
+            "--keys 1000 2000", (_trace,), runs=1),
     Section("search-vectors", 45, f"python3 tests/bench/measure_search.py {SERVER} --count 10000", "--count 1500"),
     Section("vector-sets", 50, f"python3 tests/bench/measure_vectors.py {SERVER} {REDIS} --count 10000 --rounds 0 "
             "--efforts 100", "--count 1000"),

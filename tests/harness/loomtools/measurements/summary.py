@@ -3,8 +3,8 @@
 import statistics
 
 from . import pages
-from .results import Line, rows_of
-from .tables import VALKEY, number, show
+from .results import Line, number, rows_of
+from .tables import VALKEY, show
 
 NOISE = 0.2  # Ratios vary this much between runs.
 APPLICATIONS = ("Celery", "Sidekiq", "BullMQ", "Django's cache", "PHP sessions")

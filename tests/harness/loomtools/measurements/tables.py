@@ -4,20 +4,12 @@ import re
 from collections.abc import Iterable
 
 from .pages import Rows, Table
-from .results import Line, Result
+from .results import Line, Result, number
 
 OURS, REDIS, VALKEY = SYSTEMS = ("LoomCache", "Redis 8.8", "Valkey 9.1")
 UNSPLIT, ONE_PARTITION, NO_URING = "--partitions auto", "--partitions 1", "--io-uring no"
 CPU = "CPU us/op"
 COMPRESSING = ("compression yes", "compression no", VALKEY)
-
-
-def number(cell: str) -> float:
-    """The first number in a cell such as "1,200" or "1.31 (missed)"."""
-    found = re.search(r"\d[\d,]*(\.\d+)?(e[-+]\d+)?", cell)
-    if not found:
-        raise ValueError(f"{cell!r} has no number")
-    return float(found[0].replace(",", ""))
 
 
 def show(figure: float | str) -> str:
@@ -49,6 +41,10 @@ def pick(lines: Iterable[Line], columns: dict[str, str]) -> Rows:
     return [list(columns), *([line[first], *(show(line[name]) for name in others)] for line in lines)]
 
 
+def _with_range(line: Line) -> str:
+    return f"{show(line[CPU])} ({show(line['least'])} to {show(line['most'])})"
+
+
 def commands(result: Result) -> Rows:
     return [["command", "pipeline", *SYSTEMS, "÷ Valkey"],
             *([line[CPU].removesuffix(" unpipelined"), f"{number(line['pipeline']):.0f}",
@@ -58,13 +54,9 @@ def commands(result: Result) -> Rows:
 def side_by_side(result: Result) -> Rows:
     rows = [["work", *SYSTEMS, "÷ Valkey", "throughput ÷ Valkey"]]
     for work, lines in by_system(result, "work").items():
-        rows.append([work, *(show(lines[name][CPU]) for name in SYSTEMS),
+        rows.append([work, *(_with_range(lines[name]) for name in SYSTEMS),
                      *(ratio(lines[OURS][figure], lines[VALKEY][figure]) for figure in (CPU, "ops/s"))])
     return rows
-
-
-def _with_range(line: Line) -> str:
-    return f"{show(line[CPU])} ({show(line['least'])} to {show(line['most'])})"
 
 
 def with_and_without_io_uring(result: Result) -> Rows:
@@ -108,7 +100,7 @@ def compressed_misses(result: Result) -> Rows:
 def one_redis(result: Result) -> Rows:
     rows = [["work", "one partition", "16 partitions", REDIS, VALKEY, "one ÷ Valkey", "16 ÷ Valkey"]]
     for work, lines in by_system(result, "work").items():
-        rows.append([work, *(show(lines[name][CPU]) for name in (UNSPLIT, *SYSTEMS)),
+        rows.append([work, *(_with_range(lines[name]) for name in (UNSPLIT, *SYSTEMS)),
                      *(ratio(lines[name][CPU], lines[VALKEY][CPU]) for name in (UNSPLIT, OURS))])
     return rows
 
@@ -171,9 +163,9 @@ ON_DISK = {"`tiering yes`": "tiering yes", "memcached with extstore": "memcached
 
 def zipf(result: Result) -> Rows:
     [lines] = by_system(result, "zipf").values()
-    figures = {"commands a second": "ops/s", "CPU µs": CPU, "misses, %": "misses, %",
+    figures = {"commands a second": "ops/s", "misses, %": "misses, %",
                "p99 of hot keys at one rate for all, ms": "of hot keys"}
-    return [["Zipf 0.99, 10 % writes", *ON_DISK],
+    return [["Zipf 0.99, 10 % writes", *ON_DISK], ["CPU µs", *(_with_range(lines[name]) for name in ON_DISK.values())],
             *([title, *(show(lines[name][column]) for name in ON_DISK.values())] for title, column in figures.items())]
 
 
