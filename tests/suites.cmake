@@ -190,10 +190,7 @@ loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
 include(${CMAKE_CURRENT_LIST_DIR}/fuzz/replay.cmake)
 loom_test(nightly.fuzz 7200 tests/drivers/fuzz --seconds 150)
 foreach(kind thread address)
-  foreach(share 1 2 3)
-    loom_test(nightly.sanitize_${kind}_${share} 7200 tests/drivers/sanitize ${kind} --programs ${PROJECT_BINARY_DIR}
-              --share ${share}/3)
-  endforeach()
+  loom_test(nightly.sanitize_${kind} 7200 tests/drivers/sanitize ${kind} --programs ${PROJECT_BINARY_DIR})
 endforeach()
 
 loom_test(simulation.large_cluster 300 large_cluster)
