@@ -244,6 +244,7 @@ bool Dispatcher::AwaitFeature(const Command& command) {
 }
 
 bool Dispatcher::Reject(const Command* command, std::string_view error) {
+  last_migration_ = 0;
   if (restore_definitions_) std::exchange(restore_definitions_, nullptr)();
   if (command != nullptr && command->verb() == Verb::kExec) {
     session_.multi.Discard();

@@ -98,4 +98,36 @@ TEST_CASE("migration: a slow one holds up only its keys, and only while its node
   CHECK(script->value_or("") == ":2\r\n");
 }
 
+TEST_CASE("migration: a script waits, also if its client was refused after an earlier wait") {
+  Queue queue;
+  Fleet& fleet = queue.fleet;
+  const Seat leader = fleet.Leader(0);
+  const Seat mover = leader % 3 + 1;
+  const Seat target = mover % 3 + 1;
+  const auto migrate_slowly = [&] {
+    REQUIRE(fleet.Ask(leader, {"RPUSH", "jobs", "job"}) == "1");
+    fleet.cluster.network.Hold(mover, target, 5 * kSecond);
+    auto migrated = queue.Migrate(mover, target);
+    fleet.Run(kSecond);
+    return migrated;
+  };
+
+  auto migrated = migrate_slowly();
+  const auto popped = queue.Send(leader, {"LPOP", "jobs"});
+  const std::shared_ptr<ClientLink> worker = queue.links.back();
+  fleet.Run(kSecond);
+  REQUIRE(fleet.Ask(leader, {"ACL", "SETUSER", "default", "-lpop"}) == "OK");
+  REQUIRE(fleet.Until([&] { return *migrated && *popped; }));
+  REQUIRE((*popped)->starts_with("-NOPERM"));
+  REQUIRE(queue.TakeMigrated() == 1);
+
+  migrated = migrate_slowly();
+  std::optional<std::string> taken;
+  worker->Send({{"EVAL", "return redis.call('RPOP', 'jobs')", "0"}},
+               [&](const std::vector<std::string>& replies) { taken = replies.at(0); });
+  REQUIRE(fleet.Until([&] { return *migrated && taken; }));
+  CHECK(*taken == "$-1\r\n");
+  CHECK(queue.TakeMigrated() == 1);
+}
+
 }  // namespace sim
