@@ -2,6 +2,7 @@
 
 import argparse
 import concurrent.futures
+import functools
 import pathlib
 import random
 import shutil
@@ -334,7 +335,7 @@ def start_in_less_memory(nodes: Nodes) -> None:
         lengths = found
 
 
-def turn_tiering_on_in_less_memory(nodes: Nodes) -> None:
+def turn_tiering_on_in_less_memory(nodes: Nodes, after_failed_load: bool = True) -> None:
     """The checkpoint is from before tiering. Half of each value compresses."""
     def value_of(number: int) -> bytes:
         return random.Random(number).randbytes(20_000) + bytes(20_000)
@@ -345,13 +346,15 @@ def turn_tiering_on_in_less_memory(nodes: Nodes) -> None:
     for numbers in batches:
         nodes.run([("SET", number, value_of(number)) for number in numbers])
     fixture.save(node, nodes.options.timeout)
-    node.kill()
-    limit_file_of(node).write_text(str(nodes.bytes))
-    node.start()
-    wait_until(lambda: b"loading_blocked_by" in (node.answers("INFO", "persistence") or b""), nodes.options.timeout,
-               "the load fails")
-    nodes.call("CONFIG", "SET", "tiering", "yes")
-    wait_until(lambda: node.answers("DBSIZE") is not None, nodes.options.timeout, "the load succeeds")
+    if after_failed_load:
+        node.kill()
+        limit_file_of(node).write_text(str(nodes.bytes))
+        node.start()
+        wait_until(lambda: b"loading_blocked_by" in (node.answers("INFO", "persistence") or b""),
+                   nodes.options.timeout, "the load fails")
+        nodes.call("CONFIG", "SET", "tiering", "yes")
+        wait_until(lambda: node.answers("DBSIZE") is not None, nodes.options.timeout, "the load succeeds")
+        node.log_path.write_text("")  # The failed load was expected.
     node.command += ["--tiering", "yes"]
     for _ in "before", "after":
         nodes.restart(nodes.options.limit_mb)
@@ -359,7 +362,6 @@ def turn_tiering_on_in_less_memory(nodes: Nodes) -> None:
             expect(nodes.run([("GET", number) for number in numbers]), list(map(value_of, numbers)), "the values")
         nodes.call("SET", "changed", 1)
         fixture.save(node, nodes.options.timeout)
-    node.log_path.write_text("")  # The failed load was expected.
 
 
 def load_a_larger_file(nodes: Nodes) -> None:
@@ -440,6 +442,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
     "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),
+    "late_tiering_evicting": (functools.partial(turn_tiering_on_in_less_memory, after_failed_load=False),
+                              (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
     "larger_file_to_tier": (load_a_larger_file, (*CACHE, "--rdb-save", "yes", "--tiering", "yes")),
     "pause": (read_during_a_pause, CACHE),
