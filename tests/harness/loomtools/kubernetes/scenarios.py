@@ -44,7 +44,7 @@ def lifecycle(profile: str, site: Site) -> None:
         site.shell(deletion_in(notes))
         site.upgrade("replicas=4")
     with site.step("lose the volume of pod 0", 4, Allow.RECONNECTS):
-        site.kubectl("delete pvc/data-loomcache-0 pod/loomcache-0")
+        site.delete("pvc/data-loomcache-0 pod/loomcache-0")
     site.helm("test", "--logs")
 
 
@@ -175,11 +175,18 @@ def mishaps(site: Site) -> None:
     site.install("replicas=3", "cluster.bootstrapExpect=3")
     site.fill(3)
     with site.step("delete a claim", 3, Allow.RECONNECTS):
-        site.kubectl("delete pvc/data-loomcache-1 pod/loomcache-1")
+        site.delete("pvc/data-loomcache-1 pod/loomcache-1")
     with site.step("delete all pods", 3, Allow.ERRORS):
-        site.kubectl("delete pods --all")
+        site.delete("pods --selector app.kubernetes.io/name=loomcache")
     with site.step("lower the memory limit", 3, Allow.RECONNECTS):
         site.upgrade("resources.limits.memory=256Mi")
+    with site.step("restart without the headless Service, and restore it", 3, Allow.RECONNECTS):
+        site.kubectl("delete service loomcache-headless")
+        site.kubectl("rollout restart statefulset loomcache")
+        time.sleep(60)  # A pod that finds no peer would be ready after 30 s.
+        status = site.get("statefulsets/loomcache", "apis/apps/v1")["status"]
+        assert (status["updatedReplicas"], status["readyReplicas"]) == (1, 2), f"the rollout went on: {status}"
+        site.upgrade("replicas=3")
 
 
 def new_password(site: Site) -> None:

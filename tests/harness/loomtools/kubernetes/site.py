@@ -116,6 +116,14 @@ class Site:
         (secret,) = [each for each in secrets if "password" in each["data"]]
         return Service(self.host, base64.b64decode(secret["data"]["password"]).decode(), self._authority)
 
+    def delete(self, things: str) -> None:
+        """Waits by their UIDs. With several things, kubectl may wait for ever for a new pod of the same name."""
+        list_uids = "--output jsonpath='{.items[*].metadata.uid}'"
+        old = set(self.kubectl(f"get {things} {list_uids}").split())
+        assert old, f"there are no {things}"
+        self.kubectl(f"delete {things} --wait=false")
+        await_that(lambda: old.isdisjoint(self.kubectl(f"get pods,pvc {list_uids}").split()), f"{things} are gone")
+
     def kill(self, pod: str) -> None:
         """Ends its server with SIGKILL, and has the pod replaced."""
         container = self.get(f"pods/{pod}")["status"]["containerStatuses"][0]["containerID"].partition("//")[2]
