@@ -6,6 +6,7 @@
 #include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/call/errors.h"
+#include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/ticks.h"
 #include "server/memory/execution/write_meter.h"
