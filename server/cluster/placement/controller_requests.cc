@@ -84,13 +84,11 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
   }
   for (uint32_t id = 0; id < registry.placements.size(); ++id) {
     if (registry.placements[id].ReplicaOn(node->id()) == raft::kNobody) continue;
-    const std::string partition = "Partition " + std::to_string(id);
-    if (!facts.settled.contains(id)) return partition + " has no leader that could do without it";
     const auto& seats = target.replicas[id];
     const auto connected =
         std::count_if(seats.begin(), seats.end(), [&](uint64_t seat) { return there[seat]; });
     if (static_cast<size_t>(connected) * 2 <= seats.size()) {
-      return partition + " would be left without a majority";
+      return "Partition " + std::to_string(id) + " would be left without a majority";
     }
   }
   return WhyReplicasCannotMove(registry, facts, node->id());

@@ -229,6 +229,17 @@ TEST_CASE("drain: in a larger cluster the partitions are looked at one by one") 
   CHECK(refused > 0);
 }
 
+TEST_CASE("drain: a change of leader does not refuse it, but a lasting lack of one does") {
+  Controlled cluster(4, 4);
+  const Registry registry = cluster.Settle();
+  const std::string name = registry.Find(registry.placements[0].replicas[0])->name;
+  cluster.facts.settled.erase(0);
+  CHECK_FALSE(WhyNotDrain(registry, cluster.facts, name).has_value());
+  cluster.facts.leaderless = {0};
+  CHECK(WhyNotDrain(registry, cluster.facts, name) ==
+        "There is no majority in 1 of 4 partitions (0). Try again when the cluster has recovered");
+}
+
 TEST_CASE("rebalance: partitions that nobody can lead hold up no other") {
   Controlled cluster(6);
   cluster.facts.leaderless = {0, 1, 2};
