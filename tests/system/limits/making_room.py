@@ -60,7 +60,7 @@ class Nodes:
             self.copy(f"page{number}", self.bytes // 8000 // 8, batch=100)
 
     def fill_store(self, tag: str) -> None:
-        self.call("SET", f"{{{tag}}}page", "p" * 8000)
+        self.send([("SET", f"{{{tag}}}page", "p" * 8000)])  # The store may be full already.
         for first in range(0, self.bytes // 8000, 100):
             self.send([("COPY", f"{{{tag}}}page", f"{{{tag}}}{first + number}") for number in range(100)])
 
