@@ -5,6 +5,7 @@ A round writes, asks, and only then reads the keys for the model. A read may del
 index must not depend on that.
 """
 
+import os
 import random
 import sys
 import threading
@@ -150,8 +151,9 @@ class Model(Searching):
             node.call("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", limit,
                       *(("tiering-max-disk", 100_000) if "TIERING" in node.forced else ()))
         for number in range(rounds):
-            self.write(self.writes.fill()[number::rounds] + [("SET", f"large:{number}:{each}", "x" * 20_000)
-                                                             for each in range(15)])
+            # Value files are compressed.
+            large = [("SET", f"large:{number}:{each}", os.urandom(10_000).hex()) for each in range(15)]
+            self.write(self.writes.fill()[number::rounds] + large)
             self.play(1)
         self.assertGreater(evicted(), 0)
         for node in nodes:

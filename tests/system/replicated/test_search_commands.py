@@ -250,7 +250,7 @@ class Alone(Searching):
         self.eventually(lambda: node.answers("SET", "key", 1), "OK")
 
     def test_an_index_that_would_empty_a_cache_stops_and_resumes_with_more_memory(self) -> None:
-        node = self.start_alone("--appendonly", "no", "--maxmemory-policy", "allkeys-lru")
+        node = self.start_alone("--appendonly", "no", "--maxmemory-policy", "allkeys-lru", "--tiering", "no")
         client, count = self.connect(node), 20_000
         run_all(client, [("HSET", f"doc:{number}", "text", " ".join(f"w{number}x{word}" for word in range(10)),
                           "rest", "x" * 500) for number in range(count)])
