@@ -48,7 +48,9 @@ void ReplyRetry::AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<v
     if (grant == base::Grant::kNever) grant = memory_.GrowOrWait(wanted_bytes);
     if (grant == base::Grant::kLater && context_.state.time.monotonic_ms < deadline_ms_)
       return AskAfter(kMemoryPollMs, wanted_bytes, again);
-    if (grant != base::Grant::kYes) deadline_ms_ = 0;  // One last attempt follows.
+    // The budget does not know of replies on their way from other nodes, which soon free a little.
+    const bool is_little = wanted_bytes <= context_.state.memory.limit_bytes() / 256;
+    if (grant != base::Grant::kYes && !is_little) deadline_ms_ = 0;  // One last attempt follows.
     memory_.ShrinkTo(surplus);
     waits_ = false;
     again();
