@@ -163,6 +163,8 @@ def every_change(modes: Sequence[Sequence[str]]) -> list[Sequence[str]]:
 class EveryChange(Nodes):
     def check_at_once(self, *kind: str, count: int = 1) -> None:
         for mode in every_change(MODES):
+            if count > 1 and mode in (CACHE, LOGGED_CACHE):
+                self.nodes.wait_at_rest()  # A cache starts empty if the last restart has left it one copy.
             self.restart(*kind, *mode, count=count)
             self.check_and_write()
             if mode == CACHE:
