@@ -159,7 +159,7 @@ class Capacity(Tiered):
             self.assertLessEqual(figure(node, "disk_bytes"), MAXMEMORY // 4)
 
     def test_huge_values_of_each_type_leave_memory_and_return(self) -> None:
-        node = self.single(*SMALL_MEMORY)
+        node = self.single("--maxmemory", "8mb")  # These values do not grow with SCALE.
         client, parts = self.connect(node), [value(each) for each in range(600)]
         pairs = [word for pair in enumerate(parts) for word in pair]
         writes: dict[str, Sequence[object]] = {
