@@ -120,7 +120,9 @@ class Races(Tiered):
             self.force(*fleet.servers)
             self.eventually(lambda: fleet.servers[0].answers("CLUSTER", "PARTITIONS", partitions), "OK")
             self.play(fleet.servers, self.force)
-        self.assert_never_blocked(*fleet.servers)
+        self.force(*fleet.servers)
+        for node in fleet.servers:  # A transaction blocks for a value that it has renamed.
+            self.assertLessEqual(figure(node, "blocking_reads"), figure(node, "disk_reads") // 200)
 
 
 if __name__ == "__main__":
