@@ -39,6 +39,20 @@ bool ReplyRetry::Wait(size_t wanted_bytes, std::function<void()> again) {
   return true;
 }
 
+// Replies that are on their way or unread hold no reservation, so a little room may come although
+// the budget says never. Consecutive commands share that hope, so a pipeline waits in vain once.
+bool ReplyRetry::IsFinal(base::Grant grant, size_t wanted_bytes) {
+  constexpr size_t kLittleBytes = 1 << 20;
+  const uint64_t now_ms = context_.state.time.monotonic_ms;
+  if (grant != base::Grant::kNever) {
+    refused_ms_ = 0;
+    return now_ms >= deadline_ms_;
+  }
+  if (refused_ms_ == 0 || now_ms - refused_ms_ > kMemoryWaitMs) grace_end_ms_ = deadline_ms_;
+  refused_ms_ = now_ms;
+  return wanted_bytes > kLittleBytes || now_ms >= grace_end_ms_;
+}
+
 void ReplyRetry::AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<void()> again) {
   const auto ask = [this, wanted_bytes, again = std::move(again)] {
     // The attempt asks for its memory itself. A surplus stays reserved meanwhile, or all waiting
@@ -46,11 +60,9 @@ void ReplyRetry::AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<v
     const size_t surplus = std::min<size_t>(wanted_bytes / 2, 4 << 20);
     base::Grant grant = memory_.GrowOrWait(wanted_bytes + surplus);
     if (grant == base::Grant::kNever) grant = memory_.GrowOrWait(wanted_bytes);
-    if (grant == base::Grant::kLater && context_.state.time.monotonic_ms < deadline_ms_)
-      return AskAfter(kMemoryPollMs, wanted_bytes, again);
-    // The budget does not know of replies on their way from other nodes, which soon free a little.
-    const bool is_little = wanted_bytes <= context_.state.memory.limit_bytes() / 256;
-    if (grant != base::Grant::kYes && !is_little) deadline_ms_ = 0;  // One last attempt follows.
+    if (!IsFinal(grant, wanted_bytes) && grant != base::Grant::kYes)
+      return AskAfter(kMemoryPollMs * (grant == base::Grant::kLater ? 1 : 10), wanted_bytes, again);
+    if (grant != base::Grant::kYes) deadline_ms_ = 0;  // One last attempt follows.
     memory_.ShrinkTo(surplus);
     waits_ = false;
     again();

@@ -33,12 +33,15 @@ class ReplyRetry {
  private:
   bool BeginWait();
   void Poll(std::function<bool()> is_ready, std::function<void()> again);
+  bool IsFinal(base::Grant grant, size_t wanted_bytes);
   void AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<void()> again);
 
   const SessionContext& context_;
   SessionStatus& status_;
   base::Reservation memory_;
   uint64_t deadline_ms_ = 0;
+  uint64_t refused_ms_ = 0;  // When the budget last said kNever, or 0 after another answer.
+  uint64_t grace_end_ms_ = 0;
   int attempts_ = 0;
   bool waits_ = false;
 };
