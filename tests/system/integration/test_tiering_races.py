@@ -27,6 +27,7 @@ class Model:
         self.random = random.Random(f"{SEED}/{number}")
         self.keys = [f"{number}:{each}" for each in range(KEYS)]
         self.values: dict[str, bytes] = {}
+        self.renamed_uses = 0  # Such a value is not fetched in advance, so its read may block.
 
     def step(self) -> Step:
         (a, b), new = self.random.sample(self.keys, 2), self.random.randbytes(self.random.choice((10, 500, 5000, 9000)))
@@ -49,6 +50,13 @@ class Model:
         self.values[a] = new
         return (("EVAL", SWAP, 1, b, a, new), old) if kind == 7 else (("SET", a, new), "OK")
 
+    def steps(self, count: int) -> list[Step]:
+        steps = [self.step() for _ in range(count)]
+        for index, (command, _) in enumerate(steps):
+            if command[0] == "RENAME" and any(command[2] in later for later, _ in steps[index + 1:]):
+                self.renamed_uses += 1
+        return steps
+
     def everything(self) -> list[Step]:
         return [(("GET", key), self.values.get(key)) for key in self.keys]
 
@@ -70,7 +78,7 @@ class Races(Tiered):
         with resp.Connection(node.port, timeout=WAIT_SECONDS) as client:
             for number in range(PIPELINES):
                 is_transaction = number % 4 == 0
-                self.check(client, [model.step() for _ in range(8 if is_transaction else 40)], is_transaction)
+                self.check(client, model.steps(8 if is_transaction else 40), is_transaction)
 
     def play(self, nodes: Sequence[Server], disturb: Callable[[Server], object]) -> None:
         """Meanwhile, other clients ask for the same keys, and leave while their values are read."""
@@ -121,8 +129,8 @@ class Races(Tiered):
             self.eventually(lambda: fleet.servers[0].answers("CLUSTER", "PARTITIONS", partitions), "OK")
             self.play(fleet.servers, self.force)
         self.force(*fleet.servers)
-        for node in fleet.servers:  # A transaction blocks for a value that it has renamed.
-            self.assertLessEqual(figure(node, "blocking_reads"), figure(node, "disk_reads") // 200)
+        for node in fleet.servers:
+            self.assertLessEqual(figure(node, "blocking_reads"), sum(model.renamed_uses for model in self.models))
 
 
 if __name__ == "__main__":
