@@ -189,6 +189,8 @@ loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
 
 include(${CMAKE_CURRENT_LIST_DIR}/fuzz/replay.cmake)
 loom_test(nightly.fuzz 7200 tests/drivers/fuzz --seconds 150)
+# The debug preset has smaller unity batches, so only it shows some missing includes.
+loom_test(nightly.debug 7200 tools/test --fast)
 foreach(kind thread address)
   loom_test(nightly.sanitize_${kind} 7200 tests/drivers/sanitize ${kind} --programs ${PROJECT_BINARY_DIR})
 endforeach()

@@ -14,6 +14,7 @@ loom_part(soak 45 soak)
 loom_part(compression 45 "compression_.*" "compressed_(diff.*|search)")
 loom_part(compressed_work 45 "compressed_(aged.*|applications)")
 loom_part(fuzz 45 fuzz)
+loom_part(debug 45 debug)
 
 loom_part(tiering 35 "tiering.*")
 loom_part(tiered_diff 35 "tiered_diff.*")
