@@ -60,7 +60,8 @@ class Nodes:
             self.copy(f"page{number}", self.bytes // 8000 // 8, batch=100)
 
     def fill_store(self, tag: str) -> None:
-        self.send([("SET", f"{{{tag}}}page", "p" * 8000)])  # The store may be full already.
+        reply = self.send([("SET", f"{{{tag}}}page", "p" * 8000)])[0]
+        expect(reply == "OK" or is_refusal(reply), True, f"the store takes a page or is full, but says {reply}")
         for first in range(0, self.bytes // 8000, 100):
             self.send([("COPY", f"{{{tag}}}page", f"{{{tag}}}{first + number}") for number in range(100)])
 
