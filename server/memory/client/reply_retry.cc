@@ -40,17 +40,16 @@ bool ReplyRetry::Wait(size_t wanted_bytes, std::function<void()> again) {
 }
 
 // Replies that are on their way or unread hold no reservation, so a little room may come although
-// the budget says never. Consecutive commands share that hope, so a pipeline waits in vain once.
+// the budget says never. Consecutive commands share one such wait.
 bool ReplyRetry::IsFinal(base::Grant grant, size_t wanted_bytes) {
   constexpr size_t kLittleBytes = 1 << 20;
   const uint64_t now_ms = context_.state.time.monotonic_ms;
-  if (grant != base::Grant::kNever) {
-    refused_ms_ = 0;
-    return now_ms >= deadline_ms_;
-  }
+  if (grant == base::Grant::kYes) refused_ms_ = 0;
+  if (grant != base::Grant::kNever) return now_ms >= deadline_ms_;
+  if (wanted_bytes > kLittleBytes) return true;
   if (refused_ms_ == 0 || now_ms - refused_ms_ > kMemoryWaitMs) grace_end_ms_ = deadline_ms_;
   refused_ms_ = now_ms;
-  return wanted_bytes > kLittleBytes || now_ms >= grace_end_ms_;
+  return now_ms >= grace_end_ms_;
 }
 
 void ReplyRetry::AskAfter(int64_t delay_ms, size_t wanted_bytes, std::function<void()> again) {

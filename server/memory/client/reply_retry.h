@@ -40,7 +40,7 @@ class ReplyRetry {
   SessionStatus& status_;
   base::Reservation memory_;
   uint64_t deadline_ms_ = 0;
-  uint64_t refused_ms_ = 0;  // When the budget last said kNever, or 0 after another answer.
+  uint64_t refused_ms_ = 0;  // When the budget last said kNever, or 0 after kYes.
   uint64_t grace_end_ms_ = 0;
   int attempts_ = 0;
   bool waits_ = false;
