@@ -153,7 +153,7 @@ class Model(Searching):
         for number in range(rounds):
             # Value files are compressed.
             large = [("SET", f"large:{number}:{each}", os.urandom(10_000).hex()) for each in range(15)]
-            self.write(self.writes.fill()[number::rounds] + large)
+            self.write([*self.writes.fill()[number::rounds], *large])
             self.play(1)
         self.assertGreater(evicted(), 0)
         for node in nodes:
