@@ -95,6 +95,7 @@ loom_test(replicated.redis_py 120 tests/drivers/sentinel-clients --preset ${pres
 
 loom_test(differential.coverage 60 tests/drivers/diff-test --binary ${server} --coverage --check)
 loom_test(differential.seeds 60 ${python} tests/compatibility/differential/test_seeds.py)
+loom_test(differential.findings 60 ${python} tests/compatibility/differential/test_findings.py)
 loom_test(differential.dialogues 180 ${python} tests/compatibility/differential/dialogues.py --binary ${server})
 include(${CMAKE_CURRENT_LIST_DIR}/compatibility/differential/copying.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/compatibility/upgrades/suites.cmake)

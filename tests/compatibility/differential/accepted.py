@@ -56,7 +56,7 @@ def is_left_out(command: str) -> bool:
 def why(command: str, kind: str = "", theirs: tuple | None = None) -> str | None:
     """Returns the reason why a command may differ in this way, or None. `theirs` is Redis's reply."""
     for row in ROWS + OF_OLDER_REDIS:
-        if row.redis and (theirs is None or not fits(replies.show(theirs), row.redis)):
+        if row.redis and (theirs is None or not fits(replies.show(theirs, None), row.redis)):
             continue
         if any(fnmatch.fnmatchcase(command, one) for one in row.commands) and (not row.kind or fits(kind, row.kind)):
             return row.why

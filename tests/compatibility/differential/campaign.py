@@ -55,7 +55,7 @@ class Campaign:
                 server.fleet.top_up()
         generator = SpanningCalls if self.forwarded else Calls
         calls = generator(f"{self.seed}/{number}", self.commands, self.missing, self.only)
-        for command, _ in self.findings.all:
+        for command, *_ in self.findings.all:
             calls.tire_of(command)
         index = KINDS.index(Data) if self.only_data else number % len(KINDS)
         kind = self.kinds[index](self.pair, calls, self.findings)
@@ -80,8 +80,7 @@ class Campaign:
     def divergences(self):
         """Returns the unintended differences, most frequent first."""
         found = sorted(self.findings.all.values(), key=lambda one: -one.count)
-        return [one for one in found
-                if accepted.why(one.difference.command, one.difference.kind, one.difference.theirs) is None]
+        return [one for one in found if one.difference.reason() is None]
 
     def summary(self):
         missing = [name for name in self.missing

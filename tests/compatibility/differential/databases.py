@@ -5,7 +5,6 @@ import re
 import time
 from collections.abc import Sequence
 
-import accepted
 from calls import Calls, Step
 from contents import differing
 from data import BATCH, Data
@@ -52,7 +51,7 @@ class Databases(Data):
         # In one long pipeline, a cluster would fall seconds behind Redis, and so would its deadlines.
         for at in range(0, len(steps), BATCH):
             for _, found in self.differences(steps[at:at + BATCH]):
-                if self.changes(found.command) or not accepted.why(found.command, found.kind, found.theirs):
+                if self.changes(found.command) or not found.reason():
                     return found
         for database in self.databases():
             self.compared += 1

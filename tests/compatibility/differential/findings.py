@@ -22,6 +22,14 @@ class Difference:
     def of(words, theirs, ours):
         return Difference(name_of(words), kind_of_difference(theirs, ours), theirs, ours)
 
+    def reason(self) -> str | None:
+        """Why the difference is intended, if it is."""
+        return accepted.why(self.command, self.kind, self.theirs)
+
+    def key(self) -> tuple[str, str, bool]:
+        """An intended difference must not hide another one of its kind."""
+        return self.command, self.kind, self.reason() is not None
+
     def is_that(self, other):
         return other is not None and other.kind == self.kind and (
             self.command_is_guess or other.command == self.command)
@@ -56,7 +64,7 @@ class Findings:
         def shows(some):
             return bool(some) and difference.is_that(find(some))
 
-        if not difference.command_is_guess and accepted.why(difference.command, difference.kind, difference.theirs):
+        if not difference.command_is_guess and difference.reason():
             steps = []  # The calls of an intended difference are not shown, and minimizing them takes seconds.
         elif shows(steps):
             steps = shrink(steps, shows, seconds)
@@ -68,13 +76,13 @@ class Findings:
             where += ", and not again when repeated; the last calls were"
             steps = steps[-12:]
         finding = Finding(difference, where, steps)
-        self.all[difference.command, difference.kind] = finding
-        reason = accepted.why(difference.command, difference.kind, difference.theirs)
+        self.all[difference.key()] = finding
+        reason = difference.reason()
         print(f"{difference.command} differs on purpose: {reason}" if reason else finding.text(), flush=True)
 
     def is_known(self, difference):
         """Also counts the occurrence if the difference is known."""
-        known = self.all.get((difference.command, difference.kind))
+        known = self.all.get(difference.key())
         if known and not difference.command_is_guess:
             known.count += 1
         return known is not None and not difference.command_is_guess

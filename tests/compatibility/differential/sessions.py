@@ -2,7 +2,6 @@
 
 import pathlib
 
-import accepted
 from calls import Step, tame
 from findings import Difference
 from replies import name_of, same
@@ -95,8 +94,7 @@ def same_in_exec(steps, a, b):
 
 
 def is_intended(words: list, theirs: tuple, ours: tuple) -> bool:
-    difference = Difference.of(words, theirs, ours)
-    return accepted.why(difference.command, difference.kind, difference.theirs) is not None
+    return Difference.of(words, theirs, ours).reason() is not None
 
 
 def mark_of(reply):
