@@ -191,6 +191,8 @@ def general(reply):
 def kind_of_difference(a, b):
     """Returns a key that is equal for duplicate findings."""
     one, other = general(a), general(b)
+    if a[0] == b[0] == b"-" and a[1] == re.sub(rb"\0[^']*'", b"'", b[1]):
+        return f"{one}, cut at a zero byte"
     if one == other and isinstance(a[1], list) and isinstance(b[1], list):
         return f"{one}, other lengths" if len(a[1]) != len(b[1]) else f"{one}, other items"
     return f"{one}, other contents" if one == other else f"{one} but here {other}"
