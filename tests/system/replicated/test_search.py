@@ -5,7 +5,6 @@ A round writes, asks, and only then reads the keys for the model. A read may del
 index must not depend on that.
 """
 
-import os
 import random
 import sys
 import threading
@@ -152,7 +151,7 @@ class Model(Searching):
                       *(("tiering-max-disk", 100_000) if "TIERING" in node.forced else ()))
         for number in range(rounds):
             # Value files are compressed.
-            large = [("SET", f"large:{number}:{each}", os.urandom(10_000).hex()) for each in range(15)]
+            large = [("SET", f"large:{number}:{each}", self.chance.randbytes(10_000).hex()) for each in range(15)]
             self.write([*self.writes.fill()[number::rounds], *large])
             self.play(1)
         self.assertGreater(evicted(), 0)
