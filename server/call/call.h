@@ -63,7 +63,7 @@ class User;
 // Returns an upper bound for the size of an effect's argument in the log.
 constexpr size_t LoggedBytes(std::string_view arg) { return arg.size() + 24; }
 
-// Effects are copied into their entry and the log. A follower also holds their frame.
+// An entry doubles as it grows, beside its old copies. A follower also holds its frame.
 inline constexpr size_t kEffectCopiesAlone = 3;
 inline constexpr size_t kEffectCopiesInCluster = 4;
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/memory_budget.h"
+#include "server/call/call.h"
 
 namespace server {
 
@@ -18,8 +19,25 @@ WriteMeter::WriteMeter(const PartitionState& state, const OpenEntry& entry,
       entry_bytes_(entry.bytes()) {}
 
 bool WriteMeter::Admit(size_t bytes, bool grows) {
-  unasked_bytes_max_ += 3 * bytes;  // Once in the entry, and up to twice in the keys.
-  return bytes <= base::kUnreservedBytes || Ask(bytes, grows);
+  if (bytes <= base::kUnreservedBytes) {
+    unasked_bytes_max_ += 3 * bytes;  // Once in the entry, and up to twice in the keys.
+    return true;
+  }
+  const size_t logged_bytes = entry_.MemoryIfReserved(bytes);
+  relies_on_reservation_ = logged_bytes != 0;
+  unasked_bytes_max_ += 2 * bytes;
+  return Ask(bytes, logged_bytes, grows);
+}
+
+bool WriteMeter::AllowsStep(std::span<const std::string> args) {
+  if (!relies_on_reservation_) return Allows(0);
+  size_t bytes = 0;
+  for (const std::string& arg : args) bytes += LoggedBytes(arg);
+  if (entry_.HasReserved(bytes)) return Allows(0);
+  // Earlier steps have logged more than their arguments, and the entry is about to move.
+  relies_on_reservation_ = false;
+  unasked_bytes_max_ = 0;
+  return Allows(bytes);
 }
 
 bool WriteMeter::Allows(size_t bytes) {
@@ -31,13 +49,14 @@ bool WriteMeter::Allows(size_t bytes) {
                     change(entry_bytes_, entry_.bytes());
   if (unasked_bytes_ <= unasked_bytes_max_) return true;
   // Deletions must go on in a full store.
-  if (!Ask(bytes, /*grows=*/key_bytes_ > first_key_bytes_ + base::kUnreservedBytes)) return false;
+  const bool grows = key_bytes_ > first_key_bytes_ + base::kUnreservedBytes;
+  if (!Ask(bytes, entry_.MemoryFor(bytes), grows)) return false;
   unasked_bytes_ = 0;
   unasked_bytes_max_ = base::kUnreservedBytes;
   return true;
 }
 
-bool WriteMeter::Ask(size_t bytes, bool grows) const {
+bool WriteMeter::Ask(size_t bytes, size_t logged_bytes, bool grows) const {
   const base::BudgetRef budget = memory_.get();
   const size_t step_bytes = bytes + base::kUnreservedBytes;
   base::Reservation step(budget, grows ? base::MemoryUse::kData : base::MemoryUse::kRetry);
@@ -46,11 +65,9 @@ bool WriteMeter::Ask(size_t bytes, bool grows) const {
     memory_.NoteLack(AttemptBudget::kHopeless);
     return false;
   }
-  const size_t logged = entry_.MemoryFor(bytes);
-  if (step.Grow(step_bytes) &&
-      base::MayAllocate(budget, grows ? base::MemoryUse::kWrite : base::MemoryUse::kRetry, logged))
-    return true;
-  memory_.NoteLack(step_bytes + logged);
+  const base::MemoryUse use = grows ? base::MemoryUse::kWrite : base::MemoryUse::kRetry;
+  if (step.Grow(step_bytes) && base::MayAllocate(budget, use, logged_bytes)) return true;
+  memory_.NoteLack(step_bytes + logged_bytes);
   return false;
 }
 

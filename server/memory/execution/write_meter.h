@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
+#include <string>
 
 #include "server/memory/call/attempt_budget.h"
 #include "server/memory/execution/eviction.h"
@@ -16,15 +18,16 @@ class WriteMeter {
   WriteMeter(const PartitionState& state, const OpenEntry& entry, const Eviction& eviction,
              AttemptBudget& memory);
 
-  // Asks for a whole transaction. Allows then refuses nothing, unless the writes turn out to be far
-  // larger than their arguments of that size.
+  // Asks for a whole transaction, whose space in the entry the caller then reserves. AllowsStep
+  // refuses nothing, unless the writes turn out to be larger than their arguments of that size.
   bool Admit(size_t bytes, bool grows);
+  bool AllowsStep(std::span<const std::string> args);
   // Call it before each write or message, with the size of its arguments. It asks the budget once
   // for each base::kUnreservedBytes of change.
   bool Allows(size_t bytes);
 
  private:
-  bool Ask(size_t bytes, bool grows) const;
+  bool Ask(size_t bytes, size_t logged_bytes, bool grows) const;
 
   const PartitionState& state_;
   const OpenEntry& entry_;
@@ -33,6 +36,7 @@ class WriteMeter {
   const size_t first_key_bytes_;
   size_t key_bytes_;  // At the last call, like the next.
   size_t entry_bytes_;
+  bool relies_on_reservation_ = false;
   size_t unasked_bytes_ = 0;
   size_t unasked_bytes_max_ = base::kUnreservedBytes;
 };

@@ -45,7 +45,17 @@ size_t EffectBytesMax(std::span<const std::string_view> args) {
   return bytes;
 }
 
-void EffectBatch::Reserve(size_t size) {
+void EffectBatch::Reserve(size_t bytes) {
+  if (!pieces_.empty()) return;  // Take will copy them.
+  bytes_.reserve(bytes_.size() + kHeaderBytes + bytes);
+  reserved_end_ = bytes_.size() + bytes;
+}
+
+void EffectBatch::EndReservation() {
+  if (std::exchange(reserved_end_, 0) / 8 > bytes()) bytes_.shrink_to_fit();
+}
+
+void EffectBatch::Grow(size_t size) {
   if (bytes_.size() + size <= bytes_.capacity()) return;
   if (bytes_.size() > kPieceBytes / 2) {
     pieces_bytes_ += bytes_.size();
@@ -63,7 +73,7 @@ void EffectBatch::BeginEffect(int database, size_t size, int64_t now_ms) {
     bytes_.append(reinterpret_cast<const char*>(&now_ms), sizeof now_ms);
   }
   if (bytes_.size() + size > kPieceBytes) [[unlikely]]
-    Reserve(kEffectHeaderBytesMax + size);
+    Grow(kEffectHeaderBytesMax + size);
   assert(size <= std::numeric_limits<uint32_t>::max());
   database == kMarkerDatabase ? bytes_.push_back(kMarkerTag) : PutDatabase(database, bytes_);
   base::PutInteger(static_cast<uint32_t>(size), bytes_);
@@ -98,10 +108,12 @@ void EffectBatch::Truncate(size_t bytes) {
   const bool frees_most = bytes_.size() > 2 * (bytes - pieces_bytes_) + kExpectedBytesMax;
   bytes_.resize(bytes - pieces_bytes_);
   if (frees_most) bytes_.shrink_to_fit();
+  EndReservation();
 }
 
 std::string EffectBatch::Take() {
   last_taken_bytes_ = std::min(bytes(), kExpectedBytesMax);
+  reserved_end_ = 0;
   if (pieces_.empty()) return std::exchange(bytes_, {});
   std::string payload;
   payload.reserve(bytes());

@@ -35,15 +35,22 @@ class EffectBatch {
   void Truncate(size_t bytes);  // To an earlier result of bytes().
   std::string Take();           // The payload; the batch is empty afterwards.
 
+  // Makes space for that many more bytes, so that adding them copies nothing. It lasts until
+  // EndReservation, Truncate or Take.
+  void Reserve(size_t bytes);
+  bool HasReserved(size_t bytes) const { return this->bytes() + bytes <= reserved_end_; }
+  void EndReservation();
+
  private:
   void BeginEffect(int database, size_t size, int64_t now_ms);
-  void Reserve(size_t size);
+  void Grow(size_t size);
 
   // A large batch grows in pieces, because a string would double beside its old copy.
   std::vector<std::string> pieces_;
   size_t pieces_bytes_ = 0;
   std::string bytes_;  // The last piece.
   size_t last_taken_bytes_ = 0;
+  size_t reserved_end_ = 0;
 };
 
 // Iterates over the effects of a payload. The bytes have passed the log's checksums but may come

@@ -18,6 +18,9 @@ constexpr size_t kEntryBytesMax = 960 << 20;
 // A single server is limited only by the 4 GiB of a log record.
 constexpr size_t kEntryBytesMaxAlone = size_t{3} << 30;
 
+// Effects may be added between two requests for memory.
+constexpr size_t kUnaskedBytes = 2 * base::kUnreservedBytes;
+
 size_t EntryBytesMax(const PartitionOptions& options) {
   if (options.entry_bytes_max != 0) return options.entry_bytes_max;
   return options.clustered ? kEntryBytesMax : kEntryBytesMaxAlone;
@@ -37,9 +40,23 @@ void OpenEntry::AddArguments(int database, std::span<const std::string_view> eff
 
 size_t OpenEntry::MemoryFor(size_t bytes) const {
   if (!logs_effects_) return 0;
+  if (HasReserved(bytes)) return MemoryIfReserved(bytes);
   return (batch_.bytes() + bytes) *
              (state_.options().clustered ? kEffectCopiesInCluster : kEffectCopiesAlone) -
          batch_.bytes();
+}
+
+size_t OpenEntry::MemoryIfReserved(size_t bytes) const {
+  if (!logs_effects_) return 0;
+  return bytes + (state_.options().clustered ? batch_.bytes() + bytes : 0);
+}
+
+void OpenEntry::Reserve(size_t bytes) {
+  if (logs_effects_) batch_.Reserve(bytes + 2 * kUnaskedBytes);
+}
+
+bool OpenEntry::HasReserved(size_t bytes) const {
+  return batch_.HasReserved(bytes + kUnaskedBytes);
 }
 
 void OpenEntry::SetMasterPosition(std::string_view position) {

@@ -35,6 +35,13 @@ class OpenEntry {
   }
   // Estimates the memory that logging and replicating this entry takes, with that many more bytes.
   size_t MemoryFor(size_t bytes) const;
+  // The same if their space is reserved, which saves the copies of a growing entry.
+  size_t MemoryIfReserved(size_t bytes) const;
+  // See EffectBatch. Only for effects that the caller holds once more, as the queue of MULTI:
+  // replaying the entry needs that memory.
+  void Reserve(size_t bytes);
+  bool HasReserved(size_t bytes) const;
+  void EndReservation() { batch_.EndReservation(); }
 
   // Adds an effect. `raw` is its RESP encoding, if the caller has that.
   void Add(int database, std::span<const std::string_view> effect, std::string_view raw = {}) {

@@ -34,28 +34,30 @@ class ArgViews {
   size_t size_;
 };
 
-// Estimates the effects' size from the arguments. A transaction runs only if it fits into one
-// entry.
-size_t WrittenBytesMax(const PartitionCall& call) {
-  size_t bytes = 0;
+// The size of a transaction's effects, as far as its arguments tell.
+struct EffectSize {
+  size_t most = 0;
+  size_t likely = 0;
+};
+
+EffectSize EffectSizeOf(const PartitionCall& call) {
+  // The bound allows for lengths of 20 digits, which would triple many short arguments.
+  constexpr size_t kUnusedDigits = 16;
+  EffectSize size;
   for (const PartitionCall::Step& step : call.steps) {
-    if (step.command == nullptr || (step.command->flags & kWrite) == 0) continue;
-    bytes += EffectBytesMax(ArgViews(step.args).span());
+    if (step.command == nullptr || !step.command->Has(kWrite)) continue;
+    const size_t bytes = EffectBytesMax(ArgViews(step.args).span());
+    size.most += bytes;
+    size.likely += bytes - kUnusedDigits * step.args.size();
   }
-  return bytes;
+  return size;
 }
 
-std::string_view WhyTooLarge(const PartitionCall& call, const OpenEntry& entry,
-                             WriteMeter& writes) {
-  size_t bytes = WrittenBytesMax(call);
-  if (bytes > entry.BytesLeft()) return kTransactionTooLargeError;
-  // That bound allows for lengths of 20 digits, which would triple many short arguments.
-  constexpr size_t kUnusedDigits = 16;
-  for (const PartitionCall::Step& step : call.steps) {
-    if (step.command != nullptr && step.command->Has(kWrite))
-      bytes -= kUnusedDigits * step.args.size();
-  }
-  return writes.Admit(bytes, call.strictest() != nullptr && call.strictest()->Has(kGrows))
+// A transaction runs only if it fits into one entry.
+std::string_view WhyTooLarge(const PartitionCall& call, const EffectSize& size,
+                             const OpenEntry& entry, WriteMeter& writes) {
+  if (size.most > entry.BytesLeft()) return kTransactionTooLargeError;
+  return writes.Admit(size.likely, call.strictest() != nullptr && call.strictest()->Has(kGrows))
              ? ""
              : kNoMemoryForTransactionError;
 }
@@ -78,17 +80,19 @@ bool OnlyTrims(const PartitionCall& call) {
 // Runs the steps of an admitted transaction.
 class StepRunner {
  public:
-  StepRunner(const PartitionCall& call, Partition& partition, resp::Writer& writer,
-             WriteMeter& writes)
-      : call_(call), partition_(partition), writer_(writer), writes_(writes) {}
+  StepRunner(const PartitionCall& call, const EffectSize& size, Partition& partition,
+             resp::Writer& writer, WriteMeter& writes)
+      : call_(call), size_(size), partition_(partition), writer_(writer), writes_(writes) {}
 
   // Returns nullopt if it has undone all steps for lack of memory.
   std::optional<Gate> Run() {
+    ReserveEntry();
     if (EndOfRepeatable(call_, 0) == call_.steps.size()) {
       RunRange(0, call_.steps.size());
     } else if (!FitsInTrial() || !RunInParts()) {
       return std::nullopt;
     }
+    partition_.entry().EndReservation();
     // The entry's commit proves leadership. Waiting for a round too would be wrong: a failed round
     // would report "not executed" for an entry that may still commit.
     if (wrote_) last_.read = 0;
@@ -96,6 +100,11 @@ class StepRunner {
   }
 
  private:
+  // An undo ends the reservation.
+  void ReserveEntry() {
+    if (size_.likely > base::kUnreservedBytes) partition_.entry().Reserve(size_.most);
+  }
+
   // Behind a step that cannot be repeated, it is too late to wait for room. A full node therefore
   // first runs the steps on keys and undoes them, with a little less memory than they will have.
   bool FitsInTrial() {
@@ -112,7 +121,7 @@ class StepRunner {
       std::string discarded;
       resp::Writer writer(discarded, writer_.version());
       WriteMeter writes = writes_;
-      StepRunner trial(call_, partition_, writer, writes);
+      StepRunner trial(call_, size_, partition_, writer, writes);
       for (size_t i = 0; i < call_.steps.size() && !savepoint.abandoned(); ++i) {
         const Command* const command = call_.steps[i].command;
         // A script may depend on an omitted step, and the state of Lua cannot be undone.
@@ -124,6 +133,7 @@ class StepRunner {
     savepoint.Undo();
     partition_.keyspace().TakeGarbage().reset();
     call_.session->Rewind();
+    if (fits) ReserveEntry();
     return fits;
   }
 
@@ -167,7 +177,8 @@ class StepRunner {
       return;
     }
     // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
-    if (refuses_ || (step.command->Has(kGrows | kMayGrow | kMayWrite) && !writes_.Allows(0)))
+    if (refuses_ ||
+        (step.command->Has(kGrows | kMayGrow | kMayWrite) && !writes_.AllowsStep(step.args)))
       return writer_.Error(commands::kNoMemoryForCommand);
     const Gate gate = RunStep(call_, step, partition_, writer_);
     wrote_ = wrote_ || gate.index == partition_.entry().index();
@@ -175,6 +186,7 @@ class StepRunner {
   }
 
   const PartitionCall& call_;
+  const EffectSize size_;
   Partition& partition_;
   resp::Writer& writer_;
   WriteMeter& writes_;
@@ -229,7 +241,9 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
   }
   Execution& execution = partition.execution();
   WriteMeter writes(partition.state(), partition.entry(), partition.eviction(), execution.memory());
-  if (const std::string_view error = WhyTooLarge(call, partition.entry(), writes); !error.empty()) {
+  const EffectSize size = EffectSizeOf(call);
+  const std::string_view error = WhyTooLarge(call, size, partition.entry(), writes);
+  if (!error.empty()) {
     if (execution.memory().lacks())
       execution.set_wanted_bytes(execution.memory().End(/*kept_bytes=*/0));
     writer.Error(error);
@@ -237,7 +251,7 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
   }
   const size_t begin = out.size();
   writer.Array(call.steps.size() - conditions);
-  const std::optional<Gate> gate = StepRunner(call, partition, writer, writes).Run();
+  const std::optional<Gate> gate = StepRunner(call, size, partition, writer, writes).Run();
   if (!gate) {
     call.session->Rewind();
     out.resize(begin);

@@ -72,6 +72,26 @@ TEST_CASE("batch: an effect that is more or less than one command is not underst
   }
 }
 
+TEST_CASE("batch: a reservation is used without a copy, and an unused one is freed") {
+  const std::string value(1 << 20, 'x');
+  const std::string_view args[] = {"set", "key", value};
+  const size_t bytes = server::EffectBytesMax(args);
+  EffectBatch batch;
+  batch.Reserve(20 * bytes);
+  for (int i = 0; i < 20; ++i) {
+    CHECK(batch.HasReserved(bytes));
+    batch.AddCommand(0, args, /*now_ms=*/77);
+  }
+  CHECK_FALSE(batch.HasReserved(bytes));
+  CHECK(batch.Take().capacity() >= 20 * bytes);  // A copy would have the exact size.
+
+  batch.Reserve(20 * bytes);
+  batch.AddRaw(0, kDelete, /*now_ms=*/77);
+  batch.EndReservation();
+  CHECK_FALSE(batch.HasReserved(1));
+  CHECK(batch.Take().capacity() < 1000);
+}
+
 TEST_CASE("batch: a large one keeps its effects, also after it was cut back") {
   const std::string value(5 << 20, 'x');
   EffectBatch batch;
