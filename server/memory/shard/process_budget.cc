@@ -74,11 +74,13 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
 // goes may use the memory above the target, as it does in a store that is full already.
 uint64_t ProcessBudget::StoreBytes(const Sample& sample) const {
   const auto bytes = static_cast<uint64_t>(bytes_);
-  // One large request must not make others fail, as long as all fit.
-  if (sample.temporary > sample.limit / 32 &&
-      sample.resident + sample.promised <=
-          sample.limit + OverdraftOf(sample.limit, sample.available))
-    return std::max(bytes, lasting_bytes_ - lasting_bytes_ / 64);
+  const uint64_t most = sample.limit + OverdraftOf(sample.limit, sample.available);
+  // Large requests must not make others fail. If not all may fit, the keys just must not grow.
+  if (sample.temporary > sample.limit / 32 && sample.resident <= most) {
+    const uint64_t kept =
+        sample.resident + sample.promised <= most ? lasting_bytes_ : steady_bytes_;
+    return std::max(bytes, kept - kept / 64);
+  }
   const uint64_t followed_dip = steady_bytes_ / 64;  // The overhead may have grown for good.
   const uint64_t steady = Excess(steady_bytes_, followed_dip + sample.promised);
   return std::clamp(steady, bytes, bytes + sample.limit - TargetOf(sample.limit));

@@ -102,6 +102,20 @@ TEST_CASE("process budget: a large request that fits refuses no other write of a
   CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
 }
 
+TEST_CASE("process budget: requests that may not all fit stop only a store's growth") {
+  ModelProcess process;
+  process.evicts = false;
+  process.sample.data = 350 * kMb;
+  process.Run(1);
+  process.sample.temporary = process.sample.promised = 125 * kMb;
+  process.other += 100 * kMb;
+  process.Run(10);
+  CHECK(process.budget.StoreBytes(process.sample) > process.sample.data);
+  process.sample.data += 3 * kMb;
+  process.Run(1);
+  CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
+}
+
 TEST_CASE("process budget: the copies of a checkpoint do not evict the rest") {
   ModelProcess process;
   process.Run(1);
