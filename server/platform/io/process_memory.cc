@@ -93,6 +93,11 @@ void PurgeInBackground() {
   }
 }
 
+void DropThreadCache() {
+  bool off = false;
+  mallctl("thread.tcache.enabled", nullptr, nullptr, &off, sizeof off);
+}
+
 std::string DescribeAllocator() {
   std::string report;
   malloc_stats_print(
@@ -148,6 +153,7 @@ AllocatorMemory ReadAllocatorMemory() {
 
 void PurgeAllocator() { malloc_trim(0); }
 void PurgeInBackground() {}  // Not supported by glibc or the sanitizers.
+void DropThreadCache() {}
 
 std::string DescribeAllocator() { return "Stats not supported for the current allocator"; }
 

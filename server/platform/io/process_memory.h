@@ -25,6 +25,8 @@ void PurgeAllocator();  // Returns unused pages to the system.
 // Purges automatically a few seconds after memory is freed, even in an idle process. It starts
 // threads, which do not survive a fork.
 void PurgeInBackground();
+// The calling thread allocates a little slower from then on, but keeps no free memory for itself.
+void DropThreadCache();
 std::string DescribeAllocator();  // Returns the allocator's own report.
 
 // Finds the allocations that are worth moving. While it lives, the calling thread has no cache of

@@ -7,6 +7,7 @@
 #include <csignal>
 #include <system_error>
 
+#include "server/platform/io/process_memory.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -65,6 +66,8 @@ void Worker::Work(bool background) {
     // Linux keeps a nice value for each thread. A failure to set it is harmless.
     (void)setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kBackgroundNice);
   }
+  // Each thread of a pool would keep about half a megabyte, however long it is idle.
+  if (threads_max_ > 1) DropThreadCache();
   std::unique_lock lock(mutex_);
   while (true) {
     ++waiting_threads_;

@@ -58,6 +58,7 @@ uint64_t SpareBytesBelow(uint64_t limit, bool /*purges*/) {
 std::string_view AllocatorName() { return "simulated"; }
 std::string DescribeAllocator() { return "simulated"; }
 void PurgeAllocator() {}
+void DropThreadCache() {}
 
 SparseSlabs::SparseSlabs() : can_query_(true) {}
 SparseSlabs::~SparseSlabs() = default;
