@@ -25,7 +25,8 @@ InboundLink::InboundLink(const Context& context, Stream stream, std::unique_ptr<
       created_ms_(context.env.state.time.wall_ms),
       socket_(std::make_unique<Socket>(std::move(stream), std::move(session), *this)),
       timeout_(context.clock.now_ms()),
-      reader_(kFirstFrameBytesMax) {
+      reader_(kFirstFrameBytesMax),
+      pause_timer_(context.env.loop, [this] { PauseForMemory(); }) {
   SetPeerOptions(socket_->file_descriptor());
   socket_->PaceHandshake(context.env.loop, SetupKind::kPeerHandshake);
   (void)socket_->Read(context.read_buffer);
@@ -59,7 +60,7 @@ void InboundLink::OnReceived(std::string_view bytes) {
   Frame frame;
   while (socket_ != nullptr) {
     const auto outcome = reader_.Next(frame);
-    if (outcome == raft::FrameReader::Outcome::kNeedMore) return;
+    if (outcome == raft::FrameReader::Outcome::kNeedMore) return PauseForMemory();
     if (outcome == raft::FrameReader::Outcome::kCorrupt) {  // Not a peer, or damaged data.
       const bool is_first = bytes_received_ == bytes.size();
       if (is_first && !socket_->encrypted() && LooksLikeTls(bytes)) {
@@ -71,6 +72,23 @@ void InboundLink::OnReceived(std::string_view bytes) {
     ++messages_received_;
     if (!OnFrame(frame)) return Close();
   }
+}
+
+// A reply that finds no memory is lost, although its command has run. Heartbeats wait behind it,
+// so the pause must stay well below the election timeout.
+void InboundLink::PauseForMemory() {
+  constexpr uint64_t kStepMs = 10;
+  if (socket_ == nullptr) return;
+  const ShardState& state = context_.env.state;
+  const bool pauses = parts_.AwaitsMemory(2 * context_.read_buffer.size(), state.memory) &&
+                      paused_ms_ < static_cast<uint64_t>(state.settings->election_timeout_ms) / 3;
+  if (pauses) {
+    paused_ms_ += kStepMs;
+    pause_timer_.After(kStepMs);
+  }
+  if (pauses == std::exchange(is_paused_, pauses)) return;
+  if (pauses) return socket_->StopReading();
+  if (!socket_->Read(context_.read_buffer)) Close();
 }
 
 bool InboundLink::OnFrame(const Frame& frame) {
@@ -88,6 +106,7 @@ bool InboundLink::OnFrame(const Frame& frame) {
       if (const std::optional<Frame> whole = parts_.Add(frame, context_.env.state.memory)) {
         context_.router.OnFrame(announcement_->node, node_, *whole);
         parts_.Release();
+        paused_ms_ = 0;
       }
       return !parts_.bad();
     default:

@@ -16,6 +16,7 @@
 #include "server/cluster/peer/send_queue.h"
 #include "server/platform/io/listener.h"
 #include "server/platform/io/socket.h"
+#include "server/platform/io/timer.h"
 
 namespace server {
 
@@ -60,6 +61,7 @@ class InboundLink final : public Socket::User {
   bool ReportAnnouncement();
   void OnIdentified();
   void Reply(PeerFrame kind, std::string_view payload);
+  void PauseForMemory();
   void RequestKills();
   void Beat();
 
@@ -70,6 +72,9 @@ class InboundLink final : public Socket::User {
   InboundTimeout timeout_;
   raft::FrameReader reader_;
   PartJoiner parts_{kPeerPayloadBytesMax};
+  Timer pause_timer_;
+  uint64_t paused_ms_ = 0;  // For the frame that is being joined.
+  bool is_paused_ = false;
   HeartbeatReader heartbeats_;
   HeartbeatReader heartbeat_replies_;
   uint64_t messages_received_ = 0;

@@ -8,6 +8,19 @@
 #include "server/cluster/peer_frame.h"
 
 namespace server {
+namespace {
+
+// Its command has run, so it may take the memory of a replica.
+bool IsReply(PeerFrame kind) {
+  return kind == PeerFrame::kCallReply || kind == PeerFrame::kBatchResults;
+}
+
+size_t UnaskedBytesOf(PeerFrame kind, base::BudgetRef memory) {
+  constexpr size_t kMost = 16 << 20;
+  return kind == PeerFrame::kCallReply ? std::min(kMost, memory.limit_bytes() / 16) : kMost;
+}
+
+}  // namespace
 
 base::Rope& SendQueue::BeginBulk(const raft::FrameHeader& header) {
   if (open_.size() >= kChunkBytes * 3 / 4) {
@@ -90,26 +103,31 @@ size_t SendQueue::memory() const {
   return bytes;
 }
 
+bool PartJoiner::AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const {
+  const auto kind = static_cast<PeerFrame>(kind_);
+  const size_t size = payload_.size() + more_bytes;
+  if (payload_.empty() || drops_ || !IsReply(kind) || size <= UnaskedBytesOf(kind, memory))
+    return false;
+  return base::Reservation(memory, base::MemoryUse::kReplica).GrowOrWait(more_bytes + size) ==
+         base::Grant::kLater;
+}
+
 std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part,
                                                         base::BudgetRef memory) {
-  constexpr size_t kUnaskedBytes = 16 << 20;
   constexpr size_t kHeadBytes = 2;
   if (bad_ || part.payload.size() < kHeadBytes ||
       payload_.size() + part.payload.size() > payload_bytes_max_) {
     bad_ = true;
     return std::nullopt;
   }
-  const auto kind = static_cast<uint8_t>(part.payload[0]);
+  kind_ = static_cast<uint8_t>(part.payload[0]);
+  const auto kind = static_cast<PeerFrame>(kind_);
   const bool last = part.payload[1] != 0;
-  const auto is = [kind](PeerFrame other) { return kind == static_cast<uint8_t>(other); };
-  const bool is_call = is(PeerFrame::kCall) || is(PeerFrame::kCallReply);
-  const bool may_drop = is_call || is(PeerFrame::kBatchResults) || is(PeerFrame::kPublish);
-  const bool is_reply = is(PeerFrame::kCallReply) || is(PeerFrame::kBatchResults);  // It has run.
+  const bool is_call = kind == PeerFrame::kCall || kind == PeerFrame::kCallReply;
+  const bool is_reply = IsReply(kind);
+  const bool may_drop = is_call || is_reply || kind == PeerFrame::kPublish;
   // The frame is copied when it grows, and when it is decoded.
-  const size_t unasked = is(PeerFrame::kCallReply)
-                             ? std::min(kUnaskedBytes, memory.limit_bytes() / 16)
-                             : kUnaskedBytes;
-  if (may_drop && payload_.size() > unasked &&
+  if (may_drop && payload_.size() > UnaskedBytesOf(kind, memory) &&
       base::Reservation(memory, is_reply ? base::MemoryUse::kReplica : base::MemoryUse::kWrite)
               .GrowOrWait(payload_.size()) != base::Grant::kYes) {
     std::string_view rest = payload_;
@@ -127,7 +145,7 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   if (!last || (std::exchange(drops_, false) && !is_call)) return std::nullopt;
   joined_ = std::exchange(payload_, {});
   raft::FrameReader::Frame whole = part;
-  whole.header.kind = kind;
+  whole.header.kind = kind_;
   whole.payload = joined_;
   return whole;
 }

@@ -76,6 +76,9 @@ class PartJoiner {
   // call or of its reply is returned, and other frames are lost.
   std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part,
                                               base::BudgetRef memory);
+  // Whether a reply is being joined that `more_bytes` would cause to be lost, unless it waits for
+  // memory. A cache makes room while it is asked.
+  bool AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const;
   // Frees the frame that Add has returned.
   void Release() { std::string().swap(joined_); }
   bool bad() const { return bad_; }
@@ -84,6 +87,7 @@ class PartJoiner {
   const size_t payload_bytes_max_;
   std::string payload_;
   std::string joined_;
+  uint8_t kind_ = 0;  // Of the frame in `payload_`.
   bool bad_ = false;
   bool drops_ = false;
 };

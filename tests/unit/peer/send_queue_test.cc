@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/cluster/peer_frame.h"
+#include "tests/unit/fixed_budget.h"
 
 namespace {
 
@@ -159,4 +160,25 @@ TEST_CASE("send queue: parts that are malformed or make too much are noticed") {
   CHECK_FALSE(small.bad());
   CHECK_FALSE(small.Add({.header = {.kind = kPart}, .payload = part}, base::kUnlimitedMemory));
   CHECK(small.bad());
+}
+
+TEST_CASE("send queue: a reply asks to wait for memory before it would be lost") {
+  constexpr size_t kMb = 1 << 20;
+  for (const PeerFrame kind : {PeerFrame::kCallReply, PeerFrame::kRaft}) {
+    FixedBudget budget(100 * kMb);
+    budget.held_bytes = 82 * kMb;
+    PartJoiner parts(100 * kMb);
+    std::string part = std::string{static_cast<char>(kind), 0} + std::string(kMb, 'x');
+    for (int i = 0; i < 17; ++i) {
+      CHECK_FALSE(parts.AwaitsMemory(kMb, budget));
+      CHECK_FALSE(parts.Add({.header = {.kind = kPart}, .payload = part}, budget));
+    }
+    CHECK(parts.AwaitsMemory(kMb, budget) == (kind == PeerFrame::kCallReply));
+
+    budget.held_bytes = 0;
+    CHECK_FALSE(parts.AwaitsMemory(kMb, budget));
+    part[1] = 1;
+    const auto whole = parts.Add({.header = {.kind = kPart}, .payload = part}, budget);
+    CHECK((whole && whole->payload.size() == 18 * kMb));
+  }
 }
