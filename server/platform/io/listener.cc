@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/system_random.h"
+#include "server/platform/io/receive_buffer.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -306,6 +307,16 @@ void Listener::PreferFirst(bool prefers_first) {
   if (setsockopt(FileDescriptorOf(server_), SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program,
                  sizeof program) == 0)
     prefers_first_ = prefers_first;
+}
+
+// If the buffer stayed fixed, the handshake would also rule out a large window for good.
+void Listener::OfferSmallWindows() {
+  constexpr size_t kBufferBytes = 32 << 10;  // For the ten segments that a sender begins with.
+  if (closing_ || file_ || std::exchange(offers_small_windows_, true)) return;
+  const int fd = FileDescriptorOf(server_);
+  if (!TuneReceiveBuffer(fd)) return;
+  FixReceiveBuffer(fd, kBufferBytes);
+  (void)TuneReceiveBuffer(fd);
 }
 
 bool Listener::Close() {

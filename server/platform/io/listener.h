@@ -42,6 +42,9 @@ class Listener {
   // Whether the port's first socket gets all new connections. Call it on each of its sockets after
   // Listen, because the kernel refuses it until a second one listens.
   void PreferFirst(bool prefers_first);
+  // New connections begin with a small receive buffer, which Socket::LimitUnread or the kernel
+  // enlarges. A window cannot be taken back once the handshake has offered it.
+  void OfferSmallWindows();
   // Accepts the connections in the backlog, without the event loop.
   void AcceptPending();
   // Takes no new clients from the first call on, and returns whether the listener is closed. It
@@ -64,6 +67,7 @@ class Listener {
   bool announced_ = false;  // libuv holds a connection, and leaves the others in the backlog.
   bool listening_ = false;
   bool prefers_first_ = false;
+  bool offers_small_windows_ = false;
   bool closing_ = false;
   Timer close_timer_;
   base::Lifetime lifetime_;

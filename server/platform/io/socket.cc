@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "server/platform/io/receive_buffer.h"
 #include "server/platform/io/socket_batch.h"
 #include "server/platform/logging/logging.h"
 
@@ -23,7 +24,6 @@ constexpr size_t kEncryptAtOnceBytes = 64 << 10;  // Encrypted per write attempt
 constexpr size_t kEncryptInOneGoBytes = 1 << 20;
 constexpr int kReadsInOneGo = 32;             // As in libuv.
 constexpr size_t kPacketBytesMax = 64 << 10;  // Before the network card cuts it into segments.
-constexpr int kSocketBufferLock = 72;         // SO_BUF_LOCK of Linux 5.14.
 
 // The C library's tcp_info may end before the window, which Linux reports from 5.4 on.
 struct TcpFacts {
@@ -406,14 +406,18 @@ void Socket::LimitUnsent(size_t bytes) {
 }
 
 void Socket::LimitUnread(size_t bytes) const {
-  // The handshake has offered a window of one packet. With less than two segments, as of loopback,
-  // a sender would wait for its timer.
-  const size_t least =
+  if (bytes == 0) return (void)TuneReceiveBuffer(descriptor_);
+  // A sender that has seen a large window sends whole packets. With space for less than two of its
+  // segments, as of loopback, it would wait for its timer. Only a crowd keeps its small first
+  // window.
+  const size_t for_packets =
       std::max(kPacketBytesMax, 2 * size_t{ReadTcpFacts(descriptor_).segment_bytes_max});
-  const int value =
-      bytes == 0 ? 0 : static_cast<int>(std::max(bytes, least) / 2);  // Linux doubles it.
-  (void)setsockopt(descriptor_, SOL_SOCKET, bytes == 0 ? kSocketBufferLock : SO_RCVBUF, &value,
-                   sizeof value);
+  const size_t before = ReceiveBufferOf(descriptor_);
+  const size_t size = std::max(bytes, std::min(std::max(before, 2 * bytes), for_packets));
+  FixReceiveBuffer(descriptor_, size);
+  if (before >= std::min(size, for_packets)) return;
+  const auto window = static_cast<int>(size);  // It would not follow a fixed buffer.
+  (void)setsockopt(descriptor_, IPPROTO_TCP, TCP_WINDOW_CLAMP, &window, sizeof window);
 }
 
 bool Socket::Shutdown() {

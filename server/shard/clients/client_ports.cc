@@ -50,6 +50,7 @@ bool ClientPorts::BindPort(int64_t port, const ClientOrigin& origin) {
 }
 
 bool ClientPorts::Listen() {
+  LimitWindows();
   std::string error;
   for (const auto& listener : listeners_) {
     if (listener->Listen(static_cast<int>(loop_.settings().tcp_backlog), error)) continue;
@@ -58,6 +59,12 @@ bool ClientPorts::Listen() {
   }
   Steer();
   return true;
+}
+
+// See Clients::LimitSockets. A crowd connects before the shard has counted it.
+void ClientPorts::LimitWindows() {
+  if (loop_.settings().process_bytes_max() == 0) return;
+  for (const auto& listener : listeners_) listener->OfferSmallWindows();
 }
 
 void ClientPorts::Steer() {
@@ -90,6 +97,7 @@ bool ClientPorts::Reassign(uint64_t connection, const std::string& address) {
 bool ClientPorts::Accept(Stream stream, ClientOrigin origin) {
   loop_.UpdateTime();
   loop_.stats().connections_received.Add();
+  LimitWindows();  // The limit may be new.
   if (origin.sentinel && !ServesAsSentinel()) {
     loop_.stats().connections_rejected.Add();
     return false;

@@ -34,6 +34,7 @@ class ClientPorts {
 
  private:
   bool BindPort(int64_t port, const ClientOrigin& origin);
+  void LimitWindows();
   bool Accept(Stream stream, ClientOrigin origin);
   bool ServesAsSentinel() const;
   std::string_view Admit(const Stream& stream, const ClientOrigin& origin);

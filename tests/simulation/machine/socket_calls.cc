@@ -83,6 +83,11 @@ WRAP(getsockopt, int, (int file, int level, int option, char* out, socklen_t* si
   // The C library's tcp_info ends before these fields.
   constexpr size_t kBytesAckedOffset = 120;
   constexpr size_t kNotSentOffset = 144;
+  if (level == SOL_SOCKET && option == SO_RCVBUF) {
+    const auto bytes = static_cast<int>(Machine::current().world().network.quality().buffer_bytes);
+    std::memcpy(out, &bytes, sizeof bytes);
+    return 0;
+  }
   assert(level == IPPROTO_TCP && option == TCP_INFO && *size > kNotSentOffset);
   const TcpSocket& socket = SocketAt(file);
   const Network::Quality& quality = Machine::current().world().network.quality();
