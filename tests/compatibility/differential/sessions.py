@@ -45,6 +45,8 @@ class Sessions:
             steps = [Step(self.call()) for _ in range(self.random.randrange(1, 7))]
             if any(name_of(step.words) == "client|tracking" for step in steps):  # Redis forgets to invalidate.
                 steps = [step for step in steps if step.words[0].lower() != "swapdb"]
+            if any(name_of(step.words) == "script|debug" for step in steps):  # Its debugger garbles the replies.
+                steps = [step for step in steps if not step.words[0].lower().startswith("eval")]
             found = self.difference(steps)
             if found:
                 self.findings.add(found, steps, self.difference, f"a session in RESP{self.protocol}")
