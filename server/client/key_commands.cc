@@ -16,6 +16,7 @@
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/replica_read.h"
+#include "server/partition/execution/request_copies.h"
 #include "server/partition/execution/savepoint.h"
 #include "server/transaction/coordinator/key_split.h"
 
@@ -373,7 +374,8 @@ void KeyCommands::Submit(const Destination& to, Deferred command) {
   const bool may_span = command.call && command.call->may_span;
   if (!command.caller.stale || to.spans || may_span) {
     used_leader_ = true;
-    if (!command.wait) replies_.CountForwarded(command.bytes);  // A blocked session is held anyway.
+    // A blocked session is held anyway.
+    if (!command.wait) replies_.CountForwarded(command.bytes + kBytesPerCall);
   }
   if (!to.spans) NoteSubmitted(*command.command, to.partition);
   sequencer_.Add(to, std::move(command));

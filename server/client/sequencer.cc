@@ -94,7 +94,7 @@ CommandRun& Sequencer::BeginUnit(const Command& command, bool stale, size_t byte
   if (!follows_alike) ReserveInRun(stale);
   CommandRun& run = *waiting_.back().run;
   run.BeginUnit(command, waiting_.back().last_reservation, replies_.TakeDiscard());
-  replies_.CountForwarded(bytes + sizeof(CommandList::Item));
+  replies_.CountForwarded(bytes + CommandRun::kBytesPerCommand);
   return run;
 }
 

@@ -1,4 +1,4 @@
-// What a large request costs, for the node that reads it and for its leader.
+// What a request costs, for the node that reads it and for its leader.
 #pragma once
 
 #include <cstddef>
@@ -11,6 +11,9 @@ namespace server {
 constexpr size_t RequestCopies(bool clustered, size_t shards) {
   return clustered || shards > 1 ? 4 : 3;
 }
+
+// What a call takes on its way to a leader, beside its arguments: its state, queues and callbacks.
+inline constexpr size_t kBytesPerCall = 1 << 10;
 
 inline constexpr std::string_view kNoMemoryForRequestError =
     "OOM The server lacks the memory for so large a request";

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/partition/execution/request_copies.h"
 
 namespace server {
 namespace {
@@ -94,7 +95,9 @@ void CommandBatcher::Add(const RunPtr& run) {
 
 void CommandBatcher::AddAsCalls(const RunPtr& run) {
   assert(!run->needs_one_instant());
-  run->batches = {.unanswered = run->portions().size()};
+  const size_t bytes = ShortenToCalls(*run);
+  call_bytes_ += bytes;
+  run->batches = {.unanswered = run->portions().size(), .call_bytes = bytes};
   context_.sender.Post([this, run] {
     for (RunPortion& portion : run->portions()) {
       const CommandList::Item& item = run->commands()[portion.command];
@@ -111,8 +114,27 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
   });
 }
 
+// A call takes many times the memory of a small command. A run gets half of what the others leave,
+// and always a little, so that calls for a partition without a leader hold up nobody else.
+size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
+  constexpr size_t kLeastBytes = 8 << 10;
+  constexpr size_t kSharedBytesMax = 32 << 20;  // Well within Forwarder::kCallsMax.
+  const size_t shared =
+      run.portions().size() == 1
+          ? 0
+          : std::min(context_.env.workspace.memory.limit_bytes() / 64, kSharedBytesMax);
+  const size_t most = std::max(kLeastBytes, (shared - std::min(shared, call_bytes_)) / 2);
+  size_t bytes = 0;
+  size_t units = 0;
+  for (; units < run.portions().size() && bytes < most; ++units)
+    bytes += kBytesPerCall + run.RawOf(run.portions()[units]).size();
+  run.Shorten(units);
+  return bytes;
+}
+
 // The portions that are still open were misrouted.
 void CommandBatcher::OnCallsAnswered(const RunPtr& run) {
+  call_bytes_ -= run->batches.call_bytes;
   const auto is_open = [](const RunPortion& portion) {
     return portion.state == RunPortion::State::kOpen;
   };

@@ -69,6 +69,7 @@ class CommandBatcher {
   void Fail(CommandBatch& batch, BatchResult::Status status,
             base::FunctionRef<bool(const CommandRun&, const CommandRun::Portion&)> fails);
   void OnAllAnswered(const RunPtr& run);
+  size_t ShortenToCalls(CommandRun& run) const;
   void OnCallsAnswered(const RunPtr& run);
 
   TransactionContext& context_;
@@ -77,6 +78,7 @@ class CommandBatcher {
   std::vector<CommandBatch*> unsent_;
   size_t first_open_ = 0;      // The earlier ones of unsent_ take no more commands.
   std::vector<Route> routes_;  // By 2 * partition + local.
+  size_t call_bytes_ = 0;      // Of the runs that are under way as calls.
   uint64_t generation_ = 1;
   uint64_t last_serial_;  // It starts at random, so that no result of an earlier process fits.
 };

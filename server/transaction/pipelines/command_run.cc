@@ -234,6 +234,14 @@ void CommandRun::EndRound(Way next) {
 
 void CommandRun::Narrow(size_t units) { window_ = std::max<size_t>(units, 1); }
 
+void CommandRun::Shorten(size_t units) {
+  assert(in_round_ && !needs_one_instant_ && units > 0);  // So each unit has one portion.
+  if (units >= round_units_) return;
+  portions_.resize(units);
+  round_units_ = units;
+  Narrow(units);
+}
+
 // Does nothing unless a portion has failed or all have run.
 void CommandRun::Answer(Unit& unit, std::span<const Portion> portions) {
   auto failed = std::ranges::find(portions, PortionState::kFailed, &Portion::state);

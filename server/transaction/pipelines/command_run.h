@@ -82,6 +82,10 @@ class CommandRun {
     size_t reply_size = 0;
   };
 
+  // What a run takes for a command of two arguments, beside the command's own bytes.
+  static constexpr size_t kBytesPerCommand =
+      sizeof(CommandList::Item) + 2 * sizeof(std::string_view) + sizeof(Unit) + sizeof(Portion);
+
   static bool Fits(const Command& command, size_t bytes) {
     return MayBatch(command) && bytes <= kUnitBytesMax;
   }
@@ -115,6 +119,8 @@ class CommandRun {
   void EndRoundWith(const Outcome& outcome);
   // Lets the next round take fewer units, because they are slow or have large replies.
   void Narrow(size_t units);
+  // The same for this round too, before any of it has run. It must not need one instant.
+  void Shorten(size_t units);
 
   // These describe the current round, or the last one.
   std::span<Portion> portions() { return portions_; }
@@ -151,6 +157,7 @@ class CommandRun {
   struct {
     uint64_t began_ms = 0;
     size_t unanswered = 0;
+    size_t call_bytes = 0;
     bool uses_replicas = false;
     bool missed_replica = false;  // The next round gets all replies from the leaders.
     bool rechecks = false;

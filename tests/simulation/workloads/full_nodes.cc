@@ -1,6 +1,8 @@
 // Ordinary work on nodes whose containers are full, mostly of cold values. A transaction or script
 // runs whole or not at all. Without faults, work of up to a tenth of the memory gets no error.
 #include <algorithm>
+#include <deque>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -89,6 +91,7 @@ class FullNodeClient {
       client_.Disconnect();  // The next request goes to any node.
       stage_.Think(kSecond);
     }
+    if (random_.Percent(20)) SendManyPipelines();
   }
 
  private:
@@ -239,6 +242,33 @@ class FullNodeClient {
         OutcomeOf(reply) != linearizability::Outcome::kUnknown)
       Complain("returns " + std::to_string(taken) + " elements and leaves " + left + ": " + error);
     Succeeded(reply);
+  }
+
+  // Forwarding a small command takes many times its size.
+  void SendManyPipelines() {
+    constexpr size_t kClients = 150;
+    const std::vector<Words> commands(500, {"SET", "{full}small", "value"});
+    Begin("a pipeline among many", commands.size() * ToResp(commands[0]).size());
+    const auto replies = std::make_shared<std::vector<std::vector<std::string>>>();
+    const Seat seat = stage_.AnySeat();
+    std::deque<Client> clients;
+    for (size_t i = 0; i < kClients; ++i) {
+      if (clients.emplace_back(stage_, seat).link() == nullptr) clients.pop_back();
+    }
+    for (Client& client : clients) {
+      client.link()->Send(commands, [replies, thread = Thread::current()](const auto& received) {
+        replies->push_back(received);
+        thread->Wake();
+      });
+    }
+    const bool ended =
+        stage_.WaitUntil([&] { return replies->size() == clients.size(); }, client_.timeout);
+    if (may_fail_) return;
+    if (!ended) return Complain("gets no reply");
+    for (const std::vector<std::string>& each : *replies) {
+      if (each.empty()) return Complain("is disconnected");
+      if (!Succeeded({Reply::Kind::kArray, "", RespValuesOf(each)})) return;
+    }
   }
 
   // A set takes many times as much memory as its record on disk.

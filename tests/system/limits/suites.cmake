@@ -49,13 +49,15 @@ loom_test(nightly.full_store 3600 ${python} tests/system/limits/fill_store.py ${
 # Aged servers: see docs/development/aged-servers.md.
 set(aged tests/drivers/aged-test --binary ${server})
 set(aged_diff tests/drivers/diff-test --binary ${server} --aged)
-loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --case 0 1 3 4 5 6 7 8)
-# TODO: Join it to the cases above once the smallest receive buffers of 548 busy senders fit beside a full cache.
-loom_test(nightly.aged_senders 900 ${aged} --roles cache --seed 1 --case 2)
+loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --case 0 1 2 3 4 5 6 7 8)
 # An orderly stop while writes wait for cold values.
 loom_test(aged.tiered_cache 900 ${aged} --roles tiered-cache --seed 1 --case 133)
 # A large MULTI, scripts and an MGET over cold values, and lists that are read and deleted.
 loom_test(aged.tiered_store 900 ${aged} --roles tiered-store --seed 1 --case 1 8 20 88 608)
+# Transactions that write 9 to 13 MB, the later ones after many cold values were read.
+loom_test(aged.transactions 900 ${aged} --roles tiered-store --seed 800322029 --case 45 61 85)
+# Two hundred long pipelines through a follower.
+loom_test(nightly.aged_pipelines 900 ${aged} --roles tiered-store --nodes 3 --seed 569668394 --case 56 56 56)
 foreach(role cache tiered-store)
   string(REPLACE - _ name nightly.compressed_aged_${role})
   loom_test(${name} 3600 env LOOM_COMPRESSION=force ${aged_diff} ${role} --rounds 100)

@@ -255,6 +255,24 @@ TEST_CASE("runs: a leader that takes no batch gets calls, in order") {
   CHECK(client.replies == ":1\r\n:2\r\n");
 }
 
+TEST_CASE("runs: the calls of many long runs are bounded, and none waits for another's") {
+  constexpr size_t kCommands = 1000;
+  Served served;
+  served.batches.has_links = false;
+  for (int client = 0; client < 200; ++client) served.Start(Words(kCommands, "incr b"));
+  served.Pass(0);
+  CHECK(served.calls[0].size() < 35'000);
+
+  const auto& other = served.Start(Words(kCommands, "incr a"));
+  std::string expected;
+  for (size_t i = 0; i < kCommands; ++i) {
+    const std::string reply = ":" + std::to_string(i) + "\r\n";
+    served.Reply(1, "incr a", reply);
+    expected += reply;
+  }
+  CHECK(other.replies == expected);
+}
+
 TEST_CASE("runs: without its results a batch's reads are repeated, and its writes are not") {
   Served served;
   const auto& writer = served.Start({"incr a", "incr b"}, Order::kPartition);
