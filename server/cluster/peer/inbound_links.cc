@@ -80,12 +80,12 @@ void InboundLink::PauseForMemory() {
   constexpr uint64_t kStepMs = 10;
   if (socket_ == nullptr) return;
   const ShardState& state = context_.env.state;
-  const bool pauses = parts_.AwaitsMemory(2 * context_.read_buffer.size(), state.memory) &&
-                      paused_ms_ < static_cast<uint64_t>(state.settings->election_timeout_ms) / 3;
-  if (pauses) {
-    paused_ms_ += kStepMs;
-    pause_timer_.After(kStepMs);
-  }
+  const uint64_t now_ms = state.time.monotonic_ms;
+  bool pauses = parts_.AwaitsMemory(2 * context_.read_buffer.size(), state.memory);
+  if (pauses && pauses_end_ms_ == 0)
+    pauses_end_ms_ = now_ms + static_cast<uint64_t>(state.settings->election_timeout_ms) / 3;
+  pauses = pauses && now_ms < pauses_end_ms_;
+  if (pauses) pause_timer_.After(kStepMs);
   if (pauses == std::exchange(is_paused_, pauses)) return;
   if (pauses) return socket_->StopReading();
   if (!socket_->Read(context_.read_buffer)) Close();
@@ -106,8 +106,8 @@ bool InboundLink::OnFrame(const Frame& frame) {
       if (const std::optional<Frame> whole = parts_.Add(frame, context_.env.state.memory)) {
         context_.router.OnFrame(announcement_->node, node_, *whole);
         parts_.Release();
-        paused_ms_ = 0;
       }
+      if (parts_.empty()) pauses_end_ms_ = 0;
       return !parts_.bad();
     default:
       context_.router.OnFrame(announcement_->node, node_, frame);

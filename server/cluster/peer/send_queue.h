@@ -81,6 +81,7 @@ class PartJoiner {
   bool AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const;
   // Frees the frame that Add has returned.
   void Release() { std::string().swap(joined_); }
+  bool empty() const { return payload_.empty() && !drops_; }
   bool bad() const { return bad_; }
 
  private:
