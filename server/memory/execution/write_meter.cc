@@ -29,11 +29,13 @@ bool WriteMeter::Admit(size_t bytes, bool grows) {
   return Ask(bytes, logged_bytes, grows);
 }
 
-bool WriteMeter::AllowsStep(std::span<const std::string> args) {
-  if (!relies_on_reservation_) return Allows(0);
+bool WriteMeter::AllowsStep(std::span<const std::string> args, bool may_grow) {
   size_t bytes = 0;
-  for (const std::string& arg : args) bytes += LoggedBytes(arg);
-  if (entry_.HasReserved(bytes)) return Allows(0);
+  if (relies_on_reservation_) {
+    for (const std::string& arg : args) bytes += LoggedBytes(arg);
+  }
+  if (!relies_on_reservation_ || entry_.HasReserved(may_grow ? bytes : 0))
+    return !may_grow || Allows(0);
   // Earlier steps have logged more than their arguments, and the entry is about to move.
   relies_on_reservation_ = false;
   unasked_bytes_max_ = 0;

@@ -19,9 +19,9 @@ class WriteMeter {
              AttemptBudget& memory);
 
   // Asks for a whole transaction, whose space in the entry the caller then reserves. AllowsStep
-  // refuses nothing, unless the writes turn out to be larger than their arguments of that size.
+  // asks again only once the keys and the entry together have grown by more than that was for.
   bool Admit(size_t bytes, bool grows);
-  bool AllowsStep(std::span<const std::string> args);
+  bool AllowsStep(std::span<const std::string> args, bool may_grow);
   // Call it before each write or message, with the size of its arguments. It asks the budget once
   // for each base::kUnreservedBytes of change.
   bool Allows(size_t bytes);

@@ -52,7 +52,11 @@ void EffectBatch::Reserve(size_t bytes) {
 }
 
 void EffectBatch::EndReservation() {
-  if (std::exchange(reserved_end_, 0) / 8 > bytes()) bytes_.shrink_to_fit();
+  // The log's memory counts capacities. No memory was asked for the copy of a large batch.
+  constexpr size_t kCopiedBytesMax = 512 << 10;
+  const size_t reserved = std::exchange(reserved_end_, 0);
+  if (bytes() < reserved / 8 || bytes() < std::min(reserved / 2, kCopiedBytesMax))
+    bytes_.shrink_to_fit();
 }
 
 void EffectBatch::Grow(size_t size) {

@@ -178,7 +178,7 @@ class StepRunner {
     }
     // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
     if (refuses_ ||
-        (step.command->Has(kGrows | kMayGrow | kMayWrite) && !writes_.AllowsStep(step.args)))
+        !writes_.AllowsStep(step.args, step.command->Has(kGrows | kMayGrow | kMayWrite)))
       return writer_.Error(commands::kNoMemoryForCommand);
     const Gate gate = RunStep(call_, step, partition_, writer_);
     wrote_ = wrote_ || gate.index == partition_.entry().index();
