@@ -71,6 +71,20 @@ TEST_CASE("reserved memory: bytes count once, before and after they are written"
   CHECK_FALSE(base::MayAllocate(store.memory, MemoryUse::kData, 11 * kUnit));
 }
 
+TEST_CASE("reserved memory: a small request waits as long as many others are being read") {
+  constexpr uint64_t kUnit = FullProcess::kUnit;
+  FullProcess store(/*is_cache=*/false);
+  Reservation others(store.memory, MemoryUse::kWrite);
+  REQUIRE(others.Grow(20 * kUnit));
+  store.other += 40 * kUnit;  // The first reads of a crowd.
+  store.Tick();
+  Reservation request(store.memory, MemoryUse::kWrite);
+  CHECK(request.GrowOrWait(kUnit) == Grant::kLater);
+  CHECK(request.GrowOrWait(11 * kUnit) == Grant::kNever);
+  others = {};
+  CHECK(request.GrowOrWait(kUnit) == Grant::kNever);
+}
+
 TEST_CASE("reserved memory: a replica may pass the limit, but not the container's") {
   constexpr uint64_t kUnit = FullProcess::kUnit;
   FullProcess store(/*is_cache=*/false);
