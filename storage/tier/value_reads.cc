@@ -38,10 +38,9 @@ void ReadTogether(std::span<ValueRead* const> reads) {
   const Result<std::string> bytes = file.Read(offset, EndOf(reads.back()->location) - offset);
   for (ValueRead* read : reads) {
     assert(!read->sink);
-    read->value =
-        bytes ? file.Unpack(RecordIn(*bytes, offset, read->location), read->location) : bytes;
+    if (bytes) read->value = file.Unpack(RecordIn(*bytes, offset, read->location), read->location);
     // The error may pass, or come from a neighbour's bad block.
-    if (!read->value) ReadAlone(*read);
+    if (!bytes || !read->value) ReadAlone(*read);
   }
 }
 

@@ -11,6 +11,7 @@ namespace {
 
 constexpr int64_t kLookupWork = 150;
 constexpr size_t kKeysPerScan = 8;
+constexpr size_t kReadAheadBytes = 1 << 20;  // Of cold documents. It asks for no memory.
 constexpr size_t kLargeDocumentBytes = 16 << 10;
 constexpr int64_t kBulkBytes = 1 << 20;  // A key that needs more is treated like a build.
 
@@ -258,13 +259,15 @@ int64_t LiveIndex::ApplyChanges(int64_t now_ms, int64_t work, Pace pace) {
 }
 
 int64_t LiveIndex::Build(int64_t now_ms, int64_t work) {
+  size_t read_bytes = 0;
   const auto visit = [&](const storage::ItemHead& item) {
     ++scanned_;
     work -= kLookupWork / 3;
     if (schema().Covers(item.key()) && indexes::Source::Fits(schema(), item, now_ms)) {
       scanned_keys_.emplace_back(item.key());
-      if (item.is_cold() && !item.location().has_blocks)
-        scanned_values_.push_back(keyspace_.tier().Fetch(item, storage::Urgency::kScan));
+      if (!item.is_cold() || item.location().has_blocks || read_bytes >= kReadAheadBytes) return;
+      read_bytes += item.location().value_bytes();
+      scanned_values_.push_back(keyspace_.tier().Fetch(item, storage::Urgency::kScan));
     }
   };
   while (!is_built_ && Finish(now_ms, work, Pace::kQuery)) {
@@ -273,6 +276,7 @@ int64_t LiveIndex::Build(int64_t now_ms, int64_t work) {
       scanned_keys_.pop_back();
     } else if (build_cursor_) {
       scanned_values_.clear();
+      read_bytes = 0;
       const size_t count = keyspace_.has_cold_values() ? 4 * kKeysPerScan : kKeysPerScan;
       const uint64_t next = keyspace_.database(0).Scan(*build_cursor_, count, visit);
       build_cursor_ = next != 0 ? std::optional(next) : std::nullopt;

@@ -6,6 +6,7 @@
 #include <deque>
 #include <string>
 
+#include "base/memory_budget.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/slot_moves/key_walk.h"
 #include "storage/tier/keyspace/value_tier.h"
@@ -25,13 +26,13 @@ class ValueWarming {
   // Whether a walk has just failed to load any of the same values.
   bool IsFutile(bool unplaces) const;
   bool has_arrivals() const { return !fetched_.empty() && fetched_.front().has_arrived(); }
-  void Stop() { fetched_.clear(); }
+  void Stop();
 
  private:
   struct Fetched {
     int database;
     std::string key;
-    storage::ValueHandle handle;  // Null if the value is in memory.
+    storage::ValueHandle handle = nullptr;  // Null if the value is in memory, or only found.
 
     bool has_arrived() const { return !handle || handle->has_arrived; }
   };
@@ -41,6 +42,7 @@ class ValueWarming {
     storage::ItemPtr bar = nullptr;
     storage::EvictionPolicy::Order order = {};
     uint64_t bytes_left = 0;
+    uint64_t waits_until_ms = 0;  // For memory.
     bool takes_equal = false;
   };
 
@@ -50,15 +52,19 @@ class ValueWarming {
     bool unplaces = false;
   };
 
-  void FetchNext(bool unplaces);
-  void FetchHottest();
+  void FindNext(bool unplaces);
+  void FindHottest();
+  storage::ItemHead* ItemOf(const Fetched& value) const;
+  bool FetchFound();
 
   Partition& partition_;
   KeyWalk walk_;
   bool has_loaded_ = false;  // In this walk.
   FutileWalk futile_;
   Hottest hottest_;
+  std::deque<Fetched> found_;  // One scan may find more than fits into memory.
   std::deque<Fetched> fetched_;
+  base::Reservation memory_;  // For the reads of `fetched_`.
 };
 
 }  // namespace server
