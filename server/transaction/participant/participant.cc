@@ -33,6 +33,19 @@ bool CannotHold(const Eviction& eviction, const Work& work) {
          std::ranges::any_of(work.effects, is_too_large);
 }
 
+// An attempt also holds memory for its other partitions, which is free again before the next one.
+// Nobody knows how much, so a transaction that is refused again and again asks for more and more.
+size_t PlanRoom(Partition& partition, const LockHolder& holder, size_t bytes) {
+  constexpr int64_t kStepMs = 250;
+  constexpr int64_t kStepsMax = 100;
+  const base::BudgetRef budget = partition.options().memory;
+  const int64_t age_ms = partition.state().wall_ms() - holder.rank.began_ms;
+  const auto steps = static_cast<size_t>(std::clamp<int64_t>(age_ms / kStepMs, 0, kStepsMax));
+  const size_t elsewhere = std::min(steps * bytes, budget.limit_bytes() / 5);
+  const size_t wanted = elsewhere != 0 ? budget.PlanRetry(bytes, elsewhere) : 0;
+  return wanted != 0 ? wanted : budget.PlanRetry(bytes, /*kept_bytes=*/0);
+}
+
 // Work is refused before the decision or never, because the other partitions run their shares.
 // Returns the error for the coordinator, or an empty string.
 std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& work) {
@@ -53,8 +66,7 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
   const size_t bytes = run_bytes + (work_bytes > kUnreservedWorkBytes ? kCopies * work_bytes : 0);
   if (bytes <= base::kUnreservedBytes) return {};
   holder.work_memory = base::Reservation(budget, base::MemoryUse::kWrite);
-  if (!holder.work_memory.Grow(bytes))
-    return resp::LackError(budget.PlanRetry(bytes, /*kept_bytes=*/0));
+  if (!holder.work_memory.Grow(bytes)) return resp::LackError(PlanRoom(partition, holder, bytes));
   holder.work_memory.ShrinkTo(run_bytes);
   return {};
 }
