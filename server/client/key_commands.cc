@@ -375,7 +375,7 @@ void KeyCommands::Submit(const Destination& to, Deferred command) {
   if (!command.caller.stale || to.spans || may_span) {
     used_leader_ = true;
     // A blocked session is held anyway.
-    if (!command.wait) replies_.CountForwarded(command.bytes + kBytesPerCall);
+    if (!command.wait) replies_.CountForwarded(command.bytes + kCallOverheadBytes);
   }
   if (!to.spans) NoteSubmitted(*command.command, to.partition);
   sequencer_.Add(to, std::move(command));

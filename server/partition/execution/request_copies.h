@@ -13,7 +13,7 @@ constexpr size_t RequestCopies(bool clustered, size_t shards) {
 }
 
 // What a call takes on its way to a leader, beside its arguments: its state, queues and callbacks.
-inline constexpr size_t kBytesPerCall = 1 << 10;
+inline constexpr size_t kCallOverheadBytes = 1 << 10;
 
 inline constexpr std::string_view kNoMemoryForRequestError =
     "OOM The server lacks the memory for so large a request";

@@ -127,7 +127,7 @@ size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   size_t bytes = 0;
   size_t units = 0;
   for (; units < run.portions().size() && bytes < most; ++units)
-    bytes += kBytesPerCall + run.RawOf(run.portions()[units]).size();
+    bytes += kCallOverheadBytes + run.RawOf(run.portions()[units]).size();
   run.Shorten(units);
   return bytes;
 }
