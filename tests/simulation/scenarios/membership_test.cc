@@ -173,6 +173,10 @@ struct RefillWithoutLogs {
   }
 
   void WriteBeyondMemoryAndDisk() {
+    // A failed checkpoint would make the leader hand over.
+    fleet.node(refilled).Pause(5 * kSecond);
+    server::PartitionHost& host = *fleet.node(leader).replicas().at(0).host;
+    REQUIRE(fleet.Until([&] { return !host.checkpoints().running(); }));
     auto& faults = fleet.node(leader).disk().faults();
     faults.no_space_to_create = true;
     WriteBeyondMemory();
