@@ -13,8 +13,9 @@ namespace storage {
 namespace {
 
 // A copy is cheaper than a frozen value, but a burst of small changes must not copy many values.
+// Nobody asks for that memory, and one transaction may change values in all partitions of a node.
 bool PrefersCopy(size_t item_bytes, size_t copied_bytes) {
-  return item_bytes < (copied_bytes < (4 << 20) ? kLargeValueBytes : 16 << 10);
+  return item_bytes < (copied_bytes < (512 << 10) ? kLargeValueBytes : 16 << 10);
 }
 
 }  // namespace

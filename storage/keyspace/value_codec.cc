@@ -11,10 +11,11 @@
 namespace storage {
 namespace {
 
+constexpr size_t kStringPartBytes = 64 << 10;
+
 uint64_t EncodeStringPart(std::string_view bytes, uint64_t offset, std::string& out) {
-  constexpr size_t kPartBytes = 64 << 10;
-  out.append(bytes.substr(offset, kPartBytes));
-  return offset + kPartBytes < bytes.size() ? offset + kPartBytes : 0;
+  out.append(bytes.substr(offset, kStringPartBytes));
+  return offset + kStringPartBytes < bytes.size() ? offset + kStringPartBytes : 0;
 }
 
 Result<ItemPtr> BuildValue(std::string_view key, std::string_view value, uint64_t hash_seed) {
@@ -46,6 +47,11 @@ void EncodeValueHead(const ItemHead& item, std::string& out) {
 }
 
 void EncodeValue(const Item& item, std::string& out) {
+  constexpr size_t kHeadBytesMax = 64;
+  // Otherwise its parts would double the buffer.
+  if (item.type() == Type::kString && !item.is_compressed() && out.empty() &&
+      item.string().size() > kStringPartBytes)
+    out.reserve(kHeadBytesMax + item.string().size());
   uint64_t cursor = 0;
   do {
     cursor = EncodeValuePart(item, cursor, out);

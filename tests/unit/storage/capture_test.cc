@@ -222,6 +222,16 @@ TEST_CASE("capture: a large value that changes before the walk reaches it is not
   }
 }
 
+TEST_CASE("capture: a burst of small changes copies few values") {
+  Keyspace keyspace(1);
+  Database& database = keyspace.database(0);
+  for (int i = 0; i < 100; ++i)
+    database.PutString(keyspace.Hash(std::to_string(i)), std::string(75'000, 'x'));
+  const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/false);
+  for (int i = 0; i < 100; ++i) database.WriteString(keyspace.Hash(std::to_string(i)), 0, "y");
+  CHECK(capture->preserved_bytes() < 1 << 20);
+}
+
 TEST_CASE("capture: checkpoints taken amid changes hold the state of when each began") {
   for (uint64_t round = 0; round < 12; ++round) {
     const uint64_t seed = tests::Seed(100) + round;
