@@ -18,9 +18,10 @@ class WriteMeter {
   WriteMeter(const PartitionState& state, const OpenEntry& entry, const Eviction& eviction,
              AttemptBudget& memory);
 
-  // Asks for a whole transaction, whose space in the entry the caller then reserves. AllowsStep
-  // asks again only once the keys and the entry together have grown by more than that was for.
+  // Asks for a whole transaction, whose space in the entry the caller then reserves.
   bool Admit(size_t bytes, bool grows);
+  // Asks again if the entry is about to outgrow its space. For a step that may add data, it also
+  // asks once the keys and the entry together have grown by more than Admit has asked for.
   bool AllowsStep(std::span<const std::string> args, bool may_grow);
   // Call it before each write or message, with the size of its arguments. It asks the budget once
   // for each base::kUnreservedBytes of change.

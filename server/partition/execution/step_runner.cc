@@ -177,8 +177,9 @@ class StepRunner {
       return;
     }
     // Commands such as COPY store far more than WhyTooLarge has seen in their arguments.
-    if (refuses_ ||
-        !writes_.AllowsStep(step.args, step.command->Has(kGrows | kMayGrow | kMayWrite)))
+    const bool may_grow = step.command->Has(kGrows | kMayGrow | kMayWrite);
+    const bool may_refuse = may_grow || partition_.execution().savepoint() != nullptr;
+    if (refuses_ || (may_refuse && !writes_.AllowsStep(step.args, may_grow)))
       return writer_.Error(commands::kNoMemoryForCommand);
     const Gate gate = RunStep(call_, step, partition_, writer_);
     wrote_ = wrote_ || gate.index == partition_.entry().index();
