@@ -34,13 +34,14 @@ bool CannotHold(const Eviction& eviction, const Work& work) {
 }
 
 // An attempt also holds memory for its other partitions, which is free again before the next one.
-// Nobody knows how much, so a transaction that is refused again and again asks for more and more.
-size_t PlanRoom(Partition& partition, const LockHolder& holder, size_t bytes) {
-  constexpr int64_t kStepMs = 250;
-  constexpr int64_t kStepsMax = 100;
+// Nobody knows how much, so the room grows as long as refusals follow each other.
+size_t PlanRoom(Partition& partition, RefusedWork& refused, size_t bytes) {
+  constexpr uint64_t kStepMs = 250;
+  constexpr uint64_t kGapMsMax = 1000;
   const base::BudgetRef budget = partition.options().memory;
-  const int64_t age_ms = partition.state().wall_ms() - holder.rank.began_ms;
-  const auto steps = static_cast<size_t>(std::clamp<int64_t>(age_ms / kStepMs, 0, kStepsMax));
+  const uint64_t now_ms = partition.state().monotonic_ms();
+  if (now_ms - std::exchange(refused.last_ms, now_ms) > kGapMsMax) refused.first_ms = now_ms;
+  const size_t steps = (now_ms - refused.first_ms) / kStepMs;
   const size_t elsewhere = std::min(steps * bytes, budget.limit_bytes() / 5);
   const size_t wanted = elsewhere != 0 ? budget.PlanRetry(bytes, elsewhere) : 0;
   return wanted != 0 ? wanted : budget.PlanRetry(bytes, /*kept_bytes=*/0);
@@ -48,7 +49,8 @@ size_t PlanRoom(Partition& partition, const LockHolder& holder, size_t bytes) {
 
 // Work is refused before the decision or never, because the other partitions run their shares.
 // Returns the error for the coordinator, or an empty string.
-std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& work) {
+std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& work,
+                        RefusedWork& refused) {
   constexpr size_t kUnreservedWorkBytes = 1 << 20;  // A full node must still run deletions.
   constexpr size_t kCopies = 3;  // The ledger or the keys, the entry, and the log.
   if (CannotHold(partition.eviction(), work)) return std::string(kOutOfMemoryError);
@@ -66,7 +68,8 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
   const size_t bytes = run_bytes + (work_bytes > kUnreservedWorkBytes ? kCopies * work_bytes : 0);
   if (bytes <= base::kUnreservedBytes) return {};
   holder.work_memory = base::Reservation(budget, base::MemoryUse::kWrite);
-  if (!holder.work_memory.Grow(bytes)) return resp::LackError(PlanRoom(partition, holder, bytes));
+  if (!holder.work_memory.Grow(bytes)) return resp::LackError(PlanRoom(partition, refused, bytes));
+  refused = {};
   holder.work_memory.ShrinkTo(run_bytes);
   return {};
 }
@@ -191,7 +194,7 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
 StepReply Participant::Read(const StepRequest& request, Gate& gate) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
-  if (std::string error = ReserveWork(partition_, *holder, request.work); !error.empty())
+  if (std::string error = ReserveWork(partition_, *holder, request.work, refused_); !error.empty())
     return {.status = StepReply::Status::kFailed, .error = std::move(error)};
   const Claim claim = holder->claim;
   const size_t queued = partition_.notifier().size();
@@ -208,7 +211,8 @@ StepReply Participant::Read(const StepRequest& request, Gate& gate) {
 StepReply Participant::Prepare(StepRequest request) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return AbortedStep();
-  if (std::string error = ReserveWork(partition_, *holder, request.work); !error.empty()) {
+  if (std::string error = ReserveWork(partition_, *holder, request.work, refused_);
+      !error.empty()) {
     locks_.Release(request.id);
     return {.status = StepReply::Status::kFailed, .error = std::move(error)};
   }
@@ -242,7 +246,8 @@ StepReply Participant::LockAndPrepare(StepRequest request, const PartitionCall& 
 StepReply Participant::Commit(const StepRequest& request) {
   LockHolder* holder = locks_.Find(request.id, request.ticket);
   if (holder == nullptr) return RepeatOutcome(request.id);
-  if (std::string error = ReserveWork(partition_, *holder, request.work); !error.empty()) {
+  if (std::string error = ReserveWork(partition_, *holder, request.work, refused_);
+      !error.empty()) {
     StepReply refusal = Withdraw(request.id);
     refusal.error = std::move(error);
     return refusal;

@@ -20,6 +20,12 @@ struct LockCounts {
   uint64_t oldest_ms = 0;
 };
 
+// When a partition has lacked the memory for work, since it last had it.
+struct RefusedWork {
+  uint64_t first_ms = 0;
+  uint64_t last_ms = 0;
+};
+
 class Participant {
  public:
   explicit Participant(Partition& partition)
@@ -70,6 +76,7 @@ class Participant {
   raft::Term term_ = 0;  // 0 unless this replica serves.
   // The ledger's records that are not prepared, with the monotonic time at which each is overdue.
   std::map<TransactionId, uint64_t> outcomes_;
+  RefusedWork refused_;
 };
 
 }  // namespace server
