@@ -81,10 +81,10 @@ void InboundLink::PauseForMemory() {
   if (socket_ == nullptr) return;
   const ShardState& state = context_.env.state;
   const uint64_t now_ms = state.time.monotonic_ms;
-  bool pauses = parts_.AwaitsMemory(2 * context_.read_buffer.size(), state.memory);
-  if (pauses && pauses_end_ms_ == 0)
-    pauses_end_ms_ = now_ms + static_cast<uint64_t>(state.settings->election_timeout_ms) / 3;
-  pauses = pauses && now_ms < pauses_end_ms_;
+  if (is_paused_) paused_ms_ += now_ms - checked_ms_;
+  checked_ms_ = now_ms;
+  const bool pauses = parts_.AwaitsMemory(2 * context_.read_buffer.size(), state.memory) &&
+                      paused_ms_ < static_cast<uint64_t>(state.settings->election_timeout_ms) / 3;
   if (pauses) pause_timer_.After(kStepMs);
   if (pauses == std::exchange(is_paused_, pauses)) return;
   if (pauses) return socket_->StopReading();
@@ -107,7 +107,7 @@ bool InboundLink::OnFrame(const Frame& frame) {
         context_.router.OnFrame(announcement_->node, node_, *whole);
         parts_.Release();
       }
-      if (parts_.empty()) pauses_end_ms_ = 0;
+      if (parts_.empty()) paused_ms_ = 0;
       return !parts_.bad();
     default:
       context_.router.OnFrame(announcement_->node, node_, frame);

@@ -73,7 +73,8 @@ class InboundLink final : public Socket::User {
   raft::FrameReader reader_;
   PartJoiner parts_{kPeerPayloadBytesMax};
   Timer pause_timer_;
-  uint64_t pauses_end_ms_ = 0;  // For the frame that is being joined. 0 until it has paused.
+  uint64_t paused_ms_ = 0;   // In all, for the frame that is being joined.
+  uint64_t checked_ms_ = 0;  // When that was last updated.
   bool is_paused_ = false;
   HeartbeatReader heartbeats_;
   HeartbeatReader heartbeat_replies_;
