@@ -97,10 +97,13 @@ storage::ItemHead* ValueWarming::ItemOf(const Fetched& value) const {
 bool ValueWarming::FetchFound() {
   size_t count = 0;
   size_t bytes = 0;
-  for (; count < found_.size() && bytes < kWarmingBytes; ++count) {
+  for (; count < found_.size(); ++count) {
     const storage::ItemHead* item = ItemOf(found_[count]);
-    if (item != nullptr && item->is_cold())
-      bytes += item->location().has_blocks ? item->full_bytes() : item->location().value_bytes();
+    if (item == nullptr || !item->is_cold()) continue;
+    const storage::Location& location = item->location();
+    const size_t more = location.has_blocks ? item->full_bytes() : location.value_bytes();
+    if (count > 0 && bytes + more > kWarmingBytes) break;  // A large value is refused alone.
+    bytes += more;
   }
   bytes += std::min(bytes, kWarmingBytes);  // Records are read before they are unpacked.
   memory_ = {partition_.options().memory, base::MemoryUse::kWork};

@@ -21,7 +21,7 @@ class ValueWarming {
   void BeginHottest(storage::EvictionPolicy::Order order, uint64_t bytes);
   bool loads_hottest() const { return hottest_.bar != nullptr; }
   // Otherwise it loads the values in the order of the keys. With `unplaces` they also leave their
-  // files. Returns false if it must wait for the disk, or has come to the last key.
+  // files. Returns false if it must wait for the disk or for memory, or has come to the last key.
   bool Step(bool unplaces);
   // Whether a walk has just failed to load any of the same values.
   bool IsFutile(bool unplaces) const;

@@ -239,7 +239,10 @@ bool Tiering::TickHost(PartitionHost& host) {
                            .places_small = loop_.shared().forces_tiering,
                            .places_bulky = places_bulky_,
                            .room_bytes = room_bytes});
-  if (!host.partition().started()) return false;
+  if (!host.partition().started()) {
+    host.tier().warming().Stop();
+    return false;
+  }
   host.tier().set_behind(is_behind_ && keyspace.tally().unplaced_bytes() != 0);
   if (const uint64_t waited_ms = host.tier().waited_ms(); waited_ms > kSlowReadMs)
     slow_read_ms_ = std::max(slow_read_ms_, waited_ms);
