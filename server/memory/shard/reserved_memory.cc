@@ -212,12 +212,11 @@ bool ReservedMemory::IsWithinShare(const Request& request) const {
 }
 
 bool ReservedMemory::MayFitLater(const Request& request) const {
+  uint64_t freed_bytes = Excess(totals_.held, request.held_bytes) + conditions_.transient_bytes;
   // Each request that ends also frees buffers that were too small to reserve.
   if (request.use == base::MemoryUse::kWrite &&
-      request.held_bytes + request.bytes <= conditions_.limit / 64 &&
-      totals_.writes - request.held_bytes >= conditions_.limit / 64)
-    return true;
-  uint64_t freed_bytes = Excess(totals_.held, request.held_bytes) + conditions_.transient_bytes;
+      request.held_bytes + request.bytes <= conditions_.limit / 64)
+    freed_bytes += std::min(totals_.writes - request.held_bytes, conditions_.limit / 32);
   // A large write may be the very request that waits, and it holds its memory until it has run.
   if (request.use == base::MemoryUse::kRetry && request.bytes > conditions_.limit / 4)
     freed_bytes = Excess(freed_bytes, totals_.writes);
