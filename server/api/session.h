@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/packed_strings.h"
 #include "server/api/replication_api.h"
 #include "server/call/access.h"
 #include "server/call/client_address.h"
@@ -50,10 +51,11 @@ struct ClientOrigin {
 
 struct QueuedCommand {
   const Command* command;
-  std::vector<std::string> args;
-  std::shared_ptr<const void> script_pin =
-      nullptr;  // Protects the script of EVALSHA from eviction.
+  base::PackedStrings args;
 };
+
+// They protect the scripts of queued EVALSHA commands from eviction.
+using ScriptPins = std::vector<std::shared_ptr<const void>>;
 
 // The reply of the leader that watches a key for this client. EXEC waits for it.
 struct RemoteWatch {
@@ -86,12 +88,14 @@ struct MultiState {
   bool executing = false;  // The running session command belongs to a transaction.
   std::vector<QueuedCommand> queued;
   size_t queued_bytes = 0;
+  ScriptPins script_pins;
   std::shared_ptr<WatchState> watch;  // Null while no key is watched on this node.
   std::vector<WatchedKey> watched;
 
   void Discard() {
     open = failed = false;
     queued.clear();
+    script_pins.clear();
     queued_bytes = 0;
     Unwatch();
   }

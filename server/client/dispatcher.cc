@@ -101,9 +101,8 @@ size_t RequestBytes(const resp::Parser::Command& parsed) {
 }
 
 size_t QueuedBytes(Args args) {
-  size_t bytes = 0;
-  for (const std::string_view arg : args) bytes += arg.size() + sizeof(std::string);
-  return bytes;
+  constexpr size_t kRoundingBytes = 8;  // The allocator's, on average.
+  return sizeof(QueuedCommand) + base::PackedStrings::BytesFor(args) + kRoundingBytes;
 }
 
 }  // namespace
@@ -430,15 +429,16 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
       status_.Add(Hold::kRequestMemory);
       return DispatchOutcome::kPostponed;
     }
-    multi.queued = {};  // Other transactions may be waiting for this memory.
+    multi.queued =
+        std::vector<QueuedCommand>();  // Other transactions may be waiting for this memory.
     multi.queued_bytes = 0;
     Reject(&command, kNoMemoryForTransactionError);
     return DispatchOutcome::kRejected;
   }
-  multi.queued.push_back({&command, {args.begin(), args.end()}});
+  multi.queued.push_back({&command, base::PackedStrings(args)});
   if (command.verb() == Verb::kRunDigest) {
     if (const auto script = context_.services.scripts.shared().library.FindEntry(args[1]))
-      multi.queued.back().script_pin = script->pin;
+      multi.script_pins.push_back(script->pin);
   }
   multi.queued_bytes += QueuedBytes(args);
   replies_.writer().Simple("QUEUED");
@@ -446,15 +446,17 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
   return DispatchOutcome::kQueued;
 }
 
-// EXEC may copy the queue, for example to forward it. A large request has reserved its copies.
+// EXEC makes a step of each command, and may copy the queue, for example to forward it. A large
+// request has reserved its copies.
 base::Grant Dispatcher::AskToQueue(Args args) const {
   const size_t queued_bytes = session_.multi.queued_bytes;
   const size_t total_bytes = queued_bytes + QueuedBytes(args);
-  if (total_bytes / base::kUnreservedBytes == queued_bytes / base::kUnreservedBytes ||
-      base::MayAllocate(state_.memory, base::MemoryUse::kWrite, queued_bytes))
+  if (total_bytes / base::kUnreservedBytes == queued_bytes / base::kUnreservedBytes)
     return base::Grant::kYes;
+  const size_t needed = queued_bytes + session_.multi.queued.size() * sizeof(PartitionCall::Step);
+  if (base::MayAllocate(state_.memory, base::MemoryUse::kWrite, needed)) return base::Grant::kYes;
   // The surplus saves the next commands a wait.
-  return state_.memory.AwaitRoom(queued_bytes + queued_bytes / 4, /*held_bytes=*/queued_bytes);
+  return state_.memory.AwaitRoom(needed + needed / 4, /*held_bytes=*/queued_bytes);
 }
 
 std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {

@@ -140,7 +140,7 @@ CommandParts SplitScan(const Services& services, const Coverage& coverage,
                        const PartitionCall& call) {
   using commands::RangeScan;
   std::vector<PartitionCall> calls(1, call);
-  std::vector<std::string>& args = calls[0].steps.front().args;
+  std::vector<std::string> args = call.steps.front().args.copies();
   const discovery::PartitionMap& map = services.state.partition_map;
   const std::optional<uint64_t> cursor = commands::ParseCursor(args[1]);
   RangeScan range = RangeScan::At(map, cursor.value_or(0));
@@ -153,6 +153,7 @@ CommandParts SplitScan(const Services& services, const Coverage& coverage,
   const uint32_t partition = map.PartitionOf(range.slots().first);
   if (cursor) args[1] = std::to_string(range.partitions_cursor());
   MultiplyScanCount(args, map.SlotsOf(partition).size() / range.slots().size());
+  calls[0].steps.front().args = base::PackedStrings(args);
   const std::optional<uint16_t> next = NextAskedSlot(services, coverage, range.slots().last + 1U);
   const auto join = [range, next](const std::vector<std::string>& replies) {
     commands::CountedBulks keys(2);

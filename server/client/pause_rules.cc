@@ -66,8 +66,7 @@ bool WaitsForMigration(Services& services, const Session& session, const Command
   if (command.verb() != Verb::kExec)
     return !session.multi.open && waits(command, args, session.database);
   return std::ranges::any_of(session.multi.queued, [&](const QueuedCommand& queued) {
-    const std::vector<std::string_view> its_args(queued.args.begin(), queued.args.end());
-    return waits(*queued.command, its_args, std::nullopt);
+    return waits(*queued.command, queued.args.views(), std::nullopt);
   });
 }
 

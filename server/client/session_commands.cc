@@ -36,7 +36,7 @@ void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answ
   if (!error.empty()) return done(commands::ErrorReply(error));
   std::string out;
   resp::Writer reply(out, session_.resp_version);
-  const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
+  const std::vector<std::string_view> args = queued.args.views();
   SessionCall call{*queued.command, args, reply, session_, context_.services};
   queued_answer_ = [done, &stats = context_.stats, command = queued.command,
                     began = ReadTicks()](std::string answer) {

@@ -43,7 +43,7 @@ class Transaction final : public TransactionSession,
   void Begin(std::string_view error, resp::Writer& reply);
 
   // TransactionSession
-  bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) override;
+  bool Take(size_t step, const base::PackedStrings& args, resp::Writer& reply) override;
   void Complete(Request& request) const override;
   bool MayRepeat(size_t step) const override;
   bool SelectsDatabase(size_t step) const override {
@@ -76,6 +76,7 @@ class Transaction final : public TransactionSession,
   Dispatcher& dispatcher_;
   const Command& exec_;
   TransactionPlan plan_;
+  const ScriptPins script_pins_;
   const std::shared_ptr<WatchState> watch_;
   const std::vector<WatchedKey> watched_;
   const std::optional<bool> caching_;
@@ -103,6 +104,7 @@ Transaction::Transaction(const SessionContext& context, SessionStatus& status,
       dispatcher_(dispatcher),
       exec_(call.command),
       plan_(std::move(plan)),
+      script_pins_(std::exchange(session_.multi.script_pins, {})),
       watch_(std::exchange(session_.multi.watch, nullptr)),
       watched_(std::exchange(session_.multi.watched, {})),
       caching_(session_.tracking.caching),
@@ -341,7 +343,7 @@ void Transaction::RunOnPartition() {
 }
 
 // If the client closes its own connection, the commands on keys still run to the end.
-bool Transaction::Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) {
+bool Transaction::Take(size_t step, const base::PackedStrings& args, resp::Writer& reply) {
   if (!plan_.IsInSession(step)) {
     if (!alive_) return false;
     const std::string error = RefusalInExec(context_, session_, *plan_[step].command, args);
@@ -423,8 +425,8 @@ void Transaction::End(std::string reply, Outcome::Status status) {
 bool IsStillAllowed(const Session& session, const std::vector<QueuedCommand>& commands) {
   const acl::User* user = session.login.rights.get();
   return user == nullptr || std::ranges::all_of(commands, [user](const QueuedCommand& queued) {
-           const std::vector<std::string_view> args(queued.args.begin(), queued.args.end());
-           return CheckAccess(*user, *queued.command, args).denied == acl::Denied::kNo;
+           return CheckAccess(*user, *queued.command, queued.args.views()).denied ==
+                  acl::Denied::kNo;
          });
 }
 

@@ -53,9 +53,9 @@ std::string AccessRefusal(Services& services, const Session& session, const Comm
 }
 
 std::string RefusalInExec(const SessionContext& context, const Session& session,
-                          const Command& command, const std::vector<std::string>& args) {
+                          const Command& command, const base::PackedStrings& args) {
   if (session.login.rights == nullptr) return {};
-  const std::vector<std::string_view> views(args.begin(), args.end());
+  const std::vector<std::string_view> views = args.views();
   const acl::Verdict verdict = CheckAccess(*session.login.rights, command, views);
   if (verdict.denied == acl::Denied::kNo) return {};
   commands::NoteDenial(context.services, session, verdict, command, views, "multi");

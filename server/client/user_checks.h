@@ -24,7 +24,7 @@ std::string AccessRefusal(Services& services, const Session& session, const Comm
                           Args args);
 // The rights may have changed since the command was queued.
 std::string RefusalInExec(const SessionContext& context, const Session& session,
-                          const Command& command, const std::vector<std::string>& args);
+                          const Command& command, const base::PackedStrings& args);
 
 // Applies a change from `before` to ShardState::users. With `reloaded`, only the default user stays
 // logged in. Returns false if the session has lost its user, or access to a subscribed channel.

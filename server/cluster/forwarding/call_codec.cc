@@ -57,8 +57,18 @@ CallOrigin TakeOrigin(base::Reader& in) {
 
 std::string_view TakeBytes(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
 
+base::PackedStrings TakeArguments(base::Reader& in) {
+  constexpr uint32_t kUsualCountMax = 16;
+  const auto count = in.Take<uint32_t>();
+  std::vector<std::string_view> args;
+  args.reserve(std::min(count, kUsualCountMax));
+  // The count is untrusted. Each argument consumes bytes, so the input bounds the loop.
+  for (uint32_t i = 0; i < count && in.ok(); ++i) args.push_back(TakeBytes(in));
+  return base::PackedStrings(args);
+}
+
 // Looks up the command or subcommand. Returns null if it cannot run on a partition.
-const Command* RunnableRowOf(const std::vector<std::string>& args) {
+const Command* RunnableRowOf(const base::PackedStrings& args) {
   if (args.empty()) return nullptr;
   const Command* command = FindCommand(args[0]);
   if (command == nullptr) command = commands::FindPeerCommand(args[0]);
@@ -75,28 +85,23 @@ bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
       return in.ok();
     case StepKind::kCommand: {
       step.database = TakeDatabase(in);
-      const auto count = in.Take<uint32_t>();
-      // The count is untrusted. Each argument consumes bytes, so the input bounds the loop.
-      for (uint32_t i = 0; i < count && in.ok(); ++i) step.args.emplace_back(TakeBytes(in));
+      step.args = TakeArguments(in);
       step.command = in.ok() ? RunnableRowOf(step.args) : nullptr;
       return step.command != nullptr;
     }
     case StepKind::kWatch: {
       const int database = TakeDatabase(in);
-      std::string key(TakeBytes(in));
-      step = WatchStep(database, std::move(key), std::string(TakeBytes(in)));
+      const std::string_view key = TakeBytes(in);
+      step = WatchStep(database, key, std::string(TakeBytes(in)));
       return in.ok();
     }
     case StepKind::kReplicas:
-      step = {&commands::kCountReplicas,
-              {std::string(commands::kCountReplicas.name), std::string(TakeBytes(in))},
-              0,
-              {}};
+      step = {&commands::kCountReplicas, {commands::kCountReplicas.name, TakeBytes(in)}, 0, {}};
       return in.ok();
     case StepKind::kScript: {
       const auto count = in.Take<uint8_t>();
       step.command = &commands::kShareScript;
-      if (count == 1) step.args.emplace_back(TakeBytes(in));
+      if (count == 1) step.args = {TakeBytes(in)};
       return in.ok() && count <= 1;
     }
   }
@@ -137,13 +142,13 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
     if (step.command == &commands::kShareScript) {
       out.push_back(static_cast<char>(StepKind::kScript));
       out.push_back(static_cast<char>(step.args.size()));
-      for (const std::string& source : step.args) base::PutFields(source, out);
+      for (const std::string_view source : step.args) base::PutFields(source, out);
       continue;
     }
     out.push_back(static_cast<char>(StepKind::kCommand));
     PutDatabase(step.database, out);
     base::PutInteger(static_cast<uint32_t>(step.args.size()), out);
-    for (const std::string& arg : step.args) base::PutFields(arg, out);
+    for (const std::string_view arg : step.args) base::PutFields(arg, out);
   }
 }
 

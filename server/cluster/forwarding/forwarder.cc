@@ -17,7 +17,7 @@ namespace {
 void KeepResolved(std::string_view encoded, const Deferred& command) {
   const std::optional<PartitionCall> call = DecodePartitionCall(encoded);
   if (!command.wait || !call || call->steps.front().command != command.command) return;
-  command.wait->resolved = call->steps.front().args;
+  command.wait->resolved = call->steps.front().args.copies();
 }
 
 }  // namespace

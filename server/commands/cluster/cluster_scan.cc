@@ -100,7 +100,9 @@ void ClusterScan(SessionCall& call) {
     const RangeScan range = is_alone ? RangeScan(map, {slot, slot}, cursor.position)
                                      : RangeScan::From(map, slot, cursor.position);
     PartitionCall step = scan;
-    step.steps[0].args[1] = std::to_string(range.partitions_cursor());
+    std::vector<std::string> its_args = scan.steps[0].args.copies();
+    its_args[1] = std::to_string(range.partitions_cursor());
+    step.steps[0].args = base::PackedStrings(its_args);
     Deferred deferred = DeferredOf(std::move(step), slot);
     deferred.answer = [=](Outcome outcome) {
       outcome.reply = FromScanReply(outcome.reply, cursor, range, is_alone);

@@ -183,7 +183,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
   }
 
   void Ask(PartitionCall call, OnOutcome answer) {
-    const std::string key = call.steps.front().args[1];
+    const std::string key(call.steps.front().args[1]);
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     deferred.caller.encrypted = encrypted_;
     deferred.caller.redirects = redirects_;

@@ -29,10 +29,10 @@ bool WriteMeter::Admit(size_t bytes, bool grows) {
   return Ask(bytes, logged_bytes, grows);
 }
 
-bool WriteMeter::AllowsStep(std::span<const std::string> args, bool may_grow) {
+bool WriteMeter::AllowsStep(const base::PackedStrings& args, bool may_grow) {
   size_t bytes = 0;
   if (relies_on_reservation_) {
-    for (const std::string& arg : args) bytes += LoggedBytes(arg);
+    for (const std::string_view arg : args) bytes += LoggedBytes(arg);
   }
   if (!relies_on_reservation_ || entry_.HasReserved(may_grow ? bytes : 0))
     return !may_grow || Allows(0);

@@ -3,9 +3,8 @@
 #pragma once
 
 #include <cstddef>
-#include <span>
-#include <string>
 
+#include "base/packed_strings.h"
 #include "server/memory/call/attempt_budget.h"
 #include "server/memory/execution/eviction.h"
 #include "server/partition/execution/open_entry.h"
@@ -22,7 +21,7 @@ class WriteMeter {
   bool Admit(size_t bytes, bool grows);
   // Asks again if the entry is about to outgrow its space. For a step that may add data, it also
   // asks once the keys and the entry together have grown by more than Admit has asked for.
-  bool AllowsStep(std::span<const std::string> args, bool may_grow);
+  bool AllowsStep(const base::PackedStrings& args, bool may_grow);
   // Call it before each write or message, with the size of its arguments. It asks the budget once
   // for each base::kUnreservedBytes of change.
   bool Allows(size_t bytes);

@@ -27,7 +27,7 @@ int DemandOf(const Command* command) {
 
 Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, std::string& out) {
   raft::Index index = 0;
-  const std::string& digits = step.args[1];
+  const std::string_view digits = step.args[1];
   const char* const end = digits.data() + digits.size();
   const char* const space = std::from_chars(digits.data(), end, index).ptr;
   size_t goal = 0;
@@ -176,18 +176,21 @@ bool PartitionCall::has_script() const {
 }
 
 size_t PartitionCall::bytes() const {
+  constexpr size_t kLengthBytes = 8;  // Of an argument in a frame or an entry.
   size_t bytes = sizeof *this;
+  size_t viewed_count = 0;  // One step runs at a time.
   for (const Step& step : steps) {
-    bytes += sizeof step + step.reply.size();
-    for (const std::string& arg : step.args) bytes += sizeof arg + arg.size();
+    bytes += sizeof step + step.reply.size() + base::PackedStrings::BytesFor(step.args) +
+             kLengthBytes * step.args.size();
+    viewed_count = std::max(viewed_count, step.args.size());
   }
-  return bytes;
+  return bytes + viewed_count * sizeof(std::string_view);
 }
 
 PartitionCall CallOf(const Command& command, std::span<const std::string_view> args, int database,
                      int resp_version) {
   PartitionCall call;
-  call.steps.push_back({&command, {args.begin(), args.end()}, database, {}});
+  call.steps.push_back({&command, base::PackedStrings(args), database, {}});
   call.caller.resp_version = resp_version;
   return call;
 }
@@ -198,21 +201,14 @@ void SetCaller(PartitionCall& call, Caller caller, bool may_span) {
   if (call.caller.rights) call.user = call.caller.rights->name();
 }
 
-PartitionCall PeerCallOf(const Command& command, std::string message) {
+PartitionCall PeerCallOf(const Command& command, std::string_view message) {
   PartitionCall call;
-  PartitionCall::Step& step = call.steps.emplace_back();
-  step.command = &command;
-  step.args.reserve(2);
-  step.args.emplace_back(command.name);
-  step.args.push_back(std::move(message));
+  call.steps.push_back({&command, {command.name, message}, 0, {}});
   return call;
 }
 
-PartitionCall::Step WatchStep(int database, std::string key, std::string reply) {
-  return {&commands::kWatchKey,
-          {std::string(commands::kWatchKey.name), std::move(key)},
-          database,
-          std::move(reply)};
+PartitionCall::Step WatchStep(int database, std::string_view key, std::string reply) {
+  return {&commands::kWatchKey, {commands::kWatchKey.name, key}, database, std::move(reply)};
 }
 
 uint64_t WatchTokenIn(std::string_view reply) {
@@ -228,15 +224,14 @@ std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {
 PartitionCall ReplicasCall(raft::Index index, int64_t goal) {
   const std::string digits = std::to_string(index) + (goal > 0 ? " " + std::to_string(goal) : "");
   PartitionCall call;
-  call.steps.push_back(
-      {&commands::kCountReplicas, {std::string(commands::kCountReplicas.name), digits}, 0, {}});
+  call.steps.push_back({&commands::kCountReplicas, {commands::kCountReplicas.name, digits}, 0, {}});
   return call;
 }
 
 PartitionCall ScriptCall(std::optional<std::string_view> source) {
   PartitionCall call;
   call.steps.push_back({&commands::kShareScript, {}, 0, {}});
-  if (source) call.steps.front().args.emplace_back(*source);
+  if (source) call.steps.front().args = {*source};
   return call;
 }
 
@@ -284,7 +279,7 @@ PartitionCall BarrierCall() {
 void UseResolvedArguments(Deferred& command) {
   if (!command.wait || command.wait->resolved.empty()) return;
   PartitionCall call = *command.call;
-  call.steps.front().args = command.wait->resolved;
+  call.steps.front().args = base::PackedStrings(command.wait->resolved);
   command.call = std::make_shared<const PartitionCall>(std::move(call));
 }
 

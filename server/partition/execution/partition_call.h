@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/packed_strings.h"
 #include "server/partition/execution/deferred.h"
 
 namespace server {
@@ -19,7 +20,7 @@ class TransactionSession {
  public:
   virtual ~TransactionSession() = default;
   // True: the session has answered the step, which does not run on the partition.
-  virtual bool Take(size_t step, const std::vector<std::string>& args, resp::Writer& reply) = 0;
+  virtual bool Take(size_t step, const base::PackedStrings& args, resp::Writer& reply) = 0;
   // Fills in the database, user and tracker, which earlier commands may have changed.
   virtual void Complete(Request& request) const = 0;
   // Whether the step may run again after an undo. CONFIG SET, for example, cannot be taken back.
@@ -44,10 +45,10 @@ struct CallOrigin {
 struct PartitionCall {
   struct Step {
     const Command* command = nullptr;  // Null: the step's result is already in `reply`.
-    std::vector<std::string> args;
+    base::PackedStrings args;
     int database = 0;
     std::string reply;
-    std::vector<std::string_view> views() const { return {args.begin(), args.end()}; }
+    std::vector<std::string_view> views() const { return args.views(); }
     bool operator==(const Step&) const = default;
   };
   std::vector<Step> steps;   // One, unless it is a transaction. See WatchStep() for conditions.
@@ -82,13 +83,13 @@ PartitionCall CallOf(const Command& command, std::span<const std::string_view> a
 void SetCaller(PartitionCall& call, Caller caller, bool may_span);
 
 // A call of a peer command whose one argument is a message.
-PartitionCall PeerCallOf(const Command& command, std::string message);
+PartitionCall PeerCallOf(const Command& command, std::string_view message);
 
 // Watches a key for a client of any node. In a transaction the step is a condition without a reply,
 // and `reply` is the result of the original WATCH step. If the key has changed since, the
 // transaction does not run and returns a null array.
 // Outside of a transaction, a step with such a `reply` returns the token 0 if the key has changed.
-PartitionCall::Step WatchStep(int database, std::string key, std::string reply);
+PartitionCall::Step WatchStep(int database, std::string_view key, std::string reply);
 // Outside of a transaction, this `reply` promises that the sender will end the watch.
 inline constexpr std::string_view kOwnedWatch = "+";
 

@@ -20,7 +20,7 @@ namespace {
 // Views of a step's arguments. A few of them need no allocation.
 class ArgViews {
  public:
-  explicit ArgViews(const std::vector<std::string>& args) : size_(args.size()) {
+  explicit ArgViews(const base::PackedStrings& args) : size_(args.size()) {
     if (size_ > few_.size()) many_.resize(size_);
     std::ranges::copy(args, many_.empty() ? few_.data() : many_.data());
   }

@@ -138,7 +138,7 @@ PartitionCall CallOf(const StepRequest& request) {
     base::PutFields(request.awaited, message);
   }
   if (request.lock.staged) base::PutFields(*request.lock.staged, message);
-  return PeerCallOf(RowOfStep(request), std::move(message));
+  return PeerCallOf(RowOfStep(request), message);
 }
 
 std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {

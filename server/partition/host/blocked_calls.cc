@@ -122,11 +122,12 @@ void BlockedCalls::Run(Deferred command) {
 }
 
 void BlockedCalls::Park(Deferred command, BlockRequest request) {
-  if (!request.args.empty() && request.args != command.call->steps.front().args) {
+  if (!request.args.empty() &&
+      !std::ranges::equal(request.args, command.call->steps.front().args)) {
     if (command.wait) command.wait->resolved = request.args;
     if (command.wait && command.wait->on_resolved) command.wait->on_resolved(request.args);
     PartitionCall call = *command.call;
-    call.steps.front().args = std::move(request.args);
+    call.steps.front().args = base::PackedStrings(request.args);
     command.call = std::make_shared<const PartitionCall>(std::move(call));
   }
   if (command.wait) {

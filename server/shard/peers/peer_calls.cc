@@ -21,9 +21,9 @@ namespace {
 // A client of another node has sent SCRIPT LOAD or SCRIPT FLUSH.
 void ApplyScriptCall(const PartitionCall& call, uint64_t id, scripting::Library& library) {
   using Origin = scripting::Library::Origin;
-  const std::vector<std::string>& sources = call.steps.front().args;
+  const base::PackedStrings& sources = call.steps.front().args;
   if (sources.empty()) return library.Forget();
-  for (const std::string& source : sources) {
+  for (const std::string_view source : sources) {
     library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source),
                 id == kEvictableScriptId ? Origin::kEval : Origin::kLoad);
   }

@@ -60,16 +60,18 @@ SentScripts::Completion SentScripts::Complete(uint32_t partition, const Partitio
     if (!completed.call) completed.call = call;
     PartitionCall::Step& whole = completed.call->steps[i];
     whole.command = FindCommand(step.command->Has(kMayWrite) ? "eval" : "eval_ro");
-    whole.args[0] = whole.command->name;
-    whole.args[1] = *source->source;
+    std::vector<std::string_view> args = step.views();
+    args[0] = whole.command->name;
+    args[1] = *source->source;
+    whole.args = base::PackedStrings(args);
   }
   return completed;
 }
 
-void SentScripts::Learn(const std::string& source, scripting::Library& library) {
+void SentScripts::Learn(std::string_view source, scripting::Library& library) {
   if (learnt_.size() >= kKeptMax) learnt_.clear();
   if (source.size() > scripting::Library::kEvictableBytesMax) return;
-  Known& known = learnt_[std::hash<std::string>()(source)];
+  Known& known = learnt_[std::hash<std::string_view>()(source)];
   if (UseScript(known, library)) return;
   known = library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source),
                       scripting::Library::Origin::kEval);

@@ -35,7 +35,7 @@ class SentScripts {
   using Known = std::weak_ptr<scripting::Library::Entry>;
 
   void Forget();
-  void Learn(const std::string& source, scripting::Library& library);
+  void Learn(std::string_view source, scripting::Library& library);
 
   uint64_t generation_ = 0;  // The library's generation when it was last used.
   std::unordered_map<std::string, Known> digests_;  // Each is followed by a partition's id.

@@ -17,10 +17,10 @@ bool RunsScript(const PartitionCall::Step& step) {
 
 // A script's digest, or a function's name.
 std::string NameOfScript(const PartitionCall::Step& step) {
-  const std::string& argument = step.args[1];
+  const std::string_view argument = step.args[1];
   const Verb verb = step.command->verb();
   if (verb == Verb::kRunSource) return std::string(scripting::Digest(argument).hex());
-  return verb == Verb::kRunDigest ? base::ToLower(argument) : argument;
+  return verb == Verb::kRunDigest ? base::ToLower(argument) : std::string(argument);
 }
 
 // The scripts of one EXEC share its steps, and each waits for the whole of it.

@@ -163,7 +163,7 @@ std::unique_ptr<Plan> MakeProbePlan(const PartitionCall& call, const Coordinator
   const PartitionCall::Step& step = call.steps.front();
   const RewriteRule* rule = call.transaction ? nullptr : RewriteRuleOf(*step.command);
   if (rule == nullptr) return nullptr;
-  Original command{*step.command, step.args, {}, call.caller.resp_version};
+  Original command{*step.command, step.args.copies(), {}, call.caller.resp_version};
   (void)ForEachKeyIndex(command.row, step.views(),
                         [&](size_t index) { command.keys.push_back(index); });
   if (command.keys.empty()) return nullptr;

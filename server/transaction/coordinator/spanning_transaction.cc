@@ -54,8 +54,8 @@ void SpanningTransaction::Attempt() {
     const std::optional<uint64_t> token = WatchTokenOf(step);
     if (!token) continue;
     LockRequest& lock = locks[context_.env.PartitionOf(step.args[1])];
-    lock.claim.keys.push_back(step.args[1]);
-    lock.watches.push_back({step.database, step.args[1], *token});
+    lock.claim.keys.emplace_back(step.args[1]);
+    lock.watches.push_back({step.database, std::string(step.args[1]), *token});
   }
   KeepLocksForPrepare(locks);
   if (attempts_ == 1 && plan_->may_regroup()) WatchProgress();

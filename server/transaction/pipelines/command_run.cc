@@ -143,8 +143,7 @@ std::optional<PartitionCall> CommandRun::CallInsteadOfPortions() {
     commands_.Read(command, parsed_);
     const CommandList::Item& item = commands_[command];
     has_written_ = has_written_ || item.command->Has(kWrite);
-    call.steps.push_back(
-        {item.command, {parsed_.args.begin(), parsed_.args.end()}, item.database, {}});
+    call.steps.push_back({item.command, base::PackedStrings(parsed_.args), item.database, {}});
   }
   SetCaller(call, options.caller, /*may_span=*/false);
   return call;

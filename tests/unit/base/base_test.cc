@@ -6,11 +6,13 @@
 #include <ostream>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/ascii.h"
 #include "base/function_ref.h"
 #include "base/lifetime.h"
 #include "base/little_endian.h"
+#include "base/packed_strings.h"
 #include "base/parse_number.h"
 #include "base/random.h"
 #include "base/rope.h"
@@ -37,6 +39,31 @@ TEST_CASE("rope: any range has the bytes in the order in which they were appende
     for (const size_t count : {size_t{0}, size_t{1}, Rope::kSharedBytesMin + 2, SIZE_MAX})
       CHECK(rope.Copy(begin, count) == flat.substr(begin, count));
   }
+}
+
+TEST_CASE("packed strings: counts and sizes on both sides of one byte are kept") {
+  for (const size_t count : {0U, 1U, 254U, 255U, 256U, 300U}) {
+    CAPTURE(count);
+    std::vector<std::string> strings;
+    strings.reserve(count);
+    for (size_t size = 0; size < count; ++size) strings.emplace_back(size, static_cast<char>(size));
+    const PackedStrings packed(strings);
+    CHECK(packed.size() == count);
+    CHECK(packed.empty() == (count == 0));
+    CHECK(packed.copies() == strings);
+    CHECK(PackedStrings(packed.views()) == packed);
+    if (count != 0) CHECK(packed[count - 1] == strings.back());
+  }
+}
+
+TEST_CASE("packed strings: a list may be replaced by its own strings") {
+  PackedStrings packed = {"set", "key", "value"};
+  const PackedStrings copy = packed;
+  packed = {packed[2], "", packed[0]};
+  CHECK(packed.copies() == std::vector<std::string>{"value", "", "set"});
+  CHECK(copy.copies() == std::vector<std::string>{"set", "key", "value"});
+  CHECK_FALSE(copy == PackedStrings{"set", "key"});
+  CHECK(PackedStrings::BytesFor(copy) == 15);
 }
 
 TEST_CASE("ascii: every byte converts as in the C locale") {

@@ -18,7 +18,7 @@ struct Group {
   Definitions::Events Events() {
     return {.run =
                 [this](const PartitionCall& call, std::function<void(std::string)> answer) {
-                  const Words words = call.steps.front().args;
+                  const Words words = call.steps.front().args.copies();
                   if (lost > 0) {
                     --lost;
                     return;

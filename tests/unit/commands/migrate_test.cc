@@ -28,7 +28,8 @@ class MigrateStage {
     const Deferred deferred = std::move(node_.on_partitions.back().second);
     node_.on_partitions.clear();
     std::vector<Words> asked;
-    for (const PartitionCall::Step& step : deferred.call->steps) asked.push_back(step.args);
+    for (const PartitionCall::Step& step : deferred.call->steps)
+      asked.push_back(step.args.copies());
     deferred.answer(Outcome::Recognize(reply));
     return asked;
   }

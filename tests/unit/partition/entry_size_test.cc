@@ -36,7 +36,7 @@ struct SmallEntries : HostFixture {
     call.transaction = true;
     for (const Line& args : commands) {
       const std::vector<std::string_view> views(args.begin(), args.end());
-      call.steps.push_back({CommandOf(views), args, 0, {}});
+      call.steps.push_back({CommandOf(views), base::PackedStrings(args), 0, {}});
     }
     Deferred deferred = DeferredOf(std::move(call), /*slot=*/0);
     std::string answer;

@@ -37,7 +37,8 @@ struct Stage {
              CHECK(partition == kPartition);
              if (!linked) return false;
              (call == BarrierCall() ? barriers : sent)
-                 .push_back({to, header, call == BarrierCall() ? "" : call.steps[0].args[1]});
+                 .push_back(
+                     {to, header, std::string(call == BarrierCall() ? "" : call.steps[0].args[1])});
              return true;
            },
        .end = [this](raft::NodeId, uint32_t, const CallHeader&, KeyWait::End) { ++ended; },
@@ -481,7 +482,7 @@ TEST_CASE("partition call: what is malformed is refused") {
     if (call) CHECK(call->strictest() != nullptr);
   }
   // Decoding rejects session commands, missing arguments and unknown databases.
-  const auto encoded = [](std::vector<std::string> args, int database) {
+  const auto encoded = [](base::PackedStrings args, int database) {
     PartitionCall call;
     call.steps.push_back({FindCommand("get"), std::move(args), database, {}});
     std::string out;

@@ -26,13 +26,10 @@ namespace {
 using Words = std::vector<std::string>;
 
 PartitionCall Script(const std::string& source, const Words& keys, const Words& rest = {}) {
-  const std::string count = std::to_string(keys.size());
-  const std::string_view words[] = {"eval", source, count};
-  PartitionCall call = CallOf(*FindCommand("eval"), words, 0, 2);
-  Words& args = call.steps[0].args;
+  Words args = {"eval", source, std::to_string(keys.size())};
   args.insert(args.end(), keys.begin(), keys.end());
   args.insert(args.end(), rest.begin(), rest.end());
-  return call;
+  return CallOf(*FindCommand("eval"), base::PackedStrings(args).views(), 0, 2);
 }
 
 PartitionCall Count(const std::string& team, const std::string& user) {

@@ -23,7 +23,7 @@ inline PartitionCall CallWith(const std::vector<std::string>& commands) {
   PartitionCall call;
   call.transaction = commands.size() > 1;
   for (const std::string& text : commands)
-    call.steps.push_back({Stored(text).row(), Stored(text).args, 0, {}});
+    call.steps.push_back({Stored(text).row(), base::PackedStrings(Stored(text).args), 0, {}});
   return call;
 }
 

@@ -31,7 +31,7 @@ StepRequest FullRequest() {
 
 std::optional<StepRequest> Received(const std::string& bytes) {
   PartitionCall call = CallOf(FullRequest());
-  call.steps[0].args[1] = bytes;
+  call.steps[0].args = {call.steps[0].args[0], bytes};
   return StepRequestOf(call);
 }
 

@@ -92,7 +92,7 @@ struct Served {
   }
   void Reply(uint32_t partition, const std::string& command, const std::string& reply) {
     const Deferred call = Take(partition);
-    CHECK(call.call->steps.at(0).args == Stored(command).args);
+    CHECK(call.call->steps.at(0).args.copies() == Stored(command).args);
     call.answer(Outcome::Replied(reply));
     Pass(0);
   }
