@@ -48,6 +48,8 @@ class MemoryBudget {
   virtual void Return(MemoryUse use, size_t bytes) = 0;    // They must be settled.
   virtual size_t SpareForReplicas() = 0;                   // The most that kReplica would get now.
   virtual size_t limit_bytes() const { return SIZE_MAX; }  // Of the whole process.
+  // Whether allocated memory counts before it is written, as under `ulimit -v`.
+  virtual bool counts_addresses() const { return true; }
   // The budget that this one asks in turn. Work that outlasts its command must use that.
   inline virtual BudgetRef lasting();
   // For work that was refused `needed_bytes` and has been undone, except for `kept_bytes` of loaded
@@ -88,6 +90,7 @@ class BudgetRef {
   }
   size_t SpareForReplicas() const { return may_refuse() ? budget_->SpareForReplicas() : SIZE_MAX; }
   size_t limit_bytes() const { return may_refuse() ? budget_->limit_bytes() : SIZE_MAX; }
+  bool counts_addresses() const { return may_refuse() && budget_->counts_addresses(); }
   BudgetRef lasting() const { return may_refuse() ? budget_->lasting() : *this; }
   size_t PlanRetry(size_t needed_bytes, size_t kept_bytes) const {
     return may_refuse() ? budget_->PlanRetry(needed_bytes, kept_bytes) : 0;

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstring>
 
+#include "base/large_string.h"
 #include "resp/double_text.h"
 #include "resp/memory_errors.h"
 
@@ -49,7 +50,11 @@ bool Writer::Grow(size_t bytes) {
   const bool moves = capacity_min > out_->capacity();
   const size_t capacity = std::max(capacity_min, size + size / 2);
   // The old buffer is freed before the copy is made.
-  const size_t needed = std::max(moves ? capacity : 0, end - size + (is_copied_ ? end : 0));
+  size_t needed = end - size + (is_copied_ ? end : 0);
+  if (moves) {
+    const size_t touched = end - size + base::BytesToEnlarge(size);
+    needed = std::max(needed, memory_.counts_addresses() ? capacity : touched);
+  }
   base::Reservation reservation(memory_, base::MemoryUse::kWork);
   if (!reservation.Grow(needed)) {
     wanted_bytes_ = size - begin_ + needed;
@@ -57,11 +62,7 @@ bool Writer::Grow(size_t bytes) {
     rest_ = Rest::kDropped;
     return false;
   }
-  if (moves) {
-    std::string larger;  // The old string would double its capacity.
-    larger.reserve(capacity);
-    out_->swap(larger.append(*out_));
-  }
+  if (moves) base::Enlarge(*out_, capacity);
   // The budget must be able to measure the memory when the reservation ends.
   if (bytes >= kTouchedBytesMin) out_->append(bytes, '\0').resize(size);
   granted_end_ = end;

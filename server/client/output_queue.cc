@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "base/large_string.h"
+
 namespace server {
 namespace {
 
@@ -185,9 +187,24 @@ void OutputQueue::FillPart(uint64_t reservation, std::string_view part) {
 }
 
 void OutputQueue::InsertReady(std::string_view reply) {
+  if (bytes_.size() > base::kCopiedStringBytesMax) [[unlikely]]
+    base::MakeRoom(bytes_, bytes_.size() + reply.size());
   bytes_.insert(ready_, reply);
   ready_ += reply.size();
   closed_ += reply.size();
+}
+
+// No memory was asked for a copy of a large reply, so it takes in its smaller neighbours.
+void OutputQueue::AdoptReady(std::string reply) {
+  const size_t size = reply.size();
+  const size_t neighbour_bytes = bytes_.size() - head_;
+  const bool is_large = size > (bytes_.empty() ? kKeptCapacity : base::kCopiedStringBytesMax);
+  if (!is_large || size < neighbour_bytes) return InsertReady(reply);
+  base::MakeRoom(reply, size + neighbour_bytes);
+  reply.insert(0, bytes_, head_, ready_ - head_).append(bytes_, ready_);
+  bytes_.swap(reply);
+  ready_ = ready_ + size - head_;
+  closed_ = closed_ + size - std::exchange(head_, 0);
 }
 
 void OutputQueue::PopMark() {
@@ -205,14 +222,8 @@ std::string_view OutputQueue::Ready() {
   while (waits()) {
     Mark& mark = marks_[first_];
     if (!mark.reply.empty()) {
-      std::string reply = std::exchange(mark.reply, {});
-      outside_bytes_ -= reply.size();
-      if (bytes_.empty() && reply.size() > kKeptCapacity) {
-        bytes_ = std::move(reply);
-        ready_ = closed_ = bytes_.size();
-      } else {
-        InsertReady(reply);
-      }
+      outside_bytes_ -= mark.reply.size();
+      AdoptReady(std::exchange(mark.reply, {}));
     }
     if (!IsOpen(mark) || mark.source) break;
     ready_ += mark.size;
@@ -240,10 +251,12 @@ void OutputQueue::Consume(size_t size) {
 
 std::string OutputQueue::TakeReady(size_t& begin) {
   const std::string_view ready = Ready();
-  if (ready_ == bytes_.size()) {
-    begin = head_;
-    head_ = ready_ = closed_ = 0;
-    return std::exchange(bytes_, {});
+  if (bytes_.size() - ready_ <= ready.size()) {  // The smaller part is copied.
+    std::string taken = std::exchange(bytes_, bytes_.substr(ready_));
+    taken.resize(ready_);
+    begin = std::exchange(head_, 0);
+    closed_ -= std::exchange(ready_, 0);
+    return taken;
   }
   begin = 0;
   std::string copy(ready);

@@ -114,6 +114,7 @@ class OutputQueue {
   std::span<Mark> marks() { return std::span(marks_).subspan(first_); }
   Mark* FindUnfilled(uint64_t reservation);
   void InsertReady(std::string_view reply);
+  void AdoptReady(std::string reply);
   void PopMark();
   void RemoveSourceBytes(const OutputSource& source, size_t bytes);
   void DropSource(Mark& mark);

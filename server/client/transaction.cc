@@ -1,6 +1,7 @@
 #include "server/client/transaction.h"
 
 #include <algorithm>
+#include <cstring>
 #include <functional>
 #include <map>
 #include <memory>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/large_string.h"
 #include "resp/memory_errors.h"
 #include "resp/reply_size.h"
 #include "server/api/rerouting.h"
@@ -66,7 +68,7 @@ class Transaction final : public TransactionSession,
   PartitionCall MakeCall();
   void RunOnPartition();
   void OnReply(Outcome outcome);
-  void EndWith(std::string_view array);
+  void EndWithArray();
   void End(std::string reply, Outcome::Status status = Outcome::Status::kReplied);
 
   const SessionContext& context_;
@@ -357,7 +359,7 @@ bool Transaction::Take(size_t step, const base::PackedStrings& args, resp::Write
                                            [self = shared_from_this(), step](std::string own) {
                                              self->replies_[step] = std::move(own);
                                              if (--self->missing_ == 0 && self->array_)
-                                               self->EndWith(*self->array_);
+                                               self->EndWithArray();
                                            });
   reply.set_version(session_.resp_version);
   return true;
@@ -394,22 +396,34 @@ void Transaction::OnReply(Outcome outcome) {
   array_ = std::move(reply);
   if (!plan_.interleaved()) {
     session_.database = database_after_;
-    RunInSession(0, Steps::kRest, [self = shared_from_this()] { self->EndWith(*self->array_); });
+    RunInSession(0, Steps::kRest, [self = shared_from_this()] { self->EndWithArray(); });
   } else if (missing_ == 0) {
-    EndWith(*array_);
+    EndWithArray();
   }
 }
 
-// Replaces the placeholders in the partition's reply.
-void Transaction::EndWith(std::string_view array) {
-  std::string reply(array.substr(0, array.find("\r\n") + 2));
-  reply.reserve(array.size() + query_bytes_);
-  array.remove_prefix(reply.size());
+// Replaces the placeholders in the partition's reply. A large one may not fit twice, so it moves to
+// the end of its own buffer, and the result is written in front of it.
+void Transaction::EndWithArray() {
+  std::string reply = std::move(*array_);
+  size_t added_bytes = 0;
+  for (const std::optional<std::string>& own : replies_) added_bytes += own ? own->size() : 0;
+  base::MakeRoom(reply, reply.size() + added_bytes);
+  reply.insert(0, added_bytes, '\0');
+  std::string_view rest = std::string_view(reply).substr(added_bytes);
+  size_t written = 0;
+  const auto put = [&](std::string_view part, size_t replaced_bytes) {
+    std::memmove(reply.data() + written, part.data(), part.size());
+    written += part.size();
+    rest.remove_prefix(replaced_bytes);
+  };
+  const size_t header_bytes = rest.find('\n') + 1;
+  put(rest.substr(0, header_bytes), header_bytes);
   for (size_t i = 0; i < plan_.size(); ++i) {
-    const size_t size = resp::ReplySize(array);
-    reply += plan_.IsInSession(i) ? std::string_view(*replies_[i]) : array.substr(0, size);
-    array.remove_prefix(size);
+    const size_t size = resp::ReplySize(rest);
+    put(plan_.IsInSession(i) ? std::string_view(*replies_[i]) : rest.substr(0, size), size);
   }
+  reply.resize(written);
   End(std::move(reply));
 }
 

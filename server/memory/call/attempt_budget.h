@@ -35,6 +35,7 @@ class AttemptBudget final : private base::MemoryBudget {
   void Return(base::MemoryUse use, size_t bytes) override { process_.Return(use, bytes); }
   size_t SpareForReplicas() override { return process_.SpareForReplicas(); }
   size_t limit_bytes() const override { return process_.limit_bytes(); }
+  bool counts_addresses() const override { return process_.counts_addresses(); }
   base::BudgetRef lasting() override { return process_; }
   // The run still holds its memory, so only End can plan.
   size_t PlanRetry(size_t needed_bytes, size_t /*kept_bytes*/) override {

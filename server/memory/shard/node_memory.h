@@ -15,7 +15,7 @@ namespace server {
 
 // The home shard writes it; see MemoryWatch.
 struct NodeMemory {
-  ReservedMemory reserved{SpareBytesBelow};
+  ReservedMemory reserved{SpareBytesBelow, AreAddressesLimited()};
   std::atomic<uint64_t> data_budget = 0;  // What maxmemory-process leaves for keys. 0: no limit.
   std::atomic<uint64_t> resident_budget = 0;  // Values are dropped above it. It may be lower.
   std::atomic<uint64_t> work_bytes = 0;       // See MemoryShares::work_bytes.

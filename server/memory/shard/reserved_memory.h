@@ -38,7 +38,8 @@ class ReservedMemory : public base::MemoryBudget {
     uint64_t refusals = 0;
   };
 
-  explicit ReservedMemory(Measure measure) : measure_(std::move(measure)) {}
+  ReservedMemory(Measure measure, bool counts_addresses)
+      : measure_(std::move(measure)), counts_addresses_(counts_addresses) {}
 
   void Update(const Conditions& conditions);  // Call it in every tick.
   Totals totals() const;
@@ -48,6 +49,7 @@ class ReservedMemory : public base::MemoryBudget {
   void Return(base::MemoryUse use, size_t bytes) override;
   size_t SpareForReplicas() override;
   size_t limit_bytes() const override;
+  bool counts_addresses() const override { return counts_addresses_; }
   size_t PlanRetry(size_t needed_bytes, size_t kept_bytes) override;
 
  private:
@@ -62,6 +64,7 @@ class ReservedMemory : public base::MemoryBudget {
   bool MayFitLater(const Request& request) const;
 
   const Measure measure_;
+  const bool counts_addresses_;
   mutable std::mutex mutex_;
   Conditions conditions_;
   Totals totals_;

@@ -60,6 +60,8 @@ void ReturnAddressesIfLimited(int /*count*/, char** /*arguments*/, char** /*envi
 
 }  // namespace
 
+bool AreAddressesLimited() { return MappedBytesMax() != RLIM_INFINITY; }
+
 uint64_t SpareBytesBelow(uint64_t limit, bool purges) {
   constexpr uint64_t kMappedMarginBytes = 32
                                           << 20;  // The allocator maps more than it is asked for.

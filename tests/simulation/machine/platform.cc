@@ -55,6 +55,7 @@ ContainerAccount RecentContainerAccount() { return {}; }
 uint64_t SpareBytesBelow(uint64_t limit, bool /*purges*/) {
   return limit - std::min(limit, ResidentBytes());
 }
+bool AreAddressesLimited() { return true; }  // See Heap.
 std::string_view AllocatorName() { return "simulated"; }
 std::string DescribeAllocator() { return "simulated"; }
 void PurgeAllocator() {}

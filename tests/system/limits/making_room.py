@@ -208,6 +208,21 @@ def refuse_whole_units(nodes: Nodes) -> None:
     expect(nodes.call("EXISTS", "kept"), 1, "the key that was deleted before CONFIG")
 
 
+def reply_once(nodes: Nodes) -> None:
+    """A reply that fits only once is not copied on its way, whatever is around it."""
+    count = nodes.bytes // 2 // MB
+    nodes.call("SET", "value", bytes(MB))
+    script = "local all, value = {}, redis.call('get', KEYS[1]) for i = 1, ARGV[1] do all[i] = value end return all"
+    read: Command = ("EVAL", script, 1, "value", count)
+    forms: dict[str, tuple[list[Command], Callable[[list[Any]], Any]]] = {
+        "a script": ([read], lambda replies: replies[0]),
+        "with WATCH": ([("WATCH", "absent"), ("MULTI",), read, ("EXEC",), ("PING",)], lambda replies: replies[3][0]),
+        "with SELECT": ([("MULTI",), ("SELECT", 0), read, ("INFO",), ("EXEC",)], lambda replies: replies[4][1]),
+    }
+    for name, (commands, find) in forms.items():
+        expect(find(nodes.run(commands)) == [bytes(MB)] * count, True, f"the reply {name} is right")
+
+
 def keep_order_while_waiting(nodes: Nodes) -> None:
     large = ("SETRANGE", "large", nodes.bytes // 12, "x")
     nodes.fill()
@@ -440,6 +455,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "deadlines": (add_deadlines, STORE),
     "lower_limit": (read_above_a_lower_limit, STORE),
     "whole_units": (refuse_whole_units, STORE),
+    "single_reply": (reply_once, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
     "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),

@@ -10,6 +10,7 @@
 
 #include "base/ascii.h"
 #include "base/function_ref.h"
+#include "base/large_string.h"
 #include "base/lifetime.h"
 #include "base/little_endian.h"
 #include "base/packed_strings.h"
@@ -64,6 +65,19 @@ TEST_CASE("packed strings: a list may be replaced by its own strings") {
   CHECK(copy.copies() == std::vector<std::string>{"set", "key", "value"});
   CHECK_FALSE(copy == PackedStrings{"set", "key"});
   CHECK(PackedStrings::BytesFor(copy) == 15);
+}
+
+TEST_CASE("large string: an enlarged text keeps every byte") {
+  for (const size_t size : {size_t{0}, kCopiedStringBytesMax, 2 * kCopiedStringBytesMax + 12'345}) {
+    CAPTURE(size);
+    std::string text(size, '\0');
+    for (size_t i = 0; i < size; ++i) text[i] = static_cast<char>(1 + i % 251);
+    const std::string before = text;
+    MakeRoom(text, size + 100);
+    CHECK(text.capacity() >= size + 100);
+    CHECK(text.capacity() <= size + size / 16 + 100);
+    CHECK((text == before));
+  }
 }
 
 TEST_CASE("ascii: every byte converts as in the C locale") {

@@ -216,6 +216,30 @@ TEST_CASE_FIXTURE(QueueFixture, "output: places are filled in any order and leav
   CHECK(queue.empty());
 }
 
+TEST_CASE_FIXTURE(QueueFixture, "output: a large reply between others leaves from its own buffer") {
+  std::string large(5'000'000, 'x');
+  large.reserve(large.size() + 100);
+  const void* const buffer = large.data();
+  const std::string expected = "before" + large + "after";
+  Reply("sentbefore", 0);
+  queue.Consume(4);
+  const uint64_t reservation = queue.Reserve();
+  Reply("after", 0);
+  Reply("gated", 5);
+  REQUIRE(queue.Fill(reservation, std::move(large)));
+  CHECK((queue.Ready() == expected));
+
+  queue.Consume(2);
+  size_t begin = 0;
+  const std::string taken = queue.TakeReady(begin);
+  CHECK(static_cast<const void*>(taken.data()) == buffer);
+  CHECK((taken.substr(begin) == expected.substr(2)));
+  CHECK(queue.Ready().empty());
+  CHECK(queue.size() == 5);
+  queue.Fail({&partition, 0, "-E\r\n"});
+  CHECK(queue.Ready() == "-E\r\n");
+}
+
 TEST_CASE_FIXTURE(QueueFixture,
                   "output: a hundred thousand places are filled from the back in no time") {
   std::vector<uint64_t> places;

@@ -1,6 +1,7 @@
 // Replies and requests for which there is no memory.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "resp/memory_errors.h"
@@ -29,6 +30,25 @@ TEST_CASE("writer: an endless reply becomes an error, and its neighbours stay") 
     writer.EndReply(/*has_effects=*/true);
     CHECK(out == "+before\r\n" + error + "+OK\r\n");
     CHECK(budget.held_bytes == 0);
+  }
+}
+
+TEST_CASE("writer: a growing reply asks for no second copy, unless addresses count") {
+  struct Budget : FixedBudget {
+    using FixedBudget::FixedBudget;
+    bool counts_addresses() const override { return is_virtual; }
+    bool is_virtual = false;
+  };
+  const std::string value(100'000, 'x');
+  for (const bool is_virtual : {false, true}) {
+    Budget budget(5 << 20);
+    budget.is_virtual = is_virtual;
+    std::string out;
+    resp::Writer writer(out, 2);
+    writer.BeginReply(budget);
+    for (int i = 0; i < 200; ++i) writer.Bulk(value);
+    CHECK(writer.overflowed() == is_virtual);
+    if (!is_virtual) CHECK(std::ranges::count(out, 'x') == 20'000'000);
   }
 }
 

@@ -41,9 +41,10 @@ struct FullProcess {
   uint64_t unpurged = 0;
   ProcessBudget keys;
   ReservedMemory memory{[this](uint64_t limit, bool purges) {
-    if (purges) unpurged = 0;
-    return limit - std::min(limit, data + other + unpurged);
-  }};
+                          if (purges) unpurged = 0;
+                          return limit - std::min(limit, data + other + unpurged);
+                        },
+                        /*counts_addresses=*/false};
 };
 
 TEST_CASE("reserved memory: bytes count once, before and after they are written") {
