@@ -18,7 +18,7 @@ WriteMeter::WriteMeter(const PartitionState& state, const OpenEntry& entry,
       key_bytes_(first_key_bytes_),
       entry_bytes_(entry.bytes()) {}
 
-bool WriteMeter::Admit(size_t bytes, bool grows) {
+bool WriteMeter::Admit(size_t bytes, bool grows, base::Reservation& entry_memory) {
   if (bytes <= base::kUnreservedBytes) {
     unasked_bytes_max_ += 3 * bytes;  // Once in the entry, and up to twice in the keys.
     return true;
@@ -26,7 +26,12 @@ bool WriteMeter::Admit(size_t bytes, bool grows) {
   const size_t logged_bytes = entry_.MemoryIfReserved(bytes);
   relies_on_reservation_ = logged_bytes != 0;
   unasked_bytes_max_ += 2 * bytes;
-  return Ask(bytes, logged_bytes, grows);
+  if (!Ask(bytes, logged_bytes, grows)) return false;
+  // As much is freed with the queue, so the budget may lend it to the keys.
+  entry_memory = base::Reservation(memory_.get(), base::MemoryUse::kRetry);
+  if (!entry_memory.Grow(std::min(bytes, logged_bytes))) return false;
+  entry_memory.Settle();
+  return true;
 }
 
 bool WriteMeter::AllowsStep(const base::PackedStrings& args, bool may_grow) {
@@ -67,7 +72,9 @@ bool WriteMeter::Ask(size_t bytes, size_t logged_bytes, bool grows) const {
     memory_.NoteLack(AttemptBudget::kHopeless);
     return false;
   }
-  const base::MemoryUse use = grows ? base::MemoryUse::kWrite : base::MemoryUse::kRetry;
+  // A reserved entry replaces its transaction's queue, so a store may pass its limit for it.
+  const base::MemoryUse use =
+      grows && !relies_on_reservation_ ? base::MemoryUse::kWrite : base::MemoryUse::kRetry;
   if (step.Grow(step_bytes) && base::MayAllocate(budget, use, logged_bytes)) return true;
   memory_.NoteLack(step_bytes + logged_bytes);
   return false;

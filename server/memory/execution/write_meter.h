@@ -17,8 +17,9 @@ class WriteMeter {
   WriteMeter(const PartitionState& state, const OpenEntry& entry, const Eviction& eviction,
              AttemptBudget& memory);
 
-  // Asks for a whole transaction, whose space in the entry the caller then reserves.
-  bool Admit(size_t bytes, bool grows);
+  // Asks for a whole transaction, whose space in the entry the caller then reserves. The caller
+  // keeps `entry_memory` until the transaction has run.
+  bool Admit(size_t bytes, bool grows, base::Reservation& entry_memory);
   // Asks again if the entry is about to outgrow its space. For a step that may add data, it also
   // asks once the keys and the entry together have grown by more than Admit has asked for.
   bool AllowsStep(const base::PackedStrings& args, bool may_grow);

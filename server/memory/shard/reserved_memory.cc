@@ -38,7 +38,8 @@ ReservedMemory::Totals ReservedMemory::totals() const {
 base::Grant ReservedMemory::Take(const Request& request) {
   const std::lock_guard lock(mutex_);
   const bool is_possible = request.bytes <= LimitFor(request.use);
-  if (is_possible && Fits(request)) {
+  const bool is_alone = totals_.unwritten < request.held_bytes + StepOf(conditions_.limit) / 4;
+  if (is_possible && (Fits(request) || (is_alone && FitsAboveLimit(request)))) {
     totals_.held += request.bytes;
     totals_.unwritten += request.bytes;
     if (IsTemporary(request.use)) totals_.temporary += request.bytes;
@@ -49,7 +50,7 @@ base::Grant ReservedMemory::Take(const Request& request) {
     }
     return base::Grant::kYes;
   }
-  const bool may_fit = is_possible && MayFitLater(request);
+  const bool may_fit = is_possible && (MayFitLater(request) || FitsAboveLimit(request));
   if (!may_fit || !request.waits) {
     if (request.use != base::MemoryUse::kReplica) ++totals_.refusals;  // A replica keeps asking.
   } else if (conditions_.evicts && IsWithinShare(request)) {
@@ -128,8 +129,9 @@ uint64_t ReservedMemory::LimitFor(base::MemoryUse use) const {
   return std::max(conditions_.limit, static_cast<uint64_t>(conditions_.available_bytes) / 32 * 31);
 }
 
-// A full store cannot make room for a script's heap and undo log. They are freed when the script
-// ends, so they may take a part of the margin that the limit leaves in the container or machine.
+// A full store cannot make room for a script's heap and undo log, or for a transaction's queue.
+// They are freed when it ends, so they may take a part of the margin that the limit leaves in the
+// container or machine.
 uint64_t ReservedMemory::OverdraftFor(const Request& request) const {
   if (conditions_.evicts) return 0;
   // A store whose limit is below its data keeps the room of one that is just full. Work lowers the
@@ -143,8 +145,10 @@ uint64_t ReservedMemory::OverdraftFor(const Request& request) const {
   const uint64_t most = ProcessBudget::OverdraftOf(
       conditions_.limit, static_cast<uint64_t>(conditions_.available_bytes));
   if (request.use == base::MemoryUse::kRetry) return most;
+  // Its keys and its reply must fit below the limit only once the heap is freed.
+  if (request.use == base::MemoryUse::kData)
+    return std::min(totals_.retries, most + MarginFor(request));
   if (request.use != base::MemoryUse::kWork) return 0;
-  // A script's reply must fit below the limit only once the heap is freed, and needs no margin.
   return std::min(most, totals_.retries + std::min(totals_.retries, MarginFor(request)));
 }
 
@@ -163,6 +167,18 @@ bool ReservedMemory::Fits(const Request& request) {
   is_exact_ = needed > spare_bytes_;
   if (is_exact_) spare_bytes_ = measure_(conditions_.limit, /*purges=*/true);
   return needed <= spare_bytes_;
+}
+
+// The first bytes of many small requests may fill a store, and only their end frees them. They then
+// take turns above the limit.
+bool ReservedMemory::FitsAboveLimit(const Request& request) const {
+  const uint64_t limit = conditions_.limit;
+  if (conditions_.evicts || request.use != base::MemoryUse::kWrite || !request.waits ||
+      request.held_bytes + request.bytes > limit / 64)
+    return false;
+  const auto available = static_cast<uint64_t>(conditions_.available_bytes);
+  return request.bytes <=
+         measure_(limit + ProcessBudget::OverdraftOf(limit, available), /*purges=*/false);
 }
 
 // The memory below the limit that the request must leave to others.

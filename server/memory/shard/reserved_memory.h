@@ -57,6 +57,7 @@ class ReservedMemory : public base::MemoryBudget {
   size_t RoomForRetry(size_t needed_bytes, size_t kept_bytes) const;
   uint64_t OverdraftFor(const Request& request) const;
   bool Fits(const Request& request);
+  bool FitsAboveLimit(const Request& request) const;
   uint64_t MarginFor(const Request& request) const;
   uint64_t ShareOf(base::MemoryUse use) const;
   uint64_t AwaitedFor(const Request& request) const;

@@ -55,11 +55,11 @@ EffectSize EffectSizeOf(const PartitionCall& call) {
 
 // A transaction runs only if it fits into one entry.
 std::string_view WhyTooLarge(const PartitionCall& call, const EffectSize& size,
-                             const OpenEntry& entry, WriteMeter& writes) {
+                             const OpenEntry& entry, WriteMeter& writes,
+                             base::Reservation& entry_memory) {
   if (size.most > entry.BytesLeft()) return kTransactionTooLargeError;
-  return writes.Admit(size.likely, call.strictest() != nullptr && call.strictest()->Has(kGrows))
-             ? ""
-             : kNoMemoryForTransactionError;
+  const bool grows = call.strictest() != nullptr && call.strictest()->Has(kGrows);
+  return writes.Admit(size.likely, grows, entry_memory) ? "" : kNoMemoryForTransactionError;
 }
 
 // Returns the first step from `first` on that cannot be undone, or the number of steps.
@@ -243,7 +243,8 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
   Execution& execution = partition.execution();
   WriteMeter writes(partition.state(), partition.entry(), partition.eviction(), execution.memory());
   const EffectSize size = EffectSizeOf(call);
-  const std::string_view error = WhyTooLarge(call, size, partition.entry(), writes);
+  base::Reservation entry_memory;
+  const std::string_view error = WhyTooLarge(call, size, partition.entry(), writes, entry_memory);
   if (!error.empty()) {
     if (execution.memory().lacks())
       execution.set_wanted_bytes(execution.memory().End(/*kept_bytes=*/0));

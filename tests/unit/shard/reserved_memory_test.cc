@@ -72,6 +72,22 @@ TEST_CASE("reserved memory: bytes count once, before and after they are written"
   CHECK_FALSE(base::MayAllocate(store.memory, MemoryUse::kData, 11 * kUnit));
 }
 
+TEST_CASE("reserved memory: a store's keys may use what their transaction frees at its end") {
+  constexpr uint64_t kUnit = FullProcess::kUnit;
+  FullProcess store(/*is_cache=*/false);
+  store.memory.Update({.limit = FullProcess::kLimit, .available_bytes = 2 * FullProcess::kLimit});
+  Reservation queue(store.memory, MemoryUse::kRetry);
+  REQUIRE(queue.Grow(60 * kUnit));
+  store.other += 60 * kUnit;
+  queue.Settle();
+  CHECK(base::MayAllocate(store.memory, MemoryUse::kData, 10 * kUnit));
+  CHECK_FALSE(base::MayAllocate(store.memory, MemoryUse::kData, 11 * kUnit));
+
+  REQUIRE(queue.Grow(15 * kUnit));
+  CHECK(base::MayAllocate(store.memory, MemoryUse::kData, 5 * kUnit));
+  CHECK_FALSE(base::MayAllocate(store.memory, MemoryUse::kData, 6 * kUnit));
+}
+
 TEST_CASE("reserved memory: a small request waits as long as many others are being read") {
   constexpr uint64_t kUnit = FullProcess::kUnit;
   FullProcess store(/*is_cache=*/false);
@@ -84,6 +100,24 @@ TEST_CASE("reserved memory: a small request waits as long as many others are bei
   CHECK(request.GrowOrWait(11 * kUnit) == Grant::kNever);
   others = {};
   CHECK(request.GrowOrWait(kUnit) == Grant::kNever);
+}
+
+TEST_CASE("reserved memory: requests whose first bytes have filled a store take turns") {
+  constexpr uint64_t kUnit = FullProcess::kUnit;
+  FullProcess store(/*is_cache=*/false);
+  store.other += 50 * kUnit;
+  store.memory.Update({.limit = FullProcess::kLimit, .available_bytes = 2 * FullProcess::kLimit});
+  Reservation first(store.memory, MemoryUse::kWrite);
+  Reservation second(store.memory, MemoryUse::kWrite);
+  CHECK(first.GrowOrWait(11 * kUnit) == Grant::kNever);
+  CHECK(first.GrowOrWait(3 * kUnit) == Grant::kYes);
+  CHECK(second.GrowOrWait(3 * kUnit) == Grant::kLater);
+  first = {};
+  CHECK(second.GrowOrWait(3 * kUnit) == Grant::kYes);
+
+  second.ShrinkTo(0);
+  store.other += 28 * kUnit;
+  CHECK(second.GrowOrWait(3 * kUnit) == Grant::kNever);
 }
 
 TEST_CASE("reserved memory: a replica may pass the limit, but not the container's") {
