@@ -207,11 +207,22 @@ class CacheRestarts {
     for (const auto& [replica, state] : remains.survivors) {
       for (const auto* voters : {&state->members.voters, &state->members.outgoing}) {
         for (const raft::NodeId voter : *voters) {
-          if (placement.ReplicaOn(voter) > voter) remains.gone.insert(voter);
+          if (HasSuccessor(partition, voter)) remains.gone.insert(voter);
         }
       }
     }
     return remains;
+  }
+
+  // A node has one replica of a partition at a time. The successor may have left the placement.
+  bool HasSuccessor(uint32_t partition, raft::NodeId voter) const {
+    if (round_.next().placements[partition].ReplicaOn(voter) > voter) return true;
+    const NodeFacts* facts = ConnectedFacts(round_, voter);
+    const auto is_newer = [&](const auto& report) {
+      return report.partition == partition && report.generation > GenerationOf(voter);
+    };
+    return facts != nullptr && (std::ranges::any_of(facts->lost, is_newer) ||
+                                std::ranges::any_of(facts->stranded, is_newer));
   }
 
   bool MayElect(uint32_t partition, const Remains& remains) const {

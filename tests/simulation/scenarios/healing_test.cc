@@ -210,6 +210,27 @@ TEST_CASE("healing: a cache never continues from files that may lack a write") {
   CHECK(fleet.registry().healing.restart_count == 1);
 }
 
+TEST_CASE("healing: a cache does not wait for a voter whose successor has left the placement") {
+  Plan plan = HealingCache(3);
+  plan.nodes = 4;
+  plan.partitions = 1;
+  plan.settings["heal-after"] = "5";
+  Fleet fleet(plan);
+  fleet.Form();
+  const Seat leader = fleet.Leader(0);
+  Seat follower = 1;
+  while (follower == leader || fleet.ReplicaOn(follower, 0) == raft::kNobody) ++follower;
+  fleet.Kill({follower});
+  fleet.Start({follower});
+  REQUIRE(fleet.Until([&] { return fleet.node(follower).replica(0) != nullptr; }));
+  fleet.Kill({follower});
+  REQUIRE(fleet.Until([&] { return fleet.ReplicaOn(follower, 0) == raft::kNobody; }));
+  fleet.Kill({leader});
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.Read() == "nil");
+}
+
 TEST_CASE("healing: a cache waits for the only copy of a node that is restarted on purpose") {
   Fleet fleet(HealingCache(1, /*logged=*/true));
   fleet.Form();
