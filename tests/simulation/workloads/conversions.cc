@@ -8,10 +8,11 @@ namespace {
 
 std::string ConvertedKey(uint64_t number) { return "converted:" + std::to_string(number); }
 
-void CheckConvertedKeys(Stage& stage, uint64_t count) {
+void CheckConvertedKeys(Stage& stage, uint64_t count, bool may_miss = false) {
   Client client(stage);
   for (uint64_t number = 0; number < count; ++number) {
-    if (client.Insist({"GET", ConvertedKey(number)}).text != "kept")
+    const std::string value = TextOf(client.Insist({"GET", ConvertedKey(number)}));
+    if (value != "kept" && !(may_miss && value == "nil"))
       stage.Violation("a change of the settings loses " + ConvertedKey(number));
   }
   stage.Count("conversions: keys kept", count);
@@ -70,19 +71,36 @@ bool PrepareDroppedLog(Plan& plan) {
   return true;
 }
 
+// Whether a node starts again while another is still stopping. That one may replace its replicas.
+bool DoRestartsOverlap(Stage& stage, const std::map<Seat, uint64_t>& incarnations) {
+  for (; !stage.calm(); stage.Sleep(kMillisecond)) {
+    bool has_old = false;
+    bool has_new = false;
+    for (const auto& [seat, incarnation] : incarnations) {
+      const Machine& machine = stage.machine(seat);
+      (machine.incarnation() == incarnation ? has_old : has_new) |= machine.running();
+    }
+    if (!has_old || has_new) return has_old;
+  }
+  return false;
+}
+
 // All nodes of a store stop at once, and start without a log.
 void RunDroppedLog(Stage& stage) {
   constexpr uint64_t kKeys = 30;
   Client client(stage);
   for (uint64_t number = 0; number < kKeys; ++number)
     client.Insist({"SET", ConvertedKey(number), "kept"});
-  const char* const profile = stage.random.Percent(50) ? "store" : "cache";
+  const std::string profile = stage.random.Percent(50) ? "store" : "cache";
+  std::map<Seat, uint64_t> incarnations;
   for (Seat seat = 1; seat <= stage.plan.nodes; ++seat) {
+    incarnations[seat] = stage.machine(seat).incarnation();
     stage.settings(seat).insert({{"appendonly", "no"}, {"profile", profile}});
     stage.random.Percent(50) ? stage.machine(seat).Shutdown() : stage.machine(seat).Kill();
   }
+  const bool may_miss = profile == "cache" && DoRestartsOverlap(stage, incarnations);
   stage.AwaitSilence();
-  CheckConvertedKeys(stage, kKeys);
+  CheckConvertedKeys(stage, kKeys, may_miss);
 }
 
 bool PrepareConversions(Plan& plan, Random& random) {
