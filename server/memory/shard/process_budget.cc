@@ -71,7 +71,7 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
 }
 
 // A dip of the budget frees nothing in a store, and only refuses writes. So a buffer that comes and
-// goes may use the memory above the target, as it does in a store that is full already.
+// goes may use the memory above the target and the overdraft.
 uint64_t ProcessBudget::StoreBytes(const Sample& sample) const {
   const auto bytes = static_cast<uint64_t>(bytes_);
   const uint64_t most = sample.limit + OverdraftOf(sample.limit, sample.available);
@@ -83,7 +83,7 @@ uint64_t ProcessBudget::StoreBytes(const Sample& sample) const {
   }
   const uint64_t followed_dip = steady_bytes_ / 64;  // The overhead may have grown for good.
   const uint64_t steady = Excess(steady_bytes_, followed_dip + sample.promised);
-  return std::clamp(steady, bytes, bytes + sample.limit - TargetOf(sample.limit));
+  return std::clamp(steady, bytes, bytes + most - TargetOf(sample.limit));
 }
 
 // Keys that keep growing get no more than the present budget, or they would take the room for work.

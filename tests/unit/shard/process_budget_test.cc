@@ -85,6 +85,18 @@ TEST_CASE("process budget: a passing buffer stops a store's growth, but not its 
   CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
 }
 
+TEST_CASE("process budget: a crowd's buffers may use a store's overdraft") {
+  ModelProcess process;
+  process.evicts = false;
+  process.sample.data = 435 * kMb;
+  process.Run(1);
+  process.other += 60 * kMb;
+  process.Run(10);
+  CHECK(process.budget.StoreBytes(process.sample) < process.sample.data);
+  process.sample.available = process.sample.limit + 60 * kMb;
+  CHECK(process.budget.StoreBytes(process.sample) > process.sample.data);
+}
+
 TEST_CASE("process budget: a large request that fits refuses no other write of a store") {
   ModelProcess process;
   process.evicts = false;
