@@ -49,10 +49,9 @@ bool Writer::Grow(size_t bytes) {
   const size_t capacity_min = end + end / 16;
   const bool moves = capacity_min > out_->capacity();
   const size_t capacity = std::max(capacity_min, size + size / 2);
-  // The old buffer is freed before the copy is made.
   size_t needed = end - size + (is_copied_ ? end : 0);
-  if (moves) {
-    const size_t touched = end - size + base::BytesToEnlarge(size);
+  if (moves) {  // The move ends before the copy of `is_copied_` is made.
+    const size_t touched = end - size + base::BytesToMove(size);
     needed = std::max(needed, memory_.counts_addresses() ? capacity : touched);
   }
   base::Reservation reservation(memory_, base::MemoryUse::kWork);
@@ -62,7 +61,7 @@ bool Writer::Grow(size_t bytes) {
     rest_ = Rest::kDropped;
     return false;
   }
-  if (moves) base::Enlarge(*out_, capacity);
+  if (moves) base::Reallocate(*out_, capacity);
   // The budget must be able to measure the memory when the reservation ends.
   if (bytes >= kTouchedBytesMin) out_->append(bytes, '\0').resize(size);
   granted_end_ = end;
@@ -73,9 +72,8 @@ bool Writer::Grow(size_t bytes) {
 bool Writer::Expect(size_t bytes) { return HasRoom(bytes + kIntegerCharsMax); }
 
 void Writer::Replace(bool has_effects) {
-  const bool frees_most = out_->size() > 2 * begin_;
+  if (out_->size() > 2 * begin_) base::Truncate(*out_, begin_);
   out_->resize(begin_);
-  if (frees_most) out_->shrink_to_fit();
   rest_ = Rest::kReplaced;
   error_at_ = begin_;
   if (has_effects) {

@@ -429,8 +429,8 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
       status_.Add(Hold::kRequestMemory);
       return DispatchOutcome::kPostponed;
     }
-    multi.queued =
-        std::vector<QueuedCommand>();  // Other transactions may be waiting for this memory.
+    // Other transactions may be waiting for this memory.
+    multi.queued = std::vector<QueuedCommand>();
     multi.queued_bytes = 0;
     Reject(&command, kNoMemoryForTransactionError);
     return DispatchOutcome::kRejected;

@@ -166,7 +166,7 @@ bool OutputQueue::Fill(uint64_t reservation, std::string reply) {
   if (mark == nullptr) return false;
   mark->filled = true;
   outside_bytes_ += reply.size();
-  mark->reply.empty() ? mark->reply = std::move(reply) : mark->reply += reply;
+  base::Append(mark->reply, std::move(reply));
   return true;
 }
 
@@ -179,11 +179,11 @@ bool OutputQueue::FillWithCopy(uint64_t reservation, std::string_view reply) {
   return true;
 }
 
-void OutputQueue::FillPart(uint64_t reservation, std::string_view part) {
+void OutputQueue::FillPart(uint64_t reservation, std::string part) {
   Mark* mark = FindUnfilled(reservation);
   if (mark == nullptr) return;
   outside_bytes_ += part.size();
-  mark->reply += part;
+  base::Append(mark->reply, std::move(part));
 }
 
 void OutputQueue::InsertReady(std::string_view reply) {
@@ -194,17 +194,16 @@ void OutputQueue::InsertReady(std::string_view reply) {
   closed_ += reply.size();
 }
 
-// No memory was asked for a copy of a large reply, so it takes in its smaller neighbours.
+// No memory was reserved for a copy of a large reply.
 void OutputQueue::AdoptReady(std::string reply) {
   const size_t size = reply.size();
-  const size_t neighbour_bytes = bytes_.size() - head_;
-  const bool is_large = size > (bytes_.empty() ? kKeptCapacity : base::kCopiedStringBytesMax);
-  if (!is_large || size < neighbour_bytes) return InsertReady(reply);
-  base::MakeRoom(reply, size + neighbour_bytes);
-  reply.insert(0, bytes_, head_, ready_ - head_).append(bytes_, ready_);
-  bytes_.swap(reply);
-  ready_ = ready_ + size - head_;
-  closed_ = closed_ + size - std::exchange(head_, 0);
+  if (size <= (bytes_.empty() ? kKeptCapacity : base::kCopiedStringBytesMax))
+    return InsertReady(reply);
+  std::string later = base::SplitOff(bytes_, ready_);
+  base::Append(bytes_, std::move(reply));
+  base::Append(bytes_, std::move(later));
+  ready_ += size;
+  closed_ += size;
 }
 
 void OutputQueue::PopMark() {
@@ -251,12 +250,11 @@ void OutputQueue::Consume(size_t size) {
 
 std::string OutputQueue::TakeReady(size_t& begin) {
   const std::string_view ready = Ready();
-  if (bytes_.size() - ready_ <= ready.size()) {  // The smaller part is copied.
-    std::string taken = std::exchange(bytes_, bytes_.substr(ready_));
-    taken.resize(ready_);
+  if (ready_ == bytes_.size() || ready.size() > base::kCopiedStringBytesMax) {
+    std::string later = base::SplitOff(bytes_, ready_);
     begin = std::exchange(head_, 0);
     closed_ -= std::exchange(ready_, 0);
-    return taken;
+    return std::exchange(bytes_, std::move(later));
   }
   begin = 0;
   std::string copy(ready);

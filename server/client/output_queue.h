@@ -69,7 +69,7 @@ class OutputQueue {
   [[nodiscard]] bool Fill(uint64_t reservation, std::string reply);
   [[nodiscard]] bool FillWithCopy(uint64_t reservation, std::string_view reply);
   // Adds a part of the reply, which may leave before the rest. Fill appends to it.
-  void FillPart(uint64_t reservation, std::string_view part);
+  void FillPart(uint64_t reservation, std::string part);
   bool IsLast(uint64_t reservation) const {
     return waits() && marks_.back().reservation == reservation;
   }

@@ -190,7 +190,7 @@ size_t Replies::TakeFrom(CommandRun& run) {
                                               : queue_.FillWithCopy(reservation, joined_));
     joined_.clear();
   });
-  if (!joined_.empty()) queue_.FillPart(reservation, joined_);
+  if (!joined_.empty()) queue_.FillPart(reservation, std::exchange(joined_, {}));
   ClearForReuse(joined_);
   return completed;
 }

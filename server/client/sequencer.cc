@@ -335,16 +335,15 @@ void Sequencer::StartScripts(WaitingCall first) {
     call.steps.push_back(scripts[i].command.call->steps[0]);
   const Destination to = scripts[0].to;
   Deferred all = DeferredOf(std::move(call), to.slot);
-  all.answer =
-      status_.lifetime().Guard([this, scripts = std::move(scripts)](const Outcome& outcome) {
-        OnScriptsEnded(scripts, outcome);
-      });
+  all.answer = status_.lifetime().Guard([this, scripts = std::move(scripts)](Outcome outcome) {
+    OnScriptsEnded(scripts, std::move(outcome));
+  });
   ++exclusive_;
   sent_version_ = map().version();
   context_.services.partitions.Submit(to.partition, std::move(all));
 }
 
-void Sequencer::OnScriptsEnded(std::vector<WaitingCall> scripts, const Outcome& outcome) {
+void Sequencer::OnScriptsEnded(std::vector<WaitingCall> scripts, Outcome outcome) {
   using enum Outcome::Status;
   --exclusive_;
   if (outcome.status == kMisrouted) {
@@ -355,9 +354,15 @@ void Sequencer::OnScriptsEnded(std::vector<WaitingCall> scripts, const Outcome& 
   std::vector<Outcome> outcomes;
   if (outcome.status == kReplied && !outcome.is_error()) {
     std::string_view rest = outcome.reply;
-    for (rest.remove_prefix(rest.find('\n') + 1); !rest.empty() && outcomes.size() < scripts.size();
-         rest.remove_prefix(outcomes.back().reply.size()))
-      outcomes.push_back(Outcome::Replied(std::string(rest.substr(0, resp::ReplySize(rest)))));
+    rest.remove_prefix(rest.find('\n') + 1);
+    while (!rest.empty() && outcomes.size() < scripts.size()) {
+      const std::string_view reply = rest.substr(0, resp::ReplySize(rest));
+      rest.remove_prefix(reply.size());
+      // Only the last reply can be large, and it keeps the buffer.
+      if (rest.empty()) outcome.reply.erase(0, outcome.reply.size() - reply.size());
+      outcomes.push_back(
+          Outcome::Replied(rest.empty() ? std::exchange(outcome.reply, {}) : std::string(reply)));
+    }
   } else if (outcome.status == kSpans || outcome.status == kUnsupported) {
     scripts[0].alone = true;
   } else {

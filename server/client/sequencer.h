@@ -77,7 +77,7 @@ class Sequencer {
   void StartScript(WaitingCall script);
   bool MayPipeline(const WaitingCall& script) const;
   void StartScripts(WaitingCall first);
-  void OnScriptsEnded(std::vector<WaitingCall> scripts, const Outcome& outcome);
+  void OnScriptsEnded(std::vector<WaitingCall> scripts, Outcome outcome);
 
   const SessionContext& context_;
   Session& session_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/large_string.h"
 #include "server/memory/call/command_memory.h"
 #include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
@@ -30,8 +31,7 @@ class ReplyWriter {
   void TakeWhole() {
     Take();
     if (!is_too_large() || reply_.overflowed()) return;
-    reply_.out().resize(begin_);
-    reply_.out().shrink_to_fit();
+    base::Truncate(reply_.out(), begin_);
     reply_.Error(kNoMemoryToReplyError);
   }
 

@@ -333,7 +333,7 @@ void MGet(Call& call) {
   bool has_asked = false;
   call.reply.Array(call.args.size() - 1);
   for (size_t i = 1; i < call.args.size(); ++i) {
-    // A reply that grows in steps needs more than twice its size.
+    // A reply that grows in steps is moved several times, and refused late.
     if (!has_asked && call.reply.out().size() > begin + base::kUnreservedBytes) {
       has_asked = true;
       if (!call.reply.Expect(ReplyBytesOfStrings(call, call.args.subspan(i)))) return;

@@ -27,7 +27,7 @@ bool WriteMeter::Admit(size_t bytes, bool grows, base::Reservation& entry_memory
   relies_on_reservation_ = logged_bytes != 0;
   unasked_bytes_max_ += 2 * bytes;
   if (!Ask(bytes, logged_bytes, grows)) return false;
-  // As much is freed with the queue, so the budget may lend it to the keys.
+  // The queue frees this much when the transaction ends, so a store may lend it to the keys.
   entry_memory = base::Reservation(memory_.get(), base::MemoryUse::kRetry);
   if (!entry_memory.Grow(std::min(bytes, logged_bytes))) return false;
   entry_memory.Settle();

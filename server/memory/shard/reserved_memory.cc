@@ -50,7 +50,9 @@ base::Grant ReservedMemory::Take(const Request& request) {
     }
     return base::Grant::kYes;
   }
-  const bool may_fit = is_possible && (MayFitLater(request) || FitsAboveLimit(request));
+  const bool has_rival = totals_.writes > request.held_bytes;
+  const bool may_fit =
+      is_possible && (MayFitLater(request) || (has_rival && FitsAboveLimit(request)));
   if (!may_fit || !request.waits) {
     if (request.use != base::MemoryUse::kReplica) ++totals_.refusals;  // A replica keeps asking.
   } else if (conditions_.evicts && IsWithinShare(request)) {
@@ -145,7 +147,7 @@ uint64_t ReservedMemory::OverdraftFor(const Request& request) const {
   const uint64_t most = ProcessBudget::OverdraftOf(
       conditions_.limit, static_cast<uint64_t>(conditions_.available_bytes));
   if (request.use == base::MemoryUse::kRetry) return most;
-  // Its keys and its reply must fit below the limit only once the heap is freed.
+  // New keys and a reply must fit below the limit only once that memory is freed.
   if (request.use == base::MemoryUse::kData)
     return std::min(totals_.retries, most + MarginFor(request));
   if (request.use != base::MemoryUse::kWork) return 0;

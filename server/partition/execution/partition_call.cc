@@ -4,6 +4,7 @@
 #include <cassert>
 #include <charconv>
 
+#include "base/large_string.h"
 #include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/call/errors.h"
@@ -65,8 +66,7 @@ std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition,
   const size_t begin = outcome.reply.size();
   const Gate gate = RunDirectly(call, partition, outcome.reply, /*block=*/nullptr);
   if (savepoint.lacks_memory()) {
-    outcome.reply.resize(begin);
-    outcome.reply.shrink_to_fit();
+    base::Truncate(outcome.reply, begin);
     savepoint.Undo();
     if (call.session) call.session->Rewind();
     outcome.status = Outcome::Status::kRefused;
@@ -119,7 +119,7 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
     return {};
   }
   resp::Writer(outcome.reply, 2).Array(count);
-  outcome.reply += replies;
+  base::Append(outcome.reply, std::move(replies));
   if (last.index == partition.entry().index()) last.read = 0;  // See StepRunner::Run.
   return last;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/large_string.h"
 #include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/call/errors.h"
@@ -147,8 +148,7 @@ class StepRunner {
       Savepoint savepoint(partition_, /*may_span=*/false);
       RunRange(first, end);
       if (savepoint.abandoned()) {
-        writer_.out().resize(reply_begin);
-        writer_.out().shrink_to_fit();
+        base::Truncate(writer_.out(), reply_begin);
         savepoint.Undo();
         if (first == 0) return false;
         refuses_ = true;
@@ -181,9 +181,19 @@ class StepRunner {
     const bool may_refuse = may_grow || partition_.execution().savepoint() != nullptr;
     if (refuses_ || (may_refuse && !writes_.AllowsStep(step.args, may_grow)))
       return writer_.Error(commands::kNoMemoryForCommand);
+    if (partition_.execution().savepoint() != nullptr && !ExpectShortReply()) return;
     const Gate gate = RunStep(call_, step, partition_, writer_);
     wrote_ = wrote_ || gate.index == partition_.entry().index();
     last_ = {std::max(last_.index, gate.index), std::max(last_.read, gate.read)};
+  }
+
+  // A short reply asks for no memory, but millions of them may fill it.
+  bool ExpectShortReply() {
+    writer_.BeginReply(partition_.execution().memory().get());
+    const bool fits = writer_.Expect(resp::kShortReplyBytes);
+    writer_.EndReply(/*has_effects=*/false);
+    writer_.BeginReply(base::kUnlimitedMemory);
+    return fits;
   }
 
   const PartitionCall& call_;

@@ -56,13 +56,14 @@ void ReleaseCodePages() {
   for (std::string line; std::getline(mappings, line);) {
     if (line.find(" r-xp ") != std::string::npos && line.find(" /") != std::string::npos) {
       header = line;
-    } else if (line.starts_with("Anonymous:") && !header.empty()) {
+    } else if (!line.ends_with(" 0 kB")) {
+      // A changed page, as with a debugger's breakpoint, would not return from the file.
+      if (line.starts_with("Anonymous:") || line.starts_with("Swap:")) header.clear();
+    } else if (line.starts_with("Swap:") && !header.empty()) {
       char* dash = nullptr;
       const uintptr_t begin = std::strtoull(header.c_str(), &dash, 16);
       const uintptr_t end = std::strtoull(dash + 1, nullptr, 16);
-      // A changed page, as with a debugger's breakpoint, would not return from the file.
-      if (line.ends_with(" 0 kB"))
-        (void)madvise(reinterpret_cast<void*>(begin), end - begin, MADV_DONTNEED);
+      (void)madvise(reinterpret_cast<void*>(begin), end - begin, MADV_DONTNEED);
       header.clear();
     }
   }

@@ -89,7 +89,7 @@ void Coordinator::Serve(const RunPtr& run) {
   run->BeginRound();
   if (std::optional<PartitionCall> call = run->CallInsteadOfPortions()) {
     return Run({std::make_shared<const PartitionCall>(std::move(*call)),
-                [run](const Outcome& outcome) { run->EndRoundWith(outcome); }});
+                [run](Outcome outcome) { run->EndRoundWith(std::move(outcome)); }});
   }
   const bool may_batch = run->way() == CommandRun::Way::kBatches;
   if (!run->needs_one_instant()) return may_batch ? batcher_.Add(run) : batcher_.AddAsCalls(run);

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "base/large_string.h"
 #include "base/parse_number.h"
 #include "discovery/slots.h"
 #include "resp/memory_errors.h"
@@ -109,6 +110,8 @@ size_t CommandRun::AnsweredBytesFrom(const Unit& first) const {
 
 std::string CommandRun::TakeReply(const Unit& unit) {
   if (unit.reply_size == reply_bytes_.size()) return std::exchange(reply_bytes_, {});
+  if (unit.reply_begin + unit.reply_size == reply_bytes_.size())
+    return base::SplitOff(reply_bytes_, unit.reply_begin);
   return reply_bytes_.substr(unit.reply_begin, unit.reply_size);
 }
 
@@ -149,12 +152,12 @@ std::optional<PartitionCall> CommandRun::CallInsteadOfPortions() {
   return call;
 }
 
-void CommandRun::EndRoundWith(const Outcome& outcome) {
+void CommandRun::EndRoundWith(Outcome outcome) {
   Unit& unit = units_[taken_];
   unit.status = outcome.status;
   unit.reply_begin = reply_bytes_.size();
   unit.reply_size = outcome.reply.size();
-  reply_bytes_ += outcome.reply;
+  base::Append(reply_bytes_, std::move(outcome.reply));
   EndRound(Way::kBatches);
 }
 

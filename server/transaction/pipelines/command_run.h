@@ -116,7 +116,7 @@ class CommandRun {
   // After BeginRound: set if the round has one unit that portions cannot express. It must run
   // across partitions, and the round ends with EndRoundWith.
   std::optional<PartitionCall> CallInsteadOfPortions();
-  void EndRoundWith(const Outcome& outcome);
+  void EndRoundWith(Outcome outcome);
   // Lets the next round take fewer units, because they are slow or have large replies.
   void Narrow(size_t units);
   // The same for this round too, before any of it has run. It must not need one instant.

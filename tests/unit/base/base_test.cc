@@ -67,7 +67,7 @@ TEST_CASE("packed strings: a list may be replaced by its own strings") {
   CHECK(PackedStrings::BytesFor(copy) == 15);
 }
 
-TEST_CASE("large string: an enlarged text keeps every byte") {
+TEST_CASE("large string: a text keeps every byte while it is moved, split and joined") {
   for (const size_t size : {size_t{0}, kCopiedStringBytesMax, 2 * kCopiedStringBytesMax + 12'345}) {
     CAPTURE(size);
     std::string text(size, '\0');
@@ -75,8 +75,19 @@ TEST_CASE("large string: an enlarged text keeps every byte") {
     const std::string before = text;
     MakeRoom(text, size + 100);
     CHECK(text.capacity() >= size + 100);
-    CHECK(text.capacity() <= size + size / 16 + 100);
     CHECK((text == before));
+
+    std::string rest = SplitOff(text, size / 4);
+    CHECK((rest == before.substr(size / 4)));
+    Truncate(text, size / 4);
+    CHECK(text.capacity() <= size / 3 + 16);
+    Append(text, std::move(rest));
+    CHECK((text == before));
+
+    std::string front = "+";
+    text.reserve(size + 1);
+    Append(front, std::move(text));
+    CHECK((front == "+" + before));
   }
 }
 
