@@ -89,6 +89,8 @@ class Writer {
   std::string_view failure() const { return FailureAt(begin_); }  // Since BeginReply.
   // For a command that must not fail, or whose reply other code depends on.
   void NeverOverflow() { granted_end_ = SIZE_MAX; }
+  // For memory that the caller has reserved. That many more bytes do not ask.
+  void Grant(size_t bytes) { granted_end_ = std::max(granted_end_, out_->size() + bytes); }
   void set_is_copied(bool is_copied) { is_copied_ = is_copied; }  // The copy needs memory too.
 
   // Whether the reply has outgrown the memory budget. The writer then drops all further output, and

@@ -155,6 +155,9 @@ std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
 // The first byte distinguishes it from an error reply.
 std::string EncodeStepReply(const StepReply& reply) {
   std::string out = "+";
+  size_t reply_bytes = 0;
+  for (const std::string& each : reply.replies) reply_bytes += sizeof(uint32_t) + each.size();
+  if (reply_bytes > base::kUnreservedBytes) out.reserve(reply_bytes + base::kUnreservedBytes);
   PutMessage(reply, out);
   if (!reply.extended) return out;
   for (const KeyCopy& copy : reply.copies) base::PutFields(ExtensionOfCopy(copy), out);

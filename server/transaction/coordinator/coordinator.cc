@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "server/call/key_positions.h"
 #include "server/observe/sampling/key_sampler.h"
+#include "server/partition/execution/errors.h"
 #include "server/scripting/library.h"
 
 namespace server {
@@ -65,6 +66,14 @@ void CountJoined(CommandRun& run, JoinedKeys& joined) {
   }
 }
 
+// A plan has its own form of each command, which it copies for each attempt and then encodes. A
+// single command's request has reserved its copies.
+size_t MemoryToPlan(const PartitionCall& call) {
+  constexpr size_t kCopies = 3;
+  constexpr size_t kStepBytes = 192;
+  return call.transaction ? kCopies * call.bytes() + kStepBytes * call.steps.size() : 0;
+}
+
 // A partition is retired only when its ledger has no transactions.
 bool HasRetired(const WritingPartition& writer, const discovery::PartitionMap& map) {
   return map.IsRetired(writer.partition) && map.EpochOf(writer.partition) > writer.epoch;
@@ -104,7 +113,23 @@ void Coordinator::Serve(const RunPtr& run) {
 void Coordinator::Run(SpanningCall call) {
   MeterScripts(call, context_.env);
   if (context_.env.joined != nullptr) CountJoined(*call.call, *context_.env.joined);
-  context_.sender.Post([this, call = std::move(call)]() mutable { Start(std::move(call)); });
+  context_.sender.Post([this, call = std::move(call)]() mutable {
+    StartWithMemory(std::move(call), context_.env.time.monotonic_ms + kRoomWaitMs);
+  });
+}
+
+// It keeps no reservation, which would compete with those of the transaction's own steps.
+void Coordinator::StartWithMemory(SpanningCall call, uint64_t until_ms) {
+  constexpr size_t kUnreservedPlanBytes = 1 << 20;  // A full node must still run deletions.
+  const size_t bytes = MemoryToPlan(*call.call);
+  if (bytes <= kUnreservedPlanBytes) return Start(std::move(call));
+  const base::Grant grant =
+      base::Reservation(context_.env.workspace.memory, base::MemoryUse::kWrite).GrowOrWait(bytes);
+  if (grant == base::Grant::kLater && context_.env.time.monotonic_ms < until_ms)
+    return context_.sender.After(kRoomPollMs, [=, this] { StartWithMemory(call, until_ms); });
+  if (grant != base::Grant::kYes)
+    return call.answer(Outcome::Refused(kNoMemoryForTransactionError));
+  Start(std::move(call));
 }
 
 void Coordinator::Submit(uint32_t partition, Deferred command) {

@@ -53,6 +53,7 @@ class Coordinator {
   const std::map<uint64_t, std::shared_ptr<SpanningWait>>& waits() const { return waits_; }
 
  private:
+  void StartWithMemory(SpanningCall call, uint64_t until_ms);
   void Start(SpanningCall call);
   void Resolve(uint32_t partition, const Overdue& transaction);
   void Decide(uint32_t partition, const Overdue& transaction);

@@ -21,7 +21,6 @@ using Status = StepReply::Status;
 // For attempts, and for learning the decision and the replies.
 constexpr uint64_t kPersistMs = 5000;
 constexpr int kAttemptsMin = 3;
-constexpr uint64_t kRoomWaitMs = 30'000;
 
 constexpr uint64_t kCarefulMs = 1000;
 // A partition that is silent for this long may be down, or held by a stuck transaction.

@@ -16,6 +16,7 @@
 #include "server/transaction/coordinator/key_split.h"
 #include "server/transaction/coordinator/merge_replies.h"
 #include "server/transaction/coordinator/plan.h"
+#include "server/transaction/coordinator/reply_probes.h"
 
 namespace server {
 namespace {
@@ -36,7 +37,13 @@ class SplitPlan final : public Plan {
   }
 
   ByPartition<LockRequest> Begin() override { return locks_; }
-  Next OnLocked(ByPartition<StepReply> /*granted*/) override { return {.work = work_}; }
+  Next OnLocked(ByPartition<StepReply> granted) override {
+    const base::BudgetRef memory = env_.workspace.memory;
+    const size_t bytes = kCoordinatorReplyCopies * ProbedReplyBytes(granted);
+    if (base::MayAllocate(memory, base::MemoryUse::kWork, bytes)) return {.work = work_};
+    lack_error_ = resp::LackError(memory.PlanRetry(bytes, /*kept_bytes=*/0));
+    return {.error = lack_error_};
+  }
 
   void OnCommitted() override {
     for (SplitCommand& each : steps_) {
@@ -113,6 +120,10 @@ class SplitPlan final : public Plan {
     Claim& claim = locks_[partition].claim;
     claim.all = claim.all || (command.flags & kAllKeys) != 0;
     (void)ForEachKey(command, args, [&](std::string_view key) { claim.keys.emplace_back(key); });
+    if (writes_) {
+      AddReplyProbe(command, args, split.step->database, locks_[partition]);
+      locks_[partition].reply_bytes_max = kExtendedBytesMax;
+    }
     Work& work = work_[partition];
     work.resp_version = call_.caller.resp_version;
     split.parts.emplace_back(partition, work.commands.size());
@@ -135,6 +146,8 @@ class SplitPlan final : public Plan {
 
   const PartitionCall& call_;
   const CoordinatorEnvironment& env_;
+  const bool writes_ = call_.may_write();
+  std::string lack_error_;
   uint64_t random_ = env_.time.monotonic_ms;
   std::vector<SplitCommand> steps_;
   ByPartition<LockRequest> locks_;

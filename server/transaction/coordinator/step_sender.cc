@@ -61,8 +61,7 @@ void StepSender::Send(uint32_t partition, const StepRequest& request,
 }
 
 void StepSender::AfterRoom(size_t bytes, uint64_t until_ms, const std::function<void()>& task) {
-  constexpr uint64_t kPollMs = 50;
-  After(kPollMs, [=, this] {
+  After(kRoomPollMs, [=, this] {
     const base::BudgetRef budget = env_.workspace.memory;
     if (env_.time.monotonic_ms < until_ms && budget.AwaitRoom(bytes) == base::Grant::kLater)
       return AfterRoom(bytes, until_ms, task);

@@ -16,6 +16,10 @@
 
 namespace server {
 
+// For a transaction that waits for memory.
+inline constexpr uint64_t kRoomWaitMs = 30'000;
+inline constexpr uint64_t kRoomPollMs = 50;
+
 class StepSender {
  public:
   using Task = std::function<void()>;

@@ -134,15 +134,15 @@ class Prober {
  public:
   Prober(Partition& partition, int64_t now_ms) : partition_(partition), now_ms_(now_ms) {}
 
-  std::string Run(const StoredCommand& probe) {
+  // Sizes are measured until they add up to more than `measured_bytes_max`.
+  std::string Run(const StoredCommand& probe, size_t measured_bytes_max) {
     args_.assign(probe.args.begin(), probe.args.end());
     const Command* row = probe.row();
     const std::span<const std::string_view> rest = std::span(args_).subspan(1);
     std::string reply;
     resp::Writer writer(reply, 2);
     if (row == &commands::kReplySize) {
-      const size_t bytes =
-          reply_bytes_ > kCombinedReplyBytesMax ? 0 : ReplyBytes(rest, probe.database);
+      const size_t bytes = reply_bytes_ > measured_bytes_max ? 0 : ReplyBytes(rest, probe.database);
       reply_bytes_ += bytes;
       writer.Integer(static_cast<int64_t>(bytes));
     } else if (row == &commands::kAwaitedKeys) {
@@ -160,7 +160,7 @@ class Prober {
   size_t MemoryFor(const StoredCommand& command, bool has_reply) {
     const Command& row = *command.row();
     storage::Keyspace& keyspace = partition_.keyspace();
-    has_reply = has_reply && row.Has(kRead | kReturnsValues);
+    has_reply = has_reply && row.Has(kRead | kReturnsValues | kBlocking);
     const bool may_copy =
         row.Has(kWrite) && !row.Has(kEachKey) && !HasOneKey(row) && !MovesElement(row);
     if (!has_reply && !may_copy && !keyspace.has_values_to_load()) return 0;
@@ -225,9 +225,10 @@ class Prober {
 
   size_t ReplyBytes(std::span<const std::string_view> args, int database) {
     const Command* command = CommandOf(args);
-    if (command == nullptr || !MayBatch(*command) || !ArityFits(*command, args.size()) ||
-        UsesUnnamedKeys(*command, args))
+    if (command == nullptr || !ArityFits(*command, args.size()) || UsesUnnamedKeys(*command, args))
       return 0;
+    const bool is_blocking_pop = command->Has(kBlocking) && command->Has(kWrite);
+    if (!MayBatch(*command) && !is_blocking_pop) return 0;
     if (!command->Has(kWrite)) {
       discarded_.clear();
       const bool fits = Read(*command, args, database, discarded_, partition_.options().memory);
@@ -315,7 +316,9 @@ bool OnlyRepliesOk(const Work& work) {
 StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest& request,
                      StepReply reply) {
   Prober prober(partition, holder.locked_ms);
-  for (const StoredCommand& probe : request.probes) reply.replies.push_back(prober.Run(probe));
+  const size_t measured_bytes_max = std::max(kCombinedReplyBytesMax, request.reply_bytes_max);
+  for (const StoredCommand& probe : request.probes)
+    reply.replies.push_back(prober.Run(probe, measured_bytes_max));
 
   const Call::Environment environment{.memory = partition.options().memory};
   std::string unused;
@@ -370,12 +373,14 @@ size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& w
 
 // Admission has left room for a whole transaction in the entry, and Participant has checked the
 // memory limit before the decision. So no command is refused for its size.
-std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work) {
+std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work,
+                                 size_t reserved_bytes) {
   CommandServices& services = partition.services();
   std::vector<std::string> replies;
   replies.reserve(work.commands.size());
   std::vector<std::string_view> args;
   size_t reply_bytes = 0;
+  const size_t granted_bytes = work.writes() ? reserved_bytes / kStepReplyCopies : 0;
   // The work is decided, so only the end of the process is worse than a lost reply.
   base::Reservation memory(partition.options().memory, base::MemoryUse::kReplica);
   // A key that was live when it was locked stays live for the whole transaction.
@@ -387,14 +392,17 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       const Request request = RequestFor(holder, command, args);
       std::string& reply = replies.emplace_back();
       resp::Writer writer(reply, work.resp_version);
-      if (request.command->Has(kWrite)) writer.NeverOverflow();  // The other partitions go ahead.
+      // The other partitions go ahead, and a later command may delete what a read returns.
+      if (request.command->Has(kWrite)) writer.NeverOverflow();
+      writer.Grant(granted_bytes);
       const uint64_t began = ReadTicks();
       partition.Execute(request, writer);
       // The client of such work may have been told OK already.
       assert(reply == "+OK\r\n" || !RepliesOk(*request.command, args) || !OnlyRepliesOk(work));
       services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);
       const size_t total = reply_bytes + reply.size();
-      if (reply.size() > kNoMemoryToReplyError.size() && !memory.Cover(kStepReplyCopies * total))
+      if (reply.size() > kNoMemoryToReplyError.size() &&
+          !memory.Cover((kStepReplyCopies - 1) * total))  // The first copy exists.
         reply = commands::ErrorReply(kNoMemoryToReplyError);
       reply_bytes += reply.size();
     }

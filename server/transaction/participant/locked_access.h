@@ -13,8 +13,9 @@ namespace server {
 StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest& request,
                      StepReply reply);
 
-// Returns the replies of the commands.
-std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work);
+// Returns the replies of the commands. `reserved_bytes` is what MemoryToRun has returned, or 0.
+std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work,
+                                 size_t reserved_bytes);
 
 // Estimates what RunWork takes for cold values and replies.
 size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& work);

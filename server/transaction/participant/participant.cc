@@ -205,6 +205,11 @@ StepReply Participant::Read(const StepRequest& request, Gate& gate) {
   for (const std::string& key : claim.keys) gates.OnRead(0, partition_.keyspace().Hash(key));
   partition_.notifier().Regate(queued, gates.newest_read());
   gate = gates.GateOfRead();
+  // A reply may outgrow its estimate. Nothing is decided yet, so the attempt can be repeated.
+  for (const std::string& each : reply.replies) {
+    if (const size_t wanted = resp::WantedMemoryOf(each); wanted != 0)
+      return {.status = StepReply::Status::kFailed, .error = resp::LackError(wanted)};
+  }
   return reply;
 }
 
@@ -315,7 +320,7 @@ void Participant::EndWatches(const std::vector<WatchToken>& watches) {
 
 // The locks need not wait for the entry's commit: gates keep later commands from revealing it.
 StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
-  holder.work_memory = {};
+  const size_t reserved_bytes = std::exchange(holder.work_memory, {}).bytes();
   // After a read, another partition may still abort, and the next attempt checks the watches again.
   if (work.writes()) EndWatches(holder.watches);
   KeyCounts& counts = partition_.state().key_counts();
@@ -323,7 +328,7 @@ StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
   std::optional<ArgumentBorrower> borrower;
   if (holder.decider && IsWorthBorrowing(partition_, work))
     partition_.entry().set_borrower(&borrower.emplace(holder.id, partition_.keyspace()));
-  StepReply reply{.replies = RunWork(partition_, holder, work), .extended = true};
+  StepReply reply{.replies = RunWork(partition_, holder, work, reserved_bytes), .extended = true};
   partition_.entry().set_borrower(nullptr);
   reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
   reply.misses = std::exchange(counts.misses, before.misses) - before.misses;

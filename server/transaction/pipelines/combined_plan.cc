@@ -8,6 +8,7 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/call/replies_ok.h"
+#include "server/transaction/coordinator/reply_probes.h"
 
 namespace server {
 namespace {
@@ -15,15 +16,6 @@ namespace {
 bool MayServeBlocked(const Command& command) { return command.Has(kGrows); }
 bool MayTakeAway(const Command& command) {
   return command.Has(kWrite) && (!command.Has(kGrows) || command.verb() == Verb::kListMove);
-}
-
-size_t MeasuredBytes(const ByPartition<StepReply>& granted) {
-  size_t bytes = 0;
-  for (const auto& [partition, reply] : granted) {
-    for (const std::string_view size : reply.replies)
-      bytes += resp::IntegerOf<size_t>(size).value_or(0);
-  }
-  return bytes;
 }
 
 }  // namespace
@@ -60,7 +52,8 @@ ByPartition<LockRequest> CombinedPlan::Begin() {
   });
   const CommandRun& first = *runs_[0];
   const bool is_one_unit = runs_.size() == 1 && first.round_units() == 1;
-  if (!is_one_unit) AddProbes(locks);
+  if (!is_one_unit || first.writes()) AddReplyProbes(locks);
+  if (!is_one_unit) AddWaitProbes(locks);
 
   granted_.clear();
   later_locks_.clear();
@@ -72,17 +65,17 @@ ByPartition<LockRequest> CombinedPlan::Begin() {
   return locks;
 }
 
-void CombinedPlan::AddProbes(ByPartition<LockRequest>& locks) const {
+void CombinedPlan::AddReplyProbes(ByPartition<LockRequest>& locks) const {
+  ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
+    AddReplyProbe(run.CommandOf(portion), run.Read(portion).args,
+                  run.commands()[portion.command].database, locks[portion.partition]);
+  });
+}
+
+void CombinedPlan::AddWaitProbes(ByPartition<LockRequest>& locks) const {
   bool takes_away = false;
   ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
-    const Command& command = run.CommandOf(portion);
-    takes_away = takes_away || MayTakeAway(command);
-    if (command.Has(kWrite) && !command.Has(kReturnsValues)) return;
-    const std::vector<std::string_view>& args = run.Read(portion).args;
-    if (RepliesOk(command, args)) return;
-    StoredCommand& probe = locks[portion.partition].probes.emplace_back(StoredCommand{
-        run.commands()[portion.command].database, {std::string(commands::kReplySize.name)}});
-    probe.args.insert(probe.args.end(), args.begin(), args.end());
+    takes_away = takes_away || MayTakeAway(run.CommandOf(portion));
   });
   if (!takes_away) return;
   std::map<std::pair<uint32_t, int>, std::vector<std::string>> grown;  // By partition and database.
@@ -135,10 +128,10 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
   for (const auto& [partition, reply] : granted) context_.down.erase(partition);
   granted_.merge(granted);
   if (!later_locks_.empty()) return {.locks = std::exchange(later_locks_, {})};
-  constexpr size_t kCopies = 3;  // A step's reply, the run's, and the connection's.
-  const size_t bytes = MeasuredBytes(granted_);
-  replies_too_large_ = bytes > kCombinedReplyBytesMax ||
-                       !base::MayAllocate(context_.memory, base::MemoryUse::kWork, kCopies * bytes);
+  const size_t bytes = ProbedReplyBytes(granted_);
+  replies_too_large_ =
+      bytes > kCombinedReplyBytesMax ||
+      !base::MayAllocate(context_.memory, base::MemoryUse::kWork, kCoordinatorReplyCopies * bytes);
   if (replies_too_large_) return {.error = kTooLargeToSpanError};
   for (const auto& [partition, reply] : granted_) {
     if (!reply.error.empty()) Refuse(partition, reply.error);
@@ -216,6 +209,10 @@ void CombinedPlan::EndUnexecuted(CommandRun& run, const Outcome& error) const {
   // Unless a partition is down, another client's commands may be the cause.
   if (runs_.size() > 1 && error.status != Outcome::Status::kNoLeader)
     return run.EndRound(CommandRun::Way::kAlone);
+  if (replies_too_large_ && run.round_units() == 1) {
+    run.Separate(run.portions().front().unit);
+    return run.EndRound(run.way());
+  }
   // A refusal may be meant for one command only, which halving finds.
   const bool narrows = replies_too_large_ || (error.status == Outcome::Status::kRefused &&
                                               !failed_partitions_.empty() && run.round_units() > 1);

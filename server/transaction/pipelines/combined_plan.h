@@ -45,7 +45,8 @@ class CombinedPlan final : public Plan {
  private:
   template <typename Visit>
   void ForEachOpenPortion(const Visit& visit) const;
-  void AddProbes(ByPartition<LockRequest>& locks) const;
+  void AddReplyProbes(ByPartition<LockRequest>& locks) const;
+  void AddWaitProbes(ByPartition<LockRequest>& locks) const;
   void Refuse(uint32_t partition, std::string_view refusal);
   void LetBlockedClientsGoFirst(uint32_t partition);
   void EndUnexecuted(CommandRun& run, const Outcome& error) const;

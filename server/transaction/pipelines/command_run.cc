@@ -391,11 +391,14 @@ void CommandRun::Reopen(size_t first) {
       unit.reply_size != 0 && resp::IsError({&reply_bytes_[unit.reply_begin], 1});
   for (Unit& each : std::span(units_).subspan(taken_ + first)) each.reply_size = 0;
   // A unit of several portions cannot be narrowed. As a call, it asks for more with each attempt.
-  if (unit.is_transaction() || (lacks_memory && commands_[unit.first].slot == kSeveralSlots)) {
-    commands_.set_slot(unit.first, kSeparated);
-    has_separated_ = true;
-  }
+  if (unit.is_transaction() || (lacks_memory && commands_[unit.first].slot == kSeveralSlots))
+    Separate(taken_ + first);
   Narrow(1);
+}
+
+void CommandRun::Separate(size_t unit) {
+  commands_.set_slot(units_[unit].first, kSeparated);
+  has_separated_ = true;
 }
 
 void CommandRun::FailWhere(base::FunctionRef<bool(const Portion&)> fails, const Outcome& failure) {

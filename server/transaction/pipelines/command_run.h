@@ -121,6 +121,8 @@ class CommandRun {
   void Narrow(size_t units);
   // The same for this round too, before any of it has run. It must not need one instant.
   void Shorten(size_t units);
+  // Lets that unit run as a call from the next round on. A call can wait for memory.
+  void Separate(size_t unit);
 
   // These describe the current round, or the last one.
   std::span<Portion> portions() { return portions_; }

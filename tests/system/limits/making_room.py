@@ -221,6 +221,50 @@ def reply_once(nodes: Nodes) -> None:
     }
     for name, (commands, find) in forms.items():
         expect(find(nodes.run(commands)) == [bytes(MB)] * count, True, f"the reply {name} is right")
+    reads = [("MGET", *["value"] * count)]
+    replies = nodes.send([("MULTI",), *reads, ("CONFIG", "SET", "hz", 10), *reads, ("EXEC",)])[-1]
+    expect(is_refusal(replies[2]) and replies[0] == [bytes(MB)] * count, True, "only the second read is refused")
+    nodes.call("SET", "short", bytes(100))
+    expect(is_refusal(nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 200), ("EXEC",)])[-1]), True,
+           "a refusal of many short replies")
+
+
+def queue_many_commands(nodes: Nodes) -> None:
+    """Across partitions, the plan of a transaction takes several times as much as its queue."""
+    for count in nodes.bytes // 4000, nodes.bytes // 1300:
+        nodes.fill()
+        replies = nodes.send([("MULTI",), *(("SET", f"key:{key}", count) for key in range(count)), ("EXEC",)])
+        if count == nodes.bytes // 4000 or not any(map(is_refusal, replies)):
+            expect(replies[-1], ["OK"] * count, "EXEC")
+    nodes.fill()
+    keys = [f"absent:{key}" for key in range(nodes.bytes // 2200)]
+    expect(nodes.call("MGET", *keys), [None] * len(keys), "MGET")
+
+
+def take_across_partitions(nodes: Nodes) -> None:
+    """Values that are taken arrive, or else they stay."""
+    value = bytes(100_000)
+    for share in 0.04, 0.12, 0.22:
+        keys = [f"value:{number}" for number in range(int(nodes.bytes * share) // len(value))]
+        forms: dict[str, list[Command]] = {
+            "GET": [("MULTI",), *(("GET", key) for key in keys), ("DEL", *keys), ("EXEC",)],
+            "MGET": [("WATCH", "absent"), ("MULTI",), ("MGET", *keys), ("DEL", *keys), ("EXEC",)],
+            "BLMPOP": [("BLMPOP", 1, 4, "a", "b", "c", "list", "LEFT", "COUNT", len(keys))],
+        }
+        for name, commands in forms.items():
+            nodes.call("FLUSHALL")
+            nodes.fill()
+            is_pop = name == "BLMPOP"
+            for key in keys:
+                nodes.call(*(("RPUSH", "list") if is_pop else ("SET", key)), value)
+            reply = nodes.send(commands)[-1]
+            left = nodes.call("LLEN", "list") if is_pop else nodes.call("EXISTS", *keys)
+            if share > 0.1 and is_refusal(reply):
+                expect(left, len(keys), f"the values after a refused {name}")
+            else:
+                expect(isinstance(reply, list), True, f"{name} of {share} gives {str(reply)[:80]}")
+                taken = reply[1] if is_pop else reply[0] if name == "MGET" else reply[:-1]
+                expect((taken == [value] * len(keys), left), (True, 0), f"the result of {name} of {share}")
 
 
 def keep_order_while_waiting(nodes: Nodes) -> None:
@@ -456,6 +500,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "lower_limit": (read_above_a_lower_limit, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "single_reply": (reply_once, STORE),
+    "take_across": (take_across_partitions, EVICTS_FILLER),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
     "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),
@@ -465,6 +510,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "larger_file_to_tier": (load_a_larger_file, (*CACHE, "--rdb-save", "yes", "--tiering", "yes")),
     "pause": (read_during_a_pause, CACHE),
     "pipelines": (write_and_read_in_pipelines, CACHE),
+    "many_commands": (queue_many_commands, CACHE),
     "transactions": (queue_large_transactions, CACHE),
     "huge_cold_list": (pop_from_a_huge_cold_list, TIERED),
 }

@@ -1,0 +1,38 @@
+// Learns under the locks how large the replies of a transaction will be. Once it has written, its
+// coordinator must take them, so it can refuse them only beforehand.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "resp/reply_type.h"
+#include "server/call/peer_commands.h"
+#include "server/call/replies_ok.h"
+#include "server/transaction/coordinator/plan.h"
+
+namespace server {
+
+// A step's reply, the joined one, and the connection's.
+inline constexpr size_t kCoordinatorReplyCopies = 3;
+
+// Does nothing for a command whose reply is always short.
+inline void AddReplyProbe(const Command& command, std::span<const std::string_view> args,
+                          int database, LockRequest& lock) {
+  if ((command.Has(kWrite) && !command.Has(kReturnsValues)) || RepliesOk(command, args)) return;
+  StoredCommand& probe = lock.probes.emplace_back(StoredCommand{database});
+  probe.args.reserve(args.size() + 1);
+  probe.args.emplace_back(commands::kReplySize.name);
+  probe.args.insert(probe.args.end(), args.begin(), args.end());
+}
+
+inline size_t ProbedReplyBytes(const ByPartition<StepReply>& granted) {
+  size_t bytes = 0;
+  for (const auto& [partition, reply] : granted) {
+    for (const std::string_view size : reply.replies)
+      bytes += resp::IntegerOf<size_t>(size).value_or(0);
+  }
+  return bytes;
+}
+
+}  // namespace server
