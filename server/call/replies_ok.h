@@ -1,6 +1,7 @@
-// Recognises the writes whose reply is known before they run.
+// What is known about the reply to a write before it runs.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -22,6 +23,19 @@ inline bool RepliesOk(const Command& command, std::span<const std::string_view> 
       base::EqualsIgnoreCase(args[3], "ex") || base::EqualsIgnoreCase(args[3], "px");
   const std::optional<int64_t> ttl = commands::ParseInteger(args[4]);
   return has_ttl && ttl && *ttl > 0 && *ttl <= INT32_MAX;
+}
+
+inline bool IsPop(const Command& command) {
+  const Verb verb = command.verb();
+  return verb == Verb::kListPop || verb == Verb::kListMove || verb == Verb::kSortedSetPop;
+}
+
+// Whether the reply to a write may contain stored values, and so have any size.
+inline bool WriteReturnsValues(const Command& command, std::span<const std::string_view> args) {
+  if (command.verb() != Verb::kSetString) return command.Has(kReturnsValues) || IsPop(command);
+  const auto options = args.subspan(std::min<size_t>(args.size(), 3));
+  return std::ranges::any_of(
+      options, [](std::string_view option) { return base::EqualsIgnoreCase(option, "get"); });
 }
 
 }  // namespace server

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "base/large_string.h"
 #include "server/cluster/forwarding/forwarder.h"
 #include "server/cluster/peer_frame.h"
 
@@ -137,9 +138,7 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   }
   if (const size_t size = payload_.size() + part.payload.size();
       is_reply && size > payload_.capacity() && size > memory.limit_bytes() / 32) {
-    std::string grown;  // Doubling would allocate far more than was granted.
-    grown.reserve(size + size / 4);
-    payload_.swap(grown.append(payload_));
+    base::Reallocate(payload_, size + size / 4);  // Doubling would take far more than was granted.
   }
   if (!drops_) payload_.append(part.payload.substr(kHeadBytes));
   if (!last || (std::exchange(drops_, false) && !is_call)) return std::nullopt;

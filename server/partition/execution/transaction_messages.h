@@ -230,7 +230,7 @@ struct LockRequest {
   int64_t now_ms = 0;            // For the trials.
   uint64_t small_bytes_max = 0;  // Larger values are left out, unless they are wanted whole.
   // Once the reply is this large, the remaining values, pieces and operations are left out.
-  // Probes of sizes measure up to it, but at least up to kCombinedReplyBytesMax.
+  // Probes of sizes stop at the larger of this and kCombinedReplyBytesMax.
   uint64_t reply_bytes_max = 0;
   std::optional<StagedPiece> staged = {};  // If it is set, it follows the extension.
 

@@ -71,7 +71,12 @@ void CountJoined(CommandRun& run, JoinedKeys& joined) {
 size_t MemoryToPlan(const PartitionCall& call) {
   constexpr size_t kCopies = 3;
   constexpr size_t kStepBytes = 192;
-  return call.transaction ? kCopies * call.bytes() + kStepBytes * call.steps.size() : 0;
+  if (!call.transaction) return 0;
+  const auto reads = std::ranges::count_if(call.steps, [](const PartitionCall::Step& step) {
+    return step.command != nullptr && step.command->Has(kRead);
+  });
+  const size_t probes = call.may_write() ? static_cast<size_t>(reads) : 0;
+  return kCopies * call.bytes() + kStepBytes * (call.steps.size() + 2 * probes);
 }
 
 // A partition is retired only when its ledger has no transactions.

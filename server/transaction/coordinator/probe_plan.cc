@@ -11,6 +11,7 @@
 #include "server/call/call.h"
 #include "server/call/key_positions.h"
 #include "server/call/replies.h"
+#include "server/transaction/coordinator/reply_probes.h"
 #include "server/transaction/coordinator/rewrites.h"
 
 namespace server {
@@ -76,10 +77,21 @@ class ProbePlan final : public Plan {
     sent_.clear();
     for (OneKeyCommand& probe : rule_.probe(command_))
       Add(probe, locks[PartitionOf(probe.key)].probes);
+    if (pops_many()) {
+      const std::vector<std::string_view> args(command_.args.begin(), command_.args.end());
+      for (auto& [partition, lock] : locks) AddReplyProbe(command_.row, args, database_, lock);
+    }
     return locks;
   }
 
   Next OnLocked(ByPartition<StepReply> granted) override {
+    if (pops_many()) {
+      size_t bytes = 0;  // It pops in one partition.
+      for (const auto& [partition, reply] : granted)
+        bytes = std::max(bytes, resp::IntegerOf<size_t>(reply.replies.back()).value_or(0));
+      lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
+      if (!lack_error_.empty()) return {.error = lack_error_};
+    }
     ByPartition<std::vector<std::string>> found;
     for (auto& [partition, reply] : granted) found[partition] = std::move(reply.replies);
     Rewritten rewritten = rule_.rewrite(command_, TakeInOrder(found));
@@ -118,10 +130,7 @@ class ProbePlan final : public Plan {
     return awaited;
   }
 
-  bool may_join_group() const override {
-    const Verb verb = command_.row.verb();
-    return verb == Verb::kListPop || verb == Verb::kListMove || verb == Verb::kSortedSetPop;
-  }
+  bool may_join_group() const override { return IsPop(command_.row); }
 
   // A command in a workspace does not block, and does not know that it has blocked before.
   std::optional<std::string> AdoptReply(std::string reply) override {
@@ -132,6 +141,11 @@ class ProbePlan final : public Plan {
   }
 
  private:
+  // LMPOP and its like, with COUNT.
+  bool pops_many() const {
+    return IsPop(command_.row) && command_.row.keys.count_at > 0 &&
+           command_.args.size() > command_.keys.back() + 2;
+  }
   uint32_t PartitionOf(size_t key) const { return env_.PartitionOf(command_.key(key)); }
 
   void Add(OneKeyCommand& command, std::vector<StoredCommand>& to) {
@@ -155,6 +169,7 @@ class ProbePlan final : public Plan {
   bool found_nothing_ = false;
   bool needs_replies_ = false;
   std::string reply_;
+  std::string lack_error_;
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "resp/memory_errors.h"
 #include "resp/reply_type.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies_ok.h"
@@ -19,7 +20,7 @@ inline constexpr size_t kCoordinatorReplyCopies = 3;
 // Does nothing for a command whose reply is always short.
 inline void AddReplyProbe(const Command& command, std::span<const std::string_view> args,
                           int database, LockRequest& lock) {
-  if ((command.Has(kWrite) && !command.Has(kReturnsValues)) || RepliesOk(command, args)) return;
+  if (command.Has(kWrite) && !WriteReturnsValues(command, args)) return;
   StoredCommand& probe = lock.probes.emplace_back(StoredCommand{database});
   probe.args.reserve(args.size() + 1);
   probe.args.emplace_back(commands::kReplySize.name);
@@ -33,6 +34,13 @@ inline size_t ProbedReplyBytes(const ByPartition<StepReply>& granted) {
       bytes += resp::IntegerOf<size_t>(size).value_or(0);
   }
   return bytes;
+}
+
+// Returns the error that ends the attempt unless such replies fit, or else an empty string.
+inline std::string RefusalOfReplies(base::BudgetRef memory, size_t reply_bytes) {
+  const size_t bytes = kCoordinatorReplyCopies * reply_bytes;
+  if (base::MayAllocate(memory, base::MemoryUse::kWork, bytes)) return {};
+  return resp::LackError(memory.PlanRetry(bytes, /*kept_bytes=*/0));
 }
 
 }  // namespace server

@@ -38,11 +38,9 @@ class SplitPlan final : public Plan {
 
   ByPartition<LockRequest> Begin() override { return locks_; }
   Next OnLocked(ByPartition<StepReply> granted) override {
-    const base::BudgetRef memory = env_.workspace.memory;
-    const size_t bytes = kCoordinatorReplyCopies * ProbedReplyBytes(granted);
-    if (base::MayAllocate(memory, base::MemoryUse::kWork, bytes)) return {.work = work_};
-    lack_error_ = resp::LackError(memory.PlanRetry(bytes, /*kept_bytes=*/0));
-    return {.error = lack_error_};
+    lack_error_ = RefusalOfReplies(env_.workspace.memory, ProbedReplyBytes(granted));
+    if (!lack_error_.empty()) return {.error = lack_error_};
+    return {.work = work_};
   }
 
   void OnCommitted() override {

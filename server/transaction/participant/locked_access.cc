@@ -134,15 +134,19 @@ class Prober {
  public:
   Prober(Partition& partition, int64_t now_ms) : partition_(partition), now_ms_(now_ms) {}
 
-  // Sizes are measured until they add up to more than `measured_bytes_max`.
-  std::string Run(const StoredCommand& probe, size_t measured_bytes_max) {
+  // See LockRequest::reply_bytes_max.
+  std::string Run(const StoredCommand& probe, size_t reply_bytes_max) {
     args_.assign(probe.args.begin(), probe.args.end());
     const Command* row = probe.row();
     const std::span<const std::string_view> rest = std::span(args_).subspan(1);
     std::string reply;
     resp::Writer writer(reply, 2);
     if (row == &commands::kReplySize) {
-      const size_t bytes = reply_bytes_ > measured_bytes_max ? 0 : ReplyBytes(rest, probe.database);
+      const bool has_stopped = reply_bytes_ > std::max(kCombinedReplyBytesMax, reply_bytes_max);
+      size_t bytes = has_stopped ? 0 : ReplyBytes(rest, probe.database);
+      // A combined transaction that lacks memory takes fewer commands, instead of waiting.
+      if (!has_stopped && wanted_bytes_ != 0 && reply_bytes_max == 0)
+        bytes = kCombinedReplyBytesMax + 1;
       reply_bytes_ += bytes;
       writer.Integer(static_cast<int64_t>(bytes));
     } else if (row == &commands::kAwaitedKeys) {
@@ -160,9 +164,9 @@ class Prober {
   size_t MemoryFor(const StoredCommand& command, bool has_reply) {
     const Command& row = *command.row();
     storage::Keyspace& keyspace = partition_.keyspace();
-    has_reply = has_reply && row.Has(kRead | kReturnsValues | kBlocking);
-    const bool may_copy =
-        row.Has(kWrite) && !row.Has(kEachKey) && !HasOneKey(row) && !MovesElement(row);
+    has_reply = has_reply && (row.Has(kRead | kReturnsValues) || IsPop(row));
+    const bool may_copy = row.Has(kWrite) && !row.Has(kEachKey) && !HasOneKey(row) &&
+                          !MovesElement(row) && !IsPop(row);
     if (!has_reply && !may_copy && !keyspace.has_values_to_load()) return 0;
     args_.assign(command.args.begin(), command.args.end());
     size_t cold_bytes = 0;
@@ -194,7 +198,6 @@ class Prober {
     if (is_cold && cold_bytes == 0) return 0;
     if (is_cold || (row.Has(kFast) && key_bytes <= kSmallKeyBytes))
       return cold_bytes + kStepReplyCopies * key_bytes;
-    wanted_bytes_ = 0;
     const size_t reply_bytes = ReplyBytes(args_, command.database);
     return wanted_bytes_ != 0 ? 2 * wanted_bytes_ : kStepReplyCopies * reply_bytes;
   }
@@ -224,20 +227,21 @@ class Prober {
   }
 
   size_t ReplyBytes(std::span<const std::string_view> args, int database) {
+    wanted_bytes_ = 0;
     const Command* command = CommandOf(args);
     if (command == nullptr || !ArityFits(*command, args.size()) || UsesUnnamedKeys(*command, args))
       return 0;
-    const bool is_blocking_pop = command->Has(kBlocking) && command->Has(kWrite);
-    if (!MayBatch(*command) && !is_blocking_pop) return 0;
+    if (!MayBatch(*command) && !IsPop(*command)) return 0;
     if (!command->Has(kWrite)) {
       discarded_.clear();
       const bool fits = Read(*command, args, database, discarded_, partition_.options().memory);
-      return fits ? discarded_.size() : kCombinedReplyBytesMax + 1;
+      return fits ? discarded_.size() : wanted_bytes_;
     }
     // A write cannot be tried out. It returns one element of a collection, or one for each argument
     // or as many as its last argument says.
-    const bool takes_one =
-        command->arity > 0 || args.size() == static_cast<size_t>(-command->arity);
+    const bool ends_with_timeout = command->Has(kBlocking) && command->keys.count_at == 0;
+    const bool takes_one = command->arity > 0 || ends_with_timeout ||
+                           args.size() == static_cast<size_t>(-command->arity);
     const size_t taken =
         takes_one ? 1 : std::max(args.size(), base::ParseNumber<size_t>(args.back()).value_or(0));
     const storage::Keyspace& keyspace = partition_.keyspace();
@@ -316,9 +320,8 @@ bool OnlyRepliesOk(const Work& work) {
 StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest& request,
                      StepReply reply) {
   Prober prober(partition, holder.locked_ms);
-  const size_t measured_bytes_max = std::max(kCombinedReplyBytesMax, request.reply_bytes_max);
   for (const StoredCommand& probe : request.probes)
-    reply.replies.push_back(prober.Run(probe, measured_bytes_max));
+    reply.replies.push_back(prober.Run(probe, request.reply_bytes_max));
 
   const Call::Environment environment{.memory = partition.options().memory};
   std::string unused;
@@ -380,7 +383,8 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
   replies.reserve(work.commands.size());
   std::vector<std::string_view> args;
   size_t reply_bytes = 0;
-  const size_t granted_bytes = work.writes() ? reserved_bytes / kStepReplyCopies : 0;
+  // More than the estimate, which lacks the headers of RESP3.
+  const size_t granted_bytes = work.writes() ? reserved_bytes / (kStepReplyCopies - 1) : 0;
   // The work is decided, so only the end of the process is worse than a lost reply.
   base::Reservation memory(partition.options().memory, base::MemoryUse::kReplica);
   // A key that was live when it was locked stays live for the whole transaction.
