@@ -63,10 +63,7 @@ int Run(server::Config config, const server::Growth& growth) {
   int exit_code = 1;
   {
     server::Node node(std::move(config));
-    if (node.Open(growth)) {
-      server::ReleaseCodePages();
-      exit_code = node.Run();
-    }
+    if (node.Open(growth)) exit_code = node.Run();
   }
   server::RemovePidFile();
   return exit_code;

@@ -6,7 +6,6 @@
 #include <malloc.h>
 #endif
 #include <fcntl.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -48,25 +47,6 @@ uint64_t ResidentBytes() {
   const auto resident = base::ParseNumber<uint64_t>(pages.substr(0, pages.find(' ')));
   if (!resident) return ReadAllocatorMemory().resident;  // No descriptor is free.
   return *resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-}
-
-void ReleaseCodePages() {
-  std::ifstream mappings("/proc/self/smaps");
-  std::string header;
-  for (std::string line; std::getline(mappings, line);) {
-    if (line.find(" r-xp ") != std::string::npos && line.find(" /") != std::string::npos) {
-      header = line;
-    } else if (!line.ends_with(" 0 kB")) {
-      // A changed page, as with a debugger's breakpoint, would not return from the file.
-      if (line.starts_with("Anonymous:") || line.starts_with("Swap:")) header.clear();
-    } else if (line.starts_with("Swap:") && !header.empty()) {
-      char* dash = nullptr;
-      const uintptr_t begin = std::strtoull(header.c_str(), &dash, 16);
-      const uintptr_t end = std::strtoull(dash + 1, nullptr, 16);
-      (void)madvise(reinterpret_cast<void*>(begin), end - begin, MADV_DONTNEED);
-      header.clear();
-    }
-  }
 }
 
 #ifdef LOOM_JEMALLOC

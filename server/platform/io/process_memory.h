@@ -27,9 +27,6 @@ void PurgeAllocator();  // Returns unused pages to the system.
 void PurgeInBackground();
 // The calling thread allocates a little slower from then on, but keeps no free memory for itself.
 void DropThreadCache();
-// Unmaps the program's code, so that only what runs from now on is resident. Starting touches
-// several megabytes that never run again. Its time grows with the process's size.
-void ReleaseCodePages();
 std::string DescribeAllocator();  // Returns the allocator's own report.
 
 // Finds the allocations that are worth moving. While it lives, the calling thread has no cache of
