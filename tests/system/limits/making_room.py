@@ -244,6 +244,8 @@ def queue_many_commands(nodes: Nodes) -> None:
 def take_across_partitions(nodes: Nodes) -> None:
     """Values that are taken arrive, or else they stay."""
     value = bytes(100_000)
+    nodes.call("SET", "page", bytes(8000))
+    nodes.copy("page", nodes.bytes // 5 // 8000, batch=100)
     for share in 0.04, 0.12, 0.22:
         keys = [f"value:{number}" for number in range(int(nodes.bytes * share) // len(value))]
         forms: dict[str, list[Command]] = {
@@ -252,8 +254,7 @@ def take_across_partitions(nodes: Nodes) -> None:
             "BLMPOP": [("BLMPOP", 1, 4, "a", "b", "c", "list", "LEFT", "COUNT", len(keys))],
         }
         for name, commands in forms.items():
-            nodes.call("FLUSHALL")
-            nodes.fill()
+            nodes.call("DEL", "list", *keys)
             is_pop = name == "BLMPOP"
             for key in keys:
                 nodes.call(*(("RPUSH", "list") if is_pop else ("SET", key)), value)
@@ -500,7 +501,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "lower_limit": (read_above_a_lower_limit, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "single_reply": (reply_once, STORE),
-    "take_across": (take_across_partitions, EVICTS_FILLER),
+    "take_across": (take_across_partitions, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
     "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),
