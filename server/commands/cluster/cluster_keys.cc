@@ -14,6 +14,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/own_call.h"
+#include "server/memory/call/command_memory.h"
 #include "server/partition/execution/effect_batch.h"
 #include "server/partition/execution/partition_call.h"
 #include "storage/keyspace/slot_index.h"
@@ -170,10 +171,10 @@ void FlushSlot(Call& call) {
   call.ReadsWholeKeyspace();
   std::vector<std::pair<int, std::string>> keys;
   size_t bytes = 0;
-  base::Reservation memory(call.memory(), base::MemoryUse::kWork);
+  CommandMemory memory(call);
   for (const int index : call.keyspace().databases_in_use()) {
     const auto collect = [&](const storage::ItemHead& item) {
-      if (call.keyspace().IsForeign(item.key())) return;
+      if (call.keyspace().IsForeign(item.key()) || !memory.AddTo(keys, item.key())) return;
       keys.emplace_back(index, item.key());
       const std::string_view effect[] = {"del", item.key()};
       bytes += EffectBytesMax(effect);
@@ -181,11 +182,10 @@ void FlushSlot(Call& call) {
     uint32_t cursor = 0;
     do {
       cursor = ScanSlot(call.db(index), *slot, call.memory(), cursor, collect);
-      if (!memory.Cover(bytes + keys.size() * sizeof keys[0]))
-        return call.reply.Error(kNoMemoryForSlotError);
-    } while (cursor != 0);
+    } while (cursor != 0 && !memory.refused());
   }
   if (bytes > call.LogBytesLeft()) return call.reply.Error(kTooMuchAtOnce);
+  if (!memory.Check({.logged = bytes})) return;
   for (const auto& [index, key] : keys) {
     call.db(index).Delete(call.Hash(key));
     const std::string_view effect[] = {"del", key};
