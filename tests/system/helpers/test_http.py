@@ -130,7 +130,8 @@ class Common(Servers):
     def test_a_waiter_that_leaves_gets_no_lease(self) -> None:
         token = self.lease().lease
         self.wait()[0].close()
-        eventually(lambda: fleets.blocked(self.fleet) == 0, "the wait ends")
+        # The waiter's node stops counting it one hop before the key's leader does.
+        eventually(lambda: fleets.blocked(self.fleet) == self.fleet.total("total_blocking_keys") == 0, "the wait ends")
         self.ask("DELETE", f"/v1/leases/{self.name}", X_Lease=token)
         self.assertEqual(self.lease().summary, (404, "miss", True))
 

@@ -217,14 +217,17 @@ TEST_CASE("forward: a command that waits for a key elsewhere ends when its clien
   for (int i = 0; i < 8; ++i) {  // Some of these are led by other nodes than the one that is asked.
     const std::string key = SpreadKey(i);
     CAPTURE(key);
-    const auto waiting = [&](int count) {
+    const auto total = [&](const std::string& field) {
       int all = 0;
       for (size_t node = 0; node < 3; ++node) {
         const std::string info = Client(cluster.node(node).port()).Call({"INFO", "clients"});
-        const std::string name = "blocked_clients:";
-        all += std::stoi(info.substr(info.find(name) + name.size()));
+        all += std::stoi(info.substr(info.find(field) + field.size()));
       }
-      return all == count;
+      return all;
+    };
+    // The waiter's node stops counting it one hop before the key's leader does.
+    const auto waiting = [&](int count) {
+      return total("blocked_clients:") == count && total("total_blocking_keys:") == count;
     };
     {
       integration::RawClient waiter(cluster.node(1).port());
