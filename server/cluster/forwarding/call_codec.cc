@@ -198,15 +198,14 @@ std::string EncodeOutcome(Outcome outcome, bool has_origin) {
   return std::move(outcome.reply);
 }
 
-Outcome DecodeOutcome(std::string_view bytes) {
-  if (bytes.starts_with(kOwnErrorMark)) return Outcome::Replied(std::string(bytes.substr(1)));
-  if (bytes.starts_with(kResolvedMark))
-    return {Outcome::Status::kResolved, std::string(bytes.substr(1))};
+Outcome DecodeOutcome(std::string bytes) {
+  if (bytes.starts_with(kOwnErrorMark)) return Outcome::Replied(std::move(bytes.erase(0, 1)));
+  if (bytes.starts_with(kResolvedMark)) return {Outcome::Status::kResolved, bytes.substr(1)};
   if (bytes.starts_with(kMisroutedMark)) return Outcome::Misrouted();
   if (bytes.starts_with(kSpansMark))
     return {.status = Outcome::Status::kSpans,
             .slot = base::ParseNumber<uint16_t>(bytes.substr(1))};
-  return Outcome::Recognize(std::string(bytes));
+  return Outcome::Recognize(std::move(bytes));
 }
 
 }  // namespace server

@@ -17,6 +17,6 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes);
 
 // `has_origin`: the call came with a CallOrigin, so its sender knows the marks of call format 2.
 std::string EncodeOutcome(Outcome outcome, bool has_origin);
-Outcome DecodeOutcome(std::string_view bytes);
+Outcome DecodeOutcome(std::string bytes);
 
 }  // namespace server

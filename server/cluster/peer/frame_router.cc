@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "raft/codec.h"
+#include "server/cluster/forwarding/forwarder.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -20,7 +21,7 @@ bool IsElectionMessage(const raft::Message& message) {
 }  // namespace
 
 void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
-                          const raft::FrameReader::Frame& frame) {
+                          const raft::FrameReader::Frame& frame, std::string* joined) {
   switch (static_cast<PeerFrame>(frame.header.kind)) {
     case PeerFrame::kPrepare:
     case PeerFrame::kPrepared:
@@ -44,8 +45,9 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
         logging::Warn("node {} has sent a damaged frame", from);
       }
       return;
-    case PeerFrame::kCall:
     case PeerFrame::kCallReply:
+      return OnCallReply(frame, joined);
+    case PeerFrame::kCall:
     case PeerFrame::kCallEnd:
     case PeerFrame::kBatch:
     case PeerFrame::kBatchResults:
@@ -82,6 +84,16 @@ void FrameRouter::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, b
   } else {
     Deliver(envelope, raft::Heartbeat{.term = row.term, .commit = row.value, .round = row.round});
   }
+}
+
+// A large reply may not fit into memory twice.
+void FrameRouter::OnCallReply(const raft::FrameReader::Frame& frame, std::string* joined) {
+  CallHeader header;
+  std::string_view reply = frame.payload;
+  if (!TakeCallHeader(reply, header)) return;
+  if (joined != nullptr) joined->erase(0, joined->size() - reply.size());
+  env_.inbox.OnCallReply(frame.header.partition, header,
+                         joined != nullptr ? std::move(*joined) : std::string(reply));
 }
 
 void FrameRouter::Deliver(const Envelope& envelope, raft::Message&& message) {

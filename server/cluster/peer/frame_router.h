@@ -15,12 +15,14 @@ class FrameRouter {
   FrameRouter(const PeerEnvironment& env, const LocalIdentity& identity)
       : env_(env), identity_(identity) {}
 
-  void OnFrame(const std::string& from, raft::NodeId from_id,
-               const raft::FrameReader::Frame& frame);
+  // If the payload is a string of its own, `joined` points to it, and may be moved from.
+  void OnFrame(const std::string& from, raft::NodeId from_id, const raft::FrameReader::Frame& frame,
+               std::string* joined);
   void OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, bool is_reply);
   void set_out_of_elections(bool out) { out_of_elections_ = out; }
 
  private:
+  void OnCallReply(const raft::FrameReader::Frame& frame, std::string* joined);
   void Deliver(const Envelope& envelope, raft::Message&& message);
 
   const PeerEnvironment& env_;

@@ -104,13 +104,13 @@ bool InboundLink::OnFrame(const Frame& frame) {
       return OnHeartbeats(frame, kind == PeerFrame::kHeartbeatReplies);
     case PeerFrame::kPart:
       if (const std::optional<Frame> whole = parts_.Add(frame, context_.env.state.memory)) {
-        context_.router.OnFrame(announcement_->node, node_, *whole);
+        context_.router.OnFrame(announcement_->node, node_, *whole, &parts_.joined());
         parts_.Release();
       }
       if (parts_.empty()) paused_ms_ = 0;
       return !parts_.bad();
     default:
-      context_.router.OnFrame(announcement_->node, node_, frame);
+      context_.router.OnFrame(announcement_->node, node_, frame, /*joined=*/nullptr);
       if (kind == PeerFrame::kBusy) RequestKills();
       return true;
   }

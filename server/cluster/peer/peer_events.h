@@ -20,6 +20,8 @@
 
 namespace server {
 
+struct CallHeader;
+
 // The state of the links. The shard implements it.
 class LinkEvents {
  public:
@@ -53,9 +55,10 @@ class PeerInbox {
   virtual ~PeerInbox() = default;
   virtual void OnRaftMessage(const Envelope& envelope, raft::Message message) = 0;
   virtual void OnDigest(const Envelope& envelope, std::string_view report) = 0;
-  // Forwarded calls with their replies and ends, batches, published messages, and the relay.
+  // Forwarded calls and their ends, batches, published messages, and the relay.
   virtual void OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,
                              std::string_view payload) = 0;
+  virtual void OnCallReply(uint32_t partition, const CallHeader& header, std::string reply) = 0;
 };
 
 // Which end of a link has failed to prove a secret.

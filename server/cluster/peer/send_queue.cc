@@ -21,6 +21,13 @@ size_t UnaskedBytesOf(PeerFrame kind, base::BudgetRef memory) {
   return kind == PeerFrame::kCallReply ? std::min(kMost, memory.limit_bytes() / 16) : kMost;
 }
 
+// The memory that a frame of that size needs beside itself. Most frames are copied when they are
+// decoded. A call's reply only moves, but must leave room for another one that does not ask.
+size_t SpareBytesFor(PeerFrame kind, size_t size, base::BudgetRef memory) {
+  if (kind != PeerFrame::kCallReply || memory.counts_addresses()) return size;
+  return std::max(base::BytesToMove(size), UnaskedBytesOf(kind, memory));
+}
+
 }  // namespace
 
 base::Rope& SendQueue::BeginBulk(const raft::FrameHeader& header) {
@@ -109,8 +116,8 @@ bool PartJoiner::AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const {
   const size_t size = payload_.size() + more_bytes;
   if (payload_.empty() || drops_ || !IsReply(kind) || size <= UnaskedBytesOf(kind, memory))
     return false;
-  return base::Reservation(memory, base::MemoryUse::kReplica).GrowOrWait(more_bytes + size) ==
-         base::Grant::kLater;
+  return base::Reservation(memory, base::MemoryUse::kReplica)
+             .GrowOrWait(more_bytes + SpareBytesFor(kind, size, memory)) == base::Grant::kLater;
 }
 
 std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part,
@@ -127,10 +134,9 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   const bool is_call = kind == PeerFrame::kCall || kind == PeerFrame::kCallReply;
   const bool is_reply = IsReply(kind);
   const bool may_drop = is_call || is_reply || kind == PeerFrame::kPublish;
-  // The frame is copied when it grows, and when it is decoded.
   if (may_drop && payload_.size() > UnaskedBytesOf(kind, memory) &&
       base::Reservation(memory, is_reply ? base::MemoryUse::kReplica : base::MemoryUse::kWrite)
-              .GrowOrWait(payload_.size()) != base::Grant::kYes) {
+              .GrowOrWait(SpareBytesFor(kind, payload_.size(), memory)) != base::Grant::kYes) {
     std::string_view rest = payload_;
     if (CallHeader header; is_call) (void)TakeCallHeader(rest, header);
     payload_.substr(0, payload_.size() - rest.size()).swap(payload_);

@@ -79,7 +79,7 @@ class PartJoiner {
   // Whether a reply is being joined that `more_bytes` would cause to be lost, unless it waits for
   // memory. A cache makes room while it is asked.
   bool AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const;
-  // Frees the frame that Add has returned.
+  std::string& joined() { return joined_; }  // The payload of the frame that Add has returned.
   void Release() { std::string().swap(joined_); }
   bool empty() const { return payload_.empty() && !drops_; }
   bool bad() const { return bad_; }

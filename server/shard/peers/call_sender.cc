@@ -112,13 +112,11 @@ void CallSender::ShareScript(std::optional<std::string_view> source, std::functi
                        .done = [done = std::move(done)](auto) { done(); }});
 }
 
-void CallSender::OnReply(uint32_t partition, std::string_view payload) {
-  CallHeader header;
-  if (!TakeCallHeader(payload, header)) return;
+void CallSender::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
   if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
   // PartJoiner leaves only the header of a reply that finds no memory.
-  Outcome outcome = payload.empty() ? Outcome::Of(Outcome::Status::kReplied, kReplyTooLargeError)
-                                    : DecodeOutcome(payload);
+  Outcome outcome = reply.empty() ? Outcome::Of(Outcome::Status::kReplied, kReplyTooLargeError)
+                                  : DecodeOutcome(std::move(reply));
   // The leader may have flushed its scripts.
   if (outcome.reply.starts_with("-NOSCRIPT ")) sent_scripts_.clear();
   forwarder_.OnReply(partition, header, std::move(outcome));

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "server/cluster/asker.h"
@@ -27,7 +28,7 @@ class CallSender {
   // See ScriptsApi.
   void ShareScript(std::optional<std::string_view> source, std::function<void()> done);
 
-  void OnReply(uint32_t partition, std::string_view payload);
+  void OnReply(uint32_t partition, const CallHeader& header, std::string reply);
   void OnLinkBroken(raft::NodeId node) { shared_scripts_.Recheck(/*lost=*/node); }
   // The node may have restarted, or not have received the scripts that it was sent.
   void ForgetScriptsOf(raft::NodeId node) { sent_scripts_.erase(node); }

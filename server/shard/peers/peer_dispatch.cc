@@ -149,14 +149,16 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
   } else if (kind == PeerFrame::kCallEnd && exists) {
     HandleOn(shard_, group.IndexOf(partition), payload,
              [](Shard& owner, std::string_view bytes) { owner.peer_calls().OnCallEnd(bytes); });
-  } else if (kind == PeerFrame::kCallReply) {
-    CallHeader header;
-    std::string_view rest = payload;
-    if (!TakeCallHeader(rest, header) || header.shard >= group.size()) return;
-    HandleOn(shard_, header.shard, payload, [partition](Shard& caller, std::string_view bytes) {
-      caller.call_sender().OnReply(partition, bytes);
-    });
   }
+}
+
+void PeerDispatch::OnCallReply(uint32_t partition, const CallHeader& header, std::string reply) {
+  if (header.shard >= shard_.group().size()) return;
+  auto deliver = [partition, header, reply = std::move(reply)](Shard& caller) mutable {
+    caller.call_sender().OnReply(partition, header, std::move(reply));
+  };
+  if (header.shard == shard_.index()) return deliver(shard_);
+  shard_.group().On(header.shard, std::move(deliver));
 }
 
 }  // namespace server

@@ -229,6 +229,21 @@ def reply_once(nodes: Nodes) -> None:
            "a refusal of many short replies")
 
 
+def reply_through_a_follower(nodes: Nodes) -> None:
+    """The follower is smaller than the leader. It can hold the reply once, but not twice."""
+    count = nodes.bytes * 2 // 5 // MB
+    nodes.call("SET", "value", bytes(MB))
+    follower = nodes.follower()
+    others = [node for node in nodes.servers if node is not follower]
+    for node in others:
+        limit_file_of(node).write_text(str(2 * nodes.bytes))
+    wait_until(lambda: all(int(node.info("memory")["maxmemory_process"]) > nodes.bytes for node in others),
+               nodes.options.timeout, "the other nodes have noticed their size")
+    with resp.Connection(follower.port, timeout=nodes.options.timeout) as client:
+        replies = client.call_all([("MULTI",), ("MGET", *["value"] * count), ("DEL", "value"), ("EXEC",)])
+    expect(replies[-1] == [[bytes(MB)] * count, 1], True, "the reply is right")
+
+
 def queue_many_commands(nodes: Nodes) -> None:
     """Across partitions, the plan of a transaction takes several times as much as its queue."""
     for count in nodes.bytes // 4000, nodes.bytes // 1300:
@@ -501,6 +516,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "lower_limit": (read_above_a_lower_limit, STORE),
     "whole_units": (refuse_whole_units, STORE),
     "single_reply": (reply_once, STORE),
+    "forwarded_reply": (reply_through_a_follower, STORE),
     "take_across": (take_across_partitions, STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
@@ -515,7 +531,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "transactions": (queue_large_transactions, CACHE),
     "huge_cold_list": (pop_from_a_huge_cold_list, TIERED),
 }
-CLUSTER_CASES = {"follower_restart", "replay_holes", "small_follower"}
+CLUSTER_CASES = {"follower_restart", "replay_holes", "small_follower", "forwarded_reply"}
 
 
 def main() -> int:
