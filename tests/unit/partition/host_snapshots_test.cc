@@ -171,6 +171,12 @@ TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   CHECK(store.Find(0)->info.snapshot.last.index == 20);
   CHECK_FALSE(fixture.transport.Of<raft::SnapshotReply>().back().accepted);
 
+  // It is refused after the load too.
+  fixture.From(3, Whole(2, {1, 10}));
+  fixture.executor.RunAll();
+  CHECK(store.Find(0)->info.snapshot.last.index == 20);
+  CHECK_FALSE(fixture.transport.Of<raft::SnapshotReply>().back().accepted);
+
   // A newer snapshot is still accepted.
   fixture.From(3, Whole(2, {2, 30}));
   fixture.executor.RunAll();
