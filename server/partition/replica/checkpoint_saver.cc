@@ -80,6 +80,7 @@ bool CheckpointSaver::Start() {
   if (!term || index == 0) return false;
 
   running_ = std::make_shared<Running>();
+  lacking_bytes_ = 0;
   running_->info.snapshot.last = {*term, index};
   running_->info.snapshot.configuration = state_.core().ConfigurationAt(index);
   running_->info.hash_seed = state_.keyspace().hash_seed();
@@ -134,6 +135,7 @@ bool CheckpointSaver::ReserveForRecords() {
   if (record_memory_.bytes() >= running_->record_bytes) return true;
   record_memory_ = base::Reservation(state_.options().memory, base::MemoryUse::kUpkeep);
   const base::Grant grant = record_memory_.GrowOrWait(running_->record_bytes);
+  lacking_bytes_ = grant == base::Grant::kYes ? 0 : running_->record_bytes;
   if (grant == base::Grant::kYes) return true;
   if (grant == base::Grant::kNever ||
       running_->memory_wait.IsOverdue(/*lacks_memory=*/true, state_.monotonic_ms())) {
@@ -225,6 +227,17 @@ void CheckpointSaver::End(Result result) {
   running_->capture.reset();
   running_.reset();
   result_ = std::move(result);
+}
+
+// Each new start halves the need, so that a record that wavers cannot prolong the wait for ever.
+bool CheckpointSaver::LacksMemoryNeedlessly() const {
+  return state_.keyspace().record_memory().to_encode < lacking_bytes_ / 2;
+}
+
+void CheckpointSaver::Withdraw() {
+  if (!running()) return;
+  Abort();
+  result_.reset();
 }
 
 void CheckpointSaver::Abort() {

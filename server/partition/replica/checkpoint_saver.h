@@ -48,6 +48,10 @@ class CheckpointSaver {
   bool is_behind() const { return pace_ == Pace::kBehind; }
   size_t preserved_bytes() const { return preserved_bytes_; }  // At the last Advance.
 
+  // Whether the checkpoint waits, or has failed, for the memory of a long record that is gone.
+  bool LacksMemoryNeedlessly() const;
+  // Discards the running checkpoint without a result, because the caller starts another.
+  void Withdraw();
   // Discards the running checkpoint, because a truncation or snapshot has replaced its state.
   void Abort();
   // Discards the running checkpoint if it waits for an entry to commit.
@@ -98,6 +102,7 @@ class CheckpointSaver {
   NodeLimits* const limits_;
   size_t preserved_bytes_ = 0;
   base::Reservation record_memory_;
+  size_t lacking_bytes_ = 0;  // What the last checkpoint could not reserve for its records.
   Pace pace_ = Pace::kUsual;
   std::shared_ptr<Running> running_;  // Shared with the worker during a step.
   std::optional<Result> result_;

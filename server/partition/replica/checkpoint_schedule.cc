@@ -42,6 +42,11 @@ void CheckpointSchedule::Tick() {
   if (failed_ || concluding_ || undecided) permit_.Return();
   if (!undecided || concluding_) decided_ms_ = state_.monotonic_ms();
   if (state_.monotonic_ms() - decided_ms_ > kUndecidedMsMax) return saver_->AbortUncommitted();
+  // With tiering, the values that are written meanwhile cannot leave the memory.
+  if ((running() || failed_) && saver_->LacksMemoryNeedlessly() && CanStart()) {
+    saver_->Withdraw();
+    Start();
+  }
   if (concluding_) return ContinueConcluding();
   if (failed_) {
     if (state_.monotonic_ms() >= retry_at_ms_ && !running()) Start();

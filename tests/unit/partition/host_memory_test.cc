@@ -88,6 +88,7 @@ struct Group {
   void Step(Member& member) {
     PartitionHost& host = *member.host;
     if (!is_worker_stuck) member.executor.RunAll();
+    host.keyspace().ReviewLongRecords();
     host.Tick(now_ms);
     host.checkpoints().Advance(128 << 10);
     host.Flush();
@@ -363,6 +364,26 @@ TEST_CASE("host: a checkpoint waits for the memory to encode a long element, but
   save();
   CHECK_FALSE(member.host->checkpoints().running());
   CHECK_FALSE(is_saved());
+}
+
+TEST_CASE("host: a checkpoint does not wait for the memory of a long element that is gone") {
+  for (const uint64_t waited_ms : {uint64_t{0}, MemoryWait::kLongestMs}) {
+    CAPTURE(waited_ms);
+    Group group(1);
+    PartitionHost& host = *group.members[0].host;
+    REQUIRE(group.Ask({"json.set", "k", "$", "[\"" + std::string(2 << 20, 'x') + "\"]"}) ==
+            "+OK\r\n");
+    base::Reservation other(group.members[0].budget, base::MemoryUse::kWork);
+    REQUIRE(other.Grow(kAmple - kScarce));
+    group.Save();
+    group.Run(waited_ms);
+    REQUIRE(host.checkpoints().failed() == (waited_ms != 0));
+
+    REQUIRE(group.Ask({"del", "k"}) == ":1\r\n");
+    group.Run(1000);
+    CHECK(host.checkpoints().newest().index == host.state().executed());
+    CHECK_FALSE(host.checkpoints().failed());
+  }
 }
 
 }  // namespace
