@@ -47,6 +47,7 @@ class FlowControl {
   size_t output_bytes() const { return replies_.queue().size() + stalled_.size(); }
 
  private:
+  bool MayForwardMore();
   size_t InputMax();
   size_t ReplacedInputBytes() const;
   size_t QueuedBytes() const { return replies_.queue().size() - replies_.queue().source_bytes(); }

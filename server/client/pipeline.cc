@@ -1,5 +1,6 @@
 #include "server/client/pipeline.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "server/call/ticks.h"
@@ -10,6 +11,8 @@ namespace server {
 namespace {
 
 constexpr size_t kBatchMax = 64;
+// A batch asks for no memory. A small command takes about this much in it, and then in a run.
+constexpr size_t kBytesPerCommand = 512;
 
 // True if the command often holds the session. It ends its batch, whose rest would need a copy.
 bool MayHold(const Command* command) {
@@ -130,7 +133,8 @@ inline bool Pipeline::ReadBatch() {
   const bool trusted = IsTrusted(context_.state, session_);
   parser_.set_authenticated(trusted);
   parser_.set_bulk_bytes_max(context_.state.settings->proto_max_bulk_len);
-  const size_t size_max = trusted ? kBatchMax : 1;
+  const size_t size_max =
+      trusted ? std::min(kBatchMax, context_.owner.share_bytes() / kBytesPerCommand) : 1;
   for (size_ = 0; size_ < size_max;) {
     if (size_ == batch_.size()) batch_.emplace_back();
     PreparedCommand& prepared = batch_[size_];

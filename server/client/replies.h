@@ -47,6 +47,7 @@ class Replies {
 
   Replies(const SessionContext& context, Session& session, SessionStatus& status)
       : context_(context), session_(session), status_(status) {}
+  ~Replies() { all_forwarded_bytes_ -= forwarded_bytes_; }
 
   // For a reply that is known at once: write it, then call Finish.
   resp::Writer writer() { return {queue_.buffer(), session_.resp_version}; }
@@ -97,7 +98,11 @@ class Replies {
   size_t awaited() const { return awaited_; }
   // The size of the commands that were sent to a leader since no reply was awaited.
   size_t forwarded_bytes() const { return forwarded_bytes_; }
-  void CountForwarded(size_t bytes) { forwarded_bytes_ += bytes; }
+  size_t all_forwarded_bytes() const { return all_forwarded_bytes_; }  // Of the thread's sessions.
+  void CountForwarded(size_t bytes) {
+    forwarded_bytes_ += bytes;
+    all_forwarded_bytes_ += bytes;
+  }
   ReplyRetry& retry() { return retry_; }
   OutputQueue& queue() { return queue_; }
   const OutputQueue& queue() const { return queue_; }
@@ -120,6 +125,7 @@ class Replies {
   std::function<void()> undo_flush_;
   size_t awaited_ = 0;
   size_t forwarded_bytes_ = 0;
+  size_t& all_forwarded_bytes_ = context_.owner.forwarded_bytes();
   bool has_lost_push_ = false;
 };
 

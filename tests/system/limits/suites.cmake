@@ -59,6 +59,8 @@ loom_test(aged.tiered_store 900 ${aged} --roles tiered-store --seed 1 --case 1 8
 loom_test(aged.transactions 900 ${aged} --roles tiered-store --seed 800322029 --case 45 61 85)
 # Transactions of over 130,000 commands.
 loom_test(aged.long_transactions 900 ${aged} --roles cache --seed 244650630 --case 18 191)
+# Over four hundred long pipelines through a store's follower.
+loom_test(nightly.aged_crowd 900 ${aged} --roles store --nodes 3 --seed 382935156 --case 76 76 76)
 # Two hundred long pipelines through a follower.
 loom_test(nightly.aged_pipelines 900 ${aged} --roles tiered-store --nodes 3 --seed 569668394 --case 56 56 56)
 foreach(role cache tiered-store)
