@@ -77,24 +77,21 @@ class ProbePlan final : public Plan {
     sent_.clear();
     for (OneKeyCommand& probe : rule_.probe(command_))
       Add(probe, locks[PartitionOf(probe.key)].probes);
-    if (pops_many()) {
-      const std::vector<std::string_view> args(command_.args.begin(), command_.args.end());
-      for (auto& [partition, lock] : locks) AddReplyProbe(command_.row, args, database_, lock);
-    }
+    if (pops_many()) AddReplyProbes(locks);
     return locks;
   }
 
   Next OnLocked(ByPartition<StepReply> granted) override {
-    if (pops_many()) {
-      size_t bytes = 0;  // It pops in one partition.
-      for (const auto& [partition, reply] : granted)
-        bytes = std::max(bytes, resp::IntegerOf<size_t>(reply.replies.back()).value_or(0));
-      lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
-      if (!lack_error_.empty()) return {.error = lack_error_};
-    }
     ByPartition<std::vector<std::string>> found;
     for (auto& [partition, reply] : granted) found[partition] = std::move(reply.replies);
     Rewritten rewritten = rule_.rewrite(command_, TakeInOrder(found));
+    if (pops_many() && !rewritten.commands.empty()) {
+      const size_t key = rewritten.commands.front().key;
+      const std::string& size = found[PartitionOf(key)].at(reply_probes_[key]);
+      const size_t bytes = resp::IntegerOf<size_t>(size).value_or(0);
+      lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
+      if (!lack_error_.empty()) return {.error = lack_error_};
+    }
     found_nothing_ = rewritten.commands.empty() && rewritten.reply.empty();
     reply_ = std::move(rewritten.reply);
     if (found_nothing_) reply_ = if_empty_.reply;
@@ -148,6 +145,21 @@ class ProbePlan final : public Plan {
   }
   uint32_t PartitionOf(size_t key) const { return env_.PartitionOf(command_.key(key)); }
 
+  // Only one key will be popped, so each has a probe of its own.
+  void AddReplyProbes(ByPartition<LockRequest>& locks) {
+    const auto first_key = static_cast<ptrdiff_t>(command_.keys.front());
+    std::vector<std::string_view> args(command_.args.begin(), command_.args.end());
+    args.erase(args.begin() + first_key + 1, args.begin() + first_key + std::ssize(command_.keys));
+    args[command_.keys.front() - 1] = "1";
+    reply_probes_.clear();
+    for (size_t i = 0; i < command_.keys.size(); ++i) {
+      LockRequest& lock = locks[PartitionOf(i)];
+      args[command_.keys.front()] = command_.key(i);
+      reply_probes_.push_back(lock.probes.size());
+      AddReplyProbe(command_.row, args, database_, lock);
+    }
+  }
+
   void Add(OneKeyCommand& command, std::vector<StoredCommand>& to) {
     sent_.emplace_back(PartitionOf(command.key), to.size());
     to.push_back({database_, std::move(command.args)});
@@ -166,6 +178,7 @@ class ProbePlan final : public Plan {
   const EmptyRun if_empty_;
   const CoordinatorEnvironment& env_;
   std::vector<std::pair<uint32_t, size_t>> sent_;  // Where the reply to each command will be.
+  std::vector<size_t> reply_probes_;  // For each key, its probe's index in its partition.
   bool found_nothing_ = false;
   bool needs_replies_ = false;
   std::string reply_;

@@ -273,6 +273,9 @@ def take_across_partitions(nodes: Nodes) -> None:
             is_pop = name == "BLMPOP"
             for key in keys:
                 nodes.call(*(("RPUSH", "list") if is_pop else ("SET", key)), value)
+            if is_pop:
+                urgent: list[Command] = [("RPUSH", "a", 1), ("LMPOP", 4, "a", "b", "c", "list", "LEFT", "COUNT", 1000)]
+                expect(nodes.run(urgent)[1], [b"a", [b"1"]], "a small pop before the large list")
             reply = nodes.send(commands)[-1]
             left = nodes.call("LLEN", "list") if is_pop else nodes.call("EXISTS", *keys)
             if share > 0.1 and is_refusal(reply):
