@@ -229,15 +229,9 @@ void CheckpointSaver::End(Result result) {
   result_ = std::move(result);
 }
 
-// Each new start halves the need, so that a record that wavers cannot prolong the wait for ever.
+// The need must have halved. Otherwise a record whose size wavers could renew the wait for ever.
 bool CheckpointSaver::LacksMemoryNeedlessly() const {
   return state_.keyspace().record_memory().to_encode < lacking_bytes_ / 2;
-}
-
-void CheckpointSaver::Withdraw() {
-  if (!running()) return;
-  Abort();
-  result_.reset();
 }
 
 void CheckpointSaver::Abort() {

@@ -50,8 +50,6 @@ class CheckpointSaver {
 
   // Whether the checkpoint waits, or has failed, for the memory of a long record that is gone.
   bool LacksMemoryNeedlessly() const;
-  // Discards the running checkpoint without a result, because the caller starts another.
-  void Withdraw();
   // Discards the running checkpoint, because a truncation or snapshot has replaced its state.
   void Abort();
   // Discards the running checkpoint if it waits for an entry to commit.

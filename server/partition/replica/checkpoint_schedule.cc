@@ -44,8 +44,9 @@ void CheckpointSchedule::Tick() {
   if (state_.monotonic_ms() - decided_ms_ > kUndecidedMsMax) return saver_->AbortUncommitted();
   // With tiering, the values that are written meanwhile cannot leave the memory.
   if ((running() || failed_) && saver_->LacksMemoryNeedlessly() && CanStart()) {
-    saver_->Withdraw();
-    Start();
+    saver_->Abort();
+    is_wanted_ = true;
+    if (Start()) (void)saver_->TakeResult();  // SAVE gets the result of the new one.
   }
   if (concluding_) return ContinueConcluding();
   if (failed_) {

@@ -379,8 +379,13 @@ TEST_CASE("host: a checkpoint does not wait for the memory of a long element tha
     group.Run(waited_ms);
     REQUIRE(host.checkpoints().failed() == (waited_ms != 0));
 
+    std::vector<CheckpointSaver::Outcome> outcomes;
+    host.checkpoints().on_ended = [&](auto&, const auto& result) {
+      outcomes.push_back(result.outcome);
+    };
     REQUIRE(group.Ask({"del", "k"}) == ":1\r\n");
     group.Run(1000);
+    CHECK((outcomes == std::vector{CheckpointSaver::Outcome::kDone}));
     CHECK(host.checkpoints().newest().index == host.state().executed());
     CHECK_FALSE(host.checkpoints().failed());
   }
