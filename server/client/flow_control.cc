@@ -36,7 +36,9 @@ size_t OutputPauseBytes(const Settings& settings) {
 bool FlowControl::MayRunMore() {
   // A pipeline waits for its own replies, so nothing is refused and each client keeps advancing.
   if (state_.log_memory_full && replies_.queue().waits()) return false;
-  if (replies_.forwarded_bytes() >= kSmallBytes && !MayForwardMore()) return false;
+  if (const size_t bytes = replies_.forwarded_bytes();
+      bytes >= kSmallBytes && (bytes >= ForwardedBytesMax() || !CoverBuffers()))
+    return false;
   if (replies_.awaited() >= kSharedCallsMax && (state_.settings->tiering != TieringMode::kNo ||
                                                 (state_.clustered() && Forwards(state_, session_))))
     return false;
@@ -45,12 +47,12 @@ bool FlowControl::MayRunMore() {
 }
 
 // A store grants reservations until it is full. A crowd must not take all that just to run ahead.
-bool FlowControl::MayForwardMore() {
-  const uint64_t limit = state_.settings->process_bytes_max();
-  const bool is_crowded =
-      limit != 0 &&
-      replies_.all_forwarded_bytes() - replies_.forwarded_bytes() >= limit / 32 / state_.shards;
-  return replies_.forwarded_bytes() < kForwardedBytesMax && !is_crowded && CoverBuffers();
+size_t FlowControl::ForwardedBytesMax() const {
+  constexpr uint64_t kPartsOfLimit = 32;  // The sessions of all threads share one.
+  const size_t sessions = replies_.forwarding_sessions();
+  const uint64_t limit = sessions <= 1 ? 0 : state_.settings->process_bytes_max();
+  if (limit == 0) return kForwardedBytesMax;
+  return std::min<size_t>(limit / (kPartsOfLimit * state_.shards * sessions), kForwardedBytesMax);
 }
 
 bool FlowControl::IsTooMuchOutput(size_t queued_bytes) {

@@ -21,6 +21,8 @@ class FlowControl {
       : state_(state), counters_(counters), session_(session), status_(status), replies_(replies) {}
 
   bool MayRunMore();
+  // The session's share of the memory for commands whose replies are still to come.
+  size_t ForwardedBytesMax() const;
   // Whether that much output in the queue, and what waits for the socket, should stop commands.
   bool IsTooMuchOutput(size_t queued_bytes);
   // Whether large replies should stop a batch of commands in its middle.
@@ -47,7 +49,6 @@ class FlowControl {
   size_t output_bytes() const { return replies_.queue().size() + stalled_.size(); }
 
  private:
-  bool MayForwardMore();
   size_t InputMax();
   size_t ReplacedInputBytes() const;
   size_t QueuedBytes() const { return replies_.queue().size() - replies_.queue().source_bytes(); }

@@ -10,9 +10,10 @@
 namespace server {
 namespace {
 
+// A batch asks for no memory, so it is smaller in a crowd.
+constexpr size_t kBatchMin = 8;
 constexpr size_t kBatchMax = 64;
-// A batch asks for no memory. A small command takes about this much in it, and then in a run.
-constexpr size_t kBytesPerCommand = 512;
+constexpr size_t kSmallCommandBytes = 512;  // In a batch, and then in a run.
 
 // True if the command often holds the session. It ends its batch, whose rest would need a copy.
 bool MayHold(const Command* command) {
@@ -134,7 +135,8 @@ inline bool Pipeline::ReadBatch() {
   parser_.set_authenticated(trusted);
   parser_.set_bulk_bytes_max(context_.state.settings->proto_max_bulk_len);
   const size_t size_max =
-      trusted ? std::min(kBatchMax, context_.owner.share_bytes() / kBytesPerCommand) : 1;
+      trusted ? std::clamp(flow_.ForwardedBytesMax() / kSmallCommandBytes, kBatchMin, kBatchMax)
+              : 1;
   for (size_ = 0; size_ < size_max;) {
     if (size_ == batch_.size()) batch_.emplace_back();
     PreparedCommand& prepared = batch_[size_];

@@ -234,7 +234,7 @@ void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
 void Replies::OnFilled(bool was_awaited) {
   if (!status_.Require(was_awaited, "a command was answered twice")) return;
   if (--awaited_ == 0) {
-    all_forwarded_bytes_ -= std::exchange(forwarded_bytes_, 0);
+    SetForwarded(0);
     status_.Release(Hold::kDrain);
   }
   status_.Activate();

@@ -47,7 +47,7 @@ class Replies {
 
   Replies(const SessionContext& context, Session& session, SessionStatus& status)
       : context_(context), session_(session), status_(status) {}
-  ~Replies() { all_forwarded_bytes_ -= forwarded_bytes_; }
+  ~Replies() { SetForwarded(0); }
 
   // For a reply that is known at once: write it, then call Finish.
   resp::Writer writer() { return {queue_.buffer(), session_.resp_version}; }
@@ -98,16 +98,18 @@ class Replies {
   size_t awaited() const { return awaited_; }
   // The size of the commands that were sent to a leader since no reply was awaited.
   size_t forwarded_bytes() const { return forwarded_bytes_; }
-  size_t all_forwarded_bytes() const { return all_forwarded_bytes_; }  // Of the thread's sessions.
-  void CountForwarded(size_t bytes) {
-    forwarded_bytes_ += bytes;
-    all_forwarded_bytes_ += bytes;
-  }
+  void CountForwarded(size_t bytes) { SetForwarded(forwarded_bytes_ + bytes); }
+  size_t forwarding_sessions() const { return forwarding_sessions_; }  // On this thread.
   ReplyRetry& retry() { return retry_; }
   OutputQueue& queue() { return queue_; }
   const OutputQueue& queue() const { return queue_; }
 
  private:
+  void SetForwarded(size_t bytes) {
+    if (forwarded_bytes_ == 0 && bytes != 0) ++forwarding_sessions_;
+    if (forwarded_bytes_ != 0 && bytes == 0) --forwarding_sessions_;
+    forwarded_bytes_ = bytes;
+  }
   bool AdmitPush(size_t bytes);
   bool Inspect(const Command& command, Outcome& outcome);
   std::string_view RefusalToRelay(const Command& command, size_t bytes) const;
@@ -125,7 +127,7 @@ class Replies {
   std::function<void()> undo_flush_;
   size_t awaited_ = 0;
   size_t forwarded_bytes_ = 0;
-  size_t& all_forwarded_bytes_ = context_.owner.forwarded_bytes();
+  size_t& forwarding_sessions_ = context_.owner.forwarding_sessions();
   bool has_lost_push_ = false;
 };
 

@@ -39,8 +39,6 @@ class SessionOwner {
   virtual bool AdmitPush(uint64_t connection, size_t bytes) = 0;
   // How much a session reads from its sources for one write.
   virtual size_t write_bytes() const { return OutputSource::kPieceBytes; }
-  // The memory that each client may take even if all do so at once.
-  virtual size_t share_bytes() const { return SIZE_MAX; }
   // Reads the clock behind ShardState::monotonic_ns.
   virtual uint64_t ReadNs() = 0;
   // The owner calls RunSlice for each session that it takes from the queue.
@@ -48,14 +46,14 @@ class SessionOwner {
   SharedTexts& shared_texts() { return shared_texts_; }
   // The replies that may join those texts in the next flush, which resets it; see Replies::MayKeep.
   size_t& unflushed_bytes() { return unflushed_bytes_; }
-  // The sum of Replies::forwarded_bytes over all sessions.
-  size_t& forwarded_bytes() { return forwarded_bytes_; }
+  // Counts the sessions whose Replies::forwarded_bytes is not 0.
+  size_t& forwarding_sessions() { return forwarding_sessions_; }
 
  private:
   RunQueue run_queue_;
   SharedTexts shared_texts_;
   size_t unflushed_bytes_ = 0;
-  size_t forwarded_bytes_ = 0;
+  size_t forwarding_sessions_ = 0;
 };
 
 struct SessionContext {

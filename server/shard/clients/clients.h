@@ -92,9 +92,6 @@ class Clients final : public SessionOwner, public ClientsApi {
     return backlog_.Admit(connection, bytes);
   }
   size_t write_bytes() const override;
-  size_t share_bytes() const override {
-    return socket_share_bytes_ == 0 ? SIZE_MAX : socket_share_bytes_;
-  }
   size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
     Connection* found = connections_.Find(connection);
     return found != nullptr ? found->SendNow(parts) : 0;
