@@ -128,6 +128,11 @@ void Forwarder::NoteTerm(const Call& call) {
   oldest = std::min(oldest, call.term);
 }
 
+bool Forwarder::MovesReply(uint32_t partition, const CallHeader& header) {
+  const Call* call = Find(partition, header.id);
+  return call != nullptr && (call->command.call->transaction || call->command.call->has_script());
+}
+
 void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome outcome) {
   Call* call = header.sender == sender_ ? Find(partition, header.id) : nullptr;
   if (call == nullptr) return;

@@ -72,6 +72,8 @@ class Forwarder {
   // there will be no receipts.
   void Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                uint64_t timeout_ms, raft::Term term = 0);
+  // Whether the reply goes to its client without a copy, as that of a transaction or script does.
+  bool MovesReply(uint32_t partition, const CallHeader& header);
   void OnReply(uint32_t partition, const CallHeader& header, Outcome outcome);
   void OnReceipts(uint32_t partition, CommittedReceipts committed);
   void OnLinkBroken(raft::NodeId node);

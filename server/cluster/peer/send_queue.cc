@@ -6,7 +6,6 @@
 
 #include "base/large_string.h"
 #include "server/cluster/forwarding/forwarder.h"
-#include "server/cluster/peer_frame.h"
 
 namespace server {
 namespace {
@@ -16,19 +15,20 @@ bool IsReply(PeerFrame kind) {
   return kind == PeerFrame::kCallReply || kind == PeerFrame::kBatchResults;
 }
 
-size_t UnaskedBytesOf(PeerFrame kind, base::BudgetRef memory) {
-  constexpr size_t kMost = 16 << 20;
-  return kind == PeerFrame::kCallReply ? std::min(kMost, memory.limit_bytes() / 16) : kMost;
-}
-
 // The memory that a frame of that size needs beside itself. Most frames are copied when they are
-// decoded. A call's reply only moves, but must leave room for another one that does not ask.
+// decoded. For a call's reply, CallSender decides that. It must leave room for one that does not
+// ask.
 size_t SpareBytesFor(PeerFrame kind, size_t size, base::BudgetRef memory) {
   if (kind != PeerFrame::kCallReply || memory.counts_addresses()) return size;
   return std::max(base::BytesToMove(size), UnaskedBytesOf(kind, memory));
 }
 
 }  // namespace
+
+size_t UnaskedBytesOf(PeerFrame kind, base::BudgetRef memory) {
+  constexpr size_t kMost = 16 << 20;
+  return kind == PeerFrame::kCallReply ? std::min(kMost, memory.limit_bytes() / 16) : kMost;
+}
 
 base::Rope& SendQueue::BeginBulk(const raft::FrameHeader& header) {
   if (open_.size() >= kChunkBytes * 3 / 4) {
@@ -116,8 +116,8 @@ bool PartJoiner::AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const {
   const size_t size = payload_.size() + more_bytes;
   if (payload_.empty() || drops_ || !IsReply(kind) || size <= UnaskedBytesOf(kind, memory))
     return false;
-  return base::Reservation(memory, base::MemoryUse::kReplica)
-             .GrowOrWait(more_bytes + SpareBytesFor(kind, size, memory)) == base::Grant::kLater;
+  return base::Reservation(memory, base::MemoryUse::kReplica).GrowOrWait(more_bytes + size) ==
+         base::Grant::kLater;
 }
 
 std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part,

@@ -14,6 +14,7 @@
 #include "base/memory_budget.h"
 #include "base/rope.h"
 #include "raft/frame.h"
+#include "server/cluster/peer_frame.h"
 
 namespace server {
 
@@ -65,6 +66,9 @@ class SendQueue {
   size_t own_frame_begin_ = 0;  // The same in open_.own().
 };
 
+// The size up to which a received frame asks for no memory.
+size_t UnaskedBytesOf(PeerFrame kind, base::BudgetRef memory);
+
 // Reassembles frames from their parts. Each connection has one.
 class PartJoiner {
  public:
@@ -80,7 +84,7 @@ class PartJoiner {
   // memory. A cache makes room while it is asked.
   bool AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const;
   std::string& joined() { return joined_; }  // The payload of the frame that Add has returned.
-  void Release() { std::string().swap(joined_); }
+  void Release() { std::string().swap(joined_); }  // Frees it.
   bool empty() const { return payload_.empty() && !drops_; }
   bool bad() const { return bad_; }
 

@@ -8,6 +8,7 @@
 #include "base/system_random.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/forwarding/call_codec.h"
+#include "server/cluster/peer/send_queue.h"
 #include "server/partition/execution/errors.h"
 
 namespace server {
@@ -114,7 +115,13 @@ void CallSender::ShareScript(std::optional<std::string_view> source, std::functi
 
 void CallSender::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
   if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
-  // PartJoiner leaves only the header of a reply that finds no memory.
+  const base::BudgetRef memory = loop_.state().memory;
+  if (reply.size() > base::kUnreservedBytes &&
+      reply.size() > UnaskedBytesOf(PeerFrame::kCallReply, memory) &&
+      !forwarder_.MovesReply(partition, header) &&
+      !base::MayAllocate(memory, base::MemoryUse::kReplica, reply.size()))
+    reply.clear();
+  // PartJoiner also leaves only the header of a reply that finds no memory.
   Outcome outcome = reply.empty() ? Outcome::Of(Outcome::Status::kReplied, kReplyTooLargeError)
                                   : DecodeOutcome(std::move(reply));
   // The leader may have flushed its scripts.
