@@ -65,21 +65,21 @@ void Scan(Call& call) {
 
 void RandomKey(Call& call) {
   call.ReadsWholeKeyspace();
-  // If nearly all keys are expired, return an expired one, as Redis does.
   constexpr int kTries = 100;
-  const auto is_visible = [&call](const storage::ItemHead& item) {
-    return !item.hidden() && !call.keyspace().IsForeign(item.key());
-  };
   for (int i = 0; i < kTries; ++i) {
     const storage::ItemHead* item = call.db().Random(call.Random());
     if (item == nullptr) break;
-    if (!call.IsExpired(*item) || (i + 1 == kTries && is_visible(*item)))
-      return call.reply.Bulk(item->key());
+    if (!call.IsExpired(*item)) return call.reply.Bulk(item->key());
   }
+  // Nearly all keys are hidden or expired. After so many expired ones, it returns one of them, as a
+  // replica of Redis does.
+  constexpr size_t kExpiredKeysMax = 10'000;
+  size_t expired_keys = 0;
   const storage::ItemHead* any = nullptr;
   for (uint64_t cursor = 0; any == nullptr && call.db().Visible().keys > 0;) {
     cursor = call.db().Scan(cursor, kTries, [&](const storage::ItemHead& item) {
-      if (is_visible(item)) any = &item;
+      if (item.hidden() || call.keyspace().IsForeign(item.key())) return;
+      if (!call.IsExpired(item) || ++expired_keys == kExpiredKeysMax) any = &item;
     });
     if (cursor == 0) break;
   }

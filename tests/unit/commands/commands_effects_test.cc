@@ -171,6 +171,15 @@ TEST_CASE("commands: what changes nothing is not logged") {
   }
 }
 
+TEST_CASE("commands: RANDOMKEY passes over keys that have expired") {
+  Replica leader(1);
+  for (int i = 0; i < 2000; ++i) leader.Lead({"set", std::to_string(i), "v", "px", "10"});
+  leader.now_ms += 20;
+  CHECK(leader.Lead({"randomkey"}) == "$-1\r\n");
+  leader.Lead({"set", "k", "v"});
+  CHECK(leader.Lead({"randomkey"}) == "$1\r\nk\r\n");
+}
+
 TEST_CASE("commands: an expired key is deleted and logged by the leader, hidden by a follower") {
   Replica leader(1);
   leader.Lead({"SET", "k", "v", "PX", "100"});
