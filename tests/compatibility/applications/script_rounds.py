@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import sys
 import threading
 import time
 import zlib
@@ -55,8 +56,11 @@ def limited_cache() -> rounds.Round:
 
 def post_model() -> type:
     import django
+    from django.apps import AppConfig
     from django.conf import settings
-    settings.configure(INSTALLED_APPS=["cacheops"], CACHEOPS_REDIS=f"redis://127.0.0.1:{PORTS[0]}",
+    # A repeated save reads its post from the cache, and unpickling needs the post's application.
+    blog = AppConfig("blog", sys.modules[__name__])
+    settings.configure(INSTALLED_APPS=["cacheops", blog], CACHEOPS_REDIS=f"redis://127.0.0.1:{PORTS[0]}",
                        CACHEOPS={"blog.*": {"ops": "all", "timeout": 3600}},
                        DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}})
     django.setup()
