@@ -47,9 +47,15 @@ class Sessions:
                 steps = [step for step in steps if step.words[0].lower() != "swapdb"]
             if any(name_of(step.words) == "script|debug" for step in steps):  # Its debugger garbles the replies.
                 steps = [step for step in steps if not step.words[0].lower().startswith("eval")]
+            steps = [step for step in steps if not self.enters_filler(step.words)]
             found = self.difference(steps)
             if found:
                 self.findings.add(found, steps, self.difference, f"a session in RESP{self.protocol}")
+
+    def enters_filler(self, words: list[str]) -> bool:
+        """The filler differs between the servers, and must stay."""
+        return words[0].lower() in ("select", "swapdb") and any(
+            self.pair.is_filler(int(word)) for word in words[1:] if word.isascii() and word.isdigit())
 
     def call(self):
         if self.patterns and self.random.random() < 0.6:
