@@ -86,9 +86,7 @@ class ProbePlan final : public Plan {
     for (auto& [partition, reply] : granted) found[partition] = std::move(reply.replies);
     Rewritten rewritten = rule_.rewrite(command_, TakeInOrder(found));
     if (pops_many() && !rewritten.commands.empty()) {
-      const size_t key = rewritten.commands.front().key;
-      const std::string& size = found[PartitionOf(key)].at(reply_probes_[key]);
-      const size_t bytes = resp::IntegerOf<size_t>(size).value_or(0);
+      const size_t bytes = ReplyBytesOf(rewritten.commands.front().key, found);
       lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
       if (!lack_error_.empty()) return {.error = lack_error_};
     }
@@ -158,6 +156,17 @@ class ProbePlan final : public Plan {
       reply_probes_.push_back(lock.probes.size());
       AddReplyProbe(command_.row, args, database_, lock);
     }
+  }
+
+  // A participant answers 0 behind a huge size, which may be that of an earlier, expired key.
+  size_t ReplyBytesOf(size_t key, ByPartition<std::vector<std::string>>& found) const {
+    const std::vector<std::string>& replies = found[PartitionOf(key)];
+    size_t bytes = 0;
+    for (size_t i = 0; i <= key; ++i) {
+      if (PartitionOf(i) != PartitionOf(key)) continue;
+      bytes = std::max(bytes, resp::IntegerOf<size_t>(replies.at(reply_probes_[i])).value_or(0));
+    }
+    return bytes;
   }
 
   void Add(OneKeyCommand& command, std::vector<StoredCommand>& to) {
