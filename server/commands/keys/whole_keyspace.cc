@@ -78,7 +78,7 @@ void RandomKey(Call& call) {
   const storage::ItemHead* any = nullptr;
   for (uint64_t cursor = 0; any == nullptr && call.db().Visible().keys > 0;) {
     cursor = call.db().Scan(cursor, kTries, [&](const storage::ItemHead& item) {
-      if (item.hidden() || call.keyspace().IsForeign(item.key())) return;
+      if (any != nullptr || item.hidden() || call.keyspace().IsForeign(item.key())) return;
       if (!call.IsExpired(item) || ++expired_keys == kExpiredKeysMax) any = &item;
     });
     if (cursor == 0) break;
