@@ -37,7 +37,7 @@ bool FlowControl::MayRunMore() {
   // A pipeline waits for its own replies, so nothing is refused and each client keeps advancing.
   if (state_.log_memory_full && replies_.queue().waits()) return false;
   if (const size_t bytes = replies_.forwarded_bytes();
-      bytes >= kSmallBytes && (bytes >= ForwardedBytesMax() || !CoverBuffers()))
+      bytes >= Replies::kLittleForwardedBytes && (bytes >= ForwardedBytesMax() || !CoverBuffers()))
     return false;
   if (replies_.awaited() >= kSharedCallsMax && (state_.settings->tiering != TieringMode::kNo ||
                                                 (state_.clustered() && Forwards(state_, session_))))

@@ -52,7 +52,7 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
     for (size_t i = size_; i-- > done;)
       postponed_.emplace_back(batch_[i].parsed.args.begin(), batch_[i].parsed.args.end());
   }
-  if (size_ == kBatchMax) context_.owner.OnProgress();
+  if (size_ >= kBatchMin && size_ == size_max_) context_.owner.OnProgress();
   if (has_postponed()) return true;
   if (has_large_input_ || parser_.has_partial()) [[unlikely]]
     more = ContinueLargeInput(more);
@@ -134,10 +134,10 @@ inline bool Pipeline::ReadBatch() {
   const bool trusted = IsTrusted(context_.state, session_);
   parser_.set_authenticated(trusted);
   parser_.set_bulk_bytes_max(context_.state.settings->proto_max_bulk_len);
-  const size_t size_max =
-      trusted ? std::clamp(flow_.ForwardedBytesMax() / kSmallCommandBytes, kBatchMin, kBatchMax)
-              : 1;
-  for (size_ = 0; size_ < size_max;) {
+  size_max_ = trusted
+                  ? std::clamp(flow_.ForwardedBytesMax() / kSmallCommandBytes, kBatchMin, kBatchMax)
+                  : 1;
+  for (size_ = 0; size_ < size_max_;) {
     if (size_ == batch_.size()) batch_.emplace_back();
     PreparedCommand& prepared = batch_[size_];
     if (parser_.Next(prepared.parsed) != resp::Parser::Outcome::kCommand) return false;

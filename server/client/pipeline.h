@@ -73,6 +73,7 @@ class Pipeline {
   resp::Parser parser_;
   std::vector<PreparedCommand> batch_;  // Reused; the first `size_` are valid.
   size_t size_ = 0;
+  size_t size_max_ = 0;
   // The rest of a batch in which a command had to wait, with the next command last.
   std::vector<std::vector<std::string>> postponed_;
   // Input that the parser gets piece by piece, so that each large request in it asks for memory.

@@ -44,6 +44,7 @@ struct RequestId {
 class Replies {
  public:
   using Answer = std::function<void(std::string reply)>;
+  static constexpr size_t kLittleForwardedBytes = 16 << 10;  // Each session may have that much.
 
   Replies(const SessionContext& context, Session& session, SessionStatus& status)
       : context_(context), session_(session), status_(status) {}
@@ -106,8 +107,8 @@ class Replies {
 
  private:
   void SetForwarded(size_t bytes) {
-    if (forwarded_bytes_ == 0 && bytes != 0) ++forwarding_sessions_;
-    if (forwarded_bytes_ != 0 && bytes == 0) --forwarding_sessions_;
+    if (forwarded_bytes_ >= kLittleForwardedBytes) --forwarding_sessions_;
+    if (bytes >= kLittleForwardedBytes) ++forwarding_sessions_;
     forwarded_bytes_ = bytes;
   }
   bool AdmitPush(size_t bytes);

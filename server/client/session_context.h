@@ -46,7 +46,7 @@ class SessionOwner {
   SharedTexts& shared_texts() { return shared_texts_; }
   // The replies that may join those texts in the next flush, which resets it; see Replies::MayKeep.
   size_t& unflushed_bytes() { return unflushed_bytes_; }
-  // Counts the sessions whose Replies::forwarded_bytes is not 0.
+  // Counts the sessions that have reached Replies::kLittleForwardedBytes.
   size_t& forwarding_sessions() { return forwarding_sessions_; }
 
  private:
