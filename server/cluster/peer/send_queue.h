@@ -80,8 +80,8 @@ class PartJoiner {
   // call or of its reply is returned, and other frames are lost.
   std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part,
                                               base::BudgetRef memory);
-  // Whether a reply is being joined that `more_bytes` would cause to be lost, unless it waits for
-  // memory. A cache makes room while it is asked.
+  // Whether a reply is being joined that has no room yet for `more_bytes` and a copy, and so
+  // may be lost. A cache makes room while it is asked.
   bool AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const;
   std::string& joined() { return joined_; }  // The payload of the frame that Add has returned.
   void Release() { std::string().swap(joined_); }  // Frees it.
