@@ -239,7 +239,7 @@ void OutputQueue::Consume(size_t size) {
     bytes_.clear();
     if (bytes_.capacity() > kKeptCapacity) bytes_.shrink_to_fit();
     head_ = ready_ = closed_ = 0;
-  } else if ((frees || head_ >= kSentBytesMax) && head_ >= bytes_.size() / 2) {
+  } else if ((head_ == ready_ || head_ >= kSentBytesMax) && head_ >= bytes_.size() / 2) {
     bytes_.erase(0, head_);  // Each byte moves once.
     if (frees) bytes_.shrink_to_fit();
     ready_ -= head_;

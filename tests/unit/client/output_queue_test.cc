@@ -164,6 +164,20 @@ TEST_CASE_FIXTURE(QueueFixture,
   CHECK(queue.TakeBlocked() == nullptr);
 }
 
+TEST_CASE_FIXTURE(QueueFixture, "output: sent parts of a reply do not stay before a later one") {
+  const uint64_t reservation = queue.Reserve();
+  queue.Push("+LATER\r\n");
+  const std::string part(3000, 'x');
+  for (int i = 0; i < 15; ++i) {
+    queue.FillPart(reservation, part);
+    REQUIRE(queue.Ready() == part);
+    queue.Consume(part.size());
+  }
+  CHECK(queue.buffer().capacity() < 3 * part.size());
+  REQUIRE(queue.Fill(reservation, "end"));
+  CHECK(queue.Ready() == "end+LATER\r\n");
+}
+
 TEST_CASE_FIXTURE(QueueFixture, "output: a failed reply is nothing to wait for") {
   Reply("a", 5);
   queue.Fail({&partition, 4, "-E\r\n"});
