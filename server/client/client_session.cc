@@ -108,8 +108,12 @@ void ClientSession::RunCommands(bool has_slice) {
 void ClientSession::ContinueSequencer() {
   Sequencer& sequencer = dispatcher_.keys().sequencer();
   if (sequencer.idle() || context_.state.busy_with) return;
+  // A crowd's small replies ask for no memory, and may exhaust it. But a client with a backlog may
+  // not read before it has sent everything.
+  const bool must_read_first = sending() && !backlog_ && context_.owner.is_memory_critical();
   // The replies behind a run do not count, because they cannot leave before it is complete.
-  const bool output_is_full = flow_.IsTooMuchOutput(replies_.queue().Ready().size());
+  const bool output_is_full =
+      flow_.IsTooMuchOutput(replies_.queue().Ready().size()) || must_read_first;
   running_ = true;  // It may start a long script, during which this client must not be served.
   sequencer.Continue(output_is_full);
   running_ = false;
@@ -239,6 +243,8 @@ void ClientSession::OnSecond(size_t unacknowledged) {
   pipeline_.OnSecond(is_idle);
   replies_.retry().Release();
   if (is_idle) replies_.queue().Trim();
+  if (sending() && !dispatcher_.keys().sequencer().idle())
+    status_.Activate();  // Memory may be free.
   const std::string_view broken = BrokenInvariant();
   const size_t acknowledged = sending() ? static_cast<size_t>(info.sent_bytes) - unacknowledged : 0;
   if (status_.Require(broken.empty(), broken)) flow_.OnSecond(acknowledged, backlog_);

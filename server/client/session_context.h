@@ -39,6 +39,7 @@ class SessionOwner {
   virtual bool AdmitPush(uint64_t connection, size_t bytes) = 0;
   // How much a session reads from its sources for one write.
   virtual size_t write_bytes() const { return OutputSource::kPieceBytes; }
+  virtual bool is_memory_critical() const { return false; }
   // Reads the clock behind ShardState::monotonic_ns.
   virtual uint64_t ReadNs() = 0;
   // The owner calls RunSlice for each session that it takes from the queue.

@@ -23,7 +23,7 @@ loom_part(tiered_suites 40 "tiered_(aggregations|answers|crash.*|databases|famil
 loom_part(tiered_week 45 "tiered_week_.*")
 
 loom_part(memory 35 memory full_store)
-loom_part(containers 35 "buffers_.*" "making_room_.*" long_elements small_containers "aged_(pipelines|crowd)")
+loom_part(containers 35 "buffers_.*" "making_room_.*" long_elements small_containers "aged_(pipelines|crowd|readers)")
 loom_part(large_values 30 large_values)
 loom_part(huge_value 25 huge_value)
 foreach(profile cache store)

@@ -105,6 +105,10 @@ size_t Clients::write_bytes() const {
   return std::clamp(socket_share_bytes_ / 2, OutputSource::kPieceBytes, kMost);
 }
 
+bool Clients::is_memory_critical() const {
+  return loop_.shared().memory.pressure >= MemoryPressure::kCritical;
+}
+
 ClientSession* Clients::Find(uint64_t connection) const {
   Connection* found = connections_.Find(connection);
   return found != nullptr ? &found->session() : nullptr;
@@ -232,7 +236,7 @@ void Clients::LimitMemory() {
 
 void Clients::ReleaseThrottled() {
   size_t released_bytes = 0;
-  const bool is_critical = loop_.shared().memory.pressure >= MemoryPressure::kCritical;
+  const bool is_critical = is_memory_critical();
   while (!throttled_.empty()) {
     Connection* connection = connections_.Find(throttled_.front());
     throttled_.pop_front();

@@ -92,6 +92,7 @@ class Clients final : public SessionOwner, public ClientsApi {
     return backlog_.Admit(connection, bytes);
   }
   size_t write_bytes() const override;
+  bool is_memory_critical() const override;
   size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
     Connection* found = connections_.Find(connection);
     return found != nullptr ? found->SendNow(parts) : 0;
