@@ -60,11 +60,11 @@ loom_test(aged.transactions 900 ${aged} --roles tiered-store --seed 800322029 --
 # Transactions of over 130,000 commands.
 loom_test(aged.long_transactions 900 ${aged} --roles cache --seed 244650630 --case 18 191)
 # Over four hundred long pipelines through a store's follower.
-loom_test(nightly.aged_crowd 900 ${aged} --roles store --nodes 3 --seed 382935156 --case 76 76 76)
+loom_test(nightly.aged_crowd 900 ${aged} --roles store --nodes 3 --follower --seed 382935156 --case 76 76 76)
 # Over nine hundred short pipelines of reads, whose clients read late.
-loom_test(nightly.aged_readers 900 ${aged} --roles store --nodes 3 --seed 255543720 --case 6 6 6)
+loom_test(nightly.aged_readers 900 ${aged} --roles store --nodes 3 --follower --seed 255543720 --case 6 6 6)
 # Two hundred long pipelines through a follower.
-loom_test(nightly.aged_pipelines 900 ${aged} --roles tiered-store --nodes 3 --seed 569668394 --case 56 56 56)
+loom_test(nightly.aged_pipelines 900 ${aged} --roles tiered-store --nodes 3 --follower --seed 569668394 --case 56 56 56)
 foreach(role cache tiered-store)
   string(REPLACE - _ name nightly.compressed_aged_${role})
   loom_test(${name} 3600 env LOOM_COMPRESSION=force ${aged_diff} ${role} --rounds 100)

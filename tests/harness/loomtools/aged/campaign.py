@@ -36,8 +36,9 @@ class Campaign:
     def report(self, what: object) -> None:
         self.counts["faults"] += 1
         options = self.options
+        follower = " --follower" if options.follower else ""
         print(f"FAULT {self.doing}: {' '.join(str(what).split())[:400]} [--roles {self.role} --nodes {options.nodes}"
-              f" --limit-mb {options.limit_mb} --seed {options.seed} {self.replay}]", flush=True)
+              f"{follower} --limit-mb {options.limit_mb} --seed {options.seed} {self.replay}]", flush=True)
 
     def run(self) -> None:
         """Ends early if a deployment fails before its first case."""
@@ -80,7 +81,8 @@ class Campaign:
         work, began, timeout = self.draw(number), time.monotonic(), self.options.timeout
         self.doing, self.replay = str(work), f"--case {number}"
         self.counts["cases"] += 1
-        port, note = fleet.ports[number % len(fleet.ports)], ""
+        nodes = fleet.replicas() if self.options.follower else fleet.servers
+        port, note = nodes[number % len(nodes)].port, ""
         self.redis.servers[0].call("FLUSHDB")
         self.redis.top_up()
         fleet.top_up()
