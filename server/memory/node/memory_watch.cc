@@ -77,7 +77,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
   const uint64_t charge = container.ChargeAgainst(limit);
   uint64_t resident = ResidentBytes() + charge;
   ReadAllocatorIfStale(now_ms, resident, data);
-  if (resident > ProcessBudget::TargetOf(limit) && allocator_.dirty > limit / 128) {
+  if (ProcessBudget::NeedsPurge(limit, resident, allocator_.dirty)) {
     PurgeAllocator();
     allocator_.dirty = 0;
     resident = ResidentBytes() + charge;

@@ -15,6 +15,12 @@ MemoryPressure ProcessBudget::PressureOf(uint64_t limit, uint64_t resident) {
   return resident > target - step ? MemoryPressure::kNear : MemoryPressure::kNone;
 }
 
+// After a dip, the budget rises only into the room below the target. Free pages must not hide most
+// of that room, or a store would refuse writes until the allocator returns them.
+bool ProcessBudget::NeedsPurge(uint64_t limit, uint64_t resident, uint64_t free_bytes) {
+  return free_bytes > limit / 128 && resident + free_bytes > TargetOf(limit);
+}
+
 uint64_t ProcessBudget::OverdraftOf(uint64_t limit, uint64_t available) {
   return std::min(Excess(available, limit) / 2, limit / 16);
 }

@@ -52,6 +52,8 @@ class ProcessBudget {
   // How far a store may pass its limit while it runs large work.
   static uint64_t OverdraftOf(uint64_t limit, uint64_t available);
   static MemoryPressure PressureOf(uint64_t limit, uint64_t resident);
+  // Whether `free_bytes` of resident pages should return to the system before the next sample.
+  static bool NeedsPurge(uint64_t limit, uint64_t resident, uint64_t free_bytes);
 
   // The memory that should be at the target. Some temporary memory lives above it, and evicts
   // nothing.

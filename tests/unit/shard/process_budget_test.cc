@@ -51,6 +51,23 @@ TEST_CASE("process budget: keys get what the rest of the process leaves, and get
   CHECK(process.bytes == 450 * kMb);
 }
 
+TEST_CASE("process budget: the pages of a freed buffer leave a store most of its room") {
+  for (uint64_t buffer = 10 * kMb; buffer <= 100 * kMb; buffer += 10 * kMb) {
+    CAPTURE(buffer);
+    ModelProcess process;
+    process.sample.data = 350 * kMb;
+    process.other += buffer;
+    process.closes = 0;
+    process.evicts = false;
+    process.Run(1);
+    process.other -= buffer;
+    if (!ProcessBudget::NeedsPurge(process.sample.limit, process.sample.resident, buffer))
+      process.sample.waste = buffer;
+    process.Run(1);
+    CHECK(process.bytes >= 400 * kMb);
+  }
+}
+
 TEST_CASE("process budget: the holes that eviction leaves do not evict the rest") {
   ModelProcess process;
   process.Run(1);
