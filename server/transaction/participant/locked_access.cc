@@ -21,6 +21,7 @@
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/key_prefetcher.h"
 #include "server/partition/execution/split_move.h"
+#include "server/transaction/participant/taken_values.h"
 #include "server/transaction/participant/trial_runner.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/value_codec.h"
@@ -237,8 +238,8 @@ class Prober {
       const bool fits = Read(*command, args, database, discarded_, partition_.options().memory);
       return fits ? discarded_.size() : wanted_bytes_;
     }
-    // A write cannot be tried out. It returns one element of a collection, or one for each argument
-    // or as many as its last argument says.
+    // A write returns one element of a collection, or one for each argument, or as many as its last
+    // argument says.
     const bool ends_with_timeout = command->Has(kBlocking) && command->keys.count_at == 0;
     const bool takes_one = command->arity > 0 || ends_with_timeout ||
                            args.size() == static_cast<size_t>(-command->arity);
@@ -248,10 +249,8 @@ class Prober {
     size_t bytes = 0;
     (void)ForEachKey(*command, args, [&](std::string_view key) {
       const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key));
-      if (item == nullptr) return;
-      const bool is_string = item->type() == storage::Type::kString;
-      const size_t count = is_string ? 1 : std::max<size_t>(item->value_size(), 1);
-      bytes += item->memory_bytes() / count * std::min(count, taken);
+      if (item == nullptr || (item->expires() && item->expire_at_ms() <= now_ms_)) return;
+      bytes += taken_.Add(*item, taken);
     });
     return bytes;
   }
@@ -270,6 +269,7 @@ class Prober {
   std::map<std::string_view, size_t>
       copied_;  // What earlier commands such as RENAME may put there.
   std::unordered_set<const storage::ItemHead*> cold_;
+  TakenValues taken_;
   size_t reply_bytes_ = 0;
   size_t page_bytes_ = 0;
   size_t wanted_bytes_ = 0;  // Of the last read, if its reply has overflowed.

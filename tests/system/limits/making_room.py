@@ -3,6 +3,7 @@
 import argparse
 import concurrent.futures
 import functools
+import itertools
 import pathlib
 import random
 import shutil
@@ -286,6 +287,29 @@ def take_across_partitions(nodes: Nodes) -> None:
                 expect((taken == [value] * len(keys), left), (True, 0), f"the result of {name} of {share}")
 
 
+def take_a_large_end(nodes: Nodes, is_list: bool) -> None:
+    """The elements that a pop takes across partitions are far larger than the average one."""
+    size, count = 200_000, nodes.bytes // 6 // 200_000
+    large = ([b"%0*d" % (size, number)] for number in range(count))
+    small = ([b"%d" % (first + number) for number in range(5000)] for first in range(0, 50_000, 5000))
+    for score, elements in enumerate(itertools.chain(large, small)):
+        if is_list:
+            nodes.call("LPUSH", "queue", *elements)
+        else:
+            nodes.call("ZADD", "queue", *(word for element in elements for word in (score, element)))
+    nodes.fill_store("full")
+    pop, length = ("RPOP", "LLEN") if is_list else ("ZPOPMIN", "ZCARD")
+    pop_any = ("LMPOP" if is_list else "ZMPOP", 4, "a", "b", "c", "queue", "RIGHT" if is_list else "MIN")
+    forms: list[list[Command]] = [[(*pop_any, "COUNT", count)],
+                                  [("MULTI",), ("DEL", "a", "b", "c"), *[(pop, "queue")] * count, ("EXEC",)]]
+    for commands in forms:
+        before = nodes.call(length, "queue")
+        reply = nodes.send(commands)[-1]
+        expect(is_refusal(reply) or isinstance(reply, list), True, f"{commands[0][0]} gives {str(reply)[:80]}")
+        expect(before - nodes.call(length, "queue"), 0 if is_refusal(reply) else count, "the elements that have left")
+    expect(len(nodes.call(*pop_any)[1]), 1, "a pop of one element")
+
+
 def keep_order_while_waiting(nodes: Nodes) -> None:
     large = ("SETRANGE", "large", nodes.bytes // 12, "x")
     nodes.fill()
@@ -521,6 +545,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "single_reply": (reply_once, STORE),
     "forwarded_reply": (reply_through_a_follower, STORE),
     "take_across": (take_across_partitions, STORE),
+    "list_end": (functools.partial(take_a_large_end, is_list=True), STORE),
+    "zset_end": (functools.partial(take_a_large_end, is_list=False), STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
     "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),
