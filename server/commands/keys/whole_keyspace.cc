@@ -79,11 +79,14 @@ void RandomKey(Call& call) {
   for (uint64_t cursor = 0; any == nullptr && call.db().Visible().keys > 0;) {
     cursor = call.db().Scan(cursor, kTries, [&](const storage::ItemHead& item) {
       if (any != nullptr || item.hidden() || call.keyspace().IsForeign(item.key())) return;
-      if (!call.IsExpired(item) || ++expired_keys == kExpiredKeysMax) any = &item;
+      const bool has_expired = call.IsExpired(item);
+      expired_keys += has_expired ? 1 : 0;
+      if (!has_expired || expired_keys == kExpiredKeysMax) any = &item;
     });
     if (cursor == 0) break;
   }
-  any != nullptr ? call.reply.Bulk(any->key()) : call.reply.Null();
+  if (any == nullptr) return call.reply.Null();
+  call.reply.Bulk(any->key());
 }
 
 void FlushDb(Call& call) {
