@@ -14,11 +14,11 @@ namespace base {
 
 // Up to this size, a copy costs less than to return pages and fault them in again.
 inline constexpr size_t kCopiedStringBytesMax = 4 << 20;
-inline constexpr size_t kMovedPieceBytes = 512 << 10;
+inline constexpr size_t kMovedStepBytes = 512 << 10;
 
 // The resident memory that moving a text of that size takes beside it.
 constexpr size_t BytesToMove(size_t size) {
-  return size <= kCopiedStringBytesMax ? size : kMovedPieceBytes;
+  return size <= kCopiedStringBytesMax ? size : kMovedStepBytes;
 }
 
 // Appends the bytes to a text that has the capacity for them. Their old contents are lost.
@@ -27,10 +27,10 @@ inline void MoveBytes(std::span<char> bytes, std::string& text) {
   if (bytes.size() > kCopiedStringBytesMax) {
     const size_t before_page = -reinterpret_cast<uintptr_t>(bytes.data()) % kPageBytesMax;
     text.append(bytes.data(), before_page);
-    for (bytes = bytes.subspan(before_page); bytes.size() >= kMovedPieceBytes;
-         bytes = bytes.subspan(kMovedPieceBytes)) {
-      text.append(bytes.data(), kMovedPieceBytes);
-      (void)madvise(bytes.data(), kMovedPieceBytes, MADV_DONTNEED);
+    for (bytes = bytes.subspan(before_page); bytes.size() >= kMovedStepBytes;
+         bytes = bytes.subspan(kMovedStepBytes)) {
+      text.append(bytes.data(), kMovedStepBytes);
+      (void)madvise(bytes.data(), kMovedStepBytes, MADV_DONTNEED);
     }
   }
   text.append(bytes.data(), bytes.size());

@@ -76,7 +76,7 @@ class Pipeline {
   size_t size_max_ = 0;
   // The rest of a batch in which a command had to wait, with the next command last.
   std::vector<std::vector<std::string>> postponed_;
-  // Input that the parser gets piece by piece, so that each large request in it asks for memory.
+  // Input that the parser gets in small parts, so that each large request in it asks for memory.
   std::list<std::string> later_;
   size_t later_bytes_ = 0;
   RequestMemory memory_{context_.state};

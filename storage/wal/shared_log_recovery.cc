@@ -466,7 +466,7 @@ RecoveredLog Recovery::Finish() {
     out_.partitions.emplace(partition, std::move(log));
   }
   // The batch that proved durability may be torn, and then this start wipes it. Future batches must
-  // repeat the proof, or the next start would mistake the damage for a torn write.
+  // repeat its claim, or the next start would mistake the damage for a torn write.
   out_.last_batch = std::max(out_.last_batch, known_durable_);
   out_.undecided_offset = undecided_.empty() ? out_.end_offset : undecided_.front().second;
   for (Segment& segment : segments_) {

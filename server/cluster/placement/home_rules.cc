@@ -144,7 +144,7 @@ class Regrouping {
 
   // Moves as many keys between the home partition and `other` as the target can hold.
   std::optional<discovery::SlotMove> MoveWith(uint32_t other, bool leaves) {
-    constexpr uint32_t kPiecesMax = 256;  // Each piece walks the whole source.
+    constexpr uint32_t kMovesMax = 256;  // Each move walks the whole source.
     const uint32_t from = leaves ? home_ : other;
     const uint32_t to = leaves ? other : home_;
     uint64_t free_bytes = FreeBytesOf(to);
@@ -159,7 +159,7 @@ class Regrouping {
       const uint64_t slot_bytes = size->bytes / std::max(holding, 1U) + 1;
       const auto count =
           static_cast<uint32_t>(std::min<uint64_t>(offered.size(), free_bytes / slot_bytes));
-      if (count * kPiecesMax < offered.size() ||
+      if (count * kMovesMax < offered.size() ||
           (!offered.empty() && size->largest / 7 * 4 > free_bytes)) {
         NoteLack(to);
         continue;

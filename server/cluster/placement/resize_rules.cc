@@ -138,7 +138,7 @@ class RoomLedger {
   // A slot that does not fit stays, and others move in its place.
   discovery::SlotSet Reserve(const discovery::SlotMove& offered, uint32_t count) {
     // Each move walks the whole source, so many small ones would cost too much.
-    constexpr uint32_t kPiecesMax = 64;
+    constexpr uint32_t kMovesMax = 64;
     const Registry& next = round_.next();
     const raft::NodeId fullest = std::ranges::min(
         next.NodesOf(offered.to), {}, [this](raft::NodeId node) { return RoomOf(node); });
@@ -161,15 +161,15 @@ class RoomLedger {
       Charge(offered.to, bytes.Of(slot));
       return slot;
     }
-    if (cannot_end || fitting <= count / kPiecesMax) {
+    if (cannot_end || fitting <= count / kMovesMax) {
       refusal_ = "node " + next.Find(fullest)->name + " has no room for slots " +
                  (cannot_end ? stuck.ToString() + " of " : "of ") + PartitionName(offered.from);
       return {};
     }
-    const uint64_t pieces = (count + fitting - 1) / fitting;
-    auto piece = static_cast<uint32_t>((count + pieces - 1) / pieces);
-    const auto pick = [&] { return PickSlots(movable, next.map.SlotsOf(offered.to), piece); };
-    while (bytes.Of(pick()) > room) piece -= piece / 8 + 1;  // Any one of them fits.
+    const uint64_t moves = (count + fitting - 1) / fitting;
+    auto slots = static_cast<uint32_t>((count + moves - 1) / moves);
+    const auto pick = [&] { return PickSlots(movable, next.map.SlotsOf(offered.to), slots); };
+    while (bytes.Of(pick()) > room) slots -= slots / 8 + 1;  // Any one of them fits.
     Charge(offered.to, bytes.Of(pick()));
     return pick();
   }

@@ -158,7 +158,7 @@ class ProbePlan final : public Plan {
     }
   }
 
-  // A participant answers 0 behind a huge size, which may be that of an earlier, expired key.
+  // A participant answers 0 behind a huge size, which in 0.3.0 may be that of an expired key.
   size_t ReplyBytesOf(size_t key, ByPartition<std::vector<std::string>>& found) const {
     const std::vector<std::string>& replies = found[PartitionOf(key)];
     size_t bytes = 0;
