@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace server {
@@ -36,6 +37,12 @@ class SegmentedArray {
   }
   void ShrinkToFit() {
     if (size_ > 0) segments_.back().shrink_to_fit();
+  }
+
+  // Offers the arrays that begin with this item. It invalidates references too.
+  void Defragment(size_t index, storage::Mover& mover) {
+    if (index == 0) mover.Elements(segments_);
+    if (index % kItems == 0) mover.Elements(segments_[index / kItems]);
   }
 
   size_t memory_bytes() const {

@@ -7,6 +7,7 @@
 #include <memory_resource>
 #include <vector>
 
+#include "storage/types/mover.h"
 #include "storage/types/stream_id.h"
 
 namespace storage {
@@ -69,6 +70,13 @@ class IdRuns {
         if (!visit(*position)) return;
       }
     }
+  }
+
+  // Offers the first runs, which are those that have stayed longest.
+  void Defragment(Mover& mover) {
+    constexpr size_t kRunsMax = 4;
+    if (runs_.size() <= kRunsMax) mover.Elements(runs_);
+    for (size_t at = 0; at < std::min(runs_.size(), kRunsMax); ++at) mover.Elements(runs_[at]);
   }
 
  private:

@@ -9,8 +9,10 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
+#include <iterator>
 #include <memory>
 #include <new>
+#include <string_view>
 #include <utility>
 
 #include "base/function_ref.h"
@@ -74,6 +76,15 @@ class Mover {
     moved.reserve(vector.capacity());
     for (auto& element : vector) moved.push_back(std::move(element));
     vector.swap(moved);
+  }
+
+  // Moves an entry of an ordered map, with the text of its name. Returns its present position.
+  template <typename Map>
+  [[nodiscard]] typename Map::iterator Named(Map& map, typename Map::iterator entry) {
+    if (!Selects(&*entry) && !Selects(entry->first.data())) return entry;
+    const auto next = std::next(entry);
+    const auto old = map.extract(entry);
+    return map.emplace_hint(next, std::string_view(old.key()), std::move(old.mapped()));
   }
 
   Counts& counts() { return counts_; }

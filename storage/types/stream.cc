@@ -288,9 +288,23 @@ void Stream::ForgetProducers() {
   producers_.reset();
 }
 
+// A cursor cannot name a consumer, so this is one step.
+void Stream::DefragmentGroups(Mover& mover) {
+  size_t names_left = kMovedNamesMax;
+  for (auto group = groups_.begin(); group != groups_.end() && names_left > 0; ++group) {
+    group = mover.Named(groups_, group);
+    group->second.name_ = group->first;
+    --names_left;
+    names_left -= group->second.Defragment(names_left, mover);
+  }
+}
+
 uint64_t Stream::Defragment(uint64_t cursor, Mover& mover) {
   constexpr size_t kBlocksPerStep = 16;
-  if (cursor == 0) mover.Elements(blocks_);
+  if (cursor == 0) {
+    mover.Elements(blocks_);
+    DefragmentGroups(mover);
+  }
   const size_t end = std::min(head_ + cursor + kBlocksPerStep, blocks_.size());
   for (size_t at = head_ + cursor; at < end; ++at) blocks_[at].Defragment(mover);
   return end == blocks_.size() ? 0 : end - head_;

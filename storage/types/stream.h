@@ -96,12 +96,14 @@ class Stream {
   std::span<const StreamBlock> blocks() const { return std::span(blocks_).subspan(head_); }
   // Adds a block that was decoded or dropped, at this index of blocks(). It cannot be undone.
   void InsertBlock(size_t index, StreamBlock block);
-  // See mover.h. Only the entries move; consumer groups point to the stream itself.
+  // See mover.h. The stream itself stays, because its containers point to it.
   uint64_t Defragment(uint64_t cursor, Mover& mover);
 
  private:
   friend class StreamGroup;
+  static constexpr size_t kMovedNamesMax = 256;  // Further groups and consumers stay in place.
 
+  void DefragmentGroups(Mover& mover);
   static size_t BytesOfName(std::string_view name) { return 2 * sizeof(std::string) + name.size(); }
   size_t BlockFor(StreamId id) const;  // The first block that ends at or after `id`, or the end.
   enum class TrimStep { kNone, kBlock, kEntries };  // The part of the first block to remove.

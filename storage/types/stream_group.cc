@@ -142,6 +142,26 @@ void StreamGroup::ForEachByDelivery(base::FunctionRef<bool(const PendingEntry&)>
                            [&](const Ranked& ranked) { return visit(*FindPending(ranked.entry)); });
 }
 
+size_t StreamGroup::Defragment(size_t count, Mover& mover) {
+  constexpr size_t kRepointedMax = 128;
+  pending_.Defragment(mover);
+  by_delivery_.Defragment(mover);
+  size_t offered = 0;
+  for (auto at = consumers_.begin(); at != consumers_.end() && offered < count; ++at, ++offered) {
+    at->second.pending.Defragment(mover);
+    // Released entries point to their consumer without being in its share.
+    if (at->first == kNoOwner || at->second.pending.size() > kRepointedMax) continue;
+    const NamedConsumer* before = &*at;
+    at = mover.Named(consumers_, at);
+    if (&*at == before) continue;
+    at->second.pending.ForEachFrom(kStreamIdMin, [&](const PendingId& pending) {
+      pending_.Find(pending.id)->consumer = &*at;
+      return true;
+    });
+  }
+  return offered;
+}
+
 std::vector<PendingEntry> StreamGroup::Released() const {
   std::vector<PendingEntry> released;
   ForEachByDelivery([&released](const PendingEntry& entry) {

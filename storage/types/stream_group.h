@@ -12,6 +12,7 @@
 #include <memory_resource>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -41,6 +42,8 @@ class StreamConsumer {
  public:
   using allocator_type = std::pmr::polymorphic_allocator<>;
   explicit StreamConsumer(allocator_type memory) : pending(memory) {}
+  StreamConsumer(StreamConsumer&& other, allocator_type /*the same*/)
+      : pending(std::move(other.pending)), times_(other.times_) {}
 
   const ConsumerTimes& times() const { return times_; }
 
@@ -80,6 +83,8 @@ class StreamGroup {
   using allocator_type = std::pmr::polymorphic_allocator<>;
   StreamGroup(Stream& stream, allocator_type memory)
       : stream_(stream), consumers_(memory), pending_(memory), by_delivery_(memory) {}
+  // Only for Stream::Defragment, which corrects the name.
+  StreamGroup(StreamGroup&& other, allocator_type /*the same*/) : StreamGroup(std::move(other)) {}
   StreamGroup(const StreamGroup&) = delete;
   StreamGroup& operator=(const StreamGroup&) = delete;
 
@@ -121,6 +126,10 @@ class StreamGroup {
     StreamId entry;
   };
 
+  StreamGroup(StreamGroup&&) = default;
+
+  // Offers the pending entries, and the first `count` consumers. Returns how many there were.
+  size_t Defragment(size_t count, Mover& mover);
   void Put(const PendingEntry& entry);
   void RemoveFromIndexes(const PendingEntry& entry);
   void Clear();

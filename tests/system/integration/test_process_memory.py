@@ -84,6 +84,30 @@ class ProcessMemory(unittest.TestCase):
         wait_until(is_full_again, 120, "the deleted keys make room")
         self.assertLess(node.peak_rss_bytes(), CONTAINER)
 
+    def test_deleted_streams_and_vector_sets_make_room_for_other_values(self) -> None:
+        scripts = {"streams": "redis.call('XADD', key, '*', 'f', string.rep('x', 300)) "
+                              "redis.call('XGROUP', 'CREATE', key, 'g', 0) "
+                              "redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', key, '>')",
+                   "vector sets": "for n = 1, 3 do redis.call('VADD', key, 'VALUES', 2, n, 1, 'element' .. n) end"}
+        for name, script in scripts.items():
+            with self.subTest(name):
+                node = self.start(*CACHE, "--maxmemory-policy", "noeviction")
+                writer = self.writer(node)
+                for first in range(0, 200_000, 1000):
+                    writer.connection.send_all([("EVAL", f"local key = KEYS[1] {script}", 1, first + number)
+                                                for number in range(1000)])
+                    if any([writer.connection.read_or_error() for _ in range(1000)]):
+                        break
+                full = memory_info(node.port)["used_memory_dataset"]
+                self.assertGreater(full, LIMIT // 2)
+                for first in range(0, 200_000, 4000):
+                    writer.connection.call("DEL", *(key for key in range(first, first + 4000) if key % 4))
+
+                def is_filled_again() -> bool:
+                    writer.fill(MB, 8000)
+                    return memory_info(node.port)["used_memory_dataset"] > full * 3 // 5
+                wait_until(is_filled_again, 60, "the deleted keys make room")
+
     def test_activedefrag_frees_the_pages_of_every_replica_and_changes_no_value(self) -> None:
         cluster = self.enterContext(Deployment.partitioned(
             sys.argv[1], ["--profile", "cache", "--activedefrag", "no", *PATIENT]))

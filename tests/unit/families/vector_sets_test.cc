@@ -194,6 +194,28 @@ TEST_CASE("vector sets: undo restores every byte") {
   CHECK(Pieces(*set.Clone()) == Pieces(set));
 }
 
+TEST_CASE("vector sets: defragmentation moves every element, and changes nothing else") {
+  constexpr size_t kElements = 500;
+  Points points;
+  VectorSet set(points.space, 4, {});
+  for (size_t i = 0; i < kElements; ++i) {
+    const Slot slot = set.Put(std::string(i % 30, 'n') + std::to_string(i), points.Next(), 20);
+    set.SetAttributes(slot, std::string(i % 40, 'a'));
+  }
+  const std::vector<std::string> pieces = Pieces(set);
+  const size_t bytes = set.memory_bytes();
+  const auto everything = [](const void*) { return true; };
+  storage::Mover mover(everything);
+  for (uint64_t cursor = set.Defragment(0, mover); cursor != 0;)
+    cursor = set.Defragment(cursor, mover);
+  CHECK(mover.counts().hits > 2 * kElements);
+  CHECK(Pieces(set) == pieces);
+  CHECK(set.memory_bytes() == bytes);
+  for (Slot slot = 0; slot < kElements; ++slot) REQUIRE(set.Find(set.name(slot)) == slot);
+  while (set.size() > 1) set.Remove(0);
+  CHECK(set.memory_bytes() < bytes / 4);
+}
+
 TEST_CASE("vector sets: a damaged encoding is refused, or gives a set that works") {
   Points points;
   VectorSet set(points.space, 4, {});

@@ -126,6 +126,46 @@ TEST_CASE("defragmenter: a pass offers every member of a large collection, in sm
   }
 }
 
+TEST_CASE("defragmenter: the groups of a stream move, and pending entries keep their owners") {
+  Keyspace keyspace(1);
+  const HashedKey key = keyspace.Hash("stream");
+  Item* item = keyspace.database(0).Create(key, Type::kStream);
+  keyspace.database(0).BeginChange(item, key);
+  Stream& stream = item->stream();
+  const auto name_of = [](uint64_t number) { return std::string(1 + number % 3 * 10, 'n'); };
+  for (uint64_t id = 1; id <= 300; ++id) AddElement(*item, id);
+  for (uint64_t number = 0; number < 3; ++number) {
+    StreamGroup& group = *stream.AddGroup(name_of(number));
+    for (uint64_t id = 1; id < 300; ++id) {
+      NamedConsumer& consumer = group.FindOrAddConsumer(name_of(id));
+      group.SetTimes(consumer, {.seen_ms = 7, .active_ms = 5});
+      group.SetPending({.id = {id, 0}, .delivered_ms = 5, .deliveries = 1, .consumer = &consumer});
+    }
+    group.Release({300, 0}, 1);
+  }
+  keyspace.database(0).EndChange(item, key);
+  const KeyspaceDigest digest = Digest(keyspace);
+  const size_t bytes = stream.memory_bytes();
+  const StreamGroup* group_before = stream.FindGroup("n");
+  const NamedConsumer* consumer_before = stream.FindGroup("n")->FindConsumer("n");
+
+  Mover mover(kEverything);
+  WalkAll(keyspace, mover);
+  CHECK(mover.counts().hits > 30);
+  CHECK(stream.FindGroup("n") != group_before);
+  CHECK(stream.FindGroup("n")->FindConsumer("n") != consumer_before);
+  CHECK(Digest(keyspace) == digest);
+  CHECK(stream.memory_bytes() == bytes);
+  for (uint64_t number = 0; number < 3; ++number) {
+    StreamGroup& group = *stream.FindGroup(name_of(number));
+    CHECK(group.name() == name_of(number));
+    CHECK(group.FindConsumer("n")->second.times().active_ms == 5);
+    CHECK(group.FindPending({300, 0})->released());
+    for (uint64_t id = 1; id < 300; ++id)
+      REQUIRE(group.FindPending({id, 0})->consumer == group.FindConsumer(name_of(id)));
+  }
+}
+
 TEST_CASE("defragmenter: a capture reads the same beside it, and the next finds no change") {
   const auto capture_bytes = [](bool moves) {
     Keyspace keyspace(1);

@@ -130,10 +130,7 @@ void Dictionary::Defragment(TermId id, storage::Mover& mover) {
   if (!Exists(id)) return;
   Terms::iterator& term = by_id_[id];
   term->second.postings.Defragment(mover);
-  if (!mover.Selects(&*term) && !mover.Selects(term->first.data())) return;
-  const auto next = std::next(term);
-  const auto old = terms_.extract(term);
-  term = terms_.emplace_hint(next, std::string_view(old.key()), std::move(old.mapped()));
+  term = mover.Named(terms_, term);
 }
 
 }  // namespace server::indexes

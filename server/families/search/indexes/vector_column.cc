@@ -144,10 +144,7 @@ void VectorColumn::Defragment(Doc doc, storage::Mover& mover) {
   DefragmentEntry(further_places_, doc, mover);
   for (uint32_t i = 0, count = CountVectors(doc); i < count; ++i) {
     const uint32_t place = PlaceOf({doc, i});
-    if (place < kInGraph) continue;
-    const vectors::Node& node = graph_.node(place - kInGraph);
-    if (mover.Selects(node.base.data()) || mover.Selects(node.upper.data()))
-      graph_.RestoreNode(place - kInGraph, node);
+    if (place >= kInGraph) graph_.Defragment(place - kInGraph, mover);
   }
 }
 

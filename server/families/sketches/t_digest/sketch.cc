@@ -11,6 +11,7 @@
 
 #include "base/little_endian.h"
 #include "storage/rdb/module_data.h"
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace server::t_digest {
@@ -121,6 +122,11 @@ void Sketch::Reset(int64_t compression) {
   compression_ = compression;
   merges_ = 0;
   observations_ = {};
+}
+
+uint64_t Sketch::Defragment(uint64_t /*cursor*/, storage::Mover& mover) {
+  mover.Elements(observations_.centroids);
+  return 0;
 }
 
 size_t Sketch::memory_bytes() const {

@@ -56,6 +56,7 @@ class Sketch final : public storage::FamilyValue {
   // Any centroid may change with each observation, so chunks and a journal would save nothing.
   void EncodeHead(std::string& out) const override;
   void WriteRdb(storage::rdb::ModuleWriter& out) const override;
+  uint64_t Defragment(uint64_t cursor, storage::Mover& mover) override;
 
  private:
   static std::unique_ptr<storage::FamilyBuilder> Build(std::string_view head);

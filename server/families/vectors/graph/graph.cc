@@ -94,6 +94,13 @@ void Graph::Set(Slot slot, Node node) {
 }
 
 // The later end of a link closes it. A repeated link finds its reverse closed, or stays open.
+void Graph::Defragment(Slot slot, storage::Mover& mover) {
+  nodes_.Defragment(slot, mover);
+  Node& node = nodes_[slot];
+  mover.Elements(node.upper);
+  for (size_t layer = 0; layer <= node.level(); ++layer) mover.Elements(node.layer(layer));
+}
+
 bool Graph::Adopt(Adoption& adoption, base::FunctionRef<float(Slot a, Slot b)> distance) {
   for (Slot& slot = adoption.checked; slot < nodes_.size(); ++slot) {
     for (size_t layer = 0; layer <= nodes_[slot].level(); ++layer) {

@@ -61,6 +61,8 @@ class Graph {
   void Push(Node node);
   void Set(Slot slot, Node node);
 
+  void Defragment(Slot slot, storage::Mover& mover);
+
   // Checks the links of the nodes that were pushed since the last call, and gives them distances.
   [[nodiscard]] bool Adopt(Adoption& adoption, base::FunctionRef<float(Slot a, Slot b)> distance);
   [[nodiscard]] bool EndAdoption(const Adoption& adoption);  // Only this changes the links' order.

@@ -58,6 +58,11 @@ class Index {
   void Swap(Slot a, Slot b, BeforeChange before);  // One of them must be disconnected.
   void Pop();
 
+  void Defragment(Slot slot, storage::Mover& mover) {
+    rows_.Defragment(slot, mover);
+    graph_.Defragment(slot, mover);
+  }
+
   // To undo Connect and Disconnect.
   void RestoreNode(Slot slot, Node node);
   void RestoreEntry(Slot slot) { entry_ = slot; }

@@ -50,4 +50,9 @@ void Rows::Swap(Slot a, Slot b) {
   if (a != b) std::swap_ranges(At(a), At(a) + row_bytes_, At(b));
 }
 
+void Rows::Defragment(Slot slot, storage::Mover& mover) {
+  if (slot == 0) mover.Elements(blocks_);
+  if (slot % per_block_ == 0) mover.Elements(blocks_[slot / per_block_]);
+}
+
 }  // namespace server::vectors

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/types/mover.h"
 #include "storage/types/size_class.h"
 
 namespace server::vectors {
@@ -25,7 +26,7 @@ class Rows {
   Slot size() const { return size_; }
   size_t memory_bytes() const { return block_bytes_ + HeapBytes(blocks_); }
 
-  // The pointer is valid until the next Push or Pop.
+  // The pointer is valid until the next Push, Pop or Defragment.
   const char* operator[](Slot slot) const {
     return blocks_[slot / per_block_].data() + slot % per_block_ * row_bytes_;
   }
@@ -35,6 +36,7 @@ class Rows {
   void Pop();
   void Set(Slot slot, std::string_view row);
   void Swap(Slot a, Slot b);
+  void Defragment(Slot slot, storage::Mover& mover);  // Offers the block that begins there.
 
  private:
   char* At(Slot slot) { return blocks_[slot / per_block_].data() + slot % per_block_ * row_bytes_; }

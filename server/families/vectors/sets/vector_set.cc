@@ -1,5 +1,6 @@
 #include "server/families/vectors/sets/vector_set.h"
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 
@@ -29,6 +30,19 @@ VectorSet::VectorSet(const vectors::Space& space, uint32_t degree, Projection pr
 size_t VectorSet::memory_bytes() const {
   return storage::AllocatedSize(sizeof *this) + index_.memory_bytes() +
          element_sizes_.total_bytes() + slots_.memory_bytes() + TextBytes(projection_.matrix);
+}
+
+uint64_t VectorSet::Defragment(uint64_t cursor, storage::Mover& mover) {
+  constexpr uint64_t kSlotsPerStep = 16;
+  for (const uint64_t end = std::min(cursor + kSlotsPerStep, size()); cursor < end; ++cursor) {
+    slots_.Defragment(cursor, mover);
+    index_.Defragment(static_cast<Slot>(cursor), mover);
+    slots_[cursor] = mover.Named(names_, slots_[cursor]);
+    std::unique_ptr<std::string>& text = slots_[cursor]->second.attributes;
+    if (text != nullptr && (mover.Selects(text.get()) || mover.Selects(text->data())))
+      text = std::make_unique<std::string>(*text);
+  }
+  return cursor < size() ? cursor : 0;
 }
 
 std::optional<Slot> VectorSet::Find(std::string_view name) const {

@@ -52,6 +52,7 @@ class VectorSet final : public storage::FamilyValue {
   size_t memory_bytes() const override;
   size_t size() const override { return slots_.size(); }
   bool uses_journal() const override { return true; }
+  uint64_t Defragment(uint64_t cursor, storage::Mover& mover) override;
 
   // These are in codec.cc and rdb_codec.cc.
   void EncodeHead(std::string& out) const override;
