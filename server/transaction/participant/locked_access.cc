@@ -238,19 +238,12 @@ class Prober {
       const bool fits = Read(*command, args, database, discarded_, partition_.options().memory);
       return fits ? discarded_.size() : wanted_bytes_;
     }
-    // A write returns one element of a collection, or one for each argument, or as many as its last
-    // argument says.
-    const bool ends_with_timeout = command->Has(kBlocking) && command->keys.count_at == 0;
-    const bool takes_one = command->arity > 0 || ends_with_timeout ||
-                           args.size() == static_cast<size_t>(-command->arity);
-    const size_t taken =
-        takes_one ? 1 : std::max(args.size(), base::ParseNumber<size_t>(args.back()).value_or(0));
     const storage::Keyspace& keyspace = partition_.keyspace();
     size_t bytes = 0;
     (void)ForEachKey(*command, args, [&](std::string_view key) {
       const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key));
       if (item == nullptr || (item->expires() && item->expire_at_ms() <= now_ms_)) return;
-      bytes += taken_.Add(*item, taken);
+      bytes += taken_.Add(*command, args, *item);
     });
     return bytes;
   }

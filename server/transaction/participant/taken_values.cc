@@ -1,9 +1,12 @@
 #include "server/transaction/participant/taken_values.h"
 
 #include <algorithm>
-#include <string_view>
+#include <optional>
 
+#include "base/ascii.h"
 #include "base/memory_budget.h"
+#include "base/parse_number.h"
+#include "server/partition/execution/split_move.h"
 #include "storage/types/list.h"
 #include "storage/types/record_sizes.h"
 #include "storage/types/sorted_set.h"
@@ -11,44 +14,88 @@
 namespace server {
 namespace {
 
-// The bytes of the elements first..last, counted from one end of a list or sorted set.
-size_t BytesAtEnd(const storage::Item& item, size_t first, size_t last, bool reverse) {
-  size_t bytes = 0;
+using Args = std::span<const std::string_view>;
+
+struct Pop {
+  bool from_back = false;  // Or the highest scores.
+  size_t count = 1;
+};
+
+size_t CountIn(std::string_view text) { return base::ParseNumber<size_t>(text).value_or(0); }
+
+// The arguments fit the command's arity, but may be invalid otherwise.
+std::optional<Pop> PopOf(const Command& write, Args args) {
+  if (write.verb() == Verb::kListMove) return Pop{.from_back = !MovesFromFront(args)};
+  if (write.name.ends_with("mpop")) {
+    const auto keys_at = static_cast<size_t>(write.keys.count_at) + 1;
+    const Args options =
+        args.subspan(keys_at + std::min(CountIn(args[keys_at - 1]), args.size() - keys_at));
+    if (options.empty()) return std::nullopt;
+    return Pop{.from_back = base::EqualsIgnoreCase(options[0], "right") ||
+                            base::EqualsIgnoreCase(options[0], "max"),
+               .count = options.size() > 1 ? CountIn(options.back()) : 1};
+  }
+  const bool from_back = write.name.ends_with("rpop") || write.name.ends_with("popmax");
+  if (!from_back && !write.name.ends_with("lpop") && !write.name.ends_with("popmin"))
+    return std::nullopt;
+  return Pop{from_back, write.Has(kBlocking) || args.size() == 2 ? 1 : CountIn(args.back())};
+}
+
+// Another write returns one element, or one for each argument, or as many as its last one says.
+size_t ElementsReturnedBy(const Command& write, Args args) {
+  if (write.arity > 0 || args.size() == static_cast<size_t>(-write.arity)) return 1;
+  return std::max(args.size(), CountIn(args.back()));
+}
+
+struct Lengths {
+  size_t total = 0;
   size_t longest = 0;
+};
+
+// Of the elements first..last, counted from one end of a list or sorted set.
+Lengths MeasureEnd(const storage::Item& item, size_t first, size_t last, bool from_back) {
+  Lengths lengths;
   const auto add = [&](std::string_view element, double /*score*/ = 0) {
-    bytes += element.size();
-    longest = std::max(longest, element.size());
+    lengths.total += element.size();
+    lengths.longest = std::max(lengths.longest, element.size());
     return true;
   };
   if (item.type() == storage::Type::kSortedSet) {
-    item.sorted_set().ForRange(first, last, reverse, add);
+    item.sorted_set().ForRange(first, last, from_back, add);
+  } else if (const size_t back = item.list().size() - 1; from_back) {
+    item.list().ForRangeWhile(back - last, back - first, /*reverse=*/true, add);
   } else {
-    const size_t back = item.list().size() - 1;
-    item.list().ForRangeWhile(reverse ? back - last : first, reverse ? back - first : last, reverse,
-                              add);
+    item.list().ForRangeWhile(first, last, /*reverse=*/false, add);
   }
-  // The node keeps memory free for one long element, so that a full store's queue can go on.
-  return first == 0 && longest >= storage::kLongRecordBytes ? bytes - longest : bytes;
+  return lengths;
 }
 
 }  // namespace
 
-size_t TakenValues::Add(const storage::ItemHead& item, size_t count) {
+size_t TakenValues::Add(const Command& write, Args args, const storage::ItemHead& item) {
   if (item.type() == storage::Type::kString) return item.memory_bytes();
-  const size_t size = std::max<size_t>(item.value_size(), 1);
-  const size_t average_bytes = item.memory_bytes() / size * std::min(size, count);
+  if (write.verb() == Verb::kListMove && item.key() != args[1]) return 0;
   const bool has_ends =
       item.type() == storage::Type::kList || item.type() == storage::Type::kSortedSet;
-  if (!has_ends || item.needs_load() || item.memory_bytes() <= base::kUnreservedBytes)
+  const std::optional<Pop> pop = has_ends ? PopOf(write, args) : std::nullopt;
+  const size_t size = std::max<size_t>(item.value_size(), 1);
+  const size_t count = std::min(size, pop ? pop->count : ElementsReturnedBy(write, args));
+  const size_t average_bytes = item.memory_bytes() / size * count;
+  if (!pop || item.needs_load() || item.memory_bytes() <= base::kUnreservedBytes)
     return average_bytes;
 
   // The elements at an end may be far larger than the others.
-  const size_t first = taken_[&item];
-  const size_t end = first + std::min(size - first, count);
-  taken_[&item] = end;
-  if (first == end) return average_bytes;
-  return std::max({average_bytes, BytesAtEnd(item.loaded(), first, end - 1, /*reverse=*/false),
-                   BytesAtEnd(item.loaded(), first, end - 1, /*reverse=*/true)});
+  size_t& popped = popped_[&item][pop->from_back ? 1 : 0];
+  const size_t first = popped;
+  popped = std::min(size, first + count);
+  if (first == popped) return average_bytes;
+  Lengths lengths = MeasureEnd(item.loaded(), first, popped - 1, pop->from_back);
+  // The node keeps memory free for one long element, so a full store's queue can go on.
+  if (lengths.longest >= storage::kLongRecordBytes && !has_long_element_) {
+    has_long_element_ = true;
+    lengths.total -= lengths.longest;
+  }
+  return std::max(average_bytes, lengths.total);
 }
 
 }  // namespace server

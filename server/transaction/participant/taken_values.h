@@ -2,20 +2,27 @@
 // out, and nobody may refuse it after its transaction's decision.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <span>
+#include <string_view>
 #include <unordered_map>
 
+#include "server/call/command.h"
 #include "storage/keyspace/item.h"
 
 namespace server {
 
 class TakenValues {
  public:
-  // The bytes of the next `count` elements of `item`, or of its string.
-  size_t Add(const storage::ItemHead& item, size_t count);
+  // The bytes that the write returns of `item`, one of its keys, after the writes of earlier calls.
+  size_t Add(const Command& write, std::span<const std::string_view> args,
+             const storage::ItemHead& item);
 
  private:
-  std::unordered_map<const storage::ItemHead*, size_t> taken_;  // The elements of earlier calls.
+  // The elements that earlier pops have taken from the front and from the back.
+  std::unordered_map<const storage::ItemHead*, std::array<size_t, 2>> popped_;
+  bool has_long_element_ = false;
 };
 
 }  // namespace server

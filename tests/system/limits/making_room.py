@@ -308,6 +308,8 @@ def take_a_large_end(nodes: Nodes, is_list: bool) -> None:
         expect(is_refusal(reply) or isinstance(reply, list), True, f"{commands[0][0]} gives {str(reply)[:80]}")
         expect(before - nodes.call(length, "queue"), 0 if is_refusal(reply) else count, "the elements that have left")
     expect(len(nodes.call(*pop_any)[1]), 1, "a pop of one element")
+    other_end = (*pop_any[:-1], "LEFT" if is_list else "MAX", "COUNT", count)
+    expect(len(nodes.call(*other_end)[1]), count, "a pop of small elements from the other end")
 
 
 def keep_order_while_waiting(nodes: Nodes) -> None:
