@@ -21,6 +21,9 @@ namespace storage {
 
 class Mover {
  public:
+  // A longer text has pages of its own, and is not copied to move its small owner.
+  static constexpr size_t kTextBytesMax = 16 << 10;
+
   struct Counts {
     uint64_t hits = 0;  // Allocations that were moved.
     uint64_t misses = 0;
@@ -81,6 +84,7 @@ class Mover {
   // Moves an entry of an ordered map, with the text of its name. Returns its present position.
   template <typename Map>
   [[nodiscard]] typename Map::iterator Named(Map& map, typename Map::iterator entry) {
+    if (entry->first.size() > kTextBytesMax) return entry;
     if (!Selects(&*entry) && !Selects(entry->first.data())) return entry;
     const auto next = std::next(entry);
     const auto old = map.extract(entry);

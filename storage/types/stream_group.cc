@@ -143,7 +143,7 @@ void StreamGroup::ForEachByDelivery(base::FunctionRef<bool(const PendingEntry&)>
 }
 
 size_t StreamGroup::Defragment(size_t count, Mover& mover) {
-  constexpr size_t kRepointedMax = 128;
+  constexpr size_t kRepointedMax = 32;
   pending_.Defragment(mover);
   by_delivery_.Defragment(mover);
   size_t offered = 0;

@@ -16,9 +16,9 @@ MemoryPressure ProcessBudget::PressureOf(uint64_t limit, uint64_t resident) {
 }
 
 // After a dip, the budget rises only into the room below the target. Free pages must not hide most
-// of that room, or a store would refuse writes until the allocator returns them.
+// of a small room, or a store would refuse writes until the allocator returns them.
 bool ProcessBudget::NeedsPurge(uint64_t limit, uint64_t resident, uint64_t free_bytes) {
-  return free_bytes > limit / 128 && resident + free_bytes > TargetOf(limit);
+  return free_bytes > limit / 128 && resident + std::min(free_bytes, limit / 8) > TargetOf(limit);
 }
 
 uint64_t ProcessBudget::OverdraftOf(uint64_t limit, uint64_t available) {

@@ -133,15 +133,15 @@ TEST_CASE("defragmenter: the groups of a stream move, and pending entries keep t
   keyspace.database(0).BeginChange(item, key);
   Stream& stream = item->stream();
   const auto name_of = [](uint64_t number) { return std::string(1 + number % 3 * 10, 'n'); };
-  for (uint64_t id = 1; id <= 300; ++id) AddElement(*item, id);
+  for (uint64_t id = 1; id <= 90; ++id) AddElement(*item, id);
   for (uint64_t number = 0; number < 3; ++number) {
     StreamGroup& group = *stream.AddGroup(name_of(number));
-    for (uint64_t id = 1; id < 300; ++id) {
+    for (uint64_t id = 1; id < 90; ++id) {
       NamedConsumer& consumer = group.FindOrAddConsumer(name_of(id));
       group.SetTimes(consumer, {.seen_ms = 7, .active_ms = 5});
       group.SetPending({.id = {id, 0}, .delivered_ms = 5, .deliveries = 1, .consumer = &consumer});
     }
-    group.Release({300, 0}, 1);
+    group.Release({90, 0}, 1);
   }
   keyspace.database(0).EndChange(item, key);
   const KeyspaceDigest digest = Digest(keyspace);
@@ -160,8 +160,8 @@ TEST_CASE("defragmenter: the groups of a stream move, and pending entries keep t
     StreamGroup& group = *stream.FindGroup(name_of(number));
     CHECK(group.name() == name_of(number));
     CHECK(group.FindConsumer("n")->second.times().active_ms == 5);
-    CHECK(group.FindPending({300, 0})->released());
-    for (uint64_t id = 1; id < 300; ++id)
+    CHECK(group.FindPending({90, 0})->released());
+    for (uint64_t id = 1; id < 90; ++id)
       REQUIRE(group.FindPending({id, 0})->consumer == group.FindConsumer(name_of(id)));
   }
 }

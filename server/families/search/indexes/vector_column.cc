@@ -139,7 +139,6 @@ uint64_t VectorColumn::LinkOne() {
   return SearchWork(std::min(options_.build_breadth, slot / options_.degree)) / 2;
 }
 
-// The rows lie without gaps in large blocks, so only the links leave holes.
 void VectorColumn::Defragment(Doc doc, storage::Mover& mover) {
   DefragmentEntry(further_places_, doc, mover);
   for (uint32_t i = 0, count = CountVectors(doc); i < count; ++i) {

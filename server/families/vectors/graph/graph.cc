@@ -93,7 +93,6 @@ void Graph::Set(Slot slot, Node node) {
   nodes_[slot] = std::move(node);
 }
 
-// The later end of a link closes it. A repeated link finds its reverse closed, or stays open.
 void Graph::Defragment(Slot slot, storage::Mover& mover) {
   nodes_.Defragment(slot, mover);
   Node& node = nodes_[slot];
@@ -101,6 +100,7 @@ void Graph::Defragment(Slot slot, storage::Mover& mover) {
   for (size_t layer = 0; layer <= node.level(); ++layer) mover.Elements(node.layer(layer));
 }
 
+// The later end of a link closes it. A repeated link finds its reverse closed, or stays open.
 bool Graph::Adopt(Adoption& adoption, base::FunctionRef<float(Slot a, Slot b)> distance) {
   for (Slot& slot = adoption.checked; slot < nodes_.size(); ++slot) {
     for (size_t layer = 0; layer <= nodes_[slot].level(); ++layer) {

@@ -39,7 +39,8 @@ uint64_t VectorSet::Defragment(uint64_t cursor, storage::Mover& mover) {
     index_.Defragment(static_cast<Slot>(cursor), mover);
     slots_[cursor] = mover.Named(names_, slots_[cursor]);
     std::unique_ptr<std::string>& text = slots_[cursor]->second.attributes;
-    if (text != nullptr && (mover.Selects(text.get()) || mover.Selects(text->data())))
+    if (text == nullptr || text->size() > storage::Mover::kTextBytesMax) continue;
+    if (mover.Selects(text.get()) || mover.Selects(text->data()))
       text = std::make_unique<std::string>(*text);
   }
   return cursor < size() ? cursor : 0;
