@@ -2,6 +2,7 @@
 // coordinator must take them, so it can refuse them only beforehand.
 #pragma once
 
+#include <algorithm>
 #include <span>
 #include <string>
 #include <string_view>
@@ -32,6 +33,18 @@ inline size_t ProbedReplyBytes(const ByPartition<StepReply>& granted) {
   for (const auto& [partition, reply] : granted) {
     for (const std::string_view size : reply.replies)
       bytes += resp::IntegerOf<size_t>(size).value_or(0);
+  }
+  return bytes;
+}
+
+// The part of ProbedReplyBytes that the memory for long elements covers. It holds only one.
+inline size_t LongestElementBytes(const ByPartition<LockRequest>& locks,
+                                  const ByPartition<StepReply>& granted) {
+  size_t bytes = 0;
+  for (const auto& [partition, reply] : granted) {
+    const auto lock = locks.find(partition);
+    if (lock != locks.end() && reply.replies.size() > lock->second.probes.size())
+      bytes = std::max(bytes, resp::IntegerOf<size_t>(reply.replies.back()).value_or(0));
   }
   return bytes;
 }

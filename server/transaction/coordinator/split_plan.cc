@@ -38,7 +38,8 @@ class SplitPlan final : public Plan {
 
   ByPartition<LockRequest> Begin() override { return locks_; }
   Next OnLocked(ByPartition<StepReply> granted) override {
-    lack_error_ = RefusalOfReplies(env_.workspace.memory, ProbedReplyBytes(granted));
+    const size_t bytes = ProbedReplyBytes(granted) - LongestElementBytes(locks_, granted);
+    lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
     if (!lack_error_.empty()) return {.error = lack_error_};
     return {.work = work_};
   }

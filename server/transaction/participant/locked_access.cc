@@ -160,6 +160,7 @@ class Prober {
     return reply;
   }
   bool lacks_memory() const { return lacks_memory_; }  // A reply is incomplete then.
+  size_t long_element_bytes() const { return taken_.long_element_bytes(); }
 
   // Estimates the memory for the command's cold values and its reply.
   size_t MemoryFor(const StoredCommand& command, bool has_reply) {
@@ -315,6 +316,8 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
   Prober prober(partition, holder.locked_ms);
   for (const StoredCommand& probe : request.probes)
     reply.replies.push_back(prober.Run(probe, request.reply_bytes_max));
+  if (const size_t bytes = prober.long_element_bytes(); bytes != 0)  // See kReplySize.
+    resp::Writer(reply.replies.emplace_back(), 2).Integer(static_cast<int64_t>(bytes));
 
   const Call::Environment environment{.memory = partition.options().memory};
   std::string unused;

@@ -7,6 +7,7 @@
 #include "base/memory_budget.h"
 #include "base/parse_number.h"
 #include "server/partition/execution/split_move.h"
+#include "storage/types/hash.h"
 #include "storage/types/list.h"
 #include "storage/types/record_sizes.h"
 #include "storage/types/sorted_set.h"
@@ -50,14 +51,18 @@ size_t ElementsReturnedBy(const Command& write, Args args) {
 struct Lengths {
   size_t total = 0;
   size_t longest = 0;
+
+  void Add(std::string_view element) {
+    total += element.size();
+    longest = std::max(longest, element.size());
+  }
 };
 
 // Of the elements first..last, counted from one end of a list or sorted set.
 Lengths MeasureEnd(const storage::Item& item, size_t first, size_t last, bool from_back) {
   Lengths lengths;
   const auto add = [&](std::string_view element, double /*score*/ = 0) {
-    lengths.total += element.size();
-    lengths.longest = std::max(lengths.longest, element.size());
+    lengths.Add(element);
     return true;
   };
   if (item.type() == storage::Type::kSortedSet) {
@@ -67,6 +72,16 @@ Lengths MeasureEnd(const storage::Item& item, size_t first, size_t last, bool fr
   } else {
     item.list().ForRangeWhile(first, last, /*reverse=*/false, add);
   }
+  return lengths;
+}
+
+// Of the values that HGETDEL or HGETEX names behind "FIELDS count".
+Lengths MeasureFields(const storage::Hash& hash, Args args) {
+  size_t at = 2;
+  while (at < args.size() && !base::EqualsIgnoreCase(args[at], "fields")) ++at;
+  Lengths lengths;
+  storage::IntegerBuffer buffer;
+  for (at += 2; at < args.size(); ++at) lengths.Add(hash.Get(args[at], buffer).value_or(""));
   return lengths;
 }
 
@@ -81,18 +96,22 @@ size_t TakenValues::Add(const Command& write, Args args, const storage::ItemHead
   const size_t size = std::max<size_t>(item.value_size(), 1);
   const size_t count = std::min(size, pop ? pop->count : ElementsReturnedBy(write, args));
   const size_t average_bytes = item.memory_bytes() / size * count;
-  if (!pop || item.needs_load() || item.memory_bytes() <= base::kUnreservedBytes)
-    return average_bytes;
+  if (item.needs_load() || item.memory_bytes() <= base::kUnreservedBytes) return average_bytes;
 
-  // The elements at an end may be far larger than the others.
-  size_t& popped = popped_[&item][pop->from_back ? 1 : 0];
-  const size_t first = popped;
-  popped = std::min(size, first + count);
-  if (first == popped) return average_bytes;
-  Lengths lengths = MeasureEnd(item.loaded(), first, popped - 1, pop->from_back);
+  // The chosen elements may be far larger than the others. Random ones are average.
+  Lengths lengths;
+  if (item.type() == storage::Type::kHash) {
+    lengths = MeasureFields(item.loaded().hash(), args);
+  } else if (pop) {
+    size_t& popped = popped_[&item][pop->from_back ? 1 : 0];
+    const size_t first = popped;
+    popped = std::min(size, first + count);
+    if (first == popped) return average_bytes;
+    lengths = MeasureEnd(item.loaded(), first, popped - 1, pop->from_back);
+  }
   // The node keeps memory free for one long element, so a full store's queue can go on.
-  if (lengths.longest >= storage::kLongRecordBytes && !has_long_element_) {
-    has_long_element_ = true;
+  if (lengths.longest >= storage::kLongRecordBytes && long_element_bytes_ == 0) {
+    long_element_bytes_ = lengths.longest;
     lengths.total -= lengths.longest;
   }
   return std::max(average_bytes, lengths.total);

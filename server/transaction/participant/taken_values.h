@@ -18,11 +18,13 @@ class TakenValues {
   // The bytes that the write returns of `item`, one of its keys, after the writes of earlier calls.
   size_t Add(const Command& write, std::span<const std::string_view> args,
              const storage::ItemHead& item);
+  // The one long element that Add has left out, or 0.
+  size_t long_element_bytes() const { return long_element_bytes_; }
 
  private:
   // The elements that earlier pops have taken from the front and from the back.
   std::unordered_map<const storage::ItemHead*, std::array<size_t, 2>> popped_;
-  bool has_long_element_ = false;
+  size_t long_element_bytes_ = 0;
 };
 
 }  // namespace server

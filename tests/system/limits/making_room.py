@@ -312,6 +312,34 @@ def take_a_large_end(nodes: Nodes, is_list: bool) -> None:
     expect(len(nodes.call(*other_end)[1]), count, "a pop of small elements from the other end")
 
 
+def take_long_elements(nodes: Nodes, is_list: bool) -> None:
+    """A full store keeps memory free for one long element, and not for one in each partition."""
+    long = bytes(nodes.bytes // 32)
+    keys = [f"queue{number}" for number in range(4)]
+    add, length = ("RPUSH", "LLEN") if is_list else ("HSET", "HLEN")
+    for key in keys:
+        for field in 1, 2:
+            nodes.call(add, key, *((long,) if is_list else (field, long)))
+        nodes.call(add, key, *range(10, 2010))
+
+    def take(key: str, field: int) -> Command:
+        return ("LPOP", key, 1) if is_list else ("HGETDEL", key, "FIELDS", 1, field)
+
+    nodes.fill_store("full")
+    lengths = nodes.run([(length, key) for key in keys])
+    reply = nodes.send([("MULTI",), *(take(key, 1) for key in keys), ("EXEC",)])[-1]
+    if is_refusal(reply):
+        expect(nodes.run([(length, key) for key in keys]), lengths, "the lengths after a refusal")
+    else:
+        expect([each for each in reply if each != [long]], [], "the errors of EXEC")
+    nodes.fill_store("full")
+    reply = nodes.run([("MULTI",), ("DEL", "a", "b", "c"), take(keys[0], 2), ("EXEC",)])[-1]
+    expect(reply[1], [long], "the only long element of a transaction")
+    nodes.fill_store("full")
+    replies = nodes.send([take(key, 2) for key in keys[1:]])
+    expect([each for each in replies if each != [long]], [], "the errors of a pipeline")
+
+
 def keep_order_while_waiting(nodes: Nodes) -> None:
     large = ("SETRANGE", "large", nodes.bytes // 12, "x")
     nodes.fill()
@@ -549,6 +577,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "take_across": (take_across_partitions, STORE),
     "list_end": (functools.partial(take_a_large_end, is_list=True), STORE),
     "zset_end": (functools.partial(take_a_large_end, is_list=False), STORE),
+    "long_heads": (functools.partial(take_long_elements, is_list=True), STORE),
+    "long_fields": (functools.partial(take_long_elements, is_list=False), STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
     "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),

@@ -22,7 +22,7 @@ loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types lis
 loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 56 --types bloom --steps restore)
 loom_test(limits.making_room 900 ${room})
 loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from_cache cold_hashes whole_units
-          many_commands take_across list_end zset_end)
+          many_commands take_across list_end zset_end long_heads long_fields)
 loom_test(limits.small_container 900 ${small})
 loom_test(limits.later_effects 900 ${python} tests/system/limits/later_effects.py ${server} --limit-mb 128)
 loom_test(limits.long_elements 900 ${long} --limit-mb 128)
