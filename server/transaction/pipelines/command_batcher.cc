@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/call/replies_ok.h"
 #include "server/partition/execution/request_copies.h"
 
 namespace server {
@@ -32,6 +33,11 @@ bool Predates(const RunPortion& portion, uint64_t elapsed_ms) {
 
 bool HasFailed(Result status) {
   return status == Result::kNotExecuted || status == Result::kUnknown;
+}
+
+bool ReturnsValues(CommandRun& run, const RunPortion& portion) {
+  const Command& command = run.CommandOf(portion);
+  return command.Has(kWrite) && WriteReturnsValues(command, run.Read(portion).args);
 }
 
 void KeepAge(const BatchResult& result, RunPortion& portion) {
@@ -97,6 +103,7 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
   assert(!run->needs_one_instant());
   const size_t bytes = ShortenToCalls(*run);
   call_bytes_ += bytes;
+  run->value_bytes -= run->value_bytes / 2;  // One long reply must not slow down the whole run.
   run->batches = {.unanswered = run->portions().size(), .call_bytes = bytes};
   context_.sender.Post([this, run] {
     for (RunPortion& portion : run->portions()) {
@@ -105,10 +112,8 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
       SetCaller(call, run->options.caller, /*may_span=*/false);
       call.caller.slot_epoch = portion.slot_epoch;
       context_.sender.Submit(portion.partition, DeferredOf(std::move(call), item.slot),
-                             [this, run, &portion](const Outcome& outcome) {
-                               if (outcome.status != Outcome::Status::kMisrouted)
-                                 run->SetReply(portion, outcome.reply, outcome.status);
-                               if (--run->batches.unanswered == 0) OnCallsAnswered(run);
+                             [this, run, &portion](Outcome outcome) {
+                               OnCallAnswered(run, portion, std::move(outcome));
                              });
     }
   });
@@ -116,8 +121,12 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
 
 // A call takes many times the memory of a small command. A run gets half of what the others leave,
 // and always a little, so that calls for a partition without a leader hold up nobody else.
+//
+// The values that writes return count too, because they pile up until the round ends and cannot be
+// asked for again. The first such write shows how large they are.
 size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   constexpr size_t kLeastBytes = 8 << 10;
+  constexpr size_t kValueBytesMin = 16 << 10;   // Long values may follow short ones.
   constexpr size_t kSharedBytesMax = 32 << 20;  // Well within Forwarder::kCallsMax.
   const size_t shared =
       run.portions().size() == 1
@@ -126,10 +135,23 @@ size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   const size_t most = std::max(kLeastBytes, (shared - std::min(shared, call_bytes_)) / 2);
   size_t bytes = 0;
   size_t units = 0;
-  for (; units < run.portions().size() && bytes < most; ++units)
-    bytes += kCallOverheadBytes + run.RawOf(run.portions()[units]).size();
+  for (bool has_values = false; units < run.portions().size() && bytes < most; ++units) {
+    const RunPortion& portion = run.portions()[units];
+    if (ReturnsValues(run, portion)) {
+      if (std::exchange(has_values, true) && run.value_bytes == 0) break;
+      bytes += std::max(run.value_bytes, kValueBytesMin);
+    }
+    bytes += kCallOverheadBytes + run.RawOf(portion).size();
+  }
   run.Shorten(units);
   return bytes;
+}
+
+void CommandBatcher::OnCallAnswered(const RunPtr& run, RunPortion& portion, Outcome outcome) {
+  if (ReturnsValues(*run, portion))
+    run->value_bytes = std::max(run->value_bytes, outcome.reply.size());
+  if (outcome.status != Outcome::Status::kMisrouted) run->SetOutcome(portion, std::move(outcome));
+  if (--run->batches.unanswered == 0) OnCallsAnswered(run);
 }
 
 // The portions that are still open were misrouted.

@@ -70,6 +70,7 @@ class CommandBatcher {
             base::FunctionRef<bool(const CommandRun&, const CommandRun::Portion&)> fails);
   void OnAllAnswered(const RunPtr& run);
   size_t ShortenToCalls(CommandRun& run) const;
+  void OnCallAnswered(const RunPtr& run, CommandRun::Portion& portion, Outcome outcome);
   void OnCallsAnswered(const RunPtr& run);
 
   TransactionContext& context_;

@@ -55,7 +55,7 @@ void CommandRun::Clear() {
   ClearForReuse(scratch_);
   options = {};
   batches.missed_replica = false;
-  taken_ = round_units_ = 0;
+  taken_ = round_units_ = value_bytes = 0;
   window_ = SIZE_MAX;
   has_separated_ = has_errors_ = has_written_ = false;
   way_ = Way::kBatches;
@@ -241,7 +241,9 @@ void CommandRun::Shorten(size_t units) {
   if (units >= round_units_) return;
   portions_.resize(units);
   round_units_ = units;
-  Narrow(units);
+  // The window only saves the work of preparing portions in vain.
+  constexpr size_t kWindowMin = 64;
+  Narrow(std::min(window_, std::max(units, kWindowMin)));
 }
 
 // Does nothing unless a portion has failed or all have run.
@@ -356,6 +358,20 @@ void CommandRun::SetReply(Portion& portion, std::string_view reply, Outcome::Sta
   }
   portion.reply_size = reply_bytes_.size() - portion.reply_begin;
   if (resp::IsError({&reply_bytes_[portion.reply_begin], 1})) has_errors_ = true;
+}
+
+void CommandRun::SetOutcome(Portion& portion, Outcome outcome) {
+  const bool is_long_value = outcome.reply.size() > base::kUnreservedBytes && !outcome.is_error() &&
+                             CommandOf(portion).Has(kWrite);
+  // The reply is measured already. Only the end of the process is worse than losing it.
+  if (!is_long_value || !reply_bytes_.empty() ||
+      !base::Reservation(memory, base::MemoryUse::kReplica).Grow(1))
+    return SetReply(portion, outcome.reply, outcome.status);
+  reply_bytes_ = std::move(outcome.reply);
+  portion.state = PortionState::kRan;
+  portion.failure = Outcome::Status::kReplied;
+  portion.reply_begin = 0;
+  portion.reply_size = reply_bytes_.size();
 }
 
 // The earlier replies count, because they are copied when the buffer grows and when they are taken.

@@ -143,6 +143,7 @@ class CommandRun {
   // The portion has run if `status` is kReplied, and has failed otherwise.
   void SetReply(Portion& portion, std::string_view reply,
                 Outcome::Status status = Outcome::Status::kReplied);
+  void SetOutcome(Portion& portion, Outcome outcome);  // The same, and may save a copy.
   // Fails each unanswered unit that has such a portion.
   void FailWhere(base::FunctionRef<bool(const Portion&)> fails, const Outcome& failure);
 
@@ -166,6 +167,7 @@ class CommandRun {
     bool must_wait = false;
     bool lost_read = false;
   } batches;
+  size_t value_bytes = 0;  // About the longest recent reply of a write that returns values, or 0.
 
   // The first unit whose reply has found no memory, and behind which no write has run.
   struct Postponed {

@@ -340,6 +340,16 @@ def take_long_elements(nodes: Nodes, is_list: bool) -> None:
     expect([each for each in replies if each != [long]], [], "the errors of a pipeline")
 
 
+def drain_through_a_follower(nodes: Nodes, size: int) -> None:
+    """The replies to one pipeline of pops exceed the free memory."""
+    jobs = [b"%0*d" % (size, number) for number in range(nodes.bytes // 5 // size)]
+    for job in jobs:
+        nodes.call("RPUSH", "jobs", job)
+    nodes.fill_store("full")
+    with resp.Connection(nodes.follower().port, timeout=nodes.options.timeout) as client:
+        expect(client.call_all([("LPOP", "jobs")] * len(jobs)), jobs, "the jobs")
+
+
 def keep_order_while_waiting(nodes: Nodes) -> None:
     large = ("SETRANGE", "large", nodes.bytes // 12, "x")
     nodes.fill()
@@ -579,6 +589,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "zset_end": (functools.partial(take_a_large_end, is_list=False), STORE),
     "long_heads": (functools.partial(take_long_elements, is_list=True), STORE),
     "long_fields": (functools.partial(take_long_elements, is_list=False), STORE),
+    "drain": (functools.partial(drain_through_a_follower, size=100_000), STORE),
+    "drain_long": (functools.partial(drain_through_a_follower, size=4 * MB), STORE),
     "less_memory": (start_in_less_memory, (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "late_tiering": (turn_tiering_on_in_less_memory, RELOADING),
     "late_tiering_compressed": (turn_tiering_on_in_less_memory, (*RELOADING, "--compression", "yes")),
@@ -592,7 +604,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "transactions": (queue_large_transactions, CACHE),
     "huge_cold_list": (pop_from_a_huge_cold_list, TIERED),
 }
-CLUSTER_CASES = {"follower_restart", "replay_holes", "small_follower", "forwarded_reply"}
+CLUSTER_CASES = {"follower_restart", "replay_holes", "small_follower", "forwarded_reply", "drain", "drain_long"}
 
 
 def main() -> int:
