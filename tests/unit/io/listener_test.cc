@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/harness/skip.h"
 #include "tests/unit/storage/temporary_directory.h"
 
 namespace server {
@@ -77,7 +78,17 @@ void RunUntilClosed(EventLoop& loop, Listener& listener) {
   REQUIRE(listener.Close());
 }
 
+bool CanBindToInterfaceIndex() {
+  const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int none = 0;
+  const bool can = setsockopt(fd, SOL_SOCKET, SO_BINDTOIFINDEX, &none, sizeof none) == 0;
+  close(fd);
+  return can;
+}
+
 TEST_CASE("listener: while it closes, handshakes complete and new clients are refused") {
+  if (!CanBindToInterfaceIndex())
+    return tests::ReportSkip("there is no SO_BINDTOIFINDEX, as under QEMU");
   EventLoop loop;
   LoopbackSocket reservation;
   const int port = reservation.ReservePort();

@@ -117,6 +117,8 @@ TEST_CASE("number: a double is what strtod takes in whole, less blanks, NaN and 
 }
 
 TEST_CASE("number: INCRBYFLOAT's numbers read and print as Redis's") {
+  // Like Redis, it is more precise on arm64 than on x86-64.
+  constexpr bool kIsQuad = std::numeric_limits<long double>::digits > 64;
   const struct {
     const char* text;
     const char* printed;
@@ -128,9 +130,10 @@ TEST_CASE("number: INCRBYFLOAT's numbers read and print as Redis's") {
               {"3.0e3", "3000"},
               {".5", "0.5"},
               {"0x1p3", "8"},
-              {"99999999999999999999", "100000000000000000000"},
+              {"99999999999999999999", kIsQuad ? "99999999999999999999" : "100000000000000000000"},
               {"18446744073709551615", "18446744073709551615"},
-              {"123456789012345678901234567890", "123456789012345678899921813504"},
+              {"123456789012345678901234567890",
+               kIsQuad ? "123456789012345678901234567890" : "123456789012345678899921813504"},
               {"0.111111111111111111111111", "0.11111111111111111"}};
   for (const auto& row : good) {
     const auto& [text, printed] = row;
@@ -139,7 +142,8 @@ TEST_CASE("number: INCRBYFLOAT's numbers read and print as Redis's") {
     REQUIRE(value);
     CHECK(FormatLongDouble(*value) == printed);
   }
-  for (const char* text : {"", " 1", "1 ", "nan", "1e4933", "1e-4960", "0x", "1a"}) {
+  for (const char* text :
+       {"", " 1", "1 ", "nan", "1e4933", kIsQuad ? "1e-4970" : "1e-4960", "0x", "1a"}) {
     CAPTURE(text);
     CHECK_FALSE(ParseLongDouble(text));
   }
