@@ -98,7 +98,7 @@ size_t TakenValues::Add(const Command& write, Args args, const storage::ItemHead
   const size_t average_bytes = item.memory_bytes() / size * count;
   if (item.needs_load() || item.memory_bytes() <= base::kUnreservedBytes) return average_bytes;
 
-  // The chosen elements may be far larger than the others. Random ones are average.
+  // These elements may be far larger than the others. SPOP draws at random, and keeps the average.
   Lengths lengths;
   if (item.type() == storage::Type::kHash) {
     lengths = MeasureFields(item.loaded().hash(), args);
@@ -109,12 +109,11 @@ size_t TakenValues::Add(const Command& write, Args args, const storage::ItemHead
     if (first == popped) return average_bytes;
     lengths = MeasureEnd(item.loaded(), first, popped - 1, pop->from_back);
   }
+  const size_t bytes = std::max(average_bytes, lengths.total);
+  if (lengths.longest < storage::kLongRecordBytes || long_element_bytes_ != 0) return bytes;
   // The node keeps memory free for one long element, so a full store's queue can go on.
-  if (lengths.longest >= storage::kLongRecordBytes && long_element_bytes_ == 0) {
-    long_element_bytes_ = lengths.longest;
-    lengths.total -= lengths.longest;
-  }
-  return std::max(average_bytes, lengths.total);
+  long_element_bytes_ = bytes - std::max(average_bytes, lengths.total - lengths.longest);
+  return bytes - long_element_bytes_;
 }
 
 }  // namespace server

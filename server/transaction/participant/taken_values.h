@@ -18,7 +18,7 @@ class TakenValues {
   // The bytes that the write returns of `item`, one of its keys, after the writes of earlier calls.
   size_t Add(const Command& write, std::span<const std::string_view> args,
              const storage::ItemHead& item);
-  // The one long element that Add has left out, or 0.
+  // What Add has left out for one long element, or 0.
   size_t long_element_bytes() const { return long_element_bytes_; }
 
  private:

@@ -138,11 +138,13 @@ size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   for (bool has_values = false; units < run.portions().size() && bytes < most; ++units) {
     const RunPortion& portion = run.portions()[units];
     if (ReturnsValues(run, portion)) {
-      if (std::exchange(has_values, true) && run.value_bytes == 0) break;
+      if (has_values && run.value_bytes == 0) break;
+      has_values = true;
       bytes += std::max(run.value_bytes, kValueBytesMin);
     }
     bytes += kCallOverheadBytes + run.RawOf(portion).size();
   }
+  if (bytes >= most && units < run.round_units()) run.Narrow(units);
   run.Shorten(units);
   return bytes;
 }

@@ -241,9 +241,6 @@ void CommandRun::Shorten(size_t units) {
   if (units >= round_units_) return;
   portions_.resize(units);
   round_units_ = units;
-  // The window only saves the work of preparing portions in vain.
-  constexpr size_t kWindowMin = 64;
-  Narrow(std::min(window_, std::max(units, kWindowMin)));
 }
 
 // Does nothing unless a portion has failed or all have run.
@@ -361,11 +358,11 @@ void CommandRun::SetReply(Portion& portion, std::string_view reply, Outcome::Sta
 }
 
 void CommandRun::SetOutcome(Portion& portion, Outcome outcome) {
-  const bool is_long_value = outcome.reply.size() > base::kUnreservedBytes && !outcome.is_error() &&
+  const bool is_lone_value = portions_.size() == 1 && reply_bytes_.empty() &&
+                             outcome.reply.size() > base::kUnreservedBytes && !outcome.is_error() &&
                              CommandOf(portion).Has(kWrite);
-  // The reply is measured already. Only the end of the process is worse than losing it.
-  if (!is_long_value || !reply_bytes_.empty() ||
-      !base::Reservation(memory, base::MemoryUse::kReplica).Grow(1))
+  // Such a reply is never copied, so it is enough that the process survives with it.
+  if (!is_lone_value || !base::Reservation(memory, base::MemoryUse::kReplica).Grow(1))
     return SetReply(portion, outcome.reply, outcome.status);
   reply_bytes_ = std::move(outcome.reply);
   portion.state = PortionState::kRan;

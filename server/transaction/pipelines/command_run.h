@@ -119,7 +119,7 @@ class CommandRun {
   void EndRoundWith(Outcome outcome);
   // Lets the next round take fewer units, because they are slow or have large replies.
   void Narrow(size_t units);
-  // The same for this round too, before any of it has run. It must not need one instant.
+  // Ends this round after `units`, before any of it has run. It must not need one instant.
   void Shorten(size_t units);
   // Lets that unit run as a call from the next round on. A call can wait for memory.
   void Separate(size_t unit);

@@ -331,6 +331,7 @@ def take_long_elements(nodes: Nodes, is_list: bool) -> None:
     if is_refusal(reply):
         expect(nodes.run([(length, key) for key in keys]), lengths, "the lengths after a refusal")
     else:
+        expect(isinstance(reply, list), True, f"EXEC gives {str(reply)[:80]}")
         expect([each for each in reply if each != [long]], [], "the errors of EXEC")
     nodes.fill_store("full")
     reply = nodes.run([("MULTI",), ("DEL", "a", "b", "c"), take(keys[0], 2), ("EXEC",)])[-1]
