@@ -361,7 +361,7 @@ void CommandRun::SetOutcome(Portion& portion, Outcome outcome) {
   const bool is_lone_value = portions_.size() == 1 && reply_bytes_.empty() &&
                              outcome.reply.size() > base::kUnreservedBytes && !outcome.is_error() &&
                              CommandOf(portion).Has(kWrite);
-  // Such a reply is never copied, so it is enough that the process survives with it.
+  // The run does not copy it, so it is enough that the process survives with it.
   if (!is_lone_value || !base::Reservation(memory, base::MemoryUse::kReplica).Grow(1))
     return SetReply(portion, outcome.reply, outcome.status);
   reply_bytes_ = std::move(outcome.reply);
