@@ -225,8 +225,8 @@ def reply_once(nodes: Nodes) -> None:
     reads = [("MGET", *["value"] * count)]
     replies = nodes.send([("MULTI",), *reads, ("CONFIG", "SET", "hz", 10), *reads, ("EXEC",)])[-1]
     expect(is_refusal(replies[2]) and replies[0] == [bytes(MB)] * count, True, "only the second read is refused")
-    nodes.call("SET", "short", bytes(100))
-    expect(is_refusal(nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 200), ("EXEC",)])[-1]), True,
+    nodes.call("SET", "short", bytes(120))  # The queue fits, but not the replies.
+    expect(is_refusal(nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 260), ("EXEC",)])[-1]), True,
            "a refusal of many short replies")
 
 
