@@ -210,7 +210,8 @@ void Maintenance::StartNextCheckpoint() {
     PartitionHost* host = hosts_.Find(round_.remaining.front());
     if (host == nullptr) continue;
     if (host->shortage().active()) round_.errors.aborted = host->shortage().cause();
-    round_.repeat_first = host->checkpoints().running();
+    // The end of an earlier checkpoint must not pass for that of the new one.
+    round_.repeat_first = host->checkpoints().running() || host->checkpoints().has_result();
     if (round_.repeat_first || host->checkpoints().Start()) return hosts_.Activate(*host);
   }
   const CheckpointErrors errors = std::exchange(round_.errors, {});

@@ -127,9 +127,9 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
 bool PartitionHost::HasNothingToWaitFor() const {
   return HasStableLeader(state()) && membership_.idle() && partition_.idle() && deferred_.idle() &&
          !snapshots_.transferring() && !snapshots_.checkpoint_wanted() && !checkpoints_.running() &&
-         !checkpoints_.waiting() && !recovery_.rebuilding() && !shortage().WantsTick() &&
-         !driver_.wants_ticks() && !verifier_.running() && !verifier_.digesting() &&
-         (slots_.idle() || !state().IsLeader());
+         !checkpoints_.waiting() && !checkpoints_.has_result() && !recovery_.rebuilding() &&
+         !shortage().WantsTick() && !driver_.wants_ticks() && !verifier_.running() &&
+         !verifier_.digesting() && (slots_.idle() || !state().IsLeader());
 }
 
 bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {

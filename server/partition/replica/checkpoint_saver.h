@@ -71,6 +71,7 @@ class CheckpointSaver {
   };
   // The outcome of a checkpoint that ended since the last call.
   std::optional<Result> TakeResult();
+  bool has_result() const { return result_.has_value(); }
 
   // Returns the log position of the newest checkpoint.
   raft::Position newest() const { return newest_; }

@@ -52,6 +52,8 @@ class CheckpointSchedule {
   // Returns the log position of the newest checkpoint known to be on disk, or {0, 0}.
   raft::Position newest() const { return saver_ ? saver_->newest() : raft::Position(); }
   bool running() const { return saver_ && saver_->running(); }
+  // Whether a checkpoint has ended, and `on_ended` has yet to be called.
+  bool has_result() const { return saver_ && saver_->has_result(); }
   // Whether a checkpoint is due, and waits for those of other partitions.
   bool waiting() const { return permit_.taken() && !running(); }
   CheckpointSaver::Progress progress() const {

@@ -56,6 +56,20 @@ class Saving(Case):
                 self.bgsave(ours)
                 self.assertGreaterEqual(Ledger.audit(self.redis_with(ours.path / "dump.rdb")), acknowledged)
 
+    def test_the_file_is_current_right_after_a_checkpoint_of_the_log(self) -> None:
+        ours = self.loomcache("checkpoint-wal-size 1mb", "rdbcompression no")
+        keys, megabyte = range(40), bytes(1 << 20)
+        # Some saves begin between the end of such a checkpoint and the next tick.
+        for pause_ms in range(0, 40, 2):
+            for _ in range(68):  # The log also keeps 64 MiB for followers.
+                ours.call("SET", "log", megabyte)
+            time.sleep(pause_ms / 1000)
+            mark = b"mark %02d" % pause_ms
+            for key in keys:
+                ours.call("SETRANGE", key, 300_000, mark)
+            ours.run("SAVE")
+            self.assertEqual((ours.path / "dump.rdb").read_bytes().count(mark), len(keys))
+
     def test_a_backup_job_copies_current_data_after_a_takeover(self) -> None:
         redis = self.redis()
         samples.fill(redis)
