@@ -31,7 +31,7 @@ class ChannelClients {
     Subscriber(Stage& stage, Seat seat) : client(stage, seat) {}
 
     SessionClient client;
-    uint64_t boots = 0;                 // Of its node's machine, when it connected.
+    uint64_t incarnation = 0;           // Of its node, when it connected.
     bool sharded = false;               // The node has accepted SSUBSCRIBE.
     std::map<uint64_t, size_t> newest;  // The number of the last message of each source.
   };
@@ -80,8 +80,9 @@ void ChannelClients::Run() {
 bool ChannelClients::Subscribe(Seat seat) {
   Subscriber& subscriber = subscribers_.at(seat);
   SessionClient& client = subscriber.client;
-  const uint64_t boots = stage_.machine(seat).boots();
-  if (std::exchange(subscriber.boots, boots) == boots && client.is_open()) return true;
+  const uint64_t incarnation = stage_.machine(seat).incarnation();
+  if (std::exchange(subscriber.incarnation, incarnation) == incarnation && client.is_open())
+    return true;
   client.on_push = [this, seat](const Reply& push) { OnPush(seat, push); };
   subscriber.sharded = false;
   if (!client.Open({})) return false;
