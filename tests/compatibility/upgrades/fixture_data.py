@@ -9,10 +9,7 @@ FAR_MS = 4102444800000  # The year 2100.
 
 @dataclass
 class Kind:
-    """It is left out if the server lacks the command of the first write.
-
-    Each period repeats `writes` `count` times, with a new number in place of `#`. `%` stands for 2 kB of text.
-    """
+    """Each period repeats `writes` `count` times, with a new number for `#`. `%` stands for 2 kB of text."""
     writes: Sequence[str]
     reads: Sequence[str]
     setup: Sequence[Sequence[str]] = ()
