@@ -17,4 +17,4 @@ configMapGenerator:
       - settings.env
 images:
   - name: loomcache
-    newTag: "0.4.0"
+    newTag: "0.5.0"

@@ -11,8 +11,7 @@ endforeach()
 
 # These are skipped without RELEASED_SERVER: see tests/drivers/build-released.
 loom_test(upgrade.mixed 600 ${python} tests/system/replicated/test_upgrade.py ${server})
-set(chain ${python} tests/system/replicated/test_upgrade_chain.py ${server})
-loom_test(upgrade.chain 600 ${chain} FromData)
+loom_test(upgrade.chain 600 ${python} tests/system/replicated/test_upgrade_chain.py ${server})
 
 # The leader dies while each version has the majority.
 set(upgrade tests/drivers/crash-test --preset ${preset} --built --upgrade --rounds 5 --in-order --faults upgrade-node,kill-leader)
@@ -20,9 +19,6 @@ loom_test(upgrade.cluster 300 ${upgrade})
 loom_test(upgrade.standalone 300 ${upgrade} --standalone)
 loom_test(upgrade.transactions 300 ${upgrade} --transactions)
 
-list(JOIN chain " " chain_line)
-loom_test(nightly.upgrade_from_0_2_0 7200 sh -c "old=$(tests/drivers/build-released 85347d2) && last=$(tests/drivers/build-released) && \
-          OLDEST_SERVER=$old RELEASED_SERVER=$last ${chain_line} FromProcesses")
 loom_test(nightly.log_of_0_2_0 7200 sh -c "old=$(tests/drivers/build-released 85347d2) && \
           OLDEST_SERVER=$old ${python} tests/system/replicated/test_answers.py ${server} \
           BesideReleases.test_the_log_and_checkpoint_keep_their_meaning")

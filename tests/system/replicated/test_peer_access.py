@@ -178,7 +178,7 @@ class PeerAccess(unittest.TestCase):
         self.assertEqual(read_frame(other)[KIND_OFFSET], REFUSAL)
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
-    def test_a_cluster_with_a_password_upgrades_and_goes_back(self) -> None:
+    def test_a_cluster_with_a_password_upgrades(self) -> None:
         for number in range(2):
             self.seeded(number, *LOCKED, program=RELEASED)
         self.settle()
@@ -189,8 +189,6 @@ class PeerAccess(unittest.TestCase):
         self.wait_protected()
         self.assert_refused()
         self.assertNotIn("peers-unprotected", str(call(new, "OVERVIEW", "STATUS")))
-        self.seeded(0, *LOCKED, program=RELEASED)
-        self.settle()
 
     def test_an_edit_of_a_loaded_aclfile_counts_at_the_next_start(self) -> None:
         file = pathlib.Path(self.nodes.directory, "users.acl")

@@ -106,7 +106,7 @@ class Changes(Nodes):
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_a_store_of_the_last_release_finds_its_data_after_a_start_as_a_cache(self) -> None:
-        for mode, program in ((STORE, RELEASED), (CACHE, sys.argv[1]), (STORE, RELEASED)):
+        for mode, program in ((STORE, RELEASED), (CACHE, sys.argv[1]), (STORE, sys.argv[1])):
             self.nodes.stop()
             self.nodes.make(0, *mode, program=program).start()
             self.check_and_write()

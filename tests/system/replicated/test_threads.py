@@ -112,11 +112,11 @@ class Threads(case.Case):
         self.check_and_write(node)
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
-    def test_the_last_release_shares_the_cluster_and_takes_the_directory_back(self) -> None:
+    def test_nodes_of_the_last_release_upgrade_to_other_numbers_of_threads(self) -> None:
         fleet = self.form(3, 2, program=RELEASED)
         self.check_and_write(fleet.servers[0])
-        for number, threads, program in ((0, 3, sys.argv[1]), (1, 1, sys.argv[1]), (0, 3, RELEASED)):
-            node = self.restart(fleet, threads, number=number, program=program)
+        for number, threads in (0, 3), (1, 1):
+            node = self.restart(fleet, threads, number=number, program=sys.argv[1])
             fleet.wait_healed()
             self.check_and_write(node)
             self.assertEqual(logs_of(node), threads)

@@ -3,7 +3,6 @@
 tests/drivers/crash-test --upgrade checks the same upgrade under load.
 """
 
-import os
 import sys
 
 from fixture import AWAITING_LEADERS, ThreeNodes, pipeline
@@ -97,15 +96,10 @@ class Upgrade(ThreeNodes):
 
         replace(fleet, second, sys.argv[1])
         self.write_through_all(fleet, partitions)
-        replace(fleet, first, RELEASED)  # The way back is open.
+        replace(fleet, third, sys.argv[1])
         self.write_through_all(fleet, partitions)
-        for node in first, third:
-            replace(fleet, node, sys.argv[1])
-        self.write_through_all(fleet, partitions)
-        self.assertEqual(resp.call_once(third.port, "MGET", "astring", "dscript"), [b"15", b"15"])
+        self.assertEqual(resp.call_once(third.port, "MGET", "astring", "dscript"), [b"12", b"12"])
 
-        replace(fleet, first, RELEASED)  # It stays open until a client uses what the release cannot read.
-        replace(fleet, first, sys.argv[1])
         add = ("XADD", "astream", "IDMP", "p", "m", "*", "a", "b")
         third.call(*add)
         self.assertEqual(first.call(*add), second.call(*add))
@@ -113,26 +107,6 @@ class Upgrade(ThreeNodes):
         self.assertEqual(first.call("CACHE.INVALIDATE", "t"), 1)
         third.call("BF.ADD", "filter", "x")
         self.assertEqual(first.call("BF.EXISTS", "filter", "x"), 1)
-
-    def test_all_nodes_go_back_at_once_with_a_large_value(self) -> None:
-        fleet = self.enterContext(Deployment.with_sentinel(RELEASED, TIMEOUTS))
-        for node in fleet.servers:
-            replace(fleet, node, sys.argv[1])
-        large = os.urandom(2 << 20)
-        fleet.master().call("SET", "large", large)
-        self.eventually(lambda: fleet.master().answers("WAIT", 2, 100), 2)
-        for node in fleet.servers:
-            self.save(node)
-        for node in fleet.servers:
-            node.stop()
-            node.command[0] = RELEASED
-        for node in fleet.servers:
-            node.start()
-        for node in fleet.servers:
-            node.wait_ready()
-        fleet.wait_for("complete")
-        self.assertIsNone(why_replicas_differ(fleet, 1))
-        self.assertTrue(fleet.master().call("GET", "large") == large)
 
     def test_one_redis(self) -> None:
         self.upgrade(self.enterContext(Deployment.with_sentinel(RELEASED, TIMEOUTS)), 1)

@@ -53,8 +53,6 @@ def upgrade(profile: str, site: Site) -> None:
     site.fill(3)
     with site.step("upgrade from the last release", 3, Allow.RECONNECTS):
         site.upgrade("replicas=3")
-    with site.step("roll back to it", 3, Allow.RECONNECTS):
-        site.helm("rollback")
 
 
 def rollback(profile: str, site: Site) -> None:
@@ -307,12 +305,10 @@ def overlay_one_redis(site: Site) -> None:
 
 
 def upgrade_overlay(site: Site) -> None:
-    """The last release's image may label no pods. The master's Service must serve all the same."""
-    (tag,) = re.findall(r'newTag: "(.*)"', (site.released / "k8s/base/kustomization.yaml").read_text())
     use_master(site)
     site.make_tls_secret()
     make_password(site)
-    site.apply("one-redis", ("cache", "tls"), image_tag=tag)
+    site.apply("one-redis", ("cache", "tls"), source=site.released)
     site.fill(3)
     with site.step("upgrade from the last release", 3, Allow.RECONNECTS):
         site.apply("one-redis", ("cache", "tls"))

@@ -83,14 +83,13 @@ class Site:
                          succeeds=succeeds)
 
     def apply(self, overlay: str, components: Sequence[str] = (), options: str = "", succeeds: bool = True,
-              image_tag: str = "") -> str:
+              source: Path | None = None) -> str:
         """Applies the overlay, changed only so that its pods fit on one machine."""
-        k8s = os.path.relpath(self.source / "k8s", self.folder)
+        k8s = os.path.relpath((source or self.source) / "k8s", self.folder)
         patch = [{"op": "remove", "path": "/spec/template/spec/affinity"},
                  {"op": "replace", "path": "/spec/template/spec/containers/0/resources/requests", "value": REQUESTS}]
         (self.folder / "kustomization.yaml").write_text(json.dumps({
             "resources": [f"{k8s}/overlays/{overlay}"], "components": [f"{k8s}/components/{c}" for c in components],
-            "images": [{"name": "loomcache", "newTag": image_tag}] if image_tag else [],
             "patches": [{"target": {"kind": "StatefulSet"}, "patch": json.dumps(patch)}]}))
         return self.kubectl(f"apply --kustomize . {options}", succeeds)
 
