@@ -102,6 +102,7 @@ void Replica::Flush() {
   // These buffers would keep released entries alive.
   output_.entries.clear();
   output_.messages.clear();
+  output_.truncation.reset();
   read_.clear();
 }
 
@@ -176,11 +177,15 @@ void Replica::HandOver() {
   for (const auto& [from, reply] : replies) machine_.OnSnapshotReply(from, reply);
 }
 
-void Replica::Truncated(const Core::Truncation& truncation) {
+void Replica::Truncated(Core::Truncation& truncation) {
   const Index last_kept = truncation.last_kept;
   if (executed_command_ > last_kept) {
-    rebuilding_ = true;
-    core_.SetMayLead(false);
+    const bool may_take_back =
+        !rebuilding_ && executed_ >= complete_at_ && !truncation.entries.empty();
+    std::erase_if(truncation.entries, [&](const Entry& each) { return each.index > executed_; });
+    incomplete_ = may_take_back && machine_.TakeBack(truncation.entries);
+    rebuilding_ = !incomplete_;
+    if (rebuilding_) core_.SetMayLead(false);
     replaced_by_ = last_write_id_ + 1;  // The write id that this output will get.
     machine_.OnTruncated(truncation);
   }
@@ -251,7 +256,7 @@ void Replica::Notify() {
 }
 
 bool Replica::IsServing() const {
-  return core_.OwnTermCommitted() && executed_ >= core_.first_own() && !rebuilding_;
+  return core_.OwnTermCommitted() && executed_ >= core_.first_own() && !rebuilding_ && !incomplete_;
 }
 
 bool Replica::HasReadLease(uint64_t now_ms) const { return core_.HasReadLease(now_ms); }
@@ -287,12 +292,26 @@ void Replica::SnapshotInstalled(const SnapshotInfo& info) {
   // If the log was kept, replies may still wait for later entries.
   executed_command_ = std::max(executed_command_, info.last.index);
   complete_at_ = 0;
-  rebuilding_ = false;
+  rebuilding_ = incomplete_ = false;
   core_.SetMayLead(true);
+}
+
+bool Replica::MayCompleteBy() const {
+  return incomplete_ && core_.role() == Role::kLeader && !core_.is_handing_over() &&
+         executed_ == core_.last().index;
+}
+
+void Replica::CompleteBy(Payload payload) {
+  assert(MayCompleteBy());
+  const std::optional<Index> index = core_.Propose(EntryKind::kCommands, std::move(payload));
+  assert(index);
+  executed_ = executed_command_ = *index;
+  incomplete_ = false;
 }
 
 void Replica::Unload() {
   rebuilding_ = true;
+  incomplete_ = false;
   core_.StepDown();
 }
 
@@ -311,7 +330,7 @@ void Replica::Rebuilt(Index executed, Index complete_at) {
   complete_at_ = complete_at;
   assert(executed <= core_.commit());
   executed_ = executed;  // executed_command_ stays: replies may still wait for entries above.
-  rebuilding_ = false;
+  rebuilding_ = incomplete_ = false;
   core_.SetMayLead(true);
 }
 

@@ -62,8 +62,12 @@ class StateMachine {
   // Everything up to `commit` is committed, so gated replies may be sent.
   virtual void OnCommitted(Index commit) = 0;
 
-  // Another leader's entries replaced entries that were already executed. The state machine must
-  // rebuild its state, then call Replica::Rebuilt.
+  // Another leader's entries replaced these executed ones. Returns true if the state machine can
+  // go on applying without the data that they have changed. The replica is then incomplete, until
+  // the state machine has that data again and calls Replica::Complete.
+  virtual bool TakeBack(std::span<const Entry> /*entries*/) { return false; }
+  // Follows TakeBack. Unless the replica is incomplete, the state machine must rebuild its state,
+  // then call Replica::Rebuilt.
   virtual void OnTruncated(const Core::Truncation& truncation) = 0;
 
   // The replacement entries are durable. Before this, a restart could restore the truncated ones.
@@ -147,6 +151,11 @@ class Replica {
   // After OnTruncated: the state machine reflects entries up to here, and only committed ones.
   // If it lacks data that the entries up to `complete_at` delete, it is rebuilding until then.
   void Rebuilt(Index executed, Index complete_at = 0);
+  // See StateMachine::TakeBack.
+  void Complete() { incomplete_ = false; }
+  // The same for a leader whose state machine is complete after this entry, which it has executed.
+  void CompleteBy(Payload payload);
+  bool MayCompleteBy() const;
   // The state machine has dropped its state. It is rebuilding, as after OnTruncated. A leader or
   // candidate steps down.
   void Unload();
@@ -171,7 +180,10 @@ class Replica {
   const Core& core() const { return core_; }
   Index executed() const { return executed_; }
   bool applies_from_disk() const { return executed_ < core_.log().window_start(); }
-  bool rebuilding() const { return rebuilding_ || executed_ < complete_at_; }
+  // The state machine does not reflect the entries up to executed().
+  bool rebuilding() const { return rebuilding_ || incomplete_ || executed_ < complete_at_; }
+  // It is rebuilding, but applies entries and may lead; see StateMachine::TakeBack.
+  bool incomplete() const { return incomplete_; }
   // The last Flush left work for the next: a long backlog is applied in pieces.
   bool HasMoreToApply() const { return more_to_apply_; }
 
@@ -190,7 +202,7 @@ class Replica {
   void PublishKeepAlives();
   static void Promise(std::vector<Core::Envelope>& promises, Core::Envelope envelope);
   void HandOver();
-  void Truncated(const Core::Truncation& truncation);
+  void Truncated(Core::Truncation& truncation);
   void Execute();
   size_t ExecuteOne(const Entry& entry);
   void Notify();
@@ -205,6 +217,7 @@ class Replica {
   Index notified_commit_ = 0;
   Index complete_at_ = 0;
   bool rebuilding_ = false;
+  bool incomplete_ = false;
   bool postponed_ = false;
   bool more_to_apply_ = false;
   size_t arrived_bytes_ = 0;  // The cost of the new entries since the last Execute.

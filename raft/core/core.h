@@ -79,6 +79,8 @@ class Core {
     // their replacements are durable here. Otherwise a member that holds them may still become
     // leader (Raft paper, figure 8).
     bool ours_alone;
+    // The truncated entries. Empty if some of them were only on disk.
+    std::vector<Entry> entries = {};
   };
 
   struct Output {

@@ -89,14 +89,19 @@ void Core::TruncateTo(Index last_kept) {
     return !members.joint() && members.learners.empty() && members.voters.size() <= 3;
   };
   bool ours_alone = is_small();
+  std::vector<Entry> entries;
+  if (last_kept >= log_.window_start()) log_.Read(last_kept + 1, SIZE_MAX, entries);
   log_.TruncateTo(last_kept);
   history_.TruncateTo(last_kept);
   ours_alone = ours_alone && is_small();
   if (pending_.truncation) {
     last_kept = std::min(last_kept, pending_.truncation->last_kept);
     ours_alone = ours_alone && pending_.truncation->ours_alone;
+    const std::vector<Entry>& earlier = pending_.truncation->entries;
+    if (earlier.empty()) entries.clear();
+    if (!entries.empty()) entries.insert(entries.end(), earlier.begin(), earlier.end());
   }
-  pending_.truncation = {last_kept, ours_alone};
+  pending_.truncation = {last_kept, ours_alone, std::move(entries)};
 }
 
 void Core::CommitTo(Index index) {

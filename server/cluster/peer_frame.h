@@ -37,6 +37,7 @@ enum class PeerFrame : uint8_t {
   kLease = 24,        // See node_lease.cc. It needs Feature::kHealing.
   kExport = 25,       // See export_messages.h. It needs call format 3.
   kTier = 26,         // See tier_message.h. Earlier versions skip it.
+  kKeys = 27,         // See key_messages.h.
   kChallenge = 32,    // See link_proof.h for these three.
   kProof = 33,
   kRefusal = 34,  // "1" if the sender belongs to a cluster, else "0".

@@ -55,6 +55,7 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kLogSync:
     case PeerFrame::kAccessHints:
     case PeerFrame::kTier:
+    case PeerFrame::kKeys:
     case PeerFrame::kExport:
     case PeerFrame::kPublish:
     case PeerFrame::kRelay:

@@ -111,6 +111,10 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
       loans.assign(args.begin(), args.end());
       continue;
     }
+    if (!missing_.empty() && missing_.Omits(database, args, loans)) [[unlikely]] {
+      loans.clear();
+      continue;
+    }
     if (!loans.empty()) [[unlikely]]
       args = completed = CompleteEffect(std::exchange(loans, {}), args, state_.keyspace());
     if (database == kMarkerDatabase && args[0] == kPositionMarker) {
@@ -129,7 +133,8 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
     if (database == kMarkerDatabase) {
       const std::optional<DigestMarker> marker = DigestMarker::Decode(args);
       assert(marker && "unknown marker in the log");
-      if (!is_incomplete) digests_.Start(*marker, {.term = entry.term, .index = entry.index});
+      if (!is_incomplete && missing_.empty())
+        digests_.Start(*marker, {.term = entry.term, .index = entry.index});
       continue;
     }
     if (watches_.ApplyHandover(args, entry.term) || receipts_.Read(args, entry.index)) continue;

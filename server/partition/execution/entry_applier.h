@@ -11,6 +11,7 @@
 #include "server/memory/execution/replay_eviction.h"
 #include "server/partition/execution/digest_task.h"
 #include "server/partition/execution/gates.h"
+#include "server/partition/execution/missing_keys.h"
 #include "server/partition/execution/omissions.h"
 #include "server/partition/execution/partition_owner.h"
 #include "server/partition/execution/partition_state.h"
@@ -49,6 +50,8 @@ class EntryApplier {
   void set_omissions(Omissions omissions) { omissions_ = std::move(omissions); }
   const Omissions& omissions() const { return omissions_; }
 
+  MissingKeys& missing() { return missing_; }
+
   // See ReceiptReader.
   void set_receipt_sender(uint64_t sender) { receipts_.set_sender(sender); }
   void OnGap() {
@@ -81,6 +84,7 @@ class EntryApplier {
   raft::Index uncommitted_index_ = 0;
   ReceiptReader receipts_;
   Omissions omissions_;
+  MissingKeys missing_{state_};
   Lack lack_;
   size_t asked_bytes_ = 0;
   std::string reply_;  // Reused between effects.

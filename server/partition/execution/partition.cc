@@ -38,6 +38,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
     std::unique_ptr<storage::Keyspace> loaded) {
   watches_.list().AllChanged();
   applier_.OnGap();
+  applier_.missing().Clear();
   digests_.DropTask();
   loaded->set_access_clock(keyspace().access_clock());
   loaded->access().set_density(keyspace().access().density());
@@ -51,6 +52,15 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   expiry_.OnKeyspaceReplaced();
   loaded->LoseReaders();  // Replies and slot moves stay on this thread.
   return loaded;
+}
+
+// The omitted effects have told no client which keys they changed.
+void Partition::OnKeysRestored() {
+  applier_.missing().Clear();
+  watches_.list().AllChanged();
+  gates_.hazards().WroteAll(state_.executed());
+  if (notifier_.tracking()) notifier_.InvalidateAll(/*index=*/0, /*database=*/0);
+  entry_.FollowLog();
 }
 
 void Partition::SetMap(discovery::PartitionMap map) {

@@ -60,6 +60,7 @@ class Partition final : private storage::ChangeObserver {
   // old keyspace, which any thread may destroy.
   std::unique_ptr<storage::Keyspace> ReplaceKeyspace(std::unique_ptr<storage::Keyspace> loaded);
   void InstallSnapshot(std::unique_ptr<storage::Keyspace> loaded, const raft::SnapshotInfo& info);
+  void OnKeysRestored();  // The replica has become complete; see MissingKeys.
 
   void SetMap(discovery::PartitionMap map);
 

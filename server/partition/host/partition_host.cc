@@ -2,18 +2,12 @@
 
 #include <algorithm>
 
+#include "base/field_codec.h"
+
 namespace server {
 namespace {
 
 constexpr uint64_t kQuietTickMs = 1000;
-
-// A follower that catches up acknowledges only what it has applied. Otherwise the whole backlog
-// would collect in its memory. No commit waits for these entries.
-bool AppliesOldEntries(const PartitionState& state) {
-  if (!state.started() || state.IsLeader() || state.replica().rebuilding()) return false;
-  const raft::Core& core = state.core();
-  return core.known_commit() > core.last().index && state.executed() < core.commit();
-}
 
 bool HasStableLeader(const PartitionState& state) {
   const raft::Core& core = state.core();
@@ -51,8 +45,10 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
       replies_(status_, partition_),
       deferred_(status_, partition_, replies_, options),
       tier_(status_, partition_, snapshots_, environment, [this] { deferred_.OnValuesArrived(); }),
+      send_keys_(environment.send_keys),
+      key_restorer_(status_, partition_, recovery_, send_keys_, logged()),
       driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_,
-              tier_),
+              tier_, key_restorer_),
       slots_({status_, partition_, replies_, deferred_},
              {options.slot_slice_bytes, options.slot_slice_bytes / 8}) {}
 
@@ -106,6 +102,15 @@ void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
   snapshots_.DropKeptIfUseless();
 }
 
+void PartitionHost::OnKeysMessage(raft::NodeId node, std::string_view encoded) {
+  std::optional<KeysMessage> message = base::DecodeFields<KeysMessage>(encoded);
+  if (!message || isolated_mark) return;
+  if (message->request) key_sender_.OnRequest(node, std::move(*message->request));
+  if (message->piece) key_restorer_.OnPiece(node, std::move(*message->piece));
+  status_.set_quiet(false);
+  status_.RequestFlush();
+}
+
 void PartitionHost::Tick(uint64_t monotonic_ms) {
   driver_.Tick(monotonic_ms);
   if (!partition_.started() || !recovery_.CheckLogReadable()) return;
@@ -129,7 +134,7 @@ bool PartitionHost::HasNothingToWaitFor() const {
          !snapshots_.transferring() && !snapshots_.checkpoint_wanted() && !checkpoints_.running() &&
          !checkpoints_.waiting() && !checkpoints_.has_result() && !recovery_.rebuilding() &&
          !shortage().WantsTick() && !driver_.wants_ticks() && !verifier_.running() &&
-         !verifier_.digesting() && (slots_.idle() || !state().IsLeader());
+         !verifier_.digesting() && !TransfersKeys() && (slots_.idle() || !state().IsLeader());
 }
 
 bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
@@ -141,9 +146,18 @@ bool PartitionHost::TickQuietly(uint64_t monotonic_ms) {
 
 bool PartitionHost::WantsTick(uint64_t monotonic_ms) const {
   if (!partition_.started() || deferred_.WantsTick(monotonic_ms) || snapshots_.transferring() ||
-      shortage().WantsTick() || driver_.wants_ticks())
+      shortage().WantsTick() || driver_.wants_ticks() || TransfersKeys())
     return true;
   return core().WantsTick(monotonic_ms) || (state().serving() && !slots_.idle());
+}
+
+// A follower without a log that catches up acknowledges only what it has applied. Otherwise the
+// whole backlog would collect in its memory. No commit waits for these entries.
+bool PartitionHost::HoldsAcknowledgements() const {
+  if (!partition_.started() || state().IsLeader() || no_log_.has_hard_state()) return false;
+  if (key_restorer_.holds_entries()) return retention_.window_overdrawn();
+  if (state().replica().rebuilding() && !key_restorer_.active()) return false;
+  return core().known_commit() > core().last().index && state().executed() < core().commit();
 }
 
 void PartitionHost::Flush() {
@@ -158,7 +172,7 @@ void PartitionHost::Flush() {
     deferred_.RunWaiting();
     driver_.Flush();
   }
-  if (log_ == nullptr && (no_log_.has_hard_state() || !AppliesOldEntries(state()))) {
+  if (log_ == nullptr && !HoldsAcknowledgements()) {
     // Without a log, storing completes at once. Each completion may produce more to store.
     while (const std::optional<uint64_t> write_id = no_log_.TakeStored()) {
       driver_.OnStored(*write_id);
@@ -166,6 +180,8 @@ void PartitionHost::Flush() {
     }
   }
   if (partition_.started()) driver_.TrimWindow();
+  key_restorer_.Flush(/*may_wait=*/!checkpoints_.concluding());
+  key_sender_.Flush();
   tier_.Flush();
 }
 
@@ -195,7 +211,7 @@ void ConcludeAlone(PartitionHost& host) {
 uint64_t EntriesToApply(const PartitionHost& host) {
   if (host.lost()) return 0;
   if (!host.partition().started() || host.indexing.pending || host.shortage().active() ||
-      host.state().has_unlogged_evictions())
+      host.state().has_unlogged_evictions() || host.state().replica().incomplete())
     return UINT64_MAX;
   const raft::Index last = host.core().last().index;
   return last - std::min(host.state().executed(), last);

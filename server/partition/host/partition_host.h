@@ -13,6 +13,8 @@
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/deferred_commands.h"
 #include "server/partition/host/gated_replies.h"
+#include "server/partition/host/key_transfer/key_restorer.h"
+#include "server/partition/host/key_transfer/key_sender.h"
 #include "server/partition/host/raft_driver.h"
 #include "server/partition/host/slot_moves/slot_keeper.h"
 #include "server/partition/replica/checkpoint_loader.h"
@@ -94,6 +96,7 @@ class PartitionHost final : private PartitionOwner {
   // Runs the command now, or in arrival order once the partition has a reachable leader.
   void Submit(Deferred command) { deferred_.Submit(std::move(command)); }
   void OnMessage(raft::NodeId from, const raft::Message& message);
+  void OnKeysMessage(raft::NodeId node, std::string_view encoded);
   // Messages in flight to `node` are lost.
   void OnLinkBroken(raft::NodeId node) { snapshots_.OnLinkBroken(node); }
 
@@ -127,6 +130,8 @@ class PartitionHost final : private PartitionOwner {
   }
 
   bool HasNothingToWaitFor() const;
+  bool HoldsAcknowledgements() const;
+  bool TransfersKeys() const { return key_restorer_.active() || !key_sender_.idle(); }
 
   HostStatus status_;
   raft::Transport& transport_;
@@ -149,6 +154,9 @@ class PartitionHost final : private PartitionOwner {
   GatedReplies replies_;
   DeferredCommands deferred_;
   ReplicaTier tier_;
+  const SendKeysMessage send_keys_;
+  KeyRestorer key_restorer_;
+  KeySender key_sender_{partition_, send_keys_};
   RaftDriver driver_;
   SlotKeeper slots_;
 };

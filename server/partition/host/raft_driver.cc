@@ -18,7 +18,7 @@ constexpr uint64_t kApplyNsMax = 25'000'000;
 
 RaftDriver::RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver* saver,
                        LogRetention& retention, Snapshots& snapshots, ReplicaRecovery& recovery,
-                       DeferredCommands& deferred, ReplicaTier& tier)
+                       DeferredCommands& deferred, ReplicaTier& tier, KeyRestorer& restorer)
     : status_(status),
       partition_(partition),
       saver_(saver),
@@ -26,7 +26,8 @@ RaftDriver::RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver
       snapshots_(snapshots),
       recovery_(recovery),
       deferred_(deferred),
-      tier_(tier) {}
+      tier_(tier),
+      restorer_(restorer) {}
 
 void RaftDriver::Start(const raft::Replica::Restored& restored, raft::Transport& transport,
                        raft::LogStorage& log) {
@@ -138,6 +139,7 @@ bool RaftDriver::ShouldYield() {
 }
 
 bool RaftDriver::IsPaused() {
+  if (restorer_.holds_entries()) return true;
   if (state_.has_unlogged_evictions()) return status_.shortage().IsPaused();  // No checkpoint runs.
   // After a crash, the log may hold more values than memory does. A leader has to wait then too.
   if (tier_.is_behind() && state_.IsLeader() && state_.executed() <= gates_.commit()) return true;
@@ -172,12 +174,18 @@ void RaftDriver::OpenGates(raft::Index commit) {
   if (gates_.has_waiters()) status_.owner().OnGatesOpened(status_.host());
 }
 
+bool RaftDriver::TakeBack(std::span<const raft::Entry> entries) {
+  if (saver_ != nullptr) saver_->Abort();  // It would preserve the values.
+  return restorer_.TakeBack(entries);
+}
+
 void RaftDriver::OnTruncated(const raft::Core::Truncation& truncation) {
   notifier_.OnTruncated(truncation.last_kept);
   partition_.applier().OnGap();
   watchers_.AllChanged();
   state_.set_serving(false);
   gates_.OnTruncated(truncation);
+  if (restorer_.active()) return;
   status_.Report("rebuilds its keyspace: entries above " + std::to_string(truncation.last_kept) +
                  " were replaced by a new leader's");
   if (saver_ != nullptr) saver_->Abort();

@@ -10,6 +10,7 @@
 #include "raft/replica.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/deferred_commands.h"
+#include "server/partition/host/key_transfer/key_restorer.h"
 #include "server/partition/replica/checkpoint_saver.h"
 #include "server/partition/replica/host_owner.h"
 #include "server/partition/replica/log_retention.h"
@@ -25,7 +26,7 @@ class RaftDriver final : public raft::StateMachine {
   // `saver` is null without a checkpoint store.
   RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver* saver,
              LogRetention& retention, Snapshots& snapshots, ReplicaRecovery& recovery,
-             DeferredCommands& deferred, ReplicaTier& tier);
+             DeferredCommands& deferred, ReplicaTier& tier, KeyRestorer& restorer);
 
   // Joins the Raft group. The keyspace must be loaded up to `restored.executed`. `transport` and
   // `log` must outlive the partition.
@@ -49,6 +50,7 @@ class RaftDriver final : public raft::StateMachine {
   bool IsPaused() override;
   bool HasRoomFor(const raft::Entry& entry) override;
   void OnCommitted(raft::Index commit) override;
+  bool TakeBack(std::span<const raft::Entry> entries) override;
   void OnTruncated(const raft::Core::Truncation& truncation) override;
   void OnReplacedStored() override;
   void OnRoleChanged() override;
@@ -78,6 +80,7 @@ class RaftDriver final : public raft::StateMachine {
   ReplicaRecovery& recovery_;
   DeferredCommands& deferred_;
   ReplicaTier& tier_;
+  KeyRestorer& restorer_;
   ApplyPace pace_;
   uint64_t stored_id_ = 0;  // The replica has not learned it yet.
   uint64_t reported_ms_ = 0;

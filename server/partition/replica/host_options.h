@@ -27,6 +27,8 @@ struct HostEnvironment {
   ValueReaders* readers = nullptr;  // Null: reading a cold value blocks.
   // Sends an encoded TierMessage to the partition's replica on the node of `to`. Null: no peers.
   std::function<void(raft::NodeId to, const std::string& message)> send_to_tier = nullptr;
+  // The same for a KeysMessage. Null: a deposed leader rebuilds its keyspace instead.
+  std::function<void(raft::NodeId to, const std::string& message)> send_keys = nullptr;
   Executor* spool_executor = nullptr;  // Null: held entries stay in memory. See LogSpool.
   // Whether the process defragments with all its effort, because it is short of memory.
   std::function<bool()> closes_holes = [] { return false; };

@@ -31,14 +31,16 @@ void HandleOn(Shard& from, size_t index, std::string_view payload, const Handler
   from.group().On(index, [handle, own = std::string(payload)](Shard& to) { handle(to, own); });
 }
 
-void OnTierFrame(Shard& shard, raft::NodeId from, std::string_view payload) {
+void OnReplicaFrame(Shard& shard, raft::NodeId from, PeerFrame kind, std::string_view payload) {
   base::Reader in(payload);
   const auto partition = in.Take<uint32_t>();
   if (!in.ok() || partition >= discovery::kSlots) return;
   HandleOn(shard, shard.group().IndexOf(partition), in.TakeBytes(in.rest()),
-           [from, partition](Shard& owner, std::string_view message) {
-             if (PartitionHost* host = owner.hosts().FindStarted(partition))
-               host->tier().OnMessage(from, message);
+           [from, kind, partition](Shard& owner, std::string_view message) {
+             PartitionHost* host = owner.hosts().FindStarted(partition);
+             if (host == nullptr) return;
+             if (kind == PeerFrame::kKeys) return host->OnKeysMessage(from, message);
+             host->tier().OnMessage(from, message);
            });
 }
 
@@ -130,8 +132,8 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
     shard_.sync_requests().OnFrame(from, payload);
   } else if (kind == PeerFrame::kAccessHints) {
     AccessHints::OnFrame(shard_, payload);
-  } else if (kind == PeerFrame::kTier) {
-    OnTierFrame(shard_, from, payload);
+  } else if (kind == PeerFrame::kTier || kind == PeerFrame::kKeys) {
+    OnReplicaFrame(shard_, from, kind, payload);
   } else if (kind == PeerFrame::kExport) {
     HandleOn(shard_, 0, payload, [from](Shard& home, std::string_view bytes) {
       if (const auto& inbox = home.group().export_inbox()) inbox(from, bytes);

@@ -98,6 +98,12 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
     if (at_start) --loop_.shared().counters.partitions_loading;
     return node_.OnLost(id, kLogFailed, kUnknownPosition);
   }
+  // The payload of these frames, little-endian:  partition u32 | message
+  const auto sender_of = [this, id](PeerFrame kind) -> SendKeysMessage {
+    return [this, id, kind](raft::NodeId to, const std::string& message) {
+      peers_.Send(NodeOf(to), kind, base::EncodeFields(uint32_t{id}) + message);
+    };
+  };
   const PartitionHost::Environment environment{
       .owner = owner_,
       .executor = loop_.executor(),
@@ -107,14 +113,13 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
       // The control group writes little, and must never wait for the partitions.
       .limits = id == kControlGroup ? nullptr : &loop_.shared().limits,
       .readers = &loop_.readers(),
-      // The payload of PeerFrame::kTier, little-endian:  partition u32 | TierMessage
-      .send_to_tier =
-          [this, id](raft::NodeId to, const std::string& message) {
-            peers_.Send(NodeOf(to), PeerFrame::kTier, base::EncodeFields(uint32_t{id}) + message);
-          },
+      .send_to_tier = sender_of(PeerFrame::kTier),
+      // The control group is small, and always has a log.
+      .send_keys = id == kControlGroup ? nullptr : sender_of(PeerFrame::kKeys),
       .spool_executor = &loop_.reader_threads(),
-      .closes_holes =
-          [this] { return loop_.shared().memory.defrag_effort >= DefragSchedule::kUrgentEffort; }};
+      .closes_holes = [this] {
+        return loop_.shared().memory.defrag_effort >= DefragSchedule::kUrgentEffort;
+      }};
   PartitionHost& host = hosts_.Add(std::make_unique<PartitionHost>(options, environment));
   host.state().FollowTime(loop_.state().time);
   if (HasSlots(host)) host.SetMap(loop_.state().partition_map);

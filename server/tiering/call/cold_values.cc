@@ -47,18 +47,6 @@ bool AwaitsPeers(const Command& command, const storage::ItemHead& cold) {
          !command.Has(kPubSub | kTransaction);
 }
 
-int TargetDatabaseOf(const KeyUse& effect) {
-  if (!effect.command.Has(kNamesDatabase)) return effect.database;
-  if (effect.command.verb() == Verb::kMoveKey)
-    return base::ParseNumber<int>(effect.args[2]).value_or(effect.database);
-  int database = effect.database;
-  for (size_t i = 3; i + 1 < effect.args.size(); ++i) {
-    if (base::EqualsIgnoreCase(effect.args[i], "db"))
-      database = base::ParseNumber<int>(effect.args[i + 1]).value_or(database);
-  }
-  return database;
-}
-
 std::vector<std::string_view> KeysOfEffect(const KeyUse& effect) {
   std::vector<std::string_view> keys;
   (void)ForEachKey(effect.command, effect.args, [&](std::string_view key) { keys.push_back(key); });
@@ -83,6 +71,18 @@ void NoteChangeIfLost(storage::Database& database, const storage::HashedKey& key
 }
 
 }  // namespace
+
+int TargetDatabaseOf(const KeyUse& effect) {
+  if (!effect.command.Has(kNamesDatabase)) return effect.database;
+  if (effect.command.verb() == Verb::kMoveKey)
+    return base::ParseNumber<int>(effect.args[2]).value_or(effect.database);
+  int database = effect.database;
+  for (size_t i = 3; i + 1 < effect.args.size(); ++i) {
+    if (base::EqualsIgnoreCase(effect.args[i], "db"))
+      database = base::ParseNumber<int>(effect.args[i + 1]).value_or(database);
+  }
+  return database;
+}
 
 // The head of a lost value is a guess, so no other key or value may inherit it.
 bool NeedsValue(const KeyUse& use, const storage::ItemHead& cold) {

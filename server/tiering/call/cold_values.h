@@ -25,6 +25,9 @@ struct KeyUse {
   int64_t expiry_ms = 0;  // A read deletes a key that has expired by then, and needs no value.
 };
 
+// The database that MOVE or COPY writes to. For any other effect, it is the effect's own.
+int TargetDatabaseOf(const KeyUse& effect);
+
 bool NeedsValue(const KeyUse& use, const storage::ItemHead& cold);
 // A script counts as using the keys that it declares. It also visits lost values that the command
 // does not need, but should wait for.

@@ -232,7 +232,7 @@ void NodeMachine::OnFlushed(server::PartitionHost& host) {
   for (NodeObserver* observer : observers_) observer->OnFlushed(*this, found->second);
 }
 
-// Without a log, a deposed leader cannot undo its writes.
+// Without a log, a deposed leader cannot undo a flush or a move of slots.
 void NodeMachine::OnLost(server::PartitionHost& host, const std::string& reason) {
   if (!disk_damaged && host.logged() && !disk().power_is_off())
     stage_.Violation("a sound disk lost a replica: " + reason, seat());

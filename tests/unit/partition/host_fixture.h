@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "server/call/command.h"
 #include "server/partition/host/partition_host.h"
 
@@ -90,8 +91,11 @@ class HostFixture {
     options.partition.raft.id = 1;
     options.partition.reads_by_round = reads_by_round;
     options.initial.voters = std::move(voters);
-    host = std::make_unique<PartitionHost>(
-        options, PartitionHost::Environment{owner, executor, store, nullptr, transport});
+    PartitionHost::Environment environment{owner, executor, store, nullptr, transport};
+    environment.send_keys = [this](raft::NodeId, const std::string& message) {
+      keys_messages.push_back(base::DecodeFields<KeysMessage>(message).value());
+    };
+    host = std::make_unique<PartitionHost>(options, environment);
     host->SetMap(discovery::PartitionMap(partitions));
     host->Load();
     executor.RunAll();
@@ -166,6 +170,7 @@ class HostFixture {
   QuietOwner owner;
   HeldExecutor executor;
   SentMessages transport;
+  std::vector<KeysMessage> keys_messages;
   std::unique_ptr<PartitionHost> host;
   uint64_t now_ms = 0;
 };

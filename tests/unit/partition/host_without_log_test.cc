@@ -4,15 +4,16 @@
 #include "tests/unit/commands/commands_harness.h"
 #include "tests/unit/partition/host_fixture.h"
 
-// With appendonly no, a deposed leader can undo uncommitted writes only from the entries in memory.
+// With appendonly no, a deposed leader has only its peers and the entries in memory.
 namespace server {
 namespace {
 
-// Replicates writes to `followers`, then runs one that reaches no follower. Returns the contents
-// before that write.
-std::vector<std::string> RunAhead(HostFixture& fixture,
-                                  const std::vector<raft::NodeId>& followers) {
+// Replicates writes to `followers`, then runs `last`, which reaches no follower. Returns the
+// contents before that write.
+std::vector<std::string> RunAhead(HostFixture& fixture, const std::vector<raft::NodeId>& followers,
+                                  std::vector<std::string> last) {
   fixture.Lead();
+  fixture.Submit({"set", "other", "kept"});
   for (const char* value : {"1", "2", "3"}) {
     fixture.Submit({"set", "key", value});
     fixture.host->Flush();
@@ -20,17 +21,17 @@ std::vector<std::string> RunAhead(HostFixture& fixture,
     fixture.At(fixture.now_ms + 60);
   }
   std::vector<std::string> committed = Dump(fixture.host->keyspace());
-  fixture.Submit({"set", "key", "lost"});
+  fixture.Submit(std::move(last));
   fixture.host->Flush();
   return committed;
 }
 
 }  // namespace
 
-TEST_CASE("host: a deposed leader without a log is lost if memory has no more what it ran") {
+TEST_CASE("host: a deposed leader without a log is lost if it cannot take back a flush") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
-  RunAhead(fixture, {2, 3});
+  RunAhead(fixture, {2, 3}, {"flushall"});
   REQUIRE(fixture.owner.lost.empty());
   fixture.BeDeposed();
   REQUIRE(fixture.owner.lost.size() == 1);
@@ -40,12 +41,73 @@ TEST_CASE("host: a deposed leader without a log is lost if memory has no more wh
 TEST_CASE("host: a deposed leader without a log runs again what is in memory for a follower") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
-  const std::vector<std::string> committed = RunAhead(fixture, {2});
+  const std::vector<std::string> committed = RunAhead(fixture, {2}, {"flushall"});
   REQUIRE(Dump(fixture.host->keyspace()) != committed);
   fixture.BeDeposed();
   CHECK(fixture.owner.lost.empty());
   CHECK(fixture.host->state().executed() == fixture.host->partition().commit());
   CHECK(Dump(fixture.host->keyspace()) == committed);
+}
+
+TEST_CASE(
+    "host: a deposed leader takes no key of another log, and serves no read without its keys") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  const std::vector<std::string> committed = RunAhead(fixture, {2, 3}, {"set", "key", "lost"});
+  fixture.BeDeposed();
+  const auto answer = [&](raft::Term term) {
+    const KeysRequest request = fixture.keys_messages.back().request.value();
+    REQUIRE(request.keys.size() == 1);
+    const ValuePart part{.key = request.keys[0], .bytes = {'\0', '3'}, .is_last = true};
+    const KeysPiece piece{request.transfer, 0, term, request.index, {part}, true};
+    fixture.host->OnKeysMessage(2, base::EncodeFields(KeysMessage{.piece = piece}));
+    fixture.At(fixture.now_ms + 30);
+  };
+  const auto may_read = [&] {
+    return fixture.host->partition().Admit(*FindCommand("get"), /*stale=*/true, fixture.now_ms) ==
+           Admission::kYes;
+  };
+  answer(fixture.term() - 1);
+  CHECK_FALSE(may_read());
+  answer(fixture.term());
+  CHECK(may_read());
+  CHECK(Dump(fixture.host->keyspace()) == committed);
+  CHECK(fixture.owner.lost.empty());
+}
+
+TEST_CASE("host: a leader deletes the missing keys that no peer has, and keeps the others") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  RunAhead(fixture, {2, 3}, {"set", "key", "lost"});
+  fixture.BeDeposed();
+  fixture.transport.sent.clear();
+  fixture.Lead();
+  REQUIRE(fixture.host->state().IsLeader());
+  REQUIRE_FALSE(fixture.host->partition().serving());
+  for (int i = 0; i < 1000 && !fixture.host->partition().serving(); ++i) {
+    fixture.At(fixture.now_ms + 50);
+    fixture.Acknowledge();
+  }
+  REQUIRE(fixture.host->partition().serving());
+  const storage::Keyspace& keyspace = fixture.host->keyspace();
+  CHECK(keyspace.size() == 1);
+  CHECK(keyspace.database(0).Find(keyspace.Hash("other")) != nullptr);
+  CHECK(fixture.transport.Of<raft::Append>().back().entries.at(0).payload->ends_with(
+      "$3\r\ndel\r\n$3\r\nkey\r\n"));
+  CHECK(fixture.owner.errors == "deletes the keys that no replica has any more keys=1");
+}
+
+TEST_CASE("host: a follower whose leader never sends its keys falls back to a rebuild") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  RunAhead(fixture, {2, 3}, {"set", "key", "lost"});
+  fixture.BeDeposed();
+  for (int i = 0; i < 2000 && fixture.host->replica().incomplete(); ++i) {
+    fixture.At(fixture.now_ms + 50);
+    fixture.From(2, raft::Heartbeat{.term = fixture.term(), .commit = fixture.last().index});
+  }
+  CHECK_FALSE(fixture.host->replica().incomplete());
+  CHECK(fixture.host->replica().rebuilding());
 }
 
 TEST_CASE("host: a restored leader without a log sends a snapshot that its entries continue") {
