@@ -121,6 +121,10 @@ uint64_t NodeMachine::ReservedBytes() const {
 void NodeMachine::OnLogged(bool is_error, const std::string& line) {
   log_ += line + "\n";
   Note(is_error ? "ERROR " + line : line);
+  if (line.find("has all its keys again") != std::string::npos)
+    world().Count("raft: deposed leaders restored");
+  if (line.find("cannot fetch what it has taken back") != std::string::npos)
+    world().Count("raft: deposed leaders given up");
   const bool is_sound = !disk_damaged && stage_.plan.keeps_data && stage_.plan.logged;
   if (is_error && is_sound && line.starts_with("partition ") && !line.ends_with("(simulated)"))
     stage_.Violation("on a sound disk: " + line, seat());

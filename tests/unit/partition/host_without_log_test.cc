@@ -60,7 +60,7 @@ TEST_CASE(
     REQUIRE(request.keys.size() == 1);
     const ValuePart part{.key = request.keys[0], .bytes = {'\0', '3'}, .is_last = true};
     const KeysPiece piece{request.transfer, 0, term, request.index, {part}, true};
-    fixture.host->OnKeysMessage(2, base::EncodeFields(KeysMessage{.piece = piece}));
+    fixture.host->OnKeysMessage(NodeOf(2), base::EncodeFields(KeysMessage{.piece = piece}));
     fixture.At(fixture.now_ms + 30);
   };
   const auto may_read = [&] {
@@ -92,8 +92,9 @@ TEST_CASE("host: a leader deletes the missing keys that no peer has, and keeps t
   const storage::Keyspace& keyspace = fixture.host->keyspace();
   CHECK(keyspace.size() == 1);
   CHECK(keyspace.database(0).Find(keyspace.Hash("other")) != nullptr);
-  CHECK(fixture.transport.Of<raft::Append>().back().entries.at(0).payload->ends_with(
-      "$3\r\ndel\r\n$3\r\nkey\r\n"));
+  const raft::Entry* last = fixture.host->core().log().Find(fixture.last().index);
+  REQUIRE(last != nullptr);
+  CHECK(last->payload->ends_with("$3\r\ndel\r\n$3\r\nkey\r\n"));
   CHECK(fixture.owner.errors == "deletes the keys that no replica has any more keys=1");
 }
 
