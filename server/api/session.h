@@ -13,6 +13,7 @@
 
 #include "base/packed_strings.h"
 #include "server/api/replication_api.h"
+#include "server/api/shown_maps.h"
 #include "server/call/access.h"
 #include "server/call/client_address.h"
 #include "server/call/command.h"
@@ -159,10 +160,7 @@ struct ExpectedRole {
   bool master = false;    // The node has been the master since the client connected.
   bool own_keys = false;  // In any view: its previous command has listed the nodes of a cluster.
   bool many_masters = false;  // Some command of it has.
-  // In Redis Cluster: ShardState::topology_count when the client connected or last got the map of
-  // the slots, and the masters in that map.
-  uint64_t topology_count = 0;
-  std::vector<uint64_t> masters;
+  ConnectionMap slots;        // In Redis Cluster.
 };
 
 // A client's names and latest activity, as CLIENT LIST shows them.

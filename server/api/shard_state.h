@@ -16,6 +16,7 @@
 #include "server/api/definition_set.h"
 #include "server/api/migration_holds.h"
 #include "server/api/shortages.h"
+#include "server/api/shown_maps.h"
 #include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
 #include "server/call/command_names.h"
@@ -43,6 +44,7 @@ struct NodeCounters {
   Cursors cursors;
   StoppedIndexes stopped_indexes;
   Shortages shortages;
+  MapsOfHosts maps_of_hosts;
 };
 
 // CLIENT PAUSE
@@ -74,6 +76,7 @@ struct ShardState {
   // again.
   raft::Term deposed_in = 0;
   std::vector<uint64_t> led_until = {};  // By partition: that count after this node last led it.
+  ShownMapPtr shown_map = {};            // Of `topology`. Null until a cluster has formed.
   IterationTime time = {};
   uint64_t monotonic_ns = 0;  // Read together with `time`.
   PauseState pause = {};
@@ -100,6 +103,9 @@ struct ShardState {
       return settings->partitions_auto ? settings->prefers_one_partition()
                                        : settings->partitions == 1;
     return partitions() == 1 || (settings->one_redis() && partitions() <= topology->nodes.size());
+  }
+  ConnectionMap MapOfNewConnection() const {
+    return {shown_map && shown_map->has_all_leaders ? shown_map : nullptr, topology_count};
   }
   // Null if the partition is unknown.
   const PartitionPlacement* PlacementOf(uint32_t partition) const;

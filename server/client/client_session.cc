@@ -32,7 +32,7 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
   address = identity.address;
   origin = std::move(identity.origin);
   info.created_ms = info.last_active_ms = state.time.wall_ms;
-  expects.topology_count = state.topology_count;
+  expects.slots = state.MapOfNewConnection();
   if (origin.http) info.name = "http";
   login.authenticated = origin.sentinel && state.settings->sentinel_requirepass.empty();
   if (!origin.sentinel) SetUser(*state.users, state.users->default_user());

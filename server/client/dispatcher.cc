@@ -11,6 +11,7 @@
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
 #include "server/client/flushed_definitions.h"
+#include "server/client/keyspace_coverage.h"
 #include "server/client/pause_rules.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
@@ -122,6 +123,10 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
     session_.expects.own_keys = false;
   if (MustWait(command, prepared.parsed.args)) [[unlikely]]
     return DispatchOutcome::kPostponed;
+  if (command.Has(kAllKeys) && RefusesOutdatedMap(state_, session_, command)) [[unlikely]] {
+    Reject(&command, kOutdatedMapError);
+    return DispatchOutcome::kRejected;
+  }
   if (MayFlush(command)) [[unlikely]] {
     if (FlushesDefinitions(state_, session_, command, prepared.parsed.args))
       return PrepareFlush(command);

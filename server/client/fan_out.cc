@@ -9,6 +9,7 @@
 #include "server/api/scatter.h"
 #include "server/call/numbers.h"
 #include "server/call/ticks.h"
+#include "server/client/keyspace_coverage.h"
 #include "server/commands/keys/scan_cursor.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/transaction/coordinator/key_split.h"
@@ -74,50 +75,13 @@ class CommandScatter final : public Scatter<> {
   std::vector<Outcome> failures_;
 };
 
-// A cluster client sends a command on all keys to the masters that it knows, and gets no MOVED if
-// they have changed. So the node also answers for the partitions that the client would miss.
-bool MayBeMissed(const ShardState& state, const ExpectedRole& known, uint32_t partition) {
-  if (partition < state.led_until.size() && state.led_until[partition] > known.topology_count)
-    return true;
-  const raft::NodeId leader = state.PlacementOf(partition)->leader;
-  return leader != raft::kNobody && !known.masters.empty() &&
-         !std::ranges::binary_search(known.masters, leader);
-}
-
-// The partitions for which a node answers.
-struct Coverage {
-  bool is_whole = false;
-  std::optional<ExpectedRole> known;  // Nullopt: only those that it leads.
-  bool has_any_map = false;           // The client's map may be of any age.
-};
-
-// An operator may flush a drained node before removing it, which must leave the others' keys.
-bool MayHaveLed(const ShardState& state, uint32_t partition) {
-  const auto is_here = [&](const PartitionPlacement& placement) {
-    return std::ranges::count(placement.replicas, state.topology->self) != 0;
-  };
-  const PartitionPlacement& placement = *state.PlacementOf(partition);
-  if (is_here(placement)) return placement.term > 1;
-  return partition < state.led_until.size() && state.led_until[partition] != 0 &&
-         std::ranges::any_of(state.topology->partitions, is_here);
-}
-
-bool IsAsked(const Services& services, const Coverage& coverage, uint32_t partition) {
-  const ShardState& state = services.state;
-  if (state.PlacementOf(partition) == nullptr || state.partition_map.SlotsOf(partition).empty())
-    return false;
-  return coverage.is_whole || state.Leads(partition) ||
-         (coverage.has_any_map && MayHaveLed(state, partition)) ||
-         (coverage.known && MayBeMissed(state, *coverage.known, partition));
-}
-
 // Skips the slots of other leaders.
-std::optional<uint16_t> NextAskedSlot(const Services& services, const Coverage& coverage,
+std::optional<uint16_t> NextAskedSlot(const Services& services, const KeyspaceCoverage& coverage,
                                       uint32_t from) {
   const discovery::PartitionMap& map = services.state.partition_map;
   while (from < discovery::kSlots) {
     const auto slot = static_cast<uint16_t>(from);
-    if (IsAsked(services, coverage, map.PartitionOf(slot))) return slot;
+    if (coverage.Covers(services.state, map.PartitionOf(slot))) return slot;
     from = commands::RangeScan::From(map, slot, 0).slots().last + 1U;
   }
   return std::nullopt;
@@ -136,7 +100,7 @@ void MultiplyScanCount(std::vector<std::string>& args, int64_t factor) {
     args.insert(args.end(), {"count", std::to_string(count * std::min(factor, kFactorMax))});
 }
 
-CommandParts SplitScan(const Services& services, const Coverage& coverage,
+CommandParts SplitScan(const Services& services, const KeyspaceCoverage& coverage,
                        const PartitionCall& call) {
   using commands::RangeScan;
   std::vector<PartitionCall> calls(1, call);
@@ -197,13 +161,13 @@ CommandParts SplitByKey(const Services& services, const PartitionCall& call) {
   return parts;
 }
 
-CommandParts SplitKeyspace(const Services& services, const Coverage& coverage,
+CommandParts SplitKeyspace(const Services& services, const KeyspaceCoverage& coverage,
                            const PartitionCall& call) {
   const Command& command = *call.steps.front().command;
   if (command.verb() == Verb::kScanKeys) return SplitScan(services, coverage, call);
   CommandParts parts;
   for (uint32_t id = 0; id < services.state.partitions(); ++id) {
-    if (command.verb() == Verb::kSwapDatabases || IsAsked(services, coverage, id))
+    if (command.verb() == Verb::kSwapDatabases || coverage.Covers(services.state, id))
       parts.partitions.push_back(id);
   }
   if (command.verb() == Verb::kPickKey)  // The first reply with a key wins.
@@ -225,19 +189,11 @@ void FanOut(Services& services, const Session& session, PartitionCall call,
   const Verb verb = call.steps.front().command->verb();
   if (verb == Verb::kSwapDatabases && !MaySwap(*services.topology()))
     return answer(Outcome::Of(Outcome::Status::kNoLeader));
-  // GLIDE expects the scan of a replica to return all keys of its masters.
-  Coverage coverage{call.caller.IsForwarded(services.settings().forwards()) ||
-                        (verb == Verb::kScanKeys && session.origin.replica_port),
-                    std::nullopt};
-  // Clients add up the counts, so no key may count twice.
-  if (verb != Verb::kCountKeys && verb != Verb::kPickKey && services.state.clustered())
-    coverage.known = session.expects;
-  // A pool may open this connection long after another one has fetched the map.
-  coverage.has_any_map = coverage.known && coverage.known->masters.empty() &&
-                         MayChangeKeys(*call.steps.front().command);
+  const KeyspaceCoverage coverage(session, verb,
+                                  call.caller.IsForwarded(services.settings().forwards()));
   const auto split = [coverage](const Services& node, const PartitionCall& whole) {
     CommandParts parts = SplitKeyspace(node, coverage, whole);
-    parts.forwards = coverage.known.has_value();
+    parts.forwards = coverage.forwards();
     return parts;
   };
   std::make_shared<CommandScatter>(services, std::move(call), split)->Run(answer);

@@ -7,9 +7,8 @@
 
 namespace server {
 
-// Runs DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL or FLUSHDB on each partition that this node leads,
-// and on those that the client may miss otherwise. It runs on all if the node forwards, as SWAPDB
-// always does. `call` has one step.
+// Runs DBSIZE, KEYS, SCAN, RANDOMKEY, FLUSHALL, FLUSHDB or SWAPDB on the partitions that
+// KeyspaceCoverage selects. `call` has one step.
 void FanOut(Services& services, const Session& session, PartitionCall call,
             const OnOutcome& answer);
 

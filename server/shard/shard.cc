@@ -5,6 +5,7 @@
 
 #include "base/system_random.h"
 #include "server/cluster/peer/stand_in.h"
+#include "server/commands/cluster/cluster_view.h"
 #include "server/memory/shard/memory_limit.h"
 #include "server/shard/peers/node_relay.h"
 #include "server/shard/replicas/partition_settings.h"
@@ -291,6 +292,12 @@ void Shard::SetTopology(TopologyPtr topology) {
     if (state().Leads(id)) state().led_until[id] = state().topology_count;
   }
   const TopologyPtr before = std::exchange(state().topology, std::move(topology));
+  if (state().clustered() && state().topology->formed) {
+    ShownMap shown = commands::ShownMapOf(*state().topology);
+    // Connections keep their maps, so equal ones are shared.
+    if (!state().shown_map || *state().shown_map != shown)
+      state().shown_map = std::make_shared<const ShownMap>(std::move(shown));
+  }
   if (state().partition_map != state().topology->map) {
     const uint32_t partitions = state().partitions();
     state().partition_map = state().topology->map;

@@ -1,9 +1,9 @@
 // CLUSTER SLOTS, SHARDS and NODES: the slot map in three formats. Redis 7.0, cluster.c.
 #include <algorithm>
-#include <set>
 #include <string>
 #include <vector>
 
+#include "base/ascii.h"
 #include "server/api/services.h"
 #include "server/api/session.h"
 #include "server/commands/cluster/cluster_commands.h"
@@ -22,14 +22,17 @@ Topology ShownTo(const SessionCall& call) {
   return shown;
 }
 
-// FanOut covers the slots of the masters that the client does not learn of here.
+// Remembers the map for KeyspaceCoverage. No library routes by CLUSTER MEMBERS, and none sends a
+// node anything if its map gives that node no slots.
 std::vector<SlotRange> RangesShownTo(SessionCall& call, const Topology& topology) {
-  std::vector<SlotRange> ranges = SlotRanges(topology);
-  std::set<raft::NodeId> masters;
-  for (const SlotRange& range : ranges) masters.insert(range.owner);
-  call.session.expects.masters.assign(masters.begin(), masters.end());
-  call.session.expects.topology_count = call.node.state.topology_count;
-  return ranges;
+  const ShardState& state = call.node.state;
+  call.session.expects.slots = {state.shown_map, state.topology_count, /*has_asked=*/true};
+  if (state.shown_map && !state.shown_map->own.empty() &&
+      !base::EqualsIgnoreCase(call.args[1], "members")) {
+    state.counters.maps_of_hosts.Add(ClientOrigin::HostOf(call.session.origin.address),
+                                     state.shown_map, state.time.wall_ms);
+  }
+  return SlotRanges(topology);
 }
 
 // The same node under the address and the id that it has as a replica.

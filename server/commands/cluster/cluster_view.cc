@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "discovery/partition_map.h"
 
@@ -72,6 +73,25 @@ std::vector<SlotRange> SlotRanges(const Topology& topology) {
     }
   }
   return ranges;
+}
+
+ShownMap ShownMapOf(const Topology& topology) {
+  ShownMap shown{.own = {}, .others = {}, .has_all_leaders = !topology.partitions.empty()};
+  std::set<raft::NodeId> masters;
+  for (uint32_t id = 0; id < topology.map.partitions() && id < topology.partitions.size(); ++id) {
+    const discovery::SlotSet& slots = topology.map.SlotsOf(id);
+    if (slots.empty()) continue;
+    const raft::NodeId owner = OwnerOf(topology, topology.partitions[id]);
+    if (owner == raft::kNobody || owner != topology.partitions[id].leader)
+      shown.has_all_leaders = false;
+    if (owner == topology.self) {
+      shown.own = shown.own.With(slots);
+    } else if (owner != raft::kNobody) {
+      masters.insert(owner);
+    }
+  }
+  shown.others.assign(masters.begin(), masters.end());
+  return shown;
 }
 
 std::vector<SlotRange> RangesOf(const std::vector<SlotRange>& ranges, raft::NodeId owner) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "server/api/shown_maps.h"
 #include "server/api/topology.h"
 
 namespace server::commands {
@@ -21,6 +22,9 @@ struct SlotRange {
 // there wait or are redirected, whereas a gap in the map would make clients fail. Partitions
 // without a placement are omitted.
 std::vector<SlotRange> SlotRanges(const Topology& topology);
+
+// The same owners as in SlotRanges, for a cluster that has formed.
+ShownMap ShownMapOf(const Topology& topology);
 
 // The ranges of one owner, merged wherever they touch, whatever their followers are.
 std::vector<SlotRange> RangesOf(const std::vector<SlotRange>& ranges, raft::NodeId owner);

@@ -67,6 +67,11 @@ class ClusterClients(case.Case):
         self.fleet.wait_for("complete")
         self.fleet.wait_settled()
         self.check(outdated)
+        # The next clients stand for another host, so they must not get the refusal that a node keeps for this one.
+        for node in self.fleet.servers:
+            client = self.connect(node, "redis-cluster" if "redis-cluster" in node.ports else "")
+            client.send("SCAN", 0)
+            client.read_or_error()
         self.check({library: self.client(library) for library in LIBRARIES})
 
     def test_redis_cluster(self) -> None:
@@ -86,17 +91,6 @@ class ClusterClients(case.Case):
         self.client("glide:AZAffinity").kill()
         self.assertEqual([int(node.info()["keyspace_hits"]) for node in self.fleet.servers], [len(KEYS), 0, 0])
         self.check_through_restart()
-
-    def test_a_flush_by_a_map_that_is_older_than_all_processes(self) -> None:
-        self.start()
-        for node in self.fleet.servers:
-            node.stop()
-            node.start()
-            self.fleet.wait_for("complete")
-            self.fleet.wait_settled()
-        for node in self.fleet.servers[1:]:
-            node.call("FLUSHALL")
-        self.assertNotIn(1, self.for_each_key("EXISTS"))
 
     def test_the_broadcasts_of_jedis_succeed_once(self) -> None:
         """Debian lacks Jedis, so this replays its calls."""

@@ -232,7 +232,7 @@ class Fleet:
         last, since = None, time.monotonic()
         while time.monotonic() < deadline:
             slots = [[line.split()[8:] for line in
-                      sorted(server.call("CLUSTER", "MEMBERS" if server.one_redis else "NODES").decode().splitlines())]
+                      sorted(server.call("CLUSTER", "MEMBERS").decode().splitlines())]
                      for server in self.servers]
             if slots != last:
                 last, since = slots, time.monotonic()
